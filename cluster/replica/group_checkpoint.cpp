@@ -28,7 +28,8 @@ Result<void> Group::maybe_checkpoint(Turn& turn) {
   for (const auto& [to, transfer] : transfers_)
     if (!transfer.from || transfer.from->bytes() > options.pinned_bytes) return {};
   Index applied = core_->applied_index();
-  if (applied <= record_.base.index) return {};
+  // Half of the next command would give this checkpoint another digest than the other copies have at its index.
+  if (applied <= record_.base.index || machine_->unfinished()) return {};
   if (!checkpoint_wanted_ && applied - record_.base.index < options.checkpoint_entries &&
       bytes_since_checkpoint_ < options.checkpoint_bytes) {
     return {};

@@ -419,6 +419,19 @@ TEST_F(BitFlips, ACopyKeepsItsLogWhileTheOtherOneHasNotStoredAsMuch) {
   EXPECT_EQ(cluster.leader(), other);
 }
 
+TEST_F(BitFlips, NoCheckpointHoldsHalfOfACommand) {
+  const int slow = follower();
+  auto& machine = dynamic_cast<MessageMachine&>(*cluster.host(slow).node->machine(kGroup));
+  const Index before = cluster.record(slow).base.index;
+  machine.never_finishes = true;
+  publish(1);
+  cluster.checkpoint();
+  EXPECT_EQ(cluster.record(slow).base.index, before);
+  machine.never_finishes = false;
+  cluster.run(100);
+  EXPECT_EQ(cluster.record(slow).base.index, cluster.messages().back());
+}
+
 TEST_F(BitFlips, CopiesThatWereNotAskedAreNamedAndAskedLater) {
   cluster.checkpoint();
   cluster.may_ask = false;

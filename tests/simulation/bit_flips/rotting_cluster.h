@@ -40,7 +40,9 @@ class MessageMachine final : public replica::StateMachine {
   explicit MessageMachine(Truth& truth) : truth_(truth) {}
 
   bool followers_wait() const override { return false; }
+  bool unfinished() const override { return unfinished_; }
   void apply(const replica::Command& command) override {
+    unfinished_ = never_finishes;
     const std::string body(command.body.bytes);
     if (truth_.commands.try_emplace(command.index, body).first->second != body)
       truth_.violate("members applied different entries at " + std::to_string(command.index));
@@ -64,8 +66,11 @@ class MessageMachine final : public replica::StateMachine {
     });
   }
 
+  bool never_finishes{false};
+
  private:
   Truth& truth_;
+  bool unfinished_{false};
   std::set<Index> messages_;
 };
 
