@@ -221,6 +221,12 @@ TEST(SimulationTest, ALeaderThatIsRecordedAsInSyncStoresTheLossOfItsVoteFirst) {
   EXPECT_FALSE(sum.failed);
 }
 
+TEST(SimulationTest, ANodeGoesOnWithoutAMarkedPartnerThatIsHeardButDoesNotHear) {
+  RunResult sum;
+  run_round({.scene = Scene::witness}, 32'598, 1, "--witness", sum);
+  EXPECT_FALSE(sum.failed);
+}
+
 TEST(SimulationTest, ZON_2_ZON_3_CopiesSpreadOverTheZonesAndOutliveTheLossOfOne) {
   run_seeds({.scene = Scene::zones}, 12, "--zones", {&RunResult::acks, &RunResult::went_on});
 }

@@ -114,7 +114,9 @@ void WitnessFailover::tick() {
 void WitnessFailover::advance(const metadata::MemberDef& other) {
   const raft::NodeId node(other.id);
   const Peer& peer = peers_[other.id];
-  const bool failed = has_failed(node), in_sync = !is_out_for(other.id);
+  // A marked node cannot go on itself. It therefore counts as failed if it only sends.
+  const bool is_deaf = holds_mark(other) && !links_.replica.peers().is_present(node);
+  const bool failed = has_failed(node) || is_deaf, in_sync = !is_out_for(other.id);
   if (failed && in_sync && is_witnessed() && (holds_mark(other) || WARREN_MUTANT(100)))
     go_on_without(node);
   const bool asked = links_.clock.steady_ms() < peer.wanted_until;
