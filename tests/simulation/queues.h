@@ -103,7 +103,7 @@ class Queues {
     std::set<std::uint64_t> twofold_;              ///< those that went to another queue, too
     std::set<std::uint64_t> transient_;
     broker::HolderId consumer_{0};                 ///< 0 = none
-    Micros attached_at_{0};                        ///< when its queue said so
+    Micros attached_at_{0};                        ///< when it sent the subscription that was answered last
     bool exclusive_{false};         ///< it wants the queue for itself
     bool busy_{false};  ///< a subscription, its end or a get is on its way
     bool getting_{false};

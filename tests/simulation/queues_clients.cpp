@@ -169,9 +169,9 @@ void Queues::Client::subscribe() {
   const broker::HolderId holder = spec.holder;
   consumer_ = holder;
   say("subscribes as {}", holder);
-  queue().subscribe(std::move(spec), *this, [this, holder](broker::QueueError refused) {
+  queue().subscribe(std::move(spec), *this, [this, holder, began = all_.world_.now()](broker::QueueError refused) {
     busy_ = false;
-    attached_at_ = all_.world_.now();
+    attached_at_ = began;  // The answer may come late, from a former leader.
     if (refused != broker::QueueError::none && consumer_ == holder) consumer_ = 0;
   });
 }
