@@ -102,6 +102,11 @@ void CopyRepair::on_unreadable(const Group& group, Index index, bool for_snapsho
   if (is_new) copy.review_at_ms = copy.ask_at_ms = 0;
 }
 
+void CopyRepair::on_loss_reported(const Group& group, Index index) {
+  if (is_unreadable(group.uid(), index))
+    copies_.at(group.uid()).entries.at(index).reported_in = group.core().term();
+}
+
 bool CopyRepair::holds_snapshots_up(GroupUid uid) const {
   const auto found = copies_.find(uid);
   const auto met = [](const auto& entry) { return entry.second.holds_snapshot_up; };
@@ -222,10 +227,9 @@ void CopyRepair::sort_out(Group& group, DamagedCopy& copy, Millis now) {
   Index never_sent = 0;
   bool void_snapshots = false;
   bool wants_checkpoint = false;
-  bool loss_is_over = false;
+  raft::Term reported_in = 0;
   for (auto at = copy.entries.begin(); at != copy.entries.end();) {
     auto& [index, entry] = *at;
-    const bool was_lost = copy.is_lost(entry, now);
     bool matters = index <= core.log().last_index();
     if (index > group.record().base.index) {
       entry.needed = index > core.applied_index();
@@ -237,7 +241,7 @@ void CopyRepair::sort_out(Group& group, DamagedCopy& copy, Millis now) {
       // The entry may have been consumed since the checkpoint.
       wants_checkpoint |= copy.is_lost(entry, now) && now >= copy.ask_at_ms;
     }
-    loss_is_over |= was_lost && !matters;
+    if (!matters) reported_in = std::max(reported_in, entry.reported_in);
     at = matters ? std::next(at) : copy.entries.erase(at);
   }
   // Members that are behind such an entry get a snapshot instead.
@@ -246,12 +250,13 @@ void CopyRepair::sort_out(Group& group, DamagedCopy& copy, Millis now) {
   if (void_snapshots) group.abandon_transfers();
   wants_checkpoint = wants_checkpoint && group.want_checkpoint();
   if (compacts || void_snapshots || wants_checkpoint) node_.touch(group);
-  if (loss_is_over) recover_from_loss(group);
+  recover_from_loss(group, reported_in);
 }
 
 /// A state machine that was told of a loss recovers when a new term begins.
-void CopyRepair::recover_from_loss(const Group& group) {
-  if (group.core().role() == raft::Role::leader) node_.nominate(group.uid());
+void CopyRepair::recover_from_loss(const Group& group, raft::Term reported_in) {
+  const raft::Core& core = group.core();
+  if (core.role() == raft::Role::leader && core.term() == reported_in) node_.nominate(group.uid());
 }
 
 void CopyRepair::log_progress(GroupUid uid, DamagedCopy& copy) {

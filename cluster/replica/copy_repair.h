@@ -90,6 +90,8 @@ class CopyRepair {
   /// Adds to `turn` the removal of everything that this class stores for the group.
   void drop(storage::GroupUid uid, Turn& turn);
   void on_unreadable(const Group& group, raft::Index index, bool for_snapshot = false);
+  /// A reader is being told that the entry is lost. Its queue then stops for the rest of the term.
+  void on_loss_reported(const Group& group, raft::Index index);
   /// Whether a snapshot of the group has failed on damage and would fail again.
   bool holds_snapshots_up(storage::GroupUid uid) const;
   /// Returns whether the node can continue.
@@ -105,7 +107,7 @@ class CopyRepair {
   void take_lost_entries(const Group& group, raft::Index first, raft::Index end);
   bool review(storage::GroupUid uid, DamagedCopy& copy, Millis now);
   void sort_out(Group& group, DamagedCopy& copy, Millis now);
-  void recover_from_loss(const Group& group);
+  void recover_from_loss(const Group& group, raft::Term reported_in);
   void log_progress(storage::GroupUid uid, DamagedCopy& copy);
   void ask(storage::GroupUid uid, DamagedCopy& copy, Millis now);
   void send(raft::NodeId to, storage::GroupUid uid, decltype(RepairFrame::payload) payload);

@@ -101,7 +101,7 @@ void CopyRepair::ask(GroupUid uid, DamagedCopy& copy, Millis now) {
     const Group* group = node_.find(uid);
     if (group != nullptr &&
         read_entry(node_.store_, copy.log_uid, at->first, group->record().bare_to)) {
-      if (copy.is_lost(at->second, now)) recover_from_loss(*group);
+      recover_from_loss(*group, at->second.reported_in);
       at = copy.entries.erase(at);
       node_.touch(*node_.find(uid));
       break;
@@ -217,17 +217,17 @@ void CopyRepair::store(GroupUid uid, DamagedCopy& copy, const std::vector<raft::
   const Index bare_to =
       copy.closed ? copy.closed->record.bare_to : node_.find(uid)->record().bare_to;
   Turn turn;
-  bool was_lost = false;
+  raft::Term reported_in = 0;
   for (const raft::Entry& entry : entries) {
     put_entry(turn.batch, copy.log_uid, entry, bare_to);
     if (const auto known = copy.entries.extract(entry.index))
-      was_lost |= copy.is_lost(known.mapped(), now);
+      reported_in = std::max(reported_in, known.mapped().reported_in);
   }
   // The members are responding, so entries that have not been requested yet must not count as lost.
   copy.since_ms = now;
   for (auto& [index, entry] : copy.entries) entry.since_ms = now;
   ++copy.writes;
-  turn.durable.emplace_back([this, uid, log_uid = copy.log_uid, was_lost] {
+  turn.durable.emplace_back([this, uid, log_uid = copy.log_uid, reported_in] {
     const auto found = copies_.find(uid);
     if (found == copies_.end() || found->second.log_uid != log_uid) return;
     DamagedCopy& mended = found->second;
@@ -237,7 +237,7 @@ void CopyRepair::store(GroupUid uid, DamagedCopy& copy, const std::vector<raft::
     Group* group = node_.find(uid);
     if (group == nullptr) return;
     node_.touch(*group);
-    if (was_lost) recover_from_loss(*group);
+    recover_from_loss(*group, reported_in);
   });
   node_.submit(turn);
 }

@@ -23,6 +23,7 @@ struct UnreadableEntry {
   bool needed{false};  ///< false until a checkpoint shows whether the entry still matters
   bool holds_snapshot_up{false};
   std::vector<raft::NodeId> lacking{};  ///< members that have no good copy either
+  raft::Term reported_in{0};  ///< the last term in which a reader was told that the entry is lost
 
   bool lacked_by(raft::NodeId member) const {
     return std::ranges::find(lacking, member) != lacking.end();

@@ -40,7 +40,7 @@ struct RebuildAnswer {
   bool leads{false};
   bool votes{false};  ///< the sender has a working copy that could be elected
   bool knows_leader{false};
-  raft::LogEnd end;
+  raft::LogEnd end;  ///< of the part of its log that is on disc
 };
 
 struct RepairFrame {

@@ -233,6 +233,7 @@ Result<raft::Slice> ReplicaNode::entry(GroupUid uid, raft::Index index) const {
   const bool waits = context_.repair != nullptr && context_.repair->is_unreadable(uid, index) &&
                      (!context_.repair->is_lost(uid, index) ||
                       find(uid)->machine().live_from() != StateMachine::kNone);
+  if (!waits && context_.repair != nullptr) context_.repair->on_loss_reported(*group, index);
   return waits ? make_error(Errc::unavailable, "log: the entry is being repaired") : entry.error();
 }
 

@@ -59,7 +59,7 @@ class StateMachine {
   /// Called once per data entry, in index order.
   virtual void apply(const Command& command) = 0;
   /// The last command is more than one turn's work: it comes again, in the next turn, before any other. Meanwhile the
-  /// state is that of the command before it, or one from which applying this one gives the same.
+  /// state is that of the command before it, or one from which applying this one gives the same. No checkpoint is written.
   virtual bool unfinished() const { return false; }
   /// Writes what changed since the last checkpoint, so that rows plus live entries are the state.
   virtual void checkpoint(RowSink& rows) = 0;

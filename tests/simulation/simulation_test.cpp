@@ -199,6 +199,13 @@ TEST(SimulationTest, ClosedCopiesRepairEntriesThatWereWrittenAroundAnElection) {
   EXPECT_GT(sum.repaired, 0U);
 }
 
+/// In seed 9105 the repair of another entry comes between the loss and its repair.
+TEST(SimulationTest, AQueueThatWasToldOfALossDeliversAgainAfterTheRepair) {
+  RunResult sum;
+  for (const std::uint64_t seed : {7'817U, 9'105U}) run_round({.scene = Scene::flipped_bits}, seed, 1, "--flipped-bits", sum);
+  EXPECT_FALSE(sum.failed);
+}
+
 TEST(SimulationTest, WIT_2_to_6_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBoth) {
   run_seeds({.scene = Scene::witness}, 24, "--witness", {&RunResult::acks, &RunResult::went_alone, &RunResult::stopped});
 }

@@ -386,19 +386,44 @@ TEST_F(BitFlips, AMessageWithoutAGoodCopyIsReportedUntilItIsRemoved) {
   EXPECT_EQ(cluster.verdict(), "");
 }
 
-TEST_F(BitFlips, ALeaderThatWasToldOfALossBeginsANewTermWhenTheMessageIsConsumed) {
-  cluster.checkpoint();
+class LostMessages : public BitFlips {
+ protected:
+  LostMessages() {
+    cluster.checkpoint();
+    restart_all();
+    leader = cluster.leader();
+    term = cluster.core(leader)->term();
+  }
+  void lose_everywhere(Index index) {
+    for (int n = 1; n <= 3; ++n) ASSERT_TRUE(cluster.rot_entry(n, index));
+    for (int n = 1; n <= 3; ++n) cluster.host(n).store.start();
+    cluster.run(500);
+    ASSERT_TRUE(cluster.host(leader).repair->is_lost(kGroup, index));
+  }
+  Errc read(Index index) { return cluster.host(leader).node->entry(kGroup, index).error().code; }
+  void consume(Index index) {
+    cluster.propose("-" + std::to_string(index));
+    cluster.run(7'000);
+    ASSERT_FALSE(cluster.host(leader).repair->is_unreadable(kGroup, index));
+  }
+
+  int leader{0};
+  raft::Term term{0};
+};
+
+TEST_F(LostMessages, ALeaderThatWasToldOfALossBeginsANewTermWhenTheMessageIsConsumed) {
   const Index lost = message(3);
-  for (int n = 1; n <= 3; ++n) ASSERT_TRUE(cluster.rot_entry(n, lost));
-  for (int n = 1; n <= 3; ++n) cluster.host(n).store.start();
-  cluster.run(500);
-  const int leader = cluster.leader();
-  const raft::Term term = cluster.core(leader)->term();
-  ASSERT_TRUE(cluster.host(leader).repair->is_lost(kGroup, lost));
-  cluster.propose("-" + std::to_string(lost));
-  cluster.run(7'000);
-  ASSERT_EQ(cluster.leader(), leader);
+  lose_everywhere(lost);
+  ASSERT_EQ(read(lost), Errc::corruption);
+  consume(lost);
   EXPECT_EQ(cluster.core(leader)->term(), term + 1);
+}
+
+TEST_F(LostMessages, ALossThatNoReaderHasMetCostsNoElection) {
+  const Index lost = message(3);
+  lose_everywhere(lost);
+  consume(lost);
+  EXPECT_EQ(cluster.core(leader)->term(), term);
 }
 
 TEST_F(BitFlips, ACopyKeepsItsLogWhileTheOtherOneHasNotStoredAsMuch) {
