@@ -1,6 +1,7 @@
 #include "tests/simulation/queue_witness.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "cluster/membership/duties.h"
@@ -16,18 +17,26 @@ Micros isolation_stagger(std::size_t victims, Micros away) {
   return victims > 1 && away >= 3'000'000 ? 700'000 : 0;
 }
 
+std::optional<replica::LogSurvey> stored_log(const Disc& disc, storage::GroupUid group) {
+  const auto row = disc.get(storage::Keyspace::hard_state, replica::group_key(group));
+  if (!row || !*row) return std::nullopt;
+  const auto survey = replica::survey_log(disc, replica::decode_record(**row).value());
+  return survey ? std::optional(*survey) : std::nullopt;
+}
+
 /// Whether the newest membership on the disc gives the group's only vote to `heir`.
 bool stores_only_voter(const Disc& disc, storage::GroupUid group, raft::NodeId heir) {
-  const auto row = disc.get(storage::Keyspace::hard_state, replica::group_key(group));
-  if (!row || !*row) return false;
-  const auto survey = replica::survey_log(disc, replica::decode_record(**row).value());
-  return survey && !survey->config.joint() && survey->config.voters == std::vector{heir};
+  const auto log = stored_log(disc, group);
+  return log && !log->config.joint() && log->config.voters == std::vector{heir};
 }
 
 /// Whether a copy that is being rebuilt has promised this entry. It cannot go on without it.
 bool has_promised(const Disc& disc, storage::GroupUid group, raft::Index index) {
   const auto row = disc.get(storage::Keyspace::hard_state, replica::promise_key(group));
-  return row && *row && replica::decode_promise(**row).value().end.index >= index;
+  const auto log = stored_log(disc, group);
+  if (!row || !*row || !log) return false;
+  const raft::LogEnd promised = replica::decode_promise(**row).value().end;
+  return promised.index >= index && promised > log->end;
 }
 
 }  // namespace

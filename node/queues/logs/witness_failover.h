@@ -21,7 +21,7 @@ namespace warren::queue_logs {
 /// The rules hold for each other data node, and for the queues that have copies on just that node
 /// and this one ("shared" below). Other queues follow Raft's majorities.
 /// Invariant: a node that is recorded as in sync holds all committed entries of each shared group
-/// in which it counts two voters.
+/// in which it counts two voters, unless it is rebuilding that copy.
 /// 1. This node changes voters only while it holds the mark: the other node is out under a token
 ///    that this process proposed. No other process can remove that mark.
 /// 2. It takes a vote away only if it is in sync itself. It never gives up its own vote.
