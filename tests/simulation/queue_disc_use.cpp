@@ -1,6 +1,7 @@
 #include "tests/simulation/queue_disc_use.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -32,15 +33,30 @@ std::uint64_t Queues::DiscUse::kept_bytes(Host& host, QueueUid uid) {
   return bytes;
 }
 
+std::map<QueueUid, std::uint64_t> Queues::DiscUse::staged_chunks() const {
+  std::map<QueueUid, std::uint64_t> chunks;
+  for (const auto& host : all_.hosts_)
+    for (const QueueUid uid : host->awake() ? host->replica->groups() : std::vector<QueueUid>()) {
+      const auto row = host->disc.get(storage::Keyspace::hard_state, replica::group_key(uid));
+      if (!row || !*row) continue;
+      const auto record = replica::decode_record(**row);
+      if (record && record->staged) chunks[uid] += record->staged->next;
+    }
+  return chunks;
+}
+
 void Queues::DiscUse::look() {
   // A snapshot keeps what has been consumed since it began, and a checkpoint takes its time.
   constexpr int kLooksAllowed = 15;
   constexpr std::uint64_t kUncountedPerGroup = 256;
   all_.world_.after(1'000'000, [this] { look(); });
+  auto staged = staged_chunks();
   for (const auto& host : all_.hosts_) {
     std::uint64_t bytes = 0, allowed = all_.group_options_.kept_bytes;
     for (const QueueUid uid : host->awake() ? host->replica->groups() : std::vector<QueueUid>()) {
-      bytes += kept_bytes(*host, uid);
+      const bool sends_snapshot =
+          all_.leader_of(uid) == host.get() && staged[uid] > staged_before_[uid];
+      if (!sends_snapshot) bytes += kept_bytes(*host, uid);
       allowed += kUncountedPerGroup;
     }
     int& over = looks_over_[host->slot];
@@ -50,6 +66,7 @@ void Queues::DiscUse::look() {
                       fmt::format("n{} keeps {} bytes of consumed entries, and may keep {}",
                                   host->id.value, bytes, allowed)};
   }
+  staged_before_ = std::move(staged);
 }
 
 }  // namespace warren::simulation

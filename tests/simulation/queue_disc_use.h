@@ -16,9 +16,12 @@ class Queues::DiscUse {
  private:
   void look();
   static std::uint64_t kept_bytes(Host& host, QueueUid uid);
+  /// The number of snapshot chunks that the hosts have stored so far, for each queue.
+  std::map<QueueUid, std::uint64_t> staged_chunks() const;
 
   Queues& all_;
   std::map<int, int> looks_over_;  ///< by slot: consecutive looks that found too much
+  std::map<QueueUid, std::uint64_t> staged_before_;
 };
 
 }  // namespace warren::simulation
