@@ -5,12 +5,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cerrno>
 #include <charconv>
 #include <fstream>
 #include <istream>
-#include <iterator>
 #include <optional>
 #include <ostream>
 #include <sstream>
@@ -28,6 +28,17 @@
 
 namespace warren::ctl {
 namespace {
+
+/// Reads in blocks, because the standard input costs several library calls for each single character.
+std::string read_to_end(std::istream& in) {
+  std::string text;
+  std::array<char, 64 << 10> block{};
+  while (in) {
+    in.read(block.data(), block.size());
+    text.append(block.data(), static_cast<std::size_t>(in.gcount()));
+  }
+  return text;
+}
 
 /// The result is a number under `key`, said as `text`, whose {} it replaces.
 int run_counted(Context& context, const Invocation& invocation, const std::string& banner,
@@ -179,14 +190,14 @@ int run_import_definitions(Context& context, const Invocation& invocation) {
   if (!format) return bad_format(context, invocation);
   std::string text;
   if (file.empty() || file == "-") {
-    text.assign(std::istreambuf_iterator<char>(context.world.in), {});
+    text = read_to_end(context.world.in);
   } else {
     std::ifstream in(file, std::ios::binary);
-    if (!in) {
+    if (in) text = read_to_end(in);
+    if (!in.is_open() || in.bad()) {
       context.world.err << "Error:\nFile " << file << " does not exist or cannot be read\n";
       return kExitData;
     }
-    text.assign(std::istreambuf_iterator<char>(in), {});
   }
   auto definitions = format->erlang ? from_external_term(text) : from_json(text);
   if (definitions && !definitions->is_object())

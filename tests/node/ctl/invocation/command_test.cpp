@@ -559,6 +559,17 @@ TEST_F(CommandTest, DefinitionsTravelThroughFiles) {
   EXPECT_EQ(run({"import_definitions", dir_.path("none")}).exit, 65);
 }
 
+TEST_F(CommandTest, ImportReadsAllOfALongInputAndRefusesAFolder) {
+  node_.on("import_definitions");
+  const json::object definitions{{"explanation", std::string(200'000, 'x')}};
+  input_ = json::serialize(definitions);
+  EXPECT_EQ(run({"import_definitions"}).exit, 0);
+  EXPECT_EQ(node_.args_of("import_definitions").at("definitions"), definitions);
+  const Printed folder = run({"import_definitions", dir_.path(".")});
+  EXPECT_EQ(folder.exit, 65);
+  expect_has(folder.err, "cannot be read");
+}
+
 TEST_F(CommandTest, HelpAndVersion) {
   const Printed help = run({"help"});
   EXPECT_EQ(help.exit, 0);
