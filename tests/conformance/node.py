@@ -24,6 +24,7 @@ import urllib.request
 import amqp_wire
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+HTTP_TIMEOUT = 2 * amqp_wire.DEFAULT_TIMEOUT
 sys.path.append(str(ROOT / "tests" / "support"))
 
 from scratch import memory_folder  # noqa: E402
@@ -200,7 +201,7 @@ class Node:
             data = json.dumps(body).encode()
             request.add_header("content-type", "application/json")
         try:
-            with urllib.request.urlopen(request, data, timeout=2 * amqp_wire.DEFAULT_TIMEOUT) as response:
+            with urllib.request.urlopen(request, data, timeout=HTTP_TIMEOUT) as response:
                 status, raw = response.status, response.read()
         except urllib.error.HTTPError as error:
             status, raw = error.code, error.read()

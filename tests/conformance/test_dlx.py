@@ -7,7 +7,7 @@ import urllib.request
 
 from amqp_wire import decode_table
 from harness import bodies, case, count, drain, eq, has, until, until_count, untyped
-from node import free_port
+from node import HTTP_TIMEOUT, free_port
 from test_http import rates_node
 
 QQ = {"x-queue-type": "quorum"}
@@ -355,7 +355,7 @@ def test_DLX_09_deaths_are_counted(env):
                       r'dead_letter_strategy="(\w+)"\} (\S+)')
 
     def counted():
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=20) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=HTTP_TIMEOUT) as answer:
             found = collections.defaultdict(dict)
             for reason, kind, strategy, value in line.findall(answer.read().decode()):
                 found[f"{kind} {strategy}"][reason] = int(float(value))

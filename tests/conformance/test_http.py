@@ -12,6 +12,7 @@ import subprocess
 import urllib.parse
 
 from harness import case, eq, has, until
+from node import HTTP_TIMEOUT
 
 KEY = "Basic " + base64.b64encode(b"guest:guest").decode()
 
@@ -19,8 +20,8 @@ KEY = "Basic " + base64.b64encode(b"guest:guest").decode()
 def ask(node, method, path, body=None, port=None, tls=False, **headers):
     """(status, text) of one request with exactly these headers beside the credentials."""
     context = ssl._create_unverified_context() if tls else None
-    link = http.client.HTTPSConnection("127.0.0.1", port, context=context, timeout=20) if tls else \
-        http.client.HTTPConnection("127.0.0.1", port or node.http_port, timeout=20)
+    link = http.client.HTTPSConnection("127.0.0.1", port, context=context, timeout=HTTP_TIMEOUT) if tls else \
+        http.client.HTTPConnection("127.0.0.1", port or node.http_port, timeout=HTTP_TIMEOUT)
     link.request(method, path, body,
                  {"authorization": KEY, **{k.replace("_", "-"): v for k, v in headers.items()}})
     answer = link.getresponse()
@@ -56,7 +57,7 @@ def test_tools_need_no_special_headers(env, kind):
 def test_a_large_body_is_not_waited_for_without_a_tag(env):
     name = env.name("plain")
     eq(ask(env.node, "PUT", f"/api/users/{name}", '{"password":"x","tags":""}')[0], 201)
-    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
+    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=HTTP_TIMEOUT)
     link.putrequest("POST", "/api/definitions")
     link.putheader("authorization", "Basic " + base64.b64encode(f"{name}:x".encode()).decode())
     link.putheader("content-length", "9999999")
@@ -71,7 +72,7 @@ def test_one_address_cannot_take_all_places(env):
     # Not from 127.0.0.1: the tests that run beside this one need their places.
     silent = [socket.create_connection(("127.0.0.1", env.node.http_port), source_address=("127.0.0.2", 0))
               for _ in range(300)]
-    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
+    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=HTTP_TIMEOUT)
     link.request("GET", "/api/whoami", headers={"authorization": KEY})
     eq(link.getresponse().status, 200)
     for one in (link, *silent):
@@ -199,7 +200,7 @@ def test_idle_queues_say_since_when(env):
 
 @case()
 def test_gzip_for_those_who_ask(env):
-    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
+    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=HTTP_TIMEOUT)
     link.request("GET", "/api/exchanges", headers={"authorization": KEY, "accept-encoding": "gzip"})
     answer = link.getresponse()
     eq(answer.getheader("content-encoding"), "gzip")
@@ -282,7 +283,7 @@ METRIC = re.compile(r"^([a-z_]+)(?:\{(.*)\})? (\S+)$")
 
 def metrics(port, path="/metrics"):
     """{(name, labels): value}"""
-    link = http.client.HTTPConnection("127.0.0.1", port, timeout=20)
+    link = http.client.HTTPConnection("127.0.0.1", port, timeout=HTTP_TIMEOUT)
     link.request("GET", path)
     answer = link.getresponse()
     eq(answer.status, 200, path)
@@ -335,6 +336,6 @@ def test_metrics_count_published_and_delivered_messages(env):
         "rabbitmq_detailed_queue_messages_unacked"})
     parts = metrics(port, "/metrics/memory-breakdown")
     eq(any(name.startswith("rabbitmq_memory_") for name, _ in parts), True)
-    link = http.client.HTTPConnection("127.0.0.1", port, timeout=20)
+    link = http.client.HTTPConnection("127.0.0.1", port, timeout=HTTP_TIMEOUT)
     link.request("GET", "/metrics/other")
     eq(link.getresponse().status, 404)

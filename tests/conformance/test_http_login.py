@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 from harness import case, eq, has, match, until
+from node import HTTP_TIMEOUT
 from test_http import ask, certificate, get
 
 JSON = {"content_type": "application/json"}
@@ -14,7 +15,7 @@ JSON = {"content_type": "application/json"}
 
 def log_in(node, user, password, **headers):
     """(status, answer, cookie) of a page's login."""
-    link = http.client.HTTPConnection("127.0.0.1", node.http_port, timeout=20)
+    link = http.client.HTTPConnection("127.0.0.1", node.http_port, timeout=HTTP_TIMEOUT)
     link.request("POST", "/api/login", json.dumps({"username": user, "password": password}),
                  {"content-type": "application/json", **headers})
     answer = link.getresponse()

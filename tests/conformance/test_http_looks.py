@@ -6,6 +6,7 @@ import json
 import urllib.parse
 
 from harness import bodies, case, count, drain, eq, has, until, until_count
+from node import HTTP_TIMEOUT
 from test_http import KEY, ask, get
 
 OURS = {"oracle": False, "reason": "3.10 has no such path"}
@@ -187,7 +188,7 @@ class Stream:
     """A live view as a program reads it."""
 
     def __init__(self, env, query, **headers):
-        self.link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
+        self.link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=HTTP_TIMEOUT)
         self.link.request("GET", f"/api/live?view={query}",
                           headers={"authorization": KEY, "accept-encoding": "gzip", **headers})
         self.answer = self.link.getresponse()

@@ -5,6 +5,7 @@ import json
 import urllib.parse
 
 from harness import case, eq
+from node import HTTP_TIMEOUT
 from test_http import ask, get
 from test_http_looks import Stream, as_user
 
@@ -76,7 +77,7 @@ def test_live_views_show_no_more_than_their_paths(env):
 @case(oracle=False, reason="3.10 lets the pages of any site do everything")
 def test_other_sites_cannot_read(env):
     """A browser shows a page only answers that name its site."""
-    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
+    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=HTTP_TIMEOUT)
     link.request("GET", "/api/overview",
                  headers={"origin": "http://evil.example", **as_user("guest", "guest")})
     answer = link.getresponse()

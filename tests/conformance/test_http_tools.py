@@ -5,12 +5,13 @@ import json
 import urllib.parse
 
 from harness import case, eq, until, until_count
+from node import HTTP_TIMEOUT
 from test_http import KEY, ask
 
 
 def answered(env, method, path, body):
     """(status, headers) of a request."""
-    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
+    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=HTTP_TIMEOUT)
     link.request(method, path, json.dumps(body), {"authorization": KEY, "content-type": "application/json"})
     answer = link.getresponse()
     answer.read()
@@ -34,7 +35,7 @@ def test_the_target_may_be_a_whole_url(env):
     eq(ask(env.node, "GET", whole + "/api/vhosts/%2F?columns=name"), (200, '{"name":"/"}'))
     path = whole + "/api/vhosts/" + env.name("v")
     eq([ask(env.node, method, path)[0] for method in ("PUT", "GET", "DELETE", "GET")], [201, 200, 204, 404])
-    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
+    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=HTTP_TIMEOUT)
     link.request("GET", whole, headers={"authorization": KEY})
     eq(link.getresponse().status, 200)
     link.close()

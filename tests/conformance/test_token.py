@@ -6,6 +6,7 @@ import urllib.request
 
 from amqp_wire import encode_table
 from harness import case, closes_channel, closes_connection, eq, has, until
+from node import HTTP_TIMEOUT
 from tokens import Issuer
 
 
@@ -97,7 +98,7 @@ def _bearer(env, path, token):
     request = urllib.request.Request(f"http://127.0.0.1:{env.node.http_port}{path}")
     request.add_header("authorization", "Bearer " + token)
     try:
-        with urllib.request.urlopen(request, timeout=20) as answer:
+        with urllib.request.urlopen(request, timeout=HTTP_TIMEOUT) as answer:
             return answer.status
     except urllib.error.HTTPError as error:
         return error.code
