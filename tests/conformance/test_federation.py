@@ -47,6 +47,13 @@ class Site:
             return [rows] if found == sorted((name, status) for name in upstreams) else None
         return until(links, f"{upstreams} are {status}")[0]
 
+    def wait_for_error(self, upstream, reason):
+        """Waits for this reason. A link also has the status `error` while its node is slow to answer."""
+        def link():
+            (row,) = self.wait_for("error", upstream)
+            return row if reason in row["error"] else None
+        return until(link, f"the link to {upstream} says {reason}")
+
     def listed(self, kind):
         return {row["name"]: row for row in self.env.http("GET", f"/api/{kind}/{self.vhost}")[1]}
 
@@ -151,7 +158,7 @@ def test_an_imported_faulty_upstream_is_kept_and_its_links_say_why(env):
     has(env.ctl("import_definitions", path).err, "federation-upstream 'old' cannot be used")
     site.subscribe()
     site.federate()
-    has(site.wait_for("error", "old")[0]["error"], 'Key "uri" not found')
+    site.wait_for_error("old", 'Key "uri" not found')
     site.upstream("old", Site(env).uri)
     site.wait_for("running", "old")
 
@@ -250,8 +257,7 @@ def test_messages_wait_upstream_while_the_link_is_down(env):
     up.wait_bound("a.*", "gone")
     (before,) = up.internal("exchanges")
     down.upstream("u", f"amqp://{user}:wrong-secret@{address}")
-    (row,) = down.wait_for("error", "u")
-    has(row["error"], "ACCESS_REFUSED")
+    row = down.wait_for_error("u", "ACCESS_REFUSED")
     eq(row["uri"], f"amqp://{address}")
     up.publish("a.1", *range(5))
     down.ch.unbind("q", "fed", "gone")
