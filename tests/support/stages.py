@@ -66,8 +66,8 @@ def tsan(build):
     options += ":atexit_sleep_ms=0"  # Each call of a tool would otherwise take a second longer.
     # The list of racy addresses is searched linearly, and the suppressed races inside gRPC fill it.
     options += ":suppress_equal_addresses=0"
-    # The shadow memory of a message of 47 MiB takes about ten seconds on each of three nodes.
-    env = {"WARREN_TEST_IO_THREADS": "2", "WARREN_TEST_REPLY_SECONDS": "120"}
+    # The shadow memory of a message of 47 MiB alone takes the sanitizer about ten seconds.
+    env = {"WARREN_TEST_IO_THREADS": "2", "WARREN_TEST_REPLY_SECONDS": "40"}
     return sanitized("tsan", build, f"{build}-tsan/bin", {"TSAN_OPTIONS": options}, env, {})
 
 
