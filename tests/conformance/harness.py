@@ -24,20 +24,21 @@ class Skip(Exception):
 
 
 class Test:
-    def __init__(self, function, name, args, node, oracle, reason, lone, long):
+    def __init__(self, function, name, args, node, oracle, reason, lone, long, heavy):
         self.function, self.name, self.args = function, name, args
         self.node, self.oracle, self.reason, self.lone = node, oracle, reason, lone
-        self.long = long
+        self.long, self.heavy = long, heavy
         self.row = "-".join(name.split("_")[1:3])
 
 
-def case(node="main", oracle=True, reason="", table=None, lone="", long=False):
+def case(node="main", oracle=True, reason="", table=None, lone="", long=False, heavy=False):
     """Registers a test; `table` = {suffix: argument} makes one test per entry.
 
     oracle=False needs a reason and keeps the test away from RabbitMQ 3.10. oracle=4 asks only
     a RabbitMQ 4.2 that is given with --bin. `lone` is the reason
     why the test is about a node without a cluster; it is left out where the main node has one.
     long=True keeps the test for --long; a set of suffixes keeps only those entries for it.
+    heavy=True runs the test after the others, with no other test beside it.
     """
     assert oracle or reason
 
@@ -47,7 +48,7 @@ def case(node="main", oracle=True, reason="", table=None, lone="", long=False):
             name = function.__name__ + ("" if suffix is None else f"[{suffix}]")
             args = () if table is None else (arg,)
             is_long = suffix in long if isinstance(long, set) else long
-            TESTS.append(Test(function, name, args, node, oracle, reason, lone, is_long))
+            TESTS.append(Test(function, name, args, node, oracle, reason, lone, is_long, heavy))
         return function
     return register
 

@@ -511,7 +511,7 @@ def test_PUB_11_max_message_size(env):
         ch.dies()
 
 
-@case(oracle=False, reason="RabbitMQ has no limit of its own for quorum queues")
+@case(oracle=False, reason="RabbitMQ has no limit of its own for quorum queues", heavy=True)
 def test_PUB_11_a_quorum_queue_takes_less(env):
     ch, q = env.ch(), env.name("large")
     ch.declare(q, durable=True, arguments={"x-queue-type": "quorum"})
