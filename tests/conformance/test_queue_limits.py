@@ -100,15 +100,37 @@ def test_get_counts_none_that_expired_behind_its_message(env, extra):
     ch = env.ch()
     q = ch.declare(env.name(), durable=True, arguments=extra).queue
     env.undo(lambda: env.ch().delete(q))
+    # A transaction stores the messages together, so they are all in memory when the first one is,
+    # however much the queues of other tests hold.
+    ch.call("tx.select")
     ch.publish("", q, "first")
     for _ in range(3):
         ch.publish("", q, "short", {"expiration": "50"})
     ch.publish("", q, "last")
+    ch.call("tx.commit")
     until_count(ch, q, 5)
     time.sleep(0.1)  # they stay behind the first, so nothing shows that their time is over
     m = ch.get(q, no_ack=True)
     eq((m.body, m.message_count), (b"first", 1))
     eq(ch.get(q, no_ack=True).body, b"last")
+
+
+@case(node="own", oracle=False, reason="RabbitMQ moves bodies to disc by rules of its own")
+def test_get_counts_expired_messages_on_disc_but_delivers_none(env):
+    """Beside 30 MiB in another queue, a quorum queue keeps only its first message in memory."""
+    ch = env.ch(port=env.suite.nodes.make("expired-on-disc").start().port)
+    ch.confirm()
+    neighbour = ch.declare(exclusive=True).queue
+    for _ in range(30):
+        ch.publish_confirmed("", neighbour, bytes(1 << 20))
+    q = ch.declare(env.name(), durable=True, arguments=QQ).queue
+    ch.publish_confirmed("", q, "first")
+    for _ in range(3):
+        ch.publish_confirmed("", q, "short", props={"expiration": "50"})
+    ch.publish_confirmed("", q, "last")
+    time.sleep(0.1)
+    got = [(m.body, m.message_count) for m in drain(ch, q)]
+    eq(got, [(b"first", 4), (b"last", 0)])
 
 
 @case()
