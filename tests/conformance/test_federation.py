@@ -49,16 +49,13 @@ class Site:
 
     def wait_for_error(self, upstream, reason):
         """Waits for this reason. A link also has the status `error` while its node is slow to answer."""
-        last = {}
-
-        def has_reason():
-            (last["link"],) = self.wait_for("error", upstream)
-            return reason in last["link"]["error"]
+        def link():
+            (row,) = self.wait_for("error", upstream)
+            return row if reason in row["error"] else None
         try:
-            until(has_reason, f"the link to {upstream} says {reason}")
+            return until(link, f"the link to {upstream} says {reason}")
         except AssertionError as timeout:
-            raise AssertionError(f"{timeout}; it was last seen as {last}") from None
-        return last["link"]
+            raise AssertionError(f"{timeout}; the links are {self.links()}") from None
 
     def listed(self, kind):
         return {row["name"]: row for row in self.env.http("GET", f"/api/{kind}/{self.vhost}")[1]}
