@@ -75,18 +75,15 @@ void Queues::ForcedBoots::take_over_alone(Host& survivor) {
 /// As MemberChanges::admit: a member has applied the join before the new node starts.
 void Queues::ForcedBoots::join_again(Host& host) {
   constexpr Micros kRetryPause = 200'000;
-  const auto found = std::ranges::find_if(all_.hosts_, [this](const auto& other) {
-    return other->awake() && all_.with_majority(other->slot);
-  });
-  if (found == all_.hosts_.end()) {
+  Host* const admitting = all_.host_with_majority();
+  if (admitting == nullptr) {
     all_.world_.after(kRetryPause, [this, &host] { join_again(host); });
     return;
   }
-  Host& admitting = **found;
   const std::uint64_t id = host.id.value + kHosts;
   const metadata::MemberDef member{id, fmt::format("{:016}", id), host.name(), false};
   all_.agreed(std::make_shared<const Change>(Change{0, 0, {metadata::PutMember{member, 0}}, {}}));
-  all_.on(admitting, [&] { admitting.learn(all_.list_.size()); });
+  all_.on(*admitting, [&] { admitting->learn(all_.list_.size()); });
   host.gone = host.forgotten = false;
   host.begin_anew();
 }

@@ -103,12 +103,7 @@ void Queues::Proposals::await(Host& host, std::function<bool()> ready, std::func
   });
 }
 
-bool Queues::Proposals::leads(const Host& host) const {
-  const auto first = std::ranges::find_if(all_.hosts_, [this](const auto& each) {
-    return each->awake() && all_.with_majority(each->slot);
-  });
-  return first != all_.hosts_.end() && first->get() == &host;
-}
+bool Queues::Proposals::leads(const Host& host) const { return all_.host_with_majority() == &host; }
 
 Millis Queues::Proposals::dead_for_ms(const Host& host, NodeId other) const {
   if (other == host.id || !host.replica || !host.replica->peers().suspected(other)) return 0;

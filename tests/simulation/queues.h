@@ -266,6 +266,8 @@ class Queues {
   bool is_whole() const;
   /// One that runs; null when none does.
   Host* anybody() const;
+  /// The first host that is awake and reaches a majority, or nullptr.
+  Host* host_with_majority() const;
 
   // ---- queues_stops.cpp
   void stop_as_planned(Host& host, Micros away);

@@ -20,6 +20,12 @@ Queues::Host* Queues::anybody() const {
   return found == hosts_.end() ? nullptr : found->get();
 }
 
+Queues::Host* Queues::host_with_majority() const {
+  const auto found = std::ranges::find_if(
+      hosts_, [this](const auto& host) { return host->awake() && with_majority(host->slot); });
+  return found == hosts_.end() ? nullptr : found->get();
+}
+
 /// Every copy that the catalogue counts on can be read, as far as anybody knows.
 bool Queues::is_whole() const {
   return std::ranges::none_of(hosts_, [](const auto& host) {
@@ -98,13 +104,12 @@ void Queues::refused(Host& host, const Error& why) {
 /// As Operations::rebuild and ClusterService::admit: again until a member can help.
 void Queues::rebuild(Host& host) {
   world_.after(damage_->between(200'000, 900'000), [this, &host] {
-    const auto helps = std::ranges::find_if(
-        hosts_, [this](const auto& other) { return other->awake() && with_majority(other->slot); });
-    if (helps == hosts_.end() ||
-        !membership::may_replace_lost((*helps)->broker->catalogue(), host.id.value))
+    const Host* helps = host_with_majority();
+    if (helps == nullptr ||
+        !membership::may_replace_lost(helps->broker->catalogue(), host.id.value))
       return rebuild(host);
     const std::uint64_t before = host.id.value, now = before + kHosts;
-    auto commands = membership::keep_other_copies((*helps)->broker->catalogue(), {before});
+    auto commands = membership::keep_other_copies(helps->broker->catalogue(), {before});
     commands.emplace_back(
         metadata::PutMember{{now, fmt::format("{:016}", now), host.name(), false}, before});
     agreed(std::make_shared<const Change>(Change{0, 0, std::move(commands), {}}));
@@ -150,11 +155,10 @@ void Queues::lose(Host& host) {
 
 void Queues::operator_of_losses() {
   world_.after(damage_->between(300'000, 1'500'000), [this] { operator_of_losses(); });
-  const auto through = std::ranges::find_if(
-      hosts_, [this](const auto& host) { return host->awake() && with_majority(host->slot); });
-  if (through == hosts_.end()) return;
-  forget_lost(**through);
-  recover_queues(**through);
+  Host* through = host_with_majority();
+  if (through == nullptr) return;
+  forget_lost(*through);
+  recover_queues(*through);
 }
 
 /// Sometimes; and when a queue needs it: `rabbitmqctl forget_cluster_node`.
