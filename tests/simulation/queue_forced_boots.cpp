@@ -23,8 +23,14 @@ void Queues::ForcedBoots::inject() {
     all_.world_.trace("n{} is lost with the majority", host->id.value);
     host->stop(prng_.chance(1, 2));
     host->away = host->gone = true;
+    absent_.insert(host->slot);
   }
   all_.world_.after(kForceBootWait, [this, survivors] { force(survivors); });
+}
+
+std::string Queues::ForcedBoots::pending() const {
+  if (absent_.empty()) return "";
+  return fmt::format("{} hosts have not joined again after a forced start", absent_.size());
 }
 
 /// The clients of this world need q7 and q9, so a survivor must have a copy, however incomplete.
@@ -85,6 +91,7 @@ void Queues::ForcedBoots::join_again(Host& host) {
   all_.agreed(std::make_shared<const Change>(Change{0, 0, {metadata::PutMember{member, 0}}, {}}));
   all_.on(*admitting, [&] { admitting->learn(all_.list_.size()); });
   host.gone = host.forgotten = false;
+  absent_.erase(host.slot);
   host.begin_anew();
 }
 

@@ -2,6 +2,8 @@
 // A majority of the hosts is lost for good, and the operator types `rabbitmqctl force_boot`. The
 // queues go on with the survivors' copies, and the lost hosts join again as new members.
 
+#include <set>
+#include <string>
 #include <vector>
 
 #include "tests/simulation/queues.h"
@@ -15,6 +17,8 @@ class Queues::ForcedBoots {
   ForcedBoots(Queues& all, std::uint64_t seed) : all_(all), prng_(mix(seed, 0xF04CE)) {}
 
   void inject();
+  /// Why the run may not end yet, or an empty text.
+  std::string pending() const;
   std::uint64_t forced() const { return forced_; }
 
  private:
@@ -28,6 +32,7 @@ class Queues::ForcedBoots {
   Queues& all_;
   Prng prng_;
   std::uint64_t forced_{0};
+  std::set<int> absent_;  ///< The slots of the lost hosts that have not joined again.
 };
 
 }  // namespace warren::simulation

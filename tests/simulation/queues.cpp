@@ -490,6 +490,7 @@ std::string Queues::unsettled() {
     for (const auto& client : host->clients)
       if (auto what = client->waits_for(); !what.empty()) return fmt::format("a client of n{} waits for {}", host->id.value, what);
   if (auto why = witness_ ? witness_->pending() : zones_ ? zones_->pending() : ""; !why.empty()) return why;
+  if (auto why = forced_boots_ ? forced_boots_->pending() : ""; !why.empty()) return why;
   if (flips_)
     for (const std::string& why : {flips_->unrepaired(), digests_ ? digests_->pending() : ""})
       if (!why.empty()) return why;
