@@ -134,6 +134,7 @@ def get(node, path, **headers):
 @case(oracle=False, reason="3.10 shows figures seconds later")
 def test_a_page_of_many_queues_in_any_order(env):
     vhost = env.vhost()
+    env.undo(lambda: env.ctl("delete_vhost", vhost))  # The queues would slow down all later tests.
     queues = [{"name": f"Q{n:04}", "durable": True, "auto_delete": False,
                "arguments": {"x-max-length": n + 1}} for n in range(1200)]
     eq(ask(env.node, "POST", f"/api/definitions/{vhost}", json.dumps({"queues": queues}))[0], 204)
