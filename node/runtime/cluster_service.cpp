@@ -259,7 +259,7 @@ void ClusterService::app_stopped() {
   ticking_ = false;
   vote_hand_over_->set_app_started(false);
   timer_.cancel();
-  net_->set_peers({});
+  net_->forget_peers();
 }
 
 void ClusterService::arm() {

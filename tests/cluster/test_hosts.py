@@ -238,6 +238,18 @@ def test_CLU_12_stop_app_and_start_app(bed):
     eq(bed.drain("n1", "kept"), ["still here"])
 
 
+@case(2, oracle=False)
+def test_a_stopped_application_does_not_advise_its_peers_to_reset(bed):
+    def refusals():
+        return re.findall("peer not reached: peer=rabbit@n2 .*", log_of(bed["n1"]))
+    earlier = len(refusals())
+    bed.ctl("n2", "stop_app")
+    until(lambda: "its application is stopped" in "".join(refusals()[earlier:]), "n2 says why it refuses n1")
+    eq([line for line in refusals()[earlier:] if "is not a member" in line], [])
+    bed.ctl("n2", "start_app")
+    bed.until_running(("n1", "n2"), {"n1", "n2"})
+
+
 @case(1, **ALONE)
 def test_CLU_12_stop_app_from_another_host_is_the_same(bed):
     bed.ctl("n1", "-n", "rabbit@n1", "stop_app")

@@ -157,6 +157,11 @@ class PeerModule final : public RpcModule,
     std::shared_ptr<PeerLink> link = core.link_to(open.from_node_id());
     if (!link) {
       core.stranger(name);
+      if (!core.is_stranger(open.from_node_id())) {
+        // The code makes the caller redial slowly. This node dials its peers once it has started.
+        return make_error(Errc::permission_denied,
+                          self.node_name + " accepts no peer streams, because its application is stopped or starting");
+      }
       return make_error(
           Errc::permission_denied,
           fmt::format("{} (node id {}, from {}) is not a member of the cluster as {} knows it; "

@@ -36,9 +36,10 @@ struct PeerNetCore : std::enable_shared_from_this<PeerNetCore> {
   std::shared_ptr<RpcModule> module;
   std::array<std::unique_ptr<replica::Transport>, kLanes> lanes;
 
-  /// Guards links. Only the loop changes them.
+  /// Guards links and knows_peers. Only the loop changes them.
   mutable std::mutex lock;
   std::map<raft::NodeId, std::shared_ptr<PeerLink>> links;
+  bool knows_peers{false};  ///< True from set_peers() until forget_peers().
   Millis silence_checked{0};  ///< by the loop
   std::atomic<std::uint64_t> incarnation{options.incarnation};
   std::atomic<std::uint64_t> links_made{0};
@@ -79,6 +80,10 @@ struct PeerNetCore : std::enable_shared_from_this<PeerNetCore> {
   PeerIdentity self() const;
   /// From any thread. Null: no peer has this id.
   std::shared_ptr<PeerLink> link_to(const std::string& node_id) const;
+  /// From any thread. True if this node knows its peers, and none of them has this id.
+  bool is_stranger(const std::string& node_id) const;
+  /// On the loop. Returns all links, and leaves the node without knowledge of its peers.
+  std::map<raft::NodeId, std::shared_ptr<PeerLink>> take_links();
   /// From any thread: see PeerEvents::on_stranger.
   void stranger(const std::string& node_name);
 };

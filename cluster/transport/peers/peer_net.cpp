@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -162,6 +163,18 @@ std::shared_ptr<PeerLink> PeerNetCore::link_to(const std::string& node_id) const
   return found == links.end() || found->second->peer().node_id != node_id ? nullptr : found->second;
 }
 
+bool PeerNetCore::is_stranger(const std::string& node_id) const {
+  const std::lock_guard guard(lock);
+  const auto found = links.find(member_number(node_id));
+  return knows_peers && (found == links.end() || found->second->peer().node_id != node_id);
+}
+
+std::map<raft::NodeId, std::shared_ptr<PeerLink>> PeerNetCore::take_links() {
+  const std::lock_guard guard(lock);
+  knows_peers = false;
+  return std::exchange(links, {});
+}
+
 // ---- the loop's side
 
 PeerNet::PeerNet(PeerNetOptions options, PeerEvents events, Post post, const Clock& clock,
@@ -199,12 +212,7 @@ void PeerNet::stop() {
     core_->inbox.clear();
   }
   core_->running = false;
-  std::map<raft::NodeId, std::shared_ptr<PeerLink>> links;
-  {
-    const std::lock_guard guard(core_->lock);
-    links.swap(core_->links);
-  }
-  for (const auto& [id, link] : links) link->close("this node stops", false);
+  for (const auto& [id, link] : core_->take_links()) link->close("this node stops", false);
   // The module may outlive us with the server; it must not keep clock and log alive in its mind.
   close_peer_module(*core_->module);
 }
@@ -231,10 +239,15 @@ void PeerNet::set_peers(std::vector<Peer> peers) {
   {
     const std::lock_guard guard(core_->lock);
     core_->links = kept;
+    core_->knows_peers = true;
   }
   for (const auto& [id, link] : gone) link->close("no longer a peer", true);
   if (!core_->running) return;
   for (const auto& [id, link] : fresh) link->start();
+}
+
+void PeerNet::forget_peers() {
+  for (const auto& [id, link] : core_->take_links()) link->close("no longer a peer", true);
 }
 
 void PeerNet::set_self(PeerIdentity self) {

@@ -129,6 +129,9 @@ class PeerNet {
 
   /// Exactly these from now on. Those left out are cut off (with on_peer_down); those known stay.
   void set_peers(std::vector<Peer> peers);
+  /// Cuts off all peers. Until the next set_peers(), as before the first, a refusal does not
+  /// claim that the caller is no member.
+  void forget_peers();
   /// The name or cluster of this node changed. Streams stand; new ones carry it.
   void set_self(PeerIdentity self);
   /// Requires: there are no peers.

@@ -186,10 +186,34 @@ TEST_F(PeerWorld, AnotherClusterIsRefusedNamingBoth) {
 TEST_F(PeerWorld, AStrangerIsRefusedOnBothSides) {
   const auto a = node({"a@localhost", 'a'});
   const auto b = node({"b@localhost", 'b'});
+  a->net->set_peers({});
   b->net->set_peers({a->as_peer()});
   ASSERT_TRUE(loop.turn([&] { return b->refused_with("is not a member of the cluster"); }));
   EXPECT_NE(a->log.lines().find("is not a member of the cluster"), std::string::npos);
   // Introduced at last, it gets in.
+  a->net->set_peers({b->as_peer()});
+  EXPECT_TRUE(loop.turn([&] { return a->sees(*b) && b->sees(*a); }));
+}
+
+TEST_F(PeerWorld, AStartingNodeDoesNotCallItsPeerAStranger) {
+  const auto a = node({"a@localhost", 'a'});
+  const auto b = node({"b@localhost", 'b'});
+  b->net->set_peers({a->as_peer()});
+  ASSERT_TRUE(loop.turn([&] { return b->refused_with("is stopped or starting"); }));
+  EXPECT_FALSE(b->refused_with("is not a member"));
+  a->net->set_peers({b->as_peer()});
+  EXPECT_TRUE(loop.turn([&] { return a->sees(*b) && b->sees(*a); }));
+}
+
+TEST_F(PeerWorld, AStoppedNodeDoesNotCallItsPeerAStranger) {
+  const auto a = node({"a@localhost", 'a'});
+  const auto b = node({"b@localhost", 'b'});
+  a->net->set_peers({b->as_peer()});
+  b->net->set_peers({a->as_peer()});
+  ASSERT_TRUE(loop.turn([&] { return a->sees(*b) && b->sees(*a); }));
+  a->net->forget_peers();
+  ASSERT_TRUE(loop.turn([&] { return b->refused_with("is stopped or starting"); }));
+  EXPECT_FALSE(b->refused_with("is not a member"));
   a->net->set_peers({b->as_peer()});
   EXPECT_TRUE(loop.turn([&] { return a->sees(*b) && b->sees(*a); }));
 }
