@@ -164,8 +164,8 @@ class PeerModule final : public RpcModule,
       }
       return make_error(
           Errc::permission_denied,
-          fmt::format("{} (node id {}, from {}) is not a member of the cluster as {} knows it; "
-                      "if it was removed or reset: rabbitmqctl -n {} reset, then join_cluster {}",
+          fmt::format("{} (node id {}, from {}) is not a member of the cluster as {} knows it, which may "
+                      "be out of date; only if it was removed or reset: rabbitmqctl -n {} reset, then join_cluster {}",
                       name, to_hex(open.from_node_id()), asked.address, self.node_name, name,
                       self.node_name));
     }
