@@ -118,7 +118,9 @@ def test_get_counts_none_that_expired_behind_its_message(env, extra):
 @case(node="own", oracle=False, reason="RabbitMQ moves bodies to disc by rules of its own")
 def test_get_counts_expired_messages_on_disc_but_delivers_none(env):
     """Beside 30 MiB in another queue, a quorum queue keeps only its first message in memory."""
-    ch = env.ch(port=env.suite.nodes.make("expired-on-disc").start().port)
+    node = env.suite.nodes.make("expired-on-disc").start()
+    env.undo(node.stop)
+    ch = env.ch(port=node.port)
     ch.confirm()
     neighbour = ch.declare(exclusive=True).queue
     for _ in range(30):
