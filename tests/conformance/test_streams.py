@@ -20,12 +20,15 @@ def _stream(env, messages=10, arguments=None):
     return q, ch
 
 
-def _read(env, q, at, prefetch=10, quiet=0.3, **arguments):
-    """Channel, tag and deliveries of a reader that acknowledges nothing."""
+def _read(env, q, at, prefetch=10, quiet=0.3, expected=0, **arguments):
+    """Channel, tag and deliveries of a reader that acknowledges nothing.
+
+    The first `expected` deliveries are awaited. After them, a pause of `quiet` seconds ends the reading.
+    """
     ch = env.ch()
     ch.qos(prefetch)
     ch.consume(q, "reader", arguments={"x-stream-offset": at, **arguments})
-    got = []
+    got = ch.deliveries(expected)
     while True:
         try:
             got.append(ch.delivery(timeout=quiet if got else 2))
@@ -143,7 +146,7 @@ def test_messages_come_back_as_published(env):
     large = b"x" * 1_000_000
     for body in (b"small", b"", large):
         ch.publish_confirmed("", q, body, props)
-    _, got = _read(env, q, "first")
+    _, got = _read(env, q, "first", expected=3)
     eq([m.body for m in got], [b"small", b"", large])
     for number, m in enumerate(got):
         eq(m.headers, {"a": 1, "b": "x", "x-stream-offset": number})
