@@ -109,7 +109,7 @@ def test_a_message_that_its_queue_refuses_is_not_counted_as_returned(env):
     eq(at.take("dead"), list("ab"))
 
 
-@case(table=KINDS, **OURS)
+@case(table=KINDS, heavy=True, **OURS)
 def test_messages_that_die_again_at_once_go_back_once_and_are_no_cycle(env, kind):
     at, many = Letters(env, kind), 600
     at.queue("work", {"x-message-ttl": 0})
@@ -125,7 +125,7 @@ def test_messages_that_die_again_at_once_go_back_once_and_are_no_cycle(env, kind
     eq((headers["x-sent-back-count"], "sent-back" in headers["x-death"][0]), (2, False))
 
 
-@case(**OURS)
+@case(heavy=True, **OURS)
 def test_two_requests_at_once_send_each_message_once_and_account_for_all(env):
     at, many = Letters(env), 3000
     at.queue("work")
