@@ -348,7 +348,7 @@ def test_POL_07_export_to_stdout_and_import_from_stdin(env):
     assert v in {r["name"] for r in env.rows("list_vhosts")}
 
 
-@case()
+@case(heavy=True)
 def test_POL_07_import_of_a_large_file(env):
     """Backups of 60,000 queues have 36 MB."""
     v = env.name("v")
