@@ -368,9 +368,11 @@ Result<void> DiscStore::compact_log() {
   if (!open) return open.error();
   rocksdb::CompactRangeOptions how;
   how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+  await_background_jobs(*(*open)->db);  // CompactRange misses a file that changes level meanwhile
   for (auto* family : (*open)->bodies.with({(*open)->log()}))
     if (const auto status = (*open)->db->CompactRange(how, family, nullptr, nullptr); !status.ok())
       return make_error(Errc::io, status.ToString());
+  await_background_jobs(*(*open)->db);  // callers measure the folder without the replaced files
   return {};
 }
 

@@ -39,4 +39,8 @@ rocksdb::Status flush(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHa
   }
 }
 
+void await_background_jobs(rocksdb::DB& db) {
+  if (db.PauseBackgroundWork().ok()) (void)db.ContinueBackgroundWork();
+}
+
 }  // namespace warren::storage

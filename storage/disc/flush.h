@@ -11,4 +11,8 @@ namespace warren::storage {
 /// absorbs the new request, and the last memtable is never flushed.
 rocksdb::Status flush(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families);
 
+/// Waits until the scheduled flushes and compactions have ended. A job publishes its table before
+/// it ends, and the files that have become obsolete meanwhile are deleted only at its end.
+void await_background_jobs(rocksdb::DB& db);
+
 }  // namespace warren::storage
