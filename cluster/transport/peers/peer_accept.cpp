@@ -158,7 +158,7 @@ class PeerModule final : public RpcModule,
     if (!link) {
       core.stranger(name);
       if (!core.is_stranger(open.from_node_id())) {
-        // The code makes the caller redial slowly. This node dials its peers once it has started.
+        // This error code makes the caller redial slowly. This node dials its peers once it has started.
         return make_error(Errc::permission_denied,
                           self.node_name + " accepts no peer streams, because its application is stopped or starting");
       }

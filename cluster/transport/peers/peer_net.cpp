@@ -61,6 +61,13 @@ class LaneTransport final : public replica::Transport {
   std::unique_ptr<LaneTransport> metadata_;
 };
 
+/// A member number is only a part of a node id, so the whole id is compared too.
+std::shared_ptr<PeerLink> find_link(const std::map<raft::NodeId, std::shared_ptr<PeerLink>>& links,
+                                    const std::string& node_id) {
+  const auto found = links.find(member_number(node_id));
+  return found == links.end() || found->second->peer().node_id != node_id ? nullptr : found->second;
+}
+
 }  // namespace
 
 raft::NodeId member_number(std::string_view node_id) {
@@ -159,14 +166,12 @@ PeerIdentity PeerNetCore::self() const {
 
 std::shared_ptr<PeerLink> PeerNetCore::link_to(const std::string& node_id) const {
   const std::lock_guard guard(lock);
-  const auto found = links.find(member_number(node_id));
-  return found == links.end() || found->second->peer().node_id != node_id ? nullptr : found->second;
+  return find_link(links, node_id);
 }
 
 bool PeerNetCore::is_stranger(const std::string& node_id) const {
   const std::lock_guard guard(lock);
-  const auto found = links.find(member_number(node_id));
-  return knows_peers && (found == links.end() || found->second->peer().node_id != node_id);
+  return knows_peers && find_link(links, node_id) == nullptr;
 }
 
 std::map<raft::NodeId, std::shared_ptr<PeerLink>> PeerNetCore::take_links() {
