@@ -37,6 +37,14 @@ rocksdb::Status empty_write_ahead_log(OpenDatabase& open) {
   return flush(*open.db, open.bodies.with(open.families));
 }
 
+/// Also waits for the listeners of the flush, and for the deletion of the logs that it has emptied.
+Result<void> flush_completely(OpenDatabase& open, const std::vector<rocksdb::ColumnFamilyHandle*>& families) {
+  const auto status = flush(*open.db, open.bodies.with(families));
+  if (!status.ok()) return make_error(Errc::io, status.ToString());
+  await_background_jobs(*open.db);
+  return {};
+}
+
 /// Holds the database open as long as it lives. Ends with an error where rows are lost, and passes
 /// damaged blocks that hold none of its rows.
 class DiscIterator final : public Iterator {
@@ -350,17 +358,13 @@ Result<void> DiscStore::load_retired() {
 Result<void> DiscStore::flush_log() {
   auto open = usable();
   if (!open) return open.error();
-  const auto status = flush(*(*open)->db, (*open)->bodies.with({(*open)->log()}));
-  if (!status.ok()) return make_error(Errc::io, status.ToString());
-  return {};
+  return flush_completely(**open, {(*open)->log()});
 }
 
 Result<void> DiscStore::flush_all() {
   auto open = usable();
   if (!open) return open.error();
-  const auto status = flush(*(*open)->db, (*open)->bodies.with((*open)->families));
-  if (!status.ok()) return make_error(Errc::io, status.ToString());
-  return {};
+  return flush_completely(**open, (*open)->families);
 }
 
 Result<void> DiscStore::compact_log() {
