@@ -332,7 +332,9 @@ bool StoreMedium::flip_in_table(std::uint64_t random) {
   std::sort(tables.begin(), tables.end());
   Prng prng(random);
   const std::string& table = tables[prng.below(tables.size())];
-  return flip_bit(table, prng.below(fs::file_size(table)), prng);
+  std::error_code vanished;  // a compaction may have replaced the table since the listing
+  const std::uintmax_t size = fs::file_size(table, vanished);
+  return !vanished && size != 0 && flip_bit(table, prng.below(size), prng);
 }
 
 /// In the write-ahead log: the next start meets it. In a table: who reads it next, if anybody does.

@@ -13,6 +13,7 @@
 #include <fstream>
 #include <functional>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -66,15 +67,26 @@ class DiscTest : public testing::Test {
   }
   static DiscStore& disc(Store& store) { return dynamic_cast<DiscStore&>(store); }
 
-  /// The directory as kill -9 would leave it now.
+  /// The directory as kill -9 would leave it now. RocksDB writes, renames and deletes files in the
+  /// background, so the copy is repeated if the directory has changed meanwhile.
   std::string crash_copy(const std::string& from) {
     const std::filesystem::path to = dir_.path() + "/copy" + std::to_string(++copies_);
-    std::filesystem::create_directory(to);
-    for (const auto& entry : std::filesystem::directory_iterator(from)) {
-      std::error_code vanished;  // RocksDB removes its obsolete files in the background
-      std::filesystem::copy_file(entry.path(), to / entry.path().filename(), vanished);
+    for (;; remove(to)) {
+      std::filesystem::create_directory(to);
+      const auto before = file_sizes(from);
+      std::error_code vanished;
+      for (const auto& [file, size] : before) std::filesystem::copy_file(file, to / file.filename(), vanished);
+      if (file_sizes(from) == before) return to;
     }
-    return to;
+  }
+  /// Leaves out the files that vanish during the listing.
+  static std::map<std::filesystem::path, std::uintmax_t> file_sizes(const std::string& path) {
+    std::map<std::filesystem::path, std::uintmax_t> sizes;
+    for (const auto& entry : std::filesystem::directory_iterator(path)) {
+      std::error_code vanished;
+      if (const auto size = entry.file_size(vanished); !vanished) sizes.emplace(entry.path(), size);
+    }
+    return sizes;
   }
   static void remove(const std::string& path) { std::filesystem::remove_all(path); }
 
@@ -96,8 +108,8 @@ class DiscTest : public testing::Test {
   /// The last log file that holds anything.
   static std::string last_wal(const std::string& path) {
     std::string out;
-    for (const auto& file : files(path, ".log")) {
-      if (std::filesystem::file_size(file) > 0) out = file;
+    for (const auto& [file, size] : file_sizes(path)) {
+      if (file.extension() == ".log" && size > 0) out = file;
     }
     return out;
   }
