@@ -40,7 +40,8 @@ def rss_mb(bed, name):
     return int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) * 4096 // 2**20
 
 
-@case(weight=20, oracle=False)
+# The test judges a rate of confirms, and all tests that run at once share one Python interpreter.
+@case(weight=20, oracle=False, alone=True)
 def test_CLU_28_a_slow_cable(bed):
     """1 Mbit/s to n3: who floods its queue waits, n1's memory stays, all other work goes on, nobody is held dead."""
     # One copy on n3: with more, its leader may leave the slow cable, and nobody has to wait.
