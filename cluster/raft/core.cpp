@@ -232,7 +232,7 @@ void Core::write_failed() {
 
 void Core::applied(Index index) {
   if (index <= applied_) return;
-  WARREN_ASSERT(index <= apply_limit());
+  WARREN_ASSERT(index <= apply_limit(*this));
   applied_ = index;
 }
 
@@ -250,15 +250,15 @@ std::pair<Index, KeptConfig> Core::config_at(Index index) const {
   return *at;
 }
 
-LogBase Core::describe(Index index) const {
-  auto term = log_.term(index);
+LogBase describe(const Core& core, Index index) {
+  auto term = core.log().term(index);
   WARREN_ASSERT(term.has_value());
-  auto [entered, config] = config_at(index);
+  auto [entered, config] = core.config_at(index);
   return LogBase{index, *term, config, entered};
 }
 
-Index Core::apply_limit() const {
-  return std::max(applied_, std::min(hard_.commit, durable_));
+Index apply_limit(const Core& core) {
+  return std::max(core.applied_index(), std::min(core.commit_index(), core.durable_index()));
 }
 
 Millis Core::deadline() const {

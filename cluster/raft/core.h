@@ -191,8 +191,6 @@ class Core {
   const LogIndex& log() const { return log_; }
   /// What its vote vouches for: its log, or one that it gave up.
   LogEnd promised() const { return std::max(promised_, log_.end()); }
-  /// The state machine may apply up to here: committed and on this member's own disc.
-  Index apply_limit() const;
   /// Leader whose own first entry is committed and applied: only now may it act as leader.
   bool effective() const;
   /// Effective, and at `now` (steady clock, ms) a majority confirmed us less than the lease ago: a deposed
@@ -207,8 +205,6 @@ class Core {
   bool config_pending() const { return configs_.back().first > hard_.commit; }
   /// Membership in force at `index` and where it was entered. Requires: index within the log.
   std::pair<Index, KeptConfig> config_at(Index index) const;
-  /// Membership and term at `index`, for a checkpoint. Requires: index within the log.
-  LogBase describe(Index index) const;
   /// When tick() has something to do next.
   Millis deadline() const;
   /// Nothing is under way, and heartbeats between the nodes vouch for the group: while they do, nobody needs tick().
@@ -404,5 +400,10 @@ class Core {
   std::unique_ptr<Leading> leading_;    ///< while it leads
   std::unique_ptr<Refusals> refusals_;  ///< null: none
 };
+
+/// The state machine may apply up to here: committed and on this member's own disc.
+Index apply_limit(const Core& core);
+/// Membership and term at `index`, for a checkpoint. Requires: index within the log.
+LogBase describe(const Core& core, Index index);
 
 }  // namespace warren::raft

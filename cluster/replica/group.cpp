@@ -207,7 +207,7 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   // A member that returns gets its entries from the store, which knows the bodies that groups share.
   if (cache_.bytes() >= storage::kSharedBodyBytesMin && misses_a_member(*core_, context_.peers))
     cache_.evict(std::min(evictable, slowest_match(*core_, context_.peers)), 0);
-  bool more = !install_ && core_->applied_index() < core_->apply_limit();
+  bool more = !install_ && core_->applied_index() < raft::apply_limit(*core_);
   if (more && context_.repair != nullptr) more = !context_.repair->is_unreadable(uid_, core_->applied_index() + 1);
   return more || !released_.empty() || (reads_ && !reads_->fresh.empty());
 }
@@ -321,7 +321,7 @@ void Group::on_durable(raft::WriteSeq seq) {
 Result<void> Group::apply_ready() {
   if (install_ || failure_) return {};
   Index at = core_->applied_index();
-  Index limit = std::min(core_->apply_limit(), at + context_.options.apply_per_turn);
+  Index limit = std::min(raft::apply_limit(*core_), at + context_.options.apply_per_turn);
   while (at < limit) {
     auto entry = entry_at(++at);
     if (!entry && is_repaired(entry.error())) return {};

@@ -47,7 +47,7 @@ Result<void> Group::maybe_checkpoint(Turn& turn) {
     abandon_transfers();
   }
   auto live = live_entries(*machine_, applied);
-  record_.base = core_->describe(WARREN_MUTANT(13) ? core_->commit_index() : applied);
+  record_.base = raft::describe(*core_, WARREN_MUTANT(13) ? core_->commit_index() : applied);
   const Index first_live = live ? live->next(1) : 0;
   record_.terms.compact(first_live == 0 ? applied : first_live - 1);
   put_record(turn);

@@ -28,7 +28,7 @@ LogPage LogComparison::page_of(const ReplicaNode& node, const LogRequest& reques
   LogPage page{request.round, request.after, {}};
   const auto report = [&page](GroupUid uid, const raft::Core& core) {
     const raft::LogBase end =
-        core.describe(std::max(core.durable_index(), core.log().base_index()));
+        raft::describe(core, std::max(core.durable_index(), core.log().base_index()));
     if (end.config->voters.empty()) return;
     const bool leads = core.role() == raft::Role::leader;
     page.logs.push_back({{uid, {end.term, end.index}}, end.config_index, *end.config, leads});

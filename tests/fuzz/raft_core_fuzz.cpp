@@ -94,7 +94,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     switch (const std::size_t what = in.below(16)) {
       case 0: core.tick(now += in.byte() * 4); break;
       case 1: core.persisted(written); break;
-      case 2: core.applied(core.apply_limit()); break;
+      case 2: core.applied(apply_limit(core)); break;
       case 3: (void)core.propose(core.term(), {Slice::of("own")}); break;
       case 4: (void)core.change_config(core.term(), some_config(in)); break;
       case 5: core.read(in.byte()); break;

@@ -170,7 +170,7 @@ class Lab {
 
   void apply(Member& m) {
     if (m.applied_index < m.base.index) return;  // a snapshot is on its way to the disc
-    for (Index i = m.applied_index + 1; i <= m.core->apply_limit(); ++i) {
+    for (Index i = m.applied_index + 1; i <= apply_limit(*m.core); ++i) {
       const Entry& entry = m.log.at(i);
       if (entry.kind == EntryKind::data) m.applied.emplace_back(entry.body.bytes);
       m.applied_index = i;

@@ -9,7 +9,7 @@ NodeId node(std::uint64_t id) { return NodeId(id); }
 /// Carries a snapshot as a shell would: one chunk, stored at once.
 void stream(Lab& lab, int from, int to) {
   Member& leader = lab.at(from);
-  LogBase base = lab.core(from).describe(lab.core(from).applied_index());
+  LogBase base = describe(lab.core(from), lab.core(from).applied_index());
   lab.deliver(message(from, to, lab.core(from).term(),
                       SnapshotChunk{1, 0, true, base, Slice::of("state")}));
   lab.collect(lab.at(to));
