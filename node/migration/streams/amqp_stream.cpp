@@ -137,10 +137,13 @@ void AmqpStream::query(TrackedNames, std::function<void(TrackedNames)> done) {
 
 /// Publishing has its own connection, because the reader pauses its input when it is full.
 void AmqpStream::publish(std::span<const Publication> publications, std::function<void()> done) {
-  for (const Publication& publication : publications) unsent_.emplace_back(publication.data);
-  on_confirmed_ = [this, reference = publications.back().reference, id = publications.back().id,
-                   done = std::move(done)] {
-    confirmed_[reference] = id;
+  NamedNumbers last_ids;
+  for (const Publication& publication : publications) {
+    unsent_.emplace_back(publication.data);
+    last_ids[publication.reference] = publication.id;
+  }
+  on_confirmed_ = [this, last_ids = std::move(last_ids), done = std::move(done)] {
+    for (const auto& [reference, id] : last_ids) confirmed_[reference] = id;
     done();
   };
   if (writer_) return send_records();

@@ -27,6 +27,7 @@ struct StreamProgress {
   TrackedNames revealed{};  ///< names that the stream has not stored yet
   std::size_t address{0};
   NamedNumbers confirmed{};  ///< see AmqpStream
+  NamedNumbers spent_ids{};  ///< see StreamMerge
 
   void reveal(NamedNumbers TrackedNames::*kind, std::string_view name);
 };

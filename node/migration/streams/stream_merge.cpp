@@ -17,13 +17,20 @@ Publication publication_of(const Outgoing& message, const std::string& reference
           message.filter_value};
 }
 
+bool has_id(const NamedNumbers& last_ids, const std::string& reference, std::uint64_t id) {
+  const auto last = last_ids.find(reference);
+  return last != last_ids.end() && id <= last->second;
+}
+
 }  // namespace
 
-StreamMerge::StreamMerge(std::string stream, std::string reference, StreamDialect dialect)
+StreamMerge::StreamMerge(std::string stream, std::string reference, StreamDialect dialect,
+                         NamedNumbers& spent_ids)
     : name_(std::move(stream)),
       reference_(std::move(reference)),
       second_reference_(reference_ + ".again"),
-      dialect_(dialect) {}
+      dialect_(dialect),
+      spent_ids_(spent_ids) {}
 
 void StreamMerge::on_answer(broker::FollowAnswer answer) {
   stream_ = std::move(answer);
@@ -55,17 +62,29 @@ void StreamMerge::add_references(NamedNumbers& publishers) const {
     publishers[message.reference.empty() ? reference_ : message.reference];
 }
 
-void StreamMerge::note_ids(const NamedNumbers& publishers) { ids_ = publishers; }
+void StreamMerge::note_ids(const NamedNumbers& publishers) {
+  ids_ = publishers;
+  // The ids of a stream that was replaced or shortened can be used again.
+  for (auto& [reference, spent] : spent_ids_)
+    if (const auto last = ids_.find(reference); last != ids_.end())
+      spent = std::min(spent, last->second);
+}
 
-bool StreamMerge::has_id(const std::string& reference, std::uint64_t id) const {
-  const auto last = ids_.find(reference);
-  return last != ids_.end() && id <= last->second;
+/// A named publisher's messages keep its name and ids, since nothing else sets an id on RabbitMQ.
+Publication StreamMerge::first_publication(const Outgoing& message) const {
+  return message.reference.empty() ? publication_of(message, reference_, message.number)
+                                   : publication_of(message, message.reference, message.id);
+}
+
+bool StreamMerge::has_spent_id(const Outgoing& message) const {
+  const Publication first = first_publication(message);
+  return has_id(spent_ids_, first.reference, first.id);
 }
 
 bool StreamMerge::is_sent(const Outgoing& message) const {
-  return (message.reference.empty() ? has_id(reference_, message.number)
-                                    : has_id(message.reference, message.id)) ||
-         has_id(second_reference_, message.number);
+  const Publication first = first_publication(message);
+  return (has_id(ids_, first.reference, first.id) && !has_spent_id(message)) ||
+         has_id(ids_, second_reference_, message.number);
 }
 
 bool StreamMerge::is_echo(std::string_view data) const {
@@ -136,19 +155,25 @@ void StreamMerge::end_run(Run& run) {
   run = {};
 }
 
-/// A named publisher's messages keep its name and ids, since nothing else sets an id on RabbitMQ.
-std::vector<Publication> StreamMerge::offer() {
+/// is_sent() takes an id of the second reference as proof for all earlier messages. Such an id must
+/// not follow a client's id in one batch, because the client may use its id on the old broker
+/// first.
+std::vector<Publication> StreamMerge::make_batch(bool only_spent) {
   std::vector<Publication> publications;
   FollowStep step{FollowStep::Kind::offer};
+  bool has_client_id = false;
   for (const Outgoing& message : outgoing_) {
-    if (is_sent(message)) break;
-    publications.push_back(message.reference.empty()
-                               ? publication_of(message, reference_, message.number)
-                               : publication_of(message, message.reference, message.id));
-    step.number = message.number + message.count;
-    if (message.number < stream_.state.offered_below) step.count += message.count;
+    const bool is_spent = has_spent_id(message);
+    if (is_sent(message) || (is_spent ? has_client_id : only_spent)) break;
+    has_client_id |= !is_spent && !message.reference.empty();
+    publications.push_back(is_spent ? publication_of(message, second_reference_, message.number)
+                                    : first_publication(message));
+    if (dialect_ == StreamDialect::amqp) step.number = message.number + message.count;
+    if (is_spent ||
+        (dialect_ == StreamDialect::amqp && message.number < stream_.state.offered_below))
+      step.count += message.count;
   }
-  if (dialect_ == StreamDialect::amqp && !publications.empty()) add_step(step);
+  if (step.number != 0 || step.count != 0) add_step(step);
   return publications;
 }
 
@@ -170,18 +195,11 @@ void StreamMerge::keep_without_echo(const Outgoing& message) {
 /// A publisher may have used the same ids on both brokers. If the second echo is missing too, the
 /// old stream has dropped it or was replaced, and a third attempt would not help.
 std::vector<Publication> StreamMerge::offer_again() {
-  std::vector<Publication> publications;
-  FollowStep step{FollowStep::Kind::offer};
-  for (; !outgoing_.empty() && has_id(second_reference_, outgoing_.front().number);
+  for (; !outgoing_.empty() && has_id(ids_, second_reference_, outgoing_.front().number);
        outgoing_.pop_front())
     keep_without_echo(outgoing_.front());
-  for (const Outgoing& message : outgoing_) {
-    if (!is_sent(message)) break;
-    publications.push_back(publication_of(message, second_reference_, message.number));
-    step.count += message.count;
-  }
-  if (step.count != 0) add_step(step);
-  return publications;
+  for (const auto& [reference, id] : ids_) spent_ids_[reference] = id;
+  return make_batch(true);
 }
 
 }  // namespace warren::migration

@@ -13,8 +13,10 @@ namespace warren::migration {
 
 class StreamMerge {
  public:
-  /// `reference` names the migration's publisher on the old stream.
-  StreamMerge(std::string stream, std::string reference, StreamDialect dialect);
+  /// `reference` names the migration's publisher on the old stream. `spent_ids` outlives this
+  /// object, and has the ids that the old stream had when an echo failed to come.
+  StreamMerge(std::string stream, std::string reference, StreamDialect dialect,
+              NamedNumbers& spent_ids);
 
   /// Takes the answer to the last request.
   void on_answer(broker::FollowAnswer answer);
@@ -34,8 +36,9 @@ class StreamMerge {
 
   bool awaits_echo() const { return !outgoing_.empty() && is_sent(outgoing_.front()); }
   /// The messages to send when the next request is answered. They point into this object.
-  std::vector<Publication> offer();
-  /// The same for messages whose echo has not come.
+  std::vector<Publication> offer() { return make_batch(false); }
+  /// The same for messages whose echo has not come. The old stream's present ids count as spent
+  /// from now on, so later messages with such ids are offered without a wait.
   std::vector<Publication> offer_again();
 
  private:
@@ -47,11 +50,13 @@ class StreamMerge {
     std::uint16_t entries{0};
   };
 
-  bool has_id(const std::string& reference, std::uint64_t id) const;
+  Publication first_publication(const Outgoing& message) const;
+  bool has_spent_id(const Outgoing& message) const;
   bool is_sent(const Outgoing& message) const;
   bool is_echo(std::string_view data) const;
   void add_message(Run& run, std::string_view data, const broker::FollowStep& place);
   void end_run(Run& run);
+  std::vector<Publication> make_batch(bool only_spent);
   void keep_without_echo(const Outgoing& message);
 
   const std::string name_, reference_, second_reference_;
@@ -61,6 +66,7 @@ class StreamMerge {
   bool has_asked_{false};
   std::deque<Outgoing> outgoing_;
   NamedNumbers ids_;
+  NamedNumbers& spent_ids_;
 };
 
 }  // namespace warren::migration

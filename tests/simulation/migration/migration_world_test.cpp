@@ -265,5 +265,10 @@ TEST(MigrationSimulation, ARetainedMessageThatTheOldBrokerHasNotStoredReturnsAga
   run_seed(41, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
 }
 
+/// A named publisher has used its ids on both brokers, and others have published in between.
+TEST(MigrationSimulation, AStreamReturnsInTimeAlthoughAPublisherHasUsedItsIdsTwice) {
+  run_seed(431'656'203, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
+}
+
 }  // namespace
 }  // namespace warren::simulation::sites
