@@ -88,6 +88,9 @@ struct Options {
   /// then no sign of a failure while its node is present (Liveness::present_ms). Requires: quiet.
   bool paced{false};
   bool may_vote{true};       ///< false on a node that forgets (RAM): never votes, never leads
+  /// The nodes, perhaps including this one, that may have forgotten a later term. As voters they acknowledge
+  /// only entries that are already committed, and a leader does not count them towards its majority.
+  std::vector<NodeId> abstainers{};
   std::uint64_t max_append_bytes{1ULL << 20};
   InflightLimits inflight{};
   /// A member that lacks committed entries gets them through a smaller window, so that the entries
@@ -95,6 +98,9 @@ struct Options {
   bool yields_catch_up{false};
   std::uint64_t max_uncommitted_bytes{64ULL << 20};
 };
+
+/// Stands for a vote that a member may have cast and forgotten. No candidate has this id.
+inline constexpr NodeId kForgottenVote{~std::uint64_t{0}};
 
 /// What was found on disc. Terms and memberships of the entries above `base`, in order.
 struct Restored {
@@ -171,6 +177,9 @@ class Core {
   /// Gives leadership up at once (the disc stands still) and stands back for `ms`.
   /// From now on it also keeps the promise `promised`, as in Restored.
   void step_down(Millis ms, LogEnd promised = {});
+  /// This member may have voted in any term up to `term`, and forgotten it. It enters that term unless it
+  /// is in a later one, and grants no further vote in it.
+  void recall_term(Term term);
   /// The last resort, when most voters are gone for good: this member is the group from now on. What it holds is the truth,
   /// also what was never committed; what it does not hold is lost. Requires: nobody brings those voters back.
   /// Errors: conflict (there is a leader, or this member never votes).
@@ -185,6 +194,7 @@ class Core {
   Term term() const { return hard_.term; }
   NodeId vote() const { return hard_.vote; }
   NodeId leader() const { return leader_; }
+  bool abstains(NodeId node) const { return std::ranges::count(options_->abstainers, node) != 0; }
   Index commit_index() const { return hard_.commit; }
   Index applied_index() const { return applied_; }
   Index durable_index() const { return durable_; }

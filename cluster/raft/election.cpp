@@ -88,6 +88,17 @@ void Core::step_down(Millis ms, LogEnd promised) {
   finish();
 }
 
+void Core::recall_term(Term term) {
+  if (role_ == Role::stopped || term < hard_.term) return;
+  if (term > hard_.term) become_follower(term, kNoNode);
+  // No candidate of this term has an entry of it, so a log with such an entry refuses them all.
+  if (hard_.vote == kNoNode && log_.last_term() < term) {
+    hard_.vote = kForgottenVote;
+    dirty_ = true;
+  }
+  finish();
+}
+
 /// A candidate stays one meanwhile: the votes of slow discs may still come.
 void Core::pre_campaign() {
   if (role_ != Role::candidate) role_ = Role::pre_candidate;

@@ -103,7 +103,9 @@ void Core::reject_append(const Message& m, const Append& append) {
 void Core::acknowledge(NodeId to, Index match, const Echo& echo) {
   AppendReply reply;
   reply.ok = true;
-  reply.match = match;
+  // A learner's answer commits nothing, and a confirm may wait for it.
+  const bool withholds = abstains(options_->self) && config_at(match).second->is_voter(options_->self);
+  reply.match = withholds ? std::min(match, hard_.commit) : match;
   reply.commit = hard_.commit;
   reply.echo = echo;
   send(to, reply);

@@ -48,7 +48,7 @@ bool Core::majority_contact_by(Millis now, const Within& within) const {
   return has_quorum(config(), [&](NodeId node) {
     if (node == options_->self) return true;
     auto found = lead().progress.find(node);
-    if (found == lead().progress.end()) return false;
+    if (found == lead().progress.end() || abstains(node)) return false;
     // What the nodes proved to each other before we led says nothing about this leadership.
     Millis by_node = liveness_->confirmed_ms(node);
     if (by_node < lead().since) by_node = 0;
@@ -403,7 +403,7 @@ void Core::answer_reads() {
     return read.round != 0 && has_quorum(config(), [&](NodeId node) {
              if (node == options_->self) return true;
              auto found = lead().progress.find(node);
-             return found != lead().progress.end() && found->second.round() >= read.round;
+             return found != lead().progress.end() && found->second.round() >= read.round && !abstains(node);
            });
   };
   std::erase_if(lead().reads, [&](const PendingRead& read) {

@@ -311,7 +311,8 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
   Turn turn;
   const GroupRecord former = std::exchange(copy.closed->record, {});
   Promise& promise = node_.promises_[uid];
-  promise = {former.hard.term, former.hard.vote, std::max(promise.end, copy.closed->survey.end)};
+  promise.raise(former.hard.term, former.hard.vote);
+  promise.end = std::max(promise.end, copy.closed->survey.end);
   if (WARREN_MUTANT(90)) promise.end = {};
   turn.batch.put(Keyspace::hard_state, promise_key(uid), encode_promise(promise));
   // A preserved log belongs to a history that an operator gave up. The current log matters more.

@@ -31,7 +31,8 @@ LogPage LogComparison::page_of(const ReplicaNode& node, const LogRequest& reques
         raft::describe(core, std::max(core.durable_index(), core.log().base_index()));
     if (end.config->voters.empty()) return;
     const bool leads = core.role() == raft::Role::leader;
-    page.logs.push_back({{uid, {end.term, end.index}}, end.config_index, *end.config, leads});
+    page.logs.push_back(
+        {{uid, {end.term, end.index}}, end.config_index, *end.config, leads, core.term()});
   };
   auto at = node.groups_.upper_bound(request.after);
   for (std::size_t n = 1; at != node.groups_.end() && n < kLogsPerPage; ++at, ++n) {
@@ -106,7 +107,9 @@ bool LogComparison::compare(GroupUid uid, Copies& copies, storage::WriteBatch& b
   // The node may have founded a newer queue, and would then found it a second time.
   const bool is_foreign = own.index == 0 && uid < newest_queue_ && !best.config.is_member(self);
   const bool has_promised = node_.promises_.contains(uid);
-  if ((is_foreign && !has_promised) || own >= best.copy.end) return true;
+  if (is_foreign && !has_promised) return true;
+  if (!plan_.is_abandoned) recall_term(uid, copies, batch);
+  if (own >= best.copy.end) return true;
 
   const auto voter = std::ranges::find_if(
       copies, [&](const auto& copy) { return best.config.is_voter(copy.first); });
@@ -119,7 +122,7 @@ bool LogComparison::compare(GroupUid uid, Copies& copies, storage::WriteBatch& b
     if (voter != copies.end()) promise(uid, voter->second->copy.end, batch);
     return true;
   }
-  // A leader that gets this node's answers will soon have a better report.
+  // A leader soon has a better report, or gives up because it cannot commit without this node.
   const auto leads = [](const auto& copy) { return copy.second->leads; };
   if (!plan_.is_abandoned && std::ranges::any_of(copies, leads)) return false;
   promise(uid, best.copy.end, batch);
@@ -134,12 +137,27 @@ raft::LogEnd LogComparison::own_end(GroupUid uid) const {
   return core == nullptr || plan_.is_abandoned ? raft::LogEnd{} : core->log().end();
 }
 
+/// A candidate stores its term before it asks for votes. If all copies have reported, the node has
+/// therefore forgotten no higher term. The promise covers a crash before the copy's own write.
+void LogComparison::recall_term(GroupUid uid, const Copies& copies, storage::WriteBatch& batch) {
+  raft::Term term = 0;
+  for (const auto& [peer, log] : copies) term = std::max(term, log->term);
+  Group* group = node_.find(uid);
+  if (group != nullptr) {
+    group->core().recall_term(term);
+    node_.touch(*group);
+    if (group->record().hard.term >= term) return;
+  }
+  Promise& promise = node_.promises_[uid];
+  promise.raise(term, raft::kForgottenVote);
+  batch.put(storage::Keyspace::hard_state, promise_key(uid), encode_promise(promise));
+}
+
 void LogComparison::promise(GroupUid uid, raft::LogEnd end, storage::WriteBatch& batch) {
   if (plan_.is_abandoned || end <= own_end(uid)) return;
   behind_in_page_.try_emplace(uid, false);
   Promise& promise = node_.promises_[uid];
   if (end <= promise.end) return;
-  if (promise.term < end.term) promise = {end.term, raft::kNoNode, end};
   promise.end = end;
   batch.put(storage::Keyspace::hard_state, promise_key(uid), encode_promise(promise));
   if (Group* group = node_.find(uid)) {

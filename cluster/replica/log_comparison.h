@@ -18,7 +18,8 @@ class ReplicaNode;
 /// Where another copy is ahead, the node records that copy's end as a promise. It then neither
 /// stands nor votes for a shorter log, as if it still had what it acknowledged. Where that would
 /// leave the group without a candidate, the best copy is told to take the group over.
-/// Requires: the node casts no vote in these groups meanwhile.
+/// The node also enters the highest term of any copy, so it follows no leader that it has deposed.
+/// Requires: the node neither votes nor helps to commit in these groups meanwhile.
 class LogComparison {
  public:
   struct Plan {
@@ -54,6 +55,7 @@ class LogComparison {
   void compare_pages();
   bool compare(storage::GroupUid uid, Copies& copies, storage::WriteBatch& batch);
   raft::LogEnd own_end(storage::GroupUid uid) const;
+  void recall_term(storage::GroupUid uid, const Copies& copies, storage::WriteBatch& batch);
   void promise(storage::GroupUid uid, raft::LogEnd end, storage::WriteBatch& batch);
 
   ReplicaNode& node_;

@@ -46,6 +46,11 @@ struct Promise {
   raft::Term term{0};
   raft::NodeId vote{};
   raft::LogEnd end;
+
+  /// Takes over a later term, or a vote in the same term.
+  void raise(raft::Term later, raft::NodeId voted_for) {
+    if (later > term || (later == term && vote == raft::kNoNode)) *this = {later, voted_for, end};
+  }
 };
 std::string promise_key(storage::GroupUid group);
 std::pair<std::string, std::string> promise_key_range();

@@ -136,6 +136,8 @@ Result<void> ReplicaNode::add(GroupUid uid, const GroupRecord& record,
   if (!group && context_.repair != nullptr) return context_.repair->hold(uid, record, std::move(machine), group.error());
   if (!group) return group.error();
   Group& added = groups_.put(uid, std::move(*group));
+  if (promise != promises_.end() && promise->second.vote == raft::kForgottenVote)
+    added.core().recall_term(promise->second.term);
   shared_.update(uid, added.core(), added.share);
   pacer_->add(added);
   touch(added);
@@ -191,8 +193,12 @@ void ReplicaNode::leave(GroupUid uid) {
   const ClosedCopy* closed = context_.repair == nullptr ? nullptr : context_.repair->closed(uid);
   if (core == nullptr && closed == nullptr) return;
   Promise& promise = promises_[uid];
-  if (core != nullptr) promise = {core->term(), core->vote(), core->promised()};
-  else promise = {closed->record.hard.term, closed->record.hard.vote, std::max(promise.end, closed->survey.end)};
+  if (core != nullptr) {
+    promise = {core->term(), core->vote(), core->promised()};
+  } else {
+    promise.raise(closed->record.hard.term, closed->record.hard.vote);
+    promise.end = std::max(promise.end, closed->survey.end);
+  }
   storage::WriteBatch batch;
   batch.put(Keyspace::hard_state, promise_key(uid), encode_promise(promise));
   drop(uid, std::move(batch));

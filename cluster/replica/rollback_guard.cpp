@@ -18,11 +18,20 @@ constexpr Millis kWriteMarksMs = 500;  // Marks also travel with every other syn
 /// A node that must yield takes no entries for this long, so that it can set its store aside
 /// before a leader shortens its logs.
 constexpr Millis kYieldIsolationMs = 5'000;
+/// The terms that a node skips when it cannot ask all nodes for theirs.
+constexpr raft::Term kSkippedTerms = 10'000;
 constexpr storage::GroupUid kAllWoken = ~storage::GroupUid{0};
 
 void add_disc_node(std::vector<raft::NodeId>& nodes, raft::NodeId node, raft::NodeId self) {
   if (node != self && std::ranges::count(nodes, node) == 0) nodes.push_back(node);
   std::ranges::sort(nodes);
+}
+
+/// Replaces the options with a copy that may be changed.
+std::shared_ptr<raft::Options> make_changeable(std::shared_ptr<const raft::Options>& options) {
+  auto copy = std::make_shared<raft::Options>(*options);
+  options = copy;
+  return copy;
 }
 
 /// The list of members has gone back in time with the store. A newer log of the metadata names the
@@ -41,10 +50,8 @@ RollbackGuard::RollbackGuard(ReplicaNode& node, Links links)
     : node_(node),
       links_(std::move(links)),
       run_(node.options_.incarnation),
-      metadata_options_(std::make_shared<raft::Options>(*node.context_.raft)),
-      queue_options_(node.context_.patient_raft),
+      permits_(make_changeable(node.context_.raft), node.context_.patient_raft),
       woken_to_(kAllWoken) {
-  node_.context_.raft = metadata_options_;
   node_.context_.guard = this;
 }
 
@@ -93,14 +100,14 @@ void RollbackGuard::tick() {
   };
   std::erase_if(peers_, [&](const auto& peer) { return is_gone(peer.first); });
   std::erase_if(once_outdated_, is_gone);
+  permits_.forget_if(is_gone);
   // The list of members may be old until the metadata has a leader.
   if (history_.marks.size() > 2 * raft::kMaxLearners && links_.has_leader())
     std::erase_if(history_.marks, [&](const auto& mark) { return is_gone(mark.first); });
   for (const raft::NodeId node : disc_nodes_) peers_.try_emplace(node);
   for (const auto& [node, sums] : node_.shared_.peers()) peers_.try_emplace(node);
   for (auto& [node, peer] : peers_) {
-    const bool has_news = peer.verdict == MarkVerdict::sound && peer.mark != durable_;
-    if (now >= peer.report_at && (has_news || peer.wants_answer || !has_greeted(node)))
+    if (now >= peer.report_at && (peer.wants_answer || awaits_answer(node, peer)))
       report_to(node, peer);
   }
   if (!unwritten_.marks || now < times_.write_marks) return;
@@ -161,14 +168,21 @@ void RollbackGuard::send(raft::NodeId to, RollbackFrame::Payload payload) {
   node_.transport_.send(to, std::move(bytes));
 }
 
+/// A report can be lost, so a node asks until it has heard that an abstention is over.
+bool RollbackGuard::awaits_answer(raft::NodeId node, const Peer& peer) const {
+  return !has_greeted(node) || (peer.verdict == MarkVerdict::sound && peer.mark != durable_) ||
+         !permits_.of(node).queues;
+}
+
 void RollbackGuard::report_to(raft::NodeId to, Peer& peer) {
   const auto mark = history_.marks.find(to);
   StampReport report{peer.run, durable_, mark == history_.marks.end() ? Stamp{} : mark->second};
   report.verdict = peer.verdict;
-  report.wants_answer =
-      !has_greeted(to) || (peer.verdict == MarkVerdict::sound && peer.mark != durable_);
+  report.wants_answer = awaits_answer(to, peer);
   report.has_leader = links_.has_leader();
   report.mark_is_fresh = fresh_marks_.contains(to);
+  report.abstains_on_metadata = !permits_.own().metadata;
+  report.abstains_on_queues = !permits_.own().queues;
   peer.wants_answer = false;
   peer.report_at = node_.clock_.steady_ms() + kStampReportMs;
   send(to, report);
@@ -213,6 +227,7 @@ void RollbackGuard::on_report(raft::NodeId from, std::uint64_t run, const StampR
     update_permits();  // The verdict depends on whether this node has gone on.
     if (report.mark.count >= peer.mark.count) peer.mark = report.mark;
     peer.mark_is_fresh = report.mark_is_fresh;
+    permits_.set(from, {!report.abstains_on_metadata, !report.abstains_on_queues});
     peer.verdict = judge(from, peer, report);
     if (report.verdict != MarkVerdict::none &&
         std::exchange(peer.said, report.verdict) != report.verdict)
@@ -312,25 +327,31 @@ bool RollbackGuard::admits(raft::NodeId peer, std::uint64_t run) const {
 
 void RollbackGuard::permit(bool metadata, bool queues) {
   node_.pacer_->set_permitted(queues);
-  may_lead_metadata_ = metadata;
-  may_lead_queues_ = queues;
-  metadata_options_->may_vote = metadata && node_.options_.raft.may_vote;
-  queue_options_->may_vote = queues && node_.options_.raft.may_vote;
+  permits_.set(node_.options_.self, {metadata, queues});
+}
+
+/// A leader counts this node again as soon as it has this report.
+void RollbackGuard::announce_permits() {
+  for (auto& [node, peer] : peers_)
+    if (peer.verdict != MarkVerdict::none) report_to(node, peer);
 }
 
 /// No client is served before the metadata has a leader, so the queues lose no time by waiting for
 /// it. A sole voter that elected itself earlier could use a term a second time.
 void RollbackGuard::update_permits() {
   if (state() != HistoryState::sound) return;
-  if (!may_lead_queues_) {
+  if (const VotePermit own = permits_.own(); !own.queues) {
     const bool all_greeted =
         std::ranges::all_of(disc_nodes_, [this](raft::NodeId node) { return has_greeted(node); });
     const Millis now = node_.clock_.steady_ms();
     const bool has_waited = times_.greet_until != 0 && now >= times_.greet_until;
-    if ((!all_greeted && !has_waited && !may_lead_metadata_) || now < times_.isolated_until) return;
+    if ((!all_greeted && !has_waited && !own.metadata) || now < times_.isolated_until) return;
     const bool queues = all_greeted || links_.has_leader();
-    if (!may_lead_metadata_ || queues) woken_to_ = queues ? 0 : kMetadataGroup - 1;
-    permit(true, queues);
+    if (!own.metadata || queues) {
+      woken_to_ = queues ? 0 : kMetadataGroup - 1;
+      permit(true, queues);
+      announce_permits();
+    }
     if (!queues) return;
   }
   note_run(history_.served_in);
@@ -359,7 +380,7 @@ void RollbackGuard::wake_sole_voters() {
 }
 
 void RollbackGuard::enter(HistoryState state) {
-  const bool may_have_led = may_lead_metadata_;
+  const bool may_have_led = permits_.own().metadata;
   history_.state = state;
   if (state == HistoryState::outdated) once_outdated_.insert(node_.options_.self);
   comparison_.reset();
@@ -426,11 +447,22 @@ void RollbackGuard::compare_logs() {
   comparison_->tick();
 }
 
+/// A missing node may have led a later term with this node's vote. If that term were used again,
+/// the two logs would seem to agree, and nothing would show their conflict when the node returns.
+void RollbackGuard::vote_on_metadata() {
+  if (Group* metadata = node_.find(kMetadataGroup)) {
+    metadata->core().recall_term(metadata->core().term() + kSkippedTerms);
+    node_.touch(*metadata);
+  }
+  permit(true, false);
+  announce_permits();
+}
+
 void RollbackGuard::finish_comparison() {
   const auto done = std::move(comparison_);
   is_compared_ = true;
   if (state() == HistoryState::abandoned) return report_contradiction();
-  if (done->plan().after != 0) return permit(true, false);
+  if (done->plan().after != 0) return vote_on_metadata();
   node_.logger_.warning(LogArea::cluster,
                         "this node has compared its outdated data with the other nodes: {} copies "
                         "are behind, and are refilled before they lead again",
@@ -451,7 +483,7 @@ void RollbackGuard::finish_comparison() {
 
 /// The asker has found that this node's copy is the best one, so a take-over needs no permit.
 void RollbackGuard::answer(raft::NodeId to, const LogRequest& request) {
-  const bool metadata = may_lead_metadata_, queues = may_lead_queues_;
+  const auto [metadata, queues] = permits_.own();
   if (state() == HistoryState::abandoned) return;
   permit(true, true);
   for (const CopyEnd& copy : request.take_over) {

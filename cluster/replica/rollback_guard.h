@@ -1,8 +1,8 @@
 #pragma once
-// Keeps a node whose store has gone back in time from leading and voting. Every synced write of a
-// node gets a stamp, and the other nodes remember the newest stamp that they have heard: their
-// mark. A store that does not contain a mark has lost writes. Pure. Owner: the owner of the
-// ReplicaNode.
+// Keeps a node whose store has gone back in time from leading, voting and helping to commit. Every
+// synced write of a node gets a stamp, and the other nodes remember the newest stamp that they have
+// heard: their mark. A store that does not contain a mark has lost writes. Pure. Owner: the owner
+// of the ReplicaNode.
 
 #include <functional>
 #include <map>
@@ -17,6 +17,7 @@
 #include "cluster/replica/log_comparison.h"
 #include "cluster/replica/stamps/rollback_frame.h"
 #include "cluster/replica/stamps/store_history.h"
+#include "cluster/replica/stamps/vote_permits.h"
 
 namespace warren::replica {
 
@@ -26,7 +27,8 @@ struct Turn;
 /// Invariants: 1. two nodes exchange no Raft messages until each has answered the other's mark;
 /// 2. a starting node leads no queue until all disc nodes have answered, or the metadata has a
 /// leader; 3. an outdated node neither leads a queue nor votes for one until it has compared its
-/// logs with those of all disc nodes; 4. a mark is replaced only by a store that contains it.
+/// logs with those of all disc nodes; 4. a mark is replaced only by a store that contains it;
+/// 5. where a node may not vote, it helps to commit no entry.
 class RollbackGuard {
  public:
   /// A starting node waits this long for disc nodes that do not answer, before it votes on the
@@ -64,7 +66,7 @@ class RollbackGuard {
 
   StoreHistory::State state() const { return history_.state; }
   bool is_abandoned() const { return state() == StoreHistory::State::abandoned; }
-  bool may_lead_queues() const { return may_lead_queues_; }
+  bool may_lead_queues() const { return permits_.own().queues; }
   /// Whether the two nodes have answered each other's marks.
   bool has_greeted(raft::NodeId peer) const;
   /// Whether the peer says that its store is outdated.
@@ -97,6 +99,7 @@ class RollbackGuard {
   MarkVerdict judge(raft::NodeId from, const Peer& peer, const StampReport& report);
   void on_verdict(raft::NodeId from, MarkVerdict verdict);
   void on_durable(std::uint64_t count);
+  bool awaits_answer(raft::NodeId node, const Peer& peer) const;
   void report_to(raft::NodeId to, Peer& peer);
   void send(raft::NodeId to, RollbackFrame::Payload payload);
   void answer(raft::NodeId to, const LogRequest& request);
@@ -105,16 +108,17 @@ class RollbackGuard {
   void write_history();
   void update_permits();
   void permit(bool metadata, bool queues);
+  void announce_permits();
   void wake_sole_voters();
   void compare_logs();
+  void vote_on_metadata();
   void finish_comparison();
   void report_contradiction();
 
   ReplicaNode& node_;
   const Links links_;
   const std::uint64_t run_;
-  /// The options of all cores of the metadata and of the queues. One flag in each stops all votes.
-  std::shared_ptr<raft::Options> metadata_options_, queue_options_;
+  VotePermits permits_;
   StoreHistory history_;
   Stamp durable_;
   std::vector<raft::NodeId> disc_nodes_;
@@ -131,7 +135,6 @@ class RollbackGuard {
   } unwritten_;
   bool is_enabled_{false};
   bool had_history_{false};  ///< at the start
-  bool may_lead_queues_{true}, may_lead_metadata_{true};
   bool is_compared_{false};  ///< the metadata if the store is outdated, everything if abandoned
   bool stops_waiting_{false};
 };

@@ -158,7 +158,8 @@ void MemberChanges::reconcile() {
   if (group == nullptr || !group->leads() || cluster_.state().taking_over) return;
   const auto look = [&](raft::NodeId node) {
     membership::Reachability now = reachability_of(node_, node);
-    now.caught_up = membership::caught_up(*group->replica().core(kMetadataGroup), node);
+    const raft::Core& core = *group->replica().core(kMetadataGroup);
+    now.caught_up = membership::caught_up(core, node) && !core.abstains(node);
     return now;
   };
   const auto is_lost = [&](raft::NodeId node) {

@@ -2,8 +2,10 @@
 
 import json
 import shutil
+import time
 
 from harness import case, check, eq, until
+from test_witness import await_record, join_witness
 from traffic import PERSISTENT
 
 QUORUM = {"x-queue-type": "quorum"}
@@ -147,6 +149,32 @@ def test_a_restored_node_that_started_alone_yields_when_it_meets_its_partner(bed
     until(lambda: identity(bed["n1"]) != former, "the restored node joins as a new member", 90)
     eq(bed.drain("n2", "q"), [str(i) for i in range(20)])
     until(lambda: "the former store is kept in" in said_by(bed["n1"]), "its store is kept")
+
+
+@case(joined=False, weight=25, oracle=False)
+def test_a_restored_node_that_waits_for_the_witness_does_not_stop_its_partner(bed):
+    bed.join("n2", "n1")
+    join_witness(bed)
+    bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
+    await_two_discs(bed, "n1")
+    put_back = copied(bed, "n2")
+    await_record(bed, "n1")
+    await_two_discs(bed, "n1")
+    publish(bed.channel("n1", confirm=True), range(10))
+    bed["n2"].kill()
+    publish(bed.channel("n1", confirm=True), range(10, 20))
+    bed["n3"].kill()
+    put_back()
+    bed.start("n2")
+    until(lambda: "it waits for" in said_by(bed["n2"]), "the restored node waits for the witness")
+    channel = bed.channel("n1", confirm=True)
+    for number in range(20, 50):  # A vote for the restored node would stop the queue in this time.
+        publish(channel, [number])
+        time.sleep(0.1)
+    bed.start("n3", wait=False)
+    await_record(bed, "n1")
+    await_two_discs(bed, "n1")
+    eq(bed.drain("n2", "q"), [str(i) for i in range(50)])
 
 
 def publish(channel, numbers):

@@ -28,7 +28,8 @@ void put_rollback_payload(ByteWriter& out, const StampReport& report) {
        {report.to_run, report.stamp.run, report.stamp.count, report.mark.run, report.mark.count})
     out.u64(number);
   out.u8(static_cast<std::uint8_t>(report.verdict));
-  for (const bool fact : {report.wants_answer, report.has_leader, report.mark_is_fresh})
+  for (const bool fact : {report.wants_answer, report.has_leader, report.mark_is_fresh,
+                          report.abstains_on_metadata, report.abstains_on_queues})
     out.u8(fact ? 1 : 0);
 }
 
@@ -48,6 +49,7 @@ void put_rollback_payload(ByteWriter& out, const LogPage& page) {
     out.u64(log.config_index);
     out.str32(raft::encode_config(log.config));
     out.u8(log.leads ? 1 : 0);
+    out.u64(log.term);
   }
 }
 
@@ -55,7 +57,8 @@ StampReport take_stamp_report(ByteReader& in) {
   StampReport report{in.u64(), {in.u64(), in.u64()}, {in.u64(), in.u64()}};
   report.verdict = static_cast<MarkVerdict>(in.u8());
   if (report.verdict > MarkVerdict::abandoned) in.fail();
-  for (bool* fact : {&report.wants_answer, &report.has_leader, &report.mark_is_fresh})
+  for (bool* fact : {&report.wants_answer, &report.has_leader, &report.mark_is_fresh,
+                     &report.abstains_on_metadata, &report.abstains_on_queues})
     *fact = in.u8() != 0;
   return report;
 }
@@ -78,6 +81,8 @@ LogPage take_log_page(ByteReader& in) {
     else
       in.fail();
     log.leads = in.u8() != 0;
+    log.term = in.u64();
+    if (log.term > raft::kMaxTerm) in.fail();
   }
   return page;
 }

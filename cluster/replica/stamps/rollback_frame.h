@@ -34,6 +34,7 @@ struct StampReport {
   bool wants_answer{false};
   bool has_leader{false};     ///< The sender knows a leader of the metadata.
   bool mark_is_fresh{false};  ///< The sender has been running since it heard that stamp.
+  bool abstains_on_metadata{false}, abstains_on_queues{false};  ///< as raft::Options::abstainers
 };
 
 /// Names a copy by its group and the end of its log.
@@ -55,6 +56,7 @@ struct LogReport {
   raft::Index config_index{0};
   raft::Config config;
   bool leads{false};
+  raft::Term term{0};  ///< the copy's current term, which may have no entry yet
 };
 
 struct LogPage {

@@ -20,7 +20,8 @@ class GuardedNodes : public Nodes {
  public:
   GuardedNodes(int count, int metadata_voters) : Nodes(count) {
     lose = [this](const InFlight& frame) {
-      return down.contains(frame.from.value) || down.contains(frame.to.value);
+      return down.contains(frame.from.value) || down.contains(frame.to.value) ||
+             apart == std::set{frame.from.value, frame.to.value};
     };
     before_load = [this](Node& node) { add_guard(node); };
     for (int i = 1; i <= count; ++i) EXPECT_TRUE(start(i));
@@ -44,9 +45,13 @@ class GuardedNodes : public Nodes {
     run(500);
     const int at = leader(uid);
     ASSERT_NE(at, 0);
+    propose(at, uid, item);
+    run(1'000);
+  }
+  void propose(int at, storage::GroupUid uid, const std::string& item) {
+    ASSERT_EQ(replica(at).core(uid)->role(), raft::Role::leader);
     replica(at).propose(uid, replica(at).core(uid)->term(), {raft::Slice::of(item)},
                         [](const auto&) {});
-    run(1'000);
   }
   void take_snapshot(int i) {
     run(1'000);
@@ -66,7 +71,8 @@ class GuardedNodes : public Nodes {
   RollbackGuard& guard(int i) { return *at(i).guard; }
 
   std::set<std::uint64_t> down;
-  NodeId unlisted{};  ///< a member that the nodes which start from now on do not know
+  std::set<std::uint64_t> apart;  ///< two nodes that cannot reach each other
+  NodeId unlisted{};              ///< a member that the nodes which start from now on do not know
   bool has_flag{true};
 
  private:
@@ -112,8 +118,7 @@ TEST(RollbackGuardTest, ARollbackAtOnceAfterTheFirstWriteIsFound) {
   GuardedNodes nodes(2, 2);
   nodes.found_with(7, 1);
   nodes.take_snapshot(1);
-  nodes.replica(1).propose(7, nodes.replica(1).core(7)->term(), {raft::Slice::of("confirmed")},
-                           [](const auto&) {});
+  nodes.propose(1, 7, "confirmed");
   nodes.settle();  // No time passes.
   nodes.restore(1);
   nodes.run(3'000);
@@ -164,6 +169,137 @@ TEST(RollbackGuardTest, ARestoredVoterDoesNotElectALaggingCopyWhileTheNewestIsDo
   nodes.down.clear();
   nodes.run(5'000);
   for (int i = 1; i <= 3; ++i) EXPECT_EQ(nodes.machine(i, 7).items, (Items{"on all", "on two"}));
+}
+
+/// Runs for a queue and for the metadata. Node 1 leads at first, and node 2 is restored.
+class DeposedLeaderTest : public ::testing::TestWithParam<storage::GroupUid> {
+ protected:
+  DeposedLeaderTest() {
+    nodes.found_with(7, 3);
+    nodes.put(uid, "on all");
+    nodes.take_snapshot(2);
+  }
+
+  /// Node 1 hears nothing of its successor, and the time is too short for it to give up.
+  void elect_successor() {
+    nodes.down = {1};
+    for (const int node : {2, 3}) nodes.replica(node).on_peer_down(NodeId(1));
+    const auto leads = [this](int node) { return nodes.replica(node).core(uid)->effective(); };
+    for (int step = 0; step < 10 && !leads(2) && !leads(3); ++step) nodes.run(20);
+    nodes.propose(leads(2) ? 2 : 3, uid, "newer");
+    nodes.run(20);
+  }
+  /// Node 1 learns of a write that the snapshot lacks.
+  void write_after_snapshot() { nodes.put(uid == 7 ? kMetadataGroup : 7, "elsewhere"); }
+  void expect_that_only_the_successor_has_committed() {
+    nodes.propose(1, uid, "stale");
+    nodes.run(400);
+    EXPECT_EQ(nodes.machine(1, uid).items, Items{"on all"});
+    nodes.down.clear();
+    nodes.apart.clear();
+    nodes.run(5'000);
+    for (int i = 1; i <= 3; ++i) EXPECT_EQ(nodes.machine(i, uid).items, (Items{"on all", "newer"}));
+  }
+
+  const storage::GroupUid uid{GetParam()};
+  GuardedNodes nodes{3, 3};
+};
+
+INSTANTIATE_TEST_SUITE_P(Groups, DeposedLeaderTest, ::testing::Values(7, kMetadataGroup),
+                         [](const auto& test) { return test.param == 7 ? "queue" : "metadata"; });
+
+TEST_P(DeposedLeaderTest, CommitsNothingWithANodeThatKnowsItIsOutdated) {
+  write_after_snapshot();
+  elect_successor();
+  nodes.down = {3};
+  nodes.restore(2);
+  nodes.run(120);
+  ASSERT_EQ(nodes.guard(2).state(), StoreState::outdated);
+  expect_that_only_the_successor_has_committed();
+}
+
+TEST_P(DeposedLeaderTest, CommitsNothingWithANodeThatStillWaitsForTheMarkOfAnother) {
+  elect_successor();
+  nodes.down = {3};
+  nodes.restore(2);
+  nodes.run(120);
+  ASSERT_TRUE(nodes.guard(2).has_greeted(NodeId(1)));
+  ASSERT_EQ(nodes.guard(2).state(), StoreState::sound);
+  expect_that_only_the_successor_has_committed();
+}
+
+TEST_P(DeposedLeaderTest, IsRefusedByANodeThatHasComparedItsLogs) {
+  write_after_snapshot();
+  elect_successor();
+  const raft::Term term = nodes.replica(3).core(uid)->term();
+  nodes.down.clear();
+  nodes.apart = {1, 3};
+  ASSERT_TRUE(nodes.start(3));  // It no longer leads, so no append of it shows the term.
+  nodes.restore(2);
+  while (nodes.guard(2).once_outdated().empty() || !nodes.guard(2).may_lead_queues()) nodes.run(20);
+  EXPECT_GE(nodes.replica(2).core(uid)->term(), term);
+  nodes.run(5'000);
+  for (int i = 2; i <= 3; ++i) EXPECT_EQ(nodes.machine(i, uid).items, (Items{"on all", "newer"}));
+}
+
+class DeposedMetadataLeaderTest : public DeposedLeaderTest {};
+INSTANTIATE_TEST_SUITE_P(Groups, DeposedMetadataLeaderTest, ::testing::Values(kMetadataGroup));
+
+TEST_P(DeposedMetadataLeaderTest, GoesOnInANewTermSoThatTheReturningSuccessorSeesTheConflict) {
+  write_after_snapshot();
+  elect_successor();
+  nodes.down = {3};
+  nodes.restore(2);
+  nodes.propose(1, uid, "stale");
+  nodes.run(5'000);
+  ASSERT_NE(nodes.leader(uid), 0);
+  nodes.down.clear();
+  nodes.run(5'000);
+  EXPECT_TRUE(nodes.replica(3).lost_entries().contains(NodeId(3)));
+}
+
+TEST(RollbackGuardTest, ARestoredNodeCastsNoSecondVoteInATermThatHasNoEntryYet) {
+  GuardedNodes nodes(3, 3);
+  nodes.found_with(7, 3);
+  nodes.take_snapshot(2);
+  nodes.put(kMetadataGroup, "a later write");
+  const raft::Term term = nodes.replica(3).core(7)->term() + 1;
+  // Node 3 enters a later term, and the others hear nothing more of that group.
+  Frame frame;
+  frame.head = {5, NodeId(1), NodeId(3), nodes.replica(3).peers().incarnation(NodeId(1))};
+  frame.messages.push_back({7, {NodeId(1), NodeId(3), term, raft::Vote{0, 0, true}}});
+  nodes.replica(3).on_frame(NodeId(1),
+                            std::make_shared<const std::string>(encode_frame(frame).flat()));
+  ASSERT_EQ(nodes.replica(3).core(7)->term(), term);
+  nodes.lose = [](const Nodes::InFlight& sent) { return !is_rollback_frame(*sent.frame); };
+  nodes.restore(2);
+  nodes.run(300);
+  ASSERT_TRUE(nodes.guard(2).may_lead_queues());
+  ASSERT_TRUE(nodes.start(2));
+  EXPECT_EQ(nodes.replica(2).core(7)->term(), term);
+  EXPECT_EQ(nodes.replica(2).core(7)->vote(), raft::kForgottenVote);
+}
+
+TEST(RollbackGuardTest, AWaitingNodeIsRefilledButKeepsNoLeaderInOffice) {
+  GuardedNodes nodes(5, 5);
+  nodes.found_with(7, 5);
+  nodes.take_snapshot(2);
+  nodes.put(7, "on all");
+  nodes.down = {5};
+  nodes.restore(2);
+  nodes.put(7, "with a majority of the others");
+  const Items committed{"on all", "with a majority of the others"};
+  ASSERT_EQ(nodes.guard(2).state(), StoreState::outdated);
+  EXPECT_EQ(nodes.machine(2, 7).items, committed);
+  EXPECT_TRUE(nodes.replica(1).core(7)->abstains(NodeId(2)));
+  nodes.down = {4, 5};
+  nodes.propose(1, 7, "with the outdated node");
+  nodes.run(3'000);
+  EXPECT_EQ(nodes.machine(1, 7).items, committed);
+  EXPECT_EQ(nodes.leader(7), 0);
+  nodes.down.clear();
+  nodes.run(3'000);
+  for (int i = 1; i <= 5; ++i) EXPECT_FALSE(nodes.replica(i).core(7)->abstains(NodeId(2)));
 }
 
 TEST(RollbackGuardTest, AnOperatorCanEndTheWaitForALostNode) {
@@ -251,7 +387,7 @@ TEST(RollbackGuardTest, ThePartnerYieldsToNewMessagesAndKeepsItsLog) {
 }
 
 TEST(RollbackGuardTest, ATruncatedFrameIsRefused) {
-  const LogReport log{{7, {2, 9}}, 1, raft::make_config({NodeId(1)}), true};
+  const LogReport log{{7, {2, 9}}, 1, raft::make_config({NodeId(1)}), true, 3};
   for (const RollbackFrame::Payload& payload :
        {RollbackFrame::Payload(StampReport{}), RollbackFrame::Payload(LogPage{1, 7, {log}}),
         RollbackFrame::Payload(LogRequest{1, 0, {log.copy}})}) {
