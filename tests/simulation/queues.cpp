@@ -221,17 +221,17 @@ bool Queues::drops(QueueUid uid) const {
 }
 
 bool Queues::may_be_lone(QueueUid uid) const {
-  bool lone = false;
+  bool classic = true, lone = false;
   for (const auto& change : list_)
     for (const auto& command : change->commands) {
       if (const auto* declare = std::get_if<metadata::DeclareQueue>(&command); declare != nullptr && declare->def.uid == uid) {
-        if (declare->def.type != metadata::QueueType::classic) return false;
+        classic = declare->def.type == metadata::QueueType::classic;  // A refused declaration leaves its uid to the next.
         lone = declare->def.replicas.size() < 2;
       }
       const auto* copies = std::get_if<metadata::ChangeReplica>(&command);
       lone |= copies != nullptr && copies->uid == uid && copies->what == metadata::ChangeReplica::What::remove;
     }
-  return lone || forced_boots_ != nullptr;
+  return classic && (lone || forced_boots_ != nullptr);
 }
 
 Queues::~Queues() {
@@ -381,6 +381,7 @@ void Queues::change_queues() {
     def.name = "passing";
     if (witness_) Witness::place(def);
     let_expire(def);
+    world_.trace("q{} is declared with {} copies{}", def.uid, def.copies, def.type == metadata::QueueType::classic ? ", classic" : "");
     truths_[passing_] = std::make_shared<QueueTruth>(world_, def, false);
     commands.emplace_back(metadata::DeclareQueue{std::move(def)});
   }
