@@ -131,8 +131,8 @@ void StreamLane::end_round() {
   progress_.error.clear();
   if (round_.is_complete) progress_.checked_at = round_.began_at;
   const bool is_settled = round_.is_complete && progress_.outgoing == 0;
-  has_ended_ |=
-      yields_ && (is_settled || (now - opened_at_ > kStreamTurnMs && !echo_missing_since_));
+  const bool must_stay = echo_missing_since_ || merge_.has_early_echoes();
+  has_ended_ |= yields_ && (is_settled || (now - opened_at_ > kStreamTurnMs && !must_stay));
   // A message whose echo is not awaited would get another offset here, and could be sent again.
   has_ended_ |= context_.stopping && round_.publications.empty() && !merge_.awaits_echo();
   is_waiting_ = false;

@@ -95,6 +95,22 @@ bool StreamMerge::is_echo(std::string_view data) const {
   return got.body() == sent.body() && got.routing_key() == sent.routing_key();
 }
 
+/// Only a message with a client's id can be passed.
+const Outgoing* StreamMerge::find_early_echo(std::string_view data) {
+  if (!awaits_echo() || outgoing_.front().reference.empty()) return nullptr;
+  return early_.find(outgoing_, data, [this](const Outgoing& message) { return is_sent(message); });
+}
+
+/// Outgoing messages are settled in order, so an early echo settles its message only now.
+void StreamMerge::settle_early_echoes() {
+  FollowStep step{FollowStep::Kind::copy};
+  for (; !outgoing_.empty() && early_.has(outgoing_.front()); outgoing_.pop_front()) {
+    step.number += outgoing_.front().count;
+    early_.forget(outgoing_.front());
+  }
+  if (step.number != 0) add_step(step);
+}
+
 bool StreamMerge::contradicts(const OldChunk& chunk) const {
   const broker::FollowState& state = stream_.state;
   return dialect_ != StreamDialect::amqp && chunk.first < state.old_next &&
@@ -121,7 +137,9 @@ void StreamMerge::add_chunk(const OldChunk& chunk) {
 void StreamMerge::add_message(Run& run, std::string_view data, const FollowStep& place) {
   constexpr std::size_t kRunBytesMax = 1 << 20;
   Run::Kind kind = dialect_ == StreamDialect::amqp ? Run::Kind::records : Run::Kind::entries;
-  const Outgoing* original = is_echo(data) ? &outgoing_.front() : nullptr;
+  const bool settles = is_echo(data);
+  const Outgoing* original = settles ? &outgoing_.front() : find_early_echo(data);
+  const bool is_early = original != nullptr && !settles;
   if (original != nullptr && !stream_.state.own.empty()) {
     kind = Run::Kind::own;
     data = {};
@@ -129,22 +147,29 @@ void StreamMerge::add_message(Run& run, std::string_view data, const FollowStep&
     kind = Run::Kind::records;
     data = original->record;
   }
-  if (kind != run.kind || (original != nullptr) != (run.step.number != 0) ||
+  if (kind != run.kind || settles != (run.step.number != 0) || is_early ||
       run.data.size() + data.size() > kRunBytesMax || run.entries == broker::kPackEntriesMax)
     end_run(run);
   if (run.entries == 0) run = {kind, {.old_first = place.old_first, .ms = place.ms}};
   ++run.entries;
   run.step.count += place.count;
   run.data.append(data);
-  if (original == nullptr) return;
+  if (is_early) {
+    run.passed = original->number - stream_.state.first_outgoing;
+    return end_run(run);
+  }
+  if (!settles) return;
   run.step.number += original->count;
   outgoing_.pop_front();
+  if (outgoing_.empty() || !early_.has(outgoing_.front())) return;
+  end_run(run);
+  settle_early_echoes();
 }
 
 void StreamMerge::end_run(Run& run) {
   if (run.entries == 0) return;
   FollowStep& step = run.step;
-  step.here_first = run.kind == Run::Kind::own ? stream_.state.own.front().first
+  step.here_first = run.kind == Run::Kind::own ? stream_.state.own.front().first + run.passed
                                                : std::max(stream_.next, step.old_first);
   if (run.kind == Run::Kind::entries)
     run.data =
@@ -155,19 +180,20 @@ void StreamMerge::end_run(Run& run) {
   run = {};
 }
 
-/// is_sent() takes an id of the second reference as proof for all earlier messages. Such an id must
-/// not follow a client's id in one batch, because the client may use its id on the old broker
-/// first.
+/// An id of the second reference makes all earlier messages look sent, so it never follows a
+/// client's id in one batch. The old stream drops that message if the client has just used the id.
 std::vector<Publication> StreamMerge::make_batch(bool only_spent) {
   std::vector<Publication> publications;
   FollowStep step{FollowStep::Kind::offer};
   bool has_client_id = false;
   for (const Outgoing& message : outgoing_) {
+    if (early_.has(message)) continue;
     const bool is_spent = has_spent_id(message);
     if (is_sent(message) || (is_spent ? has_client_id : only_spent)) break;
     has_client_id |= !is_spent && !message.reference.empty();
     publications.push_back(is_spent ? publication_of(message, second_reference_, message.number)
                                     : first_publication(message));
+    early_.note_batch(message);
     if (dialect_ == StreamDialect::amqp) step.number = message.number + message.count;
     if (is_spent ||
         (dialect_ == StreamDialect::amqp && message.number < stream_.state.offered_below))
@@ -179,6 +205,8 @@ std::vector<Publication> StreamMerge::make_batch(bool only_spent) {
 
 /// The message becomes part of the stream without a position in the old one.
 void StreamMerge::keep_without_echo(const Outgoing& message) {
+  // Its echo may have been copied as another publisher's message. A spent id was counted when sent.
+  if (!has_spent_id(message)) add_step({.kind = FollowStep::Kind::offer, .count = message.count});
   FollowStep step{FollowStep::Kind::copy, message.count};
   if (!stream_.state.own.empty()) return add_step(step);
   std::string records = message.record;
@@ -195,9 +223,11 @@ void StreamMerge::keep_without_echo(const Outgoing& message) {
 /// A publisher may have used the same ids on both brokers. If the second echo is missing too, the
 /// old stream has dropped it or was replaced, and a third attempt would not help.
 std::vector<Publication> StreamMerge::offer_again() {
-  for (; !outgoing_.empty() && has_id(ids_, second_reference_, outgoing_.front().number);
-       outgoing_.pop_front())
+  while (!outgoing_.empty() && has_id(ids_, second_reference_, outgoing_.front().number)) {
     keep_without_echo(outgoing_.front());
+    outgoing_.pop_front();
+    settle_early_echoes();
+  }
   for (const auto& [reference, id] : ids_) spent_ids_[reference] = id;
   return make_batch(true);
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "node/migration/streams/early_echoes.h"
 #include "node/migration/streams/old_stream.h"
 #include "node/migration/streams/outgoing.h"
 
@@ -35,6 +36,8 @@ class StreamMerge {
   void add_chunk(const OldChunk& chunk);
 
   bool awaits_echo() const { return !outgoing_.empty() && is_sent(outgoing_.front()); }
+  /// Whether a successor of this object would send messages again whose echo has come.
+  bool has_early_echoes() const { return !early_.empty(); }
   /// The messages to send when the next request is answered. They point into this object.
   std::vector<Publication> offer() { return make_batch(false); }
   /// The same for messages whose echo has not come. The old stream's present ids count as spent
@@ -48,12 +51,15 @@ class StreamMerge {
     broker::FollowStep step{};
     std::string data{};
     std::uint16_t entries{0};
+    std::uint64_t passed{0};  ///< the outgoing messages before an early echo
   };
 
   Publication first_publication(const Outgoing& message) const;
   bool has_spent_id(const Outgoing& message) const;
   bool is_sent(const Outgoing& message) const;
   bool is_echo(std::string_view data) const;
+  const Outgoing* find_early_echo(std::string_view data);
+  void settle_early_echoes();
   void add_message(Run& run, std::string_view data, const broker::FollowStep& place);
   void end_run(Run& run);
   std::vector<Publication> make_batch(bool only_spent);
@@ -67,6 +73,7 @@ class StreamMerge {
   std::deque<Outgoing> outgoing_;
   NamedNumbers ids_;
   NamedNumbers& spent_ids_;
+  EarlyEchoes early_;
 };
 
 }  // namespace warren::migration

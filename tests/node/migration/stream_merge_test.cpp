@@ -18,7 +18,7 @@ TEST(StreamMergeTest, AnEntryThatWasSentTwiceWithoutAnEchoIsAppendedHere) {
   answer.state.old_next = answer.next = 8;
   answer.waiting = 1;
   answer.outgoing = {{1, pack}};
-  NamedNumbers spent;
+  NamedNumbers spent{{"r", 1}};
   StreamMerge merge("s", "r", StreamDialect::current, spent);
   (void)merge.take_request(true);
   merge.on_answer(answer);
@@ -36,14 +36,23 @@ TEST(StreamMergeTest, AnEntryThatWasSentTwiceWithoutAnEchoIsAppendedHere) {
 /// Each is the name of a publisher and an id.
 using Ids = std::vector<std::pair<std::string, std::uint64_t>>;
 
-/// The outbox holds one message for each id. The old stream has the id 20 of the publisher "twice".
-StreamMerge merge_of(const Ids& published, NamedNumbers& spent) {
+std::string entry_of(std::uint64_t number) {
+  return std::string("\0\0\0\1", 4) + static_cast<char>('0' + number);
+}
+
+/// There is one outgoing message for each id. The old stream has the id 20 of the publisher
+/// "twice".
+StreamMerge merge_of(const Ids& published, NamedNumbers& spent, bool are_own = false) {
   broker::FollowAnswer answer;
   answer.state.follows = true;
+  if (are_own) answer.state.own = {{1, answer.next = 1 + published.size()}};
   for (const auto& [reference, id] : published) {
-    const broker::PublishedEntry entry{.id = id, .bytes = {"\0\0\0\1x", 5}};
+    const std::uint64_t number = answer.outgoing.size() + 1;
+    const std::string bytes = entry_of(number);
+    const broker::PublishedEntry entry{.id = id, .bytes = bytes};
+    answer.waiting += are_own ? 0 : 1;
     answer.outgoing.push_back(
-        {++answer.waiting, std::string(broker::make_pack(reference, {&entry, 1}, 99)->bytes())});
+        {number, std::string(broker::make_pack(reference, {&entry, 1}, 99)->bytes())});
   }
   StreamMerge merge("s", "r", StreamDialect::current, spent);
   (void)merge.take_request(true);
@@ -73,6 +82,37 @@ TEST(StreamMergeTest, ASecondAttemptNeverFollowsAnIdThatAClientMayStillUse) {
   NamedNumbers spent{{"twice", 20}};
   StreamMerge merge = merge_of({{"twice", 7}, {"other", 1}, {"twice", 8}}, spent);
   EXPECT_EQ(ids_of(merge.offer()), (Ids{{"r.again", 1}, {"other", 1}}));
+}
+
+TEST(StreamMergeTest, AMessageThatIsKeptAfterItsFirstAttemptIsCountedAsAPossibleDuplicate) {
+  NamedNumbers spent{{"twice", 20}};
+  StreamMerge merge = merge_of({{"", 0}, {"twice", 7}}, spent);
+  EXPECT_EQ(ids_of(merge.offer()), (Ids{{"r", 1}, {"r.again", 2}}));
+  merge.note_ids({{"twice", 20}, {"r", 1}, {"r.again", 2}});
+  EXPECT_TRUE(merge.offer_again().empty());
+  EXPECT_EQ(merge.stream().state.duplicates, 2U);
+}
+
+/// The parameter tells whether the messages are in this stream already, as after a finished
+/// migration.
+class DroppedMessageTest : public ::testing::TestWithParam<bool> {};
+INSTANTIATE_TEST_SUITE_P(StreamMerge, DroppedMessageTest, ::testing::Bool());
+
+TEST_P(DroppedMessageTest, OnlyThatMessageIsSentAgainAndEachIsHereOnce) {
+  NamedNumbers spent;
+  StreamMerge merge = merge_of({{"twice", 21}, {"", 0}, {"twice", 23}}, spent, GetParam());
+  EXPECT_EQ(merge.offer().size(), 3U);
+  merge.note_ids({{"twice", 23}, {"r", 2}});
+  merge.add_chunk({1, 3, 100, entry_of(9) + entry_of(2) + entry_of(3)});
+  EXPECT_TRUE(merge.has_early_echoes());
+  EXPECT_EQ(ids_of(merge.offer_again()), (Ids{{"r.again", 1}}));
+  merge.note_ids({{"twice", 23}, {"r", 2}, {"r.again", 1}});
+  merge.add_chunk({4, 1, 101, entry_of(1)});
+
+  EXPECT_FALSE(merge.has_early_echoes());
+  EXPECT_EQ(merge.stream().state.first_outgoing, 4U);
+  EXPECT_EQ(merge.stream().next, 5U);
+  EXPECT_EQ(merge.stream().state.old_next, 5U);
 }
 
 TEST(StreamMergeTest, TheIdsOfAReplacedStreamAreUsedAgain) {

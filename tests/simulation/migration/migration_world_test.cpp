@@ -270,5 +270,10 @@ TEST(MigrationSimulation, AStreamReturnsInTimeAlthoughAPublisherHasUsedItsIdsTwi
   run_seed(431'656'203, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
 }
 
+/// The named publisher changes over, and uses ids of a batch that is on its way to the old stream.
+TEST(MigrationSimulation, MessagesBehindOneThatTheOldStreamDropsAreNotSentAgain) {
+  run_seed(145'157'034, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
+}
+
 }  // namespace
 }  // namespace warren::simulation::sites
