@@ -103,7 +103,7 @@ void Core::reject_append(const Message& m, const Append& append) {
 void Core::acknowledge(NodeId to, Index match, const Echo& echo) {
   AppendReply reply;
   reply.ok = true;
-  // A learner's answer commits nothing, and a confirm may wait for it.
+  // A confirm may wait for a learner. Any leader that it has elected since holds its promotion, and so these entries.
   const bool withholds = abstains(options_->self) && config_at(match).second->is_voter(options_->self);
   reply.match = withholds ? std::min(match, hard_.commit) : match;
   reply.commit = hard_.commit;

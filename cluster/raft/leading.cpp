@@ -235,7 +235,8 @@ void Core::on_append_reply(const Message& m, const AppendReply& reply) {
     if (ahead && progress.lost() == 0) progress = Progress(log_.last_index() + 1);
     return refuse(Refusal::impossible_index);
   }
-  progress.confirmed(reply.echo.round, reply.echo.sent_ms, reply.commit);
+  const Echo proof = abstains(m.from) ? Echo{} : reply.echo;
+  progress.confirmed(proof.round, proof.sent_ms, reply.commit);
   if (reply.ok) {
     bool behind_log = progress.state() == Progress::State::snapshot;
     bool news = progress.accepted(reply.match, lead().round);
@@ -403,7 +404,7 @@ void Core::answer_reads() {
     return read.round != 0 && has_quorum(config(), [&](NodeId node) {
              if (node == options_->self) return true;
              auto found = lead().progress.find(node);
-             return found != lead().progress.end() && found->second.round() >= read.round && !abstains(node);
+             return found != lead().progress.end() && found->second.round() >= read.round;
            });
   };
   std::erase_if(lead().reads, [&](const PendingRead& read) {

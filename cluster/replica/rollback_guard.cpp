@@ -18,7 +18,7 @@ constexpr Millis kWriteMarksMs = 500;  // Marks also travel with every other syn
 /// A node that must yield takes no entries for this long, so that it can set its store aside
 /// before a leader shortens its logs.
 constexpr Millis kYieldIsolationMs = 5'000;
-/// The terms that a node skips when it cannot ask all nodes for theirs.
+/// The terms of the metadata that a node skips while it still waits for another node.
 constexpr raft::Term kSkippedTerms = 10'000;
 constexpr storage::GroupUid kAllWoken = ~storage::GroupUid{0};
 

@@ -140,7 +140,8 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
           const raft::Progress* progress = core.progress(node);
           return membership::Reachability{
               group.answers(node),
-              node == group.self() || (progress != nullptr && progress->match() >= open.wanted)};
+              node == group.self() || (progress != nullptr && progress->match() >= open.wanted &&
+                                       !core.abstains(node))};
         });
   }
 

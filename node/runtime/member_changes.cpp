@@ -159,7 +159,8 @@ void MemberChanges::reconcile() {
   const auto look = [&](raft::NodeId node) {
     membership::Reachability now = reachability_of(node_, node);
     const raft::Core& core = *group->replica().core(kMetadataGroup);
-    now.caught_up = membership::caught_up(core, node) && !core.abstains(node);
+    now.connected = now.connected && !core.abstains(node);
+    now.caught_up = membership::caught_up(core, node);
     return now;
   };
   const auto is_lost = [&](raft::NodeId node) {

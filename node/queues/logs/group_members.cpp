@@ -201,9 +201,9 @@ bool GroupMembers::is_settled(QueueUid uid) {
                      def->has_copy(links_.self.value) && def->replicas.size() <= 2 &&
                      core->config().voters == std::vector{links_.self} && !rests;
   const membership::Look look = [&](raft::NodeId node) {
-    // A vote for a node that abstains could cost the group its majority.
-    return membership::Reachability{links_.connected(node),
-                                    membership::caught_up(*core, node) && !core->abstains(node),
+    // A node that abstains adds nothing to a majority, so it is treated like a node that is down.
+    return membership::Reachability{links_.connected(node) && !core->abstains(node),
+                                    membership::caught_up(*core, node),
                                     links_.rests && links_.rests(node)};
   };
   auto step = witnessed ? std::nullopt : step_to_one_vote(*def, core->config(), links_.self, look);
