@@ -36,7 +36,7 @@ std::size_t to_hand_over(const App& app) {
   const membership::Look look = [&](raft::NodeId node) {
     const auto* member = app.broker().catalogue().find_member(node.value);
     return membership::Reachability{
-        group.answers(node), false,
+        group.answers(node) && !group.guard().is_outdated(node), false,
         app.maintenance().rests(node) || member == nullptr || member->ram};
   };
   const auto stays = [&](raft::NodeId node) { return look(node).connected && !look(node).rests; };

@@ -66,10 +66,10 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
     const auto next = copies_.upper_bound(behind);
     return next == copies_.end() ? 0 : next->first;
   };
-  witness_ = std::make_unique<WitnessFailover>(WitnessFailover::Links{
-      replica, *owner_, links_.clock, links_.log, links_.self, links_.incarnation,
-      confirms.patience_ms, links_.connected, links_.rests, proposed, skip, next_copy, copies,
-      links_.turns.want});
+  witness_ = std::make_unique<WitnessFailover>(
+      WitnessFailover::Links{replica, *owner_, links_.clock, links_.log, links_.self,
+                             links_.incarnation, confirms.patience_ms, links_.connected,
+                             links_.rests, proposed, skip, next_copy, copies, links_.turns.want});
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
       replica, *owner_, links_.self, links_.connected, links_.rests, links_.plan, proposed, skip,
       [this](metadata::QueueUid uid) {
@@ -472,13 +472,15 @@ bool QueueGroups::all_proposed(metadata::QueueUid uid) {
 
 std::size_t QueueGroups::votes_to_give() const {
   if (replica_ == nullptr || !links_.rests) return 0;
-  const auto look = [this](raft::NodeId node) {
-    return membership::Reachability{node == links_.self || links_.connected(node), false,
-                                    links_.rests(node)};
-  };
   return static_cast<std::size_t>(
       std::count_if(copies_.begin(), copies_.end(), [&](const auto& copy) {
         const raft::Core* core = replica_->core(copy.first);
+        const auto look = [this, core](raft::NodeId node) {
+          const bool abstains = core->abstains(node) && core->config().is_voter(node);
+          return membership::Reachability{
+              node == links_.self || (links_.connected(node) && !abstains), false,
+              links_.rests(node)};
+        };
         return core != nullptr && (membership::has_to_give(core->config(), core->config_pending(),
                                                            links_.self, look) ||
                                    members_->awaits_next_voter(copy.first));
