@@ -95,9 +95,8 @@ bool StreamMerge::is_echo(std::string_view data) const {
   return got.body() == sent.body() && got.routing_key() == sent.routing_key();
 }
 
-/// Only a message with a client's id can be passed.
 const Outgoing* StreamMerge::find_early_echo(std::string_view data) {
-  if (!awaits_echo() || outgoing_.front().reference.empty()) return nullptr;
+  if (!awaits_echo()) return nullptr;
   return early_.find(outgoing_, data, [this](const Outgoing& message) { return is_sent(message); });
 }
 
@@ -193,7 +192,7 @@ std::vector<Publication> StreamMerge::make_batch(bool only_spent) {
     has_client_id |= !is_spent && !message.reference.empty();
     publications.push_back(is_spent ? publication_of(message, second_reference_, message.number)
                                     : first_publication(message));
-    early_.note_batch(message);
+    if (has_client_id) early_.note_batch(message);
     if (dialect_ == StreamDialect::amqp) step.number = message.number + message.count;
     if (is_spent ||
         (dialect_ == StreamDialect::amqp && message.number < stream_.state.offered_below))
@@ -205,8 +204,8 @@ std::vector<Publication> StreamMerge::make_batch(bool only_spent) {
 
 /// The message becomes part of the stream without a position in the old one.
 void StreamMerge::keep_without_echo(const Outgoing& message) {
-  // Its echo may have been copied as another publisher's message. A spent id was counted when sent.
-  if (!has_spent_id(message)) add_step({.kind = FollowStep::Kind::offer, .count = message.count});
+  // Its echo may have been copied as another publisher's message.
+  add_step({.kind = FollowStep::Kind::offer, .count = message.count});
   FollowStep step{FollowStep::Kind::copy, message.count};
   if (!stream_.state.own.empty()) return add_step(step);
   std::string records = message.record;

@@ -18,7 +18,7 @@ TEST(StreamMergeTest, AnEntryThatWasSentTwiceWithoutAnEchoIsAppendedHere) {
   answer.state.old_next = answer.next = 8;
   answer.waiting = 1;
   answer.outgoing = {{1, pack}};
-  NamedNumbers spent{{"r", 1}};
+  NamedNumbers spent;
   StreamMerge merge("s", "r", StreamDialect::current, spent);
   (void)merge.take_request(true);
   merge.on_answer(answer);
@@ -26,8 +26,9 @@ TEST(StreamMergeTest, AnEntryThatWasSentTwiceWithoutAnEchoIsAppendedHere) {
 
   EXPECT_TRUE(merge.offer_again().empty());
   const broker::FollowRequest request = merge.take_request(true);
-  ASSERT_EQ(request.changes.size(), 1U);
-  EXPECT_EQ(request.changes.front().records, pack);
+  ASSERT_EQ(request.changes.size(), 2U);
+  EXPECT_EQ(request.changes.back().records, pack);
+  EXPECT_EQ(merge.stream().state.duplicates, 1U) << "its echo may have been copied unrecognised";
   EXPECT_EQ(merge.stream().state.outbox_first, 2U);
   EXPECT_EQ(merge.stream().state.old_next, 8U);
   EXPECT_EQ(merge.stream().state.differs_from, 8U);
@@ -82,15 +83,6 @@ TEST(StreamMergeTest, ASecondAttemptNeverFollowsAnIdThatAClientMayStillUse) {
   NamedNumbers spent{{"twice", 20}};
   StreamMerge merge = merge_of({{"twice", 7}, {"other", 1}, {"twice", 8}}, spent);
   EXPECT_EQ(ids_of(merge.offer()), (Ids{{"r.again", 1}, {"other", 1}}));
-}
-
-TEST(StreamMergeTest, AMessageThatIsKeptAfterItsFirstAttemptIsCountedAsAPossibleDuplicate) {
-  NamedNumbers spent{{"twice", 20}};
-  StreamMerge merge = merge_of({{"", 0}, {"twice", 7}}, spent);
-  EXPECT_EQ(ids_of(merge.offer()), (Ids{{"r", 1}, {"r.again", 2}}));
-  merge.note_ids({{"twice", 20}, {"r", 1}, {"r.again", 2}});
-  EXPECT_TRUE(merge.offer_again().empty());
-  EXPECT_EQ(merge.stream().state.duplicates, 2U);
 }
 
 /// The parameter tells whether the messages are in this stream already, as after a finished
