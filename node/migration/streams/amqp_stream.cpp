@@ -126,8 +126,9 @@ void AmqpStream::read(std::function<void(OldChunks)> done) {
     chunk_bytes_ = 0;
     reader_.flush();
     const bool has_all_wanted = last_wanted_ && last_read_ >= *last_wanted_;
-    done({std::exchange(chunks_, {}),
-          has_all_wanted || probed_at_ - delivered_at_ >= kQuietAtEndMs});
+    // Each answer proves the end only once, because the connection may have died since.
+    const bool is_quiet = std::exchange(probed_at_, 0) - delivered_at_ >= kQuietAtEndMs;
+    done({std::exchange(chunks_, {}), has_all_wanted || is_quiet});
   };
 }
 
