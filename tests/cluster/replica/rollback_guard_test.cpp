@@ -236,7 +236,8 @@ TEST_P(DeposedLeaderTest, IsRefusedByANodeThatHasComparedItsLogs) {
   nodes.apart = {1, 3};
   ASSERT_TRUE(nodes.start(3));  // It no longer leads, so no append of it shows the term.
   nodes.restore(2);
-  while (nodes.guard(2).once_outdated().empty() || !nodes.guard(2).may_lead_queues()) nodes.run(20);
+  for (int step = 0; step < 50 && !nodes.guard(2).may_lead_queues(); ++step) nodes.run(20);
+  ASSERT_TRUE(nodes.guard(2).once_outdated().contains(NodeId(2)));
   EXPECT_GE(nodes.replica(2).core(uid)->term(), term);
   nodes.run(5'000);
   for (int i = 2; i <= 3; ++i) EXPECT_EQ(nodes.machine(i, uid).items, (Items{"on all", "newer"}));
@@ -253,6 +254,7 @@ TEST_P(DeposedMetadataLeaderTest, GoesOnInANewTermSoThatTheReturningSuccessorSee
   nodes.propose(1, uid, "stale");
   nodes.run(5'000);
   ASSERT_NE(nodes.leader(uid), 0);
+  EXPECT_GT(nodes.replica(2).core(uid)->term(), nodes.replica(3).core(uid)->term());
   nodes.down.clear();
   nodes.run(5'000);
   EXPECT_TRUE(nodes.replica(3).lost_entries().contains(NodeId(3)));
