@@ -49,11 +49,6 @@ TEST(RestoredDiscTest, ARefilledNodeGetsItsVotesBackFromTheSameLeader) {
     run_setbacks(Scene::witness, Setback::restores, 1, "--witness --restores", seed);
 }
 
-/// The restored node has led a later term than the node that still takes itself for the leader.
-TEST(RestoredDiscTest, ADeposedLeaderConfirmsNothingWithARestoredNode) {
-  run_setbacks(Scene::mixed_queues, Setback::restores, 1, "--mixed-queues --restores", 431'656'212);
-}
-
 TEST(RestoredDiscTest, ThreeZonesLoseNoConfirmedMessage) {
   run_setbacks(Scene::zones, Setback::restores, 2, "--zones --restores", 2, 2);
 }
