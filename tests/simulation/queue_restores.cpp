@@ -74,6 +74,8 @@ bool Queues::Restores::is_kept_elsewhere(const Host& victim, QueueUid uid) const
   const Host* leader = all_.leader_of(uid);
   if (leader == nullptr) return false;
   const raft::Core& core = *leader->replica->core(uid);
+  // A deposed leader does not know what the victim has confirmed alone since.
+  if (core.term() < victim.replica->core(uid)->term()) return false;
   return std::ranges::any_of(all_.hosts_, [&](const auto& host) {
     const raft::Core* copy = host->up() ? host->replica->core(uid) : nullptr;
     return host.get() != &victim && copy != nullptr && def->has_copy(host->id.value) &&
