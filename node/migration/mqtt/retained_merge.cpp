@@ -51,6 +51,11 @@ metadata::ClientStateEntry retained_entry(const ObjectName& topic, const Retaine
           encoder.stored(kRetainedExchange, packet, wall_ms).record};
 }
 
+bool was_returned(const RetainedReading& reading, const RetainedCopy& copy) {
+  return std::ranges::count(reading.returned_payloads,
+                            broker::routing::stable_hash(copy.payload)) != 0;
+}
+
 /// The old nodes that have not been seen to hold the message that was returned to the old broker.
 std::vector<std::string> nodes_lacking(const Context& context, const ObjectName& topic,
                                        const json::object& mark, const RetainedReading& reading) {
@@ -63,18 +68,20 @@ std::vector<std::string> nodes_lacking(const Context& context, const ObjectName&
     const auto answer = reading.copies.find(node);
     if (answer == reading.copies.end()) return false;
     const std::uint64_t digest = digest_of(answer->second);
-    const bool was_replaced =
-        digest != 0 && digests.contains(node) && digest != number_in(digests, node);
+    const bool was_replaced = digest != 0 && digests.contains(node) &&
+                              digest != number_in(digests, node) &&
+                              !was_returned(reading, answer->second);
     return was_replaced || answer->second.payload == payload;
   });
   return nodes;
 }
 
-/// Whether the node has stored the returned message late, which is no change by a client.
+/// Whether the node has stored a returned message late, which is no change by a client.
 bool has_caught_up(const Context& context, const ObjectName& topic, const json::object& mark,
-                   const std::string& node, const RetainedCopy& copy) {
+                   const RetainedReading& reading, const std::string& node) {
+  const RetainedCopy& copy = reading.copies.at(node);
   return std::ranges::count(texts_in(mark, "lacking"), node) != 0 &&
-         copy.payload == retained_here(context, topic).payload;
+         (was_returned(reading, copy) || copy.payload == retained_here(context, topic).payload);
 }
 
 }  // namespace
@@ -122,7 +129,7 @@ RetainedDecision merge_retained(const Context& context, const ObjectName& topic,
     const std::uint64_t digest = digest_of(copy);
     const bool changed = (mark.empty() || digests.contains(node)) &&
                          digest != number_in(digests, node) &&
-                         !has_caught_up(context, topic, mark, node, copy);
+                         !has_caught_up(context, topic, mark, reading, node);
     is_on_old |= digest != 0;
     if (digest == 0 && (reading.returned ? revision != 0 : changed && !trusts_absence)) {
       decision.is_missing = true;

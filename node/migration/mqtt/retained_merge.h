@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "node/migration/core/part.h"
 #include "node/wire/mqtt/packets.h"
@@ -26,6 +27,8 @@ struct RetainedReading {
   /// False if a return has been tried since all topics were last read again. A broker
   /// that keeps no messages would otherwise get the same one in every round.
   bool may_return_again{true};
+  /// The stable hashes of the payloads that were returned last. A node may store one of them late.
+  std::vector<std::uint64_t> returned_payloads{};
 };
 
 struct RetainedDecision {

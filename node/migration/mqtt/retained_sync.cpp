@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/broker/routing/stable_hash.h"
 #include "node/migration/mqtt/marks.h"
 #include "node/migration/mqtt/session_queues.h"
 #include "node/protocols/mqtt/state/budgets.h"
@@ -140,13 +141,13 @@ void RetainedSync::ask() {
 
 /// A topic stays in the batch if it must be read again: after its return, or for lack of room.
 void RetainedSync::merge_batch() {
-  constexpr std::size_t kReturnedBytesMax = 1 << 20;
+  constexpr std::size_t kReturnedBytesMax = 1 << 20, kReturnedPayloadsMax = 8;
   std::size_t returned_bytes = 0;
   bool has_answer = false;
   for (Topic* topic : std::exchange(batch_, {})) {
     const ObjectName name{vhost_, topic->name};
     const RetainedReading reading{reader_->take(topic->name), topic->was_cleared, topic->returned,
-                                  topic->returned_in != generation_};
+                                  topic->returned_in != generation_, topic->returned_payloads};
     if (reading.copies.empty() || returned_bytes > kReturnedBytesMax) {
       batch_.push_back(topic);
       continue;
@@ -162,6 +163,11 @@ void RetainedSync::merge_batch() {
     const RetainedCopy copy = retained_here(context_, name);
     reader_->retain(topic->name, copy);
     returned_bytes += copy.payload.size();
+    std::vector<std::uint64_t>& payloads = topic->returned_payloads;
+    const std::uint64_t hash = broker::routing::stable_hash(copy.payload);
+    std::erase(payloads, hash);
+    if (payloads.size() == kReturnedPayloadsMax) payloads.erase(payloads.begin());
+    payloads.push_back(hash);
     topic->returned = topic->revision;
     topic->returned_in = generation_;
     batch_.push_back(topic);
@@ -191,6 +197,15 @@ void RetainedSync::store(Topic& topic, RetainedDecision decision) {
       topic.is_missing = decision.is_missing;
       topic.has_moved = decision.has_moved;
       topic.has_returned = decision.has_returned;
+      // The old broker may lack its majority for a moment, without any connection ending.
+      constexpr std::uint8_t kRetriesMax = 3;
+      if (!topic.is_missing) {
+        topic.retries = 0;
+      } else if (context_.record.phase == Phase::returning && topic.retries < kRetriesMax) {
+        ++topic.retries;
+        topic.generation = topic.returned_in = 0;
+        ++round_.counts.left;
+      }
     } else {
       topic.generation = 0;
       ++round_.counts.left;

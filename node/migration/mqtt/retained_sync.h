@@ -34,7 +34,9 @@ class RetainedSync {
     std::uint64_t returned_in{0};  ///< the generation of its last return
     Millis published_at{0};
     std::optional<std::uint64_t> returned{};
-    bool is_kept{false};  ///< it is remembered even without a message
+    std::vector<std::uint64_t> returned_payloads{};  ///< as in RetainedReading
+    std::uint8_t retries{0};                         ///< of a return that a node has not stored
+    bool is_kept{false};                             ///< it is remembered even without a message
     bool was_cleared{false}, is_missing{false}, has_moved{false}, has_returned{false};
   };
   enum class Stage : std::uint8_t { pause, named, marked, stored, merge };

@@ -280,5 +280,10 @@ TEST(MigrationSimulation, ADeadConnectionIsNotTakenForTheEndOfAStream) {
   run_seed(5'000'103, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
 }
 
+/// An old node comes back with an earlier return, and the majority comes back only after that.
+TEST(MigrationSimulation, TheNewestRetainedMessageReturnsAfterAnOutageOfTheOldBroker) {
+  run_seed(726'536'345, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
+}
+
 }  // namespace
 }  // namespace warren::simulation::sites
