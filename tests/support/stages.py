@@ -17,7 +17,8 @@ WORLDS = (("--all", 0, 10), ("--all", 1, 10), ("--store disc", 0, 1),
 SHARE_S = 30
 # The test programs that take their first seed from WARREN_SEED, and their random tests.
 SEEDED = {"standby_simulation_test": "*", "migration_simulation_test": "*", "shared_copies_test": "*Seeded*",
-          "cluster_metadata_test": "*Model.random*", "broker_queue_test": "*AgreesWithTheDumbOne*",
+          "cluster_metadata_test": "*.random_*", "cluster_membership_test": "ForcedStartTest.*",
+          "app_test": "RecoveryTest.RandomCrashes*", "broker_queue_test": "*AgreesWithTheDumbOne*",
           "broker_group_test": "GroupModel/*/0", "bit_flips_test": "BitFlipRuns.NoMessageIsLost*"}
 # These cluster tests take every protocol through failovers, and judge neither time nor memory.
 FAILOVERS = ("kill_9_of_(each_node|all_at_once|a_ram_node)|links_on_surviving_nodes|drill_with_mqtt_clients|"

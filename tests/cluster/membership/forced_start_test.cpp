@@ -11,6 +11,7 @@
 #include <set>
 
 #include "cluster/membership/advice.h"
+#include "tests/support/seeds.h"
 
 namespace warren::membership {
 namespace {
@@ -84,7 +85,7 @@ struct ForcedNode final : OperationsEnv {
 
 /// Consensus is left out: a node that took over leads, and its followers know a leader.
 struct ForcedWorld {
-  ForcedWorld(int count, Millis wait_ms, unsigned seed = 1) : chance(seed) {
+  ForcedWorld(int count, Millis wait_ms, std::uint64_t seed = 1) : chance(seed) {
     std::vector<metadata::MemberDef> members;
     std::vector<raft::NodeId> voters;
     for (int n = 1; n <= count; ++n) {
@@ -250,7 +251,7 @@ TEST(ForcedStartTest, ANodeWaitsForASuccessorWhoseBrokerIsStopped) {
 }
 
 TEST(ForcedStartTest, ForcedNodesThatReachEachOtherFormOneCluster) {
-  for (unsigned seed = 1; seed <= 60; ++seed) {
+  for (const std::uint64_t seed : test_seeds(60)) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     ForcedWorld world(7, 0, seed);
     for (const std::size_t n : {1U, 2U, 3U}) {
@@ -267,7 +268,7 @@ TEST(ForcedStartTest, ForcedNodesThatReachEachOtherFormOneCluster) {
 
 TEST(ForcedStartTest, SurvivorsThatAreKilledAtAnyStepAllEndInASuccessor) {
   constexpr Millis kShortWait = 2'000;
-  for (unsigned seed = 1; seed <= 200; ++seed) {
+  for (const std::uint64_t seed : test_seeds(200)) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     ForcedWorld world(7, kShortWait, seed);
     for (const std::size_t n : {1U, 2U, 3U}) {

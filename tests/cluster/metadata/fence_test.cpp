@@ -2,6 +2,7 @@
 
 #include "base/prng.h"
 #include "cluster/metadata/fence.h"
+#include "tests/support/seeds.h"
 
 #include <gmock/gmock.h>
 
@@ -304,7 +305,7 @@ TEST(Fence, nonsense_is_refused) {
 
 /// Whoever is told, everybody who serves over a standing stream and is not suspected has it.
 TEST(Fence, random_breaks_never_answer_early_and_end) {
-  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+  for (const std::uint64_t seed : test_seeds(50)) {
     Prng prng(seed);
     World world(3);
     std::size_t waiting = 0;

@@ -3,6 +3,7 @@
 
 #include "base/prng.h"
 #include "tests/cluster/metadata/support.h"
+#include "tests/support/seeds.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -292,9 +293,7 @@ void run(std::uint64_t seed, int steps) {
 }
 
 TEST(CatalogueModel, random_commands) {
-  const char* given = std::getenv("WARREN_SEED");
-  if (given != nullptr) return run(std::strtoull(given, nullptr, 10), 3000);
-  for (std::uint64_t seed = 1; seed <= 12; ++seed) run(seed, 1500);
+  for (const std::uint64_t seed : test_seeds(12)) run(seed, std::getenv("WARREN_SEED") ? 3000 : 1500);
 }
 
 TEST(CatalogueDecoders, take_any_bytes) {

@@ -1,8 +1,7 @@
 #include "tests/cluster/metadata/group_model.h"
+#include "tests/support/seeds.h"
 
 #include <gmock/gmock.h>
-
-#include <cstdlib>
 
 namespace warren::metadata::test {
 namespace {
@@ -438,9 +437,7 @@ void run(std::uint64_t seed) {
 }
 
 TEST(ProposerModel, random_leaders_losses_and_restarts) {
-  const char* given = std::getenv("WARREN_SEED");
-  if (given != nullptr) return run(std::strtoull(given, nullptr, 10));
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) run(seed);
+  for (const std::uint64_t seed : test_seeds(60)) run(seed);
 }
 
 }  // namespace

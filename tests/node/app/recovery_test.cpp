@@ -3,6 +3,7 @@
 
 #include "cluster/replica/records.h"
 #include "tests/node/app/store_node.h"
+#include "tests/support/seeds.h"
 
 #include <algorithm>
 #include <set>
@@ -344,7 +345,7 @@ class Storm {
 };
 
 TEST_F(RecoveryTest, RandomCrashesLoseNothingThatWasPromised) {
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+  for (const std::uint64_t seed : test_seeds(60)) {
     SCOPED_TRACE(testing::Message() << "seed " << seed);
     node.reset();
     storage::MemoryStore disc;

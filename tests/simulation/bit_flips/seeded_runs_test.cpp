@@ -2,10 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-
 #include "cluster/raft/mutant.h"
 #include "tests/simulation/bit_flips/rotting_cluster.h"
+#include "tests/support/seeds.h"
 
 namespace warren::bit_flips {
 namespace {
@@ -68,11 +67,7 @@ std::string run_with_bit_flips(std::uint64_t seed) {
 constexpr std::uint64_t kSeeds = 40;
 
 TEST(BitFlipRuns, NoMessageIsLostWhileOneGoodCopyExists) {
-  const char* first = std::getenv("WARREN_SEED");
-  const char* count = std::getenv("WARREN_SEED_COUNT");
-  const std::uint64_t begin = first == nullptr ? 1 : std::stoull(first);
-  const std::uint64_t end = begin + (count == nullptr ? kSeeds : std::stoull(count));
-  for (std::uint64_t seed = begin; seed < end; ++seed)
+  for (const std::uint64_t seed : test_seeds(kSeeds))
     EXPECT_EQ(run_with_bit_flips(seed), "") << "seed " << seed;
 }
 

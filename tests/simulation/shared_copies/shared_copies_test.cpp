@@ -2,9 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-
 #include "tests/simulation/shared_copies/fan_out_cluster.h"
+#include "tests/support/seeds.h"
 
 namespace warren::shared_copies {
 namespace {
@@ -158,11 +157,7 @@ TEST(SharedCopiesTest, SeededFaultsLoseNothingAndLeaveTheDiscsSmall) {
   // Each of three leaders may have stored its own copy, and each may have sent it twice.
   constexpr double kCopiesOfABody = 6;
   constexpr double kKept = double{FanOutCluster::kKeptBytes} / FanOutCluster::kBodyBytes / kQueues;
-  const char* first = std::getenv("WARREN_SEED");
-  const char* count = std::getenv("WARREN_SEED_COUNT");
-  const std::uint64_t begin = first == nullptr ? 1 : std::stoull(first);
-  const std::uint64_t end = begin + (count == nullptr ? 4 : std::stoull(count));
-  for (std::uint64_t seed = begin; seed < end; ++seed) {
+  for (const std::uint64_t seed : test_seeds(4)) {
     simulate(seed, [seed](FanOutCluster& cluster) {
       GroupUid copied = 0;
       for (int step = 0; step < 80; ++step) {

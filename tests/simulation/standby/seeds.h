@@ -7,13 +7,9 @@
 #include <functional>
 
 #include "tests/simulation/world.h"
+#include "tests/support/seeds.h"
 
 namespace warren::simulation::sites {
-
-inline std::uint64_t number_from_environment(const char* name, std::uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 using SeedRun = std::function<void(World&, std::uint64_t seed)>;
 
@@ -31,10 +27,8 @@ inline void run_seed(std::uint64_t seed, const SeedRun& run) {
 
 /// The remaining seeds still run after a violation.
 inline void run_seeds(std::uint64_t usual_count, std::uint64_t long_count, const SeedRun& run) {
-  const std::uint64_t first = number_from_environment("WARREN_SEED", 1);
-  const std::uint64_t count = number_from_environment(
-      "WARREN_SEED_COUNT", std::getenv("WARREN_LONG") ? long_count : usual_count);
-  for (std::uint64_t seed = first; seed < first + count; ++seed) run_seed(seed, run);
+  for (const std::uint64_t seed : test_seeds(std::getenv("WARREN_LONG") ? long_count : usual_count))
+    run_seed(seed, run);
 }
 
 }  // namespace warren::simulation::sites
