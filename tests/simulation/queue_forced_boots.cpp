@@ -16,7 +16,9 @@ void Queues::ForcedBoots::inject() {
   const NodeId home(all_.catalogue_.find_queue(5)->home);
   Hosts survivors{all_.hosts_[static_cast<std::size_t>(slot_of(home))].get()};
   Host* const second = all_.hosts_[prng_.below(kHosts)].get();
-  if (second != survivors.front() && prng_.chance(1, 3)) survivors.push_back(second);
+  // One of two members is no majority that could replace the other's damaged store.
+  const bool is_intact = !second->damaged && !second->disc.rotten();
+  if (second != survivors.front() && prng_.chance(1, 3) && is_intact) survivors.push_back(second);
   if (!keeps_the_queues(survivors)) return;
   for (const auto& host : all_.hosts_) {
     if (std::ranges::count(survivors, host.get()) != 0) continue;

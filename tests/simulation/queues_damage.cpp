@@ -14,6 +14,20 @@ namespace warren::simulation {
 
 using server::CopyReport;
 
+namespace {
+
+/// The operator of this world replaces a member only through a majority of the others. After a
+/// forced start, the cluster can be too small for that until the lost hosts have joined again.
+bool others_are_a_majority(const auto& hosts, const auto& victim) {
+  const auto members =
+      std::ranges::count_if(hosts, [](const auto& host) { return !host->forgotten; });
+  const auto others = std::ranges::count_if(
+      hosts, [&](const auto& host) { return host.get() != &victim && !host->away; });
+  return 2 * others > members;
+}
+
+}  // namespace
+
 Queues::Host* Queues::anybody() const {
   const auto found = std::ranges::find_if(
       hosts_, [](const auto& host) { return host->up() && !host->is_witness(); });
@@ -63,7 +77,7 @@ void Queues::inject_damage(Host& host, const Fault& fault) {
 
 /// No majority survives more than one disc that has lost data.
 bool Queues::may_damage(const Host& victim) {
-  if (!victim.up() || !is_whole()) return false;
+  if (!victim.up() || !is_whole() || !others_are_a_majority(hosts_, victim)) return false;
   if (!membership::may_replace_lost(catalogue_, victim.id.value)) return false;
   return std::ranges::all_of(truths_, [&](const auto& entry) {
     return is_classic(entry.first) || entry.second->is_deleted() ||
@@ -131,7 +145,7 @@ void Queues::Host::begin_anew() {
 /// A host may be lost only if the catalogue keeps its majority and each queue keeps a replica,
 /// however incomplete. A leaving replica does not count.
 bool Queues::may_lose(const Host& victim) {
-  if (!victim.up() || gone_ == 2) return false;
+  if (!victim.up() || gone_ == 2 || !others_are_a_majority(hosts_, victim)) return false;
   for (const auto& host : hosts_)
     if (host->damaged || host->disc.rotten() || (host->away && !host->gone)) return false;
   if (!membership::may_replace_lost(catalogue_, victim.id.value)) return false;

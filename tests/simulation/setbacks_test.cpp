@@ -68,6 +68,13 @@ TEST(ForcedBootTest, QueuesGoOnWithAllThatTheSurvivorsHave) {
   run_setbacks(Scene::damaged_queues, Setback::forced_boots, 8, "--damaged-queues --forced-boots");
 }
 
+/// These plans damage a disc just after and just before a forced start that leaves two members.
+TEST(ForcedBootTest, TheLostHostsJoinAgainBetweenFurtherFaults) {
+  for (const std::uint64_t seed : {384'681'330U, 384'681'469U})
+    run_setbacks(Scene::damaged_queues, Setback::forced_boots, 1, "--damaged-queues --forced-boots",
+                 seed);
+}
+
 TEST(HeldQueueTest, DeadLettersAndDelayedMessagesWaitWithoutLoss) {
   run_setbacks(Scene::mixed_queues, Setback::holds, 4, "--mixed-queues --holds");
 }
