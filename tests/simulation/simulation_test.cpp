@@ -1,6 +1,7 @@
 // The shipped core under random faults: thirty simulated hours, or what three minutes of all cores allow.
 // WARREN_LONG=1 runs ten minutes, however many hours that makes.
 #include "tests/simulation/cluster.h"
+#include "tests/support/seeds.h"
 
 #include <gtest/gtest.h>
 
@@ -32,8 +33,7 @@ std::string story(const RunOptions& options, const RunResult& result) {
 /// Every core of the machine runs seeds of its own.
 TEST(SimulationTest, NoInvariantBreaksUnderRandomFaults) {
   using Wall = std::chrono::steady_clock;
-  const char* chosen = std::getenv("WARREN_SEED");
-  std::atomic<std::uint64_t> next{chosen ? std::strtoull(chosen, nullptr, 10) : 1};
+  std::atomic<std::uint64_t> next{number_from_environment("WARREN_SEED", 1)};
   auto start = Wall::now();
   auto end = start + std::chrono::seconds(long_run() ? 600 : kSecondsMax);
   std::atomic<Millis> simulated{0};
@@ -138,10 +138,9 @@ void run_round(const RunOptions& kind, std::uint64_t first, std::uint64_t count,
 RunResult run_seeds(const RunOptions& kind, std::uint64_t count, const char* argument,
                     std::initializer_list<std::uint64_t RunResult::*> wanted) {
   constexpr std::uint64_t kRoundsMax = 20;
-  const char* chosen = std::getenv("WARREN_SEED");
-  const std::uint64_t first = chosen ? std::strtoull(chosen, nullptr, 10) : 1;
+  const std::uint64_t first = number_from_environment("WARREN_SEED", 1);
   if (long_run()) count *= 30;
-  if (const char* seeds = std::getenv("WARREN_SEED_COUNT")) count = std::strtoull(seeds, nullptr, 10);
+  count = number_from_environment("WARREN_SEED_COUNT", count);
   RunResult sum;
   const auto all_happened = [&] { return std::ranges::all_of(wanted, [&](auto counter) { return sum.*counter > 0; }); };
   std::uint64_t runs = 0;

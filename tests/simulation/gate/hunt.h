@@ -19,6 +19,7 @@
 
 #include "cluster/raft/mutant.h"
 #include "tests/simulation/cluster.h"
+#include "tests/support/seeds.h"
 
 namespace warren::simulation {
 
@@ -119,11 +120,10 @@ inline std::optional<Finding> hunt(const Mutant& mutant, std::uint64_t seed) {
 /// Expects that every mutant is noticed, and prints by which invariant.
 inline void expect_noticed(std::span<const Mutant> mutants) {
   const char* only = std::getenv("WARREN_MUTANT_ONLY");
-  const char* first = std::getenv("WARREN_SEED");
   fmt::print("mutant  seed   runs  invariant                   bug\n");
   for (const Mutant& mutant : mutants) {
     if (only && std::atoi(only) != mutant.number) continue;
-    const auto found = hunt(mutant, first ? std::strtoull(first, nullptr, 10) : 1);
+    const auto found = hunt(mutant, number_from_environment("WARREN_SEED", 1));
     const Finding shown = found.value_or(Finding{0, kSeedsPerMutant, "SURVIVES"});
     fmt::print("{:>6} {:>5} {:>6}  {:<26}  {}\n", mutant.number, shown.seed, shown.runs,
                shown.invariant, mutant.what);

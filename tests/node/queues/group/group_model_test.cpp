@@ -2,6 +2,7 @@
 // was confirmed came, nothing stands in the log twice, and what was delivered as new was new and in order.
 
 #include "tests/node/queues/group/group_fixture.h"
+#include "tests/support/seeds.h"
 
 #include <cstdlib>
 #include <set>
@@ -217,8 +218,7 @@ class GroupModelTest : public GroupTest {
 class Seeds : public GroupModelTest, public ::testing::WithParamInterface<std::uint64_t> {};
 
 TEST_P(Seeds, ClientsSeeAPauseAndNothingElse) {
-  const char* only = std::getenv("WARREN_SEED");
-  prng_ = Prng(only != nullptr ? std::strtoull(only, nullptr, 10) : GetParam());
+  prng_ = Prng(number_from_environment("WARREN_SEED", GetParam()));
   begin();
   for (int i = 0; i < 400 && !HasFatalFailure(); ++i) {
     step();

@@ -4,6 +4,7 @@
 #include "base/prng.h"
 #include "node/queues/queue/log_codec.h"
 #include "tests/node/queues/queue/queue_fixture.h"
+#include "tests/support/seeds.h"
 
 #include <deque>
 
@@ -664,12 +665,8 @@ void ModelSink::deliver(const Delivery& d) {
 class QueueModel : public ::testing::TestWithParam<Shape> {};
 
 TEST_P(QueueModel, AgreesWithTheDumbOne) {
-  const char* fixed = std::getenv("WARREN_SEED");
-  const std::uint64_t from = fixed != nullptr ? std::strtoull(fixed, nullptr, 10) : 1;
-  const char* wanted = std::getenv("WARREN_RUNS");
-  const std::uint64_t runs = wanted != nullptr  ? std::strtoull(wanted, nullptr, 10)
-                             : fixed != nullptr ? 1
-                                                : 25;
+  const std::uint64_t from = number_from_environment("WARREN_SEED", 1);
+  const std::uint64_t runs = number_from_environment("WARREN_RUNS", std::getenv("WARREN_SEED") != nullptr ? 1 : 25);
   int written = 0;
   for (std::uint64_t seed = from; seed < from + runs; ++seed) {
     SCOPED_TRACE(std::string(GetParam().name) + " seed " + std::to_string(seed));
