@@ -20,10 +20,6 @@ list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/deploy/cmake)
 include(warren)
 include(install)
 
-find_program(CCACHE ccache)
-if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
-endif()
 find_program(MOLD mold)
 if(MOLD)
   add_link_options(-fuse-ld=mold)
@@ -49,30 +45,13 @@ if(NOT (WARREN_SANITIZE OR WARREN_SANITIZE_THREADS OR WARREN_FUZZ))  # A sanitiz
   pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
 endif()
 
+foreach(room base storage proto cluster node)
+  add_subdirectory(${room})
+endforeach()
+include(room_options)
+
 option(BUILD_TESTING "Build the tests too (needs GoogleTest)" ON)
-set(rooms base storage proto cluster node)
 if(BUILD_TESTING)
   enable_testing()
-  list(APPEND rooms tests)
+  add_subdirectory(tests)
 endif()
-foreach(room ${rooms})
-  if(EXISTS ${CMAKE_SOURCE_DIR}/${room}/CMakeLists.txt)
-    add_subdirectory(${room})
-  endif()
-endforeach()
-
-warren_headers(warren_json_headers HEADERS <boost/json.hpp>)
-warren_use_headers(warren_json_headers warren_base warren_access warren_shovel warren_policies
-                   warren_definitions warren_broker warren_clients warren_amqp091)
-# These rooms are large and off the path of messages. Optimised for size, they also compile faster.
-set(small_rooms warren_config warren_ctl warren_membership warren_offline)
-set(small_options $<$<AND:$<CONFIG:RelWithDebInfo>,$<NOT:$<OR:$<BOOL:${WARREN_SANITIZE}>,$<BOOL:${WARREN_FUZZ}>>>>:-Os>)
-foreach(room ${small_rooms})
-  target_compile_options(${room} PRIVATE ${small_options})
-endforeach()
-warren_headers(warren_small_json_headers OPTIONS ${small_options} HEADERS <boost/json.hpp>)
-warren_use_headers(warren_small_json_headers warren_ctl warren_membership)
-warren_headers(warren_asio_headers HEADERS <boost/json.hpp> <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp>
-               <boost/asio/post.hpp> <boost/asio/signal_set.hpp> <boost/asio/steady_timer.hpp>)
-warren_use_headers(warren_asio_headers warren_net warren_bridges warren_app warren_runtime warren_stats warren_control
-                   warren_http)

@@ -1,6 +1,4 @@
 find_package(GTest CONFIG REQUIRED)
-warren_headers(warren_test_headers OPTIONS ${WARREN_TEST_OPTIONS} DEPS GTest::gmock
-               HEADERS <boost/json.hpp> <gmock/gmock.h> <gtest/gtest.h>)
 
 # One folder per room; each has its own CMakeLists.txt with warren_test(...).
 file(GLOB_RECURSE test_rooms CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)

@@ -2,8 +2,10 @@
 
 add_library(warren_flags INTERFACE)
 target_include_directories(warren_flags INTERFACE ${CMAKE_SOURCE_DIR})
-target_compile_options(warren_flags INTERFACE -Wall -Wextra -Wpedantic -Wno-missing-field-initializers
+target_compile_options(warren_flags INTERFACE -pthread -Wall -Wextra -Wpedantic -Wno-missing-field-initializers
   $<$<BOOL:${WARREN_WERROR}>:-Werror>)
+# clang reports that libstdc++ 12 uses a deprecated function of its own in std::stable_sort.
+target_compile_options(warren_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 if(WARREN_SANITIZE)
   target_compile_options(warren_flags INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=undefined -O1
     -Wno-maybe-uninitialized)  # g++ 12 finds some in std::regex then
@@ -27,34 +29,7 @@ endif()
 
 option(WARREN_UNITY "Compile several files of a large room at once: four times faster, for all of it" ON)
 include(large_units)
-
-option(WARREN_PCH "Precompile the headers of libraries: reading them is most of a compilation" ON)
-
-# warren_headers(<name> [OPTIONS option...] [DEPS target...] [HEADERS header...]): precompiles the standard library, fmt
-# and these headers. Options and definitions must be those of the users, or the compiler refuses the result.
-function(warren_headers name)
-  if(NOT WARREN_PCH)
-    return()
-  endif()
-  cmake_parse_arguments(ARG "" "" "OPTIONS;DEPS;HEADERS" ${ARGN})
-  file(CONFIGURE OUTPUT ${name}.cpp CONTENT "")
-  add_library(${name} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)
-  target_compile_options(${name} PRIVATE ${ARG_OPTIONS})
-  target_link_libraries(${name} PRIVATE warren_flags fmt::fmt Boost::json ${ARG_DEPS})
-  target_precompile_headers(${name} PRIVATE
-    <algorithm> <array> <charconv> <chrono> <deque> <filesystem> <functional> <list> <map> <memory> <optional> <ranges>
-    <set> <span> <string> <variant> <vector> <fmt/format.h> ${ARG_HEADERS})
-endfunction()
-
-# warren_use_headers(<name> target...): these targets begin with the headers that warren_headers precompiled.
-function(warren_use_headers name)
-  if(NOT WARREN_PCH)
-    return()
-  endif()
-  foreach(target ${ARGN})
-    target_precompile_headers(${target} REUSE_FROM ${name})
-  endforeach()
-endfunction()
+include(precompiled_headers)
 
 # together(<variable> <prefix> [ALONE file...] SOURCES source...): instead of the sources, files <prefix>_N.cpp that
 # include eight of them each. Two of them must not define the same name, not even in anonymous namespaces. ALONE: the
@@ -111,6 +86,7 @@ function(warren_room name)
   if(sources)
     add_library(${name} STATIC ${sources})
     target_link_libraries(${name} PUBLIC warren_flags ${ARG_DEPS})
+    set_property(GLOBAL APPEND PROPERTY WARREN_ROOMS ${name})
   else()
     add_library(${name} INTERFACE)
     target_link_libraries(${name} INTERFACE warren_flags ${ARG_DEPS})
@@ -124,9 +100,9 @@ if(CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT WARREN_SANITIZE AND NOT WARREN_FUZZ)
 endif()
 
 # warren_test(<name> [DEPS target...] [TOGETHER [ALONE file...]]): every *_test.cpp of the current folder in one
-# GoogleTest program; the rest as above.
+# GoogleTest program; the rest as above. WITH_BROKER: the tests include the broker's header, so it is precompiled.
 function(warren_test name)
-  cmake_parse_arguments(ARG "TOGETHER" "" "DEPS;ALONE;APART;FOLDERS" ${ARGN})
+  cmake_parse_arguments(ARG "TOGETHER;WITH_BROKER" "" "DEPS;ALONE;APART;FOLDERS" ${ARGN})
   list(TRANSFORM ARG_FOLDERS APPEND /*_test.cpp)
   file(GLOB sources CONFIGURE_DEPENDS *_test.cpp ${ARG_FOLDERS})
   if(NOT sources)
@@ -140,6 +116,10 @@ function(warren_test name)
   add_executable(${name} ${sources})
   target_compile_options(${name} PRIVATE ${WARREN_TEST_OPTIONS})
   target_link_libraries(${name} PRIVATE ${ARG_DEPS} GTest::gmock GTest::gtest_main)
-  warren_use_headers(warren_test_headers ${name})
+  if(ARG_WITH_BROKER)
+    warren_use_headers(broker_test ${name})
+  else()
+    warren_use_headers(test ${name})
+  endif()
   add_test(NAME ${name} COMMAND ${name})
 endfunction()

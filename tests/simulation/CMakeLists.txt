@@ -2,11 +2,10 @@
 # switched on (every source again with WARREN_RAFT_MUTANTS, so that no shipped object knows of them).
 file(GLOB simulation_sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER simulation_sources EXCLUDE REGEX "_test.cpp$|_main.cpp$")
-together(together shipped ALONE members_host.cpp members_net.cpp
-         SOURCES ${simulation_sources})
+large_units(together shipped SOURCES ${simulation_sources})
 file(GLOB protocol_sources CONFIGURE_DEPENDS protocols/*.cpp)
 list(FILTER protocol_sources EXCLUDE REGEX "_test.cpp$")
-together(protocol_units protocols SOURCES ${protocol_sources})
+large_units(protocol_units protocols SOURCES ${protocol_sources})
 add_library(warren_simulation STATIC ${together} ${protocol_units})
 target_link_libraries(warren_simulation PUBLIC warren_replica warren_membership warren_metadata warren_storage_disc warren_contents warren_broker
                       warren_mqtt warren_stream_protocol warren_amqp10)
@@ -17,9 +16,9 @@ file(GLOB mutant_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cluster/raft/*.cp
      ${CMAKE_SOURCE_DIR}/cluster/metadata/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/membership/*.cpp)
 list(FILTER simulation_sources EXCLUDE REGEX "/queue[^/]*$")  # a broker over the shipped core
-together(together mutants ALONE members_host.cpp members_net.cpp node_view.cpp proposer.cpp
-         SOURCES ${simulation_sources} ${mutant_sources})
-add_library(warren_simulation_mutants STATIC ${together})
+large_units(together mutants SOURCES ${simulation_sources})
+large_units(mutant_units mutant_cores SOURCES ${mutant_sources})
+add_library(warren_simulation_mutants STATIC ${together} ${mutant_units})
 target_compile_definitions(warren_simulation_mutants PUBLIC WARREN_RAFT_MUTANTS)
 target_link_libraries(warren_simulation_mutants PUBLIC warren_storage_disc warren_proto Boost::json fmt::fmt)
 
@@ -27,6 +26,10 @@ add_executable(warren-simulate simulate_main.cpp)
 target_link_libraries(warren-simulate PRIVATE warren_simulation)
 add_executable(warren-simulate-mutants simulate_main.cpp)
 target_link_libraries(warren-simulate-mutants PRIVATE warren_simulation_mutants)
+warren_use_headers(broker warren_simulation)
+foreach(target warren_simulation_mutants warren-simulate warren-simulate-mutants)
+  warren_use_headers(base ${target})
+endforeach()
 warren_test(simulation_test FOLDERS protocols DEPS warren_simulation warren_storage_memory)
 # A fifth of a run is allocation.
 if(TARGET PkgConfig::JEMALLOC)

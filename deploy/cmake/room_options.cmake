@@ -1,0 +1,39 @@
+# How far each room is optimised, and which precompiled headers it uses. Included after all rooms have been defined.
+
+option(WARREN_QUICK_BUILD "Optimise only the code that messages pass through, as deploy/up and tests/run do" OFF)
+
+# Messages do not pass through these rooms, so a quick build does not optimise them.
+set(administrative_rooms
+    "^warren_(config|control|ctl|definitions|http|logins_.*|migration.*|offline|outbound|runtime|standby)$")
+# These rooms make up most of the tools, and a release build optimises them for size.
+set(small_rooms "^warren_(config|ctl|membership|offline)$")
+set(rooms_above_broker
+    "^warren_(amqp091|amqp10.*|app|bridges|broker|clients|mqtt.*|net|stats|stomp|stream_protocol|websocket)$")
+set(rooms_above_node "^warren_(control|http|migration|runtime|standby)$")
+
+get_property(all_rooms GLOBAL PROPERTY WARREN_ROOMS)
+set(optimised_rooms)
+foreach(room ${all_rooms} warren_calls)
+  if(WARREN_QUICK_BUILD AND room MATCHES "${administrative_rooms}")
+    target_compile_options(${room} PRIVATE -O0)
+  else()
+    list(APPEND optimised_rooms ${room})
+  endif()
+  if(NOT WARREN_QUICK_BUILD AND CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo AND room MATCHES "${small_rooms}")
+    target_compile_options(${room} PRIVATE -Os)
+  endif()
+  if(room MATCHES "${rooms_above_node}")
+    warren_use_headers(node ${room})
+  elseif(room MATCHES "${rooms_above_broker}")
+    warren_use_headers(broker ${room})
+  else()
+    warren_use_headers(base ${room})
+  endif()
+endforeach()
+
+# Many units contain a copy of the same template or inline function, and the linker keeps the first that it meets.
+# The optimised rooms come first, so that the path of messages does not call a copy that was compiled with -O0.
+if(WARREN_QUICK_BUILD)
+  get_target_property(libraries warren LINK_LIBRARIES)
+  set_target_properties(warren PROPERTIES LINK_LIBRARIES "${optimised_rooms};${libraries}")
+endif()
