@@ -30,7 +30,7 @@ jobs:
       - name: Build the package
         run: |
           docker run --rm -v "$PWD:/source" -w /source -e SOURCE_DATE_EPOCH="$(git log -1 --format=%ct)" debian:12 \
-            sh -c 'apt-get update -q && apt-get install -q -y --no-install-recommends ca-certificates nodejs npm && deploy/package'
+            deploy/package
       - name: Build the image
         run: |
           docker build -t "localhost/warren:$VERSION" -f deploy/container/Containerfile \

@@ -42,6 +42,13 @@ configure() {
   [ "$(build_settings)" = "$before" ] || find "$build_dir/CMakeFiles" -name '*.gch' -delete
 }
 
+# configure_quick option...: the build of deploy/up and tests/run, which optimises only the path of messages.
+# CXX chooses another compiler, and a build folder keeps the compiler with which it was first configured.
+configure_quick() {
+  say "configuring (build folder: $build_dir)"
+  CXX=${CXX:-$(command -v "$quick_compiler" || echo c++)} configure -DWARREN_QUICK_BUILD=ON "$@"
+}
+
 # build target...: quiet; says how much there is to do, then a line every quarter of a minute.
 build() {
   local jobs log=$build_dir/build.log last=$SECONDS begin=$SECONDS told=false line done_steps all_steps
@@ -54,7 +61,7 @@ build() {
     done_steps=${BASH_REMATCH[1]} all_steps=${BASH_REMATCH[2]}
     if ! $told && [ "$all_steps" -gt 2 ]; then
       told=true
-      say "building: $all_steps steps on $jobs processors, about $(((all_steps * 10 / jobs + 59) / 60)) min the first time, less with a warm ccache"
+      say "building: $all_steps steps on $jobs processors, about $(((all_steps * 5 / jobs + 59) / 60)) min the first time, less with a warm ccache"
     fi
     if [ $((SECONDS - last)) -ge 15 ]; then
       last=$SECONDS
@@ -62,7 +69,7 @@ build() {
         "$done_steps" "$all_steps" $((SECONDS - begin))
     fi
   done; then
-    grep -A 25 '^FAILED' "$log" | grep -v '^/usr/bin/c' | head -n 60 >&2
+    grep -A 25 '^FAILED' "$log" | grep -v '^/usr/bin/c\|^env ' | head -n 60 >&2
     fail "the build failed (whole log: $log)"
   fi
   if grep -q '^ninja: no work' "$log"; then

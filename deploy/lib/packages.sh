@@ -3,13 +3,17 @@
 # shellcheck disable=SC2034,SC2154  # both know each other's variables
 
 # Debian 12's names. On other systems apt may have a newer Boost: see with_boost.
+# `package!command` is wanted only where that command is missing, because it may come from another source.
 build_packages=(
   g++ cmake ninja-build pkg-config ccache mold
   libboost1.81-dev libboost-url1.81-dev libboost-json1.81-dev
   libgrpc++-dev protobuf-compiler-grpc protobuf-compiler libprotobuf-dev
   librocksdb-dev libssl-dev zlib1g-dev libnghttp2-dev libpcre2-dev libspdlog-dev libfmt-dev
   libzstd-dev libwslay-dev libcurl4-openssl-dev libldap-dev libjemalloc-dev libgtest-dev libgmock-dev
+  ca-certificates 'nodejs!node' 'npm!npm'
 )
+# deploy/up and tests/run prefer this compiler, because it builds faster. They use g++ where apt does not offer it.
+quick_compiler=clang++-19 quick_compiler_package=clang-19
 
 # For systems without apt: a command or header that shows each dependency is present, and its Fedora package.
 signs_of_packages='
@@ -19,6 +23,8 @@ ninja ninja-build
 pkg-config pkgconf-pkg-config
 ccache ccache
 mold mold
+node nodejs
+npm npm
 protoc protobuf-compiler
 grpc_cpp_plugin grpc-plugins
 boost/url.hpp boost-devel
@@ -43,7 +49,10 @@ gmock/gmock.h gmock-devel'
 missing_packages() {
   local name
   for name in "$@"; do
-    [ "$(dpkg-query -W -f='${db:Status-Status}' "$name" 2>/dev/null)" = installed ] || echo "$name"
+    case $name in
+      *!*) command -v "${name#*!}" >/dev/null || echo "${name%%!*}" ;;
+      *) [ "$(dpkg-query -W -f='${db:Status-Status}' "$name" 2>/dev/null)" = installed ] || echo "$name" ;;
+    esac
   done
 }
 
@@ -90,6 +99,15 @@ install_packages() {
       apt-get install -q -y --no-install-recommends "${missing[@]}"; } >"$log" 2>&1; then
     tail -n 15 "$log" >&2
     fail "the packages could not be installed (whole log: $log)"
+  fi
+}
+
+# Installs the quick compiler if apt offers it and this user may install packages. Call it after install_packages.
+install_quick_compiler() {
+  if [ -z "${CXX:-}" ] && ! command -v "$quick_compiler" >/dev/null &&
+    { [ "$(id -u)" -eq 0 ] || sudo -n true 2>/dev/null; } &&
+    apt-cache show "$quick_compiler_package" >/dev/null 2>&1; then
+    install_packages "$quick_compiler_package"
   fi
 }
 
