@@ -5,6 +5,7 @@ JSON report; a program that dies counts its unfinished tests as failed. Any othe
 Suites: executables named `run` below tests/, each of which ends with `N passed, N failed`; they run
 one after the other, since they start brokers. `--long` reaches them as an argument when their
 --help mentions it, and as WARREN_LONG=1 in any case.
+Jobs that only compute run in the background beside them. plan.py names those, and the short run's tests.
 Stages: the parts of a long run; all but `suites` are described in stages.py.
 The last line is the sum. Owner: tests/run.
 """
@@ -12,6 +13,8 @@ The last line is the sum. Owner: tests/run.
 import argparse
 import collections
 import concurrent.futures
+import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -20,8 +23,10 @@ import shutil
 import signal
 import subprocess
 import sys
+import threading
 import time
 
+import plan
 import stages
 from summary import summary
 
@@ -40,6 +45,15 @@ Outcome = collections.namedtuple("Outcome", "name passed failed failures seconds
                                  defaults=(0, ()))
 
 
+running = set()  # the process groups of all jobs
+LOWEST_PRIORITY = 19
+
+
+def lower_priority():
+    """Applies to the calling thread, and to the commands that it runs."""
+    os.setpriority(os.PRIO_PROCESS, 0, LOWEST_PRIORITY)
+
+
 def run(command, log, timeout, cwd=None, env=None):
     """Runs a command into a log file; its exit code, or None when its time ran out.
 
@@ -49,6 +63,11 @@ def run(command, log, timeout, cwd=None, env=None):
     with open(log, "wb") as out:
         process = subprocess.Popen(command, stdout=out, stderr=subprocess.STDOUT, cwd=cwd,
                                    stdin=subprocess.DEVNULL, env=env, start_new_session=True)
+        running.add(process.pid)
+        # Linux may share the processors equally among sessions, whatever the priority of their processes.
+        with contextlib.suppress(OSError):
+            priority = os.getpriority(os.PRIO_PROCESS, 0)
+            pathlib.Path(f"/proc/{process.pid}/autogroup").write_text(str(priority))
         try:
             code = process.wait(timeout)
         except subprocess.TimeoutExpired:
@@ -64,7 +83,22 @@ def run(command, log, timeout, cwd=None, env=None):
                         process.wait(10)
                     except subprocess.TimeoutExpired:
                         continue
+            running.discard(process.pid)
         return code
+
+
+@contextlib.contextmanager
+def job_pool(initializer=None):
+    """A thread for each processor. An interrupt cancels the waiting jobs and ends the running ones."""
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count(), initializer=initializer) as pool:
+        try:
+            yield pool
+        except BaseException:
+            pool.shutdown(wait=False, cancel_futures=True)
+            for group in list(running):
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(group, signal.SIGTERM)
+            raise
 
 
 def count_report(path):
@@ -161,10 +195,10 @@ def suites():
                   and path.parent not in (ROOT / "tests", ROOT / "tests" / "fuzz"))
 
 
-def run_suite(path, logs, timeout, long):
+def run_suite(path, logs, timeout, long, arguments=()):
     """One of suites()."""
     env = {**os.environ, **({"WARREN_LONG": "1"} if long else {})}
-    command = [str(path)]
+    command = [str(path), *arguments]
     if long:
         text = path.read_text(errors="replace")
         if "--long" in text:
@@ -226,12 +260,17 @@ class Report:
     """Prints a line per program and suite and keeps the sum."""
 
     def __init__(self, no_skips=False):
-        self.outcomes, self.no_skips = [], no_skips
+        self.outcomes, self.no_skips, self.lock = [], no_skips, threading.Lock()
 
     def add(self, outcome):
         if self.no_skips:
             outcome = without_skips(outcome)
-        self.outcomes.append(outcome)
+        with self.lock:
+            self.outcomes.append(outcome)
+            self.show(outcome)
+
+    @staticmethod
+    def show(outcome):
         print(f"   {outcome.name:<40} {outcome.passed:>5} passed  {outcome.failed:>4} failed  "
               f"{outcome.seconds:6.1f} s", flush=True)
         for failure in outcome.failures[:20]:
@@ -256,27 +295,44 @@ class Report:
         return 1 if failed else 0
 
 
-def run_tree(options, report, logs, long):
-    """Runs all programs and suites."""
-    factor = 6 if long else 1
+def chosen_jobs(options, logs, long):
+    """{name: function that takes a time-out and returns an Outcome} of this run's programs and suites."""
     env = {**os.environ, "WARREN_LONG": "1"} if long else None
-    wanted = [entry for entry in programs(options.build) if re.search(options.only, entry[0])]
-    print(f"== {len(wanted)} test programs", flush=True)
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
-        jobs = [pool.submit(run_program, *entry, logs, options.program_timeout * factor, env)
-                for entry in wanted]
-        for job in concurrent.futures.as_completed(jobs):
-            report.add(job.result())
+    full, jobs = long or options.full or bool(options.only), {}
+    for name, command, folder in programs(options.build):
+        if (more := plan.arguments(name, full)) is not None:
+            jobs[name] = functools.partial(run_program, name, command + more, folder, logs, env=env)
+    for path in suites():
+        name = str(path.parent.relative_to(ROOT))
+        if (more := plan.arguments(name, full)) is not None:
+            jobs[name] = functools.partial(run_suite, path, logs, long=long, arguments=more)
+    return {name: job for name, job in jobs.items() if re.search(options.only, name)}
 
-    chosen = [path for path in suites()
-              if re.search(options.only, str(path.parent.relative_to(ROOT)))]
-    print(f"== {len(chosen)} suites, one after the other", flush=True)
-    suites_begin = time.monotonic()
-    for path in chosen:
-        left = options.budget * factor - (time.monotonic() - suites_begin)
-        print(f"   {path.parent.relative_to(ROOT)} ...", flush=True)
-        report.add(run_suite(path, logs, max(5, min(left, options.suite_timeout * factor)),
-                             long))
+
+def run_tree(options, report, logs, long):
+    """Runs the programs side by side, then the suites in turn, and the background jobs beside both."""
+    factor, jobs = 6 if long else 1, chosen_jobs(options, logs, long)
+    # A long run has tight bounds on time, so nothing runs beside its suites.
+    background = [name for name in jobs if plan.runs_in_background(name) and not long]
+    in_turn = [name for name in jobs if name.startswith("tests/") and name not in background]
+    side_by_side = [name for name in jobs if name not in background + in_turn]
+    print(f"== {len(jobs)} test programs and suites", flush=True)
+
+    def work(name, seconds):
+        report.add(jobs[name](seconds * factor))
+
+    with job_pool(lower_priority) as idle_pool:
+        pending = [idle_pool.submit(work, name, options.budget + options.suite_timeout)
+                   for name in background]
+        with job_pool() as pool:
+            list(pool.map(lambda name: work(name, options.program_timeout), side_by_side))
+        begin = time.monotonic()
+        for name in in_turn:
+            print(f"   {name} ...", flush=True)
+            left = options.budget - (time.monotonic() - begin) / factor
+            work(name, max(5, min(left, options.suite_timeout)))
+        for job in pending:
+            job.result()
 
 
 def run_stage(stage, options, report, logs):
@@ -296,11 +352,12 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--build", type=lambda name: pathlib.Path(name).absolute(), default=ROOT / "build")
     parser.add_argument("--stage", action="append", default=[], choices=("suites", *stages.JOBS))
+    parser.add_argument("--full", action="store_true", help="also what the short run leaves out")
     parser.add_argument("--no-skips", action="store_true", help="a skipped test fails")
     parser.add_argument("--only", default="", metavar="REGEX")
     parser.add_argument("--program-timeout", type=float, default=900)
     parser.add_argument("--suite-timeout", type=float, default=1800)
-    parser.add_argument("--budget", type=float, default=2700,
+    parser.add_argument("--budget", type=float, default=3300,
                         help="seconds for all suites together (without --long)")
     options = parser.parse_args()
     logs = options.build / "test-logs"

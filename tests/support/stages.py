@@ -95,6 +95,14 @@ def on_clusters(stage):
                               {"WARREN_LONG": "1"})]
 
 
+def applications(build):
+    yield Job("applications", [TESTS / "applications/run", "--bin", build / "bin", "--long"])
+
+
+def fresh(_build):
+    yield Job("fresh", [TESTS / "install/fresh_root"])
+
+
 # The stage `suites` is the ordinary run with its long tests, and belongs to runner.py.
-JOBS = {"asan": asan, "tsan": tsan, "fuzz": fuzz, "seeds": seeds,
-        "upgrade": on_clusters("upgrade"), "soak": on_clusters("soak")}
+JOBS = {"asan": asan, "tsan": tsan, "fuzz": fuzz, "seeds": seeds, "applications": applications,
+        "fresh": fresh, "upgrade": on_clusters("upgrade"), "soak": on_clusters("soak")}

@@ -1,0 +1,30 @@
+"""Which tests the short run takes, and which jobs may run beside the suites that start brokers."""
+
+import re
+
+# The short run gives these suites the following arguments, and leaves out those with None.
+# Every other suite and program runs whole.
+SHORT_RUN = {
+    "tests/cluster": ["--sample"],
+    "tests/conformance/three_nodes": None,
+    "tests/conformance/without_io_threads": None,
+    "tests/docs/recipes": ["-k", "replace_a_dead_node$|backup_and_restore|every_recipe"],
+    "tests/install": ["tree", "main_job", "other_systems", "manifests", "unit", "timer"],
+    "tests/migration": ["-j", "1", "-k", "commands_of_the_manual|messages_arrive_as"],
+    "mutant_gate_test": None,
+    "queue_gate_test": None,
+}
+
+# These jobs only compute: they read no real clock and open no port. They run at the lowest priority, on the
+# processor time that the other jobs leave while they wait for timers.
+BACKGROUND = re.compile(r"tests/(lint|lint/clang_tidy|tidy|docs/site)|fuzz_\w+|\w+_(gate|simulation)_test|"
+                        r"(bit_flips|crowd|raft|replica|cluster_\w+|broker_group|broker_queue|pipe)_test")
+
+
+def arguments(name, full):
+    """The further arguments of a program or suite, or None if this run leaves it out."""
+    return [] if full else SHORT_RUN.get(name, [])
+
+
+def runs_in_background(name):
+    return bool(BACKGROUND.fullmatch(name))
