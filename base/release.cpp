@@ -31,6 +31,7 @@ constexpr FeatureFlag kFlags[] = {
     {"maintenance_mode_status", required, "nodes know which nodes are in maintenance mode"},
     {"message_deduplication", stable, "exchanges and queues leave out messages that came before"},
     {"message_restore", stable, "messages may be loaded from a backup or from a primary cluster"},
+    {"metadata_leases", stable, "a node whose metadata may be outdated confirms no durable message by it"},
     {"migration", stable, "the cluster may take over the definitions and messages of a running RabbitMQ"},
     {"min_confirm_discs", stable, "policies may have the key min-confirm-discs"},
     {"mqtt", stable, "the metadata may hold MQTT sessions, wills and retained messages"},

@@ -27,7 +27,7 @@ class FenceLink {
 /// Members tell each other that they serve clients; whoever made a change asks those for the index
 /// up to which they carried out the group's log. A member that stops serving, whose stream broke or
 /// that is suspected is not waited for, nor one that owes an answer for longer than `patience_ms` until it gives
-/// it (one that hears us but not the leader): its clients' reads look again.
+/// it (one that hears us but not the leader): Leases keeps it from acting on its old catalogue.
 /// Owner: the loop's thread. Invariants: 1. `done`s run in the order of wait(), each once;
 /// 2. frames between two members per turn: at most one question and one answer.
 class Fence {
@@ -45,6 +45,11 @@ class Fence {
   /// The end of a turn, and every 20 ms while !idle(). `applied`: what this node carried out.
   void turn(raft::Index applied, Millis now);
   bool idle() const { return waiting_.empty(); }
+  /// The index that the peer has reported as applied; 0 = none.
+  raft::Index applied_by(raft::NodeId peer) const {
+    const auto found = peers_.find(peer);
+    return found == peers_.end() ? 0 : found->second.carried;
+  }
   /// Nobody waits any more: the changes were made.
   void release_all();
 

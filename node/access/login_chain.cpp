@@ -39,6 +39,11 @@ Result<RemoteUser> ask_catalogue(const metadata::Catalogue& catalogue, const Bac
   return RemoteUser{user, found->tags};
 }
 
+Error outdated_catalogue() {
+  return make_error(Errc::unavailable,
+                    "this node has not applied the cluster's latest changes of the metadata");
+}
+
 void for_each_remote(const LoginOptions& options, void (RemoteBackend::*action)()) {
   for (const auto* steps : {&options.backends, &options.http_backends})
     for (const LoginStep& step : *steps) {
@@ -53,7 +58,11 @@ struct LoginChain::Shared {
   const metadata::Catalogue& catalogue;
   LoginOptions options;
   bool stopped{false};
+  CatalogueWatch watch{};
 
+  metadata::Freshness freshness() const {
+    return watch.freshness ? watch.freshness() : metadata::Freshness();
+  }
   const std::vector<LoginStep>& steps(LoginPort port) const {
     const bool own = port == LoginPort::http && !options.http_backends.empty();
     return own ? options.http_backends : options.backends;
@@ -75,6 +84,18 @@ class LoginChain::Run : public std::enable_shared_from_this<Run> {
         at_(first),
         end_(std::min(end, steps_.size())),
         done_(std::move(done)) {}
+
+  /// Tries the first step once the catalogue can be trusted.
+  void start() {
+    const auto chain = chain_.lock();
+    if (!chain || chain->stopped)
+      return done_(make_error(Errc::unavailable, "the broker on this node is stopped"));
+    const metadata::Freshness freshness = chain->freshness();
+    if (freshness.is_worth_waiting)
+      return chain->watch.await([self = shared_from_this()] { self->start(); });
+    if (freshness.knows_newer) return done_(outdated_catalogue());
+    try_step();
+  }
 
   void try_step() {
     // The backend that has failed might have accepted the login.
@@ -151,13 +172,20 @@ class LoginChain::Run : public std::enable_shared_from_this<Run> {
 LoginChain::LoginChain(const metadata::Catalogue& catalogue, LoginOptions options)
     : shared_(std::make_shared<Shared>(Shared{catalogue, std::move(options)})) {}
 
+void LoginChain::watch_catalogue(CatalogueWatch watch) { shared_->watch = std::move(watch); }
+
+Result<void> LoginChain::check_catalogue() const {
+  if (shared_->freshness().knows_newer) return outdated_catalogue();
+  return {};
+}
+
 void LoginChain::log_in(const SaslClaim& claim, LoginOrigin origin, std::int64_t now_s, Done done,
                         LoginPort port) const {
   LoginRequest request{claim.user, claim.password, false, std::move(origin), now_s};
   if (!claim.password && claim.anonymous && !shared_->options.anonymous_password.empty())
     request.password = shared_->options.anonymous_password;
   const std::size_t end = shared_->steps(port).size();
-  std::make_shared<Run>(shared_, port, std::move(request), 0, end, std::move(done))->try_step();
+  std::make_shared<Run>(shared_, port, std::move(request), 0, end, std::move(done))->start();
 }
 
 void LoginChain::renew(const Identity& who, std::string_view secret, LoginOrigin origin,

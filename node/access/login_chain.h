@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "cluster/metadata/freshness.h"
 #include "node/access/identity.h"
 #include "node/access/remote_backend.h"
 #include "node/access/sasl.h"
@@ -47,10 +48,21 @@ class LoginChain {
 
   LoginChain(const metadata::Catalogue& catalogue, LoginOptions options);
 
+  struct CatalogueWatch {
+    std::function<metadata::Freshness()> freshness;
+    /// Calls its argument later, when the freshness may have changed.
+    std::function<void(std::function<void()>)> await;
+  };
+  /// Without a watch, the catalogue always counts as current.
+  void watch_catalogue(CatalogueWatch watch);
+  /// Errors: unavailable if the node knows that its users and permissions may be outdated.
+  Result<void> check_catalogue() const;
+
   /// The first step that accepts the claim decides. A claim without a password counts as proven.
   /// `done` is called once, within this call or later. `now_s` is Unix time.
   /// Errors: unauthenticated; permission_denied if the user may not log in from that host;
-  /// unavailable after stop() or the end of this object. The texts are for the log only.
+  /// unavailable after stop() or the end of this object; that of check_catalogue(). The texts are
+  /// for the log only.
   void log_in(const SaslClaim& claim, LoginOrigin origin, std::int64_t now_s, Done done,
               LoginPort port = LoginPort::messaging) const;
   /// Replaces the token of a login. A password does not expire, so any new one is accepted.

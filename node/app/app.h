@@ -114,6 +114,8 @@ class App final : public broker::BrokerEnv {
  private:
   Millis running_ms() const override { return loop_.running_ms(); }
   bool lacks_majority() const override { return group_->without_majority_ms() > 0; }
+  metadata::Freshness freshness() const override { return group_->gate().freshness(); }
+  void await_freshness(std::function<void()> again) override { group_->gate().await(std::move(again)); }
   std::int64_t steady_us() const override;
   Result<void> open_group();
   void greet_peers();

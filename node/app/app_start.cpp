@@ -91,6 +91,14 @@ void App::start(std::function<void(Result<void>)> done) {
                                                        storage_.pages());
   broker_ = std::make_unique<broker::Broker>(*this, std::move(options));
   broker_->begin_boot();
+  const auto freshness_for_logins = [this] {
+    metadata::Freshness now = freshness();
+    // A node that is cut off cannot learn more by waiting, and its operator has to get in.
+    if (lacks_majority()) now.is_worth_waiting = false;
+    return now;
+  };
+  broker_->access().logins().watch_catalogue(
+      {freshness_for_logins, std::bind_front(&App::await_freshness, this)});
   install_mqtt_sessions(*broker_, identity_.protection.protocols.get(), [this] {
     const raft::Core* core = group_->replica().core(kMetadataGroup);
     return core != nullptr && core->effective();

@@ -1,9 +1,11 @@
 #include "node/app/metadata_group.h"
 
 #include "cluster/membership/majority.h"
+#include "cluster/metadata/leases.h"
 #include "cluster/raft/quorum.h"
 #include "cluster/replica/pacer.h"
 #include "node/app/data_repair.h"
+#include "node/net/system_clock.h"
 #include "node/queues/logs/copy_audit.h"
 
 #include <fmt/format.h>
@@ -54,6 +56,18 @@ replica::ReplicaOptions replica_options(const GroupOptions& options, const metad
   return out;
 }
 
+template <class... Kinds>
+bool is_one_of(const metadata::Command& command) {
+  return (std::holds_alternative<Kinds>(command) || ...);
+}
+
+/// Commands that add no route and take away no login need not wait for the lease of a failed node.
+bool concerns_leases(const metadata::Command& command) {
+  using namespace metadata;
+  return !is_one_of<PutCluster, PutMember, RemoveMember, MarkMember, DropTransient, ChangeReplica, KeepStream,
+                    DeleteQueues, ChangeClientState>(command);
+}
+
 }  // namespace
 
 MetadataGroup::MetadataGroup(GroupOptions options, Links links)
@@ -61,6 +75,10 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
       links_(std::move(links)),
       proposer_(proposer_options(options_), *this),
       fence_(options_.self, options_.cluster_settings.suspect_max_ms, *this),
+      leases_(make_leases()),
+      // The patience covers an election, and the hand-over that follows a broken link.
+      gate_({*leases_, [this] { return uses_leases(); }, [this](auto work) { links_.loop.post(std::move(work)); }},
+            2 * options_.cluster_settings.command_timeout_ms),
       ticker_(links_.loop.io()) {
   replica::Transport& transport = links_.consensus != nullptr ? *links_.consensus : nowhere_;
   Loop& loop = links_.loop;
@@ -85,6 +103,20 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
 }
 
 MetadataGroup::~MetadataGroup() { stop(); }
+
+std::unique_ptr<metadata::Leases> MetadataGroup::make_leases() {
+  const auto holders = [this] {
+    std::vector<raft::NodeId> nodes;
+    for (const auto& [id, member] : links_.owner.catalogue().members())
+      if (!member.witness) nodes.emplace_back(id);
+    return nodes;
+  };
+  // The loop's cached time would hide a pause of the process.
+  return std::make_unique<metadata::Leases>(options_.self, options_.incarnation, metadata::Leases::Links{
+      kSystemClock, [this] { return core(); },
+      [this](raft::NodeId to, std::string frame) { send(to, std::move(frame)); }, holders,
+      [this](raft::NodeId node) { return fence_.applied_by(node); }});
+}
 
 std::unique_ptr<metadata::Machine> MetadataGroup::make_machine() {
   metadata::MachineHooks hooks;
@@ -127,6 +159,7 @@ void MetadataGroup::boot(std::function<void(Result<void>)> done,
   proposer_.submit({metadata::DropTransient{options_.self.value, only}},
                    [this, done = std::move(done)](std::vector<Result<void>> results) {
                      progress_ = nullptr;
+                     if (results.front()) leases_->start();
                      done(std::move(results.front()));
                    },
                    metadata::Deadline::none);
@@ -143,10 +176,16 @@ void MetadataGroup::propose(const std::vector<metadata::Command>& commands, meta
     return done(std::vector<Result<void>>(
         commands.size(), make_error(Errc::unavailable, fmt::format(
             "no_majority: the cluster's metadata cannot be changed, no answer from {}; nothing was changed", missing()))));
-  proposer_.submit(commands, [this, done = std::move(done)](std::vector<Result<void>> results) {
+  const bool leased = uses_leases() && std::ranges::any_of(commands, concerns_leases);
+  proposer_.submit(commands, [this, leased, done = std::move(done)](std::vector<Result<void>> results) {
     const bool made = std::any_of(results.begin(), results.end(), [](const auto& r) { return r.has_value(); });
     if (!made || stopped_) return done(std::move(results));
-    fence_.wait(core()->commit_index(), [done, results = std::move(results)] { done(results); });
+    const raft::Index index = core()->commit_index();
+    std::function<void()> answer = [done, results = std::move(results)] { done(results); };
+    if (!leased) return fence_.wait(index, std::move(answer));
+    fence_.wait(index, [this, index, at = kSystemClock.steady_ms(), answer = std::move(answer)]() mutable {
+      leases_->wait(index, at, std::move(answer));
+    });
   });
   arm();
 }
@@ -177,6 +216,9 @@ void MetadataGroup::turn(bool all) {
   replica_->turn(most);
   if (!all) repair_->tick();
   if (core() != nullptr) fence_.turn(core()->applied_index(), steady_ms());
+  leases_->turn();
+  gate_.turn(no_majority_since_ != 0);
+  if (!leases_->idle()) arm();
   if (!ticking_ && replica_->shared().need_clock()) arm();  // a queue has got company
 }
 
@@ -185,6 +227,8 @@ void MetadataGroup::stop() {
   ticker_.cancel();
   fence_.stop_serving();
   fence_.release_all();
+  leases_->stop();
+  gate_.stop();
   proposer_.fail_all(make_error(Errc::unavailable, "the node is stopping"));
 }
 
@@ -196,7 +240,7 @@ bool MetadataGroup::alone() const {
 /// A group of one that has nothing to do needs no clock: an idle node sleeps.
 void MetadataGroup::arm() {
   if (ticking_ || stopped_ || !has_group()) return;
-  if (alone() && leads() && proposer_.idle() && !replica_->shared().need_clock()) return;
+  if (alone() && leads() && proposer_.idle() && leases_->idle() && !replica_->shared().need_clock()) return;
   ticking_ = true;
   ticker_.expires_after(kTick);
   ticker_.async_wait([this, alive = std::weak_ptr<char>(alive_)](boost::system::error_code ec) {
@@ -258,7 +302,9 @@ void MetadataGroup::on_frame_consensus(raft::NodeId peer, std::shared_ptr<const 
 
 void MetadataGroup::on_frame_metadata(raft::NodeId peer, std::string_view bytes) {
   if (stopped_) return;
-  if (!metadata::Fence::is_frame(bytes) || !fence_.on_frame(peer, bytes, steady_ms())) proposer_.on_frame(peer, bytes);
+  const bool is_taken = leases_->on_frame(peer, bytes) ||
+                        (metadata::Fence::is_frame(bytes) && fence_.on_frame(peer, bytes, steady_ms()));
+  if (!is_taken) proposer_.on_frame(peer, bytes);
   links_.loop.want_turn();
 }
 

@@ -3,6 +3,7 @@
 // proposer, driven by the loop. Alone in its cluster a node runs a group of one in the same way.
 
 #include "cluster/metadata/fence.h"
+#include "cluster/metadata/freshness_gate.h"
 #include "cluster/metadata/proposer.h"
 #include "cluster/replica/replica_node.h"
 #include "cluster/replica/rollback_guard.h"
@@ -78,6 +79,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   bool may_be_behind() const;
   /// `done` when this node is not behind any more (true), or when that cannot be had.
   void catch_up(std::function<void(bool)> done);
+  metadata::FreshnessGate& gate() { return gate_; }
   /// The end of a loop turn: what was proposed and received in it. `all`: of every group at once, since no other turn comes.
   void turn(bool all = false);
   /// No more answers; callers that wait are told so.
@@ -124,6 +126,8 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   void arm();
   void tick();
   void watch_majority(Millis now);
+  std::unique_ptr<metadata::Leases> make_leases();
+  bool uses_leases() const { return links_.owner.catalogue().has_flag("metadata_leases"); }
   bool majority_is_lost() const { return without_majority_ms() >= options_.cluster_settings.command_timeout_ms; }
 
   // ---- metadata::ProposerLink, FenceLink
@@ -142,6 +146,8 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   NoTransport nowhere_;
   metadata::Proposer proposer_;
   metadata::Fence fence_;
+  std::unique_ptr<metadata::Leases> leases_;
+  metadata::FreshnessGate gate_;
   std::unique_ptr<replica::ReplicaNode> replica_;
   std::unique_ptr<DataRepair> repair_;
   std::unique_ptr<replica::RollbackGuard> guard_;

@@ -4,6 +4,7 @@
 
 #include "base/audit.h"
 #include "base/log.h"
+#include "cluster/metadata/freshness.h"
 #include "cluster/metadata/owner.h"
 #include "cluster/metadata/walk.h"
 #include "node/access/access.h"
@@ -63,6 +64,10 @@ class BrokerEnv : public Clock {
   /// What other nodes have of something with a limit: connections ("vhosts", "users") or "channels" of users.
   virtual std::uint64_t used_elsewhere(std::string_view /*kind*/, std::string_view /*name*/) const { return 0; }
   virtual void catch_up(std::function<void(bool)> done) { done(true); }
+  /// Whether this node may confirm messages and admit logins by its catalogue.
+  virtual metadata::Freshness freshness() const { return {}; }
+  /// Calls `again` later, when freshness() or lacks_majority() has changed. Requires: freshness().is_worth_waiting.
+  virtual void await_freshness(std::function<void()> again) { again(); }
   /// What makes queues last.
   virtual QueueStores& stores() = 0;
   /// The name of a member of the cluster, for texts; "" when it is not known.

@@ -61,6 +61,10 @@ TracedClient Caller::traced() const {
 }
 
 void Caller::catch_up(Attempt attempt, Retry again) const {
+  if (std::exchange(attempt.awaits_lease, false))
+    return broker_.env().await_freshness([attempt, alive = alive(), again = std::move(again)] {
+      if (!alive.expired()) again(attempt);
+    });
   broker_.env().catch_up([attempt, alive = alive(), again = std::move(again)](bool sure) mutable {
     attempt.caught_up = true;
     attempt.in_vain = !sure;

@@ -16,10 +16,11 @@ namespace warren::broker {
 
 /// The state of a call across its retries.
 struct Attempt {
-  bool caught_up{false};  ///< the node has tried to catch up with the cluster for this call
-  bool in_vain{false};    ///< the catch-up failed, so an unknown name may exist after all
-  int waited{0};          ///< how often the call has waited for the deletion of a queue
-  int answers{0};         ///< how many answers of a remote backend the call has waited for
+  bool caught_up{false};     ///< the node has tried to catch up with the cluster for this call
+  bool in_vain{false};       ///< the catch-up failed, so an unknown name may exist after all
+  bool awaits_lease{false};  ///< the next catch-up waits for BrokerEnv::freshness instead
+  int waited{0};             ///< how often the call has waited for the deletion of a queue
+  int answers{0};            ///< how many answers of a remote backend the call has waited for
 };
 
 /// Owner: the protocol. No callback is made after close() or destruction.
@@ -77,7 +78,7 @@ class Caller {
   /// Whether the call should catch up with the cluster first, because another node may know a name
   /// that this node does not.
   bool may_catch_up(const Attempt& attempt) const {
-    return !attempt.caught_up && broker_.env().may_be_behind();
+    return attempt.awaits_lease || (!attempt.caught_up && broker_.env().may_be_behind());
   }
   void catch_up(Attempt attempt, Retry again) const;
   /// Whether the call may succeed later: a name is unknown and the node may be behind, a

@@ -124,6 +124,32 @@ void MessageWriter::make_room_for_routes() {
   targets_.clear();
 }
 
+bool MessageWriter::waits_for_bindings() {
+  const BrokerEnv& env = caller_.broker().env();
+  const metadata::Freshness freshness = env.freshness();
+  // The default exchange has no bindings, so a node that is cut off goes on serving the queues that
+  // it reaches. Any other node may reach a queue's nodes, but know only a deleted queue of the
+  // name.
+  const bool doubts = !freshness.is_current && route_->reply_token.empty() &&
+                      !(exchange_.empty() && env.lacks_majority());
+  if (!doubts || !freshness.is_worth_waiting) [[likely]] {
+    doubts_bindings_ = doubts;
+    return false;
+  }
+  route_ = nullptr;
+  return true;
+}
+
+/// Whether a confirm of the finished message would promise that every bound queue keeps it. The
+/// confirm of a returned message promises nothing.
+bool MessageWriter::needs_current_bindings(const Route& route) const {
+  if (route.targets.empty()) return unroutable_ == IfUnroutable::drop;
+  return (finished().flags() & kPersistent) != 0 ||
+         std::ranges::any_of(route.targets, [](const Target* t) {
+           return t->queue->def().durable && !t->queue->def().exclusive;
+         });
+}
+
 /// A queue or binding may just have been created through another node. This node catches up at most
 /// ten times a second per route, so that a client whose messages are unroutable does not pay for a
 /// catch-up with each message.

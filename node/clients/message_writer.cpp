@@ -182,6 +182,8 @@ MessageWriter::Outcome MessageWriter::finish() {
   }
   if (routed_at_ != caller_.broker().route_version(caller_.vhost())) [[unlikely]]
     leave_out_deleted();
+  if (doubts_bindings_ && needs_current_bindings(*route_)) [[unlikely]]
+    batch_->reject(batch_->count);
   return hand_over(*route_);
 }
 
@@ -243,7 +245,9 @@ MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
 /// do not affect it, so the commit has nothing left to refuse.
 KeptPublish MessageWriter::keep() {
   close_record();
-  const bool refused = route_->unreachable || (route_->unsure && unroutable_ == IfUnroutable::drop);
+  const bool refused = route_->unreachable ||
+                       (route_->unsure && unroutable_ == IfUnroutable::drop) ||
+                       (doubts_bindings_ && needs_current_bindings(*route_));
   KeptPublish kept{{}, unroutable_, refused, route_->reply_token, {}, {}};
   if (!exchange_.empty())
     for (const Target* t : route_->targets) kept.queues.push_back(t->queue->def().uid);

@@ -94,10 +94,16 @@ class MessageWriter final {
   metadata::QueueUid held_by() const {
     return caller_.broker().alarms().has_holds() ? find_held() : 0;
   }
-  /// Returns true if the route has no queues but another node may know one. The protocol then calls
-  /// Caller::catch_up and routes again. Requires: route() has succeeded.
-  bool needs_catch_up(const Attempt& attempt) {
-    return route_->targets.empty() && look_for_targets(attempt);
+  /// Returns true if the message should wait, because this node may lack recent bindings. If they
+  /// stay in doubt, the result is false and a durable message is rejected.
+  /// Requires: route() has succeeded.
+  bool waits_for_bindings();
+  /// Returns true if another node may know a queue for the message that this node does not. The
+  /// protocol then calls Caller::catch_up and routes again. `is_confirmed` says whether the client
+  /// is told of the message's outcome. Requires: route() has succeeded.
+  bool needs_catch_up(Attempt& attempt, bool is_confirmed) {
+    attempt.awaits_lease = is_confirmed && waits_for_bindings();
+    return attempt.awaits_lease || (route_->targets.empty() && look_for_targets(attempt));
   }
   bool has_route() const { return route_ != nullptr; }
 
@@ -210,6 +216,7 @@ class MessageWriter final {
   Target* target(metadata::QueueUid uid);
   bool look_for_targets(const Attempt& attempt);
   void leave_out_deleted();
+  bool needs_current_bindings(const Route& route) const;
   void make_room_for_routes();
 
   Result<void> begin_changed(std::string_view props, const NativeSection* native);
@@ -240,7 +247,8 @@ class MessageWriter final {
   std::string exchange_, key_, topic_;
   IfUnroutable unroutable_{IfUnroutable::drop};
   bool enforces_holds_{true};
-  Route own_route_;  // of a message whose route may not be cached
+  bool doubts_bindings_{false};  // as waits_for_bindings() last found
+  Route own_route_;              // of a message whose route may not be cached
   const Route* route_{nullptr};
   std::uint64_t routed_at_{0};  // Broker::route_version when the message began
   CheckedProperties checked_;

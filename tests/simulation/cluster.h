@@ -177,6 +177,7 @@ class Cluster {
   void boot_metadata(Machine& m);
   void metadata_loop();
   void restart_app(Machine& m);
+  void check_leases();
   void check_everywhere(const Machine& from, Index index);
   void demand_metadata(Millis within);
   std::string metadata_unsettled();

@@ -101,6 +101,7 @@ void Cluster::metadata_loop() {
   const Micros gap = calm_ ? std::max<Micros>(client_gap_us_, 30'000) : client_gap_us_;
   const Micros pause = bursts_ && world_.prng.chance(1, 40) ? 2'000'000 : 0;
   world_.after(pause + world_.prng.between(1, 2 * gap), [this] { metadata_loop(); });
+  check_leases();
   if (quiet_) return;
   if (app_restarts_ && world_.prng.chance(1, 200)) restart_app(*machines_[world_.prng.below(machines_.size())]);
   Machine& m = *machines_[world_.prng.below(machines_.size())];
@@ -119,6 +120,16 @@ void Cluster::check_everywhere(const Machine& from, Index index) {
                   fmt::format("n{} tells that {} is made, n{} has carried out {} and says {}", from.id.value, index,
                               m->id.value, m->metadata->carried_out(), m->metadata->applied()));
   }
+}
+
+/// A node that holds a lease has every answered change, even if it is frozen or cut off.
+void Cluster::check_leases() {
+  // A lease is only as good as the clocks that measure it.
+  if (std::ranges::any_of(machines_, [](const auto& m) { return m->clock.misled(2 * metadata::kLeaseMaxMs); })) return;
+  for (const auto& m : machines_)
+    if (m->up() && m->metadata->holds_lease() && !m->metadata->has_carried_out(metadata_->leased_upto))
+      checker_.fail("leased-is-current", fmt::format("n{} holds a lease at {}, but {} has been answered", m->id.value,
+                                                     m->metadata->carried_out(), metadata_->leased_upto));
 }
 
 /// Why the catalogue's members are not at rest; "" when they are.

@@ -102,7 +102,11 @@ MetadataNode::MetadataNode(MetadataGroup& group, NodeId self, std::uint64_t inca
         options.incarnation = incarnation;
         return options;
       }(), *this),
-      fence_(self, group.patience_ms, *this) {}
+      fence_(self, group.patience_ms, *this),
+      leases_(self, incarnation,
+              {links_.clock, [this] { return core(); }, links_.send,
+               [this] { return members_ ? members_() : std::vector<NodeId>(); },
+               [this](NodeId node) { return fence_.applied_by(node); }}) {}
 
 std::unique_ptr<replica::StateMachine> MetadataNode::make_machine() {
   metadata::MachineHooks hooks;
@@ -120,17 +124,19 @@ std::unique_ptr<replica::StateMachine> MetadataNode::make_machine() {
 void MetadataNode::boot(const metadata::MemberDef& self, const std::vector<std::uint64_t>& former,
                         std::function<std::vector<NodeId>()> members) {
   if (std::exchange(booted_, true)) return;
+  members_ = std::move(members);
   Commands commands{metadata::PutMember{self, 0}};
   for (const std::uint64_t id : former) commands.push_back(metadata::PutMember{self, id});
   change(commands, [](const Results&) {}, metadata::Deadline::none);
   change({metadata::DropTransient{self_.value, false}},
-         [this, members = std::move(members)](const Results& results) {
+         [this](const Results& results) {
            if (stopped_) return;
            if (!results.front()) {
              group_.checker.fail("boot", fmt::format("n{} cannot start: {}", self_.value, results.front().error().text));
            }
            serves_ = true;
-           fence_.serve(members());
+           fence_.serve(members_());
+           leases_.start();
            group_.world.trace("n{} serves clients", self_.value);
          },
          metadata::Deadline::none);
@@ -152,6 +158,7 @@ void MetadataNode::stop() {
   serves_ = false;
   fence_.stop_serving();
   fence_.release_all();
+  leases_.stop();
   proposer_.fail_all(make_error(Errc::unavailable, "the node stops"));
 }
 
@@ -204,10 +211,13 @@ void MetadataNode::answered(const std::shared_ptr<Change>& change, const Results
   }
   const bool made = std::any_of(results.begin(), results.end(), [](const auto& r) { return r.has_value(); });
   if (!made) return told(change, results, outcome->index);
-  fence_.wait(core()->commit_index(), [this, change, results, index = outcome->index] {
+  fence_.wait(core()->commit_index(), [this, change, results, index = outcome->index, at = steady_ms()] {
     ++group_.fenced;
     if (!stopped_) links_.everywhere(index);
-    told(change, results, index);
+    leases_.wait(index, at, [this, change, results, index] {
+      if (!stopped_) group_.leased_upto = std::max(group_.leased_upto, index);
+      told(change, results, index);
+    });
   });
 }
 
@@ -257,6 +267,7 @@ void MetadataNode::send(NodeId to, std::string frame) {
 }
 
 void MetadataNode::on_frame(NodeId from, const std::string& frame) {
+  if (leases_.on_frame(from, frame)) return links_.wake();
   const bool of_fence = metadata::Fence::is_frame(frame) && fence_.on_frame(from, frame, steady_ms());
   if (of_fence && kind_of(frame) == kServing) {
     if (value_of(frame) != 0) peers_[from] = {};  // perhaps a new life: it knows of no question
@@ -301,6 +312,7 @@ void MetadataNode::end_of_turn() {
   if (!core()) return;
   watch_patience();
   fence_.turn(applied(), steady_ms());
+  leases_.turn();
 }
 
 void MetadataNode::tick() {
@@ -346,6 +358,7 @@ std::string MetadataNode::busy() const {
   if (!serves_) return "has not booted";
   if (!proposer_.idle()) return "has changes under way";
   if (!fence_.idle()) return "waits at the fence";
+  if (members_ && !holds_lease()) return "holds no lease";
   if (open_changes_ != 0) return fmt::format("has {} changes without an answer", open_changes_);
   if (!doomed_.empty()) return "has exclusive queues to delete";
   return "";

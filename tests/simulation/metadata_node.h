@@ -3,6 +3,7 @@
 // shipped, put together as a real node does it, and the clients who are connected to this node.
 
 #include "cluster/metadata/fence.h"
+#include "cluster/metadata/leases.h"
 #include "cluster/metadata/proposer.h"
 #include "cluster/replica/replica_node.h"
 #include "tests/simulation/metadata_keeper.h"
@@ -28,6 +29,7 @@ struct MetadataGroup {
   bool real_members{false};  ///< the list is that of the nodes there are: clients leave it alone
   bool one_binding{false};   ///< clients often delete, declare and bind the same queue
   Index answered_upto{0};  ///< the newest change whose caller was told
+  Index leased_upto{0};    ///< the newest change that has waited for the leases
   std::uint64_t lost_answers{0}, refusals{0}, answers{0}, fenced{0};
 };
 
@@ -75,6 +77,7 @@ class MetadataNode final : private metadata::ProposerLink, private metadata::Fen
   void act();
 
   bool serves() const { return serves_; }
+  bool holds_lease() const { return serves_ && leases_.is_held(); }
   /// Must it have carried out what `other` made, as far as it can know?
   bool waits_for(NodeId other) const;
   Index applied() const;
@@ -143,6 +146,8 @@ class MetadataNode final : private metadata::ProposerLink, private metadata::Fen
   Keeper keeper_;
   metadata::Proposer proposer_;
   metadata::Fence fence_;
+  std::function<std::vector<NodeId>()> members_;  ///< set by boot(); without it there are no leases
+  metadata::Leases leases_;
   replica::ReplicaNode* replica_{nullptr};
   CheckedMachine* machine_{nullptr};
   bool booted_{false};

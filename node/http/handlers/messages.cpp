@@ -162,6 +162,12 @@ void publish(const CallRef& call) {
     call->fail(503, "unavailable", "publishing is blocked: " + error.text);
   };
   if (auto routed = writer.route(exchange, key, broker::IfUnroutable::report); !routed) return refuse(routed.error());
+  if (writer.waits_for_bindings()) {
+    broker.env().await_freshness([call] {
+      if (call->serving() && !call->answered()) publish(call);
+    });
+    return call->give_up_in_time("this node may lack the cluster's latest bindings; the message may still arrive");
+  }
   if (auto begun = writer.begin(props, payload.size()); !begun)
     return refuse(begun.error());
   settled->sent = true;

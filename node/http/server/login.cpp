@@ -27,6 +27,8 @@ void resume_session(broker::Broker& broker, std::string_view secret, const Reque
   const std::int64_t now_s = broker.wall_ms() / 1000;
   if (const auto sealed = sessions.unseal(value, now_s))
     return ask_backends(broker, request, {sealed->first, sealed->second}, std::move(done));
+  if (auto usable = broker.access().logins().check_catalogue(); !usable)
+    return done(usable.error());
   const auto name = Sessions::user_of(value);
   const auto* user = name ? broker.catalogue().find_user(*name) : nullptr;
   if (user != nullptr && sessions.valid(value, user->password_hash, now_s) &&

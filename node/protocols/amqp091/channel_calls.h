@@ -61,7 +61,7 @@ class ChannelCalls : public Caller {
   /// has caught up, and repeats the call. Returns false if this node cannot be behind or has
   /// already repeated the call.
   bool look_again();
-  const Attempt& attempt() const { return attempt_; }
+  Attempt& attempt() { return attempt_; }
 
  private:
   /// Returns a function that repeats the current call. Call that function once. Later frames wait

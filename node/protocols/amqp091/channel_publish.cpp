@@ -38,7 +38,7 @@ void ChannelPublisher::on_publish(std::string_view arguments) {
   else if (const auto routed = writer_.route(method.exchange, method.routing_key, unroutable);
            !routed)
     channel_.error(routed.error(), BasicPublish::kId);
-  else if (writer_.needs_catch_up(channel_.attempt()))
+  else if (writer_.needs_catch_up(channel_.attempt(), confirms_.on() || transaction_.on()))
     channel_.look_again();
   channel_.end();
 }

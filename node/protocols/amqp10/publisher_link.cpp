@@ -145,7 +145,7 @@ void PublisherLink::publish(std::string_view payload, DeliveryId id, broker::Att
   broker::MessageWriter& writer = session().writer();
   const Result<void> routed = writer.route(
       target_.exchange, key, id ? broker::IfUnroutable::report : broker::IfUnroutable::drop);
-  if (routed && writer.needs_catch_up(attempt))
+  if (routed && writer.needs_catch_up(attempt, id.has_value()))
     return caller().catch_up(attempt, publish_later(payload, id, owner));
   if (const metadata::QueueUid held = routed ? must_wait_for() : 0; held != 0) [[unlikely]]
     return broker::wait_for_hold(caller(), held, publish_later(payload, id, owner));

@@ -51,7 +51,7 @@ bool MqttPublisher::on_publish(mqtt::Publish publish, std::string* gathered) {
     context_.broker().flow().count_bytes(names * kPasses);
   encoder_.set_topic(publish.topic);
   const Result<void> routed = route();
-  if (must_wait(routed)) return false;
+  if (must_wait(routed, publish.qos != 0)) return false;
   // A message for a held queue is staged if it can be, so that the client's acknowledgements and
   // pings are still read.
   const metadata::QueueUid held = routed ? writer_.held_by() : 0;
@@ -149,8 +149,8 @@ Result<void> MqttPublisher::route() {
                        topic.empty() ? routing::kMqttTopicOfKey : topic);
 }
 
-bool MqttPublisher::must_wait(const Result<void>& routed) {
-  if (routed ? !writer_.needs_catch_up(attempt_)
+bool MqttPublisher::must_wait(const Result<void>& routed, bool is_confirmed) {
+  if (routed ? !writer_.needs_catch_up(attempt_, is_confirmed)
              : !context_.caller.may_retry(routed.error(), attempt_)) {
     attempt_.answers = 0;
     return false;

@@ -76,7 +76,7 @@ class MqttPublisher final : private BatchPublisher {
   bool wait_while(Earlier packets);
   bool waits_for_earlier(const mqtt::Publish& publish);
   Result<void> route();
-  bool must_wait(const Result<void>& routed);
+  bool must_wait(const Result<void>& routed, bool is_confirmed);
   void wait_for(metadata::QueueUid queue, bool& waits);
   bool has_quota(const mqtt::Publish& publish);
   std::uint64_t add_answer(mqtt::PacketType type, std::uint16_t id);

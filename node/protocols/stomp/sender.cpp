@@ -57,7 +57,8 @@ void Sender::publish(broker::Attempt attempt) {
   const std::string_view body = connection_.frame().body();
   Result<void> begun =
       writer_.route(destination_.exchange, destination_.key, broker::IfUnroutable::drop);
-  if (begun && writer_.needs_catch_up(attempt)) return caller_.catch_up(attempt, again);
+  // The receipt of any later frame covers this message too.
+  if (begun && writer_.needs_catch_up(attempt, true)) return caller_.catch_up(attempt, again);
   if (begun) begun = writer_.begin(amqp::encode_properties(properties_), body.size());
   if (!begun) {
     if (caller_.may_retry(begun.error(), attempt))

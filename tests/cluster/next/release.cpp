@@ -38,6 +38,7 @@ constexpr FeatureFlag kFlags[] = {
     {"log_terms", stable, ""},
     {"message_deduplication", stable, ""},
     {"message_restore", stable, ""},
+    {"metadata_leases", stable, ""},
     {"migration", stable, ""},
     {"min_confirm_discs", stable, ""},
     {"on_trial", experimental, "what the later release tries"},

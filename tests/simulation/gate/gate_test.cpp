@@ -50,6 +50,8 @@ constexpr Mutant kMutants[] = {
     {37, "a snapshot leaves out bindings of queues declared anew", kLaggingCatalogues},
     {38, "a snapshot that hides a boot makes it fail", kCatalogue},
     {39, "a node that serves does not tell a new member", kCatalogue},
+    {48, "a change is answered while an older grant is in use", kCatalogue},
+    {49, "a node uses a grant before it has applied the voter's log", kCatalogue},
     {23, "a sync of the log syncs nothing", kShippedStore},
     {24, "the same, seen by the cluster alone", kShippedStore},
     {25, "a message body passes for a batch of the log", kPowerFailures},

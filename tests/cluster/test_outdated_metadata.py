@@ -1,0 +1,72 @@
+"""A node that is behind on the metadata confirms nothing and admits nobody by its old copy."""
+
+import contextlib
+
+import pika
+
+from harness import case, check, closes, eq, until
+from test_amqp10_failover import amqp10, durable
+from test_http import ask
+from test_mqtt_routing import connect
+from test_slow_discs import begin, slow_down
+from test_stomp_failover import stomp
+from traffic import PERSISTENT
+
+PLUGINS = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_mqtt,rabbitmq_stomp,rabbitmq_management"}
+
+
+def declare_queues(bed):
+    """Declares the queues "old" and "new" through n1, and binds only the first."""
+    channel = bed.channel("n1")
+    for queue in ("old", "new"):
+        channel.queue_declare(queue, durable=True)
+    channel.queue_bind("old", "amq.topic", "#")
+    return channel
+
+
+@case(start=False, weight=15, oracle=False, env=PLUGINS)
+def test_a_node_with_a_hung_disc_refuses_durable_messages_and_logins(bed):
+    begin(bed)
+    admin = declare_queues(bed)
+    ask(bed, "n1", "PUT", "users/leaver", {"password": "leaver", "tags": "management"}, code=201)
+    bed.ctl("n1", "set_permissions", "leaver", ".*", ".*", ".*")
+    confirming, transaction = bed.channel("n3", confirm=True), bed.channel("n3")
+    transaction.tx_select()
+    by_mqtt, by_stomp, by_amqp10 = connect(bed, "n3", "sensor"), stomp(bed, "n3"), amqp10(bed, "n3")
+    link = by_amqp10.sender("/exchanges/amq.topic/key")
+    slow_down(bed, 600_000, "n3")
+    for number in range(50):  # The leader sends a follower only 4 MiB that it has not synced.
+        admin.exchange_declare(f"filler{number}", arguments={"note": "x" * 100_000})
+    admin.queue_bind("new", "amq.topic", "#")
+    bed.ctl("n1", "delete_user", "leaver")
+
+    with contextlib.suppress(pika.exceptions.NackError):
+        confirming.basic_publish("amq.topic", "key", "m", PERSISTENT, mandatory=True)
+        check(False, "the message is confirmed")
+    transaction.basic_publish("amq.topic", "key", "m", PERSISTENT)
+    with closes(406, "partial tx completion"):
+        transaction.tx_commit()
+    check(by_mqtt.publish("key") >= 128, "the MQTT message is acknowledged")
+    check(by_amqp10.publish(link, durable(b"m")).kind != "accepted", "the AMQP 1.0 message is accepted")
+    by_stomp.send("SEND", {"destination": "/topic/key", "persistent": "true", "receipt": "sent"})
+    by_stomp.expect("ERROR")
+    ask(bed, "n3", "GET", "whoami", user="leaver", code=503)
+    with contextlib.suppress(pika.exceptions.AMQPConnectionError):
+        bed.connect("n3", credentials=pika.PlainCredentials("leaver", "leaver"))
+        check(False, "the deleted user logs in")
+    bed["n3"].kill()
+
+
+@case(weight=8, oracle=False, env=PLUGINS, conf="warren.command_timeout = 30000\n")
+def test_a_message_waits_for_the_bindings_that_were_made_during_a_short_cut(bed):
+    admin, publisher = declare_queues(bed), stomp(bed, "n3")
+    bed.cut("n3")
+    admin.queue_bind("new", "amq.topic", "#")
+    publisher.send("SEND", {"destination": "/topic/key", "persistent": "true", "receipt": "sent"}, b"m")
+    request = {"routing_key": "key", "payload": "refused", "payload_encoding": "string"}
+    answer = ask(bed, "n3", "POST", "exchanges/%2F/amq.topic/publish", request, code=None)
+    check(answer.status >= 500 and "latest bindings" in answer.text, answer.status, answer.text)
+    bed.heal()
+    until(lambda: len(bed.running("n3")) == 3, "n3 is back")
+    publisher.expect("RECEIPT")
+    eq([bed.drain("n1", queue) for queue in ("old", "new")], [["m"], ["m"]])
