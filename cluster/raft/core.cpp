@@ -232,7 +232,7 @@ void Core::write_failed() {
 
 void Core::applied(Index index) {
   if (index <= applied_) return;
-  WARREN_ASSERT(index <= apply_limit(*this));
+  WARREN_ASSERT(index <= hard_.commit);
   applied_ = index;
 }
 

@@ -115,7 +115,7 @@ struct Restored {
 };
 
 /// Invariants: durable_index() <= last_index(); commit_index() <= last_index(); both >= base
-/// except while an install is being written; applied_index() <= apply_limit(), and below the base until the
+/// except while an install is being written; applied_index() <= commit_index(), and below the base until the
 /// shell has restored what was installed; at most one membership above commit_index().
 class Core {
  public:
@@ -411,7 +411,8 @@ class Core {
   std::unique_ptr<Refusals> refusals_;  ///< null: none
 };
 
-/// The state machine may apply up to here: committed and on this member's own disc.
+/// The state machine may apply up to here: committed and on this member's own disc. A shell that keeps the later
+/// entries in memory until they are durable may apply up to commit_index().
 Index apply_limit(const Core& core);
 /// Membership and term at `index`, for a checkpoint. Requires: index within the log.
 LogBase describe(const Core& core, Index index);

@@ -36,6 +36,10 @@ void Core::on_append(const Message& m, Append& append) {
   if (contradicts_commit(log_, hard_.commit, append.prev_index, append.prev_term) ||
       (append.prev_index < hard_.commit && std::ranges::any_of(append.entries, contradicts)))
     return refuse(Refusal::committed_conflict);
+  // A heartbeat names only what this member has synced. But a log that ends with an entry of this leader agrees
+  // with the leader's log throughout.
+  if (options_->prompt_commit && log_.last_term() == hard_.term && log_.matches(append.prev_index, append.prev_term))
+    set_commit(append.commit);
   // An entry that is committed here is in the leader's log too.
   if (append.prev_index < hard_.commit) {
     Index known = hard_.commit;

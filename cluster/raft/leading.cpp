@@ -21,6 +21,13 @@ Index last_to_send(const Core& leader) {
   return leader.durable_index() < entered ? entered - 1 : last;
 }
 
+/// A probed member gets no entries until it answers, which takes up to two of its syncs. Where clients wait for
+/// the followers to apply, a slow disc must therefore not be taken for a lost message.
+unsigned heartbeats_until_probe(const Options& options, Millis disc_ms) {
+  if (!options.prompt_commit) return 1;
+  return static_cast<unsigned>(std::min<Millis>(1 + 3 * disc_ms / options.heartbeat_ms, 255));
+}
+
 }  // namespace
 
 bool Core::effective() const {
@@ -220,7 +227,7 @@ void Core::tick_leader() {
   if (now_ < lead().heartbeat_at) return;
   lead().heartbeat_at = now_ + options_->heartbeat_ms;
   for (auto& [node, progress] : lead().progress)
-    if (!liveness_->crowded(node)) progress.heartbeat(1);
+    if (!liveness_->crowded(node)) progress.heartbeat(heartbeats_until_probe(*options_, liveness_->disc_ms(node)));
   heartbeat_round(!lead().reads.empty());
 }
 

@@ -149,8 +149,9 @@ Result<void> CopyRepair::on_frame(raft::NodeId peer,
 std::vector<ReadableLog> CopyRepair::readable_logs(GroupUid uid) const {
   std::vector<ReadableLog> logs;
   if (const Group* group = node_.find(uid); group != nullptr && !group->install_) {
-    logs.push_back({group->record().log_uid, group->record().bare_to, apply_limit(group->core()),
-                    group->core().durable_index()});
+    const Index stored = group->core().durable_index();
+    logs.push_back({group->record().log_uid, group->record().bare_to,
+                    std::min(group->core().commit_index(), stored), stored});
   } else if (const ClosedCopy* copy = closed(uid)) {
     logs.push_back({copy->record.log_uid, copy->record.bare_to, committed_in(copy->record),
                     copy->survey.end.index});

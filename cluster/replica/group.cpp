@@ -41,6 +41,20 @@ Index slowest_match(const raft::Core& core, const PeerTable& peers) {
   return slowest;
 }
 
+/// A member that clients wait for does not wait for its own disc, because a majority has the committed entries. They
+/// stay in the cache until they are durable, and a checkpoint reaches the disc after them.
+Index last_to_apply(const raft::Core& core, const StateMachine& machine, const LogCache& cache,
+                    const GroupContext& context) {
+  const Index stored = raft::apply_limit(core), committed = core.commit_index();
+  if (stored == committed) return stored;
+  // The metadata does not wait because the entries of queues do.
+  const std::uint64_t most = context.options.unsynced_bytes;
+  const bool runs_ahead = machine.followers_wait() ? cache.bytes() < most
+                                                   : core.effective() && context.unsynced_bytes < most;
+  // The owner acts on a new membership in ways that a restart must find explained in the log.
+  return runs_ahead && core.config_at(committed).first <= stored ? committed : stored;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Group>> Group::open(GroupContext& context, storage::GroupUid uid,
@@ -207,7 +221,7 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   // A member that returns gets its entries from the store, which knows the bodies that groups share.
   if (cache_.bytes() >= storage::kSharedBodyBytesMin && misses_a_member(*core_, context_.peers))
     cache_.evict(std::min(evictable, slowest_match(*core_, context_.peers)), 0);
-  bool more = !install_ && core_->applied_index() < raft::apply_limit(*core_);
+  bool more = !install_ && core_->applied_index() < last_to_apply(*core_, *machine_, cache_, context_);
   if (more && context_.repair != nullptr) more = !context_.repair->is_unreadable(uid_, core_->applied_index() + 1);
   return more || !released_.empty() || (reads_ && !reads_->fresh.empty());
 }
@@ -248,20 +262,24 @@ Result<void> Group::submit(raft::Write& write, Turn& turn) {
     last_written_ = std::min(last_written_, *write.truncate_from - 1);
   }
   const bool stores_terms = !record_.terms.empty() || (context_.repair != nullptr && context_.repair->may_store_terms());
+  std::uint64_t bytes = 0;
   for (raft::Entry& entry : write.append) {
     put_entry(turn.batch, record_.log_uid, entry);
     if (stores_terms) record_.terms.append(entry.index, entry.term);
     kept_.appended(entry);
     last_written_ = entry.index;
-    bytes_since_checkpoint_ += entry.bytes();
+    bytes += entry.bytes();
     cache_.append(entry);
   }
+  bytes_since_checkpoint_ += bytes;
+  context_.unsynced_bytes += bytes;
   record_.hard = write.hard;
   put_record(turn);
   turn.lasting = lasting;
   const auto number = static_cast<std::uint32_t>(write.seq.value);
   if (!lasting) loose_ = std::max(number, 1U);
-  turn.durable.push_back([this, seq = write.seq, lasting, number] {
+  turn.durable.push_back([this, seq = write.seq, lasting, number, bytes] {
+    context_.unsynced_bytes -= bytes;
     if (lasting && static_cast<std::int32_t>(number - loose_) > 0) loose_ = 0;  // all before it lasts, too
     on_durable(seq);
   });
@@ -321,7 +339,7 @@ void Group::on_durable(raft::WriteSeq seq) {
 Result<void> Group::apply_ready() {
   if (install_ || failure_) return {};
   Index at = core_->applied_index();
-  Index limit = std::min(raft::apply_limit(*core_), at + context_.options.apply_per_turn);
+  Index limit = std::min(last_to_apply(*core_, *machine_, cache_, context_), at + context_.options.apply_per_turn);
   while (at < limit) {
     auto entry = entry_at(++at);
     if (!entry && is_repaired(entry.error())) return {};

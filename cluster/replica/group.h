@@ -41,6 +41,8 @@ struct GroupOptions {
   std::uint64_t kept_bytes{256ULL << 20};  ///< of consumed entries that all groups keep for other members
   std::uint64_t cache_bytes{1ULL << 20};
   std::uint64_t all_caches_bytes{32ULL << 20};  ///< of all groups; beyond it they keep only what is under way
+  /// While this many bytes of entries wait for the node's disc, groups apply only what that disc has.
+  std::uint64_t unsynced_bytes{16ULL << 20};
   std::size_t apply_per_turn{1'024};
   std::size_t chunk_bytes{1ULL << 20};
   std::size_t chunks_inflight{4};  ///< of one snapshot; at most raft::kMaxChunksInFlight
@@ -77,6 +79,7 @@ struct GroupContext {
   BodyExchange* bodies{nullptr};  ///< null: a shared body is sent again in each frame
   LogBudget budget{options.kept_bytes};
   RollbackGuard* guard{nullptr};  ///< null: the store is assumed never to go back in time
+  std::uint64_t unsynced_bytes{0};  ///< of the entries of all groups that are on their way to the disc
 };
 
 using ProposeDone = std::function<void(Result<raft::Index>)>;

@@ -91,6 +91,8 @@ Cluster::Cluster(World& world, Checker& checker, std::uint64_t seed, StoreKind s
     group_options_.checkpoint_bytes = 200'000;
     client_gap_us_ = 60'000;
   }
+  // In some runs, members apply only a few entries ahead of their discs.
+  if (group_options_.laggard_entries % 3 == 0 || bursts_) group_options_.unsynced_bytes = 100;
   group_options_.chunks_inflight = 1 + prng.below(5);
   group_options_.transfer_bytes = prng.chance(1, 3) ? 2 * group_options_.chunk_bytes : 1 << 20;
   std::vector<NodeId> voters;

@@ -47,6 +47,43 @@ TEST_F(StallsTest, ALeaderStaysWhenAllDiscsAreSlow) {
   EXPECT_EQ(nodes_.replica(first_).core(kGroup)->term(), term);
 }
 
+TEST_F(StallsTest, ALeaderAnswersWithoutItsOwnDiscAndGetsTheEntryBackAfterAPowerLoss) {
+  nodes_.machine(first_, kGroup).waits = false;
+  nodes_.at(first_).committer->holds = true;
+  EXPECT_TRUE(propose("confirmed"));
+  nodes_.replica(first_).write_checkpoints([] {});
+  nodes_.settle();
+  ASSERT_TRUE(nodes_.start(first_));
+  nodes_.run(3'000);
+  EXPECT_EQ(nodes_.machine(first_, kGroup).items, std::vector<std::string>{"confirmed"});
+}
+
+TEST_F(StallsTest, ALeaderWaitsForItsDiscWhenTooManyBytesAreUnsynced) {
+  nodes_.machine(first_, kGroup).waits = false;
+  nodes_.at(first_).committer->holds = true;
+  const std::string half(GroupOptions().unsynced_bytes / 2, 'x');
+  EXPECT_TRUE(propose(half));
+  EXPECT_FALSE(propose(half));
+}
+
+TEST(SlowFollowerTest, AFollowerThatClientsWaitForAppliesWithoutItsDisc) {
+  ReplicaOptions options;
+  options.raft.prompt_commit = true;
+  Nodes nodes(3, options);
+  nodes.found(kGroup, 3);
+  nodes.run(3'000);
+  ReplicaNode& leader = nodes.replica(nodes.leader(kGroup));
+  const int slow = nodes.leader(kGroup) % 3 + 1;
+  nodes.at(slow).committer->holds = true;
+  nodes.at(slow).committer->stalled = 1'000;
+  for (std::size_t count = 1; count <= 5; ++count) {
+    nodes.run(300);
+    leader.propose(kGroup, leader.core(kGroup)->term(), {raft::Slice::of("x")}, [](const auto&) {});
+    nodes.settle();
+    EXPECT_EQ(nodes.machine(slow, kGroup).items.size(), count);
+  }
+}
+
 TEST_F(StallsTest, ALeaderHandsOverToTheOneQuickDisc) {
   run_with({900, 0, 900}, 3'000);
   EXPECT_EQ(nodes_.leader(kGroup), node(1));
