@@ -110,6 +110,7 @@ class PeerTable final : public raft::Liveness {
   Millis disc_ms(raft::NodeId peer) const override;
   /// The longest that this node or a peer has waited for its disc of late.
   Millis slowest_disc_ms() const;
+  Millis own_disc_ms() const { return own_disc_ms_; }
   void set_own_disc_ms(Millis ms) { own_disc_ms_ = ms; }
   bool crowded(raft::NodeId peer) const override;
   /// Looks how much waits to be sent to each peer. Call every 20 ms.

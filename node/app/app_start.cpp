@@ -282,7 +282,8 @@ Result<void> App::bring_up() {
     queue_groups_->start(
         group_->replica(), std::make_unique<broker::GroupsOwner>(*broker_),
         {.least_discs = static_cast<std::size_t>(settings_.queues.min_confirm_discs),
-         .patience_ms = settings_.storage.fsync_deadline_ms + settings_.cluster.suspect_max_ms});
+         .patience_ms = settings_.storage.fsync_deadline_ms + settings_.cluster.suspect_max_ms,
+         .failed_disc_ms = settings_.storage.fsync_deadline_ms});
     broker_->bring_up();
   });
   if (!restored) return restored;

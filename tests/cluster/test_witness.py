@@ -161,6 +161,22 @@ def test_a_confirm_waits_for_both_discs(bed):
     finish(bed, publishers, "n2")
 
 
+@case(3, start=False, oracle=False, weight=20)
+def test_a_node_whose_syncs_miss_the_deadline_stays_without_votes(bed):
+    for host in bed:
+        host.start(env=bed.slow_disc())
+    publishers = load(bed, "n1", form(bed))
+    slow = bed["n2"].folder / "run" / "slow-sync"
+    slow.write_text("3000")
+    await_record(bed, "n1", "n2")
+    for _ in range(10):
+        go_on(publishers)
+        eq(memberships(bed, "n1", "quorum.n1").count("voter"), 1)
+    slow.write_text("0")
+    await_record(bed, "n1")
+    finish(bed, publishers, "n2")
+
+
 FAULTS = {
     "kill": (lambda bed, name: bed[name].kill(), lambda bed, name: bed.start(name)),
     "freeze": (lambda bed, name: bed[name].signal(signal.SIGSTOP),

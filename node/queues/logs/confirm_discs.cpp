@@ -6,6 +6,7 @@
 
 #include "cluster/raft/mutant.h"
 #include "node/queues/logs/all_copies.h"
+#include "node/queues/logs/witness_failover.h"
 
 namespace warren::queue_logs {
 
@@ -17,6 +18,12 @@ namespace {
 /// more, provided that so many replicas are in sync.
 std::size_t discs_to_await(const raft::Config& config, std::size_t in_sync, std::size_t least) {
   return std::max(discs_of_majority(config), std::min(in_sync, std::max<std::size_t>(least, 2)));
+}
+
+bool is_out_for_its_disc(const ConfirmDiscs::Links& links, raft::NodeId node, Millis limit_ms) {
+  if (!has_failed_disc(links.replica, node, limit_ms)) return false;
+  const auto* member = links.owner.catalogue().find_member(node.value);
+  return member != nullptr && !member->out_marks.empty();
 }
 
 }  // namespace
@@ -129,10 +136,12 @@ void ConfirmDiscs::add(QueueUid uid, broker::LogIndex index, broker::PublishBatc
 }
 
 /// A node that is stopping, or whose disc has already stalled for longer than `patience_ms`, gets
-/// only a brief wait. Otherwise each of a thousand queues would wait the full time for it.
+/// only a brief wait. Otherwise each of a thousand queues would wait the full time for it. The same
+/// holds for a failed disc whose node the witness has recorded as out of sync.
 Millis ConfirmDiscs::patience_with(raft::NodeId node) const {
   constexpr Millis kBrief = 100;
-  const bool hopeless = (links_.stops && links_.stops(node)) ||
+  const bool hopeless = is_out_for_its_disc(links_, node, options_.failed_disc_ms) ||
+                        (links_.stops && links_.stops(node)) ||
                         links_.replica.peers().disc_ms(node) >= options_.patience_ms - kBrief;
   return hopeless ? std::min(kBrief, options_.patience_ms) : options_.patience_ms;
 }

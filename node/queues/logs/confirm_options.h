@@ -15,6 +15,8 @@ struct ConfirmOptions {
   std::size_t least_discs{1};
   /// A copy that runs and keeps a confirm waiting for this long is no longer waited for.
   Millis patience_ms{5'000};
+  /// In a cluster with a witness, a data node whose syncs take this long counts as failed.
+  Millis failed_disc_ms{2'000};
 };
 
 }  // namespace warren::queue_logs

@@ -68,7 +68,7 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
   };
   witness_ = std::make_unique<WitnessFailover>(
       WitnessFailover::Links{replica, *owner_, links_.clock, links_.log, links_.self,
-                             links_.incarnation, confirms.patience_ms, links_.connected,
+                             links_.incarnation, confirms.failed_disc_ms, links_.connected,
                              links_.rests, proposed, skip, next_copy, copies, links_.turns.want});
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
       replica, *owner_, links_.self, links_.connected, links_.rests, links_.plan, proposed, skip,
