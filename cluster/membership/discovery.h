@@ -5,6 +5,9 @@
 // The founder is fixed by the configuration alone: the first by name of all that are listed. Everybody
 // else waits for a peer that is in a cluster, and joins it. No lock, no random delay: two nodes can
 // never both believe to be the founder while their lists agree, however messages are lost.
+//
+// A silent peer may belong to a cluster. The founder therefore waits until a majority of the listed
+// nodes is known to have none. older_cluster_watch.h keeps asking the peers that stay silent.
 
 #include "cluster/membership/rules.h"
 
@@ -22,7 +25,13 @@ struct PeerAnswer {
 };
 
 struct DiscoveryStep {
-  enum class Kind : std::uint8_t { found, join, wait };
+  enum class Kind : std::uint8_t {
+    found,
+    join,
+    wait,
+    await_answers,  ///< this node is the founder, and too few peers have answered
+    await_founder,  ///< the founder is starting, and has not decided yet
+  };
   Kind kind{Kind::wait};
   std::string target;  ///< whom to join
   std::string text;    ///< what is waited for, for log and status
@@ -31,10 +40,21 @@ struct DiscoveryStep {
 /// Whom to ask: the configured names without our own, each once.
 std::vector<std::string> peers_to_ask(const std::vector<std::string>& configured, const std::string& self);
 
-/// What to do after one round of answers (in any order). `may_found`: the list of names is complete.
+/// What a node knows beside the answers of the current round.
+struct DiscoveryFacts {
+  bool is_list_complete{true};
+  bool has_seen_cluster{false};  ///< a peer belonged to a cluster earlier, so every peer must answer
+  bool is_wait_over{false};      ///< the peers may be waiting for this node to become ready before they start
+};
+
+/// What to do after one round of answers (in any order).
 /// Order of preference among clusters found: the founder's, else the one of the first by name.
 DiscoveryStep next_discovery_step(const std::vector<std::string>& configured, const std::string& self,
-                                  bool ram, const std::vector<PeerAnswer>& answers, bool may_found = true);
+                                  bool ram, const std::vector<PeerAnswer>& answers, DiscoveryFacts facts = {});
+
+/// The state of a node that founds a cluster after these answers.
+LocalState as_founder(LocalState state, const std::string& self, std::string cluster_id, Millis wall_ms,
+                      const std::vector<PeerAnswer>& answers);
 
 /// The nodes on the hosts that the addresses of a seed name lead back to (CLU-21, `dns`): each has our
 /// own node's first part, and a host name as long as ours. Ascending, each once.

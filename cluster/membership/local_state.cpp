@@ -1,5 +1,7 @@
 #include "cluster/membership/local_state.h"
 
+#include "cluster/membership/node_view.h"
+
 #include <boost/json.hpp>
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -159,6 +161,8 @@ std::string encode(const LocalState& state) {
                                       {"formerly", std::move(formerly)},
                                       {"members", std::move(members)},
                                       {"flags", std::move(flags)},
+                                      {"founding", to_json(state.founding)},
+                                      {"older_cluster_node", state.older_cluster_node},
                                       {"release", state.release}}) +
          "\n";
 }
@@ -212,6 +216,10 @@ Result<LocalState> decode(std::string_view text) {
   if (!take_names(*from, "forget", state.forget)) return damaged("forget is no list of names");
   if (!take_names(*from, "flags", state.flags)) return damaged("flags is no list of names");
   state.release = text_of(*from, "release");
+  auto founding = founding_in(*from);
+  if (!founding) return damaged("no valid founding");
+  state.founding = std::move(*founding);
+  state.older_cluster_node = text_of(*from, "older_cluster_node");
   const json::value* members = from->if_contains("members");
   if (members == nullptr || !members->is_array()) return damaged("no members");
   for (const auto& item : members->get_array()) {

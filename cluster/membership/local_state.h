@@ -41,6 +41,14 @@ struct NodeType {
   bool witness{false};
 };
 
+/// How a cluster began. A node that joins receives this from the member that admits it.
+struct Founding {
+  Millis at_ms{0};  ///< Unix time; 0 if an earlier release founded the cluster
+  /// The peers that were silent at the founding and have not answered since. They may belong to an older cluster.
+  std::vector<std::string> unheard{};
+  bool operator==(const Founding&) const = default;
+};
+
 /// Invariants: `node_id` has 16 bytes; a founded cluster has an id of 16 bytes and lists this node.
 struct LocalState {
   std::string node_id;
@@ -80,6 +88,10 @@ struct LocalState {
   std::vector<metadata::MemberDef> members;  ///< as last known, this node among them
   std::vector<std::string> flags;  ///< feature flags that are on, as last known
   std::string release;             ///< the one that used the data directory last; "" = of before this was kept
+  Founding founding;
+  /// A node of an older cluster that this node has met (older_cluster_watch.h). While it is set, the broker does not
+  /// start, and a reset keeps the store aside.
+  std::string older_cluster_node;
 
   NodeType type() const { return witness ? NodeType::named("witness") : NodeType(ram); }
   bool founded() const { return !cluster_id.empty(); }

@@ -83,6 +83,25 @@ std::optional<MetadataCopy> copy_from_json(const json::value& value) {
                       flag_of(*from, "claims"), end, std::move(*config)};
 }
 
+json::object to_json(const Founding& founding) {
+  return {{"at_ms", founding.at_ms}, {"unheard", json::array(founding.unheard.begin(), founding.unheard.end())}};
+}
+
+std::optional<Founding> founding_in(const json::object& from) {
+  if (!from.contains("founding")) return Founding{};
+  const json::object* fields = from.at("founding").if_object();
+  if (fields == nullptr || !fields->contains("at_ms") || !fields->contains("unheard")) return std::nullopt;
+  boost::system::error_code no_number;
+  Founding founding{fields->at("at_ms").to_number<Millis>(no_number)};
+  const json::array* unheard = fields->at("unheard").if_array();
+  if (no_number || unheard == nullptr) return std::nullopt;
+  for (const auto& name : *unheard) {
+    if (!name.is_string()) return std::nullopt;
+    founding.unheard.emplace_back(name.get_string());
+  }
+  return founding;
+}
+
 json::array members_to_json(const std::vector<metadata::MemberDef>& members) {
   json::array out;
   for (const auto& member : members)
@@ -111,7 +130,7 @@ json::object to_json(const NodeView& view) {
           {"cluster_name", view.cluster_name}, {"version", view.version}, {"ram", view.ram},
           {"app_running", view.app_running}, {"led", view.led}, {"joining", view.joining},
           {"formerly", ids_to_json(view.formerly)}, {"members", members_to_json(view.members)},
-          {"left_behind", ids_to_json(view.left_behind)},
+          {"left_behind", ids_to_json(view.left_behind)}, {"founding", to_json(view.founding)},
           {"metadata", view.copy ? json::value(to_json(*view.copy)) : json::value()},
           {"flags", to_json(view.flags)}};
 }
@@ -161,6 +180,9 @@ Result<NodeView> view_from_json(const json::value& value) {
   view.joining = flag_of(*from, "joining");
   if (!take_ids(*from, "formerly", kFormerlyMost, view.formerly)) return strange("former ids");
   if (!take_ids(*from, "left_behind", kLeftBehindMost, view.left_behind)) return strange("removed nodes");
+  auto founding = founding_in(*from);
+  if (!founding) return strange("founding");
+  view.founding = std::move(*founding);
   if (const json::value* copy = from->if_contains("metadata")) view.copy = copy_from_json(*copy);
   const json::value* members = from->if_contains("members");
   if (members == nullptr) return strange("members");
@@ -177,7 +199,8 @@ Result<NodeView> view_from_json(const json::value& value) {
 
 json::object to_json(const Admission& admission) {
   return {{"cluster_id", to_hex(admission.cluster_id)}, {"cluster_name", admission.cluster_name},
-          {"members", members_to_json(admission.members)}, {"formerly", ids_to_json(admission.formerly)}};
+          {"members", members_to_json(admission.members)}, {"formerly", ids_to_json(admission.formerly)},
+          {"founding", to_json(admission.founding)}};
 }
 
 Result<Admission> admission_from_json(const json::value& value) {
@@ -190,6 +213,9 @@ Result<Admission> admission_from_json(const json::value& value) {
   if (!list) return list.error();
   Admission admission{*id, text_of(*from, "cluster_name"), std::move(*list)};
   if (!take_ids(*from, "formerly", kFormerlyMost, admission.formerly)) return strange("former ids");
+  auto founding = founding_in(*from);
+  if (!founding) return strange("founding");
+  admission.founding = std::move(*founding);
   return admission;
 }
 

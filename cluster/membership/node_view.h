@@ -24,9 +24,14 @@ struct Admission {
   std::string cluster_id, cluster_name;
   std::vector<metadata::MemberDef> members;
   std::vector<std::string> formerly{};  ///< as in LocalState
+  Founding founding{};
 };
 boost::json::object to_json(const Admission& admission);
 Result<Admission> admission_from_json(const boost::json::value& value);
+
+boost::json::object to_json(const Founding& founding);
+/// Reads the field `founding`, which earlier releases do not write. Returns nothing if it is malformed.
+std::optional<Founding> founding_in(const boost::json::object& from);
 
 /// What a node knows and needs; `enabled` only where there is a cluster.
 boost::json::object to_json(const FlagView& view);

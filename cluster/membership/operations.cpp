@@ -96,6 +96,7 @@ Result<void> Operations::become(LocalState state) {
   state.joining_as.clear();
   state.joining_cluster.clear();
   state.wipe = true;
+  if (!env_.state().older_cluster_node.empty()) state.keep_store = kKeptStore;
   if (auto put = env_.put_state(state); !put) return put;
   if (auto wiped = env_.wipe_data(); !wiped) return wiped;
   state.wipe = false;
@@ -157,6 +158,7 @@ void Operations::enter(const std::string& target, const std::string& cluster_id,
              state.witness = type.witness;
              state.members = admission->members;
              state.formerly = admission->formerly;
+             state.founding = admission->founding;
              if (keep != nullptr) state.keep_store = keep;
              if (auto became = become(std::move(state)); !became) return done(became.error());
              done(std::string());
@@ -305,6 +307,7 @@ void Operations::change_type_through(const std::string& through, NodeType type, 
                  state.ram = type.ram;
                  state.witness = type.witness;
                  state.members = admission.members;
+                 state.founding = admission.founding;
                  if (auto became = become(std::move(state)); !became) return done(became.error());
                  done(std::string());
                });
@@ -356,49 +359,51 @@ void Operations::form(PeerSource source, NodeType type, Done done) {
   if (env_.state().founded()) return done(std::string());
   done = begin("first start", std::move(done));
   if (!done) return;
-  form_round(std::make_shared<const PeerSource>(std::move(source)), type, type.witness ? -1 : options_.retries, std::move(done));
+  form_round(std::make_shared<FirstStart>(FirstStart{std::move(source), type, type.witness ? -1 : options_.retries,
+                                                     std::move(done), options_.founding_wait_ms == 0}));
 }
 
-void Operations::form_round(std::shared_ptr<const PeerSource> source, NodeType type, std::int64_t left, Done done) {
-  const auto again = [=, this](const std::string& why) {
-    if (left == 0 || interrupted_) return done(make_error(Errc::unavailable, "peer discovery gave up: this node " + why));
-    env_.after(options_.retry_ms, [=, this] { form_round(source, type, left < 0 ? left : left - 1, done); });
-  };
-  source->find([=, this](Result<std::vector<std::string>> names) {
-    if (!names && names.error().code == Errc::invalid_argument) return done(names.error());
-    if (!names) {
-      env_.say_of_round("peer discovery: " + names.error().text);
-      return again("found no peers: " + names.error().text);
-    }
-    const bool may_found = !source->grows || complete(*names, env_.self_name(), source->size_hint);
-    probe(peers_to_ask(*names, env_.self_name()), [=, this, known = *names](const Views& answers) {
-      form_step(known, may_found, type, answers, again, done);
-    });
+void Operations::form_round(const std::shared_ptr<FirstStart>& start) {
+  start->source.find([this, start](Result<std::vector<std::string>> names) {
+    if (names) return probe(peers_to_ask(*names, env_.self_name()), std::bind_front(&Operations::form_step, this, start, *names));
+    if (names.error().code == Errc::invalid_argument) return start->done(names.error());
+    env_.say_of_round("peer discovery: " + names.error().text);
+    form_again(start, "found no peers: " + names.error().text);
   });
 }
 
-void Operations::form_step(const std::vector<std::string>& names, bool may_found, NodeType type, const Views& answers,
-                           const std::function<void(const std::string&)>& again, const Done& done) {
-  if (auto split = split_clusters(answers)) return done(make_error(Errc::conflict, *split));
-  const auto step = next_discovery_step(names, env_.self_name(), !type.holds_copies(), answers, may_found);
+/// The rounds of the founder's wait do not count as retries on any node, because that wait has its own limit.
+void Operations::form_again(const std::shared_ptr<FirstStart>& start, const std::string& why, bool counts) {
+  if (interrupted_ || (counts && start->retries_left-- == 0))
+    return start->done(make_error(Errc::unavailable, "peer discovery gave up: this node " + why));
+  env_.after(options_.retry_ms, [this, start] { form_round(start); });
+}
+
+void Operations::form_step(const std::shared_ptr<FirstStart>& start, const std::vector<std::string>& names, const Views& answers) {
+  using Kind = DiscoveryStep::Kind;
+  if (auto split = split_clusters(answers)) return start->done(make_error(Errc::conflict, *split));
+  for (const PeerAnswer& answer : answers)  // The state file records the cluster, whose nodes may fall silent.
+    if (answer.view && !answer.view->cluster_id.empty() && env_.state().joining_cluster.empty())
+      if (auto noted = begin_join(answer.view->cluster_id); !noted) return start->done(noted.error());
+  const DiscoveryFacts facts{!start->source.grows || complete(names, env_.self_name(), start->source.size_hint),
+                             !env_.state().joining_cluster.empty(), start->is_wait_over};
+  const auto step = next_discovery_step(names, env_.self_name(), !start->type.holds_copies(), answers, facts);
   env_.say_of_round("peer discovery: this node " + step.text);
-  if (step.kind == DiscoveryStep::Kind::found) {
-    LocalState state = env_.state();
-    state.cluster_id = env_.new_id();
-    state.cluster_name = env_.self_name();
-    state.members = {{member_number(state.node_id), state.node_id, env_.self_name(), false}};
-    if (auto put = env_.put_state(std::move(state)); !put) return done(put.error());
-    return done(std::string());
+  if (step.kind == Kind::found) {
+    const auto put = env_.put_state(as_founder(env_.state(), env_.self_name(), env_.new_id(), options_.wall_ms(), answers));
+    return put ? start->done(std::string()) : start->done(put.error());
   }
-  if (step.kind == DiscoveryStep::Kind::wait) return again(step.text);
+  if (step.kind == Kind::await_answers && options_.founding_wait_ms > 0 && !std::exchange(start->has_wait_begun, true))
+    env_.after(options_.founding_wait_ms, [start] { start->is_wait_over = true; });
+  if (step.kind != Kind::join) return form_again(start, step.text, step.kind == Kind::wait);
   const NodeView& target = *std::ranges::find(answers, step.target, &PeerAnswer::name)->view;
-  const Done then = [=, this](Result<std::string> entered) {
-    if (entered) return done(std::string());
+  const Done then = [this, start, step](Result<std::string> entered) {
+    if (entered) return start->done(std::string());
     env_.say_of_round("peer discovery: " + step.target + " refused this node: " + entered.error().text);
-    again("could not join " + step.target + ": " + entered.error().text);
+    form_again(start, "could not join " + step.target + ": " + entered.error().text);
   };
-  if (auto may = may_enter_as(type, env_.self_name(), target); !may) return then(may.error());
-  enter(step.target, target.cluster_id, type, {}, then);
+  if (auto may = may_enter_as(start->type, env_.self_name(), target); !may) return then(may.error());
+  enter(step.target, target.cluster_id, start->type, {}, then);
 }
 
 void Operations::rejoin(const std::string& target, const std::string& cluster_id, Done done) {

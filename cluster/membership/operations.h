@@ -52,6 +52,8 @@ struct OperationsOptions {
   Millis command_ms{30'000};  ///< a change of the membership, until the group has followed
   Millis retry_ms{500};      ///< between two rounds of the first start
   std::int64_t retries{10};  ///< rounds of the first start; negative = for ever
+  Millis founding_wait_ms{0};  ///< the founder's wait for silent peers; negative = for ever
+  std::function<Millis()> wall_ms{[] { return Millis{0}; }};  ///< dates the founding of a cluster
 };
 
 /// Where the names of a first start's peers come from: asked anew for every round.
@@ -65,7 +67,7 @@ struct PeerSource {
 /// Owner: the node's loop.
 class Operations {
  public:
-  Operations(OperationsEnv& env, OperationsOptions options) : env_(env), options_(options) {}
+  Operations(OperationsEnv& env, OperationsOptions options) : env_(env), options_(std::move(options)) {}
 
   // All require that the app is stopped. Errors: conflict while another operation is under way.
   void join(const std::string& target, NodeType type, Done done);
@@ -121,9 +123,17 @@ class Operations {
   Result<void> become(LocalState state);
   Result<void> start_anew();
   void change_type_through(const std::string& through, NodeType type, Done done);
-  void form_round(std::shared_ptr<const PeerSource> source, NodeType type, std::int64_t left, Done done);
-  void form_step(const std::vector<std::string>& names, bool may_found, NodeType type, const Views& answers,
-                 const std::function<void(const std::string&)>& again, const Done& done);
+  struct FirstStart {
+    PeerSource source;
+    NodeType type;
+    std::int64_t retries_left{0};  ///< negative = unlimited
+    Done done;
+    bool is_wait_over{false};
+    bool has_wait_begun{false};
+  };
+  void form_round(const std::shared_ptr<FirstStart>& start);
+  void form_again(const std::shared_ptr<FirstStart>& start, const std::string& why, bool counts = true);
+  void form_step(const std::shared_ptr<FirstStart>& start, const std::vector<std::string>& names, const Views& answers);
   /// `said_no`: a member whose no of an earlier round stands until it says yes.
   void check_membership(int tries, std::string said_no, Done done);
   std::vector<std::string> others() const;

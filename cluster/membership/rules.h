@@ -40,6 +40,7 @@ struct NodeView {
   FlagView flags;           ///< with name and version of the node again
   std::vector<std::string> left_behind{};  ///< as in LocalState
   std::optional<MetadataCopy> copy{};      ///< earlier releases do not send it
+  Founding founding{};
 };
 
 enum class JoinVerdict : std::uint8_t { join, already_member };

@@ -6,3 +6,8 @@ metadata:
 spec:
   replicas: 3
   image: localhost/warren:0.4.0  # as kustomization.yaml builds it, or in your registry
+  rabbitmq:
+    # Optional. Pod 0 on a new volume then waits for its peers, which may hold the cluster.
+    additionalConfig: |
+      cluster_formation.target_cluster_size_hint = 3
+      warren.founding_wait = infinity

@@ -56,7 +56,11 @@ bool from_node(AdminCall& call) {
 
 // ---- between nodes ---------------------------------------------------------------------------------------
 
-void cluster_probe(AdminCall& call) { call.sink->done(membership::to_json(call.node.cluster().view())); }
+void cluster_probe(AdminCall& call) {
+  if (call.sink->peer().role == "node" && !call.flag(membership::kFromWatch))
+    call.node.cluster().discovery().on_asked_by(call.sink->peer().node_name);
+  call.sink->done(membership::to_json(call.node.cluster().view()));
+}
 
 void member_join(AdminCall& call) {
   if (!from_node(call)) return;
@@ -183,6 +187,8 @@ class StatusReport {
                      {"asked_node", self},
                      {"stale_since", stale_}};
     if (const std::string& doing = node_.cluster().operations().doing(); !doing.empty()) out["doing"] = doing;
+    if (const std::string& older = node_.local_state().older_cluster_node; !older.empty())
+      out["doing"] = "waiting for an operator, because " + older + " belongs to an older cluster (see 'second cluster' in the log)";
     if (!witnesses.empty()) out["witness_nodes"] = witnesses;
     if (node_.app() == nullptr) return out;
     if (!witnesses.empty()) out["out_of_sync_nodes"] = out_of_sync;
@@ -300,7 +306,7 @@ void discover_peers(AdminCall& call) {
 void force_boot(AdminCall& call) {
   membership::LocalState state = call.node.local_state();
   if (auto may = membership::may_force_boot(state); !may) return call.sink->fail(may.error().code, may.error().text);
-  if (state.alone()) return call.sink->done(json::object{});
+  if (state.alone() && state.older_cluster_node.empty()) return call.sink->done(json::object{});
   state.force_boot = true;
   auto put = call.node.cluster().put_state(std::move(state));
   if (!put) return call.sink->fail(put.error().code, put.error().text);

@@ -126,6 +126,7 @@ membership::NodeView ClusterService::view() const {
   view.node_id = state().node_id;
   view.cluster_id = state().cluster_id;
   view.formerly = state().formerly;
+  view.founding = state().founding;
   view.cluster_name = state().cluster_name;
   view.version = release().version;
   view.flags = flags();

@@ -37,21 +37,26 @@ constexpr std::chrono::milliseconds kTick{50};
 constexpr std::chrono::milliseconds kTickAlone{1'000};
 constexpr Millis kCopiesPatience = 5'000;
 
-membership::OperationsOptions operations_options(const config::ClusterSettings& settings) {
+membership::OperationsOptions operations_options(Node& node) {
+  const config::ClusterSettings& settings = node.settings().cluster;
   membership::OperationsOptions options;
   options.probe_ms = settings.connect_timeout_ms;
   options.command_ms = settings.metadata_timeout_ms;
   options.retry_ms = settings.discovery_retry_interval_ms;
   options.retries = settings.discovery_retry_limit == config::kInfinity ? -1 : settings.discovery_retry_limit;
+  const Millis wait = node.config().get_int("warren.founding_wait");
+  options.founding_wait_ms = wait == config::kInfinity ? -1 : wait;
+  options.wall_ms = [&node] { return node.loop().wall_ms(); };
   return options;
 }
 
 }  // namespace
 
 ClusterService::ClusterService(Node& node)
-    : node_(node), operations_(*this, operations_options(node.settings().cluster)),
+    : node_(node), operations_(*this, operations_options(node)),
       last_resort_(std::make_unique<LastResort>(node, *this, operations_)),
-      discovery_(std::make_unique<PeerDiscovery>(node, *this)), peer_status_(std::make_unique<PeerStatus>(node, *this)),
+      discovery_(std::make_unique<PeerDiscovery>(node, *this, operations_)),
+      peer_status_(std::make_unique<PeerStatus>(node, *this)),
       member_changes_(std::make_unique<MemberChanges>(node, *this)),
       lost_members_(std::make_unique<LostMembers>(node, *this, *peer_status_)),
       two_node_failover_(std::make_unique<TwoNodeFailover>(node, *this, operations_)), timer_(node.loop().io()),
@@ -147,7 +152,7 @@ void ClusterService::before_app(std::function<void(Result<void>)> done) {
     if (auto wiped = wipe_data(); !wiped) return done(wiped);
     if (auto put = put_state(std::move(clean)); !put) return done(put);
   }
-  discovery_->form(operations_, [this, done = std::move(done)](Result<std::string> formed) {
+  discovery_->form([this, done = std::move(done)](Result<std::string> formed) {
     if (!formed) return done(formed.error());
     last_resort_->before_start([this, done](Result<std::string> recovered) {
       if (!recovered) return done(recovered.error());
@@ -270,6 +275,7 @@ void ClusterService::arm() {
     net_->end_silent();
     member_changes_->reconcile();
     lost_members_->tick();
+    discovery_->tick();
     if (lingering_) members_changed();
     search_leader();
     last_resort_->tick(true);

@@ -74,7 +74,8 @@ void MemberChanges::admit(const membership::JoinRequest& request,
         const auto answer = [this, done](const Result<void>& removed) {
           if (!removed) return done(removed.error());
           done(membership::Admission{cluster_.state().cluster_id, cluster_.state().cluster_name,
-                                     cluster_.members(), cluster_.state().formerly});
+                                     cluster_.members(), cluster_.state().formerly,
+                                     cluster_.state().founding});
         };
         if (replaces == 0) return answer({});
         await_removed(raft::NodeId(replaces),

@@ -14,6 +14,7 @@
 #include "node/runtime/link_encryption.h"
 #include "node/runtime/partition_watch.h"
 #include "node/runtime/peer_status.h"
+#include "node/runtime/rename_guard.h"
 #include "node/runtime/reset_guard.h"
 #include "node/runtime/service_notice.h"
 #include "node/runtime/stop_limit.h"
@@ -26,13 +27,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 
 namespace warren::server {
 
@@ -146,6 +145,7 @@ Result<void> Node::prepare() {
   if (!cookie_.warning.empty()) log_->warning(LogArea::general, "{}", cookie_.warning);
 
   if (auto set_up = set_up_link_encryption(config_.env(), *log_); !set_up) return set_up;
+  if (auto same = check_host_not_renamed(config_.env(), *log_); !same) return same;
   if (auto loaded = load_identity(); !loaded) return loaded;
   control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);
   transport::ControlServerOptions options;

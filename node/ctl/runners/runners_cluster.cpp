@@ -94,7 +94,7 @@ int run_force_boot(Context& context, const Invocation& invocation) {
   if (!state) return run_plain(context, invocation);
   if (auto may = membership::may_force_boot(state->value); !may)
     return print_error(context, invocation, may.error());
-  if (state->value.alone()) return kExitOk;
+  if (state->value.alone() && state->value.older_cluster_node.empty()) return kExitOk;
   membership::LocalState next = state->value;
   next.force_boot = true;
   const auto written = state->file.write(next);
@@ -114,6 +114,7 @@ int run_force_reset(Context& context, const Invocation& invocation) {
     }
   });
   fresh.wipe = true;  // what it stored goes when it starts
+  if (!state->value.older_cluster_node.empty()) fresh.keep_store = membership::kKeptStore;
   const auto written = state->file.write(fresh);
   return written ? kExitOk : print_error(context, invocation, written.error());
 }

@@ -261,7 +261,8 @@ TEST(ReconcileTest, AnySequenceOfChangesEndsAtTheList) {
 TEST(DiscoveryTest, CLU_22_ExactlyOneFounds) {
   const std::vector<std::string> configured{"rabbit@n2", "rabbit@n1", "rabbit@n3"};
   const std::vector<PeerAnswer> silent{{"rabbit@n2", std::nullopt, "refused"}};
-  EXPECT_EQ(next_discovery_step(configured, "rabbit@n1", false, silent).kind, DiscoveryStep::Kind::found);
+  EXPECT_EQ(next_discovery_step(configured, "rabbit@n1", false, silent).kind, DiscoveryStep::Kind::await_answers);
+  EXPECT_EQ(next_discovery_step(configured, "rabbit@n1", false, silent, {.is_wait_over = true}).kind, DiscoveryStep::Kind::found);
   EXPECT_EQ(next_discovery_step(configured, "rabbit@n2", false, silent).kind, DiscoveryStep::Kind::wait);
   EXPECT_EQ(next_discovery_step(configured, "rabbit@n3", false, silent).kind, DiscoveryStep::Kind::wait);
   EXPECT_EQ(next_discovery_step(configured, "rabbit@n9", false, silent).kind, DiscoveryStep::Kind::wait);
@@ -303,11 +304,11 @@ TEST(DiscoveryTest, CLU_22_AListThatGrowsFoundsNothingTooEarly) {
   EXPECT_FALSE(complete({"rabbit@n1", "rabbit@n2"}, "rabbit@n1", 3));
   using Kind = DiscoveryStep::Kind;
   const std::vector<std::string> both{"rabbit@n1", "rabbit@n2"};
-  EXPECT_EQ(next_discovery_step(both, "rabbit@n1", false, {}, false).kind, Kind::wait);
-  EXPECT_EQ(next_discovery_step(both, "rabbit@n1", false, {}, true).kind, Kind::found);
-  EXPECT_EQ(next_discovery_step({}, "rabbit@n1", false, {}, false).kind, Kind::wait);
+  EXPECT_EQ(next_discovery_step(both, "rabbit@n1", false, {}, {.is_list_complete = false}).kind, Kind::wait);
+  EXPECT_EQ(next_discovery_step(both, "rabbit@n1", false, {}).kind, Kind::found);
+  EXPECT_EQ(next_discovery_step({}, "rabbit@n1", false, {}, {.is_list_complete = false}).kind, Kind::wait);
   const std::vector<PeerAnswer> running{{"rabbit@n2", view(2, {member(2)}), {}}};
-  EXPECT_EQ(next_discovery_step(both, "rabbit@n1", false, running, false).kind, Kind::join);
+  EXPECT_EQ(next_discovery_step(both, "rabbit@n1", false, running, {.is_list_complete = false}).kind, Kind::join);
 }
 
 }  // namespace

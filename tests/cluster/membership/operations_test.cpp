@@ -24,7 +24,7 @@ struct TestNode final : OperationsEnv {
   World& world;
   std::string name;
   LocalState disc;
-  bool up{true}, app{false}, led{true};
+  bool up{true}, app{false}, led{true}, joining{false};
   int wipes{0}, quiet_starts{0};
   bool crash_before_wipe{false};
   std::vector<std::string> full_queues;
@@ -104,6 +104,7 @@ class World {
       view.cluster_id = at.disc.cluster_id;
       view.app_running = at.app;
       view.led = at.led;
+      view.joining = at.joining;
       view.flags = flag_view(release(), at.name, {});
       view.members = at.app ? lists[at.disc.cluster_id] : at.disc.members;
       return json::value(to_json(view));
@@ -118,7 +119,7 @@ class World {
       });
       list.push_back({member_number(request->node_id), request->node_id, request->name, request->ram});
       if (lose_answers) return make_error(Errc::timeout, "lost");
-      return json::value(to_json(Admission{at.disc.cluster_id, "c", list}));
+      return json::value(to_json(Admission{at.disc.cluster_id, "c", list, {}, at.disc.founding}));
     }
     if (method == "member_leave") {
       const auto id = from_hex(std::string(args.at("node_id").as_string()));
@@ -556,6 +557,65 @@ TEST_F(OperationsTest, CLU_21_NamesThatAppearLateAreAskedForAgain) {
   ASSERT_TRUE(outcome) << outcome.error().text;
   EXPECT_EQ(asked, 3);
   EXPECT_TRUE(one.disc.founded());
+}
+
+const std::vector<std::string> kFivePeers{"rabbit@n1", "rabbit@n2", "rabbit@n3", "rabbit@n4", "rabbit@n5"};
+
+TEST_F(OperationsTest, AFounderWaitsBeyondItsRetriesUntilAMajorityHasNoCluster) {
+  auto& one = world.add("rabbit@n1");
+  world.add("rabbit@n2");
+  world.on_timer = [&](int timers) {
+    if (timers == 30) world.add("rabbit@n4");
+  };
+  Operations patient(one, {.founding_wait_ms = -1, .wall_ms = [] { return Millis{77}; }});
+  patient.form(kFivePeers, false, keep());
+  world.run();
+  ASSERT_TRUE(outcome) << outcome.error().text;
+  EXPECT_EQ(world.timers, 30);
+  EXPECT_EQ(one.disc.founding, (Founding{77, {"rabbit@n3", "rabbit@n5"}}));
+}
+
+TEST_F(OperationsTest, ALoneFounderGoesOnAfterItsWaitAndPassesTheSilentPeersOn) {
+  auto& one = world.add("rabbit@n1");
+  Operations waiting(one, {.founding_wait_ms = 1'000});
+  waiting.form(kFivePeers, false, keep());
+  world.run();
+  ASSERT_TRUE(outcome) << outcome.error().text;
+  EXPECT_GT(world.timers, 0);
+  world.started(one);
+  auto& two = world.add("rabbit@n2");
+  ASSERT_TRUE(world.start(two, kFivePeers));
+  EXPECT_EQ(two.disc.founding.unheard.size(), 4U);
+}
+
+TEST_F(OperationsTest, ANodeSpendsNoRetriesWhileItsFounderWaits) {
+  auto& one = world.add("rabbit@n1");
+  one.joining = true;
+  world.on_timer = [&](int timers) { one.up = timers < 30; };
+  EXPECT_FALSE(world.start(world.add("rabbit@n2"), kFivePeers));
+  EXPECT_EQ(world.timers, 40);
+}
+
+TEST_F(OperationsTest, ANodeThatHasSeenAClusterFoundsNoneUntilAllPeersHaveAnswered) {
+  const std::vector<std::string> peers{"rabbit@n1", "rabbit@n2", "rabbit@n3"};
+  auto& one = world.add("rabbit@n1");
+  world.add("rabbit@n2");
+  auto& three = single("rabbit@n3");
+  three.app = false;
+  EXPECT_FALSE(world.start(one, peers));
+  three.up = false;
+  EXPECT_FALSE(world.start(one, peers));
+  world.add("rabbit@n3");
+  EXPECT_TRUE(world.start(one, peers));
+}
+
+TEST_F(OperationsTest, AResetKeepsTheStoreOfANodeThatHasMetAnOlderCluster) {
+  auto& one = single("rabbit@n1");
+  one.disc.older_cluster_node = "rabbit@n2";
+  one.crash_before_wipe = true;
+  one.operations.reset(true, keep());
+  EXPECT_EQ(one.disc.keep_store, kKeptStore);
+  EXPECT_EQ(one.disc.older_cluster_node, "");
 }
 
 TEST_F(OperationsTest, ARamNodeCannotStartAlone) {

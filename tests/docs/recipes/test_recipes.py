@@ -213,6 +213,24 @@ def test_the_lost_nodes_have_formed_a_cluster_again(bed):
     eq(bed.drain("c", "orders.other"), [*BODIES, "only there"])
 
 
+@case(names=ABC, joined=False, weight=12,
+      conf=CONF + "warren.founding_wait = 500\ncluster_formation.discovery_retry_limit = infinity\n" +
+      "".join(f"cluster_formation.classic_config.nodes.{n} = rabbit@{h}\n" for n, h in enumerate(ABC)))
+def test_an_empty_node_has_founded_a_second_cluster(bed):
+    bed.await_votes(*ABC)
+    fill_all_copies(bed, "b")
+    bed.power_off(*ABC)
+    shutil.rmtree(bed["a"].lib / "mnesia")
+    bed.start("a")
+    fill(bed, "a", bodies=["only there"])
+    bed.start("b", "c")
+    logs(bed, "a", "second cluster")
+    until(lambda: not bed["a"].answers(), "a stops serving")
+    follow(bed, "recovery.md", "13. ")
+    has_members(bed, set(ABC))
+    eq(bed.drain("c", "orders"), [*BODIES, "only there"])
+
+
 @case(names=("a", "b"), joined=False, conf=CONF, weight=5)
 def test_only_a_ram_node_is_left(bed):
     follow(bed, "ram-nodes.md", "Add or change one")
