@@ -222,9 +222,12 @@ void set_log_level(AdminCall& call) {
 }
 
 void rotate_logs(AdminCall& call) {
-  if (auto rotated = call.node.log().rotate(); !rotated)
-    return call.sink->fail(rotated.error().code, rotated.error().text);
-  done(call);
+  call.node.loop().background().run([&log = call.node.log(), sink = call.sink] {
+    return [sink, rotated = log.rotate()] {
+      if (!rotated) return sink->fail(rotated.error().code, rotated.error().text);
+      sink->done(json::object{});
+    };
+  });
 }
 
 void log_location(AdminCall& call) {

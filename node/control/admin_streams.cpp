@@ -51,16 +51,46 @@ class Stream : public std::enable_shared_from_this<Stream> {
   std::optional<Millis> end_at_;
 };
 
+/// Reads the log file beside the loop, because its disc may hang. Owner: the stream and the read under way.
+class LogReader : public std::enable_shared_from_this<LogReader> {
+ public:
+  explicit LogReader(Loop& loop) : loop_(loop) {}
+
+  /// Blocks.
+  Result<void> open(const std::string& path) {
+    auto opened = LogFollower::open(path);
+    if (!opened) return opened.error();
+    follower_.emplace(std::move(*opened));
+    return {};
+  }
+
+  /// Sends the lines of the last read, and begins the next one.
+  void step(transport::CallSink& sink) {
+    if (std::exchange(is_reading_, true)) return;
+    for (const std::string& line : std::exchange(lines_, {})) sink.row({{"line", line}});
+    loop_.background().run([self = shared_from_this()] {
+      self->follower_->read([&self](std::string_view line) { self->lines_.emplace_back(line); });
+      return [self] { self->is_reading_ = false; };
+    });
+  }
+
+ private:
+  Loop& loop_;
+  std::optional<LogFollower> follower_;
+  std::vector<std::string> lines_;
+  bool is_reading_{false};
+};
+
 void log_tail_stream(AdminCall& call) {
   const auto& logs = call.node.settings().logs;
   if (!logs.file.on) return call.sink->fail(Errc::unavailable, "this node writes no log file");
-  auto opened = LogFollower::open(logs.path);
-  if (!opened) return call.sink->fail(opened.error().code, opened.error().text);
-  auto log = std::make_shared<LogFollower>(std::move(*opened));
-  std::make_shared<Stream>(call, [log](transport::CallSink& sink) {
-    log->read([&](std::string_view line) { sink.row({{"line", json::string_view(line)}}); });
-    return true;
-  })->go();
+  auto reader = std::make_shared<LogReader>(call.node.loop());
+  auto stream = std::make_shared<Stream>(call, [reader](transport::CallSink& sink) { return reader->step(sink), true; });
+  call.node.loop().background().run([reader, stream = std::move(stream), path = logs.path, sink = call.sink]() mutable {
+    return [stream = std::move(stream), sink, opened = reader->open(path)] {
+      opened ? stream->go() : sink->fail(opened.error().code, opened.error().text);
+    };
+  });
 }
 
 void consume_event_stream(AdminCall& call) {

@@ -23,6 +23,7 @@
 #include "storage/disc/room.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -38,6 +39,8 @@ namespace warren::server {
 namespace fs = std::filesystem;
 
 namespace {
+
+using Console = config::LogSink::Stream;
 
 constexpr int kLockAttempts = 20;
 constexpr std::chrono::milliseconds kLockPause{50};
@@ -94,8 +97,7 @@ int Node::run() {
     }
     forget_succession(settings_.data_dir);
     service_notice().ready();
-    std::printf(" completed with %zu plugins.\n", running_plugins().size());
-    std::fflush(stdout);
+    log_->print(Console::out, fmt::format(" completed with {} plugins.\n", running_plugins().size()));
     log_->info(LogArea::general, "Server startup complete; node {} is up", settings_.node_name);
   });
   loop_.run();
@@ -106,7 +108,6 @@ int Node::run() {
     std::error_code ignored;
     fs::remove(settings_.pid_file, ignored);
   }
-  log_->flush();
   return exit_code_;
 }
 
@@ -125,6 +126,7 @@ Result<void> Node::prepare() {
   auto log = config::LogSink::open(settings_.logs, settings_.node_name);
   if (!log) return log.error();
   log_ = std::move(*log);
+  log_->flush_on_abort();
   for (const auto& line : config_.warnings()) log_->warning(LogArea::general, "{}", line);
   start_io_threads(loop_, config_, *log_);
   if (was_open)
@@ -219,16 +221,11 @@ void Node::write_pid_file() {
 }
 
 void Node::print_banner() {
-  std::printf("\n  Warren %s (RabbitMQ %s compatible)\n\n", kVersion.data(), compatible_version(*this));
-  std::printf("  Node:        %s\n", settings_.node_name.c_str());
-  std::printf("  Data:        %s\n", settings_.data_dir.c_str());
-  std::printf("  Logs:       ");
-  for (const auto& place : log_->places()) std::printf(" %s", place.c_str());
-  std::printf("\n  Config:     ");
-  if (config_.files().empty()) std::printf(" (none)");
-  for (const auto& file : config_.files()) std::printf(" %s", file.c_str());
-  std::printf("\n\n  Starting broker...");
-  std::fflush(stdout);
+  const std::string files = config_.files().empty() ? "(none)" : fmt::format("{}", fmt::join(config_.files(), " "));
+  log_->print(Console::out, fmt::format("\n  Warren {} (RabbitMQ {} compatible)\n\n  Node:        {}\n  Data:        {}\n"
+                                        "  Logs:        {}\n  Config:      {}\n\n  Starting broker...",
+                                        kVersion, compatible_version(*this), settings_.node_name, settings_.data_dir,
+                                        fmt::join(log_->places(), " "), files));
 }
 
 void Node::await_signals() {
@@ -238,8 +235,10 @@ void Node::await_signals() {
   signals_.async_wait([this](boost::system::error_code ec, int number) {
     if (ec) return;
     if (number == SIGHUP) {
-      if (auto rotated = log_->rotate(); !rotated)
-        log_->error(LogArea::general, "{}", rotated.error().text);
+      loop_.background().run([this] {
+        if (auto rotated = log_->rotate(); !rotated) log_->error(LogArea::general, "{}", rotated.error().text);
+        return [] {};
+      });
       return await_signals();
     }
     shut_down(number == SIGINT ? "SIGINT" : "SIGTERM");
@@ -250,7 +249,8 @@ void Node::fail(const Error& error) {
   const std::string text = with_space_advice(error, settings_.data_dir);
   if (log_) log_->error(LogArea::general, "BOOT FAILED: {}", text);
   if (log_) log_->flush();
-  std::fprintf(stderr, "\nBOOT FAILED\n===========\nError: %s\n\n", text.c_str());
+  const std::string notice = fmt::format("\nBOOT FAILED\n===========\nError: {}\n\n", text);
+  log_ ? log_->print(Console::error, notice) : void(std::fputs(notice.c_str(), stderr));
   exit_code_ = error.code == Errc::invalid_argument || error.code == Errc::not_found ? 78 : 1;
   if (control_.server) control_.server->stop();
 }
@@ -345,8 +345,8 @@ void Node::launch(StartMode mode) {
   app_ = std::make_unique<App>(loop_, settings_, identity, *log_, [this](const Error& error) {
     // Fail-stop: nothing that was not synced may be confirmed, so nothing more is said at all.
     log_->error(LogArea::storage, "the store failed, the node stops at once: {}", error.text);
+    log_->print(Console::error, fmt::format("the store failed: {}\n", error.text));
     log_->flush();
-    std::fprintf(stderr, "the store failed: %s\n", error.text.c_str());
     std::_Exit(1);
   });
   // An app that fails to start calls from its own members.

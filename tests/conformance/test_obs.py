@@ -1,7 +1,9 @@
 """OBS and OTH-05: what operators see, and plugins (features.md 1.12, 1.14)."""
 
+import fcntl
 import json
 import os
+import subprocess
 
 from harness import case, closes_channel, count, eq, has, match, until, until_count
 
@@ -372,3 +374,20 @@ def test_CON_02_silent_probe_is_not_logged(env):
     talker.start()
     until(lambda: f":{talker.sock.getsockname()[1]} " in env.node.log_text()[seen:], "the talker's line")
     assert f":{port} " not in env.node.log_text()[seen:], "a probe must leave no line at info"
+
+
+@case(node="own", oracle=False, reason="rotate_logs is deprecated there")
+def test_a_node_starts_logs_and_stops_while_nobody_reads_its_console(env):
+    node = env.suite.nodes.make("unread", logs_env=False, config="log.console = true\nlog.file.level = info\n")
+    unread, console = os.pipe()
+    for end in (unread, console):
+        env.undo(lambda end=end: os.close(end))
+    os.write(console, bytes(fcntl.fcntl(console, fcntl.F_GETPIPE_SZ)))
+    node.process = subprocess.Popen([node.bin / "rabbitmq-server"], env=node.env, stdout=console, stderr=console,
+                                    start_new_session=True)
+    env.undo(node.stop)
+    node.wait_ready()
+    node.ctl("rotate_logs")
+    node.process.terminate()
+    eq(node.process.wait(60), 0)
+    has(node.log_text(), "stops: SIGTERM")

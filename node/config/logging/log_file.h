@@ -1,5 +1,5 @@
 #pragma once
-// A log file that is changed by size, by date or on demand. Not thread safe: LogSink locks.
+// A log file that is changed by size, by date or on demand. Owner: one thread of LogSink.
 
 #include <cstdint>
 #include <ctime>

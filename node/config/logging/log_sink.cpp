@@ -1,7 +1,7 @@
 #include "node/config/logging/log_sink.h"
 
+#include <poll.h>
 #include <spdlog/async.h>
-#include <spdlog/sinks/ansicolor_sink.h>
 #include <spdlog/sinks/base_sink.h>
 #include <syslog.h>
 #include <unistd.h>
@@ -9,9 +9,13 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <cerrno>
 #include <chrono>
+#include <csignal>
+#include <list>
 #include <mutex>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "node/config/logging/log_file.h"
@@ -53,59 +57,117 @@ std::string formatted(const spdlog::details::log_msg& msg, bool json, std::strin
   return format_log_line(json, level_of(msg), area_of(msg), micros(msg.time), text, node);
 }
 
-/// spdlog's seam for the form of a line.
-class LineFormatter final : public spdlog::formatter {
- public:
-  LineFormatter(bool json, std::string node, bool colour)
-      : json_(json), node_(std::move(node)), colour_(colour) {}
+// Entries of a queue that are no log lines. They are told apart by the name of their logger.
+constexpr std::size_t kPlainText = kAreas, kRotation = kAreas + 1;
+constexpr const char* kPlainTextName = "(text)";
+constexpr const char* kRotationName = "(rotation)";
 
-  void format(const spdlog::details::log_msg& msg, spdlog::memory_buf_t& out) override {
-    const std::string line = formatted(msg, json_, node_);
-    if (colour_ && !json_) {
-      msg.color_range_start = out.size();
-      msg.color_range_end = out.size() + line.size() - 1;
-    }
-    out.append(line.data(), line.data() + line.size());
-  }
-  std::unique_ptr<spdlog::formatter> clone() const override {
-    return std::make_unique<LineFormatter>(json_, node_, colour_);
-  }
+/// The place to which one thread writes. Other threads read only its atomic fields, because the
+/// thread may hang in a write.
+class Destination : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+ public:
+  spdlog::details::thread_pool* queue{nullptr};
+  std::atomic<std::uint64_t> queued{0};
+  std::atomic<std::uint64_t> finished{0};  ///< entries that were handled or dropped
+  std::atomic<std::uint64_t> failed{0};    ///< lines that could not be written
+
+ protected:
+  virtual void put(const spdlog::details::log_msg& msg) = 0;
 
  private:
-  bool json_;
-  std::string node_;
-  bool colour_;
+  void sink_it_(const spdlog::details::log_msg& msg) final {
+    const std::uint64_t dropped = queue->overrun_counter();
+    if (dropped > reported_) report_gap(dropped, msg.time);
+    put(msg);
+    finished = ++handled_ + dropped;
+  }
+  void flush_() final {}
+
+  /// A destination that stays too slow gets one report for each queue's worth of lines.
+  void report_gap(std::uint64_t dropped, spdlog::log_clock::time_point at) {
+    if (handled_ < next_report_ && handled_ + dropped + 1 < queued) return;
+    const std::string text = fmt::format(
+        "{} log lines were dropped, because this log was blocked or too slow", dropped - reported_);
+    put({at, {}, log_area_name(LogArea::general), to_spdlog(LogLevel::warning), text});
+    reported_ = dropped;
+    next_report_ = handled_ + kLogQueueLength;
+  }
+
+  std::uint64_t handled_{0}, reported_{0}, next_report_{0};
 };
 
-class FileSink final : public spdlog::sinks::base_sink<std::mutex> {
+/// Writes to the descriptor, because a thread that hangs in stdio keeps the process from exiting.
+class ConsoleSink final : public Destination {
+ public:
+  ConsoleSink(int descriptor, bool json, bool colour, std::string node)
+      : descriptor_(descriptor), json_(json), colour_(colour && !json), node_(std::move(node)) {}
+
+ private:
+  void put(const spdlog::details::log_msg& msg) override {
+    static constexpr const char* kColours[] = {"37", "36", "32", "33;1", "31;1", "1;41"};
+    if (msg.logger_name == kPlainTextName)
+      return write_whole({msg.payload.data(), msg.payload.size()});
+    std::string line = formatted(msg, json_, node_);
+    if (colour_) {
+      line.pop_back();
+      line = fmt::format("\033[{}m{}\033[m\n", kColours[std::min<std::size_t>(msg.level, 5)], line);
+    }
+    write_whole(line);
+  }
+
+  void write_whole(std::string_view text) {
+    while (!text.empty()) {
+      const ssize_t written = ::write(descriptor_, text.data(), text.size());
+      if (written > 0) {
+        text.remove_prefix(static_cast<std::size_t>(written));
+      } else if (written < 0 && (errno == EAGAIN || errno == EINTR)) {
+        pollfd room{descriptor_, POLLOUT, 0};
+        ::poll(&room, 1, -1);
+      } else {
+        ++failed;
+        return;
+      }
+    }
+  }
+
+  int descriptor_;
+  bool json_, colour_;
+  std::string node_;
+};
+
+class FileSink final : public Destination {
  public:
   FileSink(LogFile file, bool json, bool audit_json, std::string node)
       : file_(std::move(file)), json_(json), audit_json_(audit_json), node_(std::move(node)) {}
 
-  Result<void> rotate() {
-    const std::lock_guard lock{mutex_};
-    return file_.rotate(std::time(nullptr));
+  /// The result of the last rotation, if there has been one since the previous call.
+  std::optional<Result<void>> take_rotation() {
+    const std::lock_guard lock{rotation_mutex_};
+    return std::exchange(rotation_, std::nullopt);
   }
-  std::uint64_t lost() {
-    const std::lock_guard lock{mutex_};
-    return file_.lost();
-  }
-
- protected:
-  void sink_it_(const spdlog::details::log_msg& msg) override {
-    const bool json = json_ || (audit_json_ && area_of(msg) == LogArea::audit);
-    file_.write(formatted(msg, json, node_), spdlog::log_clock::to_time_t(msg.time));
-  }
-  void flush_() override {}
 
  private:
+  void put(const spdlog::details::log_msg& msg) override {
+    if (msg.logger_name == kRotationName) {
+      const Result<void> rotated = file_.rotate(std::time(nullptr));
+      const std::lock_guard lock{rotation_mutex_};
+      rotation_.emplace(rotated);
+      return;
+    }
+    const bool json = json_ || (audit_json_ && area_of(msg) == LogArea::audit);
+    file_.write(formatted(msg, json, node_), spdlog::log_clock::to_time_t(msg.time));
+    failed = file_.lost();
+  }
+
   LogFile file_;
   bool json_, audit_json_;
   std::string node_;
+  std::mutex rotation_mutex_;
+  std::optional<Result<void>> rotation_;
 };
 
 /// The host's syslog; its own daemon forwards to others if wanted.
-class SyslogSink final : public spdlog::sinks::base_sink<std::mutex> {
+class SyslogSink final : public Destination {
  public:
   SyslogSink(std::string identity, int facility, bool json, std::string node)
       : identity_(std::move(identity)), json_(json), node_(std::move(node)) {
@@ -113,21 +175,73 @@ class SyslogSink final : public spdlog::sinks::base_sink<std::mutex> {
   }
   ~SyslogSink() override { ::closelog(); }
 
- protected:
-  void sink_it_(const spdlog::details::log_msg& msg) override {
+ private:
+  void put(const spdlog::details::log_msg& msg) override {
     static constexpr int kPriorities[] = {LOG_DEBUG,   LOG_INFO, LOG_NOTICE,
                                           LOG_WARNING, LOG_ERR,  LOG_CRIT};
     const auto level = static_cast<std::size_t>(level_of(msg));
     ::syslog(kPriorities[std::min<std::size_t>(level, 5)], "%s",
              formatted(msg, json_, node_).c_str());
   }
-  void flush_() override {}
 
- private:
   std::string identity_;  // openlog keeps the pointer
   bool json_;
   std::string node_;
 };
+
+/// A destination with its queue and its thread.
+class QueuedOutput {
+ public:
+  QueuedOutput(std::shared_ptr<Destination> destination, LogLevel level)
+      : destination_(std::move(destination)) {
+    constexpr std::size_t kPlainTexts = 16;
+    levels.fill(level);
+    pool_ = std::make_shared<spdlog::details::thread_pool>(
+        level == LogLevel::none ? kPlainTexts : kLogQueueLength, 1);
+    destination_->queue = pool_.get();
+    for (std::size_t i = 0; i < loggers_.size(); ++i) {
+      const char* name = i == kPlainText  ? kPlainTextName
+                         : i == kRotation ? kRotationName
+                                          : log_area_name(static_cast<LogArea>(i));
+      loggers_[i] = std::make_shared<spdlog::async_logger>(
+          name, destination_, pool_, spdlog::async_overflow_policy::overrun_oldest);
+      loggers_[i]->set_level(spdlog::level::trace);
+    }
+  }
+  /// The pool joins its thread when it ends. If that thread hangs, another one waits for it.
+  ~QueuedOutput() {
+    if (destination_->finished < destination_->queued)
+      std::thread([pool = std::move(pool_)] {}).detach();
+  }
+
+  /// `kind` is the number of an area, kPlainText or kRotation.
+  void add(std::size_t kind, std::string_view text, LogLevel level = LogLevel::info) {
+    ++destination_->queued;
+    loggers_[kind]->log(to_spdlog(level), spdlog::string_view_t{text.data(), text.size()});
+  }
+  /// Waits for the entries that are queued now. It takes no lock, so a signal handler may call it.
+  void await_written(std::chrono::steady_clock::time_point deadline) const {
+    const std::uint64_t wanted = destination_->queued;
+    while (destination_->finished < wanted && std::chrono::steady_clock::now() < deadline)
+      std::this_thread::sleep_for(std::chrono::milliseconds{1});
+  }
+  std::uint64_t lost() const { return pool_->overrun_counter() + destination_->failed; }
+
+  std::array<LogLevel, kAreas> levels{};  ///< the lowest that it takes from each area
+
+ private:
+  std::shared_ptr<Destination> destination_;
+  std::shared_ptr<spdlog::details::thread_pool> pool_;
+  std::array<std::shared_ptr<spdlog::async_logger>, kRotation + 1> loggers_;
+};
+
+std::atomic<LogSink*> log_of_abort{nullptr};
+
+void flush_and_abort(int number) {
+  if (LogSink* log = log_of_abort) log->flush();
+  std::signal(number, SIG_DFL);
+  std::raise(number);
+}
 
 int facility_of(const std::string& name) {
   static constexpr std::pair<const char*, int> kNames[] = {
@@ -145,7 +259,8 @@ int facility_of(const std::string& name) {
   return LOG_DAEMON;
 }
 
-Result<std::shared_ptr<FileSink>> open_file_sink(const LogSettings& settings, const std::string& path, bool json,
+Result<std::shared_ptr<FileSink>> open_file_sink(const LogSettings& settings,
+                                                 const std::string& path, bool json,
                                                  const std::string& node) {
   LogFile::Options options{path, settings.rotate_size, std::nullopt, settings.rotate_count};
   if (!settings.rotate_date.empty()) {
@@ -167,19 +282,40 @@ struct LogSink::Parts {
   LogSettings settings;
   std::string node;
   std::array<std::atomic<int>, kAreas> levels{};
-  std::shared_ptr<FileSink> file, audit_file;
-  std::shared_ptr<spdlog::details::thread_pool> pool;
-  std::array<std::shared_ptr<spdlog::async_logger>, kAreas> loggers;
+  std::list<QueuedOutput> outputs;
+  std::vector<std::pair<QueuedOutput*, std::shared_ptr<FileSink>>> files;
+  QueuedOutput* standard_out{nullptr};
+  QueuedOutput* standard_error{nullptr};
+  bool has_audit_file{false};
   std::vector<std::string> places;
   int lowest_output{static_cast<int>(LogLevel::none)};
   std::mutex hook_mutex;
   std::shared_ptr<const ExchangeHook> hook;
 
-  void add_output(std::vector<spdlog::sink_ptr>& sinks, spdlog::sink_ptr sink,
-                  const LogOutput& output) {
-    sink->set_level(to_spdlog(output.level));
-    lowest_output = std::min(lowest_output, static_cast<int>(output.level));
-    sinks.push_back(std::move(sink));
+  QueuedOutput* add_output(std::shared_ptr<Destination> destination, LogLevel level) {
+    lowest_output = std::min(lowest_output, static_cast<int>(level));
+    return &outputs.emplace_back(std::move(destination), level);
+  }
+
+  QueuedOutput* add_console(int descriptor) {
+    const bool has_lines =
+        settings.console.on && settings.console_stderr == (descriptor == STDERR_FILENO);
+    const bool colour =
+        settings.colors == "on" || (settings.colors != "off" && ::isatty(descriptor) != 0);
+    return add_output(
+        std::make_shared<ConsoleSink>(descriptor, settings.console.json, colour, node),
+        has_lines ? settings.console.level : LogLevel::none);
+  }
+
+  /// The audit lines go there instead of into the main file.
+  void add_audit_file(const std::shared_ptr<FileSink>& file) {
+    constexpr auto kAudit = static_cast<std::size_t>(LogArea::audit);
+    if (!files.empty()) files.front().first->levels[kAudit] = LogLevel::none;
+    QueuedOutput& output = outputs.emplace_back(file, LogLevel::debug);
+    output.levels.fill(LogLevel::none);
+    output.levels[kAudit] = LogLevel::debug;
+    files.emplace_back(&output, file);
+    has_audit_file = true;
   }
 };
 
@@ -187,8 +323,7 @@ LogSink::LogSink(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 
 LogSink::~LogSink() {
   flush();
-  for (auto& logger : parts_->loggers) logger.reset();
-  parts_->pool.reset();  // joins its thread after the last line
+  if (log_of_abort == this) log_of_abort = nullptr;
 }
 
 Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std::string node_name) {
@@ -198,36 +333,21 @@ Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std:
   for (std::size_t i = 0; i < kAreas; ++i) {
     parts->levels[i] = static_cast<int>(settings.areas[i].value_or(settings.default_level));
   }
-  std::vector<spdlog::sink_ptr> sinks;
   if (settings.file.on) {
     auto file = open_file_sink(settings, settings.path, settings.file.json, parts->node);
     if (!file) return file.error();
-    parts->file = std::move(file.value());
-    parts->add_output(sinks, parts->file, settings.file);
+    parts->files.emplace_back(parts->add_output(*file, settings.file.level), *file);
     parts->places.push_back(settings.path);
   }
-  if (settings.console.on) {
-    std::FILE* stream = settings.console_stderr ? stderr : stdout;
-    const bool colour =
-        settings.colors == "on" || (settings.colors != "off" && ::isatty(::fileno(stream)) != 0);
-    const auto mode = colour ? spdlog::color_mode::always : spdlog::color_mode::never;
-    spdlog::sink_ptr console;
-    if (settings.console_stderr) {
-      console = std::make_shared<spdlog::sinks::ansicolor_stderr_sink_mt>(mode);
-    } else {
-      console = std::make_shared<spdlog::sinks::ansicolor_stdout_sink_mt>(mode);
-    }
-    console->set_formatter(
-        std::make_unique<LineFormatter>(settings.console.json, parts->node, colour));
-    parts->add_output(sinks, std::move(console), settings.console);
+  parts->standard_out = parts->add_console(STDOUT_FILENO);
+  parts->standard_error = parts->add_console(STDERR_FILENO);
+  if (settings.console.on)
     parts->places.emplace_back(settings.console_stderr ? "<stderr>" : "<stdout>");
-  }
   if (settings.syslog.on) {
-    parts->add_output(sinks,
-                      std::make_shared<SyslogSink>(settings.syslog_identity,
+    parts->add_output(std::make_shared<SyslogSink>(settings.syslog_identity,
                                                    facility_of(settings.syslog_facility),
                                                    settings.syslog.json, parts->node),
-                      settings.syslog);
+                      settings.syslog.level);
     parts->places.emplace_back("<syslog>");
   }
   if (settings.exchange.on) {
@@ -235,23 +355,11 @@ Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std:
         std::min(parts->lowest_output, static_cast<int>(settings.exchange.level));
     parts->places.emplace_back("<exchange>");
   }
-  std::vector<spdlog::sink_ptr> audit_sinks = sinks;
   if (!settings.audit_path.empty() && !(settings.file.on && settings.audit_path == settings.path)) {
     auto file = open_file_sink(settings, settings.audit_path, false, parts->node);
     if (!file) return file.error();
-    parts->audit_file = std::move(file.value());
-    std::erase(audit_sinks, parts->file);
-    audit_sinks.push_back(parts->audit_file);
+    parts->add_audit_file(*file);
     parts->places.push_back(settings.audit_path);
-  }
-  parts->pool = std::make_shared<spdlog::details::thread_pool>(kLogQueueLength, 1);
-  for (std::size_t i = 0; i < kAreas; ++i) {
-    const auto& outputs = static_cast<LogArea>(i) == LogArea::audit ? audit_sinks : sinks;
-    parts->loggers[i] = std::make_shared<spdlog::async_logger>(
-        log_area_name(static_cast<LogArea>(i)), outputs.begin(), outputs.end(), parts->pool,
-        spdlog::async_overflow_policy::overrun_oldest);
-    parts->loggers[i]->set_level(spdlog::level::trace);
-    parts->loggers[i]->flush_on(to_spdlog(LogLevel::info));
   }
   return std::unique_ptr<LogSink>(new LogSink(std::move(parts)));
 }
@@ -259,14 +367,15 @@ Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std:
 bool LogSink::enabled(LogLevel level, LogArea area) const {
   const int value = static_cast<int>(level);
   return value >= parts_->levels[static_cast<std::size_t>(area)].load(std::memory_order_relaxed) &&
-         (value >= parts_->lowest_output || (area == LogArea::audit && parts_->audit_file)) &&
+         (value >= parts_->lowest_output || (area == LogArea::audit && parts_->has_audit_file)) &&
          level != LogLevel::none;
 }
 
 void LogSink::write(LogLevel level, LogArea area, std::string_view line) {
   if (!enabled(level, area)) return;
-  parts_->loggers[static_cast<std::size_t>(area)]->log(
-      to_spdlog(level), spdlog::string_view_t{line.data(), line.size()});
+  const auto index = static_cast<std::size_t>(area);
+  for (QueuedOutput& output : parts_->outputs)
+    if (level >= output.levels[index]) output.add(index, line, level);
 
   if (!parts_->settings.exchange.on || level < parts_->settings.exchange.level) return;
   thread_local bool publishing = false;  // what the hook logs must not come back to it
@@ -300,11 +409,26 @@ LogLevel LogSink::level(LogArea area) const {
   return static_cast<LogLevel>(parts_->levels[static_cast<std::size_t>(area)].load());
 }
 
+void LogSink::print(Stream stream, std::string_view text) {
+  (stream == Stream::out ? parts_->standard_out : parts_->standard_error)->add(kPlainText, text);
+}
+
 Result<void> LogSink::rotate() {
-  flush();
-  const Result<void> audit = parts_->audit_file ? parts_->audit_file->rotate() : Result<void>();
-  const Result<void> main = parts_->file ? parts_->file->rotate() : Result<void>();
-  return main ? audit : main;
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{5};
+  for (const auto& [output, file] : parts_->files) {
+    (void)file->take_rotation();
+    output->add(kRotation, "");
+  }
+  for (const auto& [output, file] : parts_->files) {
+    output->await_written(deadline);
+    const auto rotated = file->take_rotation();
+    if (!rotated)
+      return make_error(
+          Errc::timeout,
+          "a log file has not been rotated yet, because its disc is blocked or too slow");
+    if (!*rotated) return *rotated;
+  }
+  return {};
 }
 
 void LogSink::set_exchange_hook(ExchangeHook hook) {
@@ -314,17 +438,19 @@ void LogSink::set_exchange_hook(ExchangeHook hook) {
 }
 
 void LogSink::flush() {
-  // One thread empties the queue in order: once it has taken this flush, all before is written.
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{2};
-  parts_->loggers[0]->flush();
-  while (parts_->pool->queue_size() > 0 && std::chrono::steady_clock::now() < deadline) {
-    std::this_thread::sleep_for(std::chrono::milliseconds{1});
-  }
+  for (const QueuedOutput& output : parts_->outputs) output.await_written(deadline);
+}
+
+void LogSink::flush_on_abort() {
+  log_of_abort = this;
+  std::signal(SIGABRT, flush_and_abort);
 }
 
 std::uint64_t LogSink::lost() const {
-  return parts_->pool->overrun_counter() + (parts_->file ? parts_->file->lost() : 0) +
-         (parts_->audit_file ? parts_->audit_file->lost() : 0);
+  std::uint64_t lines = 0;
+  for (const QueuedOutput& output : parts_->outputs) lines += output.lost();
+  return lines;
 }
 
 std::vector<std::string> LogSink::places() const { return parts_->places; }

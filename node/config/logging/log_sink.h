@@ -1,7 +1,7 @@
 #pragma once
 // The Logger of a node: file, console, syslog and the log exchange. Only log_sink.cpp sees spdlog.
-// Owner: the runtime. Thread safety: all methods from any thread; writing to file, console and
-// syslog happens on one thread of its own, so that a slow disc does not hold a shard up.
+// Owner: the runtime. Thread safety: all methods from any thread. Each file, the console and syslog
+// have their own queue and thread, so one that hangs holds up neither the caller nor the others.
 
 #include <cstdint>
 #include <functional>
@@ -17,7 +17,7 @@
 
 namespace warren::config {
 
-/// The log lines that may wait for the writing thread; beyond, the oldest are dropped and counted.
+/// The log lines that may wait for one destination; beyond, the oldest are dropped and counted.
 inline constexpr std::size_t kLogQueueLength = 8192;
 
 class LogSink final : public Logger {
@@ -39,7 +39,12 @@ class LogSink final : public Logger {
   void set_level(LogArea area, LogLevel level);
   LogLevel level(LogArea area) const;
 
-  /// `rotate_logs`. Errors: io when the new file cannot be opened.
+  enum class Stream : std::uint8_t { out, error };
+  /// Queues text for the standard output or error as it is, whatever the settings say.
+  void print(Stream stream, std::string_view text);
+
+  /// `rotate_logs`. Waits up to five seconds, so it must not run on the event loop.
+  /// Errors: io when the new file cannot be opened; timeout when the disc does not answer.
   Result<void> rotate();
 
   /// Takes effect only with `log.exchange = true`; an empty function takes it away.
@@ -47,6 +52,8 @@ class LogSink final : public Logger {
 
   /// Waits until all that was logged before has been written, at most two seconds.
   void flush();
+  /// Makes an abort of the process, as after a failed assertion, flush this log first.
+  void flush_on_abort();
 
   /// Lines that were dropped or could not be written.
   std::uint64_t lost() const;

@@ -422,6 +422,9 @@ void put_own(MetricsText& text, server::Node& node) {
   const auto& last = server::Sampler::of(node).totals();
   const auto& broker = node.app()->broker();
   put_threads(text, node.loop());
+  text.one("warren_log_lines_dropped_total", counter,
+           "Log lines that a blocked or failing destination did not get",
+           number(node.log().lost()));
   text.family("warren_failovers_total", counter,
               "Queues that this node took over from another leader, by cause");
   for (const auto cause : kCauses)

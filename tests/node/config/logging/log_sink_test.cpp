@@ -2,8 +2,10 @@
 
 #include "node/config/logging/log_sink.h"
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <filesystem>
@@ -73,6 +75,45 @@ TEST_F(LogSinkTest, WritesToItsFileAndMakesTheFolder) {
 TEST_F(LogSinkTest, DestructionWritesTheLastLine) {
   opened()->error(LogArea::storage, "the last one");
   EXPECT_NE(text().find("the last one"), std::string::npos);
+}
+
+TEST_F(LogSinkTest, ABlockedFileDropsAndReportsItsOldestLinesAndHoldsNoOtherFileUp) {
+  settings.path = (folder / "fifo").string();
+  settings.audit_path = (folder / "audit.log").string();
+  ASSERT_EQ(::mkfifo(settings.path.c_str(), 0600), 0);
+  const int unread = ::open(settings.path.c_str(), O_RDONLY | O_NONBLOCK);
+  auto sink = opened();
+  constexpr std::size_t kLines = 2 * kLogQueueLength;
+  for (std::size_t i = 0; i < kLines; ++i) sink->info(LogArea::general, "{:200} in a flood", i);
+  sink->error(LogArea::audit, "elsewhere");
+  sink->flush();
+  EXPECT_NE(text_of(settings.audit_path).find("elsewhere"), std::string::npos);
+  const std::uint64_t lost = sink->lost();
+  EXPECT_GT(lost, 0U);
+
+  std::ifstream in{settings.path};
+  sink.reset();  // returns although the file is still blocked
+  std::uint64_t written = 0, reported = 0;
+  for (std::string line; std::getline(in, line);) {
+    if (line.ends_with("in a flood"))
+      ++written;
+    else
+      reported += std::stoull(line.substr(line.find("> ") + 2));
+  }
+  ::close(unread);
+  EXPECT_EQ(written + lost, kLines);
+  EXPECT_EQ(reported, lost);
+}
+
+TEST_F(LogSinkTest, AnAbortWritesTheQueuedLines) {
+  const auto log_and_abort = [this] {
+    auto sink = opened();
+    sink->flush_on_abort();
+    for (int i = 1; i <= 2'000; ++i) sink->info(LogArea::general, "line {}", i);
+    std::abort();
+  };
+  EXPECT_DEATH(log_and_abort(), "");
+  EXPECT_TRUE(text().ends_with("line 2000\n"));
 }
 
 TEST_F(LogSinkTest, AreasHaveLevelsOfTheirOwn) {
