@@ -607,7 +607,9 @@ def test_amqp10_connections_are_listed_and_can_be_closed(env):
     eq(env.http("GET", "/api/connections/none/sessions")[0], 404)
     eq(env.http("GET", path + "/sessions", user=env.user(tags=("management",)), password="pw")[0], 404)
     env.http("DELETE", path)
-    eq(condition(c.expect("close")), "connection:forced")
+    close = c.expect("close")
+    eq(condition(close), "connection:forced")
+    eq(close.error.description, 'Connection forced: "Closed via management plugin"')
 
 
 @rule()

@@ -315,8 +315,11 @@ void Connection::fail(Fault fault) {
 
 void Connection::close(broker::CloseReason reason, std::string text) {
   const bool expired = reason == broker::CloseReason::credentials_expired;
-  shut(make_fault(expired ? condition::kUnauthorized : condition::kForced, text), LogLevel::warning,
-       text);
+  // RabbitMQ's Go client recognises a close by an operator by these words.
+  const bool by_operator = reason == broker::CloseReason::by_operator;
+  const std::string description = by_operator ? "Connection forced: \"" + text + '"' : text;
+  shut(make_fault(expired ? condition::kUnauthorized : condition::kForced, description),
+       LogLevel::warning, text);
 }
 
 void Connection::shut(Fault fault, LogLevel level, const std::string& why) {
