@@ -1,5 +1,6 @@
 // Policies, operator policies, runtime parameters and definitions.
 
+#include "base/encoding.h"
 #include "cluster/metadata/row_walk.h"
 #include "cluster/transport/calls/packed_text.h"
 #include "node/broker/attribution.h"
@@ -135,11 +136,25 @@ void list_parameters(AdminCall& call) {
   done(call);
 }
 
+/// The global parameters that RabbitMQ sets at its start. It shows an empty list where there are no tags.
+json::object derived_global_parameters(AdminCall& call) {
+  json::object tags;
+  for (const auto& [key, value] : call.node.settings().cluster.cluster_tags) tags[key] = value;
+  json::object all;
+  all["cluster_tags"] = tags.empty() ? json::value(json::array()) : json::value(tags);
+  all["internal_cluster_id"] = "rabbitmq-cluster-id-" + to_base64url(call.broker().catalogue().cluster().id);
+  return all;
+}
+
 void list_global_parameters(AdminCall& call) {
   call.sink->row({{"name", "cluster_name"}, {"value", json::serialize(json::value(call.broker().options().cluster_name))}});
+  json::object derived = derived_global_parameters(call);
   for (const auto& p : call.broker().catalogue().parameters())
-    if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name" && !broker::is_migration_record(p.name))
+    if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name" && !broker::is_migration_record(p.name)) {
       call.sink->row({{"name", p.name}, {"value", p.value}});
+      derived.erase(p.name);
+    }
+  for (const auto& p : derived) call.sink->row({{"name", p.key()}, {"value", json::serialize(p.value())}});
   done(call);
 }
 

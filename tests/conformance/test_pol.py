@@ -522,6 +522,26 @@ def test_POL_10_global_parameters(env):
     assert n not in {r["name"] for r in env.rows("list_global_parameters")}
 
 
+@case(node="own", oracle=False, reason="RabbitMQ 3.10 has no cluster tags")
+def test_the_global_parameters_show_the_id_and_the_tags_of_the_cluster(env):
+    node = env.suite.nodes.make("tagged", config="cluster_tags.region = north\n").start()
+
+    def values(name):
+        rows = json.loads(node.ctl("-s", "list_global_parameters", "--formatter", "json").out)
+        return [json.loads(row["value"]) for row in rows if row["name"] == name]
+    eq(values("cluster_tags"), [{"region": "north"}])
+    cluster_id, = values("internal_cluster_id")
+    eq(cluster_id[:-22], "rabbitmq-cluster-id-")
+    assert env.http("GET", "/api/global-parameters/internal_cluster_id")[1]["value"] != cluster_id
+    node.stop()
+    node.config_path.write_text("")
+    node.start()
+    eq((values("internal_cluster_id"), values("cluster_tags")), ([cluster_id], [[]]))
+    node.ctl("set_global_parameter", "cluster_tags", '{"x": "y"}')
+    eq(values("cluster_tags"), [{"x": "y"}])
+    node.stop()
+
+
 @case(table={"not-json": ("set_global_parameter", "x", "{"),
              "clear-missing": ("clear_global_parameter", "no-such-parameter"),
              "clear-missing-component": ("clear_parameter", "vhost-limits", "nope")})

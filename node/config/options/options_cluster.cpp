@@ -12,7 +12,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .doc = "Name of the cluster; unset: the name of its first node."},
       {.key = "cluster_tags.$name",
        .scope = OptionScope::cluster,
-       .doc = "Tags shown with the cluster.",
+       .doc = "Tags shown with the cluster, also as the global parameter `cluster_tags` unless that is set.",
        .example = "cluster_tags.region = north"},
       {.key = "node_tags.$name",
        .doc = "Tags shown with this node.",
