@@ -82,6 +82,18 @@ def test_a_retained_message_is_stored_when_disconnect_has_closed_the_connection(
         eq(messages_until(reader, "end"), [(f"t/{qos}", "m", True)])
 
 
+@rule({"disconnect": packet(DISCONNECT), "lost": b"", "malformed": b"\0\0"})
+def test_a_message_seen_live_is_retained_although_its_publisher_has_gone(site, ending):
+    reader = site.client(filters={"t/#": 0, "end": 0})
+    for number in range(30):
+        client, topic = site.client(), f"t/{number}"
+        client.write(client.publish_packet(topic, retain=True) + client.publish_packet("end") + ending)
+        client.shut()
+        eq(messages_until(reader, "end"), [(topic, "m", False)])
+        reader.write(reader.subscribe_packet({topic: 0}) + reader.publish_packet("end"))
+        eq(messages_until(reader, "end"), [(topic, "m", True)])
+
+
 @rule()
 def test_a_qos_2_message_precedes_the_will_of_a_lost_connection(site):
     watcher = site.client(filters={"#": 0})

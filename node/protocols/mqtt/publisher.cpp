@@ -7,6 +7,7 @@
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/protocols/mqtt/retained_walks.h"
 #include "node/protocols/mqtt/state/retained.h"
+#include "node/protocols/mqtt/state/sessions.h"
 #include "node/wire/mqtt/topic.h"
 
 namespace warren::broker {
@@ -227,6 +228,13 @@ void MqttPublisher::end_read(bool drained) {
 
 void MqttPublisher::close() {
   if (const auto body = moving_.lock()) body->finish_now();
+  // Only write_staged() leaves out the messages for held queues.
+  if (orphans_ && !context_.broker().alarms().has_holds()) {
+    orphans_->splice(orphans_->end(), staged_, std::ranges::find(staged_, false, &Staged::ready),
+                     staged_.end());
+    for (std::size_t i = 0; i < orphans_->size(); ++i)
+      context_.caller.count(&MessageCounts::publish);
+  }
   for (Staged& staged : staged_) staged.ready = true;
   retries_ = true;  // nothing waits any more
   write_staged(true);
@@ -245,16 +253,25 @@ void MqttPublisher::stage(const mqtt::Publish& publish, std::uint64_t answer_num
   const auto staged = std::prev(staged_.end());
   storing_bytes_ += storing_cost(staged->message);
   if (!publish.retain) return context_.session.touch();
-  mqtt_state::retain(broker, context_.caller.vhost_name(), staged->message,
-                     [this, alive = context_.caller.alive(), staged](const Result<void>& kept) {
-                       if (alive.expired()) return;
-                       context_.session.touch();
-                       staged->ready = true;
-                       if (kept) return;
-                       refuse(staged->answer, kept.error());
-                       storing_bytes_ -= storing_cost(staged->message);
-                       staged_.erase(staged);
-                     });
+  if (!orphans_) orphans_ = std::make_shared<Orphans>();
+  const auto publish_orphans = [&broker, life = mqtt_state::sessions_of(broker).life(),
+                                vhost = context_.caller.vhost_name(), orphans = orphans_, staged] {
+    if (life.expired() || orphans->empty()) return;
+    staged->ready = true;
+    for (; !orphans->empty() && orphans->front().ready; orphans->pop_front())
+      mqtt_state::publish_unconfirmed(broker, vhost, orphans->front().message.view());
+  };
+  mqtt_state::retain(
+      broker, context_.caller.vhost_name(), staged->message,
+      [this, alive = context_.caller.alive(), staged, publish_orphans](const Result<void>& kept) {
+        if (alive.expired()) return publish_orphans();
+        context_.session.touch();
+        staged->ready = true;
+        if (kept) return;
+        refuse(staged->answer, kept.error());
+        storing_bytes_ -= storing_cost(staged->message);
+        staged_.erase(staged);
+      });
 }
 
 /// At the close, a message for a held queue is left out, like one that was never read. So are the

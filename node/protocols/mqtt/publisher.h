@@ -45,7 +45,8 @@ class MqttPublisher final : private BatchPublisher {
   void end_read(bool drained);
   /// Writes the answers that are due.
   void flush();
-  /// Publishes the messages that still wait, and stops listening to the queues.
+  /// Publishes the messages that still wait, and stops listening to the queues. A message that is
+  /// being retained, and those behind it, follow when the metadata has answered.
   void close();
   std::size_t unconfirmed() const { return answers_.size(); }
 
@@ -67,6 +68,9 @@ class MqttPublisher final : private BatchPublisher {
     std::uint64_t answer;
     bool ready;
   };
+
+  /// The staged messages of a closed connection. Owner: the callbacks that wait for the metadata.
+  using Orphans = std::list<Staged>;
 
   void on_dispatched(const PublishBatchRef& batch) override;
   void on_settled(PublishBatch&) override { context_.session.touch(); }
@@ -112,6 +116,7 @@ class MqttPublisher final : private BatchPublisher {
   std::uint64_t answered_sequence_{0};  // of the last one that gets an answer
   Confirms confirms_{context_.caller};
   std::list<Staged> staged_;
+  std::shared_ptr<Orphans> orphans_;  // from the first retained message on
   std::size_t storing_bytes_{
       0};  // of staged messages and of those that the session state is taking
 };

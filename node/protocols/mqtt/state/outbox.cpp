@@ -50,16 +50,51 @@ bool is_outstanding(const Broker& broker, const metadata::Command& command) {
   return packet != nullptr && packet->revision == revision;
 }
 
-}  // namespace
-
-class Outbox::Answer final : public Publisher {
+class BatchAnswer final : public Publisher {
  public:
-  explicit Answer(std::function<void(bool)> then) : then_(std::move(then)) {}
+  explicit BatchAnswer(std::function<void(bool)> then) : then_(std::move(then)) {}
   void on_settled(PublishBatch& batch) override { then_(batch.rejected.empty()); }
 
  private:
   std::function<void(bool)> then_;
 };
+
+constexpr RecordRef kOnlyRecord{0, 0};
+
+/// Counts the batch's one message, and calls `send` for each queue. Requires: the vhost exists.
+void send_to_queues(Broker& broker, const std::string& vhost, PublishBatch& batch,
+                    std::span<const metadata::QueueUid> uids,
+                    const std::function<void(QueueEndpoint&)>& send) {
+  batch.count = 1;
+  batch.expect();
+  const std::string_view exchange = MessageView(batch.block->data()).exchange();
+  const auto counts = broker.catalogue().find_exchange(vhost, exchange) != nullptr
+                          ? broker.vhost(vhost)->exchange_counts(exchange)
+                          : nullptr;
+  if (counts) counts->add(uids.size());
+  for (const metadata::QueueUid uid : uids)
+    if (const auto target = broker.queues().endpoint(uid)) {
+      if (counts && !target->def().delays) broker.totals.queue_exchanges.add(uid, counts, 1);
+      send(*target);
+    }
+  batch.answered();
+  broker.env().want_turn();
+}
+
+}  // namespace
+
+void publish_unconfirmed(Broker& broker, const std::string& vhost, MessageView message) {
+  VhostRuntime* runtime = broker.vhost(vhost);
+  if (runtime == nullptr) return;
+  const PublishBatchRef batch(new PublishBatch(std::make_shared<BatchAnswer>([](bool) {})));
+  batch->block =
+      stamped_copy(broker, message, {.timestamp_ms = static_cast<std::uint64_t>(broker.wall_ms())});
+  send_to_queues(broker, vhost, *batch,
+                 queues_of_record(*runtime, MessageView(batch->block->data())),
+                 [&batch](QueueEndpoint& queue) {
+                   queue.publish(*batch, {&kOnlyRecord, 1});
+                 });
+}
 
 Outbox::Outbox(Broker& broker) : broker_(broker), refused_wills_(broker) {}
 
@@ -141,24 +176,12 @@ void Outbox::publish(const Id& id) {
     if (taken) return settled(id, routed);
     refused(id, packet_key, revision, MessageView(block->data()));
   };
-  const PublishBatchRef batch(new PublishBatch(std::make_shared<Answer>(then)));
+  const PublishBatchRef batch(new PublishBatch(std::make_shared<BatchAnswer>(then)));
   batch->block = block;
-  batch->count = 1;
-  const RecordRef record{0, 0};
-  batch->expect();
-  const std::string_view exchange = MessageView(batch->block->data()).exchange();
-  const auto counts = broker_.catalogue().find_exchange(id.first, exchange) != nullptr
-                          ? vhost->exchange_counts(exchange)
-                          : nullptr;
-  if (counts) counts->add(uids.size());
-  for (const metadata::QueueUid uid : uids)
-    if (const auto target = broker_.queues().endpoint(uid)) {
-      if (counts && !target->def().delays) broker_.totals.queue_exchanges.add(uid, counts, 1);
-      refused_wills_.send_first(uid);
-      is_split ? publish_will(batch, *target, refusing) : target->publish(*batch, {&record, 1});
-    }
-  batch->answered();
-  broker_.env().want_turn();
+  send_to_queues(broker_, id.first, *batch, uids, [&](QueueEndpoint& queue) {
+    refused_wills_.send_first(queue.def().uid);
+    is_split ? publish_will(batch, queue, refusing) : queue.publish(*batch, {&kOnlyRecord, 1});
+  });
 }
 
 /// Each queue gets a batch of its own, so that only the queues that refuse get the will again.
@@ -171,7 +194,7 @@ void Outbox::publish_will(const PublishBatchRef& batch, QueueEndpoint& queue,
     }
     batch->answered();
   };
-  const PublishBatchRef part(new PublishBatch(std::make_shared<Answer>(then)));
+  const PublishBatchRef part(new PublishBatch(std::make_shared<BatchAnswer>(then)));
   part->block = batch->block;
   part->count = 1;
   const RecordRef record{0, 0};

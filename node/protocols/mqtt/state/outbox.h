@@ -19,6 +19,9 @@
 
 namespace warren::broker::mqtt_state {
 
+/// Routes a message whose connection has closed, at most once and without writing to the catalogue.
+void publish_unconfirmed(Broker& broker, const std::string& vhost, MessageView message);
+
 /// Invariant: at most kWindow messages are published and not yet erased. A queue remembers more
 /// than that of each source (Transfers::kKept), so it still knows any message that is repeated.
 /// The exception are wills that a queue has refused. They wait outside of the window.
@@ -39,7 +42,6 @@ class Outbox {
   void tick();
 
  private:
-  class Answer;
   using Id = std::pair<std::string, std::string>;  ///< the virtual host and the key
   struct Job {
     std::vector<Done> waiting;
