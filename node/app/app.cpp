@@ -308,11 +308,13 @@ void App::stop(std::function<void()> done) {
 
 /// Once a queue has released a message, its dead letter exists only in this process. The dead
 /// letter first waits until the release is logged, and then for the target queue. The stop waits
-/// for both.
+/// for both, and for messages without confirms unless their queues are known to be unavailable.
 bool App::may_finish_stop() {
   if (!sockets_->sessions.empty()) return false;
-  const bool all_arrived =
-      queue_groups_->bytes_in_flight() == 0 && broker_->queues().dead_letters().under_way() == 0;
+  const auto& unconfirmed = broker_->alarms().holds().unconfirmed().counts();
+  const bool all_arrived = unconfirmed.unanswered == unconfirmed.waiting &&
+                           queue_groups_->bytes_in_flight() == 0 &&
+                           broker_->queues().dead_letters().under_way() == 0;
   return all_arrived || stop_ticks_ >= kLetterTicks;
 }
 
@@ -324,6 +326,11 @@ void App::finish_stop() {
                  "their queues; "
                  "dead letters that are sent at most once may be lost",
                  letters);
+  if (const auto left = broker_->alarms().holds().unconfirmed().counts().unanswered; left != 0)
+    log_.warning(LogArea::queue,
+                 "this node stops while {} messages without confirms wait for their queues; "
+                 "they may be lost",
+                 left);
   ticker_.cancel();
   timer_.cancel();
   lazy_timer_.cancel();

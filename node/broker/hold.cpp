@@ -18,18 +18,14 @@ std::string cut_for_reason(std::string text, std::size_t most) {
   return text.substr(0, end) + "...";
 }
 
-std::string held_queue_name(const metadata::QueueDef& queue) {
-  constexpr std::size_t kNameMax = 100, kVhostMax = 40;
-  return fmt::format("{} '{}' in vhost '{}'", queue.delays ? "delayed exchange" : "queue",
-                     cut_for_reason(printable(queue.name), kNameMax),
-                     cut_for_reason(printable(queue.vhost), kVhostMax));
-}
-
 std::string whole_hold_reason(Broker& broker, const metadata::QueueDef& queue, const Hold& hold) {
   const std::string name = held_queue_name(queue), node = hold_node_name(broker, hold);
   if (hold.cause == HoldCause::vhost_limit)
     return fmt::format("the vhost has reached its limit max-stored-bytes ({}), so {} is held",
                        hold.bytes, name);
+  if (hold.cause == HoldCause::outage)
+    return fmt::format("{} is unavailable, and node {} has no room for more waiting messages", name,
+                       node);
   if (hold.cause == HoldCause::node_alarm)
     return fmt::format("low on {}: {} needs node {}, which has an alarm",
                        broker.alarms().is_set(node, "disk") ? "disk" : "memory", name, node);
@@ -44,6 +40,13 @@ std::string whole_hold_reason(Broker& broker, const metadata::QueueDef& queue, c
 }
 
 }  // namespace
+
+std::string held_queue_name(const metadata::QueueDef& queue) {
+  constexpr std::size_t kNameMax = 100, kVhostMax = 40;
+  return fmt::format("{} '{}' in vhost '{}'", queue.delays ? "delayed exchange" : "queue",
+                     cut_for_reason(printable(queue.name), kNameMax),
+                     cut_for_reason(printable(queue.vhost), kVhostMax));
+}
 
 std::string encode_hold(metadata::QueueUid queue, const Hold& hold) {
   std::string key;
@@ -72,6 +75,7 @@ const char* hold_cause_name(HoldCause cause) {
     case HoldCause::disc: return "disk";
     case HoldCause::memory: return "memory";
     case HoldCause::vhost_limit: return "vhost_limit";
+    case HoldCause::outage: return "outage";
     case HoldCause::node_alarm: break;
   }
   return "node_alarm";

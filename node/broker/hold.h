@@ -19,6 +19,7 @@ enum class HoldCause : std::uint8_t {
   memory = 1,  ///< the queue is filling a node's memory
   vhost_limit,
   node_alarm,  ///< the queue depends on a node with an alarm, and the alarms' scope is the node
+  outage,      ///< the queue is unavailable, and no further message has room to wait for it
 };
 
 struct Hold {
@@ -37,6 +38,8 @@ std::string encode_hold(metadata::QueueUid queue, const Hold& hold);
 std::optional<std::pair<metadata::QueueUid, Hold>> decode_hold(std::string_view key,
                                                                std::uint64_t bytes);
 
+/// "queue 'q' in vhost 'v'", shortened so that it fits into a reason.
+std::string held_queue_name(const metadata::QueueDef& queue);
 /// The name of a cause in the API and in metrics.
 const char* hold_cause_name(HoldCause cause);
 /// The name of the node that is short; "" for the limit of a virtual host.

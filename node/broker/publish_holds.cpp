@@ -18,6 +18,8 @@ std::optional<Hold> PublishHolds::hold_of(const metadata::QueueDef& queue) const
     if (const auto found = limited_.find(queue.vhost);
         found != limited_.end() && found->second.full)
       return Hold{HoldCause::vhost_limit, queue.uid, 0, found->second.limit};
+  if (holds_unavailable_ && unconfirmed_.would_wait(queue.uid))
+    return Hold{HoldCause::outage, queue.uid, broker_.options().self, 0};
   return alarm_hold_of(queue);
 }
 
@@ -175,6 +177,9 @@ void PublishHolds::reconcile() {
     collect_holds();
     if (check_limits()) holds_changed();
   }
+  unconfirmed_.close_connections();
+  if (const bool full = unconfirmed_.is_full(); std::exchange(holds_unavailable_, full) != full)
+    holds_changed();
   if (publishers_.resume_some() || more) broker_.env().want_turn();
 }
 
@@ -184,7 +189,8 @@ void PublishHolds::tick() {
   collect_holds();
   const bool limits = check_limits();
   // While a node has an alarm, a queue's hold also depends on its replicas and on suspicions.
-  if (read_alarms() || limits || !alarmed_.empty()) holds_changed();
+  if (read_alarms() || limits || !alarmed_.empty() || holds_unavailable_) holds_changed();
+  unconfirmed_.log_losses();
   publishers_.review();
   review_sources();
   publishers_.release([this](auto queue) { return is_held(queue); });
@@ -273,7 +279,8 @@ void PublishHolds::log_changes(const Holds& own) {
 
 void PublishHolds::holds_changed() {
   ++version_;
-  broker_.alarms().set_has_holds(!runaways_.empty() || any_full_ || !alarmed_.empty());
+  broker_.alarms().set_has_holds(!runaways_.empty() || any_full_ || !alarmed_.empty() ||
+                                 holds_unavailable_);
   publishers_.release([this](auto queue) { return is_held(queue); });
   broker_.queues().dead_letters().retry_held([this](metadata::QueueUid queue) {
     const auto* def = broker_.catalogue().find_queue(queue);

@@ -17,6 +17,7 @@
 #include "node/broker/hold.h"
 #include "node/broker/queue_sizes.h"
 #include "node/broker/runaway_detector.h"
+#include "node/broker/unconfirmed_publishes.h"
 #include "node/queues/queues_owner.h"
 
 namespace warren::broker {
@@ -39,6 +40,8 @@ class PublishHolds {
   void tick();
 
   // ---- for publishers
+  /// Unavailable queues are held while these have used up their room.
+  UnconfirmedPublishes& unconfirmed() { return unconfirmed_; }
   std::optional<Hold> hold_of(const metadata::QueueDef& queue) const;
   bool is_held(metadata::QueueUid queue) const;
   /// A queue that was not held stays so until this number changes.
@@ -112,6 +115,8 @@ class PublishHolds {
   bool any_full_{false};
   std::set<std::uint64_t> alarmed_;  // members, while the alarms' scope is the node
   HeldPublishers publishers_;
+  UnconfirmedPublishes unconfirmed_{broker_};
+  bool holds_unavailable_{false};
   std::uint64_t version_{1};
   std::uint64_t usage_version_{0};
   Millis measure_at_{0};

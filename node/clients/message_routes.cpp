@@ -39,12 +39,6 @@ Result<void> check_extra_keys(Caller& caller, std::string_view exchange, std::st
                                 extra.size(), kExtraKeyStepsMax));
 }
 
-bool takes_publishes(const QueueEndpoint& queue) {
-  if (queue.reachable()) return true;
-  const auto* remote = dynamic_cast<const pipe::RemoteQueue*>(&queue);
-  return remote != nullptr && remote->confirms_in_absence();
-}
-
 }  // namespace
 
 Result<void> MessageWriter::resolve(std::string_view exchange, std::string_view key,
@@ -150,6 +144,15 @@ bool MessageWriter::needs_current_bindings(const Route& route) const {
          });
 }
 
+/// A batch waits or is refused as a whole, so the two kinds of messages never share one.
+void MessageWriter::switch_unconfirmed() {
+  flush();
+  is_unconfirmed_ = !is_unconfirmed_;
+  if (!std::exchange(has_outage_routes_, false)) return;
+  route_ = cached_.route = nullptr;
+  routes_.clear();
+}
+
 /// A queue or binding may just have been created through another node. This node catches up at most
 /// ten times a second per route, so that a client whose messages are unroutable does not pay for a
 /// catch-up with each message.
@@ -209,7 +212,9 @@ MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::s
   }
   for (const auto uid : uids)
     if (Target* t = target(uid)) {
-      if (takes_publishes(*t->queue)) {
+      const bool is_available = t->queue->takes_publishes();
+      has_outage_routes_ = has_outage_routes_ || !is_available;
+      if (is_available || is_unconfirmed_) {
         route.held = t->queue->def().delays && (route.targets.empty() || route.held);
         route.targets.push_back(t);
       } else {
@@ -251,7 +256,7 @@ MessageWriter::Route MessageWriter::route_of(const KeptPublish& kept) {
   for (const auto uid : kept.queues) {
     if (!caller_.broker().queues().endpoint(uid)) continue;
     Target* t = target(uid);
-    if (takes_publishes(*t->queue))
+    if (t->queue->takes_publishes())
       route.targets.push_back(t);
     else
       route.unreachable = true;

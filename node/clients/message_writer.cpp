@@ -10,6 +10,7 @@
 #include "node/broker/delivery_headers.h"
 #include "node/broker/fairness/fair_admission.h"
 #include "node/broker/message_stamps.h"
+#include "node/broker/publish_holds.h"
 #include "node/clients/batch_counts.h"
 
 namespace warren::broker {
@@ -208,7 +209,7 @@ MessageWriter::Outcome MessageWriter::hand_over(const Route& route) {
     trace_publish(caller_.broker(), caller_.vhost(), caller_.traced(), finished(), queues);
   }
   if (route.unreachable) [[unlikely]]
-    batch_->reject(ref.number);
+    batch_->reject(ref.number, 0, RefusalReason::outage);
   return route.targets.empty() ? hand_to_nobody(route) : Outcome::queued;
 }
 
@@ -235,7 +236,7 @@ MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
   // The message is nacked if the cluster may have a queue for it that this node does not know.
   // Routes that depend on headers are not looked up again.
   if (route.unsure || (route.reply_token.empty() && broker.env().lacks_majority()))
-    batch_->reject(batch_->count - 1);
+    batch_->reject(batch_->count - 1, 0, RefusalReason::unknown_route);
   return Outcome::dropped;
 }
 
@@ -343,6 +344,8 @@ void MessageWriter::flush_batch() {
     publisher_.on_dispatched(batch);
   else
     batch->abandon();
+  if (is_unconfirmed_)
+    caller_.broker().alarms().holds().unconfirmed().watch(*batch, caller_.connection()->id());
   batch->expect();
   BatchCost cost;
   const std::uint64_t logged = hand_to_queues(*batch, cost);
@@ -356,7 +359,8 @@ void MessageWriter::flush_batch() {
     cost.add_bytes((logged - batch->count) * each);
   }
   cost.add_bytes(used);
-  batch->charge = flow.fairness().charge(caller_.connection(), caller_.vhost_name(), cost);
+  if (!batch->has_waited)
+    batch->charge = flow.fairness().charge(caller_.connection(), caller_.vhost_name(), cost);
   batch->answered();
 }
 

@@ -66,6 +66,13 @@ class MessageWriter final {
   /// Numbers the following messages from 1, and notifies the publisher of their batches.
   /// Requires: flush() has been called since the last message.
   void number_messages() { next_seq_ += next_seq_ == 0 ? 1 : 0; }
+  /// Says whether the client has asked for no answer to the following messages. Such messages wait
+  /// for an unavailable queue instead of being refused. Call it before route().
+  /// Requires: the Caller has a connection.
+  void set_unconfirmed(bool is_unconfirmed) {
+    if (is_unconfirmed != is_unconfirmed_) [[unlikely]]
+      switch_unconfirmed();
+  }
   /// The protocol calls Caller::charge_rate itself, because its messages reach the writer late.
   void leave_rate_to_protocol() { charges_rate_ = false; }
   /// While `token` is not empty, it replaces the reply-to property of a direct reply-to request.
@@ -218,6 +225,7 @@ class MessageWriter final {
   void leave_out_deleted();
   bool needs_current_bindings(const Route& route) const;
   void make_room_for_routes();
+  void switch_unconfirmed();
 
   Result<void> begin_changed(std::string_view props, const NativeSection* native);
   Result<void> open_record(std::string_view props);
@@ -233,6 +241,8 @@ class MessageWriter final {
 
   Caller& caller_;
   bool charges_rate_{true};
+  bool is_unconfirmed_{false};
+  bool has_outage_routes_{false};  // a cached route may lead to an unavailable queue
   BatchPublisher& publisher_;
   std::shared_ptr<BatchPublisher> shared_publisher_;
   const std::string* reply_token_{nullptr};

@@ -9,7 +9,27 @@
 
 namespace warren::http {
 
+namespace {
+
+void put_outage_messages(MetricsText& text, const broker::UnconfirmedPublishes::Counts& counts) {
+  text.one("warren_outage_waiting_messages", Metric::gauge,
+           "Messages without confirms that wait on this node for an unavailable queue",
+           static_cast<double>(counts.waiting));
+  text.one("warren_outage_waiting_bytes", Metric::gauge,
+           "Memory of the messages that wait for an unavailable queue",
+           static_cast<double>(counts.waiting_bytes));
+  text.one("warren_outage_dropped_messages_total", Metric::counter,
+           "Messages without confirms that were dropped because of an outage",
+           static_cast<double>(counts.given_up));
+  text.one("warren_outage_unroutable_messages_total", Metric::counter,
+           "Messages without confirms that matched no queue while this node had no majority",
+           static_cast<double>(counts.unroutable));
+}
+
+}  // namespace
+
 void put_holds(MetricsText& text, broker::Broker& broker) {
+  put_outage_messages(text, broker.alarms().holds().unconfirmed().counts());
   constexpr std::size_t kQueuesMax = 100;
   const broker::PublishHolds& holds = broker.alarms().holds();
   auto all = holds.list();

@@ -33,6 +33,7 @@ void ChannelPublisher::on_publish(std::string_view arguments) {
   BasicPublish method;
   if (!channel_.read(arguments, method)) return channel_.end();
   const auto unroutable = method.mandatory ? IfUnroutable::give_back : IfUnroutable::drop;
+  writer_.set_unconfirmed(!confirms_.on() && !transaction_.on());
   if (method.immediate)
     channel_.error(ReplyCode::not_implemented, "immediate=true", BasicPublish::kId);
   else if (const auto routed = writer_.route(method.exchange, method.routing_key, unroutable);

@@ -63,7 +63,7 @@ void Outcomes::confirm(const broker::PublishBatch& batch) {
   std::map<std::uint32_t, const broker::Refusal*> refusals;
   if (!batch.refusals.empty() && follows_4_3(connection_.broker()))
     for (const broker::Refusal& refusal : batch.refusals)
-      refusals.emplace(refusal.record, &refusal);
+      if (refusal.queue != 0) refusals.emplace(refusal.record, &refusal);
   for (const Run& run : entry.mapped()) {
     unconfirmed_ -= run.count;
     confirms_.count(batch, run.record, run.count);

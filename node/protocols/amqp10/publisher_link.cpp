@@ -143,6 +143,7 @@ void PublisherLink::publish(std::string_view payload, DeliveryId id, broker::Att
   const std::string_view key =
       target_.key_is_subject ? message.subject().as_text().value_or("") : target_.key;
   broker::MessageWriter& writer = session().writer();
+  writer.set_unconfirmed(!id);
   const Result<void> routed = writer.route(
       target_.exchange, key, id ? broker::IfUnroutable::report : broker::IfUnroutable::drop);
   if (routed && writer.needs_catch_up(attempt, id.has_value()))

@@ -19,8 +19,9 @@ Sender::Sender(Connection& connection, broker::Caller& caller, DestinationQueues
   writer_.number_messages();  // A later frame's receipt covers a message that asked for none.
 }
 
-void Sender::on_send() {
+void Sender::on_send(bool is_awaited) {
   const Frame& frame = connection_.frame();
+  writer_.set_unconfirmed(!is_awaited && frame.find("receipt") == nullptr);
   auto destination = destination_of(frame, connection_.options().default_topic_exchange);
   if (!destination) return connection_.refuse(destination.error());
   auto properties = properties_of(frame);
@@ -35,6 +36,7 @@ bool Sender::waits_before_body(std::function<void()> go_on) {
   const Frame& frame = connection_.frame();
   const auto destination = destination_of(frame, connection_.options().default_topic_exchange);
   if (!destination || frame.find("transaction") != nullptr) return false;
+  writer_.set_unconfirmed(frame.find("receipt") == nullptr);
   const Result<void> routed =
       writer_.route(destination->exchange, destination->key, broker::IfUnroutable::drop);
   if (routed || routed.error().code != Errc::exhausted || !caller_.may_retry(routed.error(), {}))

@@ -15,7 +15,8 @@ class Sender {
   Sender(Connection& connection, broker::Caller& caller, DestinationQueues& queues,
          Consumers& consumers, Receipts& receipts);
 
-  void on_send();
+  /// `is_awaited` says that the outcome of a COMMIT depends on this message.
+  void on_send(bool is_awaited);
   /// Returns true if the SEND whose head has been read goes to a held queue. `go_on` is then called
   /// when the question should be asked again.
   bool waits_before_body(std::function<void()> go_on);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <utility>
 
 #include "base/text.h"
@@ -46,6 +47,13 @@ std::string error_frame(Version version, const Refusal& refusal, std::string_vie
 std::string error_frame(Version version, const Refusal& refusal, const std::string* receipt) {
   return receipt == nullptr ? error_frame(version, refusal, {}, {})
                             : error_frame(version, refusal, "receipt-id", *receipt);
+}
+
+/// Whether a receipt or an acknowledgement depends on the messages of a transaction. `rest` holds
+/// its remaining frames, of which COMMIT is the last.
+bool awaits_messages(const std::list<Frame>& rest) {
+  return rest.back().find("receipt") != nullptr ||
+         (rest.size() > 1 && std::prev(rest.end(), 2)->command != "SEND");
 }
 
 std::string log_text(const Refusal& refusal) {
@@ -149,7 +157,7 @@ void Session::dispatch(bool committed) {
     channel_->sender.writer().flush();
   if (is_send || is_ack || command == "NACK") {
     if (committed || frame_.find("transaction") == nullptr) {
-      if (is_send) return channel_->sender.on_send();
+      if (is_send) return channel_->sender.on_send(committed && awaits_messages(committed_));
       return is_ack ? channel_->consumers.on_ack() : channel_->consumers.on_nack();
     }
     if (const auto refusal = channel_->transactions.keep(frame_)) return refuse(*refusal);

@@ -1,6 +1,6 @@
 #pragma once
 // The open transactions of a session. A transaction keeps its SEND, ACK and NACK frames, which the
-// session handles in order after COMMIT. Pure.
+// session handles after COMMIT, the SEND frames first. Pure.
 
 #include <cstddef>
 #include <list>

@@ -13,7 +13,8 @@
 namespace warren::broker {
 
 std::int64_t GroupQueue::bytes_of(const Sending& sending) const {
-  return static_cast<std::int64_t>(sending.batch ? sending.batch->block->size() : 0);
+  if (!sending.batch || sending.is_parked) return 0;
+  return static_cast<std::int64_t>(sending.batch->block->size());
 }
 
 /// Returns the first pending publish whose sequence number is at least `sequence`.
@@ -26,10 +27,9 @@ GroupQueue::Sending* GroupQueue::sending_from(std::uint64_t sequence) {
 
 void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
   if (deleted_ || records.empty()) return;
-  if (given_up_ && refuses()) {
-    for (const RecordRef& record : records) batch.reject(record.number, def_->uid);
-    return;
-  }
+  const bool is_down = given_up_ && refuses();
+  if (is_down && batch.watcher == nullptr)
+    return batch.reject(records, def_->uid, RefusalReason::outage);
   std::vector<RecordRef> taken(records.begin(), records.end());
   // Only dead letters can be too large here, because a channel refuses large messages earlier. A
   // delayed message was accepted before its MessageSource was added, hence the allowance.
@@ -48,7 +48,9 @@ void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records
       batch.pending() > WaitingQueues::kWindow && batch.block->size() <= kLargestPaced;
   const bool is_next = serving_ && !sending_again_ && !bulk && !has_unsent();
   batch.expect();
-  outbox_.all.push_back({next_sequence_++, PublishBatchRef(&batch), std::move(taken), nullptr});
+  outbox_.all.push_back(
+      {next_sequence_++, PublishBatchRef(&batch), std::move(taken), nullptr, is_down});
+  if (is_down) batch.watcher->on_waiting(batch, def_->uid);
   outbox_.bytes += bytes_of(outbox_.all.back());
   if (is_next) {
     if (way_.remote && host_.suspects(leader_)) enter_line(QueueTurn::single);
@@ -172,13 +174,20 @@ void GroupQueue::answer(Sending& sending, std::span<const std::uint32_t> rejecte
 }
 
 /// The outcome of the pending publishes is unknown, so they are rejected and their publishers
-/// decide what to do.
+/// decide what to do. Those whose publishers cannot be told stay, and keep their numbers.
 void GroupQueue::fail_publishes() {
-  const auto all = std::exchange(outbox_, {}).all;
-  for (const Sending& sending : all) {
+  auto all = std::exchange(outbox_, {}).all;
+  for (Sending& sending : all) {
     if (!sending.batch) continue;
     if (!sending.sent) host_.waiting_for_leader(-bytes_of(sending));
-    for (const RecordRef& record : sending.records) sending.batch->reject(record.number, def_->uid);
+    if (sending.batch->watcher == nullptr) continue;
+    if (!std::exchange(sending.is_parked, true))
+      sending.batch->watcher->on_waiting(*sending.batch, def_->uid);
+    outbox_.all.push_back(std::exchange(sending, {}));
+  }
+  for (const Sending& sending : all) {  // A publisher that is told may publish again at once.
+    if (!sending.batch) continue;
+    sending.batch->reject(sending.records, def_->uid, RefusalReason::outage);
     sending.batch->answered();
   }
 }

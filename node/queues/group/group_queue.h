@@ -126,6 +126,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
     PublishBatchRef batch;             ///< the channel's; null = answered
     std::vector<RecordRef> records;
     PublishBatchRef sent;              ///< ours, under way to the leader
+    bool is_parked{false};             ///< it waits out an outage, and the batch's watcher counts its bytes
   };
   /// Stands between the leader and a channel.
   class Relay final : public ConsumerSink {

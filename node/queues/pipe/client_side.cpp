@@ -4,10 +4,18 @@
 #include <set>
 #include <utility>
 
-#include "base/drop_done.h"
 #include "node/queues/pipe/part_records.h"
 
 namespace warren::broker::pipe {
+
+namespace {
+
+/// A durable queue without replicas may have stored a publish before its node restarted, and would not recognise it.
+bool waits_for_home(const PublishBatch& batch, Lifespan lifespan) {
+  return batch.watcher != nullptr && lifespan != Lifespan::durable;
+}
+
+}  // namespace
 
 Out ClientSide::op(Op op) {
   if (link_.full() && op != Op::publish && op != Op::publish_next && op != Op::same_block) link_.cut();
@@ -24,38 +32,37 @@ void ClientSide::publish(const metadata::QueueDef& queue, PublishBatch& batch,
   if (records.empty()) return;
   Part part{queue.uid, records.size() == batch.count, {}, false, lifespan_of(queue)};
   if (!part.all) part.records.assign(records.begin(), records.end());
-  if (reachable_ ? absent_.has_entries_for(queue.uid) : absent_.confirms(part.lifespan)) {
+  const bool may_wait = waits_for_home(batch, part.lifespan);
+  const bool follows_backlog = (reachable_ || may_wait) && absent_.has_entries_for(queue.uid);
+  if (follows_backlog || (!reachable_ && absent_.confirms(part.lifespan))) {
     if (!tolerates_gaps(queue)) absent_.add({0, batch.block, batch.count, std::move(part)});
     return;
   }
-  if (!reachable_) {
-    for (const RecordRef& r : records) batch.reject(r.number, queue.uid);
+  if (!reachable_ && may_wait && tolerates_gaps(queue)) return;
+  if (!reachable_ && !may_wait) {
+    batch.reject(records, queue.uid, RefusalReason::outage);
     batch.lost = true;
     return;
   }
-  batch.expect();
-  if (last_whole_ && last_cut_ == link_.cuts() && !unanswered_.empty() && unanswered_.back().batch == &batch) {
-    Unanswered& entry = unanswered_.back();
-    entry.parts.push_back(std::move(part));
-    unanswered_ids_.add(queue.uid, entry.id);
+  part.has_waited = !reachable_;
+  const auto& earlier = unanswered_.all();
+  if (last_whole_ && last_cut_ == link_.cuts() && !earlier.empty() && earlier.back().batch == &batch) {
+    const Unanswered& entry = unanswered_.add(earlier.back().id, &batch, batch.block, std::move(part));
     return write_publish(entry, entry.parts.back(), false);
   }
-  Unanswered entry{next_id_++, PublishBatchRef(&batch), batch.block, {}};
-  if (!part.all)
-    if (BlockRef chosen = chosen_records(*batch.block, part.records)) entry.block = std::move(chosen);
-  const bool whole = entry.block == batch.block;
-  entry.parts.push_back(std::move(part));
-  unanswered_ids_.add(queue.uid, entry.id);
-  unanswered_bytes_ += entry.block->size();
-  unanswered_.push_back(std::move(entry));
-  write_publish(unanswered_.back(), unanswered_.back().parts.back(), true);
-  last_whole_ = whole;
+  BlockRef block = batch.block;
+  if (!part.all && reachable_)
+    if (BlockRef chosen = chosen_records(*batch.block, part.records)) block = std::move(chosen);
+  const Unanswered& entry = unanswered_.add(next_id_++, &batch, std::move(block), std::move(part));
+  if (!reachable_) return batch.watcher->on_waiting(batch, queue.uid);  // on_open() sends it
+  write_publish(entry, entry.parts.back(), true);
+  last_whole_ = entry.block == batch.block;
 }
 
 /// Each replicated queue gets a batch of its own, but the batches of one publish have one block.
 bool ClientSide::follows_same_block(const Unanswered& entry) {
   if (!link_.third() || last_cut_ != link_.cuts()) return false;
-  const Unanswered* last = find_unanswered(last_written_);
+  const Unanswered* last = unanswered_.find(last_written_);
   return last != nullptr && last->block == entry.block;
 }
 
@@ -65,7 +72,7 @@ void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool w
     if (!same) link_.prepare(entry.block->size());
     Out out = op(same ? Op::same_block : Op::block);
     out.num(entry.id);
-    out.num(entry.id - unanswered_.front().id);
+    out.num(entry.id - unanswered_.all().front().id);
     if (!same) {
       out.num(entry.block->size());
       link_.append(entry.block->bytes(), &entry.block);
@@ -80,22 +87,16 @@ void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool w
   put_records(out, part.records);
 }
 
-void ClientSide::answer_part(Unanswered& entry, Part& part, std::span<const std::uint32_t> rejected) {
+void ClientSide::answer_part(Unanswered& entry, Part& part, std::span<const std::uint32_t> rejected, RefusalReason reason) {
   if (part.done) return;
-  part.done = true;
-  unanswered_ids_.remove(part.uid, entry.id);
   for (const std::uint32_t number : rejected)
-    if (number < entry.batch->count) entry.batch->reject(number, part.uid);
+    if (number < entry.batch->count) entry.batch->reject(number, part.uid, reason);
   answered_.push_back(entry.batch);
-  if (!std::all_of(entry.parts.begin(), entry.parts.end(), [](const Part& each) { return each.done; })) return;
-  unanswered_bytes_ -= entry.block->size();
-  entry.block.reset();
-  entry.batch.reset();
-  ++done_;
+  unanswered_.finish(entry, part);
 }
 
 void ClientSide::tell_answered() {
-  drop_done(unanswered_, done_, [](const Unanswered& entry) { return !entry.batch; });
+  unanswered_.drop_finished();
   const auto told = std::exchange(answered_, {});
   for (const PublishBatchRef& batch : told) batch->answered();
   if (!told.empty()) host_.window_opened();
@@ -107,7 +108,7 @@ bool ClientSide::on_answered(In& in) {
     const std::uint64_t id = in.num();
     const std::vector<std::uint32_t> rejected = take_record_numbers(in);
     if (!in.ok()) return false;
-    Unanswered* entry = find_unanswered(id);
+    Unanswered* entry = unanswered_.find(id);
     if (entry == nullptr) continue;  // answered while the queue was deleted
     for (const std::uint32_t number : rejected)
       if (entry->batch && number < entry->batch->count) entry->batch->reject(number);
@@ -118,26 +119,21 @@ bool ClientSide::on_answered(In& in) {
 }
 
 bool ClientSide::on_refused(In& in) {
-  const Unanswered* const entry = find_unanswered(in.num());
+  const Unanswered* const entry = unanswered_.find(in.num());
   for (std::uint64_t n = in.num(in.remaining()); n > 0 && in.ok(); --n) {
     Refusal refusal{.record = static_cast<std::uint32_t>(in.num(UINT32_MAX))};
     refusal.queue = in.num();
-    if (in.num() == static_cast<std::uint64_t>(RefusalReason::maxlen)) refusal.reason = RefusalReason::maxlen;
+    if (const std::uint64_t reason = in.num(); reason <= static_cast<std::uint64_t>(RefusalReason::outage))
+      refusal.reason = static_cast<RefusalReason>(reason);
     if (entry != nullptr && entry->batch) entry->batch->refusals.push_back(refusal);
   }
   return in.ok();
 }
 
-ClientSide::Unanswered* ClientSide::find_unanswered(std::uint64_t id) {
-  const auto at = std::lower_bound(unanswered_.begin(), unanswered_.end(), id,
-                                   [](const Unanswered& u, std::uint64_t v) { return u.id < v; });
-  return at == unanswered_.end() || at->id != id ? nullptr : &*at;
-}
-
 bool ClientSide::on_lost(In& in) {
   const std::uint64_t n = in.num(in.remaining());
   for (std::uint64_t i = 0; i < n && in.ok(); ++i) {
-    Unanswered* entry = find_unanswered(in.num());
+    Unanswered* entry = unanswered_.find(in.num());
     if (entry == nullptr || !entry->batch) continue;
     entry->batch->lost = true;
     // Only the publisher to a replicated queue sends a lost batch again.
@@ -243,39 +239,31 @@ void ClientSide::cancel_consumers(const std::vector<HolderId>& holders) {
   }
 }
 
-void ClientSide::each_unanswered(metadata::QueueUid uid, const std::function<void(Unanswered&, Part&)>& each) {
-  for (const std::uint64_t id : unanswered_ids_.ids_of(uid)) {
-    Unanswered& entry = *find_unanswered(id);
-    for (Part& part : entry.parts)
-      if (part.uid == uid && !part.done) each(entry, part);
-  }
-}
-
 void ClientSide::on_deleted(const metadata::QueueDef& queue) {
   absent_.on_queue_deleted(queue.uid);
   // The peer has begun a new session, in which it announces the queue again and answers its publishes.
   if (queue.own && reachable_ && !link_.open()) return;
   const Lifespan lifespan = lifespan_of(queue);
-  const bool ends_with_peer = lifespan == Lifespan::transient && !link_.agreed();
+  const bool ends_with_peer = lifespan == Lifespan::transient && reachable_ && !link_.agreed();
   // Any other queue may have been deleted because it was empty, by a client that could not know of these publishes.
   is_subscription(lifespan) || ends_with_peer ? forget(queue.uid) : refuse(queue.uid);
 }
 
 void ClientSide::forget(metadata::QueueUid uid) {
   // Confirmed, as RabbitMQ does it: a message in a deleted queue is gone with the queue.
-  each_unanswered(uid, [this](Unanswered& entry, Part& part) { answer_part(entry, part, {}); });
+  unanswered_.each_of(uid, [this](Unanswered& entry, Part& part) { answer_part(entry, part, {}); });
   tell_answered();
   cancel_consumers(consumers_.ids_of(uid));
   fail_requests(requests_.ids_of(uid), QueueError::gone);
 }
 
 void ClientSide::refuse(metadata::QueueUid uid) {
-  each_unanswered(uid, [this](Unanswered& entry, Part& part) { answer_part(entry, part, numbers_of(part, *entry.batch)); });
+  unanswered_.each_of(uid, [this](Unanswered& entry, Part& part) { answer_part(entry, part, numbers_of(part, *entry.batch)); });
   forget(uid);
 }
 
 void ClientSide::leave(metadata::QueueUid uid) {
-  each_unanswered(uid, [this](Unanswered& entry, Part& part) {
+  unanswered_.each_of(uid, [this](Unanswered& entry, Part& part) {
     entry.batch->lost = true;
     answer_part(entry, part, {});
   });
@@ -332,50 +320,47 @@ void ClientSide::set_reachable(bool reachable) {
 /// Sends a slice of what was confirmed in the peer's absence, so it is called until the backlog is empty. The blocks that
 /// were on their way keep their ids, so the home node ignores those that it got before it was given up.
 void ClientSide::on_open() {
-  const auto append = [this](Backlog::Entry& kept, bool with_block) {
-    if (with_block) {
-      unanswered_.push_back({kept.id != 0 ? kept.id : next_id_++, PublishBatchRef(new PublishBatch(nullptr)), kept.block, {}});
-      unanswered_.back().batch->count = kept.count;
-      unanswered_bytes_ += kept.block->size();
-    }
-    unanswered_.back().batch->expect();
-    unanswered_ids_.add(kept.part.uid, unanswered_.back().id);
-    unanswered_.back().parts.push_back(std::move(kept.part));
-  };
-  for (Backlog::Entry& kept : absent_.take_sent())
-    append(kept, unanswered_.empty() || unanswered_.back().id != kept.id);
-  if (!reachable_) resend();  // no other publish is unanswered then
+  for (const Backlog::Entry& kept : absent_.take_sent()) unanswered_.restore(kept.id, kept);
+  if (!reachable_) resend();  // those, and the publishes that have waited for the peer
   const Block* last = nullptr;
   for (Backlog::Entry& kept : absent_.take_slice()) {
     const bool with_block = std::exchange(last, kept.block.get()) != kept.block.get();
-    append(kept, with_block);
-    write_publish(unanswered_.back(), unanswered_.back().parts.back(), with_block);
+    const Unanswered& entry = unanswered_.restore(with_block ? next_id_++ : next_id_ - 1, kept);
+    write_publish(entry, entry.parts.back(), with_block);
   }
   set_reachable(true);
 }
 
+void ClientSide::lose_part(Unanswered& entry, Part& part, Loss loss) {
+  // Who publishes to a queue with several copies sends by itself again, with the same number.
+  const bool sequenced = entry.batch->origin.sequence != 0;
+  if (loss == Loss::started_over && !sequenced) return;
+  entry.batch->lost |= sequenced;
+  const bool confirmed = loss == Loss::node_down ? absent_.confirms(part.lifespan) : part.lifespan != Lifespan::durable;
+  if (!confirmed && waits_for_home(*entry.batch, part.lifespan)) {
+    if (!std::exchange(part.has_waited, true)) entry.batch->watcher->on_waiting(*entry.batch, part.uid);
+    return;
+  }
+  if (loss == Loss::node_down) absent_.add_sent({entry.id, entry.block, entry.batch->count, part});
+  answer_part(entry, part, confirmed ? std::vector<std::uint32_t>() : numbers_of(part, *entry.batch), RefusalReason::outage);
+}
+
 void ClientSide::on_loss(Loss loss) {
   last_whole_ = false;
+  const bool was_reachable = reachable_;  // Otherwise every unanswered publish already waits for the peer.
   if (loss == Loss::node_down) set_reachable(false);
-  for (Unanswered& entry : unanswered_)
-    for (Part& part : entry.parts) {
-      // Who publishes to a queue with several copies sends by itself again, with the same number.
-      if (part.done) continue;
-      const bool sequenced = entry.batch->origin.sequence != 0;
-      if (loss == Loss::started_over && !sequenced) continue;
-      entry.batch->lost |= sequenced;
-      if (loss == Loss::node_down) absent_.add_sent({entry.id, entry.block, entry.batch->count, part});
-      const bool confirmed = loss == Loss::node_down ? absent_.confirms(part.lifespan) : part.lifespan != Lifespan::durable;
-      answer_part(entry, part, confirmed ? std::vector<std::uint32_t>() : numbers_of(part, *entry.batch));
-    }
-  if (loss != Loss::node_down) resend();  // before anything new
+  if (was_reachable)
+    for (Unanswered& entry : unanswered_.all())
+      for (Part& part : entry.parts)
+        if (!part.done) lose_part(entry, part, loss);
+  if (reachable_) resend();  // before anything new
   cancel_consumers(consumers_.ids());
   fail_requests(requests_.ids(), QueueError::home_down);
   tell_answered();
 }
 
 void ClientSide::resend() {
-  for (const Unanswered& entry : unanswered_) {
+  for (const Unanswered& entry : unanswered_.all()) {
     bool block = true;
     for (const Part& part : entry.parts) {
       if (part.done) continue;

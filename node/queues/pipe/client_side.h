@@ -6,6 +6,7 @@
 #include "node/queues/pipe/by_queue.h"
 #include "node/queues/pipe/host.h"
 #include "node/queues/pipe/link.h"
+#include "node/queues/pipe/unanswered_blocks.h"
 
 #include <deque>
 #include <functional>
@@ -65,17 +66,13 @@ class ClientSide {
   /// Gives buffered deliveries to sinks that can take again.
   void pump();
   bool wants_pump() const { return !resumed_.empty(); }
-  std::size_t unanswered_bytes() const { return unanswered_bytes_; }
+  /// The publishes that wait for a node that was given up are counted by their watcher instead.
+  std::size_t unanswered_bytes() const { return reachable_ ? unanswered_.bytes() : 0; }
   void check_invariants() const;
 
  private:
   using Part = PublishPart;
-  struct Unanswered {
-    std::uint64_t id;
-    PublishBatchRef batch;  ///< null = every part is done
-    BlockRef block;
-    std::vector<Part> parts;
-  };
+  using Unanswered = UnansweredBlocks::Entry;
   struct Buffered {
     Position position;
     std::uint32_t delivery_count, failed_count;
@@ -112,8 +109,9 @@ class ClientSide {
   void write_publish(const Unanswered& entry, const Part& part, bool with_block);
   bool follows_same_block(const Unanswered& entry);
   void resend();
-  void answer_part(Unanswered& entry, Part& part, std::span<const std::uint32_t> rejected);
-  Unanswered* find_unanswered(std::uint64_t id);
+  void lose_part(Unanswered& entry, Part& part, Loss loss);
+  void answer_part(Unanswered& entry, Part& part, std::span<const std::uint32_t> rejected,
+                   RefusalReason reason = RefusalReason::unavailable);
   /// Tells the batches of answer_part; they may publish again.
   void tell_answered();
   bool on_answered(In& in);
@@ -132,8 +130,6 @@ class ClientSide {
   void finish_leaving(HolderId holder);
   void fail_requests(const std::vector<std::uint64_t>& ids, QueueError error);
   void cancel_consumers(const std::vector<HolderId>& holders);
-  /// Calls `each` for the parts of publishes to this queue that have no answer.
-  void each_unanswered(metadata::QueueUid uid, const std::function<void(Unanswered&, Part&)>& each);
 
   MemberId peer_;
   Link& link_;
@@ -143,12 +139,9 @@ class ClientSide {
   bool reachable_{true};
 
   std::uint64_t next_id_{1};
-  std::deque<Unanswered> unanswered_;
-  QueueIndex unanswered_ids_;  ///< of the parts that are not done
-  std::size_t unanswered_bytes_{0};
-  std::size_t done_{0};  ///< of unanswered_
+  UnansweredBlocks unanswered_;
   std::vector<PublishBatchRef> answered_;  ///< to be told
-  bool last_whole_{false};     ///< the message under way holds the whole block of unanswered_.back(),
+  bool last_whole_{false};     ///< the message under way holds the whole block of the last entry,
   std::uint64_t last_cut_{0};  ///< when this is the number of the link's cuts
   std::uint64_t last_written_{0};  ///< the id of the last block that was written, in the same message
 

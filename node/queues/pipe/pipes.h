@@ -27,8 +27,8 @@ class RemoteQueue final : public QueueEndpoint {
 
   const metadata::QueueDef& def() const override { return *def_; }
   bool reachable() const override { return side_.reachable(); }
-  /// Whether publishes are confirmed although the queue's node has been given up.
-  bool confirms_in_absence() const { return absent_.confirms(lifespan_of(*def_)); }
+  /// Some publishes are confirmed although the queue's node has been given up.
+  bool takes_publishes() const override { return reachable() || absent_.confirms(lifespan_of(*def_)); }
   void publish(PublishBatch& batch, std::span<const RecordRef> records) override {
     if (!deleted_) side_.publish(*def_, batch, records);
   }

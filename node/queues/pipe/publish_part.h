@@ -26,6 +26,7 @@ struct PublishPart {
   std::vector<RecordRef> records;  ///< numbers in the batch, offsets in the block; when not all
   bool done;
   Lifespan lifespan;
+  bool has_waited{false};  ///< the batch's watcher knows that it waits for the peer
 };
 
 }  // namespace warren::broker::pipe

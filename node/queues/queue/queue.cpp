@@ -66,7 +66,7 @@ void Queue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
   if (closed_ || host_.refuses_client(batch, records) ||
       (ledger_.log() != nullptr && !ledger_.log()->takes(batch, records))) [[unlikely]] {
     if (batch.origin.sequence != 0) ledger_.repeats().producers().refused(batch.origin);
-    for (const RecordRef& record : records) batch.reject(record.number, def_->uid);
+    batch.reject(records, def_->uid, closed_ ? RefusalReason::unavailable : RefusalReason::outage);
     return batch.answered();
   }
   const LogIndex index = dispatcher_.publish(batch, records);

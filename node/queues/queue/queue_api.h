@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
+#include "node/queues/queue/publishing/publish_batch.h"
 #include "node/queues/queue/queue_settings.h"
 
 #include <array>
@@ -23,105 +24,6 @@
 #include <vector>
 
 namespace warren::broker {
-
-// ---- publishing -------------------------------------------------------------------------------
-
-class PublishBatch;
-struct ExchangeCounts;
-
-/// Consecutive records of a batch that were published to one exchange. The run ends where the next one begins.
-struct ExchangeRun {
-  std::uint32_t first{0};
-  std::shared_ptr<ExchangeCounts> counts;  ///< null for direct replies
-};
-
-/// Who hears how a batch ended; a channel. Called once per batch, never inside publish().
-class Publisher {
- public:
-  virtual ~Publisher() = default;
-  virtual void on_settled(PublishBatch& batch) = 0;
-};
-
-/// Who publishes to a queue with several copies, whose leader may change: then what has no answer is sent again.
-struct Origin {
-  std::uint64_t member{0}, incarnation{0};  ///< the client's node, and which run of it
-  std::uint64_t sequence{0};  ///< of its publishes to this queue, from 1; 0 = the queue has one home for ever
-};
-
-/// Why a queue did not take a message. The numbers go over the pipe.
-enum class RefusalReason : std::uint8_t { unavailable = 0, maxlen = 1 };
-
-struct Refusal {
-  metadata::QueueUid queue{0};
-  std::uint32_t record{0};
-  RefusalReason reason{RefusalReason::unavailable};
-};
-
-/// What one channel published in one loop turn, for whichever queues: a block of records, and how
-/// many queues still have to answer. Settled when every queue has accepted (transient), made
-/// durable (persistent on a durable queue) or rejected its part.
-/// Owner: the channel's thread. Reference counted: queues keep it until they answer.
-class PublishBatch {
- public:
-  explicit PublishBatch(Publisher* publisher) : publisher_(publisher) {}
-  explicit PublishBatch(std::nullptr_t) {}
-  /// For a publisher that nobody else owns: it goes with the batch, also with one never settled.
-  explicit PublishBatch(std::shared_ptr<Publisher> publisher)
-      : publisher_(publisher.get()), own_(std::move(publisher)) {}
-
-  BlockRef block;
-  std::uint64_t first_seq{0};   ///< confirm sequence number of the first record; 0 = no confirms
-  std::uint32_t count{0};       ///< records in the block
-  Millis begun_ms{0};           ///< steady time of the first record
-  bool in_tx{false};            ///< part of a transaction's commit
-  std::uint8_t queue_types{0};  ///< of the queues that it goes to: a bit for each metadata::QueueType
-  bool lost{false};             ///< with an origin: the queue's leader changed, nobody knows what became of it
-  bool withdrawn{false};        ///< another node sends its messages instead: it is not sent to a new leader
-  Origin origin;
-  std::vector<std::uint32_t> rejected;  ///< record numbers [0, count) that some queue refused
-  std::vector<Refusal> refusals;        ///< of those, where the queue and the reason are known
-  std::vector<ExchangeRun> exchanges;   ///< only in the batches of a MessageWriter
-  std::shared_ptr<void> charge;         ///< counts the batch against its publisher until it is settled
-
-  /// One more answer to wait for. The channel itself holds one until it has routed everything.
-  void expect() { ++pending_; }
-  /// One answer came. The last one settles the batch.
-  void answered() {
-    if (--pending_ != 0) return;
-    charge.reset();
-    if (publisher_ != nullptr) publisher_->on_settled(*this);
-  }
-  bool settled() const { return pending_ == 0; }
-  std::uint32_t pending() const { return pending_; }
-  void reject(std::uint32_t record) { rejected.push_back(record); }
-  void reject(std::uint32_t record, metadata::QueueUid queue, RefusalReason reason = RefusalReason::unavailable) {
-    reject(record);
-    refusals.push_back({queue, record, reason});
-  }
-  /// The channel is gone: nobody listens any more.
-  void abandon() { publisher_ = nullptr; }
-
-  friend void intrusive_ptr_add_ref(PublishBatch* b) { ++b->refs_; }
-  friend void intrusive_ptr_release(PublishBatch* b) {
-    if (--b->refs_ == 0) delete b;
-  }
-
- private:
-  Publisher* publisher_{nullptr};
-  std::shared_ptr<Publisher> own_;
-  std::uint32_t pending_{0};
-  std::uint32_t refs_{0};
-};
-using PublishBatchRef = boost::intrusive_ptr<PublishBatch>;
-
-/// Largest record, body and properties, that a quorum queue or a stream takes.
-inline constexpr std::size_t kCopiedRecordMax = 47u << 20;
-
-/// A record of a batch: its number, and where it begins in the block.
-struct RecordRef {
-  std::uint32_t number;
-  std::uint32_t offset;
-};
 
 // ---- consuming --------------------------------------------------------------------------------
 
@@ -345,6 +247,8 @@ class QueueEndpoint {
 
   /// False while the queue's home node is down.
   virtual bool reachable() const { return true; }
+  /// False while a publish would be refused for an outage, or would wait for its end.
+  virtual bool takes_publishes() const { return reachable(); }
 
   /// Attaches a consumer; deliveries begin behind `done`, never inside this call.
   /// The sink lives until `done` gave an error, or the holder was unsubscribed or released.

@@ -59,7 +59,7 @@ void StreamQueue::publish(PublishBatch& batch, std::span<const RecordRef> record
     return append(batch, records);
   if (fresh && sequenced) taken_.producers.refused(batch.origin);
   if (fresh || verdict == Verdict::doubtful || (closed_ && !over()))
-    for (const RecordRef& record : records) batch.reject(record.number, def().uid);
+    batch.reject(records, def().uid, fresh ? RefusalReason::outage : RefusalReason::unavailable);
   batch.lost |= why_deposed() != QueueError::none || verdict == Verdict::stale;
   batch.answered();
 }
