@@ -50,7 +50,7 @@ void Caller::note_consumers(std::size_t count) {
 
 Asker Caller::asker() const {
   if (connection_ == nullptr) return {who_};
-  return {who_, connection_->id(), connection_->client_id()};
+  return {who_, connection_->id(), connection_->client_id(), connection_->peer().name.empty()};
 }
 
 Actor Caller::actor() const { return connection_ == nullptr ? *actor_ : actor_of(*connection_); }
@@ -94,6 +94,13 @@ Error Caller::held_error(metadata::QueueUid queue) {
   return make_error(Errc::exhausted, broker_.alarms().holds().reason(queue));
 }
 
+Error final_error(const Caller& caller, const Error& error, const Attempt& attempt) {
+  if (error.code != Errc::not_found || !attempt.in_vain || !caller.asker().is_application)
+    return error;
+  return make_error(Errc::unavailable,
+                    "no_majority: this node cannot ask the cluster, and knows " + error.text);
+}
+
 void wait_for_hold(const Caller& caller, metadata::QueueUid queue, Caller::Retry again) {
   caller.broker().alarms().holds().wait(*caller.connection(), queue, caller.alive(),
                                         [again = std::move(again)] { again({}); });
@@ -108,7 +115,8 @@ Result<std::shared_ptr<QueueEndpoint>> Caller::find_queue(std::string_view name)
   auto queue = broker_.endpoint(vhost_name(), name);
   if (!queue) return make_error(Errc::not_found, "no " + where("queue", name));
   if (auto own = may_use_queue(broker_, asker(), queue->def()); !own) return own.error();
-  if (!queue->reachable()) return error_of(QueueError::home_down, queue->def());
+  if (!queue->reachable() && !may_await_leader(asker(), queue->def()))
+    return error_of(QueueError::home_down, queue->def());
   return queue;
 }
 
@@ -122,7 +130,7 @@ Error Caller::error_of(QueueError refused, const metadata::QueueDef& def) const 
   switch (refused) {
     case QueueError::exclusive_use:
       return make_error(Errc::permission_denied, queue + " in exclusive use");
-    case QueueError::home_down: return make_error(Errc::not_found, broker_.home_down_text(def));
+    case QueueError::home_down: return unreachable_error(broker_, asker(), def);
     case QueueError::in_use: return make_error(Errc::conflict, queue + " in use");
     case QueueError::not_empty: return make_error(Errc::conflict, queue + " not empty");
     default: return make_error(Errc::not_found, "no " + queue);

@@ -92,8 +92,8 @@ class Caller {
 
   /// Errors: permission_denied, or pending.
   Result<void> may_read(std::string_view queue) const;
-  /// Errors: not_found, also when the queue's node is down; already_exists: the queue is exclusive
-  /// to another connection.
+  /// Errors: not_found; unreachable_error(), unless may_await_leader(); already_exists: the queue
+  /// is exclusive to another connection.
   Result<std::shared_ptr<QueueEndpoint>> find_queue(std::string_view name) const;
   /// may_read(), then find_queue().
   Result<std::shared_ptr<QueueEndpoint>> readable_queue(std::string_view name) const;
@@ -125,6 +125,9 @@ class Caller {
   MessageCounts counts_;
 };
 
+/// The error for a call that is not retried. A node that could not catch up does not tell an
+/// application that a name is missing, because the cluster may know it.
+Error final_error(const Caller& caller, const Error& error, const Attempt& attempt);
 /// Calls `again` when the hold of the queue may have ended. Requires: the caller has a connection.
 void wait_for_hold(const Caller& caller, metadata::QueueUid queue, Caller::Retry again);
 

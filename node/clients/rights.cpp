@@ -34,9 +34,15 @@ Error reserved(const char* kind, std::string_view name) {
 /// not required when the client only `repeats` a declaration on a node without a majority.
 Result<void> at_hand(Broker& broker, const Asker& asker, const QueueEndpoint& queue,
                      bool repeats = false) {
-  if (auto own = may_use_queue(broker, asker, queue.def()); !own) return own;
+  const metadata::QueueDef& def = queue.def();
+  // The owner of the queue may be this very client, which has left a silent node.
+  if (def.exclusive && asker.is_application && !broker.queues().is_home(def) &&
+      (!queue.reachable() || broker.env().suspects(def.home)))
+    return unreachable_error(broker, asker, def);
+  if (auto own = may_use_queue(broker, asker, def); !own) return own;
+  if (may_await_leader(asker, def)) return {};
   if (queue.reachable() || (repeats && broker.env().lacks_majority())) return {};
-  return make_error(Errc::not_found, broker.home_down_text(queue.def()));
+  return unreachable_error(broker, asker, def);
 }
 
 /// Dead letters and alternate exchanges publish with the permissions of the user who declared them.
@@ -76,6 +82,12 @@ Result<void> may_change_binding(Broker& broker, const Asker& asker, const metada
 }
 
 }  // namespace
+
+Error unreachable_error(const Broker& broker, const Asker& asker, const metadata::QueueDef& def) {
+  const bool exists = broker.catalogue().find_queue(def.uid) != nullptr;
+  return make_error(exists && asker.is_application ? Errc::unavailable : Errc::not_found,
+                    broker.home_down_text(def));
+}
 
 Result<void> may_use_queue(const Broker& broker, const Asker& asker,
                            const metadata::QueueDef& def) {

@@ -17,10 +17,22 @@ struct Asker {
   const access::Identity& who;
   std::uint64_t connection{0};   ///< owns the exclusive queues that may be used; 0 for HTTP
   std::string_view client_id{};  ///< the MQTT client id, for topic permissions
+  /// False for the HTTP API, and for the shovels, links and migrations inside this node.
+  bool is_application{false};
 };
+
+/// The error for a queue that exists but has no leader, or whose node is down. An application gets
+/// `unavailable`, which closes its connection, because libraries do not recover a closed channel.
+/// Other clients get not_found.
+Error unreachable_error(const Broker& broker, const Asker& asker, const metadata::QueueDef& def);
+/// Whether the client may declare, bind and subscribe to the queue while it is unreachable.
+inline bool may_await_leader(const Asker& asker, const metadata::QueueDef& def) {
+  return asker.is_application && def.moves();
+}
 
 // Errors of all: permission_denied (403), not_found (404), already_exists (405: exclusive to
 // another connection), conflict and invalid_argument (406), each with the text for the client.
+// An application may also get unavailable (541).
 
 /// Returns true if an equivalent exchange exists, and false if it must be created.
 /// Errors: also unsupported: no such exchange type.

@@ -94,8 +94,8 @@ class Subscriptions final {
   /// Sets one prefetch limit for all consumers of classic queues together.
   void set_shared_prefetch(std::uint32_t count);
 
-  /// The protocol fills in tag, no_ack, exclusive and arguments of `spec`. `done` is called only if
-  /// this call succeeds. Requires: the Caller has a connection.
+  /// The protocol fills in tag, no_ack, exclusive, outlasts_outage and arguments of `spec`. `done`
+  /// is called only if this call succeeds. Requires: the Caller has a connection.
   /// Errors: those of Caller::readable_queue; conflict: the tag is in use; exhausted: too many
   /// consumers; invalid_argument and unsupported: the queue takes no such consumer.
   Result<void> subscribe(std::string_view queue_name, ConsumerSpec spec,

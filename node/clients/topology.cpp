@@ -24,7 +24,7 @@ Topology::Done<> as_made(const Topology::Done<bool>& done) {
 template <class T, class Again>
 void Topology::fail_or_retry(const Error& error, Attempt attempt, const Done<T>& done,
                              const Again& again) {
-  if (!caller_.may_retry(error, attempt)) return done(error);
+  if (!caller_.may_retry(error, attempt)) return done(final_error(caller_, error, attempt));
   caller_.retry(error, attempt, again);
 }
 
@@ -114,7 +114,7 @@ bool Topology::wait_for_end(const QueueDeclaration& queue, const Done<bool>& don
       broker.queue_deleter().judges(def->uid) && (!elsewhere || attempt.waited < kOften);
   if (state == QueueDeleter::State::open && !judged) return false;
   if (state == QueueDeleter::State::stuck) {
-    done(make_error(Errc::conflict,
+    done(make_error(caller_.asker().is_application ? Errc::unavailable : Errc::conflict,
                     caller_.where("queue", def->name) +
                         " is being deleted, and the cluster has no majority to agree to it"));
     return true;

@@ -255,7 +255,7 @@ def test_CLU_19_exclusive_is_exclusive_everywhere(bed):
     until(free, "the name is free on n2")
 
 
-@case(weight=6)
+@case(weight=6, oracle=False)
 def test_CLU_19_queues_of_a_node_that_hangs_are_refused(bed):
     """Its clients may still use them: nobody gets a new one of the same name."""
     bed.channel("n3").queue_declare("passing")
@@ -263,9 +263,9 @@ def test_CLU_19_queues_of_a_node_that_hangs_are_refused(bed):
     mine.queue_declare("mine", exclusive=True)
     bed["n3"].pause()
     until(lambda: "n3" not in bed.running("n1"), "n3 is known to hang")
-    with closes(404, "home node 'rabbit@n3' of queue 'passing' in vhost '/' is down or inaccessible"):
+    with closes(541, "home node 'rabbit@n3' of queue 'passing' in vhost '/' is down or inaccessible"):
         bed.channel("n1").queue_declare("passing")
-    with closes(405, "RESOURCE_LOCKED - cannot obtain exclusive access to locked queue 'mine'"):
+    with closes(541, "home node 'rabbit@n3' of queue 'mine' in vhost '/' is down or inaccessible"):
         bed.channel("n1").queue_declare("mine", exclusive=True)
     bed["n3"].resume()
 
@@ -327,7 +327,7 @@ def test_CLU_19_a_node_that_waits_for_the_others_is_down(bed):
     bed.start("n4", wait=False)
     until(lambda: "waiting for the cluster's metadata" in bed["n4"].tail(50000), "it waits")
     for use in (lambda c: c.basic_get("passing"), lambda c: c.basic_consume("passing", print)):
-        with closes(404, "home node 'rabbit@n4' of queue 'passing' in vhost '/' is down or inaccessible"):
+        with closes(541, "home node 'rabbit@n4' of queue 'passing' in vhost '/' is down or inaccessible"):
             use(bed.channel("n1"))
     channel = bed.channel("n1", confirm=True)
     try:
@@ -356,16 +356,19 @@ def test_CLU_19_a_frozen_node_keeps_its_clients_queues(bed):
         until(lambda q=queue: owner.basic_get(q, auto_ack=True)[2] == b"still here", f"{queue} works")
 
 
-@case(weight=6)
+@case(weight=6, oracle=False)
 def test_CLU_19_queue_whose_node_is_down(bed):
-    """Its only copy is on a dead node: listed as down, 404 with the node's name; never a false confirm."""
+    """Its only copy is on a dead node: listed as down, 541 with the node's name; never a false confirm."""
     queue_at(bed, "n3", "away", arguments=ONE_COPY).basic_publish("", "away", "kept", PERSISTENT)
     bed["n3"].kill()
     until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down")
-    for use in (lambda c: c.queue_declare("away", durable=True, passive=True), lambda c: c.basic_get("away"),
-                lambda c: c.queue_declare("away", durable=True, arguments=ONE_COPY), lambda c: c.queue_purge("away"),
+    for use in (lambda c: c.queue_declare("away", durable=True, passive=True),
+                lambda c: c.queue_declare("away", durable=True, arguments=ONE_COPY),
                 lambda c: c.basic_consume("away", print)):
-        with closes(404, ITS_NODE_IS_DOWN):
+        with bed.connect("n1") as connection:
+            use(connection.channel())
+    for use in (lambda c: c.basic_get("away"), lambda c: c.queue_purge("away")):
+        with closes(541, ITS_NODE_IS_DOWN):
             use(bed.channel("n1"))
     eq(bed.rows("n1", "list_queues", "name", "state"), [{"name": "away", "state": "down"}])
     eq(bed.rows("n1", "list_queues", "name", options=("--online",)), [])

@@ -395,7 +395,7 @@ def test_D7_a_queue_without_a_majority_is_explained_and_can_be_deleted(bed):
         text = bed.ctl(asked, "explain", "queue", "q", code=1).text
         shows(text, r"has no leader; its 2 copies are in term \d+", rf"the copy on rabbit@{other} has been missing for \d+ s")
         check("copy on rabbit@n1" not in text, text)
-    with closes(404, f"these of its nodes are down or inaccessible: 'rabbit@{other}'$"):
+    with closes(541, f"these of its nodes are down or inaccessible: 'rabbit@{other}'$"):
         bed.channel("n1").basic_get("q")
     bed.channel("n1", socket_timeout=30).queue_delete("q")
     eq(bed.rows("n1", "list_queues", "name"), [])

@@ -224,8 +224,9 @@ def test_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
     until(lambda: state() == ("minority", [bed["n1"].node]), "it is seen", last=state)
     eq(get(bed, "n1", "queues/%2F/q")["state"], "minority")
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)  # the queue already exists
-    with closes(404, "has no leader"):
-        bed.channel("n1").queue_declare("q", passive=True)
+    bed.channel("n1").queue_declare("q", passive=True)
+    with closes(541, "has no leader"):
+        bed.channel("n1").basic_get("q")
     try:
         fill(bed, "n1", 1, 2)
         check(False, "confirmed by one of three")

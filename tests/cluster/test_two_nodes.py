@@ -263,7 +263,7 @@ def test_queues_of_the_lost_one_are_listed_until_they_are_recovered(bed):
     for options in ((), ("--offline",)):
         rows = bed.rows("n2", "list_queues", "name", "state", options=options)
         eq(rows, [{"name": "q", "state": "down"}], options)
-    with closes(404, "has no leader: too few of its copies are online"):
+    with closes(541, "has no leader: too few of its copies are online"):
         bed.channel("n2").basic_get("q")
     row, = bed.rows("n2", "force_recover", options=("--dry-run",))
     bed.ctl("n2", "force_recover", "--token", row["token"])

@@ -33,7 +33,12 @@ bool ChannelCalls::look_again() {
 }
 
 void ChannelCalls::error(ReplyCode code, std::string text, MethodId method) {
-  if (code == ReplyCode::not_found && look_again()) return;
+  if (code == ReplyCode::not_found) {
+    if (look_again()) return;
+    Error missing = final_error(*this, make_error(Errc::not_found, std::move(text)), attempt_);
+    if (missing.code != Errc::not_found) code = ReplyCode::internal_error;
+    text = std::move(missing.text);
+  }
   broker().log().error(
       LogArea::channel,
       "Channel error on connection {} (vhost: '{}', user: '{}'), channel {}: {} - {}",

@@ -121,6 +121,7 @@ void ChannelDeliveries::on_consume(std::string_view arguments) {
   spec.tag = tag;
   spec.no_ack = method.no_ack;
   spec.exclusive = method.exclusive;
+  spec.outlasts_outage = true;
   spec.arguments = std::move(*table);
   const auto done = [this, tag, no_wait = method.no_wait,
                      resume = channel_.suspend()](const Result<void>& result) {

@@ -226,9 +226,11 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
                          broker.catalogue().find_queue(queue->def().uid) == nullptr;
     if (((depth.error == QueueError::gone && may_wait) || deleted) && again)
       return broker.env().catch_up([anew](bool) { anew(); });
+    const bool needs_no_counts = (again && broker.env().lacks_majority()) ||
+                                 (!deleted && may_await_leader(channel_.asker(), queue->def()));
     if (depth.error == QueueError::none)
       answer(depth.value);
-    else if (depth.error == QueueError::home_down && again && broker.env().lacks_majority())
+    else if (depth.error == QueueError::home_down && needs_no_counts)
       answer({});
     else
       channel_.error(channel_.error_of(depth.error, queue->def()), amqp::QueueDeclare::kId);

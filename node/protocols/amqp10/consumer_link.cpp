@@ -95,6 +95,7 @@ broker::ConsumerSpec ConsumerLink::consumer_spec(const metadata::QueueDef& def) 
   tag_ = request().name.size() <= kTagMax ? request().name : "link";
   while (tag_.empty() || session().subscriptions().has(tag_)) tag_ += fmt::format("-{}", handle());
   spec.tag = tag_;
+  spec.outlasts_outage = true;
   const bool stream = def.type == metadata::QueueType::stream;
   if (stream) spec.arguments = filter_.emplace(terminus().filter).consumer_arguments();
   if (const auto priority = request().properties.find("rabbitmq:priority").as_integer();

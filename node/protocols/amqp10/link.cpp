@@ -91,11 +91,14 @@ void Link::fail(const Fault& fault) {
 
 void Link::fail(const Error& error) {
   if (error.code == Errc::permission_denied) return session_.fail(fault_of(error));
+  // Libraries recover a connection that was forced to close, but not a link that was refused.
+  if (error.code == Errc::unavailable || error.code == Errc::timeout)
+    return session_.connection().fail(make_fault(condition::kForced, error.text));
   fail(fault_of(error));
 }
 
 void Link::retry_or_fail(const Error& error, broker::Attempt attempt, broker::Caller::Retry again) {
-  if (!caller().may_retry(error, attempt)) return fail(error);
+  if (!caller().may_retry(error, attempt)) return fail(final_error(caller(), error, attempt));
   caller().retry(error, attempt, std::move(again));
 }
 

@@ -124,6 +124,7 @@ void Consumers::consume(const Request& request, const std::function<void()>& the
   broker::ConsumerSpec spec;
   spec.tag = request.tag;
   spec.no_ack = request.mode == AckMode::automatic;
+  spec.outlasts_outage = true;
   spec.arguments = request.arguments;
   auto sink = std::make_unique<Consumer>(*this, request);
   if (request.starts_closed) sink->credit = 0;
@@ -135,9 +136,11 @@ void Consumers::consume(const Request& request, const std::function<void()>& the
         by_tag_[request.tag] = consumer;  // unless cancelled already
       return then();
     }
-    if (!caller_.may_retry(result.error(), attempt))
-      return request.owns_queue ? queues_.refuse_subscription(refusal_of(result.error()))
-                                : connection_.refuse(refusal_of(result.error()));
+    if (!caller_.may_retry(result.error(), attempt)) {
+      const Refusal refusal = refusal_of(final_error(caller_, result.error(), attempt));
+      return request.owns_queue ? queues_.refuse_subscription(refusal)
+                                : connection_.refuse(refusal);
+    }
     caller_.retry(result.error(), attempt,
                   [this, request, then](broker::Attempt next) { consume(request, then, next); });
   };

@@ -65,7 +65,7 @@ void Sender::publish(broker::Attempt attempt) {
   if (!begun) {
     if (caller_.may_retry(begun.error(), attempt))
       return caller_.retry(begun.error(), attempt, again);
-    return connection_.refuse(refusal_of(begun.error()));
+    return connection_.refuse(refusal_of(final_error(caller_, begun.error(), attempt)));
   }
   const auto finish = [this] {
     writer_.finish();

@@ -27,6 +27,13 @@ bool ends_with_leader(const ConsumerSpec& spec) {
   return ends != nullptr && ends->as_bool().value_or(false);
 }
 
+/// Takes the leader's answer for a consumer whose client has already been told that it consumes.
+std::function<void(QueueError)> cancel_if_refused(ConsumerSink* sink) {
+  return [sink](QueueError error) {
+    if (error != QueueError::none) sink->cancelled();
+  };
+}
+
 Held held_by_client(const Delivery& delivery) {
   Held held{};
   held.position = delivery.position;
@@ -186,7 +193,7 @@ bool GroupQueue::tick() {
   given_up_ = true;
   host_.reachable_changed();
   fail_publishes();
-  fail_subscribes();
+  answer_subscribes();
   for (const auto& [holder, relay] : relays_)
     if (relay->spec) relay->sink->deactivated();  // a leader that this node cannot reach may have chosen another
   for (const Waiting& each : std::exchange(waiting_, {})) each.give_up();  // who asks from now on hears it at once, too
@@ -298,26 +305,32 @@ void GroupQueue::forget_asked() {
 void GroupQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink, std::function<void(QueueError)> done) {
   (void)is_ready_for_requests();
   if (deleted_) return done(QueueError::gone);
-  if (refuses()) return done(QueueError::home_down);
+  if (refuses() && !spec.outlasts_outage) return done(QueueError::home_down);
   const HolderId holder = spec.holder;
   Relay& relay = relay_of(holder);
   relay.spec = std::move(spec);
   relay.sink = &sink;
   relay.asked = std::move(done);
+  if (given_up_) return std::exchange(relay.asked, cancel_if_refused(&sink))(QueueError::none);
   if (!serving_) return enter_line(QueueTurn::single);  // it is attached with the others, when there is a leader
   attach_consumer(holder, relay);
 }
 
-void GroupQueue::fail_subscribes() {
-  std::vector<std::function<void(QueueError)>> asked;
+/// Libraries give a consumer up if its request takes long, so even those that go on waiting are answered.
+void GroupQueue::answer_subscribes() {
+  std::vector<std::pair<std::function<void(QueueError)>, QueueError>> asked;
   for (auto& [holder, relay] : relays_) {
     if (!relay->asked) continue;
+    if (relay->spec && relay->spec->outlasts_outage) {
+      asked.emplace_back(std::exchange(relay->asked, cancel_if_refused(relay->sink)), QueueError::none);
+      continue;
+    }
     forget_at_lost(holder);
-    asked.push_back(std::exchange(relay->asked, nullptr));
+    asked.emplace_back(std::exchange(relay->asked, nullptr), QueueError::home_down);
     relay->spec.reset();
   }
   relays_.erase_if([](const auto& entry) { return !entry.second->spec && entry.second->held.empty(); });
-  for (const auto& done : asked) done(QueueError::home_down);
+  for (const auto& [done, error] : asked) done(error);
 }
 
 /// Messages that its client holds stay with it.

@@ -196,7 +196,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   void ask_for_settled();
   void forget_asked();
   void fail_publishes();
-  void fail_subscribes();
+  void answer_subscribes();
   std::int64_t bytes_of(const Sending& sending) const;
   Sending* sending_from(std::uint64_t sequence);
 

@@ -79,6 +79,7 @@ struct ConsumerSpec {
   bool exclusive{false};
   bool again{false};               ///< a former leader had it
   bool stream_protocol{false};     ///< it reads whole chunks, or makes a request (stream_requests.h)
+  bool outlasts_outage{false};     ///< a queue without a leader accepts it, and cancels it if the next leader refuses
   std::int32_t priority{0};
   std::uint32_t prefetch{0};       ///< 0 = no limit
   FieldTable arguments;
@@ -99,7 +100,7 @@ enum class Settle : std::uint8_t {
 constexpr bool is_rejection(Settle how) { return how == Settle::reject || how == Settle::failed_reject; }
 
 /// Why an operation was refused; the channel turns it into a reply code.
-/// in_use -> 403 (exclusive consumer) or 406, not_empty -> 406, gone -> 404, home_down -> 404 (QUE-04).
+/// in_use -> 403 (exclusive consumer) or 406, not_empty -> 406, gone -> 404, home_down -> 541.
 enum class QueueError : std::uint8_t {
   none, exclusive_use, in_use, not_empty, gone, unsupported, home_down
 };

@@ -54,6 +54,10 @@ void describe_existing(const Call& call, const std::string& name, broker::Attemp
   if (!queue && call.caller.may_catch_up(attempt))
     return call.caller.catch_up(
         attempt, [call, name](broker::Attempt next) { describe_existing(call, name, next); });
+  if (!queue && attempt.in_vain) {
+    const Error missing = make_error(Errc::not_found, "no " + call.caller.where("queue", name));
+    return call.fail(final_error(call.caller, missing, attempt), 404);
+  }
   if (!queue) return call.reply(queue_not_found(call, name));
   queue->touched();
   queue->ask_depth(
@@ -61,7 +65,9 @@ void describe_existing(const Call& call, const std::string& name, broker::Attemp
         if (alive.expired()) return;
         if (depth.error == broker::QueueError::gone)
           return call.reply(queue_not_found(call, queue->def().name));
-        if (depth.error != broker::QueueError::none)
+        const bool awaits_leader = depth.error == broker::QueueError::home_down &&
+                                   may_await_leader(call.caller.asker(), queue->def());
+        if (depth.error != broker::QueueError::none && !awaits_leader)
           return call.reply(refusal(503, call.caller.error_of(depth.error, queue->def()).text));
         call.reply(describe_queue(200, call.caller.broker(), queue->def(), depth.value));
       });

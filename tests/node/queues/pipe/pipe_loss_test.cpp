@@ -135,20 +135,16 @@ TEST_F(PipeLossTest, AChannelThatClosesWithALossHearsOfNoOtherConsumer) {
   EXPECT_EQ(told[1].id(), amqp::ChannelCloseOk::kId);
 }
 
-TEST_F(JournalPipeLossTest, QueuesOfANodeThatIsDownAreNotFound) {
+TEST_F(JournalPipeLossTest, QueuesOfANodeThatIsDownCloseTheConnection) {
   part(1, 2);
   give_up(1, 2);
   const auto refused = [&](const auto& method) {
-    c.send(1, method);
-    settle();
-    const auto told = c.receive();
-    ASSERT_EQ(told.size(), 1U);
-    ASSERT_EQ(told[0].id(), amqp::ChannelClose::kId);
-    const auto close = told[0].frame.as<amqp::ChannelClose>();
-    EXPECT_EQ(close.reply_code, 404);
+    const Received told = ask(client_on(1), method);
+    ASSERT_EQ(told.id(), amqp::ConnectionClose::kId);
+    const auto close = told.frame.as<amqp::ConnectionClose>();
+    EXPECT_EQ(close.reply_code, 541);
     EXPECT_EQ(close.reply_text,
-              "NOT_FOUND - home node 'rabbit@n2' of durable queue 'q' in vhost '/' is down or inaccessible");
-    reopen_on(c);
+              "INTERNAL_ERROR - home node 'rabbit@n2' of durable queue 'q' in vhost '/' is down or inaccessible");
   };
   amqp::QueueDeclare declare;
   declare.queue = "q";
