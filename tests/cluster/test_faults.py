@@ -311,7 +311,7 @@ def test_CLU_16_a_node_that_is_cut_off_confirms_nothing_for_a_queue_it_does_not_
             channel.basic_publish(exchange, "new", "for nobody", matches)
             check(False, f"the message to '{exchange}' is confirmed, and in no queue")
     transaction.basic_publish("", "new", "for nobody", PERSISTENT)
-    with closes(406, "partial tx completion"):
+    with closes(541, "partial tx completion"):
         transaction.tx_commit()
     bed.heal()
     until(lambda: channel.basic_publish("", "new", "kept", PERSISTENT) is None, "a confirm")

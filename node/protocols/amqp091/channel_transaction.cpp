@@ -2,6 +2,7 @@
 
 #include "node/protocols/amqp091/channel_transaction.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/broker/fairness/fair_admission.h"
@@ -22,15 +23,19 @@ void ChannelTransaction::on_rollback() {
   channel_.reply(amqp::TxRollbackOk{});
 }
 
-/// Applies the deferred publishes and settlements. The reply is sent when every queue has them.
+/// Applies the deferred publishes, and the settlements when every queue has stored those. A failed
+/// commit therefore returns its deliveries to their queues.
 void ChannelTransaction::on_commit() {
-  auto resume = channel_.suspend();
-  failed_ = false;
-  done_ = [this, resume] {
-    if (failed_)
-      channel_.error(ReplyCode::precondition_failed, "partial tx completion", amqp::TxCommit::kId);
-    else
+  failure_ = Failure::none;
+  stage_ = Stage::publishing;
+  done_ = [this, resume = channel_.suspend()] {
+    if (failure_ == Failure::none)
       channel_.reply(amqp::TxCommitOk{});
+    else if (failure_ == Failure::refused)
+      channel_.error(ReplyCode::precondition_failed, "partial tx completion", amqp::TxCommit::kId);
+    else  // This closes the connection, which libraries recover together with its consumers.
+      channel_.error(ReplyCode::internal_error, "partial tx completion: a queue is unavailable",
+                     amqp::TxCommit::kId);
     resume();
   };
   waiting_ = 1;  // held until everything has been handed over
@@ -48,18 +53,24 @@ void ChannelTransaction::wait_for_room() {
 void ChannelTransaction::publish_some() {
   publish_(publishes_);
   if (!publishes_.empty()) return wait_for_room();
-  settles_ = deliveries_.has_kept();
+  if (--waiting_ == 0) settle();
+}
+
+/// Requires: every queue has answered the publishes.
+void ChannelTransaction::settle() {
+  batches_.clear();
+  stage_ = Stage::settling;
+  if (failure_ != Failure::none || !deliveries_.has_kept()) return wait_for_disc();
+  waiting_ = 1;
   deliveries_.settle_kept([this](QueueEndpoint& queue) {
     ++waiting_;
-    ++settles_waiting_;
     queue.ask_settled([this, alive = channel_.alive()](const Asked<bool>& answer) {
       if (alive.expired()) return;
-      --settles_waiting_;
-      failed_ |= answer.error == QueueError::home_down;
-      if (--waiting_ == 0) answered();
+      if (answer.error == QueueError::home_down) failure_ = Failure::outage;
+      if (--waiting_ == 0) continue_after_turn(Stage::settled);
     });
   });
-  if (--waiting_ == 0) answered();
+  if (--waiting_ == 0) continue_after_turn(Stage::settled);
 }
 
 void ChannelTransaction::await(const PublishBatchRef& batch) {
@@ -68,38 +79,39 @@ void ChannelTransaction::await(const PublishBatchRef& batch) {
 }
 
 void ChannelTransaction::settled(const PublishBatch& batch) {
-  failed_ |= !batch.rejected.empty();
-  if (--waiting_ == 0) answered();
+  if (!batch.rejected.empty()) failure_ = std::max(failure_, Failure::refused);
+  for (const Refusal& refusal : batch.refusals)
+    if (refusal.reason == RefusalReason::outage || refusal.reason == RefusalReason::unknown_route)
+      failure_ = Failure::outage;
+  if (--waiting_ == 0) continue_after_turn(Stage::published);
 }
 
+/// The messages of a requested commit are all published. Its deliveries are settled only if those
+/// messages are stored by now, and otherwise return to their queues with the channel.
 void ChannelTransaction::abandon() {
-  // A commit that the client has requested is completed, never left half done.
-  if (done_ && !publishes_.empty()) {
-    while (!publishes_.empty()) publish_(publishes_);
-    deliveries_.settle_kept([](QueueEndpoint&) {});
-  }
+  while (stage_ == Stage::publishing && !publishes_.empty()) publish_(publishes_);
+  const bool is_stored =
+      failure_ == Failure::none &&
+      std::ranges::all_of(batches_, [](const auto& batch) { return batch->settled(); });
+  if (publishing() && is_stored) deliveries_.settle_kept([](QueueEndpoint&) {});
   for (auto& batch : batches_) batch->abandon();
   batches_.clear();
 }
 
-/// Called when every queue has answered the publishes.
-void ChannelTransaction::answered() {
-  batches_.clear();
-  if (!settles_) return wait_for_disc();
-  // Queues log settlements at the end of their turn, so the index to wait for is known only then.
-  settles_ = false;
-  due_ = true;
+/// A queue that is giving its answer must not be called.
+void ChannelTransaction::continue_after_turn(Stage stage) {
+  stage_ = stage;
   channel_.want_flush();
 }
 
-bool ChannelTransaction::end_commit() {
-  if (!due_) return false;
-  wait_for_disc();
+bool ChannelTransaction::continue_commit() {
+  if (stage_ != Stage::published && stage_ != Stage::settled) return false;
+  stage_ == Stage::published ? settle() : wait_for_disc();
   return true;
 }
 
 void ChannelTransaction::wait_for_disc() {
-  due_ = false;
+  stage_ = Stage::idle;
   channel_.broker().when_durable([this, alive = channel_.alive()] {
     if (alive.expired() || !done_) return;
     auto done = std::move(done_);

@@ -31,20 +31,23 @@ class ChannelTransaction {
 
   // ---- during a commit
   /// Whether a commit's publishes are in flight, so that the transaction is only partly applied.
-  bool publishing() const { return waiting_ > settles_waiting_ && done_; }
+  bool publishing() const { return stage_ == Stage::publishing || stage_ == Stage::published; }
   /// Registers a batch that is being sent to its queues. settled() follows.
   void await(const PublishBatchRef& batch);
   void settled(const PublishBatch& batch);
-  /// Makes the settlements as durable as the publishes. Returns false if no commit is waiting for
-  /// that.
-  bool end_commit();
+  /// Takes the step that was left for the end of the turn. Returns false if there is none.
+  bool continue_commit();
   /// The client has gone, so no reply is sent.
   void abandon();
 
  private:
+  enum class Stage : std::uint8_t { idle, publishing, published, settling, settled };
+  enum class Failure : std::uint8_t { none, refused, outage };
+
   void publish_some();
   void wait_for_room();
-  void answered();
+  void settle();
+  void continue_after_turn(Stage stage);
   void wait_for_disc();
 
   ChannelCalls& channel_;
@@ -53,12 +56,10 @@ class ChannelTransaction {
   bool on_{false};
   KeptPublishes publishes_;
   std::uint32_t waiting_{0};              // outstanding answers for the current commit
-  std::uint32_t settles_waiting_{0};      // those that concern only settlements
   std::vector<PublishBatchRef> batches_;  // of the commit under way
   std::function<void()> done_;
-  bool settles_{false};  // the commit under way also settles
-  bool failed_{false};   // some queue refused a part of it
-  bool due_{false};      // the commit waits only for the queues' turn
+  Stage stage_{Stage::idle};
+  Failure failure_{Failure::none};
 };
 
 }  // namespace warren::broker

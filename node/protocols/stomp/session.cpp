@@ -221,16 +221,28 @@ void Session::end_transaction() {
   for (Frame& kept : frames)
     if (kept.command != "SEND")
       std::erase_if(kept.headers, [](const auto& header) { return header.first == "receipt"; });
+  // The acknowledgements go behind the messages, because they depend on them.
+  std::list<Frame> acknowledgements;
+  for (auto next = frames.begin(); next != frames.end();)
+    if (const auto at = next++; at->command != "SEND")
+      acknowledgements.splice(acknowledgements.end(), frames, at);
+  frames.splice(frames.end(), acknowledgements);
   frames.emplace_back(frame_).borrowed_body = {};  // for its receipt
   committed_ = std::move(frames);
   end_frame();
 }
 
+/// An ACK or NACK waits until the earlier messages are stored. If one is refused, the connection
+/// ends, and the deliveries return to their queues.
+bool Session::may_apply(const Frame& committed) {
+  if (committed.command == "SEND") return broker().flow().is_within_rate(*this);
+  return committed.command == "COMMIT" || channel_->receipts.unconfirmed() == 0;
+}
+
 /// A large transaction takes several turns. No alarm stops it, because its messages are in memory.
 void Session::apply_committed() {
   while (state_ == State::running && !busy_ && !committed_.empty() &&
-         (committed_.front().command != "SEND" || broker().flow().is_within_rate(*this)) &&
-         broker().flow().admits_part(*this)) {
+         may_apply(committed_.front()) && broker().flow().admits_part(*this)) {
     frame_ = std::move(committed_.front());
     committed_.pop_front();
     broker().flow().count_bytes(frame_.body().size() + kFrameCostBytes);
@@ -312,6 +324,8 @@ void Session::flush() {
            refused->receipt ? &*refused->receipt : nullptr);
     else if (state_ == State::draining && channel_->receipts.idle())
       shut();
+    else
+      apply_committed();  // The confirms may have freed its acknowledgements.
   }
   notify_driver();
 }

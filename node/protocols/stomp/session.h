@@ -69,6 +69,7 @@ class Session final : public broker::ClientSession, private Connection {
   void end_frame();
   void end_transaction();
   void apply_committed();
+  bool may_apply(const Frame& committed);
   void connect(bool implicit);
   void open(const ConnectRequest& request, bool implicit);
   void refuse_connect(const std::string& detail);
