@@ -1,0 +1,88 @@
+"""Clients without confirms come through an outage, and a failed commit loses no work."""
+
+from harness import case, closes, eq, shows, until
+from test_amqp10_failover import amqp10, durable
+from test_stomp_failover import stomp
+from traffic import PERSISTENT
+
+
+def enable_plugins(bed):
+    bed.ctl("n1", "enable", "rabbitmq_stomp", "rabbitmq_prometheus", tool="rabbitmq-plugins")
+
+
+def outage_metric(bed, name):
+    return next(float(line.split()[1]) for line in bed.metrics("n1").splitlines()
+                if line.startswith(f"warren_outage_{name} "))
+
+
+@case(oracle=False, weight=20)
+def test_publishers_and_subscribers_of_each_protocol_outlast_a_lost_majority(bed):
+    enable_plugins(bed)
+    for queue in ("amqp091", "amqp10", "stomp"):
+        bed.channel("n2").queue_declare(queue, durable=True)
+    bed.await_copies("n1")
+    bed.cut("n1")
+
+    def publish_and_leave(body):
+        channel, sender, client = bed.channel("n1"), amqp10(bed, "n1"), stomp(bed, "n1")
+        channel.basic_publish("", "amqp091", body, PERSISTENT)
+        channel.connection.close()
+        sender.transfer(sender.sender("/queues/amqp10"), durable(body), settled=True)
+        sender.sync()
+        sender.shut()
+        client.send("SEND", {"destination": "/amq/queue/stomp"}, body)
+        client.shut()
+    for count, body in ((3, b"early"), (6, b"late")):
+        publish_and_leave(body)
+        until(lambda n=count: outage_metric(bed, "waiting_messages") == n, "the messages wait", 60)
+    told = stomp(bed, "n1")
+    told.send("SEND", {"destination": "/queue/stomp", "receipt": "r"}, "refused")
+    told.error("Message refused", closes=True)
+    unsure = amqp10(bed, "n1")
+    unsure.attach(True, "/queues/unknown", wait=False)
+    shows(unsure.expect("close").error.description, "no_majority")
+
+    channel, receiver, subscriber, got = bed.channel("n1"), amqp10(bed, "n1"), stomp(bed, "n1"), []
+    channel.queue_declare("amqp091", passive=True)
+    channel.basic_consume("amqp091", lambda *delivery: got.append(delivery[3]))
+    source = receiver.receiver("/queues/amqp10")
+    subscriber.call("SUBSCRIBE", {"destination": "/queue/stomp", "id": "s"})
+    bed.heal()
+    until(lambda: channel.connection.process_data_events(0.1) or len(got) == 2, "both messages", 60)
+    eq(got, [b"early", b"late"])
+    eq([receiver.receive(source).data for _ in got], got)
+    eq([subscriber.expect("MESSAGE").body for _ in got], got)
+    eq(outage_metric(bed, "dropped_messages_total"), 0)
+
+
+@case(1, oracle=False)
+def test_a_publisher_without_confirms_is_told_that_its_queue_lacks_discs(bed):
+    enable_plugins(bed)
+    bed.ctl("n1", "set_policy", "two", "^q$", '{"min-confirm-discs": 2}')
+    channel = bed.channel("n1")
+    channel.queue_declare("q", durable=True)
+    with closes(320, "published messages were dropped: queue 'q'"):
+        channel.basic_publish("", "q", "m", PERSISTENT)
+        channel.connection.sleep(30)
+    eq(outage_metric(bed, "dropped_messages_total"), 1)
+    until(lambda: "1 messages without confirms were dropped" in bed["n1"].tail(20000), "the log says it")
+
+
+@case(1, oracle=False)
+def test_a_stomp_commit_acknowledges_only_if_its_messages_are_stored(bed):
+    enable_plugins(bed)
+    channel = bed.channel("n1", confirm=True)
+    channel.queue_declare("in", durable=True)
+    channel.queue_declare("out", durable=True, arguments={"x-max-length": 1, "x-overflow": "reject-publish"})
+    for body in ("fits", "refused"):
+        channel.basic_publish("", "in", body, PERSISTENT)
+    worker = stomp(bed, "n1")
+    worker.call("SUBSCRIBE", {"destination": "/amq/queue/in", "id": "s", "ack": "client-individual"})
+    inside = {"transaction": "t"}
+    for work in [worker.expect("MESSAGE") for _ in range(2)]:
+        worker.send("BEGIN", inside)
+        worker.send("ACK", {"id": work["ack"], **inside})
+        worker.send("SEND", {"destination": "/amq/queue/out", "persistent": "true", **inside}, work.body)
+        worker.send("COMMIT", inside)
+    worker.error("Message refused", closes=True)
+    eq((bed.drain("n1", "in"), bed.drain("n1", "out")), (["refused"], ["fits"]))

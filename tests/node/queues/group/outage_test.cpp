@@ -1,0 +1,351 @@
+// Clients without confirms or recovery code of their own, while a queue is unavailable.
+
+#include <random>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/broker/publish_holds.h"
+#include "tests/node/queues/group/group_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+class OutageTest : public GroupTest {
+ protected:
+  using Texts = std::vector<std::string>;
+
+  /// Member 2 leads "q".
+  void begin(FieldTable arguments = {}) {
+    declare(std::move(arguments), metadata::QueueType::classic);
+    elect(2);
+    run();
+  }
+  void begin_with_full_queue() {
+    FieldTable arguments;
+    arguments.set("x-max-length", FieldValue(std::int64_t{1}));
+    arguments.set("x-overflow", FieldValue(std::string("reject-publish")));
+    begin(std::move(arguments));
+    publish(client_on(3), "q", "first");
+    run();
+  }
+  void cut_off() {
+    for (const MemberId other : {2, 3}) {
+      part(1, other);
+      give_up(1, other);
+    }
+    pass(1);
+    pass(1);
+  }
+  void outlast_patience() {
+    pass(11'000);
+    pass(11'000);
+  }
+  void heal() {
+    for (const MemberId other : {2, 3}) join(1, other);
+    run();
+    pass(500);
+  }
+  Texts take_all() {
+    TestClient& reader = client_on(3);
+    consume(reader, "q", "all", true);
+    Texts all;
+    for (bool more = true; more;) {
+      run();
+      const Texts some = bodies(reader.receive());
+      all.insert(all.end(), some.begin(), some.end());
+      more = !some.empty();
+    }
+    return all;
+  }
+  /// Takes the message of the queue "in", and commits its acknowledgement and a result for "q".
+  void commit_work() {
+    queue_on(1, "in", false);
+    publish(client_, "in", "work");
+    consume(client_, "in", "worker");
+    client_.send(1, amqp::TxSelect{});
+    settle();
+    ASSERT_EQ(bodies(client_.receive()), Texts{"work"});
+    ack(client_, 1);
+    publish(client_, "q", "result");
+    client_.send(1, amqp::TxCommit{});
+    settle();
+  }
+  const UnconfirmedPublishes::Counts& counts() {
+    return broker(1).alarms().holds().unconfirmed().counts();
+  }
+  static FieldTable capable() {
+    FieldTable capabilities, properties;
+    for (const char* name : {"consumer_cancel_notify", "connection.blocked"})
+      capabilities.set(name, FieldValue(true));
+    properties.set("capabilities", FieldValue(std::move(capabilities)));
+    return properties;
+  }
+  static amqp::BasicConsume consumer_of(const char* queue, bool exclusive = false) {
+    amqp::BasicConsume method;
+    method.queue = queue;
+    method.exclusive = exclusive;
+    return method;
+  }
+
+  TestClient& client_{client_on(1, capable())};
+};
+
+TEST_F(OutageTest, MessagesWithoutConfirmsWaitEvenAfterTheirConnectionHasClosed) {
+  begin();
+  cut_off();
+  publish(client_, "q", "early");
+  outlast_patience();
+  client_.send(publish_frame(1, {"", "q", "mandatory", true}));
+  EXPECT_EQ(ask(client_, amqp::ChannelClose{}).id(), amqp::ChannelCloseOk::kId);
+  node(1).clients.clear();
+  pass(3'600'000);
+  EXPECT_EQ(counts().waiting, 2U);
+  heal();
+  EXPECT_EQ(take_all(), (Texts{"early", "mandatory"}));
+  EXPECT_EQ(counts().unanswered + counts().waiting + counts().waiting_bytes, 0U);
+}
+
+TEST_F(OutageTest, AChannelThatSelectsConfirmsIsRefusedFromThenOn) {
+  begin();
+  cut_off();
+  outlast_patience();
+  publish(client_, "q", "waits");
+  confirms_on(client_);
+  publish(client_, "q", "refused");
+  run();
+  EXPECT_EQ(client_.receive().at(0).id(), amqp::BasicNack::kId);
+  heal();
+  EXPECT_EQ(take_all(), Texts{"waits"});
+}
+
+TEST_F(OutageTest, RandomOutagesNeitherLoseNorRepeatNorReorderMessagesWithoutConfirms) {
+  const auto seed = static_cast<unsigned>(::testing::UnitTest::GetInstance()->random_seed());
+  SCOPED_TRACE("--gtest_random_seed=" + std::to_string(seed));
+  std::mt19937 random(seed);
+  begin();
+  TestClient& confirming = client_on(1);
+  confirms_on(confirming);
+  Texts sent;
+  const auto publish_some = [&] {
+    for (auto n = random() % 5; n > 0; --n) {
+      if (random() % 2 == 0) publish(confirming, "q", "other");
+      publish(client_, "q", sent.emplace_back(std::to_string(sent.size())));
+      if (random() % 2 == 0) settle();
+    }
+  };
+  for (int round = 0; round < 40; ++round) {
+    publish_some();
+    part(1, 2);
+    part(1, 3);
+    if (random() % 2 == 0) elect(2 + random() % 2, random() % 3);
+    cut_off();
+    publish_some();
+    if (random() % 4 != 0) outlast_patience();
+    publish_some();
+    heal();
+  }
+  Texts stored = take_all();
+  std::erase(stored, "other");
+  EXPECT_EQ(stored, sent);
+  EXPECT_EQ(counts().unanswered + counts().waiting_bytes + counts().given_up, 0U);
+}
+
+TEST_F(OutageTest, AFullRoomBlocksOnlyThePublishersThatWouldWait) {
+  BrokerOptions options = broker(1).options();
+  options.queue.share_bytes = 20'000;
+  broker(1).change_options(options);
+  begin();
+  queue_on(1, "local", false);
+  cut_off();
+  outlast_patience();
+  Texts sent;
+  for (int n = 0; n < 100; ++n) {
+    publish(client_, "q", sent.emplace_back(std::to_string(n)));
+    settle();
+  }
+  EXPECT_EQ(client_.receive().at(0).id(), amqp::ConnectionBlocked::kId);
+  EXPECT_LT(counts().waiting_bytes, 22'000U);
+  TestClient& other = client_on(1);
+  publish(other, "local", "goes on");
+  confirms_on(other);
+  publish(other, "q", "refused");
+  run();
+  EXPECT_EQ(ready_on(1, "local"), 1U);
+  EXPECT_EQ(other.receive().at(0).id(), amqp::BasicNack::kId);
+  heal();
+  EXPECT_EQ(client_.receive().at(0).id(), amqp::ConnectionUnblocked::kId);
+  EXPECT_EQ(take_all(), sent);
+}
+
+TEST_F(OutageTest, DeletingTheQueueOfWaitingMessagesClosesTheirConnection) {
+  begin();
+  queue_on(2, "transient", false);
+  cut_off();
+  outlast_patience();
+  for (const std::string name : {"q", "transient"}) {
+    TestClient& publisher = client_on(1);
+    publish(publisher, name, "a");
+    publish(publisher, name, "b");
+    everywhere(metadata::DeleteQueues{{broker(1).endpoint("/", name)->def().uid}});
+    const auto told = publisher.receive();
+    ASSERT_EQ(closed_with(told), 320) << name;
+    EXPECT_EQ(told[0].frame.as<amqp::ConnectionClose>().reply_text,
+              "CONNECTION_FORCED - published messages were dropped: queue '" + name +
+                  "' in vhost '/' was deleted while it was unavailable");
+  }
+  EXPECT_EQ(counts().given_up, 4U);
+  EXPECT_EQ(counts().waiting_bytes, 0U);
+}
+
+TEST_F(OutageTest, AFullOrDeletedQueueIsNoOutage) {
+  begin_with_full_queue();
+  publish(client_, "q", "too many");
+  run();
+  publish(client_, "q", "too late");
+  everywhere(metadata::DeleteQueues{{uid_}});
+  EXPECT_TRUE(client_.receive().empty());
+  EXPECT_EQ(counts().given_up + counts().unanswered, 0U);
+}
+
+TEST_F(OutageTest, MessagesWaitForTheSilentNodeOfATransientQueue) {
+  queue_on(2, "transient", false);
+  queue_on(2, "subscription", false, {}, true);
+  for (const char* queue : {"transient", "subscription"}) {
+    amqp::QueueBind method;
+    method.queue = queue;
+    method.exchange = "amq.fanout";
+    ask(client_, method);
+  }
+  const auto to_both = [this](const char* body) {
+    client_.send(publish_frame(1, {"amq.fanout", "", body}));
+    turn(node(1));
+  };
+  to_both("arrived");
+  for (const auto& frame : std::exchange(net_.wire(1, 2), {})) broker(2).pipes().on_frame(1, frame);
+  publish(client_, "subscription", "between");
+  to_both("in flight");
+  cut_off();
+  to_both("later");
+  give_up(1, 2);
+  EXPECT_EQ(counts().waiting, 3U);
+  heal();
+  EXPECT_EQ(drain(2, "transient"), (Texts{"arrived", "in flight", "later"}));
+  EXPECT_EQ(drain(2, "subscription"), (Texts{"arrived", "between", "in flight", "later"}));
+  EXPECT_EQ(counts().unanswered + broker(1).pipes().unanswered_bytes(), 0U);
+}
+
+TEST_F(OutageTest, ConsumersAreAcceptedAndWaitForTheLeader) {
+  begin();
+  cut_off();
+  consume(client_, "q", "early");
+  outlast_patience();
+  EXPECT_EQ(client_.receive().at(0).id(), amqp::BasicConsumeOk::kId);
+  TestClient& late = client_on(1);
+  amqp::QueueDeclare declaration;
+  declaration.queue = "q";
+  declaration.durable = true;
+  for (const bool passive : {false, true}) {
+    declaration.passive = passive;
+    EXPECT_EQ(ask(late, declaration).id(), amqp::QueueDeclareOk::kId);
+  }
+  amqp::QueueBind binding;
+  binding.queue = "q";
+  binding.exchange = "amq.fanout";
+  EXPECT_EQ(ask(late, binding).id(), amqp::QueueBindOk::kId);
+  EXPECT_EQ(ask(late, consumer_of("q")).id(), amqp::BasicConsumeOk::kId);
+  consume(late, "q", "leaves");
+  late.send(1, amqp::BasicCancel{"leaves", false});
+  heal();
+  EXPECT_EQ(stats().consumers, 2U);
+  for (const char* body : {"a", "b"}) {
+    publish(client_, "q", body);
+    run();
+  }
+  EXPECT_EQ(bodies(client_.receive()).size(), 1U);
+  EXPECT_EQ(bodies(late.receive()).size(), 1U);
+}
+
+TEST_F(OutageTest, AWaitingConsumerIsCancelledIfTheLeaderRefusesIt) {
+  begin();
+  ask(client_on(3), consumer_of("q", true));
+  cut_off();
+  outlast_patience();
+  EXPECT_EQ(ask(client_, consumer_of("q")).id(), amqp::BasicConsumeOk::kId);
+  heal();
+  EXPECT_EQ(client_.receive().at(0).id(), amqp::BasicCancel::kId);
+}
+
+TEST_F(OutageTest, RequestsThatCannotWaitCloseTheConnection) {
+  begin();
+  client_on(2).send(declare_frame(1, "mine", false, {}, true));
+  run();
+  cut_off();
+  outlast_patience();
+  const auto code_of = [this](const auto& method) {
+    return closed_with({ask(client_on(1), method)});
+  };
+  amqp::BasicGet get;
+  get.queue = "q";
+  EXPECT_EQ(code_of(get), 541);
+  EXPECT_EQ(code_of(consumer_of("q", true)), 541);
+  amqp::QueueDeclare mine;
+  mine.queue = "mine";
+  mine.exclusive = true;
+  EXPECT_EQ(code_of(mine), 541);
+}
+
+TEST_F(OutageTest, ANameIsMissingOnlyIfTheClusterSaysSo) {
+  amqp::QueueBind binding;
+  binding.queue = "unknown";
+  binding.exchange = "amq.fanout";
+  node(1).env->behind.emplace();
+  for (const auto& [has_majority, code] : {std::pair(false, 541), std::pair(true, 404)}) {
+    node(1).env->reaches_majority = has_majority;
+    EXPECT_EQ(closed_with({ask(client_on(1), consumer_of("unknown"))}), code);
+    EXPECT_EQ(closed_with({ask(client_on(1), binding)}), code);
+    publish(client_on(1), "unknown", "m");
+    settle();
+    EXPECT_EQ(counts().unroutable, 1U);
+  }
+}
+
+TEST_F(OutageTest, ARefusedCommitReturnsItsDeliveries) {
+  begin_with_full_queue();
+  commit_work();
+  run();
+  EXPECT_EQ(closed_with(client_.receive()), 406);
+  EXPECT_EQ(drain(1, "in"), Texts{"work"});
+}
+
+TEST_F(OutageTest, ACommitWithoutALeaderReturnsItsDeliveriesAndClosesTheConnection) {
+  begin();
+  cut_off();
+  commit_work();
+  outlast_patience();
+  EXPECT_EQ(closed_with(client_.receive()), 541);
+  EXPECT_EQ(drain(1, "in"), Texts{"work"});
+}
+
+TEST_F(OutageTest, ACommitAcknowledgesOnlyWhenTheNextLeaderHasItsMessages) {
+  begin();
+  commit_work();
+  elect(3);
+  settle();
+  EXPECT_EQ(unacked_on(1, "in"), 1U);
+  run();
+  EXPECT_EQ(client_.receive().at(0).id(), amqp::TxCommitOk::kId);
+  EXPECT_EQ(unacked_on(1, "in") + ready_on(1, "in"), 0U);
+  EXPECT_EQ(take_all(), Texts{"result"});
+}
+
+TEST_F(OutageTest, ACommitWhoseClientLeavesBeforeItIsStoredReturnsItsDeliveries) {
+  begin();
+  commit_work();
+  node(1).clients.clear();
+  run();
+  EXPECT_EQ(drain(1, "in"), Texts{"work"});
+}
+
+}  // namespace
+}  // namespace warren::broker::test
