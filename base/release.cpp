@@ -20,6 +20,7 @@ constexpr FeatureFlag kFlags[] = {
     {"copy_repair", stable, "a damaged copy of a queue is repaired from the other copies"},
     {"data_stamps", stable, "a node whose data went back in time is detected before it leads or votes"},
     {"delayed_messages", stable, "exchanges of type x-delayed-message hold messages back"},
+    {"delivery_marks", stable, "a queue logs which messages were never delivered, and that it has had a consumer"},
     {"drop_unroutable_metric", required, "counts published messages that were routed to no queue"},
     {"empty_basic_get_metric", required, "counts basic.get calls on empty queues"},
     {"encrypted_links", stable, "nodes refuse clear text from other nodes and from tools on other hosts"},

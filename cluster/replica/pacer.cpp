@@ -324,6 +324,7 @@ void Pacer::act(Group& group, Place& place, Millis now) {
   } else if (pacing.hands_over) {
     pacing.hands_over = false;
     place.kind = Place::Kind::transfer;
+    if (now < hand_over_.until && !hand_over_.disc_stalls) before_transfer(group.uid());
     if (now < hand_over_.until) hand_over_.begin(group.uid(), core, links_.peers);
   }
   group.tick(now);

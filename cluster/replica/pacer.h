@@ -73,6 +73,9 @@ class Pacer {
   /// `again`: this node knew an earlier process of the peer.
   void on_restarted(raft::NodeId peer, bool again);
   void hand_over(HandOver order);
+  /// Called immediately before a leadership is transferred, unless the disc has stalled. The heir
+  /// gets the entries that this function proposes.
+  std::function<void(storage::GroupUid)> before_transfer{[](storage::GroupUid) {}};
   /// While `ms` is not 0, all groups give up their leaderships, and stand back until `ms` later.
   void stand_back(Millis ms) { stand_back_ms_ = ms; }
 

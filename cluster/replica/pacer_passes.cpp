@@ -51,6 +51,7 @@ void Pacer::hand_over(HandOver order) {
     Group& group = *find(uid);
     if (group.core().role() != raft::Role::leader) continue;
     group.core().tick(now);
+    if (!hand_over_.disc_stalls) before_transfer(uid);
     hand_over_.begin(uid, group.core(), links_.peers);
     links_.touch(group);
   }

@@ -293,7 +293,9 @@ Result<void> ReplicaNode::transfer(GroupUid uid, raft::NodeId to) {
   if (!group) return make_error(Errc::not_found, "no such group on this node");
   touch(*group);
   advance(*group, clock_.steady_ms());
-  return group->core().transfer(to, committer_.stalled_ms() >= options_.stall_transfer_ms);
+  const bool disc_stalls = committer_.stalled_ms() >= options_.stall_transfer_ms;
+  if (!disc_stalls) pacer_->before_transfer(uid);
+  return group->core().transfer(to, disc_stalls);
 }
 
 Result<raft::Index> ReplicaNode::change_config(GroupUid uid, raft::Term term,

@@ -339,7 +339,7 @@ void App::finish_stop() {
   for (auto& session : all) session->drop("shutdown");
   broker_->access().logins().stop();
   broker_->end_turn();
-  queue_groups_->flush();
+  queue_groups_->flush_before_stop();
   group_->turn(true);
   journal_->write_checkpoints();
   journal_->flush_lazy();

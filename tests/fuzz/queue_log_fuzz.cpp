@@ -49,6 +49,12 @@ void codec_is_stable(std::string_view bytes) {
         FUZZ_CHECK(codec::decode_returned(codec::encode_returned(r->counts)).has_value());
       break;
     case codec::Kind::watermark: (void)codec::decode_watermark(bytes); break;
+    case codec::Kind::marks:
+      if (const auto marks = codec::decode_marks(bytes)) {
+        const auto again = codec::decode_marks(codec::encode_marks(*marks));
+        FUZZ_CHECK(again.has_value() && *again == *marks);
+      }
+      break;
     case codec::Kind::settings: break;
     case codec::Kind::piece:
     case codec::Kind::last_piece:

@@ -191,6 +191,8 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, S
   for (auto& command : first.commands)  // Holds travel with the reports of usage.
     if (auto* cluster = std::get_if<metadata::PutCluster>(&command); cluster != nullptr && setback == Setback::holds && has_kinds)
       cluster->def.flags.insert(cluster->def.flags.end() - 1, "quotas");
+  if (setback == Setback::small_windows)
+    first.commands.emplace_back(metadata::PutCluster{{std::string(16, 'c'), "simulated", {"delivery_marks"}}});
   agreed(std::make_shared<const Change>(std::move(first)));
   if (scene == Scene::damaged_queues) damage_ = std::make_unique<Prng>(mix(seed, 0xDA3A6E));
   if (scene == Scene::flipped_bits) {

@@ -104,7 +104,7 @@ void Queues::end_as_planned(Host& host, Micros away, std::size_t left) {
     host.groups->hand_leaders_over();
     host.turn_due = true;
   });
-  on(host, [&host] { host.groups->flush(); });
+  on(host, [&host] { host.groups->flush_before_stop(); });
   host.stop(false);
   ++stopped_;
   ++disturbances_;

@@ -27,6 +27,21 @@ void run_setbacks(Scene scene, Setback setback, std::uint64_t seeds, const char*
   EXPECT_GE(happened, kWanted);
 }
 
+TEST(SmallWindowTest, NoFaultLetsAMessageArriveTwiceWithoutTheMark) {
+  for (const Scene scene : {Scene::queues, Scene::planned_stops, Scene::mixed_queues,
+                            Scene::lone_survivor, Scene::witness})
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+      RunOptions options;
+      options.seed = seed;
+      options.scene = scene;
+      options.setback = Setback::small_windows;
+      options.plan = plan_for(seed, options.chaos_ms, scene, options.setback);
+      const RunResult result = run_once(options);
+      ASSERT_FALSE(result.failed) << result.violation.invariant << ": " << result.violation.text
+                                  << "\nscene " << static_cast<int>(scene) << ", seed " << seed;
+    }
+}
+
 TEST(RestoredDiscTest, TwoNodesLoseNoConfirmedMessage) {
   run_setbacks(Scene::lone_survivor, Setback::restores, 6, "--lone-survivor --restores");
 }

@@ -21,8 +21,8 @@ class LedgerContents final : public ContentsSource {
 
   ContentsSummary summary() override {
     const Recorded& now = recorded();
-    return {false, now.live.empty() ? now.next : now.live.front().first, now.next, now.watermark,
-            now.tally.count};
+    return {false, now.live.empty() ? now.next : now.live.front().first, now.next,
+            now.marks.delivered_below(), now.tally.count};
   }
   Range live_from(Position from) override { return recorded().live.next_from(from); }
   Position last_live_below(Position end) override { return recorded().live.last_below(end); }

@@ -208,8 +208,9 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
     return would_remove_messages();
   const Origin origin = Producers::of_load(request_.source, loaded.source_next);
   if (log() == nullptr) (void)ledger.repeats().producers().logged(origin);
-  ledger.append(*loaded.batch, loaded.records, scan, make_ready(loaded, first), loaded.delivered,
-                origin, loaded.counts);
+  ledger.append(*loaded.batch, loaded.records, scan, make_ready(loaded, first),
+                loaded.delivered ? loaded.records.size() : 0, origin, loaded.counts);
+  if (loaded.delivered) state_.window.note_out_of_order(ledger.next());
   state_.ready_bytes += scan.bodies.bytes;
   const Tally& kept = state_.all_kept ? scan.bodies : scan.persistent;
   state_.persistent.add(kept.count, kept.bytes);

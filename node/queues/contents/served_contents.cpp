@@ -64,7 +64,8 @@ void ServedContents::free_bodies(Queue& queue, std::span<const Position> positio
 
 ContentsSummary ServedContents::summary() {
   const Ledger& ledger = queue_.ledger_;
-  ContentsSummary summary{false, 1, ledger.next(), ledger.watermark(), ledger.logged_tally().count};
+  ContentsSummary summary{false, 1, ledger.next(), ledger.marks().latest().delivered_below(),
+                          ledger.logged_tally().count};
   if (only_durable_) return summary;
   const QueueStats stats = queue_.stats();
   summary.messages = stats.ready + stats.unacked;

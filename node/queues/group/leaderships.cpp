@@ -42,13 +42,13 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
     const auto theirs = std::exchange(attachment.holdings, {});
     holdings.insert(holdings.end(), theirs.begin(), theirs.end());
   }
-  // A node that is heard and has not answered in time may have consumers.
-  const auto answered = [&led](pipe::MemberId member) { return led.attached.contains(member); };
-  subscribers.ever = subscribers.ever && std::ranges::all_of(host_.heard(), answered);
   // One node's client may have acknowledged what another's still claims.
   std::stable_partition(holdings.begin(), holdings.end(), [](const Holding& holding) { return holding.holder == 0; });
   led.queue = host_.make_queue(uid, led.term, holdings);
   if (!led.queue) return lost(uid);
+  // A node that is heard and has not answered in time may have consumers.
+  const auto answered = [&led](pipe::MemberId member) { return led.attached.contains(member); };
+  subscribers.ever = (subscribers.ever || led.queue->remembers_consumer()) && std::ranges::all_of(host_.heard(), answered);
   if (led.queue->take_over(std::move(holdings), subscribers)) return serve(uid, led);
   taken_over_.insert(uid);
   host_.want_leadership_turn();

@@ -8,6 +8,7 @@
 #include "cluster/membership/duties.h"
 #include "cluster/membership/reconcile.h"
 #include "cluster/membership/votes.h"
+#include "cluster/replica/pacer.h"
 
 namespace warren::queue_logs {
 
@@ -221,6 +222,10 @@ bool GroupMembers::is_settled(QueueUid uid) {
   if (!step) step = give_early_vote(members, *def, *core, look);
   if (step) {
     if (links_.permits && !links_.permits(uid, core->config(), *step)) return false;
+    if (!step->is_voter(links_.self)) {  // This node loses the leadership with its vote.
+      links_.replica.pacer().before_transfer(uid);
+      if (!links_.proposed(uid)) return false;
+    }
     // The membership entry occupies a log index, so the queue's next record must skip it.
     if (!links_.replica.change_config(uid, core->term(), *step)) return false;
     links_.skip(uid);

@@ -2,6 +2,7 @@
 // The log of a queue that this node leads, which connects the queue to its Raft group. Private to
 // queue_groups.cpp.
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/log_reads.h"
 #include "node/queues/logs/queue_groups.h"
+#include "node/queues/queue/served_queue.h"
 
 namespace warren::queue_logs {
 
@@ -70,6 +72,17 @@ class QueueGroups::Log final : public broker::QueueLog {
     if (all_.unsure_.insert(uid_).second) all_.hurry(uid_);
     return false;
   }
+  bool takes_marks() override {
+    if (!takes_marks_) takes_marks_ = all_.owner_->catalogue().has_flag("delivery_marks");
+    return takes_marks_;
+  }
+  /// A leader that gives up its vote steps down when that change is committed.
+  bool is_handing_over() const override {
+    const raft::Core* core = all_.replica_->core(uid_);
+    return core == nullptr || core->role() != raft::Role::leader ||
+           core->transferee() != raft::kNoNode ||
+           std::ranges::count(core->config().voters, all_.links_.self) == 0;
+  }
   /// Does nothing, because each member's state machine writes its own checkpoints.
   void checkpoint(std::vector<std::pair<std::string, std::optional<std::string>>>, broker::LogIndex,
                   std::vector<broker::LogIndex>) override {}
@@ -85,6 +98,9 @@ class QueueGroups::Log final : public broker::QueueLog {
     ++last_;
     look_at_members();
     all_.confirms_->look_at(uid_);
+  }
+  void close_delivery_window() {
+    if (const auto served = queue.lock()) served->close_delivery_window();
   }
   void look_at_members() {
     const raft::Core* core = all_.replica_->core(uid_);
@@ -129,6 +145,7 @@ class QueueGroups::Log final : public broker::QueueLog {
   broker::LogIndex last_;
   std::uint64_t bytes_{0};
   bool shared_{true};
+  bool takes_marks_{false};
 };
 
 }  // namespace warren::queue_logs

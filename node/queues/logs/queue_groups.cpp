@@ -15,10 +15,6 @@ namespace warren::queue_logs {
 
 namespace {
 constexpr std::uint64_t kAtOnce = 16 << 20;  // the limit per turn, so that heartbeats get through
-
-bool has(const std::vector<std::uint64_t>& members, std::uint64_t id) {
-  return std::find(members.begin(), members.end(), id) != members.end();
-}
 }  // namespace
 
 QueueGroups::QueueGroups(Links links) : links_(std::move(links)) {}
@@ -90,6 +86,11 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
     if (const auto* def = owner_->catalogue().find_queue(uid);
         def == nullptr || !def->still_has_copy(links_.self.value))
       dropped_.insert(uid);
+  replica.pacer().before_transfer = [this](metadata::QueueUid uid) {
+    if (const auto found = copies_.find(uid); found != copies_.end() && found->second.log)
+      found->second.log->close_delivery_window();
+    (void)all_proposed(uid);
+  };
   replica.pacer().allow_elections();
 }
 
@@ -171,7 +172,7 @@ void QueueGroups::begin_copy(metadata::QueueUid uid) {
     members.push_back(raft::NodeId(id));
   // A founder that has given up its replica rejoins like any later member.
   const auto begun =
-      has(*def->joined, links_.self.value) || replica_->left().contains(uid)
+      std::ranges::count(*def->joined, links_.self.value) != 0 || replica_->left().contains(uid)
           ? replica_->join(uid, make_machine(uid))
           : replica_->found(uid, raft::make_config(std::move(members)), make_machine(uid));
   if (begun && def->home == links_.self.value && def->founders.empty()) replica_->nominate(uid);
@@ -376,6 +377,12 @@ Result<void> QueueGroups::hand_over(metadata::QueueUid uid, raft::NodeId to) {
 void QueueGroups::flush() {
   busy_.merge(std::exchange(lazy_, {}));
   before_turn();
+}
+
+void QueueGroups::flush_before_stop() {
+  for (const auto& [uid, copy] : copies_)
+    if (copy.log) copy.log->close_delivery_window();
+  flush();
 }
 
 Millis QueueGroups::syncs_ms(int count) const {

@@ -93,6 +93,8 @@ class QueueGroups : private broker::CopyOwner {
   void before_turn();
   /// Proposes also what nobody waits for. Before the node stops, or acknowledged messages would come again.
   void flush();
+  /// Like flush(), and logs which messages were never delivered. Call when the node has delivered its last message.
+  void flush_before_stop();
   /// As QueueStores::syncs_ms.
   Millis syncs_ms(int count) const;
   /// Those of this node, also the metadata's, to other members. False when there are none. As

@@ -24,8 +24,11 @@ std::uint64_t digest_with(std::uint64_t digest, std::initializer_list<std::uint6
 std::uint64_t digest_of(const broker::Recorded& queue) {
   constexpr int kOldest = 64;
   std::uint64_t digest =
-      digest_with(0, {queue.next, queue.watermark, queue.tally.count, queue.tally.bytes,
+      digest_with(0, {queue.next, queue.marks.all, queue.tally.count, queue.tally.bytes,
                       queue.live.count(), queue.failures.size()});
+  for (const auto& [scope, position] : queue.marks.higher)
+    digest = digest_with(digest, {scope, position});
+  if (queue.marks.had_consumer) digest = digest_with(digest, {1});
   broker::Range range = queue.live.next_from(0);
   for (int n = 0; n < kOldest && range.end != 0; ++n, range = queue.live.next_from(range.end))
     digest = digest_with(digest, {range.first, range.end});

@@ -26,6 +26,7 @@ class HomeConsumer final : public ConsumerSink {
   HomeConsumer(HomeSide& side, metadata::QueueUid uid, HolderId holder, std::size_t window, std::uint64_t request)
       : side_(side), uid_(uid), holder_(holder), request_(request), room_(window) {}
   bool can_take() const override;
+  std::uint64_t room() const override { return allowed_ - std::min(allowed_, delivered_); }
   void deliver(const Delivery& delivery) override;
   void cancelled() override;
   void activated() override;

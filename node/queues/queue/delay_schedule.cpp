@@ -114,7 +114,7 @@ void DelaySchedule::log_remembered() {
     std::memcpy(batch->block->append(key.size()), key.data(), key.size());
   }
   const Position first = state_.ledger.next();
-  state_.add_run(*batch, records, /*has_consumers=*/false, /*last=*/true);
+  state_.add_run(*batch, records, /*deliverable=*/0, /*last=*/true);
   for (std::size_t i = 0; i < records.size(); ++i) {
     const MessageView m(batch->block->data() + records[i].offset);
     note(m, first + i);

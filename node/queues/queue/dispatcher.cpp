@@ -58,6 +58,7 @@ QueueError Dispatcher::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   if (leading_ && leading_->consumers_expected != 0) --leading_->consumers_expected;
   last_used_ = state_.host.steady_ms();
   consumers_.add(std::move(spec), sink, holder);
+  state_.window.consumers_changed();
   state_.ledger.pager().set_active(true);
   state_.wants_pump = true;
   return QueueError::none;
@@ -73,6 +74,7 @@ void Dispatcher::unsubscribe(HolderId id) {
 
 void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
   last_used_ = state_.host.steady_ms();
+  state_.window.consumers_changed();
   if (leading_ && consumers_.empty())
     leading_->former_consumer = std::make_unique<FormerConsumer>(FormerConsumer{
         consumer.spec.tag, consumer.spec.channel_name, cancelled, state_.host.wall_ms()});
@@ -94,12 +96,12 @@ bool Dispatcher::deliver_stretch() {
   Cursor& cursor = state_.cursor_of(head.level);
   Run* run = state_.ledger.open(cursor, head.first);
   state_.ledger.pager().read_ahead();
-  if (run == nullptr ||
-      !state_.ledger.may_deliver(*run, head.first, state_.ledger.options().watermark_reserve)) {
+  const Position limit = run == nullptr ? 0 : state_.window.open(state_, &consumers_, *run, head);
+  if (limit <= head.first) {
     state_.waits = true;
     return false;
   }
-  const Position end = std::min({head.end, run->end(), state_.ledger.deliverable_end(*run)});
+  const Position end = std::min({head.end, run->end(), limit});
   const bool logged = run->logged();
   const bool ttl = departures_.ttl_active();
   const bool counts = head.returned && state_.counts_returns();
@@ -154,6 +156,7 @@ bool Dispatcher::deliver_stretch() {
   cursor.offset = offset;
   if (n != 0) {
     state_.ready.consume(head, n);
+    state_.window.note_delivered(n);
     state_.ready_bytes -= bytes;
     state_.counters().deliver_no_ack += no_ack;
     state_.counters().deliver += n - no_ack;
@@ -178,6 +181,7 @@ bool Dispatcher::pump() {
   if (state_.ledger.failed()) return serve_gets(), false;
   const bool all_read = enqueuer_.read_backlog(*this);
   if (state_.settings->passive) return state_.wants_pump;
+  if (state_.auto_delete && !consumers_.empty()) state_.log_had_consumer();
   if (DelaySchedule* delayed = enqueuer_.delayed()) {
     if (all_read) delayed->pump();  // an unread message may be the first that is due
     return state_.wants_pump;
@@ -255,7 +259,6 @@ void Dispatcher::serve_gets() {
 }
 
 bool Dispatcher::try_get(PendingGet& get) {
-  constexpr std::uint32_t kReserve = 64;  // a get does not suggest that many more will follow
   GetResult result;
   // A message with a TTL of 0 can go only to a consumer, never to basic.get.
   if (departures_.ttl_active() && consumers_.next() == nullptr) departures_.end_grace();
@@ -273,7 +276,8 @@ bool Dispatcher::try_get(PendingGet& get) {
   const ReadyIndex::Head head = state_.ready.head();
   Cursor& cursor = state_.cursor_of(head.level);
   Run* run = state_.ledger.open(cursor, head.first);
-  if (run == nullptr || !state_.ledger.may_deliver(*run, head.first, kReserve)) return false;
+  if (run == nullptr || state_.window.open(state_, nullptr, *run, head) <= head.first) return false;
+  state_.window.note_delivered(1);
   const BlockRef block = run->block;
   const MessageView m(block->data() + run->base + cursor.offset);
   const Held held = state_.held_of(m, head.first, head.level, run->logged());
@@ -308,13 +312,12 @@ void Dispatcher::hold(HolderId id, const Held& held) {
 
 Peeked Dispatcher::take(HolderId id, Position p,
                         const std::function<void(const Delivery&)>& taken) {
-  constexpr std::uint32_t kReserve = 1024;  // its neighbours are likely to be taken, too
   catch_up();
   if (state_.ledger.has_pending()) state_.wants_pump = true;
   const auto at = state_.ledger.failed() ? std::nullopt : state_.ready.next_from(p);
   if (!at || at->first != p) return Peeked::none;
   Run* run = state_.ledger.open(state_.side, p);
-  if (run == nullptr || !state_.ledger.may_deliver(*run, p, kReserve)) return Peeked::reading;
+  if (run == nullptr || state_.window.open_at(state_, *run, *at) <= p) return Peeked::reading;
   const BlockRef block = run->block;
   const MessageView m(block->data() + run->base + state_.side.offset);
   const Held held = state_.held_of(m, p, at->level, run->logged());

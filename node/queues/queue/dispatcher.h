@@ -24,7 +24,7 @@ std::optional<std::uint64_t> timestamp_property(std::string_view props);
 
 /// Invariants: 1. every live message is in exactly one of: ready, waiting for a retry, held by one
 /// holder, dying; 2. the sums of ready, unacknowledged and persistent messages add up what these
-/// hold; 3. nothing is delivered whose delivery could be forgotten (Ledger::may_deliver).
+/// hold; 3. nothing is delivered whose delivery could be forgotten (DeliveryWindow).
 class Dispatcher final : public LiveSource {
  public:
   Dispatcher(const metadata::QueueDef& def, const KeptSettings& settings, QueueHost& host,
@@ -63,7 +63,7 @@ class Dispatcher final : public LiveSource {
   /// Delivers this turn's messages to waiting consumers. RabbitMQ delivers them immediately, so a
   /// client that inspects the queue between a publish and the pump must see the same state.
   void catch_up();
-  bool had_its_turn() const { return state_.had_its_turn; }
+  QueueState& state() { return state_; }
   /// Delivers a ready message to `holder`, as get() does with the first one. The result is `none`
   /// if the message is not ready.
   Peeked take(HolderId holder, Position p, const std::function<void(const Delivery&)>& taken);
@@ -77,7 +77,7 @@ class Dispatcher final : public LiveSource {
   void on_timer();
   void touched();
   bool life_is_over() const;
-  /// Frees the memory of empty containers.
+  /// Frees the memory of empty containers, and closes a delivery window that is too large.
   void shrink();
   /// True when a pump would find something to do.
   bool wants_pump() const { return state_.wants_pump; }

@@ -57,6 +57,10 @@ void Dispatcher::expect_subscribers(const Subscribers& subscribers) {
   state_.had_consumer = subscribers.ever && subscribers.count == 0;
   leading_->consumers_expected = state_.auto_delete && state_.had_consumer ? 1 : subscribers.count;
   leading_->consumers_again = subscribers.again;
+  // The consumers may have lost their node. Most client libraries reconnect within this time.
+  constexpr Millis kReconnect = 10'000;
+  if (state_.had_consumer && state_.ledger.marks().latest().had_consumer)
+    leading_->active_expected_until = state_.host.steady_ms() + kReconnect;
 }
 
 /// An exclusive consumer excludes all others, including those that are expected to resubscribe.
@@ -148,6 +152,7 @@ void Dispatcher::fill(QueueStats& stats) {
 }
 
 void Dispatcher::shrink() {
+  state_.window.shrink(state_, consumers_);
   state_.ready.shrink();
   for (auto& [id, holder] : holders_) holder.held.shrink();
   holders_.rest();

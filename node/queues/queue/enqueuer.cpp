@@ -46,7 +46,8 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
     const std::size_t n = state_.ledger.one_run(batch, records);
     const Position first = state_.ledger.next();
     const bool last = !state_.ledger.logs_any(batch, records.subspan(n));
-    const LogIndex at = state_.add_run(batch, records.first(n), !consumers.empty(), last);
+    const std::uint64_t deliverable = state_.window.room_for(state_, consumers, n);
+    const LogIndex at = state_.add_run(batch, records.first(n), deliverable, last);
     if (at != 0) index = at;
     if (indexes_) note_run(batch, records.first(n), first);
     records = records.subspan(n);

@@ -107,7 +107,7 @@ bool Ledger::logs_any(const PublishBatch& batch, std::span<const RecordRef> reco
 }
 
 LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> records,
-                        const Scan& scan, std::vector<std::uint8_t> levels, bool deliverable, const Origin& origin,
+                        const Scan& scan, std::vector<std::uint8_t> levels, std::uint64_t deliverable, const Origin& origin,
                         const codec::ReturnedMessages& counts) {
   WARREN_ASSERT(!records.empty() && records.size() <= Run::kMaxCount);
   const bool logged = log_ != nullptr && (scan.persistent.count != 0 || logs_all() || origin.incarnation == Producers::kLoad);
@@ -147,13 +147,12 @@ LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> re
           transients.push_back({i, static_cast<std::uint32_t>(m.body_size())});
       }
     }
-    if (deliverable) watermark_ = std::max(watermark_, next_);
-    run.covered = watermark_ >= next_;
+    const Position watermark = deliverable == 0 ? 0 : run.first + deliverable;
     const std::uint64_t refused = origin.sequence == 0 ? 0 : repeats_.producers().logged(origin);
-    index = append_record(codec::encode_enqueue(run.first, count, deliverable ? watermark_ : 0, origin, refused, counts, scan.ranked),
+    index = append_record(codec::encode_enqueue(run.first, count, watermark, origin, refused, counts, scan.ranked),
                           {run.block->data() + run.base, scan.record_bytes}, run.block);
     run.index = index;
-    if (deliverable) watermarks_.push_back({index, watermark_});
+    marks_.raise(index, DeliveryMarks::kAll, watermark);
     logged_.add(count, scan.bodies.bytes);
     if (copy_ && !scan.source) copy_->appended.push_back({index, scan.bodies.bytes, scan.expiration});
     if (!copy_) touch_chunk(index);
@@ -199,31 +198,22 @@ Run* Ledger::open(Cursor& cursor, Position p) {
   return &run;
 }
 
-bool Ledger::may_deliver(const Run& run, Position p, std::uint32_t reserve) {
-  if (!may_leave(run) && !WARREN_MUTANT(62)) return false;
-  if (!needs_watermark(run)) return true;
-  // Reserve on when half is used, so that a drain does not wait for the disc; but not again and
-  // again for a little more.
-  constexpr Position kBeyond = 64;  // a queue polled by basic.get: not one sync per message
-  // Messages that are not logged have no record on which the watermark could ride: it is reserved for those to come.
-  const Position target = run.logged() ? std::min(next_ + kBeyond, p + reserve) : p + reserve;
-  if (p + reserve / 2 >= watermark_ && target > watermark_ &&
-      (p >= watermark_ || target - watermark_ >= reserve / 4))
-    raise_watermark(target);
-  return p < watermark_durable_;
+Position Ledger::deliverable_end(const Run& run, unsigned level) const {
+  if (!may_leave(run) && !WARREN_MUTANT(62)) return 0;
+  if (!needs_watermark(run)) return kNeedsNoWatermark;
+  return run.logged() ? marks_.safe_with(run.index, level) : marks_.safe_with(0, DeliveryMarks::kPositions);
 }
 
-void Ledger::raise_watermark(Position to) {
-  watermark_ = to;
-  append_record(codec::encode_watermark(watermark_), {}, nullptr);
-  watermarks_.push_back({last_index_, watermark_});
+void Ledger::replace_marks(const DeliveryMarks& marks) {
+  const bool only_rises = marks.is_plain() && marks_.latest().is_plain() && marks.all >= marks_.latest().all;
+  marks_.replace(append_record(only_rises ? codec::encode_watermark(marks.all) : codec::encode_marks(marks), {}, nullptr), marks);
 }
 
 void Ledger::skip(Position known) {
   constexpr Position kMost = Position{1} << 47;  // more is nobody's
   if (known < next_ || known >= kMost) return;
   next_ = known + 1 + options_->watermark_reserve;  // one record serves for its neighbours, too
-  raise_watermark(next_);
+  marks_.raise(append_record(codec::encode_watermark(next_), {}, nullptr), DeliveryMarks::kAll, next_);
 }
 
 void Ledger::cool(Position p) {
@@ -363,7 +353,7 @@ LogIndex Ledger::hurry(bool anyway) {
   flush_removed();
   // A log in one place calls durable what is written; a group only what a majority has synced.
   if (!anyway && last_index_ <= durable_ && (copy_ || awaited_ == last_index_)) return 0;
-  if (anyway || awaited_ != last_index_) append_record(codec::encode_watermark(watermark_), {}, nullptr);
+  if (anyway || awaited_ != last_index_) append_record(codec::encode_watermark(marks_.latest().all), {}, nullptr);
   return last_index_;
 }
 
@@ -405,10 +395,7 @@ void Ledger::write_checkpoint(LiveSource& live) {
 void Ledger::on_durable(LogIndex up_to) {
   if (up_to <= durable_) return;
   durable_ = up_to;
-  while (!watermarks_.empty() && watermarks_.front().first <= up_to) {
-    watermark_durable_ = std::max(watermark_durable_, watermarks_.front().second);
-    watermarks_.pop_front();
-  }
+  marks_.on_durable(up_to);
   while (!waiting_.empty() && waiting_.front().index <= up_to) {
     const PublishBatchRef batch = std::move(waiting_.front().batch);
     waiting_.pop_front();
@@ -442,7 +429,7 @@ bool Ledger::on_page_read(PageId page, BlockRef block, const Result<void>& resul
 bool Ledger::rest() {
   runs_.shrink();
   waiting_.shrink();
-  watermarks_.shrink();
+  marks_.shrink();
   if (removed_.empty()) free_memory(removed_);
   failures_.rest();
   dirty_.rest();
@@ -455,7 +442,7 @@ bool Ledger::rest() {
 
 std::size_t Ledger::memory_bytes() const {
   return sizeof *this + runs_.memory_bytes() + pager_.resident_bytes() +
-         removed_.capacity() * sizeof(Range) + failures_.size() * 64 + waiting_.memory_bytes() + watermarks_.memory_bytes() +
+         removed_.capacity() * sizeof(Range) + failures_.size() * 64 + waiting_.memory_bytes() + marks_.memory_bytes() +
          repeats_.memory_bytes() + (recorded_ ? recorded_->transfers.memory_bytes() : 0);
 }
 

@@ -72,7 +72,7 @@ class LiveSource {
 struct Recorded {
   LogIndex index{0};
   Position next{1};
-  Position watermark{0};
+  DeliveryMarks marks;
   bool any_expiration{false};
   /// The record after `index` is partly replayed; it is applied again in a later turn, before the
   /// next record.
@@ -97,6 +97,8 @@ class Ledger {
  public:
   using Rows = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
+  static constexpr Position kNeedsNoWatermark = ~Position{0};
+
   Ledger(QueueLog* log, QueuePages* pages, metadata::QueueUid queue, const QueueOptions& options,
          MemoryBudget& budget, bool all_logged);
   /// Creates the ledger of a replica that is not served yet.
@@ -106,12 +108,12 @@ class Ledger {
   Ledger& operator=(const Ledger&) = delete;
 
   // ---- adding messages
-  /// Adds one run of at most Run::kMaxCount records. `deliverable` says that a consumer may get
+  /// Adds one run of at most Run::kMaxCount records. A consumer may get the first `deliverable` of
   /// them before anything else is logged. `origin` is given with the last run of a batch. Returns
   /// the index to wait for; 0 = none. The run of a load is always logged, with its `counts`.
   LogIndex append(const PublishBatch& batch, std::span<const RecordRef> records, const Scan& scan,
-                  std::vector<std::uint8_t> levels, bool deliverable, const Origin& origin = {},
-                  const codec::ReturnedMessages& counts = {});
+                  std::vector<std::uint8_t> levels, std::uint64_t deliverable,
+                  const Origin& origin = {}, const codec::ReturnedMessages& counts = {});
   Position next() const { return next_; }
   /// The number of these records that fit into one run.
   std::size_t one_run(const PublishBatch& batch, std::span<const RecordRef> records) const;
@@ -132,10 +134,10 @@ class Ledger {
   /// memory, requests them and returns null.
   /// Requires: `p` is live.
   Run* open(Cursor& cursor, Position p);
-  /// Whether a delivery of `p` would be remembered after a crash. If not, reserves `reserve`
-  /// positions in the log, and on_durable follows.
-  bool may_deliver(const Run& run, Position p, std::uint32_t reserve);
-  /// Like may_deliver(), for a message that leaves without a redelivered flag. An uncommitted
+  /// The position below which the delivery of the run's messages with this priority level would be
+  /// remembered after a crash. It may rise with on_durable, and is kNeedsNoWatermark for some runs.
+  Position deliverable_end(const Run& run, unsigned level) const;
+  /// Whether a message may leave, provided that it needs no redelivered flag. An uncommitted
   /// message may be lost with this process; another member would then lead without it, or the
   /// publisher's node would resend it, and it would leave twice as a new message. A classic queue
   /// on a single node need not wait. Omit `run` for a message that the queue refuses.
@@ -143,14 +145,16 @@ class Ledger {
     return !committed_only_ || (!all_logged_ && log_->alone()) ||
            ((!run.logged() || run.index <= durable_) && log_->surely_leads());
   }
-  Position deliverable_end(const Run& run) const {
-    return needs_watermark(run) ? watermark_durable_ : run.end();
-  }
   /// Evicts the run of `p` from memory if possible, because its body is not needed soon.
   void cool(Position p);
   /// Which bodies are in memory.
   Pager& pager() { return pager_; }
   const Pager& pager() const { return pager_; }
+
+  // ---- watermarks (delivery/README.md)
+  const AppendedMarks& marks() const { return marks_; }
+  /// Requires: QueueLog::takes_marks(), unless only DeliveryMarks::all rises.
+  void replace_marks(const DeliveryMarks& marks);
 
   // ---- removing messages
   /// Removes one message. Requires: it is live.
@@ -217,7 +221,7 @@ class Ledger {
   /// `omitted`: as in AbridgedRecord.
   Result<void> replay(LogIndex index, std::string_view record, unsigned levels,
                       std::string_view messages = {}, std::uint64_t omitted = 0);
-  /// Ends recovery and gives the live positions; those below watermark() may have been delivered.
+  /// Ends recovery and gives the live positions; those below marks() may have been delivered.
   IntervalSet recovered();
 
   // ---- a copy (ledger_copy.cpp)
@@ -255,7 +259,6 @@ class Ledger {
   /// are none.
   bool cool_down() { return !led_ && pager_.cool_down(); }
 
-  Position watermark() const { return watermark_; }
   bool any_expiration() const { return any_expiration_; }
   void no_expiration() { any_expiration_ = false; }
 
@@ -286,10 +289,7 @@ class Ledger {
   LogIndex append_record(std::string head, std::string_view tail, BlockRef keep);
   /// A client of another node may hold a message that is not logged after this node has lost it.
   /// The watermark keeps the next leader from giving its position to another message.
-  bool needs_watermark(const Run& run) const {
-    return run.logged() ? !run.covered : copy_ && !log_->alone();
-  }
-  void raise_watermark(Position to);
+  bool needs_watermark(const Run& run) const { return run.logged() || (copy_ && !log_->alone()); }
   void gone(std::uint64_t run_id, Position first, std::uint64_t n, std::uint64_t body_bytes);
   void let_go(std::uint64_t run_id, Position first, std::uint64_t n);
   void note_removed(Position first, Position end, std::uint64_t body_bytes);
@@ -337,9 +337,7 @@ class Ledger {
   LogIndex awaited_{0};  ///< the last record not appended lazily; its sync covers all earlier ones
   LogIndex durable_{0};
   ChunkRing<Waiting, 4> waiting_;
-  Position watermark_{0};  ///< as appended
-  Position watermark_durable_{0};
-  ChunkRing<std::pair<LogIndex, Position>, 3> watermarks_;  ///< appended, not durable
+  AppendedMarks marks_;
 
   std::vector<Range> removed_;  ///< not yet in the log
   std::uint64_t removed_bytes_{0};

@@ -21,8 +21,8 @@ Ledger::Ledger(metadata::QueueUid queue, const QueueOptions& options, MemoryBudg
 
 void Ledger::serve(const Recorded& from) {
   // A former leader may have delivered messages up to the watermark that no record holds.
-  next_ = copy_ ? std::max(from.next, from.watermark) : from.next;
-  watermark_ = watermark_durable_ = WARREN_MUTANT(63) ? 0 : from.watermark;
+  next_ = copy_ ? std::max(from.next, from.marks.reserved_below()) : from.next;
+  marks_.reset(WARREN_MUTANT(63) ? DeliveryMarks() : from.marks);
   any_expiration_ = from.any_expiration;
   logged_ = from.tally;
   awaited_ = last_index_ = durable_ = from.index;
@@ -68,7 +68,7 @@ void Ledger::follow() {
   counted_.clear();
   failures_.clear();
   repeats_ = {};
-  watermarks_.clear();
+  marks_.reset({});
   failed_ = false;
   for (; !waiting_.empty(); waiting_.pop_front())
     copy_->unanswered.push_back(std::move(waiting_.front().batch));

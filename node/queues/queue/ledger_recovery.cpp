@@ -48,7 +48,7 @@ Result<void> Ledger::restore(const std::vector<std::pair<std::string, std::strin
     return damaged("checkpoint rows disagree");
   covers_ = r.index = head.covers;
   r.next = head.next;
-  r.watermark = head.watermark;
+  r.marks = head.marks;
   r.any_expiration = head.any_expiration;
   r.tally = {head.live, head.live_bytes};
   return {};
@@ -126,7 +126,13 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
     case codec::Kind::watermark: {
       auto watermark = codec::decode_watermark(record);
       if (!watermark) return watermark.error();
-      r.watermark = std::max(r.watermark, *watermark);
+      r.marks.raise(DeliveryMarks::kAll, *watermark);
+      return {};
+    }
+    case codec::Kind::marks: {
+      auto marks = codec::decode_marks(record);
+      if (!marks) return marks.error();
+      r.marks = std::move(*marks);
       return {};
     }
     case codec::Kind::remove:
@@ -191,7 +197,7 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   r.live.insert(run.first, run.end());
   r.tally.add(head->count, body_bytes);
   r.next = run.end();
-  r.watermark = std::max(r.watermark, head->watermark);
+  r.marks.raise(DeliveryMarks::kAll, head->watermark);
   touch_chunk(index);
   if (!led_) {
     runs_.push(std::move(run));

@@ -56,9 +56,9 @@ Ledger::Rows Ledger::rows_of(const std::set<std::uint64_t>& which, LiveSource* l
   if (!producers.empty()) rows.emplace_back(codec::producers_key(), producers.encode());
   const codec::HeadRow head =
       copy_ ? codec::HeadRow{recorded_->index,       recorded_->next,
-                             recorded_->watermark,   recorded_->tally.count,
+                             recorded_->marks,       recorded_->tally.count,
                              recorded_->tally.bytes, recorded_->any_expiration}
-            : codec::HeadRow{last_index_,   next_,         watermark_,
+            : codec::HeadRow{last_index_,   next_,         marks_.latest(),
                              logged_.count, logged_.bytes, any_expiration_};
   rows.emplace_back(codec::head_key(), codec::encode_head_row(head));
   return rows;

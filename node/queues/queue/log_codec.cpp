@@ -108,6 +108,27 @@ ReturnedMessages take_counts(ByteReader& in, Position from) {
   return out;
 }
 
+enum HeadFlags : std::uint8_t { kAnyExpiration = 1, kFurtherMarks = 2 };
+
+/// Writes everything except DeliveryMarks::all.
+void put_further_marks(std::string& out, const DeliveryMarks& marks) {
+  put(out, marks.had_consumer ? 1 : 0);
+  put(out, marks.higher.size());
+  for (const auto& [scope, position] : marks.higher) {
+    put(out, scope);
+    put(out, position);
+  }
+}
+
+void take_further_marks(ByteReader& in, DeliveryMarks& marks) {
+  marks.had_consumer = (take(in) & 1) != 0;
+  for (std::uint64_t left = take(in); left > 0 && in.ok(); --left) {
+    const std::uint64_t scope = take(in), position = take(in);
+    if (scope > DeliveryMarks::kPositions || position >= kPositionLimit || !marks.raise(static_cast<unsigned>(scope), position))
+      in.fail();
+  }
+}
+
 }  // namespace
 
 std::string encode_enqueue(Position first, std::uint32_t count, Position watermark, const Origin& origin,
@@ -144,12 +165,20 @@ std::string encode_watermark(Position watermark) {
   return out;
 }
 
+std::string encode_marks(const DeliveryMarks& marks) {
+  std::string out = head(Kind::marks);
+  put(out, marks.all);
+  put_further_marks(out, marks);
+  return out;
+}
+
 Result<Kind> kind_of(std::string_view record) {
   if (record.size() < 2) return damaged("record");
   if (static_cast<std::uint8_t>(record[0]) != kVersion)
     return make_error(Errc::unsupported, "queue log: record of an unknown version");
   const auto kind = static_cast<std::uint8_t>(record[1]);
   if (const auto plain = static_cast<Kind>(kind & ~kRanked); has_messages(plain)) return plain;
+  if (static_cast<Kind>(kind) == Kind::marks) return Kind::marks;
   if (kind < 1 || kind > static_cast<std::uint8_t>(Kind::sequenced))
     return make_error(Errc::unsupported, "queue log: record of an unknown kind");
   return static_cast<Kind>(kind);
@@ -205,6 +234,14 @@ Result<Position> decode_watermark(std::string_view record) {
   return out;
 }
 
+Result<DeliveryMarks> decode_marks(std::string_view record) {
+  ByteReader in = body_of(record);
+  DeliveryMarks out{take(in)};
+  take_further_marks(in, out);
+  if (!in.ok() || !in.at_end() || out.all >= kPositionLimit) return damaged("record of delivery marks");
+  return out;
+}
+
 std::string chunk_key(std::uint64_t chunk) {
   std::string key = "c";
   ByteWriter(key).u64(chunk);
@@ -215,10 +252,11 @@ std::string encode_head_row(const HeadRow& row) {
   std::string out(1, static_cast<char>(kVersion));
   put(out, row.covers);
   put(out, row.next);
-  put(out, row.watermark);
+  put(out, row.marks.all);
   put(out, row.live);
   put(out, row.live_bytes);
-  put(out, row.any_expiration ? 1 : 0);
+  put(out, (row.any_expiration ? kAnyExpiration : 0) | (row.marks.is_plain() ? 0 : kFurtherMarks));
+  if (!row.marks.is_plain()) put_further_marks(out, row.marks);
   return out;
 }
 
@@ -229,10 +267,12 @@ Result<HeadRow> decode_head_row(std::string_view value) {
   HeadRow row;
   row.covers = take(in);
   row.next = take(in);
-  row.watermark = take(in);
+  row.marks.all = take(in);
   row.live = take(in);
   row.live_bytes = take(in);
-  row.any_expiration = (take(in) & 1) != 0;
+  const std::uint64_t flags = take(in);
+  row.any_expiration = (flags & kAnyExpiration) != 0;
+  if ((flags & kFurtherMarks) != 0) take_further_marks(in, row.marks);
   if (!in.ok() || row.next >= kPositionLimit) return damaged("checkpoint head");
   return row;
 }

@@ -3,6 +3,7 @@
 // Numbers are LEB128 varints. Decoders take bytes from disc or peers: they validate, never assert.
 
 #include "base/result.h"
+#include "node/queues/queue/delivery/delivery_marks.h"
 #include "node/queues/queue/interval_set.h"
 #include "node/queues/queue/run_table.h"
 
@@ -28,6 +29,7 @@ enum class Kind : std::uint8_t {
   chunk = 9,       ///< these two only in streams (node/queues/stream)
   cut = 10,
   loaded = 11,  ///< as sequenced, and the messages' failed deliveries; needs kMessageRestoreFlag
+  marks = 12,   ///< replaces the DeliveryMarks; needs the feature flag delivery_marks
 };
 
 /// Why messages left; kept for people who read logs, no behaviour depends on it.
@@ -88,6 +90,7 @@ std::string encode_enqueue(Position first, std::uint32_t count, Position waterma
 std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges);
 std::string encode_returned(const ReturnedMessages& counts);
 std::string encode_watermark(Position watermark);
+std::string encode_marks(const DeliveryMarks& marks);
 
 inline bool has_messages(Kind kind) {
   return kind == Kind::enqueue || kind == Kind::sequenced || kind == Kind::loaded;
@@ -99,6 +102,7 @@ Result<Enqueue> decode_enqueue(std::string_view record);
 Result<Remove> decode_remove(std::string_view record);
 Result<Returned> decode_returned(std::string_view record);
 Result<Position> decode_watermark(std::string_view record);
+Result<DeliveryMarks> decode_marks(std::string_view record);
 
 // ---- checkpoint rows --------------------------------------------------------------------------
 
@@ -108,7 +112,7 @@ inline constexpr unsigned kChunkBits = 8;  ///< log entries per chunk row: 256
 struct HeadRow {
   LogIndex covers{0};
   Position next{1};
-  Position watermark{0};
+  DeliveryMarks marks{};
   std::uint64_t live{0};
   std::uint64_t live_bytes{0};
   bool any_expiration{false};

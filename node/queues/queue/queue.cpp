@@ -282,6 +282,11 @@ void Queue::shrink_if_idle() {
   note_change();
 }
 
+void Queue::close_delivery_window() {
+  QueueState& state = dispatcher_.state();
+  if (!over() && !take_over_) state.window.close(state);
+}
+
 void Queue::on_dead_letter(Position position, bool accepted) {
   if (over()) return;
   dispatcher_.on_dead_letter(position, accepted);

@@ -87,7 +87,7 @@ class Queue final : public ServedQueue {
   void on_deleted() override;
   void on_deposed() override;
   bool forget_some() override { return over() && !ledger_.is_copy() && ledger_.forget_some(); }
-  bool had_its_turn() const override { return dispatcher_.had_its_turn(); }
+  bool had_its_turn() const override { return dispatcher_.state().had_its_turn; }
   /// Writes a checkpoint now, if anything changed since the last (orderly shutdown: the next start
   /// replays nothing).
   void checkpoint();
@@ -114,6 +114,8 @@ class Queue final : public ServedQueue {
 
   void shrink_if_idle() override;
   void retry_dead_letters() override;
+  void close_delivery_window() override;
+  bool remembers_consumer() const override { return ledger_.marks().latest().had_consumer; }
   void after();
   void note_change();
   void start();

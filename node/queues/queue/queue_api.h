@@ -304,6 +304,10 @@ class QueueLog {
   /// May messages leave at this moment? A replicated log says no when another node may lead it by now; the queue is
   /// told by Queue::on_durable when it may go on.
   virtual bool surely_leads() { return true; }
+  /// Whether every copy can read a record of codec::Kind::marks.
+  virtual bool takes_marks() { return false; }
+  /// Whether this member is passing its leadership to another one.
+  virtual bool is_handing_over() const { return false; }
   /// Appends one record: `head` then `tail` (kept alive by `keep`). Gives its index at once.
   virtual LogIndex append(std::string head, std::string_view tail, BlockRef keep) = 0;
   /// Like append, for records nobody waits for (removals): may be delayed until the next append.

@@ -95,8 +95,15 @@ QueueState::ReturnVerdict QueueState::count_return(Position p, Settle how,
   return {false, until};
 }
 
+void QueueState::log_had_consumer() {
+  if (ledger.marks().latest().had_consumer || settings->inert || !logs_marks()) return;
+  DeliveryMarks marks = ledger.marks().latest();
+  marks.had_consumer = true;
+  ledger.replace_marks(marks);
+}
+
 LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> records,
-                             bool has_consumers, bool last) {
+                             std::uint64_t deliverable, bool last) {
   const Scan scan = scan_records(*batch.block, records, ranked);
   const Position first = ledger.next();
   std::vector<std::uint8_t> levels;
@@ -114,9 +121,8 @@ LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> rec
     if (!mixed) levels.resize(levels.front() == 0 ? 0 : 1);
   }
   ready_bytes += scan.bodies.bytes;
-  const bool soon = has_consumers && ready.count() <= ledger.options().watermark_reserve;
-  const LogIndex at =
-      ledger.append(batch, records, scan, std::move(levels), soon, last ? batch.origin : Origin{});
+  const LogIndex at = ledger.append(batch, records, scan, std::move(levels), deliverable,
+                                    last ? batch.origin : Origin{});
   if (at != 0) {
     const Tally& kept = all_kept ? scan.bodies : scan.persistent;
     persistent.add(kept.count, kept.bytes);

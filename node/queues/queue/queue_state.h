@@ -10,6 +10,7 @@
 
 #include "node/message/ranked_priority.h"
 #include "node/message/return_counts.h"
+#include "node/queues/queue/delivery/delivery_window.h"
 #include "node/queues/queue/held.h"
 #include "node/queues/queue/ledger.h"
 #include "node/queues/queue/queue_api.h"
@@ -42,9 +43,9 @@ struct QueueState {
              QueueHost& queue_host, Ledger& queue_ledger, QueueEndpoint& endpoint);
 
   /// Adds the records to the ledger as one run, and makes them ready. `last`: no later run of the
-  /// batch is logged. Returns the log index to wait for, 0 = none.
-  LogIndex add_run(PublishBatch& batch, std::span<const RecordRef> records, bool has_consumers,
-                   bool last);
+  /// batch is logged. Returns the log index to wait for, 0 = none. See Ledger::append.
+  LogIndex add_run(PublishBatch& batch, std::span<const RecordRef> records,
+                   std::uint64_t deliverable, bool last);
   /// Removes a message that is neither ready nor held any more from the ledger.
   void take_out(const Held& held) {
     if (held.persistent) persistent.sub(1, held.body_bytes);
@@ -93,6 +94,9 @@ struct QueueState {
   /// Counts a return in the ledger, unless the message dies. Call after note_settlement(), with the
   /// same arguments.
   ReturnVerdict count_return(Position p, Settle how, std::string_view headers);
+  bool logs_marks() const { return ledger.log() != nullptr && ledger.log()->takes_marks(); }
+  /// Lets the next leaders of an auto-delete queue know that it has had a consumer.
+  void log_had_consumer();
   QueueCounters& counters() {
     if (!counted) counted = std::make_unique<QueueCounters>();
     return *counted;
@@ -121,6 +125,7 @@ struct QueueState {
 
   ReadyIndex ready;
   RetryDelays retries;
+  DeliveryWindow window;
   std::vector<Cursor> cursors;   ///< see cursor_of()
   Cursor side;                   ///< for messages that are not at a head
   std::uint64_t ready_bytes{0};  ///< the bodies in `ready` and in `retries`

@@ -98,6 +98,18 @@ ReadyIndex::Head ReadyIndex::nth(std::uint64_t n) const {
   }
 }
 
+ReadyIndex::Skipped ReadyIndex::skip_fresh(unsigned level, std::uint64_t n) const {
+  Skipped out{0, n};
+  if (level_empty(level)) return out;
+  const auto& fresh = at_level(level).fresh;
+  for (std::uint64_t id = fresh.front_id(); id < fresh.end_id() && out.missing != 0; ++id) {
+    const Range r = fresh.at(id);
+    out.end = std::min(r.end, r.first + out.missing);
+    out.missing -= out.end - r.first;
+  }
+  return out;
+}
+
 void ReadyIndex::consume(const Head& head, std::uint64_t n) {
   Level& l = at_level(head.level);
   if (!head.returned) {

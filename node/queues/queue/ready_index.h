@@ -71,6 +71,12 @@ class ReadyIndex {
   /// The n-th position (from 1) level by level from the highest, as a head that begins there. Takes at most n steps.
   /// Requires: n <= count().
   Head nth(std::uint64_t n) const;
+  struct Skipped {
+    Position end{0};           ///< behind the last position that was counted
+    std::uint64_t missing{0};  ///< the level has so many fewer than were asked for
+  };
+  /// Counts the first `n` fresh positions of a level, with their holes.
+  Skipped skip_fresh(unsigned level, std::uint64_t n) const;
   /// Takes the first `n` positions of a head just given. Requires: n <= head.end - head.first.
   void consume(const Head& head, std::uint64_t n);
   /// The first position at or behind `from`, whatever its level, as a head that begins there.

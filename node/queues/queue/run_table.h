@@ -41,13 +41,12 @@ struct Run {
   std::uint32_t bytes : 27;   ///< of the records; for bounds, saturates at 128 MiB
   std::uint32_t reading : 1;  ///< asked of the log or of the pages
   std::uint32_t sparse : 1;   ///< the records are not back to back: extra->offsets tells
-  std::uint32_t covered : 1;  ///< its log entry, or one before it, lifts the watermark above it
   std::uint32_t paged : 1;    ///< not logged, but in a page
   std::uint32_t paging : 1;   ///< on its way into a page
 
   Run()
       : first(0), count(0), index(0), live(0), base(0), bytes(0), reading(0), sparse(0),
-        covered(0), paged(0), paging(0) {}
+        paged(0), paging(0) {}
 
   Position end() const { return first + count; }
   /// Nothing of it is wanted any more: its place waits to be closed. Every other run has bytes.

@@ -64,6 +64,9 @@ class ServedQueue : public QueueEndpoint {
   /// Called periodically. A queue that has been idle since the previous call frees its spare
   /// capacity.
   virtual void shrink_if_idle() {}
+  /// Logs which messages were never delivered, so that the next leader does not mark them as
+  /// redelivered. The next delivery opens the window again.
+  virtual void close_delivery_window() {}
   /// A queue for which dead letters have waited takes them again.
   virtual void retry_dead_letters() {}
   /// The policy changed.
@@ -84,6 +87,8 @@ class ServedQueue : public QueueEndpoint {
   virtual void on_deposed() = 0;
 
   // ---- for a new leader
+  /// Whether the log says that this auto-delete queue has had a consumer.
+  virtual bool remembers_consumer() const { return false; }
   /// Resumes where the former leader stopped, one bounded step at a time. Returns false if it must
   /// be called again. `holdings`, passed with the first call, are the deliveries that clients still
   /// hold, under their holder ids on this node; holder 0 marks acknowledged deliveries.

@@ -19,9 +19,9 @@ void restore_sums(QueueState& state) {
 }
 
 void make_ready(QueueState& state, Range range) {
-  const Position watermark = state.ledger.watermark();
+  const DeliveryMarks& marks = state.ledger.marks().latest();
   const auto add = [&](unsigned level, Position first, Position end) {
-    const Position split = std::clamp(watermark, first, end);
+    const Position split = std::clamp(marks.of(level), first, end);
     if (first < split) state.ready.recover(level, Range{first, split});
     if (split < end) state.ready.push(level, split, end);
   };

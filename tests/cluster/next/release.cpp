@@ -24,6 +24,7 @@ constexpr FeatureFlag kFlags[] = {
     {"data_stamps", stable, ""},
     {"delayed_messages", stable, ""},
 #endif
+    {"delivery_marks", stable, ""},
     {"drop_unroutable_metric", required, ""},
     {"empty_basic_get_metric", required, ""},
 #if !WARREN_TEST_EARLIER

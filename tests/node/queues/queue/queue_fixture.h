@@ -29,6 +29,7 @@ class FakeLog final : public QueueLog {
   bool replicated() const override { return copy != nullptr; }
   bool shared() const override { return copy == nullptr; }
   bool alone() const override { return copy != nullptr; }
+  bool takes_marks() override { return has_marks; }
   LogIndex append(std::string head, std::string_view tail, BlockRef) override {
     ++appends;
     head.append(tail);
@@ -94,6 +95,7 @@ class FakeLog final : public QueueLog {
   std::map<std::string, std::string> rows;
   LogIndex last{0}, durable{0}, covers{0};
   std::deque<LogIndex> reads;
+  bool has_marks{false};  ///< the feature flag delivery_marks
   int appends{0}, lazy{0}, checkpoints{0};
   std::unique_ptr<FakeCopy> copy;  ///< null: a journal
 
