@@ -48,6 +48,7 @@ constexpr FeatureFlag kFlags[] = {
     {"replicated_classic_queues", stable, "durable classic queues have a copy on several disc nodes"},
     {"replicated_queues", stable, "quorum queues have a copy on several disc nodes"},
     {"replicated_streams", stable, "streams keep what was read, with a copy on several disc nodes"},
+    {"requeue_to", stable, "policies may have the key requeue-to"},
     {"shared_bodies", stable, "a message body that many durable queues get is sent and stored once"},
     {"standby", stable, "another cluster may copy this one, or this one another"},
     {"stream_protocol", stable, "streams may hold the entries, publishing ids and offsets of the stream protocol"},

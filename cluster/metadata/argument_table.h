@@ -23,6 +23,7 @@ inline constexpr std::string_view kLeaderLocators[] = {"client-local", "balanced
 inline constexpr std::string_view kMasterLocators[] = {"client-local", "balanced", "random",
                                                        "least-leaders", "min-masters"};
 inline constexpr std::string_view kRetries[] = {"disabled", "all", "failed", "returned"};
+inline constexpr std::string_view kEnds[] = {"front", "back"};
 
 constexpr Values one_of(std::span<const std::string_view> words, std::string_view refusal = {}) {
   return {.kind = Kind::word, .words = words, .refusal = refusal};
@@ -51,6 +52,7 @@ inline constexpr Values kMode = one_of(kModes, "\"unsupported queue mode '{}'\""
 inline constexpr Values kLeader = one_of(kLeaderLocators, "invalid_queue_locator_arg");
 inline constexpr Values kMaster = one_of(kMasterLocators, "invalid_queue_locator_arg");
 inline constexpr Values kRetry = one_of(kRetries, "invalid_delayed_retry_type");
+inline constexpr Values kEnd = one_of(kEnds, "\"expected front or back, got '{}'\"");
 
 constexpr DecidesOn always(Decides who) { return {who, who, who}; }
 inline constexpr DecidesOn kNobody = always(Decides::nobody), kArgument = always(Decides::argument),
@@ -122,6 +124,9 @@ inline constexpr QueueArgument kRows[] = {
      {"delayed-retry-min", kNotStream, kCount, "delayed retry minimum", Operators::decide}},
     {"x-delayed-retry-max",             kNotStream,  kCount,    {},            kArgument,
      {"delayed-retry-max", kNotStream, kCount, "delayed retry maximum", Operators::decide}},
+    // The policy wins, so that an operator can change the order that a migration has chosen.
+    {"x-requeue-to",                    kNotStream,  kEnd,      {},            kPolicy,
+     {"requeue-to", kNotStream, kEnd, "end of a queue (front or back)", Operators::decide}},
     // A declare accepts a value of any type for x-consumer-timeout and x-quorum-target-group-size,
     // but only an integer has an effect.
     {"x-consumer-timeout",              kEvery,      kAny,      {},            kLower,

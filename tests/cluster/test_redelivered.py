@@ -42,6 +42,23 @@ def test_the_backlog_stays_unmarked_after_a(bed, row):
     eq(marked(bed, other), expected)
 
 
+@case(weight=6, oracle=False)
+def test_a_policy_sends_returned_messages_to_the_back_under_each_leader(bed):
+    bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
+    bed.ctl("n1", "set_policy", "back", "^q$", '{"requeue-to": "back"}')
+    first = until(lambda: leader(bed, "n1"), "a leader")
+    channel = bed.channel("n2" if first == "n1" else "n1", confirm=True)
+
+    def return_one_of_two():
+        for body in ("bad", "good"):
+            channel.basic_publish("", "q", body, PERSISTENT)
+        channel.basic_nack(channel.basic_get("q")[0].delivery_tag)
+        eq([channel.basic_get("q", auto_ack=True)[2] for _ in range(2)], [b"good", b"bad"])
+    return_one_of_two()
+    bed[first].kill()
+    return_one_of_two()
+
+
 @case(2, weight=6, oracle=False)
 def test_stopping_two_nodes_in_turn_marks_only_the_delivered_message(bed):
     bed.channel("n1").queue_declare("q", durable=True)

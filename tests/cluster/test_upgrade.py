@@ -67,8 +67,8 @@ def test_CLU_25_flags_of_one_release(bed):
         "migration", "min_confirm_discs", "mqtt",
         "named_bodies", "native_messages", "node_zones", "offset_origins",
         "paced_recovery", "paused_queues", "publisher_fences", "quotas",
-        "replicated_classic_queues", "replicated_queues", "replicated_streams", "shared_bodies",
-        "standby", "stream_protocol", "witness"])
+        "replicated_classic_queues", "replicated_queues", "replicated_streams", "requeue_to",
+        "shared_bodies", "standby", "stream_protocol", "witness"])
     for which in ("quorum_queue", "all"):
         bed.ctl("n2", "enable_feature_flag", which)
     shows(bed.ctl("n2", "enable_feature_flag", "no_such_flag", code=64).stderr, "no_such_flag", "rabbit@n2")

@@ -36,6 +36,8 @@ def problems(node, path="problems", **login):
                        [3, "policy", "operator_policy"]),
     "unmet_condition": (QUORUM | {"x-dead-letter-exchange": "x", "x-dead-letter-strategy": "at-least-once"},
                         {}, {}, "dead-letter-strategy", ["at-most-once", "default", "argument"]),
+    "requeue": ({"x-requeue-to": "back"}, {"requeue-to": "front"}, {}, "requeue-to",
+                ["front", "policy", "argument"]),
     "mirrors": ({}, {"ha-mode": "exactly", "ha-params": 2}, {}, "replicas", [3, "policy"]),
     "default": ({}, {}, {}, "message-ttl", [None, "default"]),
     "ignored": ({"x-queue-mode": "lazy"}, {}, {}, "x-queue-mode", [None, "ignored", "argument"]),

@@ -156,6 +156,7 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, S
       def.arguments.set("x-max-length", FieldValue(std::int64_t{50}));
     }
     add_features(def, Prng(seed ^ (0xFEA7 + uid)), !dead_letters);
+    if (setback == Setback::small_windows && seed % 2 == 0) def.arguments.set("x-requeue-to", FieldValue(std::string("back")));
     if (at_most_once && uid == 7) add_deaths(def, Prng(mix(seed, 0xDEAD)));
     if (def.type == metadata::QueueType::quorum && Prng(mix(seed, 0x4300 + uid)).chance(1, 3)) add_level_4_3(def);
     truths_[uid] = std::make_shared<QueueTruth>(world_, def, (dead_letters || at_most_once) && uid == 9,

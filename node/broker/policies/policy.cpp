@@ -166,6 +166,7 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
   out.dead_letter_exchange = merged.word(queue_argument("x-dead-letter-exchange"));
   out.dead_letter_routing_key = merged.word(queue_argument("x-dead-letter-routing-key"));
   out.retry = effective_retry(merged, queue.level);
+  out.requeues_to_back = merged.word(queue_argument("x-requeue-to")) == "back";
   out.deduplicates = merged.boolean(queue_argument("x-message-deduplication")).value_or(false);
   const FieldValue* single = queue.arguments.find(queue_argument("x-single-active-consumer").name);
   out.single_active = single != nullptr && single->as_bool().value_or(false);

@@ -199,7 +199,9 @@ Result<void> validate_policy(const metadata::PolicyDef& policy) {
 Result<void> check_policy_flags(const metadata::PolicyDef& policy,
                                 const metadata::Catalogue& catalogue) {
   constexpr std::pair<const char*, const char*> kFlagOfKey[] = {
-      {"min-confirm-discs", "min_confirm_discs"}, {"member-placement-tag", "node_zones"}};
+      {"min-confirm-discs", "min_confirm_discs"},
+      {"member-placement-tag", "node_zones"},
+      {"requeue-to", "requeue_to"}};
   for (const auto& [key, flag] : kFlagOfKey) {
     if (catalogue.has_flag(flag)) continue;
     const auto definition = parse_policy_definition(policy.definition, policy.is_operator);

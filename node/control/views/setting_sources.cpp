@@ -97,6 +97,7 @@ json::object message_settings(metadata::QueueType type, const broker::QueueSetti
     out["delivery-limit"] = setting_or_null(settings.delivery_limit);
   out["single-active-consumer"] = settings.single_active;
   out["message-deduplication"] = settings.deduplicates;
+  out["requeue-to"] = settings.requeues_to_back ? "back" : "front";
   out["delayed-retry-type"] = retry_type_name(settings.retry);
   out["delayed-retry-min"] = settings.retry ? json::value(settings.retry->min_ms) : json::value();
   out["delayed-retry-max"] = settings.retry ? json::value(settings.retry->max_ms) : json::value();

@@ -42,6 +42,7 @@ class Departures {
   LogIndex log_refusals() { return dead_letters_.log_refusals(); }
   /// Messages that come back together. A classic queue drops those beyond its limit at once.
   struct Returning {
+    bool to_back{false};  ///< they go behind the ready messages
     bool limited{false};
     Tally awaited;  ///< would be delivered already if the log were faster
     std::vector<Held> messages;

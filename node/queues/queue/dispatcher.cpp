@@ -343,6 +343,7 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
   if (it == holders_.end()) return;
   Holder& holder = it->second;
   Returning back = how == Settle::ack ? Returning{} : departures_.returning(consumers_);
+  back.to_back = state_.settings->requeues_to_back && how != Settle::unseen;
   Range acked;  // consecutive messages are removed together
   std::uint64_t acked_bytes = 0;
   bool acked_logged = false;
@@ -385,7 +386,12 @@ void Dispatcher::give_back(Returning& together, const Held& held, Settle how, st
   if (beyond_limit) return dead_letters_.bury(held, DeathReason::delivery_limit);
   state_.ready_bytes += held.body_bytes;
   state_.wants_pump = true;
-  until == 0 ? state_.ready.put_back(held.level, p) : state_.retries.add(p, until, held.level);
+  if (until != 0)
+    state_.retries.add(p, until, held.level);
+  else if (together.to_back)
+    state_.ready.put_behind(held.level, p, state_.ledger.next());
+  else
+    state_.ready.put_back(held.level, p);
   if (together.limited) together.messages.push_back(held);
 }
 

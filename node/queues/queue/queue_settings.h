@@ -60,6 +60,7 @@ struct QueueSettings {
   std::optional<std::int64_t> consumer_timeout_ms;
   bool dead_letter_at_least_once{false};  ///< only with a dead letter exchange
   bool marks_dead{false};  ///< the log says which messages are kept as dead letters
+  bool requeues_to_back{false};  ///< a message that a client returns goes behind the ready ones
   std::optional<RetryWait> retry;  ///< nothing = returned messages are ready at once
   bool deduplicates{false};   ///< takes no message with the key of another one that is in it
   std::int64_t remembers{0};  ///< keys of messages that have left it
@@ -89,6 +90,7 @@ inline QueueSettings inert_settings(QueueSettings settings) {
   settings.inert = true;
   settings.delivery_limit = std::nullopt;
   settings.retry = std::nullopt;
+  settings.requeues_to_back = false;
   settings.dead_letter_exchange = settings.dead_letter_routing_key = std::nullopt;
   settings.dead_letter_at_least_once = settings.marks_dead = false;
   return settings;

@@ -7,16 +7,19 @@ constexpr unsigned kHighTurnsPerRound = 2;
 
 }  // namespace
 
-/// Returned messages go first. A normal message has its turn only if it is older than the high one.
+/// Messages that were returned to the front go first. A normal message has its turn only if it is older than the high one.
 ReadyIndex::Head ReadyIndex::weighted_head() const {
   Head high = head_of(1), normal = head_of(0);
-  if (high.returned) return high;
-  if (normal.returned) return normal;
+  if (high.returned && !high.behind) return high;
+  if (normal.returned && !normal.behind) return normal;
   if (turn_ < kHighTurnsPerRound) {
     high.end = std::min(high.end, high.first + kHighTurnsPerRound - turn_);
     return high;
   }
-  Head older = high.first < normal.first ? high : normal;
+  const auto arrival = [this](const Head& head) {
+    return head.behind ? at_level(head.level).behind->entries().front().before : head.first;
+  };
+  Head older = arrival(high) < arrival(normal) ? high : normal;
   older.end = older.first + 1;
   return older;
 }
@@ -36,12 +39,30 @@ void ReadyIndex::put_back(unsigned level, Range r) {
   added(level, r.end - r.first);
 }
 
+void ReadyIndex::put_behind(unsigned level, Position p, Position next) {
+  auto& behind = make_level(level).behind;
+  if (!behind) behind = std::make_unique<RequeuedLine>();
+  behind->push(p, next);
+  added(level, 1);
+}
+
 ReadyIndex::Head ReadyIndex::head_of(unsigned level) const {
   const Level& l = at_level(level);
   if (l.ahead) {
     const Range r = l.ahead->order.front();
     return {level, r.first, r.end, true};
   }
+  if (!l.behind) return head_in_place(level);
+  const auto& [range, before] = l.behind->entries().front();
+  if (!l.fresh.empty() || !l.returned.empty()) {
+    const Head earlier = head_in_place(level);
+    if (earlier.first < before) return {level, earlier.first, std::min(earlier.end, before), earlier.returned};
+  }
+  return {level, range.first, range.end, true, true};
+}
+
+ReadyIndex::Head ReadyIndex::head_in_place(unsigned level) const {
+  const Level& l = at_level(level);
   if (l.returned.empty()) {
     const Range f = present(l.fresh.front());
     return {level, f.first, f.end, false};
@@ -78,6 +99,7 @@ ReadyIndex::Head ReadyIndex::nth(std::uint64_t n) const {
     for (std::uint64_t id = l.ahead->order.front_id(); id < l.ahead->order.end_id(); ++id)
       if (reached(l.ahead->order.at(id), true)) return out;
   std::uint64_t id = l.fresh.front_id();
+  std::size_t requeued = 0;
   for (Position at = 0;;) {
     const Range back = l.returned.next_from(at);
     Range fresh = id < l.fresh.end_id() ? l.fresh.at(id) : Range{};
@@ -91,7 +113,15 @@ ReadyIndex::Head ReadyIndex::nth(std::uint64_t n) const {
     }
     const bool returned = back.end != 0 && (fresh.end == 0 || back.first < fresh.first);
     if (!returned && back.end != 0) fresh.end = std::min(fresh.end, back.first);
-    const Range next = returned ? back : fresh;
+    Range next = returned ? back : fresh;
+    for (; l.behind && requeued < l.behind->entries().size(); ++requeued) {
+      const auto& [range, before] = l.behind->entries()[requeued];
+      if (next.end != 0 && next.first < before) {
+        next.end = std::min(next.end, before);
+        break;
+      }
+      if (reached(range, true)) return {level, out.first, out.end, true, true};
+    }
     if (reached(next, returned)) return out;
     at = next.end;
     if (id < l.fresh.end_id() && at >= l.fresh.at(id).end) ++id;
@@ -112,8 +142,12 @@ ReadyIndex::Skipped ReadyIndex::skip_fresh(unsigned level, std::uint64_t n) cons
 
 void ReadyIndex::consume(const Head& head, std::uint64_t n) {
   Level& l = at_level(head.level);
-  if (!head.returned) {
-    if (order_ == Order::weighted) turn_ = static_cast<std::uint8_t>((turn_ + n) % (kHighTurnsPerRound + 1));
+  if (order_ == Order::weighted && (!head.returned || head.behind))
+    turn_ = static_cast<std::uint8_t>((turn_ + n) % (kHighTurnsPerRound + 1));
+  if (head.behind) {
+    l.behind->erase({head.first, head.first + n});
+    if (l.behind->entries().empty()) l.behind.reset();
+  } else if (!head.returned) {
     Range& f = l.fresh.front();
     f.first += n;
     if (f.first == f.end) l.fresh.pop_front();
@@ -153,14 +187,15 @@ void ReadyIndex::skip_holes(unsigned level) {
 
 std::optional<ReadyIndex::Head> ReadyIndex::next_from(Position from) const {
   std::optional<Head> best;
-  const auto offer = [&](unsigned level, Range r, bool returned) {
+  const auto offer = [&](unsigned level, Range r, bool returned, bool behind = false) {
     if (r.end != 0 && (!best || r.first < best->first))
-      best = Head{level, r.first, r.end, returned};
+      best = Head{level, r.first, r.end, returned, behind};
   };
   for (unsigned level = 0; level < levels(); ++level) {
     if (level_empty(level)) continue;
     const Level& l = at_level(level);
     offer(level, l.returned.next_from(from), true);
+    if (l.behind) offer(level, l.behind->positions().next_from(from), true, true);
     if (l.ahead) offer(level, l.ahead->all.next_from(from), true);
     std::uint64_t lo = l.fresh.front_id(), hi = l.fresh.end_id();
     while (lo < hi) {  // the first range that ends above `from`
@@ -187,7 +222,7 @@ void ReadyIndex::take(const Head& at) {
     skip_holes(at.level);
     return removed(at.level, 1);
   }
-  if (l.ahead && l.ahead->order.front().first == p) return consume(at, 1);
+  if (at.behind || (l.ahead && l.ahead->order.front().first == p)) return consume(at, 1);
   if (l.ahead && l.ahead->all.contains(p)) {
     ChunkRing<Range, 3> kept;
     for (auto& order = l.ahead->order; !order.empty(); order.pop_front()) {
@@ -223,6 +258,7 @@ void ReadyIndex::clear() {
     l.fresh.clear();
     l.returned.clear();
     l.ahead.reset();
+    l.behind.reset();
     l.count = 0;
   }
   mask_.fill(0);
@@ -235,7 +271,7 @@ std::size_t ReadyIndex::memory_bytes() const {
                       (holes_ ? sizeof *holes_ + holes_->range_count() * 64 : 0);
   for (const Level& l : levels_)
     bytes +=
-        l.fresh.memory_bytes() + l.returned.range_count() * 64 +
+        l.fresh.memory_bytes() + l.returned.range_count() * 64 + (l.behind ? l.behind->memory_bytes() : 0) +
         (l.ahead ? sizeof(Ahead) + l.ahead->order.memory_bytes() + l.ahead->all.range_count() * 64
                  : 0);
   return bytes;
@@ -267,7 +303,7 @@ void ReadyIndex::check_invariants() const {
       WARREN_ASSERT(in_order == l.ahead->all.count() && in_order != 0);
       n += in_order;
     }
-    n += l.returned.count();
+    n += l.returned.count() + (l.behind ? l.behind->positions().count() : 0);
     WARREN_ASSERT(n == l.count);
     WARREN_ASSERT((n != 0) == ((mask_[level / 64] >> (level % 64)) & 1));
     total += n;

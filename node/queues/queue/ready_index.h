@@ -2,6 +2,7 @@
 // Which messages wait, and in which order they go. Owned by a queue's Dispatcher.
 
 #include "node/queues/queue/chunk_ring.h"
+#include "node/queues/queue/delivery/requeued_line.h"
 #include "node/queues/queue/interval_set.h"
 
 #include <array>
@@ -30,6 +31,7 @@ class ReadyIndex {
     Position first{0};
     Position end{0};
     bool returned{false};
+    bool behind{false};  ///< returned with put_behind()
   };
 
   enum class Order : std::uint8_t { plain, weighted, strict };
@@ -56,6 +58,8 @@ class ReadyIndex {
   void put_back(unsigned level, Position p);
   /// The same for a stretch. Requires: none of it is in.
   void put_back(unsigned level, Range r);
+  /// Gives a position back behind all others of its level. `next` is the position of the next new message.
+  void put_behind(unsigned level, Position p, Position next);
   /// Adds a stretch in its place that another leader or process may have delivered.
   void recover(unsigned level, Range r) {
     make_level(level).returned.insert(r.first, r.end);
@@ -92,6 +96,7 @@ class ReadyIndex {
       const Level& l = at_level(level);
       if (l.ahead) l.ahead->all.each([&](const Range& r) { f(level, r, true); });
       l.returned.each([&](const Range& r) { f(level, r, true); });
+      if (l.behind) l.behind->positions().each([&](const Range& r) { f(level, r, true); });
       for (std::uint64_t id = l.fresh.front_id(); id < l.fresh.end_id(); ++id)
         each_present(l.fresh.at(id), [&](const Range& r) { f(level, r, false); });
     }
@@ -114,6 +119,8 @@ class ReadyIndex {
     for (Range piece = present(r); piece.end != 0; piece = present({piece.end, r.end})) f(piece);
   }
   Head weighted_head() const;
+  /// The first of the fresh positions and of those that were returned to their place. Requires: there is one.
+  Head head_in_place(unsigned level) const;
   void skip_holes(unsigned level);
   void removed(unsigned level, std::uint64_t n);
 
@@ -125,6 +132,7 @@ class ReadyIndex {
     ChunkRing<Range, 3> fresh;
     IntervalSet returned;          ///< in their place
     std::unique_ptr<Ahead> ahead;  ///< returned with returns_first; null: none
+    std::unique_ptr<RequeuedLine> behind;  ///< null: none
     std::uint64_t count{0};
   };
 
@@ -173,6 +181,7 @@ void ReadyIndex::each_in(Position first, Position end, F&& f) const {
   for (const Level& l : levels_) {
     if (l.count == 0) continue;
     l.returned.each(first, end, f);
+    if (l.behind) l.behind->positions().each(first, end, f);
     if (l.ahead) l.ahead->all.each(first, end, f);
     std::uint64_t lo = l.fresh.front_id(), hi = l.fresh.end_id();
     while (lo < hi) {  // the first range that ends above `first`

@@ -62,6 +62,7 @@ constexpr FeatureFlag kFlags[] = {
 #if !WARREN_TEST_EARLIER
     {"replicated_streams", stable, ""},
 #endif
+    {"requeue_to", stable, ""},
     {"shared_bodies", stable, ""},
     {"standby", stable, ""},
     {"stream_queue", required, ""},
