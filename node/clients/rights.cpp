@@ -8,6 +8,7 @@
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
 #include "node/broker/routing/holding.h"
+#include "node/clients/stranded_queue.h"
 #include "node/clients/topic_rights.h"
 
 namespace warren::broker {
@@ -141,7 +142,8 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
   auto configure = broker.access().require(asker.who, def.vhost, Permission::configure,
                                            ResourceKind::queue, def.name);
   if (!configure) return configure.error();
-  if (auto existing = broker.endpoint(def.vhost, def.name)) {
+  if (auto existing = broker.endpoint(def.vhost, def.name);
+      existing && find_stranded_queue(broker, def) == nullptr) {
     if (auto usable = at_hand(broker, asker, *existing, true); !usable) return usable.error();
     if (auto same = check_equivalence(existing->def(), def, broker.catalogue().cluster()); !same)
       return same.error();

@@ -8,6 +8,7 @@
 #include "node/broker/definitions/admission.h"
 #include "node/broker/owners/local_owners.h"
 #include "node/clients/client_session.h"
+#include "node/clients/stranded_queue.h"
 
 namespace warren::broker {
 
@@ -105,6 +106,7 @@ bool Topology::wait_for_end(const QueueDeclaration& queue, const Done<bool>& don
   Broker& broker = caller_.broker();
   const auto* def = broker.catalogue().find_queue(queue.def.vhost, queue.def.name);
   if (def == nullptr || !queue.waits_for_end) return false;
+  if (find_stranded_queue(broker, queue.def) != nullptr) return false;
   const auto state = broker.queue_deleter().state(def->uid);
   // If a queue's node hangs, it takes a minute to learn whether the queue will be deleted. No
   // client waits that long, so the number of waits is limited.
@@ -148,7 +150,13 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
     if (auto ok = caller_.broker().options().access.restrictions.permit("transient_nonexcl_queues");
         !ok)
       return done(make_error(Errc::internal, ok.error().text));
-  apply(metadata::DeclareQueue{std::move(def)}, as_made(done));
+  if (find_stranded_queue(caller_.broker(), def) == nullptr)
+    return apply(metadata::DeclareQueue{std::move(def)}, as_made(done));
+  delete_stranded_queue(caller_.broker(), def,
+                        [=, this, alive = caller_.alive()](const Result<void>& deleted) {
+                          if (alive.expired()) return;
+                          deleted ? declare_queue(queue, done, attempt) : done(deleted.error());
+                        });
 }
 
 void Topology::delete_queue(const std::string& name, DeleteIf condition,
