@@ -130,6 +130,13 @@ std::vector<TopicPermissionDef> Catalogue::topic_permissions() const {
   return out;
 }
 
+const ParameterDef* Catalogue::find_global_parameter(const std::string& name) const {
+  const auto group = parameters_.find({});
+  if (group == parameters_.end()) return nullptr;
+  const auto found = group->second.find(name);
+  return found == group->second.end() ? nullptr : &found->second;
+}
+
 std::vector<ParameterDef> Catalogue::parameters() const {
   std::vector<ParameterDef> out;
   for (const auto& [key, group] : parameters_)

@@ -218,6 +218,7 @@ class Catalogue {
   std::vector<PermissionDef> permissions() const;
   std::vector<TopicPermissionDef> topic_permissions() const;
   std::vector<ParameterDef> parameters() const;        ///< also the global ones
+  const ParameterDef* find_global_parameter(const std::string& name) const;
   const ClusterDef& cluster() const { return cluster_; }
   const std::map<std::uint64_t, MemberDef>& members() const { return members_; }
   const MemberDef* find_member(std::uint64_t id) const;

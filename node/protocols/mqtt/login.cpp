@@ -1,8 +1,6 @@
 #include "node/protocols/mqtt/login.h"
 
-#include <algorithm>
 #include <optional>
-#include <vector>
 
 #include "cluster/metadata/catalogue.h"
 #include "node/broker/definitions/json_values.h"
@@ -11,11 +9,10 @@ namespace warren::broker {
 namespace {
 
 /// Looks a key up in a global parameter that maps texts to virtual hosts.
-std::optional<std::string> mapped_vhost(const std::vector<metadata::ParameterDef>& all,
+std::optional<std::string> mapped_vhost(const metadata::Catalogue& catalogue,
                                         const std::string& parameter, const std::string& key) {
-  const auto found = std::ranges::find_if(
-      all, [&](const auto& def) { return def.vhost.empty() && def.name == parameter; });
-  if (found == all.end()) return std::nullopt;
+  const metadata::ParameterDef* found = catalogue.find_global_parameter(parameter);
+  if (found == nullptr) return std::nullopt;
   const auto value = parse_json(found->value);
   const auto* vhost = value && value->is_object() ? value->get_object().if_contains(key) : nullptr;
   if (vhost == nullptr || !vhost->is_string()) return std::nullopt;
@@ -45,13 +42,12 @@ Result<MqttLogin> mqtt_login_of(const mqtt::Connect& connect, const PeerInfo& pe
     return make_error(Errc::unauthenticated,
                       "no user name was given, and mqtt.allow_anonymous is false");
   }
-  const auto parameters = vhost ? std::vector<metadata::ParameterDef>() : catalogue.parameters();
   if (!vhost && !peer.cert_login.empty())
-    vhost = mapped_vhost(parameters, "mqtt_default_vhosts", peer.cert_login);
+    vhost = mapped_vhost(catalogue, "mqtt_default_vhosts", peer.cert_login);
   if (!vhost && !peer.cert_subject.empty())
-    vhost = mapped_vhost(parameters, "mqtt_default_vhosts", peer.cert_subject);
+    vhost = mapped_vhost(catalogue, "mqtt_default_vhosts", peer.cert_subject);
   if (!vhost)
-    vhost = mapped_vhost(parameters, "mqtt_port_to_vhost_mapping", std::to_string(peer.port));
+    vhost = mapped_vhost(catalogue, "mqtt_port_to_vhost_mapping", std::to_string(peer.port));
   login.vhost = vhost.value_or(options.vhost);
   return login;
 }
