@@ -64,7 +64,7 @@ const Command kCheckTable[] = {
     {.name = "remove_classic_queue_mirroring_from_policies",
      .group = Group::policies,
      .summary = "Removes the keys that begin with ha- from all policies and operator policies",
-     .flags = kApp | kCheck,
+     .flags = kApp | kAllVhosts | kCheck,
      .banner = "Will remove keys that enable classic queue mirroring from all regular and "
                "operator policies"},
     {.name = "message_size_stats",
@@ -85,7 +85,7 @@ const Command kCheckTable[] = {
      .group = Group::replication,
      .summary = "Has every node write checkpoints of its queues, and lists the matching ones",
      .options = "vhost-pattern=str queue-pattern=str errors-only!",
-     .flags = kApp | kRows | kFixed | kCheck,
+     .flags = kApp | kAllVhosts | kRows | kFixed | kCheck,
      .banner = "Forcing checkpoint for all matching quorum queues...",
      .columns = "vhost name result",
      .default_columns = "vhost name result"},

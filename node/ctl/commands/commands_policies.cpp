@@ -302,14 +302,14 @@ const Command kTable[] = {
                 "('-': to the output)",
      .arguments = "file?",
      .options = "format=str",
-     .flags = kApp,
+     .flags = kApp | kAllVhosts,
      .run = run_export_definitions},
     {.name = "import_definitions",
      .group = Group::definitions,
      .summary = "Reads what export_definitions wrote, from a file or the input",
      .arguments = "file?",
      .options = "format=str skip-if-unchanged!",
-     .flags = kApp,
+     .flags = kApp | kAllVhosts,
      .run = run_import_definitions},
 };
 

@@ -59,6 +59,7 @@ struct Globals {
   bool timeout_infinite{false};
   bool longnames{false};
   std::string vhost{"/"};
+  bool has_vhost{false};  ///< -p was given
   std::string formatter;
   bool no_headers{false};
   bool dry_run{false};

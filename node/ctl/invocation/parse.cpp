@@ -155,6 +155,7 @@ bool set_global(const GlobalOption& global, const RawOption& option, Globals& to
   if (name == "silent") to.silent = true;
   if (name == "longnames") to.longnames = true;
   if (name == "vhost") to.vhost = value;
+  if (name == "vhost") to.has_vhost = true;
   if (name == "no-table-headers") to.no_headers = true;
   if (name == "dry-run") to.dry_run = true;
   if (name == "erlang-cookie") to.cookie = value;

@@ -30,6 +30,30 @@ int check_json_arguments(Context& context, const Invocation& invocation) {
   return kExitOk;
 }
 
+/// RabbitMQ's tools accept -p with every command, and scripts rely on that. It is therefore refused
+/// only where it would seem to protect the other virtual hosts.
+int check_vhost_option(Context& context, const Invocation& invocation) {
+  const Command& command = *invocation.command;
+  if (!invocation.globals.has_vhost) return kExitOk;
+  std::string form(command.name);
+  if (invocation.flag("global") || invocation.flag("across_all_vhosts")) {
+    form += invocation.flag("global") ? " --global" : " --across-all-vhosts";
+  } else if (command.has(kVhost) &&
+             (command.name != "export_kept_messages" || invocation.args.contains("queue"))) {
+    return kExitOk;
+  }
+  if (!command.has(kAllVhosts)) {
+    context.world.err << fmt::format(
+        "Warning: '{}' is not limited to a virtual host, so --vhost has no effect\n", form);
+    return kExitOk;
+  }
+  const bool has_pattern = command.options.find("vhost-pattern") != std::string_view::npos;
+  return usage_error(context, invocation,
+                     fmt::format("Error (argument validation): '{}' acts on all virtual hosts, and "
+                                 "has no option --vhost{}.",
+                                 form, has_pattern ? "; use --vhost-pattern" : ""));
+}
+
 int unknown_command(Surroundings& world, unsigned scope, const std::string& name) {
   std::vector<std::string> known;
   for (const Command* command : all_commands()) {
@@ -81,6 +105,7 @@ int run(Surroundings& world, unsigned scope, const std::vector<std::string>& arg
     world.err << overview_text(context, scope);
     return kExitUsage;
   }
+  if (const int bad = check_vhost_option(context, invocation); bad != kExitOk) return bad;
   if (const int bad = check_json_arguments(context, invocation); bad != kExitOk) return bad;
   if (invocation.globals.dry_run) {
     if (!invocation.globals.quiet && !invocation.globals.silent)

@@ -55,6 +55,24 @@ TEST_F(CommandTest, ClusterCommandsOfTheNotes) {
   EXPECT_EQ(run({"stop_app", "--legacy-output"}).out, "Stopping node rabbit@localhost ...\n");
 }
 
+TEST_F(CommandTest, AVhostOptionIsNeverIgnoredSilently) {
+  const std::vector<std::vector<std::string>> refused{
+      {"import_definitions", "file"}, {"force_recover"}, {"rebalance", "all"},
+      {"delete_user", "u"},           {"standby", "promote"}, {"migrate", "discard"}};
+  for (std::vector<std::string> words : refused) {
+    words.insert(words.end(), {"-p", "staging"});
+    const Printed printed = run(words);
+    EXPECT_EQ(printed.exit, 64) << words.front();
+    expect_has(printed.err, "has no option --vhost");
+  }
+  node_.on("set_user_tags");
+  node_.on("clear_permissions");
+  const Printed printed = run({"set_user_tags", "-p", "staging", "u"});
+  EXPECT_EQ(printed.exit, 0);
+  expect_has(printed.err, "--vhost has no effect");
+  EXPECT_EQ(run({"clear_permissions", "-p", "staging", "u"}).err, "");
+}
+
 struct ErrorCase {
   std::vector<std::string> args;
   Errc code;
