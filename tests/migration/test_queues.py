@@ -81,6 +81,11 @@ def test_back_returns_each_message_to_its_own_queue_with_its_routing_key(bed):
             assert got["body"] == wanted["body"], kind
             unkept = {"exchange": None, "redelivered": None, "body": None}
             eq(got | unkept, wanted | unkept, kind)
+        with (channel := bed.old.channel()).connection:
+            channel.confirm_delivery()
+            channel.basic_publish(got["exchange"], "key", b"retry", mandatory=True)
+        eq([message["body"] for message in take_all(bed.old, kind)], [b"retry"], kind)
+        bed.old.api("DELETE", "exchanges/%2F/" + got["exchange"])
     assert "warren.migration" not in str(bed.old.api("GET", "definitions"))
 
 

@@ -98,6 +98,23 @@ def test_a_shovel_runs_on_one_broker_through_finish_and_back(bed):
     eq((shovels(), numbers_in(bed.old, "to")), ([["s"], []], [0, 1, 2, 0, 1]))
 
 
+def test_a_virtual_host_moves_and_returns_without_the_others(bed):
+    def shovels():
+        return [[row["vhost"] for row in side.api("GET", "parameters/shovel")] for side in (bed.old, bed.new)]
+    for vhost in ("a", "b"):
+        bed.old.api("PUT", f"vhosts/{vhost}", {})
+        declare(bed.old, "q", 3, vhost)
+        uris = dict.fromkeys(("src-uri", "dest-uri"), f"amqp:///{vhost}")
+        bed.old.api("PUT", f"parameters/shovel/{vhost}/s", {"value": SHOVEL | uris})
+    for vhost, expected in (("a", [["b"], ["a"]]), ("b", [[], ["a", "b"]])):
+        has(bed.migrate("start", "-p", vhost), f"Virtual hosts: {vhost}\n")
+        bed.await_moved(3)
+        eq((bed.answer("finish", "-p", vhost)["moved"], shovels()), (3, expected))
+    bed.old.api("PUT", "operator-policies/a/small", {"pattern": "^q$", "definition": {"max-length": 3}})
+    has(bed.migrate("plan", "--back", "-p", "a"), "has max-length 3 only on the old broker")
+    eq((bed.answer("back", "-p", "a", login=True)["returned"], shovels()), (3, [["a"], ["b"]]))
+
+
 def test_a_busy_federated_exchange_changes_over_without_a_gap(bed):
     upstream = bed.warren("upstream", config=f"default_user = {USER}\ndefault_pass = {PASSWORD}\n")
     upstream.api("PUT", "users/link", {"password": "link", "tags": ""})

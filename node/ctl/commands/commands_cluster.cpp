@@ -123,7 +123,7 @@ const Command kTable[] = {
                 "start <address>, status, finish, back",
      .arguments = "step addresses*",
      .options = "username=str,u password-file=str cacertfile=str certfile=str keyfile=str ports=str "
-                "retained-topics=str stream-names=str force!",
+                "retained-topics=str stream-names=str vhost=str,p back! force!",
      .flags = kApp,
      .run = run_migrate},
     {.name = "standby",

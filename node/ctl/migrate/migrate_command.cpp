@@ -40,11 +40,16 @@ constexpr MigrateStep kMigrateSteps[] = {
 std::string migrate_usage_problem(const MigrateStep& step, const Invocation& invocation) {
   const bool has_address = !invocation.text("addresses").empty();
   if (has_address && !step.takes_source) return "too many arguments.";
-  for (const OptionSpec& option : options_of(*invocation.command))
-    if (invocation.args.contains(option.key()) &&
-        !(option.name == "force" ? step.takes_force : has_address))
+  for (const OptionSpec& option : options_of(*invocation.command)) {
+    const bool is_taken = option.name == "force"   ? step.takes_force
+                          : option.name == "back"  ? step.name == "plan"
+                          : option.name == "vhost" ? step.name != "discard"
+                                                   : has_address;
+    const bool needs_address = step.takes_source && option.name != "force" && option.name != "back";
+    if (invocation.args.contains(option.key()) && !is_taken)
       return fmt::format("'migrate {}' has no option --{}{}.", step.name, option.name,
-                         step.takes_source && option.name != "force" ? " without an address" : "");
+                         needs_address ? " without an address" : "");
+  }
   return {};
 }
 
@@ -207,16 +212,29 @@ int run_migrate(Context& context, const Invocation& invocation) {
       return print_error(context, invocation, added.error());
   if (const auto added = add_stream_names(invocation, args); !added)
     return print_error(context, invocation, added.error());
-  args["name"] = name;
+  // A leader of version 0.4.0 would ignore these two options, but it refuses an unknown step.
+  args["name"] = name + (invocation.flag("back") ? "_back" : "") +
+                 (invocation.args.contains("vhost") ? "_vhost" : "");
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   const Outcome outcome = ask_method(
       context, invocation, name == "status" ? "migrate_status" : "migrate", std::move(args));
   if (outcome.exit != kExitOk) return outcome.exit;
+  if (const json::array& vhosts = items_at(outcome.result, "vhosts");
+      name == "status" && invocation.args.contains("vhost") &&
+      (vhosts.size() != 1 || vhosts.front() != invocation.args.at("vhost")))
+    context.world.err
+        << "Warning: the status is that of the whole migration, so --vhost has no effect\n";
+  if (name == "back" && invocation.globals.formatter.empty() &&
+      find_at(outcome.result, "source") != nullptr)
+    show_return_plan(context.world.out, outcome.result);
   if (name == "finish" || name == "back")
     return follow_migration(context, invocation, name == "finish");
   if (print_formatted(context, invocation, outcome.result)) return kExitOk;
   if (name == "status") show_migration_status(context.world.out, outcome.result);
-  if (step->takes_source) show_migration_plan(context.world.out, outcome.result);
+  if (invocation.flag("back"))
+    show_return_plan(context.world.out, outcome.result);
+  else if (step->takes_source)
+    show_migration_plan(context.world.out, outcome.result);
   if (!step->advice.empty()) context.world.out << step->advice << "\n";
   return kExitOk;
 }

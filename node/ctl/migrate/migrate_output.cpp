@@ -35,6 +35,13 @@ void show_migration_rows(std::ostream& out, const json::array& rows, std::string
   if (total > rows.size()) out << fmt::format("and {} more\n", total - rows.size());
 }
 
+void show_migrated_vhosts(std::ostream& out, const json::value& answer) {
+  std::string names;
+  for (const json::value& vhost : items_at(answer, "vhosts"))
+    names += (names.empty() ? "" : ", ") + one_line(plain_text(vhost));
+  if (!names.empty()) out << "Virtual hosts: " << names << "\n";
+}
+
 }  // namespace
 
 bool has_migration_ended(const json::value& status) {
@@ -62,9 +69,22 @@ void show_migration_plan(std::ostream& out, const json::value& plan) {
   out << fmt::format("\nMessages: {}\nRoom: about {} for each copy; {} are free\n",
                      amount_at(plan, "messages"), size_text(amount_at(plan, "needed_bytes")),
                      size_text(amount_at(plan, "free_bytes")));
+  show_migrated_vhosts(out, plan);
   show_migration_rows(out, items_at(plan, "queues"), "vhost name type messages bytes consumers");
   show_sentences(out, "Problems that stop 'start' unless --force is given",
                  items_at(plan, "blockers"));
+  show_sentences(out, "Conflicts, which are not copied", items_at(plan, "conflicts"));
+  show_sentences(out, "Data that cannot move", items_at(plan, "left_behind"));
+  show_sentences(out, "Differences", items_at(plan, "differences"));
+  out << "\n";
+}
+
+void show_return_plan(std::ostream& out, const json::value& plan) {
+  out << fmt::format("Return to {}, RabbitMQ {}\nMessages in this cluster: {}\n",
+                     text_at(plan, "source"), text_at(plan, "version"),
+                     amount_at(plan, "messages"));
+  show_migrated_vhosts(out, plan);
+  show_migration_rows(out, items_at(plan, "queues"), "vhost name messages");
   show_sentences(out, "Data that cannot move", items_at(plan, "left_behind"));
   show_sentences(out, "Differences", items_at(plan, "differences"));
   out << "\n";
@@ -78,6 +98,7 @@ void show_migration_status(std::ostream& out, const json::value& status) {
   out << fmt::format("Migration from {}: {}\nBegan: {}\n{}\n", text_at(status, "source"),
                      text_at(status, "phase"), utc_text(amount_at(status, "began_ms")),
                      migration_totals(status));
+  show_migrated_vhosts(out, status);
   if (const json::value* checked = find_at(status, "checked");
       checked != nullptr && (*checked == false || !text_at(status, "error").empty()))
     out << "Not all queues have been counted yet.\n";

@@ -12,6 +12,9 @@
 namespace warren::migration {
 
 enum class Side : std::uint8_t { old, here };
+constexpr const char* place_of(Side side) {
+  return side == Side::old ? "on the old broker" : "in this cluster";
+}
 
 /// It must not be destroyed from within one of its events, so its owner polls has_ended(). The
 /// output is sent after each event and each tick; any other use of the client needs a flush().

@@ -48,7 +48,7 @@ void each_row(const json::value& list, Visit visit) {
     for (const json::value& row : list.get_array()) visit(object_of(row));
 }
 
-OldQueue queue_in(const json::object& row) {
+OldQueue queue_in(const json::object& row, ExportedPolicies& policies) {
   OldQueue queue;
   queue.type = text_in(row, "type");
   queue.node = text_in(row, "node");
@@ -59,6 +59,9 @@ OldQueue queue_in(const json::object& row) {
                      !flag_in(row, "exclusive");
   queue.arguments = object_in(row, "arguments");
   queue.policy = object_in(row, "effective_policy_definition");
+  queue.limits = queue.reported_limits = policies.limits(row);
+  if (row.contains("effective_policy_definition"))
+    queue.reported_limits = policies.limits(row, queue.policy);
   queue.messages = number_in(row, "messages");
   queue.bytes = number_in(row, "message_bytes");
   queue.dead_letters = number_in(row, "messages_dlx");
@@ -108,16 +111,18 @@ void read_clients(Estate& estate, const json::value& connections, const json::va
 }
 
 Result<EstateRef> estate_of(const std::vector<std::string>& texts, const std::string& user,
-                            Millis asked_at) {
+                            const Scope& scope, Millis asked_at) {
   std::vector<json::value> pages;
   for (const std::string& text : texts) {
     auto page = broker::parse_json(text);
     if (!page || !(pages.size() <= kDefinitions ? page->is_object() : page->is_array()))
       return make_error(Errc::invalid_argument, "the address is not that of RabbitMQ's HTTP API");
+    scope.filter(*page);
     pages.push_back(std::move(*page));
   }
   const auto estate = std::make_shared<Estate>();
   estate->asked_at = asked_at;
+  estate->scope = scope;
   estate->overview = std::move(pages[kOverview].get_object());
   estate->definitions = std::move(pages[kDefinitions].get_object());
   estate->version = text_in(estate->overview, "rabbitmq_version");
@@ -129,8 +134,10 @@ Result<EstateRef> estate_of(const std::vector<std::string>& texts, const std::st
     for (std::string& plugin : texts_in(row, "enabled_plugins"))
       estate->plugins.insert(std::move(plugin));
   });
-  each_row(pages[kQueues],
-           [&](const json::object& row) { estate->queues[name_in(row)] = queue_in(row); });
+  ExportedPolicies policies(ExportedPolicies::Broker::rabbitmq, estate->definitions);
+  each_row(pages[kQueues], [&](const json::object& row) {
+    estate->queues[name_in(row)] = queue_in(row, policies);
+  });
   each_row(pages[kExchanges], [&](const json::object& row) {
     if (text_in(row, "type") == "x-delayed-message")
       estate->delayed[name_in(row)] = number_in(row, "messages_delayed");
@@ -148,6 +155,7 @@ struct Survey : std::enable_shared_from_this<Survey> {
   Env* env{nullptr};
   OldBroker* old{nullptr};
   std::string user;
+  Scope scope;
   Millis asked_at{0};
   std::function<void(Result<EstateRef>)> done;
   std::vector<std::string> texts;
@@ -156,8 +164,8 @@ struct Survey : std::enable_shared_from_this<Survey> {
     if (texts.size() == kPagePaths.size())
       return compute(
           *env,
-          [pages = std::move(texts), login = user, at = asked_at] {
-            return estate_of(pages, login, at);
+          [pages = std::move(texts), login = user, vhosts = scope, at = asked_at] {
+            return estate_of(pages, login, vhosts, at);
           },
           std::move(done));
     old->send({HttpMethod::get, kPagePaths[texts.size()]},
@@ -205,12 +213,13 @@ bool Estate::is_unreachable(const ObjectName& queue) const {
          std::ranges::count(stopped_nodes, found->second.node) != 0;
 }
 
-void survey(Env& env, OldBroker& old, std::string user,
+void survey(Env& env, OldBroker& old, const Record& record,
             std::function<void(Result<EstateRef>)> done) {
   const auto run = std::make_shared<Survey>();
   run->env = &env;
   run->old = &old;
-  run->user = std::move(user);
+  run->user = record.source.user;
+  run->scope = record.scope;
   run->asked_at = env.steady_ms();
   run->done = std::move(done);
   run->go_on();

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "node/migration/core/old_broker.h"
+#include "node/migration/core/queue_limits.h"
 
 namespace warren::migration {
 
@@ -39,6 +40,9 @@ struct OldQueue {
   /// It gets the dead letters of a queue with consumers, and its own lead back to such a queue.
   bool holds_retries{false};
   json::object arguments, policy;
+  /// The first follow from the definitions, which are current. The second follow from `policy`,
+  /// which is late, but shows the broker's own choice among the policies.
+  QueueLimits limits, reported_limits;
   std::uint64_t messages{0}, bytes{0};
   std::uint64_t dead_letters{0};       ///< that it keeps because their target has not taken them
   std::uint64_t gets{0};               ///< calls of basic.get so far
@@ -55,6 +59,7 @@ struct Estate {
   bool is_unreachable(const ObjectName& queue) const;
 
   Millis asked_at{0};  ///< the steady time of the first request
+  Scope scope;         ///< the lists have nothing of other virtual hosts
   std::string version, cluster_id, cluster_name;
   json::object overview, definitions;
   std::set<std::string> plugins;
@@ -68,9 +73,9 @@ struct Estate {
 };
 using EstateRef = std::shared_ptr<const Estate>;
 
-/// Reads the estate through `old`, which logs in as `user`. It changes nothing. `done` may be
-/// called after `old` is gone.
-void survey(Env& env, OldBroker& old, std::string user,
+/// Reads the estate through `old`, with the login and the scope of `record`. It changes nothing.
+/// `done` may be called after `old` is gone.
+void survey(Env& env, OldBroker& old, const Record& record,
             std::function<void(Result<EstateRef>)> done);
 
 }  // namespace warren::migration

@@ -24,6 +24,7 @@ struct Context {
   ReplyAddresses* replies{nullptr};  ///< set while the part that relays replies exists
   /// Takes the routing keys of moving messages that may be MQTT topics. It may be empty.
   std::function<void(const std::string& vhost, std::string_view key)> on_topic{};
+  Millis commanded_at{0};  ///< the steady time at which this leader took the record
 };
 
 /// A list of sentences that keeps the first ones, and counts the others.

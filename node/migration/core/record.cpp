@@ -35,6 +35,7 @@ Record stored_record(const metadata::Catalogue& catalogue) {
   record.cluster_name = text_in(note, "cluster_name");
   record.first_uid = number_in(note, "first_uid");
   record.options = object_in(note, "options");
+  for (std::string& vhost : texts_in(note, "vhosts")) record.scope.vhosts.insert(std::move(vhost));
   record.source = {{},
                    text_in(note, "user"),
                    text_in(note, "password"),
@@ -63,6 +64,7 @@ metadata::Command put_record(const Record& record) {
                                 {"cluster_name", record.cluster_name},
                                 {"first_uid", record.first_uid},
                                 {"options", record.options},
+                                {"vhosts", record.scope.names()},
                                 {"addresses", std::move(addresses)},
                                 {"user", source.user},
                                 {"password", source.password},
@@ -73,10 +75,8 @@ metadata::Command put_record(const Record& record) {
 }
 
 json::object stored_note(const metadata::Catalogue& catalogue, std::string_view name) {
-  const std::string wanted = parameter_name(name);
-  for (const metadata::ParameterDef& parameter : catalogue.parameters())
-    if (parameter.vhost.empty() && parameter.name == wanted)
-      if (const auto value = broker::parse_json(parameter.value)) return object_of(*value);
+  if (const auto* parameter = catalogue.find_global_parameter(parameter_name(name)))
+    if (const auto value = broker::parse_json(parameter->value)) return object_of(*value);
   return {};
 }
 
@@ -84,10 +84,12 @@ metadata::Command put_note(std::string_view name, const json::object& note) {
   return metadata::PutParameter{{"", "", parameter_name(name), json::serialize(note)}};
 }
 
-std::vector<metadata::Command> delete_notes(const metadata::Catalogue& catalogue) {
+std::vector<metadata::Command> delete_notes(const metadata::Catalogue& catalogue,
+                                            std::string_view prefix) {
+  const std::string wanted = parameter_name(prefix);
   std::vector<metadata::Command> commands;
   for (const metadata::ParameterDef& parameter : catalogue.parameters())
-    if (parameter.vhost.empty() && broker::is_migration_record(parameter.name))
+    if (parameter.vhost.empty() && parameter.name.starts_with(wanted))
       commands.emplace_back(metadata::DeleteParameter{"", "", parameter.name});
   return commands;
 }

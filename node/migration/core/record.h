@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "node/migration/core/env.h"
+#include "node/migration/core/scope.h"
 
 namespace warren::migration {
 
@@ -45,6 +46,7 @@ struct Record {
   std::string cluster_id, cluster_name;  ///< of the old broker
   metadata::QueueUid first_uid{0};       ///< queues below it existed before the migration
   json::object options;                  ///< those of the command that the parts read
+  Scope scope;
 
   bool is_active() const {
     return phase != Phase::none && phase != Phase::finished && phase != Phase::returned;
@@ -54,11 +56,11 @@ struct Record {
 Record stored_record(const metadata::Catalogue& catalogue);
 metadata::Command put_record(const Record& record);
 
-/// A note is a small JSON object beside the record. It is empty if it was never stored. Reading one
-/// walks over all parameters, so its owner keeps a copy.
+/// A note is a small JSON object beside the record. It is empty if it was never stored.
 json::object stored_note(const metadata::Catalogue& catalogue, std::string_view name);
 metadata::Command put_note(std::string_view name, const json::object& note);
-/// Deletes the record and all notes.
-std::vector<metadata::Command> delete_notes(const metadata::Catalogue& catalogue);
+/// Deletes the notes whose names begin with `prefix`, or the record and all notes.
+std::vector<metadata::Command> delete_notes(const metadata::Catalogue& catalogue,
+                                            std::string_view prefix = {});
 
 }  // namespace warren::migration

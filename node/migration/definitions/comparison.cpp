@@ -11,10 +11,13 @@
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/imported_level.h"
 #include "node/broker/definitions/json_values.h"
+#include "node/broker/routing/stable_hash.h"
 
 namespace warren::migration {
 
 namespace {
+
+constexpr std::string_view kRequeueArgument = "x-requeue-to";
 
 struct Section {
   std::string_view key, noun;
@@ -23,7 +26,7 @@ struct Section {
 
 /// In an order in which each object finds those that it refers to.
 constexpr Section kSections[] = {
-    {"users", "user", {"password_hash", "tags"}},
+    {"users", "user", {"password_hash", "tags", "limits"}},
     {"vhosts", "vhost", {}},
     {"permissions", "permission", {"configure", "write", "read"}},
     {"topic_permissions", "topic permission", {"write", "read"}},
@@ -43,7 +46,8 @@ std::string canonical_text(const json::value* value) {
   if (!pairs && !value->is_object()) return json::serialize(*value);
   std::map<std::string_view, std::string> sorted;
   for (const auto& field : pairs ? *pairs : value->get_object())
-    if (field.key() != "x-queue-type" || field.value() != "classic")
+    if (field.key() != kRequeueArgument &&
+        (field.key() != "x-queue-type" || field.value() != "classic"))
       sorted[field.key()] = canonical_text(&field.value());
   std::string text;
   for (const auto& [key, item] : sorted)
@@ -80,14 +84,68 @@ bool is_movable(std::string_view section, const json::object& row, bool federate
   return name == "cluster_name" ? !federates : !broker::is_local_parameter("", name);
 }
 
-bool is_same(const Definition& a, const Definition& b) {
-  return std::ranges::all_of(
-      std::ranges::find(kSections, a.section, &Section::key)->compared, [&](std::string_view key) {
-        return canonical_text(a.value.if_contains(key)) == canonical_text(b.value.if_contains(key));
-      });
+/// Requires: the bindings come last.
+void mark_temporary(std::vector<Definition>& definitions) {
+  std::set<ObjectName> exchanges, queues;
+  for (Definition& definition : definitions) {
+    const json::object& row = definition.value;
+    const auto named = [&row](const char* key) {
+      return ObjectName{text_in(row, "vhost"), text_in(row, key)};
+    };
+    if (definition.section == "bindings") {
+      const auto& destinations = text_in(row, "destination_type") == "queue" ? queues : exchanges;
+      definition.is_temporary =
+          exchanges.contains(named("source")) || destinations.contains(named("destination"));
+    } else if (definition.section == "queues" || definition.section == "exchanges") {
+      definition.is_temporary = !flag_in(row, "durable") || flag_in(row, "auto_delete");
+      if (definition.is_temporary)
+        (definition.section == "queues" ? queues : exchanges).insert(named("name"));
+    }
+  }
+}
+
+/// Sets Definition::was_copied, and calls `remember` for the objects that must stay deleted. The
+/// bindings of a deleted queue are not among them, because they return if their queue does.
+template <class Remember>
+void mark_deleted(std::vector<Definition>& lone, const LastCopied& last, Remember remember) {
+  std::set<ObjectName> queues;
+  for (Definition& definition : lone) {
+    const auto digest = last.find(vhost_of(definition), definition.identity);
+    const bool lacks_queue = queues.contains(queue_of(definition));
+    definition.was_copied = lacks_queue || digest.has_value();
+    if (lacks_queue || !digest) continue;
+    remember(definition, *digest);
+    if (definition.section == "queues") queues.insert(queue_of(definition));
+  }
 }
 
 }  // namespace
+
+std::string vhost_of(const Definition& definition) {
+  return text_in(definition.value, definition.section == "vhosts" ? "name" : "vhost");
+}
+
+ObjectName queue_of(const Definition& definition) {
+  const json::object& row = definition.value;
+  const bool binds_queue = text_in(row, "destination_type") == "queue";
+  return {text_in(row, "vhost"), definition.section == "queues" ? text_in(row, "name")
+                                 : binds_queue                  ? text_in(row, "destination")
+                                                                : ""};
+}
+
+std::uint32_t digest_of(const Definition& definition) {
+  std::uint64_t hash = 0;
+  for (const std::string_view key :
+       std::ranges::find(kSections, definition.section, &Section::key)->compared)
+    hash = broker::routing::stable_hash(canonical_text(definition.value.if_contains(key)), hash);
+  return std::max(static_cast<std::uint32_t>(hash), LastCopied::kNeverEqual + 1);
+}
+
+bool is_topology(const Definition& definition) {
+  const std::string_view section = definition.section;
+  return section == "vhosts" || section == "exchanges" || section == "queues" ||
+         section == "bindings";
+}
 
 bool is_bridge(const Definition& definition) {
   const std::string component = text_in(definition.value, "component");
@@ -107,6 +165,7 @@ std::vector<Definition> movable_definitions(const json::object& document) {
     for (const json::value& item : array_in(document, section.key))
       if (const json::object& row = object_of(item); is_movable(section.key, row, federates))
         all.push_back({section.key, identity_of(section, row), row});
+  mark_temporary(all);
   return all;
 }
 
@@ -131,17 +190,42 @@ std::string import_text(std::vector<Definition> definitions, const Estate& estat
     row["compat_level"] = compat_level_name(level_of(estate));
     // The type may come from a default of the old broker, which its definitions do not have.
     const auto queue = estate.queues.find({text_in(row, "vhost"), text_in(row, "name")});
-    if (queue != estate.queues.end() && queue->second.type != "classic")
-      row["type"] = queue->second.type;
+    if (queue == estate.queues.end()) continue;
+    if (queue->second.type != "classic") row["type"] = queue->second.type;
+    // A policy could not say this, because only one policy applies to a queue.
+    if (queue->second.type == "quorum" && !queue->second.limits.has_delivery_limit) {
+      json::object arguments = object_in(row, "arguments");
+      arguments.emplace(kRequeueArgument, "back");
+      row["arguments"] = std::move(arguments);
+    }
   }
   return json::serialize(document_of(definitions));
 }
 
-Comparison compare_definitions(const json::object& old, const json::object& here) {
+std::string export_text(Definition definition) {
+  definition.value.erase("compat_level");
+  if (json::value* arguments = definition.value.if_contains("arguments");
+      arguments != nullptr && arguments->is_object() && definition.section == "queues")
+    arguments->get_object().erase(kRequeueArgument);
+  return json::serialize(document_of({std::move(definition)}));
+}
+
+Comparison compare_definitions(const json::object& old, json::object here, const Scope& scope,
+                               const LastCopied::Notes& notes, CopyHistory history) {
   std::vector<Definition> ours = movable_definitions(here);
   std::map<std::string, const Definition*> by_identity;
   for (const Definition& definition : ours) by_identity[definition.identity] = &definition;
   Comparison comparison;
+  comparison.here = std::move(here);
+  if (history != CopyHistory::ignore) comparison.last_copied = LastCopied(notes);
+  const LastCopied& last = comparison.last_copied;
+  LastCopied next = last.outside_of(scope);
+  const auto remember = [&](const Definition& definition, std::uint32_t digest) {
+    const bool is_forgotten = history == CopyHistory::forget_topology && is_topology(definition) &&
+                              definition.section != "vhosts";
+    if (!definition.is_temporary && !is_forgotten)
+      next.set(vhost_of(definition), definition.identity, digest);
+  };
   for (Definition& theirs : movable_definitions(old)) {
     const auto found = by_identity.find(theirs.identity);
     if (found == by_identity.end()) {
@@ -149,29 +233,41 @@ Comparison compare_definitions(const json::object& old, const json::object& here
       continue;
     }
     comparison.on_both.insert(theirs.identity);
-    if (!is_same(theirs, *found->second)) comparison.differing.push_back(std::move(theirs));
+    if (const std::uint32_t digest = digest_of(theirs); digest == digest_of(*found->second)) {
+      remember(theirs, digest);
+      continue;
+    }
+    remember(theirs,
+             last.find(vhost_of(theirs), theirs.identity).value_or(LastCopied::kNeverEqual));
+    comparison.differing.push_back(std::move(theirs));
   }
   for (Definition& definition : ours)
     if (!comparison.on_both.contains(definition.identity))
       comparison.only_here.push_back(std::move(definition));
+  mark_deleted(comparison.only_old, last, remember);
+  mark_deleted(comparison.only_here, last, remember);
+  comparison.updates = next.updates(notes);
   return comparison;
 }
 
-void compare_with_cluster(Env& env, EstateRef estate,
+void compare_with_cluster(Env& env, EstateRef estate, CopyHistory history,
                           std::function<void(Result<ComparisonRef>)> done) {
-  env.call("export_definitions", {},
-           [&env, estate = std::move(estate), done = std::move(done)](Result<Body> exported) {
-             if (!exported) return done(exported.error());
-             compute(
-                 env,
-                 [estate, text = std::move(exported->bytes)]() -> Result<ComparisonRef> {
-                   const auto here = broker::parse_json(text);
-                   if (!here) return here.error();
-                   return std::make_shared<const Comparison>(
-                       compare_definitions(estate->definitions, object_of(*here)));
-                 },
-                 done);
-           });
+  env.call(
+      "export_definitions", {},
+      [&env, history, estate = std::move(estate), done = std::move(done)](Result<Body> exported) {
+        if (!exported) return done(exported.error());
+        compute(
+            env,
+            [estate, history, notes = LastCopied::stored_notes(env.catalogue()),
+             text = std::move(exported->bytes)]() -> Result<ComparisonRef> {
+              auto here = broker::parse_json(text);
+              if (!here) return here.error();
+              estate->scope.filter(*here);
+              return std::make_shared<const Comparison>(compare_definitions(
+                  estate->definitions, object_of(*here), estate->scope, notes, history));
+            },
+            done);
+      });
 }
 
 void import_here(Env& env, const std::string& document, Import mode, Reply reply) {

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <boost/json/serialize.hpp>
 #include <utility>
 
 namespace warren::migration {
@@ -10,20 +9,6 @@ namespace warren::migration {
 namespace {
 
 constexpr std::size_t kCopiedPerPass = 200;
-
-bool is_topology(std::string_view section) {
-  return section == "vhosts" || section == "exchanges" || section == "queues" ||
-         section == "bindings";
-}
-
-/// The queue that the object is, or that it leads to. Its name is empty for other objects.
-ObjectName queue_of(const Definition& definition) {
-  const json::object& row = definition.value;
-  const bool binds_queue = text_in(row, "destination_type") == "queue";
-  return {text_in(row, "vhost"), definition.section == "queues" ? text_in(row, "name")
-                                 : binds_queue                  ? text_in(row, "destination")
-                                                                : ""};
-}
 
 }  // namespace
 
@@ -34,8 +19,13 @@ void TopologySync::tick() {
   busy_ = true;
   compared_ = context_.estate->asked_at;
   compare_with_cluster(
-      context_.env, context_.estate, lifetime_.guard([this](Result<ComparisonRef> comparison) {
-        comparison ? reconcile(std::move(*comparison)) : end_pass(comparison.error());
+      context_.env, context_.estate, CopyHistory::keep,
+      lifetime_.guard([this](const Result<ComparisonRef>& comparison) {
+        if (!comparison) return end_pass(comparison.error());
+        commit_all(context_.env, (*comparison)->updates,
+                   lifetime_.guard([this, compared = *comparison](const Result<void>& stored) {
+                     stored ? reconcile(compared) : end_pass(stored);
+                   }));
       }));
 }
 
@@ -51,9 +41,13 @@ bool TopologySync::is_transient(const Definition& definition) const {
 
 void TopologySync::reconcile(ComparisonRef comparison) {
   std::set<std::string> shared;
+  // Clients that go back need the objects that were removed from the old broker after they had
+  // left.
+  const bool restores_old = context_.record.phase == Phase::returning;
   for (const auto* lone : {&comparison->only_old, &comparison->only_here})
     for (const Definition& definition : *lone)
-      if (shared_before_.contains(definition.identity) ||
+      if ((definition.was_copied && !(restores_old && lone == &comparison->only_here)) ||
+          shared_before_.contains(definition.identity) ||
           (last_ && last_->on_both.contains(definition.identity)))
         shared.insert(definition.identity);
   if (std::exchange(restarted_, false))
@@ -62,12 +56,9 @@ void TopologySync::reconcile(ComparisonRef comparison) {
   shared_before_ = std::move(shared);
   release_in_background(context_.env, std::exchange(last_, std::move(comparison)));
 
-  for (Definition& definition : choose(last_->only_here, Side::here)) {
-    definition.value.erase("compat_level");
-    requests_.emplace_back(
-        definition.identity,
-        ApiRequest{HttpMethod::post, "definitions", json::serialize(document_of({definition}))});
-  }
+  for (const Definition& definition : choose(last_->only_here, Side::here))
+    requests_.emplace_back(definition.identity,
+                           ApiRequest{HttpMethod::post, "definitions", export_text(definition)});
   const std::vector<Definition> arriving = choose(last_->only_old, Side::old);
   has_copied_ = !requests_.empty();
   if (arriving.empty()) return send_next();
@@ -85,7 +76,7 @@ std::vector<Definition> TopologySync::choose(const std::vector<Definition>& lone
   std::vector<Definition> chosen;
   std::set<ObjectName> revived;
   for (const Definition& definition : lone) {
-    if (!is_topology(definition.section) || refused_.contains(definition.identity) ||
+    if (!is_topology(definition) || refused_.contains(definition.identity) ||
         (side == Side::here && !belongs_on_old(definition)))
       continue;
     if (shared_before_.contains(definition.identity)) {

@@ -107,7 +107,8 @@ void check_mqtt(const Estate& estate, const Record& record, Findings& findings) 
   const bool is_reached = urls != record.source.addresses.end() && !urls->second.empty();
   for (const ObjectName& topic : parse_topic_list(text_in(record.options, kRetainedTopicsOption))) {
     const std::string_view problem =
-        !is_reached                            ? "the old broker has no MQTT listener"
+        !estate.scope.includes(topic.vhost)    ? ""
+        : !is_reached                          ? "the old broker has no MQTT listener"
         : !estate.vhosts.contains(topic.vhost) ? "the old broker has no such virtual host"
         : !can_ask_for(topic.name)             ? "a topic has no wildcards, and at most 255 bytes"
                                                : "";

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstddef>
+#include <cstring>
 
 #include "node/broker/routing/stable_hash.h"
 #include "node/message/message.h"
@@ -50,6 +52,30 @@ bool has_history(std::string_view headers) {
   return false;
 }
 
+std::string_view original_exchange(std::string_view exchange) {
+  return is_return_exchange(exchange) ? exchange.substr(kReturnPrefixBytes) : exchange;
+}
+
+/// Applications replay a dead letter through the exchange that its headers name. Returns true if
+/// one of them was an exchange of the migration.
+bool restore_exchanges_of_deaths(FieldTable& headers) {
+  bool is_changed = false;
+  const auto restore = [&is_changed](FieldTable& table, const char* key) {
+    const FieldValue* value = table.find(key);
+    const std::string_view name = value == nullptr ? "" : value->as_string().value_or("");
+    if (!is_return_exchange(name)) return;
+    table.set(key, FieldValue(std::string(original_exchange(name))));
+    is_changed = true;
+  };
+  restore(headers, "x-first-death-exchange");
+  restore(headers, "x-last-death-exchange");
+  for (auto& [name, value] : headers.entries())
+    if (auto* deaths = name == kDeaths ? std::get_if<FieldArray>(&value.v) : nullptr)
+      for (FieldValue& death : *deaths)
+        if (auto* entry = std::get_if<FieldTable>(&death.v)) restore(*entry, "exchange");
+  return is_changed;
+}
+
 /// Requires: the properties are valid, and have headers.
 History history_of(const shovel::Incoming& message, const ArrivalRules& rules) {
   amqp::BasicProperties properties = *amqp::decode_properties(message.properties);
@@ -59,6 +85,8 @@ History history_of(const shovel::Incoming& message, const ArrivalRules& rules) {
   history.dead_lettered = deaths != nullptr;
   history.arrived_ms =
       deaths != nullptr ? time_of_last_death(*deaths) : integer_in(headers, kArrivalStamp);
+  if (restore_exchanges_of_deaths(headers))
+    history.properties = amqp::encode_properties(properties);
   if (!rules.counts_deliveries || !message.redelivered) return history;
   history.deliveries = static_cast<std::uint32_t>(
       std::clamp<std::int64_t>(integer_in(headers, kDeliveryCount), 0, INT32_MAX));
@@ -74,15 +102,16 @@ Millis arrival_time(Millis revealed, std::uint64_t ttl_ms, Millis now) {
   return plausible && ttl_ms != broker::kNoExpiration ? revealed : now;
 }
 
-std::string_view original_exchange(std::string_view exchange) {
-  const bool returned = exchange.starts_with(kOwnPrefix) && exchange.size() >= kReturnPrefixBytes;
-  return returned ? exchange.substr(kReturnPrefixBytes) : exchange;
-}
-
 }  // namespace
 
+bool is_return_exchange(std::string_view name) {
+  return name.starts_with(kOwnPrefix) && name.size() >= kReturnPrefixBytes;
+}
+
+/// Version 0.4.0 declares transient exchanges with the seed 0, and a durable one cannot have the
+/// same name.
 std::string return_exchange(std::string_view queue, std::string_view exchange) {
-  return fmt::format("{}{:016x}.{}", kOwnPrefix, broker::routing::stable_hash(queue),
+  return fmt::format("{}{:016x}.{}", kOwnPrefix, broker::routing::stable_hash(queue, 1),
                      exchange.substr(0, broker::kMaxNameBytes - kReturnPrefixBytes));
 }
 
@@ -126,6 +155,8 @@ Result<void> ArrivalBatch::add(const shovel::Incoming& message, const ArrivalRul
     records_ += session_record(message, exchange, rules.from_mqtt_proxy,
                                std::min(header.expiration_ms, queue_ttl), wall_ms);
   } else {
+    if (header.timestamp_ms == static_cast<std::uint64_t>(wall_ms))
+      of_unknown_age_.push_back(records_.size());
     const BlockRef head = Block::make(front);
     broker::append_record(*head, header, exchange, message.routing_key, properties, 0);
     records_.append(head->bytes()).append(message.body);
@@ -137,6 +168,13 @@ Result<void> ArrivalBatch::add(const shovel::Incoming& message, const ArrivalRul
   if (message.redelivered) ++redelivered_;
   last_tag_ = message.tag;
   return {};
+}
+
+void ArrivalBatch::restart_lifetimes(Millis wall_ms) {
+  const auto timestamp = static_cast<std::uint64_t>(wall_ms);
+  for (const std::size_t record : of_unknown_age_)
+    std::memcpy(&records_[record + offsetof(broker::RecordHeader, timestamp_ms)], &timestamp,
+                sizeof timestamp);
 }
 
 std::string ArrivalBatch::encode(std::uint64_t first) const {

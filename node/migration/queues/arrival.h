@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/result.h"
@@ -16,6 +17,7 @@ namespace warren::migration {
 /// The fanout exchange on the old broker through which messages of `exchange` reach `queue` alone.
 /// Its name holds that of `exchange`, which a message gets back if it moves here again.
 std::string return_exchange(std::string_view queue, std::string_view exchange);
+bool is_return_exchange(std::string_view name);
 
 /// The settings of the queue that the conversion depends on.
 struct ArrivalRules {
@@ -32,6 +34,8 @@ class ArrivalBatch {
   bool takes(const shovel::Incoming& message) const;
   /// Errors: invalid_argument (malformed properties), exhausted (too large for the queue).
   Result<void> add(const shovel::Incoming& message, const ArrivalRules& rules, Millis wall_ms);
+  /// Lets the time to live begin now for the messages whose age is unknown.
+  void restart_lifetimes(Millis wall_ms);
   /// The slice with the positions from `first` on. Requires: the batch is not empty.
   std::string encode(std::uint64_t first) const;
 
@@ -41,6 +45,7 @@ class ArrivalBatch {
 
  private:
   std::string records_;
+  std::vector<std::size_t> of_unknown_age_;                ///< offsets in `records_`
   std::vector<broker::ContentsSlice::Returned> returned_;  ///< with positions from 0
   std::uint32_t count_{0}, redelivered_{0};
   std::uint64_t last_tag_{0};

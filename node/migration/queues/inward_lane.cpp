@@ -53,6 +53,7 @@ void InwardLane::advance() {
   if (!asks_position_) {
     if (!first_is_sent_ && !tally_.bound.admit(Side::old, batches_.front().messages.count()))
       return;
+    batches_.front().messages.restart_lifetimes(context_.env.wall_ms());
     loads.front().slice = batches_.front().messages.encode(next_);
     first_is_sent_ = true;
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/broker/routing/stable_hash.h"
+#include "node/message/properties.h"
 
 namespace warren::migration {
 
@@ -14,6 +15,14 @@ namespace {
 constexpr Millis kQuietBeforeCloseMs = 150;
 constexpr Millis kCloseWithinMs = 5000;
 constexpr std::string_view kLaneConsumerTag = "warren.migration";
+
+bool has_short_expiration(const shovel::Incoming& message) {
+  amqp::PropertiesScan scan;
+  if (!amqp::scan_properties(message.properties, scan) || !scan.has(amqp::kFlagExpiration))
+    return false;
+  const auto ttl_ms = amqp::parse_expiration(scan.expiration);
+  return ttl_ms && QueueLimits{.ttl_ms = static_cast<std::int64_t>(*ttl_ms)}.has_short_ttl();
+}
 
 }  // namespace
 
@@ -48,6 +57,7 @@ std::unique_ptr<AmqpLink> Lane::open(Side side, std::function<void()> opened) {
       asking_ = false;
       ++taken_;
       active_at_ = context_.env.steady_ms();
+      if (has_short_expiration(message)) tally_.has_short_expirations = true;
       gate_.add(message);
     };
     events.empty = [this] {
@@ -121,6 +131,11 @@ void Lane::poll() {
 
 void Lane::acknowledge(std::uint64_t tag, std::uint32_t count, bool multiple) {
   if (!origin().is_open()) return;
+  // The consumer is cancelled before an acknowledgement gives it credit beyond the quota.
+  if (acknowledged_ + count + options_.prefetch > options_.quota && step_ == Step::taking) {
+    stop();
+    wind_down();
+  }
   origin().client().send(amqp::BasicAck{tag, multiple});
   acknowledged_ += count;
   active_at_ = context_.env.steady_ms();

@@ -24,7 +24,8 @@ struct Tally {
   std::uint64_t moved_by_others{0};
   DuplicateBound bound;
   RepeatDetector repeats;
-  std::uint64_t source{0};  ///< names this node's loads in the queue's log
+  std::uint64_t source{0};            ///< names this node's loads in the queue's log
+  bool has_short_expirations{false};  ///< a message had a short time to live of its own
 
   Counts total() const {
     return {0, counts.moved + moved_by_others, counts.returned, bound.duplicates()};
@@ -43,6 +44,8 @@ struct LaneOptions {
   bool polls{false};
   /// The lane ends at once unless the old broker's queue has a consumer.
   bool needs_old_consumer{false};
+  /// The lane takes at most this many messages in all. Requires: it is at least `prefetch`.
+  std::uint64_t quota{UINT64_MAX};
 };
 
 /// Invariant: a message is acknowledged only after the other broker has confirmed it.
@@ -57,6 +60,7 @@ class Lane {
   void stop() { stops_ = true; }
   bool has_ended() const { return step_ == Step::ended && !awaits_answer(); }
 
+  bool is_taking() const { return step_ == Step::taking; }
   Side from() const { return options_.from; }
   /// The lane's share in the consumer count on that side; nothing while it changes.
   std::optional<std::uint32_t> consumers_on(Side side) const;

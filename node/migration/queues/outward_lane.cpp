@@ -108,7 +108,7 @@ void OutwardLane::declare_exchange(const std::string& name) {
   amqp::ExchangeDeclare declare;
   declare.exchange = name;
   declare.type = "fanout";
-  declare.auto_delete = true;
+  declare.durable = declare.auto_delete = true;
   old_->client().call<amqp::ExchangeDeclareOk>(declare, [this, name](const auto&) {
     amqp::QueueBind bind;
     bind.queue = options_.queue.name;

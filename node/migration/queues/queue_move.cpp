@@ -71,6 +71,10 @@ void QueueMove::observe(Side side, Sample sample) {
   if (side == Side::old) note_old_use();
   if (const auto* def = definition(); def != nullptr && side == Side::here)
     settings_ = context_.env.settings_of(*def);
+  if (const std::string reason = reason_to_wait();
+      !std::exchange(has_logged_wait_, !reason.empty()) && has_logged_wait_)
+    context_.env.log().warning(LogArea::general, "migration: {}: {}", describe("queue", name_),
+                               reason);
   if (side != emptied_side() || lane_ || !kept.error.empty() || kept.ready != 0 || !settled) return;
   if (!wanted_origin() || this->sample(*wanted_origin()).ready == 0) retry();
   if (lane_changed_at_ != 0 && kept.consumers == 0 &&
@@ -161,9 +165,56 @@ bool QueueMove::waits_for_alarm() const {
   return old_.ready != 0 && wanted_origin() == Side::old && context_.env.has_alarm();
 }
 
+bool QueueMove::is_auto_delete() const {
+  const metadata::QueueDef* def = definition();
+  const OldQueue* old = statistics();
+  return (def != nullptr && def->auto_delete) || (old != nullptr && old->auto_delete);
+}
+
+QueueLimits QueueMove::limits_on(Side side) const {
+  if (side == Side::here) return limits_of(settings_);
+  const OldQueue* old = statistics();
+  return old == nullptr ? QueueLimits() : old->limits;
+}
+
+std::optional<StricterLimit> QueueMove::limit_of_target(Side from) const {
+  const OldQueue* old = statistics();
+  // Short-lived messages would expire if they waited, whereas a consumer may get them in time.
+  if (old == nullptr || (limits_on(from).has_short_ttl() && sample(other(from)).consumers != 0))
+    return std::nullopt;
+  const QueueLimits here = limits_on(Side::here);
+  std::optional<StricterLimit> strictest;
+  for (QueueLimits there : {old->limits, old->reported_limits}) {
+    // An MQTT client chooses the expiry of its session with each connection.
+    if (old->kind == QueueKind::mqtt) there.expires_ms = here.expires_ms;
+    auto limit = from == Side::old ? stricter_limit(there, here) : stricter_limit(here, there);
+    if (limit && (!strictest || limit->capacity < strictest->capacity))
+      strictest = std::move(limit);
+  }
+  return strictest;
+}
+
+/// A part of a backlog is not moved, because the next publishes would push it out of a full queue.
+bool QueueMove::fits_target(Side from) const {
+  if (from == Side::here && context_.estate->asked_at < context_.commanded_at) return false;
+  const auto limit = limit_of_target(from);
+  const Sample& target = sample(other(from));
+  return !limit ||
+         (target.asked_at > lane_changed_at_ &&
+          std::max<std::int64_t>(1, sample(from).ready) + target.ready <= limit->capacity);
+}
+
+bool QueueMove::needs_standing_lane() const {
+  const auto from = wanted_origin();
+  return from && sample(*from).consumers == 0 && sample(other(*from)).consumers != 0 &&
+         (tally.has_short_expirations || limits_on(*from).has_short_ttl()) &&
+         (from == Side::here || !context_.env.has_alarm());
+}
+
 bool QueueMove::wants_lane() const {
   const auto from = wanted_origin();
-  return from && !lane_ && sample(*from).ready != 0 && sample(*from).asked_at > lane_changed_at_ &&
+  return from && !lane_ && (sample(*from).ready != 0 || has_standing_lane()) &&
+         sample(*from).asked_at > lane_changed_at_ && fits_target(*from) &&
          !is_full(other(*from)) && !waits_for_alarm() && fruitless_lanes_ < kFruitlessLanesMax &&
          context_.env.steady_ms() >= retry_at_ && old_.asked_at >= old_settled_at_ &&
          definition() != nullptr &&
@@ -176,12 +227,18 @@ std::size_t QueueMove::lane_weight() const { return 1 + (average_bytes() >> 20);
 
 void QueueMove::open_lane() {
   const metadata::QueueDef& def = *definition();
-  const OldQueue* old = statistics();
   LaneOptions options{name_, *wanted_origin()};
   options.prefetch = static_cast<std::uint16_t>(
       std::clamp<std::uint64_t>(kPrefetchBytes / average_bytes(), 2, kPrefetchMax));
   if (is_wary_) options.prefetch = 1;
-  options.polls = def.auto_delete || (old != nullptr && old->auto_delete);
+  lane_limit_ = limit_of_target(options.from);
+  if (lane_limit_) {
+    options.quota =
+        static_cast<std::uint64_t>(lane_limit_->capacity) - sample(other(options.from)).ready;
+    options.prefetch =
+        static_cast<std::uint16_t>(std::min<std::uint64_t>(options.prefetch, options.quota));
+  }
+  options.polls = is_auto_delete();
   options.needs_old_consumer = context_.record.phase == Phase::moving && !is_polled_on_old();
   if (options.from == Side::old) options.queue = name_on_old(name_, *context_.estate);
   if (options.from == Side::old)
@@ -195,20 +252,25 @@ bool QueueMove::tick_lane(bool contested) {
   const bool feeds_consumers = sample(to).consumers != 0;
   // A quorum queue does not count the consumers that wait behind its single active one.
   const bool may_hide_consumers = settings_.single_active && !feeds_consumers;
-  const bool is_idle = lane_->held() == 0 && sample(lane_->from()).ready == 0 &&
+  const bool stands = has_standing_lane();
+  const bool is_idle = !stands && lane_->held() == 0 && sample(lane_->from()).ready == 0 &&
                        lane_->idle_ms() > (contested         ? 0
                                            : feeds_consumers ? kBusyLaneIdleMs
                                                              : kLaneIdleMs);
   const bool had_its_turn =
-      (contested || may_hide_consumers || is_wary_) && lane_->age_ms() > kLaneTurnMs;
+      ((contested && !stands) || may_hide_consumers || is_wary_) && lane_->age_ms() > kLaneTurnMs;
   const bool is_stuck = !lane_->error().empty() && lane_->held() != 0;
-  if (wanted_origin() != lane_->from() || (!is_stuck && (is_full(to) || is_idle || had_its_turn)))
+  const bool is_endangered = lane_limit_ != limit_of_target(lane_->from()) ||
+                             (lane_limit_ && sample(to).ready >= lane_limit_->capacity);
+  if (wanted_origin() != lane_->from() || is_endangered ||
+      (!is_stuck && (is_full(to) || is_idle || had_its_turn)))
     lane_->stop();
   lane_->tick();
   const auto consumers = lane_->consumers_on(lane_->from());
   if (std::exchange(lane_consumers_, consumers) != consumers)
     lane_changed_at_ = context_.env.steady_ms();
-  if (lane_->has_moved_any()) {
+  if (lane_->has_moved_any() ||
+      (stands && lane_->is_taking() && lane_->held() == 0 && lane_->idle_ms() > kLaneIdleMs)) {
     error_.clear();
     has_stale_lane_ = false;
   }
@@ -254,7 +316,7 @@ std::string_view QueueMove::state() const {
 
 std::string QueueMove::obstacle(std::uint64_t left) const {
   const Side side = emptied_side();
-  const char* const where = side == Side::old ? "on the old broker" : "in this cluster";
+  const char* const where = place_of(side);
   // Until `finish` has stopped them, these may be the old broker's own shovels.
   if (sample(side).consumers != 0)
     return context_.record.phase == Phase::moving ? "" : fmt::format("has consumers {}", where);
@@ -266,17 +328,37 @@ std::string QueueMove::obstacle(std::uint64_t left) const {
   return fmt::format("has {} messages {}{}", left, where, why);
 }
 
+/// Empty unless the target's limits keep the messages from moving.
+std::string QueueMove::reason_to_wait() const {
+  const auto from = wanted_origin();
+  if (!from || lane_ || sample(*from).ready == 0 || sample(*from).asked_at <= lane_changed_at_)
+    return {};
+  const auto limit = limit_of_target(*from);
+  if (!limit || std::int64_t{old_.ready} + here_.ready <= limit->capacity) return {};
+  return fmt::format(
+      "{} messages wait {}, because the queue has {} {} and could discard them; give it the same "
+      "settings on both brokers",
+      sample(*from).ready, place_of(*from), limit->setting, place_of(other(*from)));
+}
+
 void QueueMove::report(Report& report) const {
   const Sample& emptied = sample(emptied_side());
   Counts counts = tally.total();
   counts.left = emptied.ready + (lane_ && lane_->from() == emptied_side() ? lane_->held() : 0);
   std::string_view error = lane_ && !lane_->error().empty() ? lane_->error() : error_;
+  const std::string reason = reason_to_wait();
+  if (!reason.empty()) error = reason;
   if (waits_for_alarm()) error = "no messages are added while this cluster has a resource alarm";
   for (const Sample* side : {&here_, &old_})
     if (!side->error.empty()) error = side->error;
   const metadata::QueueDef* def = definition();
   report.add({name_, def == nullptr ? "" : metadata::queue_type_name(def->type),
               error.empty() ? state() : "error", error, counts});
+  if (needs_standing_lane() &&
+      (!may_stand_ || (is_auto_delete() && limits_on(*wanted_origin()).expires_between_gets())))
+    report.warnings.add(
+        fmt::format("messages that are published to {} {} can expire before they have moved",
+                    describe("queue", name_), place_of(*wanted_origin())));
   if (lane_) ++report.busy;
   if (emptied.asked_at < report.since) ++report.unchecked;
   if (!error.empty())

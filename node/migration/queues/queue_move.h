@@ -26,6 +26,10 @@ class QueueMove {
   /// The side from which messages should move now.
   std::optional<Side> wanted_origin() const;
   bool wants_lane() const;
+  /// Whether messages would expire unless a lane already waits for them.
+  bool needs_standing_lane() const;
+  void allow_standing_lane(bool allowed) { may_stand_ = allowed; }
+  bool has_standing_lane() const { return may_stand_ && needs_standing_lane(); }
   /// The share of the budget of lanes that a lane of this queue takes.
   std::size_t lane_weight() const;
   /// Requires: wants_lane().
@@ -51,6 +55,11 @@ class QueueMove {
   bool doubts_old_consumers() const;
   bool is_full(Side side) const;
   bool waits_for_alarm() const;
+  bool is_auto_delete() const;
+  QueueLimits limits_on(Side side) const;
+  std::optional<StricterLimit> limit_of_target(Side from) const;
+  bool fits_target(Side from) const;
+  std::string reason_to_wait() const;
   void note_health(Side side, const Sample& next);
   void look_for_stale_lane();
   void note_old_use();
@@ -63,6 +72,9 @@ class QueueMove {
   Sample old_, here_;
   broker::QueueSettings settings_;
   std::unique_ptr<Lane> lane_;
+  std::optional<StricterLimit> lane_limit_;  ///< from which the lane has its quota
+  bool may_stand_{false};
+  bool has_logged_wait_{false};
   Millis lane_changed_at_{0};  ///< when the lane's consumer last came or went
   std::optional<std::uint32_t> lane_consumers_{0};
   Millis consumed_on_old_at_{0}, polled_on_old_at_{0};

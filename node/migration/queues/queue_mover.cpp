@@ -50,7 +50,13 @@ void QueueMover::observe(Side side, const ObjectName& name, Sample sample) {
   queue.tally.source = stored_.source();
   if (is_new && !stored_.other_sources().empty()) to_recount_.push_back(name);
   queue.observe(side, std::move(sample));
-  if (queue.wants_lane() && is_waiting_.insert(name).second) waiting_.push_back(name);
+  if (!queue.needs_standing_lane())
+    standing_.erase(name);
+  else if (standing_.size() < kStandingLanesMax)
+    standing_.insert(name);
+  queue.allow_standing_lane(standing_.contains(name));
+  if (queue.wants_lane() && is_waiting_.insert(name).second)
+    queue.has_standing_lane() ? waiting_.push_front(name) : waiting_.push_back(name);
 }
 
 /// A deposed leader may have loaded messages after the first count.
@@ -89,7 +95,7 @@ void QueueMover::recount_next() {
 void QueueMover::run_lanes() {
   constexpr int kOpenedPerTick = 8;
   // The lanes that wait for the end of an alarm must leave room for those that lead outwards.
-  const std::size_t budget = context_.env.has_alarm() ? 2 * kLaneBudget : kLaneBudget;
+  const std::size_t budget = (context_.env.has_alarm() ? 2 : 1) * kLaneBudget + standing_.size();
   std::size_t used = 0;
   for (const auto& [queue, weight] : running_) used += weight;
   for (int opened = 0; !waiting_.empty() && used < budget && opened < kOpenedPerTick;
@@ -125,6 +131,7 @@ void QueueMover::drop_vanished() {
     }
     wake(sweep_, at->second);
     awake_.erase(sweep_);
+    standing_.erase(sweep_);
     deleted_ += at->second.tally.total();
     at = queues_.erase(at);
   }

@@ -42,6 +42,7 @@ class QueueMover final : public Part {
   Millis followed_{0};              ///< identifies the estate whose virtual hosts are polled
   std::deque<ObjectName> waiting_;  ///< for a lane
   std::set<ObjectName> is_waiting_;
+  std::set<ObjectName> standing_;  ///< the queues that may keep a lane while they are empty
   std::vector<std::pair<QueueMove*, std::size_t>> running_;  ///< with the weights of their lanes
   ObjectName sweep_;
   QueueDigest digest_{queues_};

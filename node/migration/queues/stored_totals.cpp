@@ -9,7 +9,6 @@ namespace warren::migration {
 
 namespace {
 
-constexpr std::string_view kTotalsNote = "queues.";
 /// One call of load_contents asks a queue about all of them.
 constexpr std::size_t kSourcesMax = 1000;
 

@@ -9,6 +9,8 @@
 
 namespace warren::migration {
 
+inline constexpr std::string_view kTotalsNote = "queues.";
+
 /// Each leader has its own source for loads and its own note. A deposed leader can therefore
 /// overwrite neither the positions nor the totals of its successor. A leader that moves no message
 /// leaves no note.

@@ -10,7 +10,6 @@ namespace {
 
 /// Each has up to four connections and about 3 MiB, and 16 MiB more while a node is down.
 constexpr std::size_t kRoutesMax = 128;
-constexpr std::string_view kRelayNote = "relay";
 constexpr Millis kRouteRetryMs = 1000, kRouteErrorShownMs = 5000;
 constexpr const char* kLateReplies =
     "a request that changes brokers gets another reply_to if its reply queue is temporary; its "

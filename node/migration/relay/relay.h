@@ -11,6 +11,8 @@
 
 namespace warren::migration {
 
+inline constexpr std::string_view kRelayNote = "relay";
+
 /// Adds the limits of the relay that concern this estate.
 void check_temporary_queues(const Estate& estate, Findings& findings);
 

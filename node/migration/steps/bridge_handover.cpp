@@ -27,6 +27,12 @@ bool is_faulty_shovel(const Definition& bridge) {
          !shovel::faults_of(text_in(row, "name"), object_in(row, "value")).empty();
 }
 
+metadata::Command put_taken(const std::set<std::string>& names) {
+  json::object note;
+  note["taken"] = to_json_array({names.begin(), names.end()});
+  return put_note(kBridgesNote, note);
+}
+
 ApiRequest about_parameter(HttpMethod method, const json::object& row) {
   return {method,
           api_path({"parameters", text_in(row, "component"), text_in(row, "vhost"),
@@ -46,7 +52,7 @@ std::set<std::string> BridgeHandover::taken() const {
 std::vector<Definition> BridgeHandover::taken_definitions() const {
   json::array rows;
   for (const metadata::ParameterDef& def : context_.env.catalogue().parameters())
-    if (!def.vhost.empty())
+    if (!def.vhost.empty() && context_.record.scope.includes(def.vhost))
       rows.push_back(json::object{{"vhost", def.vhost},
                                   {"component", def.component},
                                   {"name", def.name},
@@ -79,9 +85,7 @@ void BridgeHandover::take_over(const Done& done) {
         requests.push_back(about_parameter(HttpMethod::remove, bridge.value));
     context_.old.send_all(std::move(requests), lifetime_.guard(done));
   });
-  json::object note;
-  note["taken"] = to_json_array({names.begin(), names.end()});
-  commit_all(context_.env, {put_note(kBridgesNote, note)},
+  commit_all(context_.env, {put_taken(names)},
              lifetime_.guard([=, this](const Result<void>& stored) {
                if (!stored) return done(stored);
                import_here(context_.env, import_text(bridges, *context_.estate), Import::apply,
@@ -92,14 +96,17 @@ void BridgeHandover::take_over(const Done& done) {
 void BridgeHandover::give_back(const Done& done) {
   std::vector<ApiRequest> requests;
   std::vector<metadata::Command> commands;
+  std::set<std::string> remaining;
+  if (!context_.record.scope.is_whole_broker()) remaining = taken();
   for (const Definition& bridge : taken_definitions()) {
     const json::object& row = bridge.value;
     if (text_in(row, "component") == "shovel")
       requests.push_back(about_parameter(HttpMethod::put, row));
+    remaining.erase(bridge.identity);
     commands.emplace_back(metadata::DeleteParameter{
         text_in(row, "vhost"), text_in(row, "component"), text_in(row, "name")});
   }
-  commands.push_back(put_note(kBridgesNote, {}));
+  commands.push_back(put_taken(remaining));
   context_.old.send_all(std::move(requests), lifetime_.guard([=, this](const Result<void>& sent) {
     sent ? commit_all(context_.env, commands, lifetime_.guard(done)) : done(sent);
   }));

@@ -1,6 +1,7 @@
 #include "node/migration/steps/driver.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <utility>
 
@@ -14,6 +15,17 @@
 namespace warren::migration {
 
 namespace {
+
+/// A leader without this feature flag would move all virtual hosts.
+constexpr std::string_view kVhostsFlag = "migration_vhosts";
+
+Result<void> require_flag(const metadata::Catalogue& catalogue, std::string_view flag) {
+  if (catalogue.has_flag(flag)) return {};
+  return make_error(Errc::unavailable,
+                    fmt::format("this needs the feature flag {}; upgrade all nodes, and run "
+                                "'rabbitmqctl enable_feature_flag all'",
+                                flag));
+}
 
 /// Checks that nothing is left, and only then begins the phase `finishing`.
 class Finish final : public Command {
@@ -83,7 +95,7 @@ std::string_view refusal_of_step(const std::string& step, const Record& record, 
     return record.phase == Phase::finishing
                ? "the migration is finishing; see 'rabbitmqctl migrate status'"
                : "";
-  if (step != "finish" && step != "back") return "there is no such step";
+  if (step != "finish" && step != "back" && step != "plan_back") return "there is no such step";
   if (record.phase == Phase::none || (step == "finish" && !record.is_active()))
     return "no migration is running";
   return "";
@@ -100,7 +112,8 @@ void Driver::reload(bool retry) {
   reload_at_ = env_.steady_ms() + kReloadMs;
   if (migration_ && migration_->is_closing() && !migration_->has_ended()) return;
   const Record before = std::exchange(record_, stored_record(env_.catalogue()));
-  const bool changed = before.phase != record_.phase || before.forced != record_.forced;
+  const bool changed = before.phase != record_.phase || before.forced != record_.forced ||
+                       before.scope != record_.scope;
   if (changed && (record_.is_active() || before.is_active()))
     env_.log().info(LogArea::general, "migration: phase={} source={}", phase_name(record_.phase),
                     record_.cluster_name);
@@ -128,23 +141,45 @@ Result<void> Driver::check(const std::string& step) const {
     return make_error(Errc::conflict, "another step of the migration is running");
   if (step == "plan") return {};
   for (const std::string_view flag : {broker::kMigrationFlag, broker::kMessageRestoreFlag})
-    if (!env_.catalogue().has_flag(flag))
-      return make_error(Errc::unavailable,
-                        fmt::format("this needs the feature flag {}; upgrade all nodes, and run "
-                                    "'rabbitmqctl enable_feature_flag all'",
-                                    flag));
+    if (auto enabled = require_flag(env_.catalogue(), flag); !enabled) return enabled;
   const std::string_view refusal =
       refusal_of_step(step, record_, env_.catalogue().queue_count() != 0);
   if (!refusal.empty()) return make_error(Errc::conflict, std::string(refusal));
   return {};
 }
 
-void Driver::command(const std::string& step, json::object args, const Answer& answer) {
+/// A step may add a virtual host to a running migration, but all of them have the same phase.
+Result<void> Driver::check_vhost(const std::string& step, const std::string& vhost) const {
+  if (vhost.empty())
+    return make_error(Errc::invalid_argument, "the name of the virtual host is empty");
+  if (step == "plan") return {};
+  if (step == "discard")
+    return make_error(Errc::invalid_argument,
+                      "'discard' deletes all virtual hosts, and has no option --vhost");
+  const Scope& scope = record_.scope;
+  const bool adds = (step == "start" || step == "rehearse") && !scope.includes(vhost) &&
+                    record_.phase != Phase::returning;
+  if (record_.is_active() && !adds && !scope.is_only(vhost))
+    return make_error(
+        Errc::conflict,
+        fmt::format("the running migration covers {}, so this step cannot be limited to '{}'",
+                    scope.is_whole_broker() ? "all virtual hosts"
+                                            : fmt::format("'{}'", fmt::join(scope.vhosts, "', '")),
+                    vhost));
+  return require_flag(env_.catalogue(), kVhostsFlag);
+}
+
+void Driver::command(const std::string& name, json::object args, const Answer& answer) {
+  const std::string step = name.substr(0, name.rfind("_vhost"));
   reload_at_ = 0;
   tick();
   if (auto allowed = check(step); !allowed) return answer(allowed.error());
+  if (step != name || args.contains("vhost"))
+    if (auto allowed = check_vhost(step, text_in(args, "vhost")); !allowed)
+      return answer(allowed.error());
+  args["back"] = step == "plan_back";
   const bool force = flag_in(args, "force");
-  command_retries_ = step != "plan" && step != "finish";
+  command_retries_ = !step.starts_with("plan") && step != "finish";
   if (step == "discard") {
     migration_.reset();
     command_ = std::make_unique<Discard>(env_, record_, force, answer);
@@ -176,6 +211,7 @@ json::object Driver::status() {
   status["phase"] = phase_name(record_.phase);
   if (record_.phase == Phase::none) return status;
   status["source"] = record_.cluster_name;
+  status["vhosts"] = record_.scope.names();
   status["began_ms"] = record_.began_ms;
   return status;
 }

@@ -17,12 +17,14 @@ class Driver {
   /// Call about 20 times a second while is_busy().
   void tick();
   bool is_busy() const { return command_ || migration_; }
-  /// `step` is plan, rehearse, discard, start, finish or back.
-  void command(const std::string& step, json::object args, const Answer& answer);
+  /// `name` is plan, plan_back, rehearse, discard, start, finish or back. With the argument `vhost`
+  /// it ends in "_vhost", so that a version which would ignore that argument refuses the step.
+  void command(const std::string& name, json::object args, const Answer& answer);
   json::object status();
 
  private:
   Result<void> check(const std::string& step) const;
+  Result<void> check_vhost(const std::string& step, const std::string& vhost) const;
   void reload(bool retry);
 
   Env& env_;

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "node/migration/queues/arrival.h"
 #include "node/migration/steps/migration.h"
 #include "node/migration/steps/plan.h"
 
@@ -33,9 +34,10 @@ void list_clients_here(Env& env, std::function<void(Result<std::vector<OldClient
 }
 
 std::vector<metadata::Command> closing_commands(Record record, json::object account) {
-  account["cautions"] = to_json_array({fmt::format(
-      "delete the user and the exchanges of the old broker whose names begin with '{}'",
-      kOwnPrefix)});
+  account["cautions"] = to_json_array(
+      {fmt::format("delete the user and the exchanges of the old broker whose names begin with "
+                   "'{}', but keep the exchanges until the returned messages have been consumed",
+                   kOwnPrefix)});
   record.phase = record.phase == Phase::returning ? Phase::returned : Phase::finished;
   record.source = {};
   return {put_note(kAccountNote, account), put_record(record)};
@@ -114,7 +116,7 @@ void Ending::note_contents(const json::array& queues) {
     const json::object& row = object_of(item);
     const ObjectName name{text_in(row, "vhost"), text_in(row, "name")};
     const std::uint64_t messages = number_in(row, "messages");
-    if (messages == 0) continue;
+    if (messages == 0 || !context_.record.scope.includes(name.vhost)) continue;
     if (!context_.estate->vhosts.contains(name.vhost))
       staying_here_.add(
           fmt::format("{} keeps {} messages here, because the old broker lacks that vhost",
@@ -135,7 +137,9 @@ void Ending::look_at_links() {
         if (!answer) return;
         Sentences found;
         for (const json::value& item : array_in(answer->fields, "rows"))
-          if (const json::object& row = object_of(item); text_in(row, "status") != "running")
+          if (const json::object& row = object_of(item);
+              text_in(row, "status") != "running" &&
+              context_.record.scope.includes(text_in(row, "vhost")))
             found.add(
                 fmt::format("a link to {} does not run here yet: {}",
                             describe("upstream", {text_in(row, "vhost"), text_in(row, "upstream")}),
@@ -179,22 +183,23 @@ void Ending::stop() {
 }
 
 void Ending::compare() {
-  compare_with_cluster(context_.env, context_.estate,
-                       lifetime_.guard([this, done = goes_on_with(Step::close)](
-                                           const Result<ComparisonRef>& result) {
-                         if (!result) return done(result.error());
-                         const Comparison& comparison = **result;
-                         const std::set<std::string> bridges = bridges_.taken();
-                         for (const Definition& one : comparison.only_old)
-                           if (!returns())
-                             differences_.add(one.identity + " exists only on the old broker");
-                         for (const Definition& one : comparison.differing)
-                           differences_.add(one.identity + " differs between the brokers");
-                         for (const Definition& one : comparison.only_here)
-                           if (!bridges.contains(one.identity))
-                             differences_.add(one.identity + " exists only in this cluster");
-                         done({});
-                       }));
+  compare_with_cluster(
+      context_.env, context_.estate, returns() ? CopyHistory::forget_topology : CopyHistory::keep,
+      lifetime_.guard(
+          [this, done = goes_on_with(Step::close)](const Result<ComparisonRef>& result) {
+            if (!result) return done(result.error());
+            const Comparison& comparison = **result;
+            last_copied_ = comparison.updates;
+            const std::set<std::string> bridges = bridges_.taken();
+            for (const Definition& one : comparison.only_old)
+              if (!returns()) differences_.add(one.identity + " exists only on the old broker");
+            for (const Definition& one : comparison.differing)
+              differences_.add(one.identity + " differs between the brokers");
+            for (const Definition& one : comparison.only_here)
+              if (!bridges.contains(one.identity))
+                differences_.add(one.identity + " exists only in this cluster");
+            done({});
+          }));
 }
 
 /// The record is closed before its user is deleted, because a new leader would need that user.
@@ -208,18 +213,42 @@ void Ending::close() {
   account["differences"] = to_json_array(differences_.all());
   account["bridges"] = to_json_array({bridges.begin(), bridges.end()});
   waits_ = true;
-  commit_all(context_.env, closing_commands(context_.record, account),
+  std::vector<metadata::Command> commands = last_copied_;
+  for (metadata::Command& command : closing_commands(context_.record, account))
+    commands.push_back(std::move(command));
+  commit_all(context_.env, std::move(commands),
              lifetime_.guard([this, account](const Result<void>& stored) {
                waits_ = stored.has_value();
                if (stored) clean_old_broker(account);
              }));
 }
 
+/// A consumer may publish a message again to the exchange that its delivery names, as Celery does
+/// for a retry. An MQTT client does not see that name.
+std::set<ObjectName> Ending::kept_exchanges() const {
+  std::set<ObjectName> kept;
+  if (!returns() && !context_.record.forced) return kept;
+  for (const json::value& item : array_in(context_.estate->definitions, "bindings"))
+    if (const json::object& row = object_of(item);
+        is_return_exchange(text_in(row, "source")) &&
+        queue_kind(text_in(row, "destination"), "", false) == QueueKind::ordinary)
+      kept.insert({text_in(row, "vhost"), text_in(row, "source")});
+  return kept;
+}
+
 void Ending::clean_old_broker(json::object account) {
   if (!context_.estate) return enter(Step::ended);
+  const std::set<ObjectName> kept = kept_exchanges();
+  if (!kept.empty())
+    account["cautions"] = to_json_array({fmt::format(
+        "the old broker keeps {} exchanges whose names begin with '{}', because returned messages "
+        "name them; delete them when those messages and their retries have been consumed",
+        kept.size(), kOwnPrefix)});
   std::vector<ApiRequest> requests;
   for (const json::value& item : array_in(context_.estate->definitions, "exchanges"))
-    if (const json::object& row = object_of(item); text_in(row, "name").starts_with(kOwnPrefix))
+    if (const json::object& row = object_of(item);
+        text_in(row, "name").starts_with(kOwnPrefix) &&
+        !kept.contains({text_in(row, "vhost"), text_in(row, "name")}))
       requests.push_back({HttpMethod::remove,
                           api_path({"exchanges", text_in(row, "vhost"), text_in(row, "name")})});
   if (context_.record.source.own_user)

@@ -45,6 +45,7 @@ class Ending {
   void stop();
   void compare();
   void close();
+  std::set<ObjectName> kept_exchanges() const;
   void clean_old_broker(json::object account);
 
   Migration& migration_;
@@ -58,7 +59,8 @@ class Ending {
   std::string error_;
   std::vector<std::string> obstacles_here_;
   Sentences left_behind_, differences_;
-  Sentences staying_here_;  ///< in virtual hosts that the old broker lacks
+  std::vector<metadata::Command> last_copied_;  ///< stored with the final record
+  Sentences staying_here_;                      ///< in virtual hosts that the old broker lacks
   Lifetime lifetime_;
 };
 

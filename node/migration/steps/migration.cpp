@@ -29,8 +29,9 @@ json::object summary_of(Report& report) {
 
 }  // namespace
 
-Migration::Migration(Env& env, Record record)
-    : context_{env, std::move(record)}, followed_at_(env.steady_ms()) {}
+Migration::Migration(Env& env, Record record) : context_{env, std::move(record)} {
+  context_.commanded_at = env.steady_ms();
+}
 
 Migration::~Migration() {
   while (!parts_.empty()) parts_.pop_back();  // a part may refer to earlier ones
@@ -51,7 +52,7 @@ void Migration::make_parts() {
 void Migration::follow(Record record) {
   if (record.phase != context_.record.phase) ending_.reset();
   context_.record = std::move(record);
-  followed_at_ = context_.env.steady_ms();
+  context_.commanded_at = context_.env.steady_ms();
   survey_soon();
 }
 
@@ -77,7 +78,7 @@ void Migration::survey_if_due() {
   const Millis began = context_.env.steady_ms();
   if (began < survey_at_ || std::exchange(surveying_, true)) return;
   survey_at_ = std::numeric_limits<Millis>::max();
-  survey(context_.env, context_.old, context_.record.source.user,
+  survey(context_.env, context_.old, context_.record,
          lifetime_.guard([this, began](Result<EstateRef> estate) {
            constexpr Millis kPauseMinMs = 1000, kPauseMaxMs = 60'000;
            const Millis now = context_.env.steady_ms();
@@ -147,7 +148,7 @@ json::object Migration::summary() const {
 
 json::object Migration::status() const {
   constexpr std::size_t kClientsMax = 200;
-  Report state = report(followed_at_, true);
+  Report state = report(context_.commanded_at, true);
   json::object status = summary_of(state);
   status["checked"] = state.unchecked == 0 && context_.estate != nullptr;
   status["error"] = survey_error_;

@@ -43,7 +43,7 @@ class Migration {
   std::vector<std::unique_ptr<Part>> parts_;
   TopologySync* topology_{nullptr};  ///< one of `parts_`
   std::unique_ptr<Ending> ending_;
-  Millis followed_at_, survey_at_{0};
+  Millis survey_at_{0};
   bool surveying_{false};
   std::string survey_error_;
   Lifetime lifetime_;

@@ -9,7 +9,10 @@
 #include "node/access/passwords.h"
 #include "node/broker/routing/stable_hash.h"
 #include "node/migration/mqtt/old_mqtt.h"
+#include "node/migration/queues/stored_totals.h"
+#include "node/migration/relay/relay.h"
 #include "node/migration/steps/rehearsal.h"
+#include "node/migration/steps/return_plan.h"
 #include "node/migration/steps/source.h"
 #include "node/migration/streams/follow_call.h"
 
@@ -79,7 +82,11 @@ Opening::Opening(Env& env, Record stored, Phase goal, json::object args, Answer 
   if (!stored_.is_active()) record_.options.clear();
   for (const auto& option : object_in(args_, "options"))
     record_.options[option.key()] = option.value();
-  survey(env_, old_, record_.source.user, lifetime_.guard([this](Result<EstateRef> estate) {
+  // A running migration keeps its virtual hosts, and `back` takes those of the last one by default.
+  const std::string vhost = text_in(args_, "vhost");
+  if (!stored_.is_active() && !(goes_back() && vhost.empty())) record_.scope = {};
+  if (!vhost.empty()) record_.scope.vhosts.insert(vhost);
+  survey(env_, old_, record_, lifetime_.guard([this](Result<EstateRef> estate) {
     if (!estate) return end(with_advice_on_address(estate.error()));
     estate_ = std::move(*estate);
     on_surveyed();
@@ -90,6 +97,10 @@ Opening::Opening(Env& env, Record stored, Phase goal, json::object args, Answer 
 
 void Opening::on_surveyed() {
   if (auto same = check_identity(); !same) return end(same.error());
+  if (const std::string vhost = text_in(args_, "vhost");
+      !vhost.empty() && !estate_->vhosts.contains(vhost))
+    return end(
+        make_error(Errc::not_found, fmt::format("the old broker has no virtual host '{}'", vhost)));
   if (!old_.offers("amqp"))
     if (auto found = add_listeners(record_.source, *estate_, text_in(args_, "ports"), findings_);
         !found)
@@ -102,7 +113,7 @@ Result<void> Opening::check_identity() const {
       env_.catalogue().find_member(text_in(estate_->overview, "node")) != nullptr)
     return make_error(Errc::invalid_argument,
                       "the address is that of this cluster, and not of the old broker");
-  const bool continues = goal_ == Phase::returning || (goal_ != Phase::none && stored_.is_active());
+  const bool continues = goes_back() || (goal_ != Phase::none && stored_.is_active());
   if (continues && estate_->cluster_id != stored_.cluster_id)
     return make_error(
         Errc::conflict,
@@ -132,12 +143,53 @@ void Opening::tick() {
                    fmt::format("the old broker cannot be reached with AMQP ({}); if its ports are "
                                "mapped, name them with --ports",
                                reached ? "another broker answers at its port" : link->error())));
-  goal_ == Phase::returning ? create_user() : check_shared_queues();
+  compare();
+}
+
+bool Opening::knows_broker() const {
+  return stored_.phase != Phase::none && stored_.cluster_id == estate_->cluster_id;
+}
+
+void Opening::compare() {
+  const auto on_chosen = lifetime_.guard([this](ImportChoice choice) {
+    target_.choice = std::make_shared<const ImportChoice>(std::move(choice));
+    check_shared_queues();
+  });
+  const auto on_compared = then([this, on_chosen](const ComparisonRef& comparison) {
+    target_.comparison = comparison;
+    if (goes_back()) return plan_return();
+    compute(
+        env_,
+        [comparison, estate = estate_, stored = stored_] {
+          return choose_imports(*estate, *comparison, stored);
+        },
+        on_chosen);
+  });
+  compare_with_cluster(env_, estate_, knows_broker() ? CopyHistory::keep : CopyHistory::ignore,
+                       on_compared);
+}
+
+/// No finding stops `back`, because a queue that is in danger waits by itself.
+void Opening::plan_return() {
+  const auto on_planned = lifetime_.guard([this](json::object plan) {
+    plan_ = std::move(plan);
+    decide();
+  });
+  env_.call("list_contents", {}, then([this, on_planned](Body answer) {
+              compute(
+                  env_,
+                  [estate = estate_, record = record_, comparison = target_.comparison,
+                   contents = std::move(answer.fields)] {
+                    return make_return_plan(*estate, record, *comparison,
+                                            array_in(contents, "queues"));
+                  },
+                  on_planned);
+            }));
 }
 
 void Opening::check_shared_queues() {
-  if (env_.catalogue().queue_count() == 0 ||
-      (stored_.phase != Phase::none && stored_.cluster_id == estate_->cluster_id))
+  if (env_.catalogue().queue_count() == 0 || target_.choice->new_vhosts.empty() ||
+      (knows_broker() && stored_.scope.is_whole_broker()))
     return assess();
   env_.call(
       "list_contents", {}, then([this](const Body& answer) {
@@ -145,7 +197,7 @@ void Opening::check_shared_queues() {
           const json::object& row = object_of(item);
           const ObjectName name{text_in(row, "vhost"), text_in(row, "name")};
           if (number_in(row, "messages") != 0 && !flag_in(row, "delays") &&
-              estate_->queues.contains(name))
+              estate_->queues.contains(name) && target_.choice->new_vhosts.contains(name.vhost))
             findings_.blockers.add(
                 describe("queue", name) +
                 " already has messages here, which would be mixed with those of the old broker");
@@ -163,12 +215,13 @@ bool Opening::takes_level() const {
 
 void Opening::assess() {
   target_.capacity = env_.capacity();
-  target_.keeps_existing = stored_.is_active() && stored_.imported;
   target_.level = takes_level() ? level_of(*estate_) : env_.catalogue().cluster().level;
   if (env_.catalogue().queue_count() == 0 && has_stray_guest(env_.catalogue(), *estate_))
     findings_.differences.add("the user 'guest' is deleted here, because the old broker has none");
-  const auto on_compared = then([this](ComparisonRef comparison) {
-    target_.comparison = std::move(comparison);
+  const auto on_tried = then([this](Body answer) {
+    if (!flag_in(answer.fields, "ok"))
+      return end(make_error(Errc::invalid_argument, text_in(answer.fields, "fault")));
+    target_.dry_run = std::move(answer.fields);
     compute(
         env_,
         [estate = estate_, record = record_, target = target_, findings = findings_] {
@@ -178,12 +231,6 @@ void Opening::assess() {
           plan_ = std::move(plan);
           decide();
         }));
-  });
-  const auto on_tried = then([this, on_compared](Body answer) {
-    if (!flag_in(answer.fields, "ok"))
-      return end(make_error(Errc::invalid_argument, text_in(answer.fields, "fault")));
-    target_.dry_run = std::move(answer.fields);
-    compare_with_cluster(env_, estate_, on_compared);
   });
   compute(
       env_,
@@ -209,8 +256,10 @@ void Opening::decide() {
 /// An own user has all permissions, may publish messages with any user_id, and keeps the operator's
 /// password out of the store.
 void Opening::create_user() {
-  if (record_.source.own_user ||
-      (goal_ == Phase::rehearsing && estate_->closed_vhosts.empty() && !stored_.source.own_user))
+  if (record_.source.own_user)
+    return old_.send_all(grants(record_.source.user, estate_->closed_vhosts),
+                         lifetime_.guard([this](const Result<void>&) { store_record(); }));
+  if (goal_ == Phase::rehearsing && estate_->closed_vhosts.empty() && !stored_.source.own_user)
     return store_record();
   Source login = record_.source;
   login.own_user = true;
@@ -253,13 +302,18 @@ void Opening::store_record() {
   const metadata::Catalogue& catalogue = env_.catalogue();
   record_.phase = goal_;
   record_.forced = false;
-  if (goal_ == Phase::returning) return complete();
-  if (stored_.is_active()) return import_definitions();
-  std::vector<metadata::Command> commands;
+  if (stored_.is_active()) return goes_back() ? complete({}) : import_definitions();
   // A second attempt after `back` goes on from the queues and streams of the first one.
-  if (stored_.phase == Phase::none || stored_.cluster_id != estate_->cluster_id ||
-      catalogue.queue_count() == 0) {
+  const bool begins_anew = !goes_back() && (!knows_broker() || catalogue.queue_count() == 0);
+  std::vector<metadata::Command> commands;
+  if (!knows_broker())
     commands = delete_notes(catalogue);
+  else if (begins_anew || record_.scope != stored_.scope)
+    for (const std::string_view totals : {kTotalsNote, kRelayNote})
+      for (metadata::Command& command : delete_notes(catalogue, totals))
+        commands.push_back(std::move(command));
+  if (goes_back()) return complete(std::move(commands));
+  if (begins_anew) {
     record_.id = env_.random() >> 1;
     record_.first_uid = 1 + highest_uid(catalogue);
   }
@@ -281,31 +335,35 @@ void Opening::import_definitions() {
   }
   if (env_.catalogue().queue_count() == 0 && has_stray_guest(env_.catalogue(), *estate_))
     commands.emplace_back(metadata::DeleteUser{"guest"});
-  const auto without_bridges = [estate = estate_, target = target_] {
-    std::vector<Definition> definitions = target.keeps_existing
-                                              ? target.comparison->only_old
-                                              : movable_definitions(estate->definitions);
-    std::erase_if(definitions, is_bridge);
+  const auto make_document = [estate = estate_, choice = target_.choice,
+                              is_running = stored_.is_active() && stored_.imported] {
+    std::vector<Definition> definitions = choice->imports;
     // A later import would bring back the MQTT sessions that their clients have discarded here.
     for (const std::string_view section : {"queues", "bindings"})
       for (const json::value& row : array_in(estate->definitions, section))
-        if (!target.keeps_existing && defines_session(object_of(row), *estate))
+        if ((!is_running || choice->new_vhosts.contains(text_in(object_of(row), "vhost"))) &&
+            defines_session(object_of(row), *estate))
           definitions.push_back({section, "", object_of(row)});
     return import_text(std::move(definitions), *estate);
   };
-  commit_all(env_, std::move(commands), then([this, without_bridges] {
-               compute(env_, without_bridges, lifetime_.guard([this](const std::string& document) {
-                 import_here(env_, document, Import::apply, then([this] {
-                               begin_following(env_, *estate_, record_,
-                                               then([this] { complete(); }));
-                             }));
-               }));
+  const auto on_following = then([this] {
+    compare_with_cluster(env_, estate_, CopyHistory::keep,
+                         then([this](const ComparisonRef& after) { complete(after->updates); }));
+  });
+  const auto on_imported =
+      then([this, on_following] { begin_following(env_, *estate_, record_, on_following); });
+  const auto on_document = lifetime_.guard([this, on_imported](const std::string& document) {
+    import_here(env_, document, Import::apply, on_imported);
+  });
+  commit_all(env_, std::move(commands), then([this, make_document, on_document] {
+               compute(env_, make_document, on_document);
              }));
 }
 
-void Opening::complete() {
+void Opening::complete(std::vector<metadata::Command> commands) {
   record_.imported = true;
-  commit_all(env_, {put_record(record_)}, then([this] { end(std::move(plan_)); }));
+  commands.push_back(put_record(record_));
+  commit_all(env_, std::move(commands), then([this] { end(std::move(plan_)); }));
 }
 
 }  // namespace warren::migration

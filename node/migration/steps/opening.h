@@ -22,6 +22,8 @@ class Opening final : public Command {
   void on_surveyed();
   Result<void> check_identity() const;
   void probe();
+  void compare();
+  void plan_return();
   void check_shared_queues();
   void assess();
   void decide();
@@ -29,7 +31,9 @@ class Opening final : public Command {
   void use_user(const Source& login);
   void store_record();
   void import_definitions();
-  void complete();
+  void complete(std::vector<metadata::Command> commands);
+  bool goes_back() const { return goal_ == Phase::returning || flag_in(args_, "back"); }
+  bool knows_broker() const;
   bool takes_level() const;
 
   Env& env_;

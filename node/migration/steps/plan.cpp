@@ -8,6 +8,7 @@
 #include "node/config/plugins.h"
 #include "node/migration/mqtt/old_mqtt.h"
 #include "node/migration/relay/relay.h"
+#include "node/migration/steps/loss_checks.h"
 #include "node/migration/streams/stream_plan.h"
 #include "node/queues/queue/queue_api.h"
 
@@ -109,21 +110,28 @@ void check_bridges(const Estate& estate, const Source& source, Findings& finding
   }
 }
 
+void check_limits_here(const Estate& estate, const Target& target, Findings& findings) {
+  ExportedPolicies here(ExportedPolicies::Broker::warren, target.comparison->here);
+  here.add(document_of(target.choice->imports));
+  for (const auto& [name, queue] : estate.queues) {
+    const json::object row{{"vhost", name.vhost},
+                           {"name", name.name},
+                           {"type", queue.type},
+                           {"arguments", queue.arguments}};
+    check_limits(name, queue.kind, queue.limits, here.limits(row), Side::here, findings);
+  }
+}
+
 void check_definitions(const Estate& estate, const Target& target, Findings& findings) {
   for (const std::string& text : texts_in(target.dry_run, "refused"))
     findings.blockers.add("Warren refuses the " + text);
   for (const char* key : {"without_effect", "warnings"})
     for (std::string& text : texts_in(target.dry_run, key))
       findings.differences.add(std::move(text));
-  for (const Definition& definition : target.comparison->differing) {
-    if (target.keeps_existing)
-      findings.differences.add(definition.identity + " differs between the brokers");
-    else if (definition.section == "queues" || definition.section == "exchanges")
-      findings.blockers.add(definition.identity +
-                            " exists here with other properties, which it would keep");
-    else
-      findings.differences.add(definition.identity + " exists here, and is replaced");
-  }
+  for (std::string& text : target.choice->findings.blockers.all())
+    findings.blockers.add(std::move(text));
+  for (std::string& text : target.choice->findings.differences.all())
+    findings.differences.add(std::move(text));
   if (target.level != level_of(estate))
     findings.differences.add(
         fmt::format("this cluster keeps its compatibility level {}; 'rabbitmqctl set_compat_level "
@@ -174,6 +182,8 @@ void find_left_behind(const Estate& estate, Findings& findings) {
 json::object make_plan(const Estate& estate, const Record& record, const Target& target,
                        Findings findings) {
   check_definitions(estate, target, findings);
+  check_limits_here(estate, target, findings);
+  check_short_lived_queues(estate, findings);
   check_plugins(estate, target.capacity, findings);
   check_temporary_queues(estate, findings);
   check_mqtt(estate, record, findings);
@@ -189,6 +199,7 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
     findings.differences.add(
         "a broken connection of the migration counts towards the default delivery limit of quorum "
         "queues");
+  check_retry_permissions(estate, findings);
   find_left_behind(estate, findings);
   for (const std::string& node : estate.stopped_nodes)
     findings.differences.add(
@@ -224,6 +235,7 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
                     needed, target.capacity.free_bytes));
   return {{"source", estate.cluster_name},
           {"version", estate.version},
+          {"vhosts", estate.scope.names()},
           {"level", compat_level_name(target.level)},
           {"definitions", std::move(counts)},
           {"queues", std::move(queues)},
@@ -232,6 +244,7 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
           {"free_bytes", target.capacity.free_bytes},
           {"client_count", estate.clients.size()},
           {"blockers", to_json_array(findings.blockers.all())},
+          {"conflicts", to_json_array(target.choice->conflicts.all())},
           {"left_behind", to_json_array(findings.left_behind.all())},
           {"differences", to_json_array(findings.differences.all())}};
 }

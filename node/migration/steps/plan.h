@@ -1,7 +1,7 @@
 #pragma once
 // Describes what a migration would move, and what it would not. Pure, and safe on any thread.
 
-#include "node/migration/definitions/comparison.h"
+#include "node/migration/definitions/import_choice.h"
 
 namespace warren::migration {
 
@@ -11,7 +11,7 @@ struct Target {
   metadata::CompatLevel level{};  ///< that it has once the definitions are imported
   json::object dry_run;           ///< the result of the import's dry run
   ComparisonRef comparison;
-  bool keeps_existing{false};  ///< a repeated step only adds definitions
+  std::shared_ptr<const ImportChoice> choice{std::make_shared<ImportChoice>()};
 };
 
 /// Names the data that stays on the old broker.

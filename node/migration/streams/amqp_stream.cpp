@@ -184,7 +184,7 @@ void AmqpStream::declare_exchange(const std::string& exchange) {
   amqp::ExchangeDeclare declare;
   declare.exchange = exchange;
   declare.type = "fanout";
-  declare.auto_delete = declare.no_wait = true;
+  declare.durable = declare.auto_delete = declare.no_wait = true;
   writer_->client().send(declare);
   amqp::QueueBind bind;
   bind.queue = name_.name;

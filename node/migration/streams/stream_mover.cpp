@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/broker/definitions/json_values.h"
+#include "node/migration/core/amqp_link.h"
 #include "node/migration/streams/follow_call.h"
 #include "node/migration/streams/stream_plan.h"
 
@@ -30,6 +31,16 @@ RevealedNames names_in_clients(const std::string& text) {
                                                  : text_in(object_in(row, "properties"), "name"));
   }
   return names;
+}
+
+/// A stream does not wait for equal limits, because copying removes nothing from its source.
+std::optional<StricterLimit> stricter_retention(const Context& context, const ObjectName& name) {
+  const metadata::QueueDef* def = find_stream(context.env.catalogue(), name);
+  const auto old = context.estate->queues.find(name);
+  if (def == nullptr || old == context.estate->queues.end()) return std::nullopt;
+  const QueueLimits here = limits_of(context.env.settings_of(*def));
+  return context.record.phase == Phase::returning ? stricter_limit(here, old->second.limits)
+                                                  : stricter_limit(old->second.limits, here);
 }
 
 }  // namespace
@@ -186,6 +197,9 @@ void StreamMover::report_stream(const ObjectName& name, const Stream& stream,
                     progress.differs_from - 1));
   if (returns && progress.differs_from == 1)
     caution("keeps only here any messages that the old stream had and has lost");
+  if (const auto limit = stricter_retention(context_, name))
+    caution(fmt::format("has {} only {}, so that copy keeps fewer messages", limit->setting,
+                        place_of(returns ? Side::old : Side::here)));
   if (progress.was_shortened)
     caution(
         "seems to have been replaced or shortened on the old broker; new messages at offsets that "

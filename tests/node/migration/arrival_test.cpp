@@ -46,6 +46,27 @@ class ArrivalTest : public ::testing::Test {
   broker::ContentsSlice slice_;
 };
 
+TEST_F(ArrivalTest, ADeadLetterNamesItsOriginalExchangeInItsHeaders) {
+  const FieldValue returned(return_exchange("queue", "orders"));
+  FieldTable death;
+  death.set("exchange", returned);
+  set_header("x-death", FieldValue(FieldArray{FieldValue(std::move(death))}));
+  set_header("x-first-death-exchange", returned);
+  const FieldTable headers = *amqp::decode_properties(convert().props())->headers;
+  EXPECT_EQ(headers.find("x-first-death-exchange")->as_string(), "orders");
+  EXPECT_EQ(headers.find("x-death")->as_array()->front().as_table()->find("exchange")->as_string(),
+            "orders");
+}
+
+TEST_F(ArrivalTest, TheWaitForALoadDoesNotUseUpATimeToLive) {
+  rules_.ttl_ms = 10;
+  ASSERT_TRUE(add());
+  batch_.restart_lifetimes(kNow + 50);
+  bytes_ = batch_.encode(1);
+  EXPECT_EQ(broker::MessageView(broker::decode_slice(bytes_)->records.data()).timestamp_ms(),
+            std::uint64_t{kNow + 50});
+}
+
 TEST_F(ArrivalTest, ARecordKeepsTheRouteThePropertiesAndTheBody) {
   properties_.priority = 7;
   properties_.delivery_mode = 2;

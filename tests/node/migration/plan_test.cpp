@@ -48,6 +48,25 @@ TEST_F(PlanTest, WaitingMessagesMayHaveAnExpirationOfTheirOwn) {
   EXPECT_THAT(planned("differences"), ElementsAre(HasSubstr("expiration of a waiting message")));
 }
 
+TEST_F(PlanTest, TooManyConsumedQueuesWithAShortTimeToLiveStopTheStart) {
+  for (std::size_t n = 0; n <= kStandingLanesMax; ++n) {
+    EXPECT_THAT(planned("blockers"), IsEmpty());
+    OldQueue& queue = estate_.queues[{"/", std::to_string(n)}];
+    queue.limits.ttl_ms = 100;
+    queue.consumers = {"worker"};
+  }
+  EXPECT_THAT(planned("blockers"), ElementsAre(HasSubstr("65 queues with consumers")));
+}
+
+TEST_F(PlanTest, AConsumerThatMayNotRetryThroughTheMigrationsExchangesIsNamed) {
+  constexpr const char* kDefinitions = R"({"permissions": [
+      {"user": "free", "read": ".*", "write": ".*"}, {"user": "reader", "read": ".*", "write": ""},
+      {"user": "worker", "read": ".*", "write": "^tasks$"}]})";
+  estate_.definitions = json::parse(kDefinitions).as_object();
+  estate_.plugins = {"rabbitmq_shovel"};
+  EXPECT_THAT(planned("differences"), ElementsAre(HasSubstr("user 'worker'")));
+}
+
 TEST_F(PlanTest, UnknownAndDisabledPluginsAreNamed) {
   estate_.plugins = {"rabbitmq_home_made", "rabbitmq_stomp"};
   const auto asks_for_stomp = Contains(HasSubstr("rabbitmq-plugins enable rabbitmq_stomp"));

@@ -41,7 +41,8 @@ json::object overview_of(const Listener& listener, const ClusterNode& node) {
 }
 
 outbound::HttpResponse read_page(const Listener& listener, const ClusterNode& node,
-                                 const std::string& page) {
+                                 const Path& path) {
+  const std::string& page = path.front();
   const Site& site = node.site;
   if (page == "overview") return {200, json::serialize(overview_of(listener, node))};
   if (page == "definitions") return {200, broker::export_definitions(site.catalogue(), {})};
@@ -52,13 +53,14 @@ outbound::HttpResponse read_page(const Listener& listener, const ClusterNode& no
       rows.push_back(
           json::object{{"name", "rabbit@" + member.name}, {"running", site.reaches(node, member)}});
   } else if (page == "queues") {
-    for (const auto& [name, queue] : site.catalogue().find_vhost("/")->queues)
-      rows.push_back(json::object{{"vhost", "/"},
-                                  {"name", name},
-                                  {"type", metadata::queue_type_name(queue->type)},
-                                  {"arguments", table_to_json(queue->arguments)},
-                                  {"exclusive", queue->exclusive},
-                                  {"auto_delete", queue->auto_delete}});
+    for (const auto& [vhost, objects] : site.catalogue().vhosts())
+      for (const auto& [name, queue] : objects.queues)
+        rows.push_back(json::object{{"vhost", vhost},
+                                    {"name", name},
+                                    {"type", metadata::queue_type_name(queue->type)},
+                                    {"arguments", table_to_json(queue->arguments)},
+                                    {"exclusive", queue->exclusive},
+                                    {"auto_delete", queue->auto_delete}});
   } else if (page == "exchanges" || page == "bindings") {
     rows = json::parse(broker::export_definitions(site.catalogue(), {})).at(page).as_array();
   } else if (page == "connections") {
@@ -66,6 +68,10 @@ outbound::HttpResponse read_page(const Listener& listener, const ClusterNode& no
   } else {
     return {page == "consumers" ? 400 : 404, {}};
   }
+  const auto is_elsewhere = [&path](const json::value& row) {
+    return path.size() == 2 && row.at("vhost").as_string() != path[1];
+  };
+  rows.erase(std::remove_if(rows.begin(), rows.end(), is_elsewhere), rows.end());
   return {200, json::serialize(rows)};
 }
 
@@ -113,8 +119,9 @@ outbound::HttpResponse serve_api(const Listener& listener, const ClusterNode& no
   const Path path = path_of(request.url);
   if (request.method != Method::get)
     return {node.site.has_majority(node) ? change_object(node.site, path, request) : 503, {}};
-  const bool is_list = path.size() == 1 || (path.size() == 2 && path[1] == "/");
-  return is_list ? read_page(listener, node, path.front()) : outbound::HttpResponse{404, {}};
+  const bool is_list = path.size() == 1 ||
+                       (path.size() == 2 && node.site.catalogue().find_vhost(path[1]) != nullptr);
+  return is_list ? read_page(listener, node, path) : outbound::HttpResponse{404, {}};
 }
 
 }  // namespace warren::simulation::sites
