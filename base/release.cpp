@@ -59,7 +59,7 @@ constexpr FeatureFlag kFlags[] = {
     {"witness", stable, "a witness lets either of two data nodes go on alone"},
 };
 
-constexpr Release kRelease{"0.4.0", 1, 3, kFlags};
+constexpr Release kRelease{"0.5.0", 1, 3, kFlags};
 
 }  // namespace
 

@@ -5,7 +5,7 @@ metadata:
   name: broker
 spec:
   replicas: 3
-  image: localhost/warren:0.4.0  # as kustomization.yaml builds it, or in your registry
+  image: localhost/warren:0.5.0  # as kustomization.yaml builds it, or in your registry
   rabbitmq:
     # Optional. Pod 0 on a new volume then waits for its peers, which may hold the cluster.
     additionalConfig: |
