@@ -21,7 +21,7 @@ class WatchedStore final : public storage::Store {
                                                   std::string_view to) const override {
     ++scans;
     return std::unique_ptr<storage::Iterator>(
-        std::make_unique<Walk>(*this, std::move(*rows_.scan(space, from, to))));
+        std::make_unique<Walk>(*this, *rows_.scan(space, from, to)));
   }
   Result<void> write(const storage::WriteBatch& batch, storage::Durability durability) override {
     return rows_.write(batch, durability);
@@ -76,7 +76,7 @@ class WatchedStore final : public storage::Store {
 std::vector<std::string> rows_of(const storage::Store& store, storage::GroupUid uid,
                                  std::uint64_t first, Keyspace space = Keyspace::queue_state) {
   std::vector<std::string> keys;
-  const auto rows = std::move(*store.scan(space, log_key(uid, first), log_key(uid + 1, 0)));
+  const auto rows = *store.scan(space, log_key(uid, first), log_key(uid + 1, 0));
   for (; rows->valid(); rows->next()) keys.emplace_back(rows->key());
   if (const auto status = rows->status(); !status) keys.push_back(status.error().text);
   return keys;

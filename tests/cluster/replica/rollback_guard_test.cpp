@@ -57,7 +57,7 @@ class GuardedNodes : public Nodes {
     run(1'000);
     for (std::size_t n = 0; n < storage::kKeyspaceCount; ++n) {
       const auto space = static_cast<storage::Keyspace>(n);
-      for (auto rows = std::move(*at(i).store->scan(space, "", "")); rows->valid(); rows->next())
+      for (auto rows = *at(i).store->scan(space, "", ""); rows->valid(); rows->next())
         snapshot_.put(space, std::string(rows->key()), std::string(rows->value()));
     }
   }

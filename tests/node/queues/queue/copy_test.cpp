@@ -205,7 +205,7 @@ class PurgeTest : public CopyTest {
 
 TEST_F(PurgeTest, ManyMessagesGoInSteps) {
   EXPECT_EQ(queue_->stats().ready, 0U) << "whatever memory they still take";
-  publish({{"later"}});
+  publish({"later"});
   queue_->check_invariants();
   EXPECT_FALSE(answer_) << "no majority has it";
   const std::string record = group_->waiting.front();
@@ -234,7 +234,7 @@ TEST_F(PurgeTest, ManyMessagesGoInSteps) {
 }
 
 TEST_F(PurgeTest, WhatTheGroupHasNotAgreedOnComesBack) {
-  publish({{"later"}});
+  publish({"later"});
   settle(5, {2});
   queue_->pump();
   queue_->on_deposed();
@@ -300,7 +300,7 @@ TEST_F(CopyTest, AMessageStaysUntilItsDeadLetterHasArrived) {
   settings_.dead_letter_exchange = "dlx";
   settings_.message_ttl_ms = 0;
   lead(2);
-  publish({{"a"}, {"b"}});
+  publish({"a", "b"});
   queue_->pump();
   EXPECT_TRUE(host_.kept.empty()) << "the group may never have these messages";
   commit();
@@ -346,7 +346,7 @@ TEST_F(CopyTest, CheckpointsOfALeaderAreThoseOfItsGroup) {
   lead(2);
   FakeSink& sink = consume(5, prefetch(3));
   for (int round = 0; round < 300; ++round) {
-    publish({{"a"}, {"b"}});
+    publish({"a", "b"});
     queue_->pump();
     if (round % 3 == 0) commit(static_cast<std::size_t>(round % 5));
     if (!sink.got.empty() && round % 2 == 0) {
@@ -466,7 +466,7 @@ TEST_F(ClassicCopyTest, CheckpointsStayValidAfterTransientMessagesAreRemoved) {
   lead_alone(1);
   for (Position i = 0; i < kPairs; ++i) {
     publish({{"transient", false}});
-    publish({{"kept"}});
+    publish({"kept"});
   }
   consume(5);
   for (int i = 0; i < 3; ++i) commit();
@@ -501,7 +501,7 @@ TEST_F(ClassicCopyTest, AConsumerThatWaitsGetsWhatTheLengthWouldDrop) {
   settings_.max_length = 2;
   lead(1);
   FakeSink& sink = consume(5, prefetch(3));
-  publish({{"a"}, {"b"}, {"c"}, {"d"}, {"e"}, {"f"}});
+  publish({"a", "b", "c", "d", "e", "f"});
   queue_->pump();
   EXPECT_EQ(sink.bodies(), std::vector<std::string>{}) << "the group has none of them";
   commit();
@@ -513,7 +513,7 @@ TEST_F(ClassicCopyTest, AConsumerThatWaitsGetsWhatMayNotWait) {
   settings_.message_ttl_ms = 0;
   lead(1);
   FakeSink& sink = consume(5, prefetch(1));
-  publish({{"a"}, {"b"}});
+  publish({"a", "b"});
   queue_->pump();
   commit();
   EXPECT_EQ(sink.bodies(), std::vector<std::string>{"a"});
@@ -600,7 +600,7 @@ TEST_F(ClassicCopyTest, APositionThatAClientKnowsIsNotGivenAgain) {
   ASSERT_EQ(sink.positions(), std::vector<Position>{1});
   queue_->on_deposed();
   lead(2, {{5, 1, 4}});
-  publish({{"new"}});
+  publish({"new"});
   commit();
   FakeSink& again = consume(5);
   queue_->pump();
@@ -629,7 +629,7 @@ TEST_F(ClassicCopyTest, APositionIsNotGivenAgainByALeaderThatHearsNothingOfItsCl
   EXPECT_EQ(group_->last, records) << "one record reserves many positions";
   queue_->on_deposed();
   lead_alone(2);
-  publish({{"confirmed"}});
+  publish({"confirmed"});
   commit();
   queue_->on_deposed();
   std::vector<Holding> acknowledged;

@@ -371,7 +371,7 @@ TEST_F(QueueDepartures, DLX01_RejectedWithItsBodyOnDisc) {
 TEST_F(QueueDepartures, DeadLettersThatComeBackToTheSameQueue) {
   make(durable, ttl(100));
   host_.on_dead = [&](const Delivery& d) {
-    if (d.message.body() == "again") publish({{"back"}});
+    if (d.message.body() == "again") publish({"back"});
   };
   publish({"again", "x"});
   run();
