@@ -147,8 +147,8 @@ bool MessageWriter::needs_current_bindings(const Route& route) const {
 /// A batch waits or is refused as a whole, so the two kinds of messages never share one.
 void MessageWriter::switch_unconfirmed() {
   flush();
-  is_unconfirmed_ = !is_unconfirmed_;
-  if (!std::exchange(has_outage_routes_, false)) return;
+  outage_.is_unconfirmed = !outage_.is_unconfirmed;
+  if (!std::exchange(outage_.has_routes, false)) return;
   route_ = cached_.route = nullptr;
   routes_.clear();
 }
@@ -213,8 +213,8 @@ MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::s
   for (const auto uid : uids)
     if (Target* t = target(uid)) {
       const bool is_available = t->queue->takes_publishes();
-      has_outage_routes_ = has_outage_routes_ || !is_available;
-      if (is_available || is_unconfirmed_) {
+      outage_.has_routes = outage_.has_routes || !is_available;
+      if (is_available || outage_.is_unconfirmed) {
         route.held = t->queue->def().delays && (route.targets.empty() || route.held);
         route.targets.push_back(t);
       } else {

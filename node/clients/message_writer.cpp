@@ -344,7 +344,7 @@ void MessageWriter::flush_batch() {
     publisher_.on_dispatched(batch);
   else
     batch->abandon();
-  if (is_unconfirmed_)
+  if (outage_.is_unconfirmed)
     caller_.broker().alarms().holds().unconfirmed().watch(*batch, caller_.connection()->id());
   batch->expect();
   BatchCost cost;

@@ -70,7 +70,7 @@ class MessageWriter final {
   /// for an unavailable queue instead of being refused. Call it before route().
   /// Requires: the Caller has a connection.
   void set_unconfirmed(bool is_unconfirmed) {
-    if (is_unconfirmed != is_unconfirmed_) [[unlikely]]
+    if (is_unconfirmed != outage_.is_unconfirmed) [[unlikely]]
       switch_unconfirmed();
   }
   /// The protocol calls Caller::charge_rate itself, because its messages reach the writer late.
@@ -194,6 +194,11 @@ class MessageWriter final {
     const Route* route{nullptr};
     std::uint64_t version{0};
   };
+  /// Messages without confirms are routed to unavailable queues, and others are not.
+  struct OutageMode {
+    bool is_unconfirmed{false};
+    bool has_routes{false};  // a cached route may lead to an unavailable queue
+  };
   /// The record that is being written. Until it is finished, its native section counts as body.
   struct OpenRecord {
     std::uint64_t body_size{0}, body_left{0};
@@ -241,8 +246,7 @@ class MessageWriter final {
 
   Caller& caller_;
   bool charges_rate_{true};
-  bool is_unconfirmed_{false};
-  bool has_outage_routes_{false};  // a cached route may lead to an unavailable queue
+  OutageMode outage_;
   BatchPublisher& publisher_;
   std::shared_ptr<BatchPublisher> shared_publisher_;
   const std::string* reply_token_{nullptr};
