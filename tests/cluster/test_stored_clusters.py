@@ -14,13 +14,15 @@ from wall_clock import shift_clock
 STORED = TOP / "tests" / "cluster" / "stored"
 PLUGINS = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_mqtt,rabbitmq_stream"}
 NODES = [f"case{number}@localhost" for number in (1, 2, 3)]
-RECORDED_S = 1_798_358_400  # just after the archives of 0.3.0 were made; their MQTT session lasts a day
+# Just after the archives of each release were made. Their MQTT session lasts a day.
+RECORDED_S = {"0.2.0": 1_798_358_400, "0.3.0": 1_798_358_400, "0.4.0": 1_798_634_400}
+WITH_PROTOCOLS = {release: release for release in ("0.3.0", "0.4.0")}
 ONE_HOST = {"count": 1, "start": False, "oracle": False, "weight": 10}
 
 
-def start_nodes(bed):
+def start_nodes(bed, release):
     """All three run on n1. The first has the standard ports, and is the one that the tools ask."""
-    clock = shift_clock(bed, "n1", RECORDED_S - int(time.time()))
+    clock = shift_clock(bed, "n1", RECORDED_S[release] - int(time.time()))
     for number, node in enumerate(NODES):
         bed["n1"].spawn("rabbitmq-server", env={
             "RABBITMQ_NODENAME": node, "RABBITMQ_NODE_PORT": str(5672 + number),
@@ -30,17 +32,17 @@ def start_nodes(bed):
     eq(list(bed["n1"].lib.rglob("store.*")), [], "stores that were set aside")
 
 
-def open_archive(bed, name):
-    with tarfile.open(STORED / f"{name}.tar.xz") as archive:
+def open_archive(bed, release, name):
+    with tarfile.open(STORED / f"{release}-{name}.tar.xz") as archive:
         archive.extractall(bed["n1"].lib / "mnesia")
     (bed["n1"].etc / "rabbitmq-env.conf").write_text(f"NODENAME={NODES[0]}\n")
-    start_nodes(bed)
+    start_nodes(bed, release)
 
 
-def enable_flags_and_crash(bed):
+def enable_flags_and_crash(bed, release):
     until(lambda: bed.ctl("n1", "enable_feature_flag", "all"), "the flags are enabled")
     bed.power_off("n1")
-    start_nodes(bed)
+    start_nodes(bed, release)
 
 
 def peek(bed, queue, count, **arguments):
@@ -87,11 +89,11 @@ def has_queues(bed):
     until(lambda: delayed() == [50], "the delayed messages", last=delayed)
 
 
-@case(**ONE_HOST, table={release: release for release in ("0.2.0", "0.3.0")})
+@case(**ONE_HOST, table={release: release for release in RECORDED_S})
 def test_the_queues_of_a_crashed_cluster_open_whole_from_release(bed, release):
-    open_archive(bed, f"{release}-queues")
+    open_archive(bed, release, "queues")
     has_queues(bed)
-    enable_flags_and_crash(bed)
+    enable_flags_and_crash(bed, release)
     has_queues(bed)
     bed.channel("n1", confirm=True).basic_publish("", "from", "shovelled")
     eq(until(lambda: bed.drain("n1", "to"), "the shovel runs")[0], "shovelled")
@@ -117,14 +119,14 @@ def has_protocol_state(bed):
     eq([sleeper.take() for _ in range(21)], [*map(str, range(20)), "new"])
 
 
-@case(**ONE_HOST, table={"0.3.0": "0.3.0"})
+@case(**ONE_HOST, table=WITH_PROTOCOLS)
 def test_the_state_of_all_protocols_opens_whole_from_release(bed, release):
-    open_archive(bed, f"{release}-protocols")
-    enable_flags_and_crash(bed)
+    open_archive(bed, release, "protocols")
+    enable_flags_and_crash(bed, release)
     has_protocol_state(bed)
 
 
-@case(1, oracle=False, weight=4, env=PLUGINS, table={"0.3.0": "0.3.0"})
+@case(1, oracle=False, weight=4, env=PLUGINS, table=WITH_PROTOCOLS)
 def test_a_backup_is_restored_whole_from_release(bed, release):
     bed.ctl("n1", "backup", "restore", STORED / f"{release}-protocols.bak")
     has_protocol_state(bed)
