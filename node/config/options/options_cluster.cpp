@@ -128,8 +128,8 @@ const std::vector<OptionSpec>& cluster_options() {
        .type = duration,
        .default_text = "10000",
        .max = 86400000,
-       .infinity = true,
        .unit = "ms",
+       .infinity = true,
        .doc = "How long the first of the listed nodes waits for a majority of them to answer before it [founds a "
               "cluster](clustering.md#peer-discovery) anyway. Use `infinity` if the nodes start in parallel."},
       {.key = "cluster_formation.internal_lock_retries",
