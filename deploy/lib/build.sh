@@ -8,8 +8,8 @@ build_dir=${WARREN_BUILD_DIR:-$top/build}
 export CCACHE_BASEDIR=${CCACHE_BASEDIR:-$top} CCACHE_NOHASHDIR=${CCACHE_NOHASHDIR:-1}
 # The cache takes precompiled headers, and what deploy/up compiled serves tests/run, which adds -Werror.
 export CCACHE_SLOPPINESS=${CCACHE_SLOPPINESS:-pch_defines,time_macros}
-# CMake gives clang the absolute path of a precompiled header, which ccache does not make relative.
-export CCACHE_IGNOREOPTIONS=${CCACHE_IGNOREOPTIONS:--Werror $build_dir/CMakeFiles/* $build_dir/tests/*}
+# CMake passes the absolute path of a precompiled header with -Xclang, which ccache does not make relative.
+export CCACHE_IGNOREOPTIONS=${CCACHE_IGNOREOPTIONS:--Werror -Xclang $build_dir/CMakeFiles/* $build_dir/tests/*}
 
 # shellcheck source=packages.sh
 . "$top/deploy/lib/packages.sh"
