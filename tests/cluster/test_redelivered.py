@@ -62,7 +62,7 @@ def test_a_policy_sends_returned_messages_to_the_back_under_each_leader(bed):
 @case(2, weight=6, oracle=False)
 def test_stopping_two_nodes_in_turn_marks_only_the_delivered_message(bed):
     bed.channel("n1").queue_declare("q", durable=True)
-    bed.await_copies("n1")
+    bed.await_complete("n1", "n2")
     hold_first_of_backlog(bed, "n2")
     bed["n1"].stop()
     bed["n2"].stop()
