@@ -7,6 +7,7 @@
 
 #include "node/broker/publish_holds.h"
 #include "tests/node/queues/group/group_fixture.h"
+#include "tests/support/seeds.h"
 
 namespace warren::broker::test {
 namespace {
@@ -120,8 +121,8 @@ TEST_F(OutageTest, AChannelThatSelectsConfirmsIsRefusedFromThenOn) {
 }
 
 TEST_F(OutageTest, RandomOutagesNeitherLoseNorRepeatNorReorderMessagesWithoutConfirms) {
-  const auto seed = static_cast<unsigned>(::testing::UnitTest::GetInstance()->random_seed());
-  SCOPED_TRACE("--gtest_random_seed=" + std::to_string(seed));
+  const auto seed = static_cast<unsigned>(number_from_environment("WARREN_SEED", 1));
+  SCOPED_TRACE("WARREN_SEED=" + std::to_string(seed));
   std::mt19937 random(seed);
   begin();
   TestClient& confirming = client_on(1);
