@@ -1,0 +1,53 @@
+"""Starts Debian's HAProxy and keepalived in the hosts, with the files of deploy/balancers."""
+
+import subprocess
+import threading
+
+from applications import BUILD
+from events import NODES
+from harness import TOP, Skip, hosts, until
+
+SHIPPED = TOP / "deploy" / "balancers"
+VIRTUAL_ADDRESS = f"{hosts.NETWORK}100"
+_unpacking = threading.Lock()
+
+
+def haproxy_program():
+    """Unpacks the package, because its installation would start a service."""
+    folder = BUILD / "haproxy"
+    program = folder / "usr" / "sbin" / "haproxy"
+    with _unpacking:
+        if not program.exists():
+            folder.mkdir(parents=True, exist_ok=True)
+            fetch = subprocess.run(["apt-get", "-q", "download", "haproxy"], cwd=folder, text=True,
+                                   capture_output=True)
+            if fetch.returncode != 0:
+                raise Skip(f"Debian's HAProxy cannot be fetched: {fetch.stderr.strip()}")
+            subprocess.run(["dpkg-deb", "-x", max(folder.glob("*.deb")), folder], check=True)
+    return program
+
+
+def start_haproxy(bed, name):
+    bed.shell(name, "mkdir -p /var/lib/haproxy; id haproxy || useradd --system --user-group haproxy")
+    bed[name].spawn(haproxy_program(), "-db", "-f", SHIPPED / "haproxy.cfg", log="haproxy.log")
+    until(lambda: bed[name].answers(15672), "HAProxy listens", last=bed[name].tail)
+
+
+def start_keepalived(bed):
+    for name in NODES:
+        bed.shell(name, f"install -D -t /etc/keepalived '{SHIPPED}/reset-connections' && "
+                        f"install -m 644 -t /etc/keepalived '{SHIPPED}/keepalived.conf' && "
+                        f"sed -i 's/=192.0.2.100$/={VIRTUAL_ADDRESS}/' /etc/keepalived/keepalived.conf && "
+                        f"grep -q {VIRTUAL_ADDRESS} /etc/keepalived/keepalived.conf")
+        bed[name].spawn("keepalived", "--dont-fork", "--log-console", "--no-syslog", "--vrrp",
+                        log="keepalived.log")
+    for name in NODES:
+        until(lambda: "Entering BACKUP" in (bed[name].log / "keepalived.log").read_text(),
+              f"keepalived finds {name} ready", last=bed[name].tail)
+
+
+def holder_of_address(bed):
+    def only_holder():
+        holders = [name for name in NODES if bed.shell(name, f"ip address show to {VIRTUAL_ADDRESS}")]
+        return len(holders) == 1 and holders[0]
+    return until(only_holder, "exactly one node has the virtual address")

@@ -1,0 +1,32 @@
+"""Reads and writes the table of results in docs/failover.md."""
+
+import collections
+import re
+
+from applications import COMMANDS
+from events import EVENTS
+from harness import TOP
+
+PAGE = TOP / "docs" / "failover.md"
+WARREN, RABBITMQ = "Warren", "RabbitMQ"
+Counts = collections.namedtuple("Counts", "lost doubled stuck")
+# The results of this run. Like those of the manual, they are {(event, broker): {application: Counts}}.
+MEASURED = {}
+
+
+def documented():
+    rows = re.findall(rf"^\| ([a-z ]+) \| ({WARREN}|{RABBITMQ}) \| ([\d/ |]+) \|$", PAGE.read_text(), re.M)
+    return {(event.replace(" ", "_"), broker):
+            {name: Counts(*map(int, cell.split("/")))
+             for name, cell in zip(COMMANDS, cells.split("|"), strict=True)}
+            for event, broker, cells in rows}
+
+
+def formatted(results):
+    lines = [f"| event | broker | {' | '.join(COMMANDS)} |", "|---" * (2 + len(COMMANDS)) + "|"]
+    for event in EVENTS:
+        for broker in (WARREN, RABBITMQ):
+            if row := results.get((event, broker)):
+                cells = " | ".join("/".join(map(str, row[name])) for name in COMMANDS)
+                lines.append(f"| {event.replace('_', ' ')} | {broker} | {cells} |")
+    return "\n".join(lines)
