@@ -8,7 +8,7 @@ from harness import case, check, closes, eq, until
 from test_amqp10_failover import amqp10, durable
 from test_http import ask
 from test_mqtt_routing import connect
-from test_slow_discs import begin, slow_down
+from test_slow_discs import slow_down
 from test_stomp_failover import stomp
 from traffic import PERSISTENT
 
@@ -24,9 +24,13 @@ def declare_queues(bed):
     return channel
 
 
-@case(start=False, weight=15, oracle=False, env=PLUGINS)
+@case(start=False, weight=15, oracle=False)
 def test_a_node_with_a_hung_disc_refuses_durable_messages_and_logins(bed):
-    begin(bed)
+    for host in bed:
+        host.start(env={**bed.slow_disc(), **PLUGINS})
+    for name in ("n2", "n3"):
+        bed.join(name, "n1")
+    bed.await_votes("n1", "n2", "n3")
     admin = declare_queues(bed)
     ask(bed, "n1", "PUT", "users/leaver", {"password": "leaver", "tags": "management"}, code=201)
     bed.ctl("n1", "set_permissions", "leaver", ".*", ".*", ".*")
@@ -44,7 +48,7 @@ def test_a_node_with_a_hung_disc_refuses_durable_messages_and_logins(bed):
         confirming.basic_publish("amq.topic", "key", "m", PERSISTENT, mandatory=True)
         check(False, "the message is confirmed")
     transaction.basic_publish("amq.topic", "key", "m", PERSISTENT)
-    with closes(406, "partial tx completion"):
+    with closes(541, "partial tx completion"):
         transaction.tx_commit()
     check(by_mqtt.publish("key") >= 128, "the MQTT message is acknowledged")
     check(by_amqp10.publish(link, durable(b"m")).kind != "accepted", "the AMQP 1.0 message is accepted")

@@ -169,6 +169,7 @@ def test_a_node_whose_syncs_miss_the_deadline_stays_without_votes(bed):
     slow = bed["n2"].folder / "run" / "slow-sync"
     slow.write_text("3000")
     await_record(bed, "n1", "n2")
+    until(lambda: "promotable" in memberships(bed, "n1", "quorum.n1"), "n2 learns that it has no vote", 60)
     for _ in range(10):
         go_on(publishers)
         eq(memberships(bed, "n1", "quorum.n1").count("voter"), 1)
