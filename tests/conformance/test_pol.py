@@ -532,13 +532,15 @@ def test_the_global_parameters_show_the_id_and_the_tags_of_the_cluster(env):
     eq(values("cluster_tags"), [{"region": "north"}])
     cluster_id, = values("internal_cluster_id")
     eq(cluster_id[:-22], "rabbitmq-cluster-id-")
-    assert env.http("GET", "/api/global-parameters/internal_cluster_id")[1]["value"] != cluster_id
     node.stop()
     node.config_path.write_text("")
     node.start()
     eq((values("internal_cluster_id"), values("cluster_tags")), ([cluster_id], [[]]))
     node.ctl("set_global_parameter", "cluster_tags", '{"x": "y"}')
     eq(values("cluster_tags"), [{"x": "y"}])
+    for command in ("stop_app", "reset", "start_app"):
+        node.ctl(command)
+    assert values("internal_cluster_id") != [cluster_id]
     node.stop()
 
 
