@@ -46,11 +46,15 @@ TEST(ReplicationTest, ALateMemberHearsOfTheCommitWithoutAHeartbeat) {
   lab.elect(1);
   lab.settle();
   Index before = lab.core(1).commit_index();
-  lab.at(3).disc_holds = true;
+  lab.at(2).disc_holds = lab.at(3).disc_holds = true;
   ASSERT_TRUE(lab.propose(1, "x"));
+  lab.settle();
+  lab.cut(1, 3);
+  lab.at(2).disc_holds = false;
   lab.settle();
   for (const int id : {1, 2, 4}) EXPECT_EQ(lab.core(id).commit_index(), before + 1) << id;
   EXPECT_EQ(lab.core(3).commit_index(), before) << "it was not there when the commit was told";
+  lab.heal();
   lab.at(3).disc_holds = false;
   lab.settle();
   EXPECT_EQ(lab.core(3).commit_index(), before + 1);
