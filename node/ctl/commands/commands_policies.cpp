@@ -302,7 +302,7 @@ const Command kTable[] = {
                 "('-': to the output)",
      .arguments = "file?",
      .options = "format=str",
-     .flags = kApp | kAllVhosts,
+     .flags = kApp,
      .run = run_export_definitions},
     {.name = "import_definitions",
      .group = Group::definitions,

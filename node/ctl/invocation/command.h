@@ -60,7 +60,7 @@ enum Flag : unsigned {
   kVhostFirst = 1024,  ///< with kCheck: a missing virtual host is exit 65 all the same
   kAdvice = 2048,      ///< `success` is advice: -q leaves it out
   kPretty = 4096,      ///< rows come as a pretty table unless another formatter is asked for
-  kAllVhosts = 8192,   ///< changes or exports all virtual hosts, so -p is refused
+  kAllVhosts = 8192,   ///< changes all virtual hosts, so -p is refused
 };
 
 /// Does what the row cannot say; returns the exit code.
