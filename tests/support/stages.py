@@ -96,7 +96,7 @@ def on_clusters(stage):
 
 
 def applications(build):
-    yield Job("applications", [TESTS / "applications/run", "--bin", build / "bin", "--long"])
+    yield Job("applications", [TESTS / "applications/run", "--bin", build / "bin", "--matrix"])
 
 
 def fresh(_build):
