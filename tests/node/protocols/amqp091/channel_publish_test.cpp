@@ -727,9 +727,12 @@ TEST_F(PublishTest, AQueueWithoutALeaderHoldsUpItsOwnPublishersAlone) {
   EXPECT_EQ(ready("near"), 1U);
   EXPECT_STREQ(other.session().state_name(), "running");
   env_.clock.advance(10'001);
-  broker_->tick();  // nobody is waited for any longer
+  broker_->tick();  // the messages go on waiting, and have filled their room
   turn();
-  EXPECT_STREQ(flood.session().state_name(), "running");
+  EXPECT_STREQ(flood.session().state_name(), "blocked");
+  publish(other, "near", "m");
+  turn();
+  EXPECT_EQ(ready("near"), 2U);
 }
 
 /// Bug19219Test of the Java client's suite: a hundred publishers to 1,500 queues kept new clients waiting.
