@@ -657,6 +657,8 @@ TEST(TableTest, EveryRowOfTheCommandTableIsWellFormed) {
       if (command->name == "send_back_dead_letters" && option.name == "dry-run") continue;
       // Without --vhost a backup has all vhosts, not "/", and its dry run shows a plan.
       if (command->name == "backup" && (option.name == "vhost" || option.name == "dry-run")) continue;
+      // Without --vhost a migration has all vhosts too.
+      if (command->name == "migrate" && option.name == "vhost") continue;
       for (const GlobalOption& global : global_options())
         EXPECT_NE(option.name, global.name) << command->name;
     }
