@@ -105,6 +105,8 @@ def test_kubernetes_manifests_tag_a_pod_with_its_zone(bed):
     names = re.findall(r"- (\S+\.conf)$", (folder / "kustomization.yaml").read_text(), re.M)
     for host, zone in zip(bed, ("eu-1a", "")):
         install(host, {name: folder / name for name in names})
-        host.start(env={variable: zone})
+        host.start(env={variable: zone}, wait=False)  # The StatefulSet starts its pods in parallel.
+    for host in bed:
+        host.wait_ready()
     until(lambda: [(zone["name"], zone["nodes"]) for zone in bed.status("w-1")["can_lose"]["zones"]] == [
         ("eu-1a", ["rabbit@w-0"])], "one pod has a zone", 60, last=lambda: bed.status("w-1"))
