@@ -83,7 +83,8 @@ void ChannelTransaction::settled(const PublishBatch& batch) {
   for (const Refusal& refusal : batch.refusals)
     if (refusal.reason == RefusalReason::outage || refusal.reason == RefusalReason::unknown_route)
       failure_ = Failure::outage;
-  if (--waiting_ == 0) continue_after_turn(Stage::published);
+  if (--waiting_ != 0) return;
+  deliveries_.has_kept() ? continue_after_turn(Stage::published) : settle();
 }
 
 /// The messages of a requested commit are all published. Its deliveries are settled only if those
