@@ -232,6 +232,10 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
       answer(depth.value);
     else if (depth.error == QueueError::home_down && needs_no_counts)
       answer({});
+    else if (depth.error == QueueError::gone && again && channel_.asker().is_application)
+      channel_.error(ReplyCode::internal_error,
+                     channel_.where("queue", queue->def().name) + " is still being deleted",
+                     amqp::QueueDeclare::kId);
     else
       channel_.error(channel_.error_of(depth.error, queue->def()), amqp::QueueDeclare::kId);
     resume();

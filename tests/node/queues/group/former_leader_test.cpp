@@ -157,7 +157,7 @@ TEST_F(StuckDeletionTest, NoNodeAcceptsADeclarationOfTheQueue) {
     for (const bool passive : {true, false}) {
       auto& client = declare_through(member, passive);
       ASSERT_TRUE(exists_after(7'000));
-      expect_answer(client, amqp::ChannelClose::kId);
+      expect_answer(client, passive ? amqp::ChannelClose::kId : amqp::ConnectionClose::kId);
     }
 }
 
