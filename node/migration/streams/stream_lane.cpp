@@ -21,6 +21,7 @@ namespace {
 constexpr Millis kIdleRoundMs = 200, kStreamTurnMs = 3000, kListNamesMs = 5000;
 /// The old stream raises a publisher's id before its replicas have the message.
 constexpr Millis kEchoWithinMs = 5000;
+constexpr Millis kLastCopiedWithinMs = 3000;
 
 std::optional<std::uint64_t> number_of(const NamedNumbers& numbers, const std::string& name) {
   const auto found = numbers.find(name);
@@ -197,6 +198,16 @@ void StreamLane::check_length(const OldChunks& read) {
 
 void StreamLane::on_read(OldChunks read) {
   if (dialect_ == StreamDialect::amqp) check_length(read);
+  // After a fault, the old broker may be late with the last chunk that was copied. A new lane
+  // waits for that chunk before it concludes that the stream was shortened.
+  if (const Millis now = context_.env.steady_ms();
+      dialect_ != StreamDialect::amqp && reading_ == Reading::at_last_copied &&
+      read.chunks.empty() && merge_.stream().state.old_next > 1 &&
+      now - opened_at_ < kLastCopiedWithinMs) {
+    is_waiting_ = false;
+    round_at_ = now + kIdleRoundMs;
+    return;
+  }
   if (must_read_anew(read)) {
     old_->seek(1);
     return store();
