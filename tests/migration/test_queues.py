@@ -81,6 +81,8 @@ def test_back_returns_each_message_to_its_own_queue_with_its_routing_key(bed):
             assert got["body"] == wanted["body"], kind
             unkept = {"exchange": None, "redelivered": None, "body": None}
             eq(got | unkept, wanted | unkept, kind)
+        if kind == "auto-delete":
+            continue  # The queue and its exchange have ended with the consumer.
         with (channel := bed.old.channel()).connection:
             channel.confirm_delivery()
             channel.basic_publish(got["exchange"], "key", b"retry", mandatory=True)
