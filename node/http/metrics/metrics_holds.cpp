@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "node/broker/broker.h"
 #include "node/broker/publish_holds.h"
 
 namespace warren::http {
