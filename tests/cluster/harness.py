@@ -31,6 +31,7 @@ if pathlib.Path(sys.argv[0]).name == "run" and (memory := memory_folder()):
     os.environ.setdefault("WARREN_CLUSTER_DIR", f"{memory}/warren-cluster")
 import faults  # noqa: E402
 import hosts  # noqa: E402
+import limping  # noqa: E402
 import sites  # noqa: E402
 
 TESTS = []
@@ -153,8 +154,7 @@ class Bed:
 
     def slow_disc(self):
         """The environment in which a node's syncs wait for as many ms as its file run/slow-sync says."""
-        return {"LD_PRELOAD": self.library(TOP / "deploy" / "lib" / "drill" / "slow_sync.c"),
-                "DRILL_SLOW_SYNC": "/run/warren/slow-sync"}
+        return limping.slow_disc_environment(self.cluster)
 
     def __getitem__(self, name):
         return self.cluster[name]

@@ -13,6 +13,7 @@ sys.path.insert(0, str(harness.TOP / "deploy" / "lib" / "drill"))
 import load  # noqa: E402
 import report  # noqa: E402
 from ledger import Ledger  # noqa: E402
+from plan import FAULTS  # noqa: E402
 
 PROGRAM = str(harness.TOP / "deploy" / "drill")
 NOTHING = {"count": 0, "start": False, "oracle": False}
@@ -83,6 +84,16 @@ def test_drill_judges_times(bed):
     eq(report.last_line([row], 6), "6 messages were confirmed; not as it should be: kill")
 
 
+@case(**NOTHING)
+def test_drill_judges_the_median_beside_a_limping_host(bed):
+    row = played(GOOD)
+    row.pace = report.Pace(healthy=0.002, limping=0.003)
+    eq(row.failures(), [])
+    row.pace = report.Pace(healthy=0.002, limping=0.005)
+    eq([row.failures(), row.failures(times=False)], [["SLOW"], []])
+    shows(report.pace_table([row]), r"^kill +2.0 ms +5.0 ms +2.5$")
+
+
 # -- as it is typed --------------------------------------------------------------------------------
 
 
@@ -112,6 +123,12 @@ def test_drill_flipped_bit(bed):
 def test_drill_power_failure(bed):
     text = drill("--only", "power-failure", "--no-times", "--bin", bed.bin)
     shows(text, r"^power-failure .* 0 +0.* 0 +ok$", r"^\d+ messages were confirmed; none was lost")
+
+
+@case(**NOTHING, weight=25, long=True, table={name: name for name, fault in FAULTS.items() if fault.limps})
+def test_drill_loses_nothing_beside_a_limping_host(bed, fault):
+    text = drill("--only", fault, "--hold", "3", "--no-times", "--bin", bed.bin)
+    shows(text, rf"^{fault} n\d .* 0 +0.* 0 +ok$", rf"^{fault} n\d +[\d.]+ ms +[\d.]+ ms +[\d.]+$")
 
 
 @case(**NOTHING)

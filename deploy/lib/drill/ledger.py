@@ -70,7 +70,7 @@ class Ledger:
 
     def deliver(self, body: bytes, redelivered: bool) -> None:
         """Records a delivery to a consumer."""
-        ledger, _, rest = body.decode(errors="replace").partition(" ")
+        ledger, _, rest = body.decode(errors="replace").rstrip().partition(" ")
         name, _, digits = rest.partition(" ")
         with self.lock:
             stream, page = self.streams.get(name), self.pages[-1]

@@ -10,9 +10,10 @@ import dataclasses
 import itertools
 import logging
 import socket
+import statistics
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 
 import pika
 from ledger import Ledger, Page
@@ -23,6 +24,7 @@ LOST = (pika.exceptions.AMQPError, OSError)
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 PAUSE_S = 0.03     # of a publisher, between a confirm and the next message
 PATIENCE_S = 3.0   # a client gives up a node that has not answered for so long
+LARGE_BYTES = 2000  # a message that does not fit into one packet
 KINDS: dict[str, dict[str, str]] = {"classic": {}, "quorum": {"x-queue-type": "quorum"}}
 
 logging.getLogger("pika").setLevel(logging.CRITICAL + 1)  # broken connections are the subject
@@ -114,6 +116,13 @@ class Publisher(Client):
     def __init__(self, load: "Load", queue: str, home: str, name: str) -> None:
         super().__init__(load, queue, home, name)
         self.stream, self.refused = load.ledger.stream(name), 0
+        self.asks_since: float | None = None  # the first attempt after the last confirm
+        self.latencies: list[float] = []
+
+    def median_confirm(self) -> float:
+        """A wait that has not ended yet counts with its present length."""
+        since = self.asks_since
+        return statistics.median(self.latencies + ([time.monotonic() - since] if since else []) or [0.0])
 
     def work(self, channel: BlockingChannel) -> None:
         channel.confirm_delivery()
@@ -121,15 +130,17 @@ class Publisher(Client):
         while not self.leaves() and not self.load.quiet.is_set():
             number, body = self.stream.send()
             self.waits_since = time.monotonic()
+            self.asks_since = self.asks_since or self.waits_since
             try:
-                channel.basic_publish("", self.queue, body, PERSISTENT)
+                channel.basic_publish("", self.queue, body.ljust(self.load.body_bytes), PERSISTENT)
             except pika.exceptions.NackError:
                 self.refused += 1
                 time.sleep(PAUSE_S)
                 continue
             self.stream.confirm(number)
             self.tick()
-            self.waits_since = None
+            self.latencies.append(self.last - self.asks_since)
+            self.waits_since = self.asks_since = None
             time.sleep(PAUSE_S)
         if self.load.quiet.is_set():
             self.load.over.wait()
@@ -183,9 +194,10 @@ class Load:
         self.clients: list[Client] = []
         self.queues: list[str] = []
         self.over, self.quiet, self.homing = threading.Event(), threading.Event(), False
-        self.stall = 0.0
+        self.stall, self.body_bytes = 0.0, 0
         self.victims: set[str] | None = None
         self.near: list[Client] = []
+        self.staying: list[Client] = []
 
     def after(self, node: str) -> str:
         return self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
@@ -239,7 +251,7 @@ class Load:
             if any(client.blocked for client in self.clients):
                 continue  # an alarm: these publishers wait as they should
             for client in self.clients:
-                since = client.waits_since
+                since = None if client in self.staying else client.waits_since
                 if since and now - since > PATIENCE_S and not self.quiet.is_set():
                     client.waits_since = now
                     client.give_up()
@@ -271,6 +283,23 @@ class Load:
             setattr(one, "confirms" if isinstance(client, Publisher) else "deliveries", max(steady, lost))
             found = found.worst(one)
         return found
+
+    @contextlib.contextmanager
+    def beside_limping_host(self) -> Iterator[None]:
+        """Sends large messages. Clients of healthy nodes stay there, because a move would hide a stall."""
+        self.body_bytes, self.staying = LARGE_BYTES, self.near
+        try:
+            yield
+        finally:
+            self.body_bytes, self.staying = 0, []
+
+    def median_confirm(self, seconds: float) -> float:
+        """Measures for this long, and returns the median of the slowest publisher on an untouched node."""
+        publishers = [client for client in self.near if isinstance(client, Publisher)]
+        for publisher in publishers:
+            publisher.latencies = []
+        time.sleep(seconds)
+        return max(publisher.median_confirm() for publisher in publishers)
 
     def calm(self, seconds: float = 3.0) -> Gaps:
         """Measures the gaps without any fault, which is this machine's baseline."""

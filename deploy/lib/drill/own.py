@@ -8,7 +8,6 @@ import contextlib
 import json
 import os
 import pathlib
-import shutil
 import signal
 import subprocess
 import time
@@ -19,7 +18,9 @@ import faults
 import flipped_bit
 import hosts
 import layout
+import limping
 import pika
+import sick_host
 from hosts import ClusterError
 from load import Gaps, Load
 from plan import Fault
@@ -27,7 +28,6 @@ from report import Played, Row
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 DISC_MB = 700
-SLOW_SYNC_MS = 1000
 ZONES, WITNESS = ("a", "b", "c"), "witness"
 LAYOUTS = {"plain": "three hosts with a node each",
            "small-discs": f"three hosts with a node each, with discs of {DISC_MB} MB",
@@ -92,6 +92,14 @@ class Cluster:
             self.say("the faults of two sites are played without MQTT clients")
         elif self.options.mqtt:
             self.add_mqtt_clients()
+
+    def prepare_slow_disc(self) -> None:
+        """Nodes are started with a library that can delay their syncs and reads."""
+        if sick_host.DISC_FAULTS.intersection(self.options.only):
+            try:
+                self.env = limping.slow_disc_environment(self.cluster)
+            except ClusterError as why:
+                self.no_slow_disc = str(why)
 
     def add_mqtt_clients(self) -> None:
         import mqtt_load  # Paho is needed only here.
@@ -208,7 +216,7 @@ class Cluster:
         return True
 
     def play_on(self, fault: Fault) -> None:
-        page, gaps, note = self.load.ledger.turn(), Gaps(), ""
+        page, gaps, note, pace = self.load.ledger.turn(), Gaps(), "", None
         for step in self.nodes if fault.each else (None,):
             leaders = self.settle()
             victim = step or self.victim(leaders)
@@ -216,7 +224,10 @@ class Cluster:
             self.say(f"{fault.name}{'' if fault.together else ' ' + (zone or victim)}: {fault.about}")
             self.load.measure(set(layout.hosts_in(self.cluster, zone)) if zone else {victim})
             time.sleep(CALM_S)
-            getattr(self, "do_" + fault.name.replace("-", "_"))(self.cluster[victim])
+            if fault.limps:
+                pace = sick_host.play(self, fault, self.cluster[victim])
+            else:
+                getattr(self, "do_" + fault.name.replace("-", "_"))(self.cluster[victim])
             if fault.blocks:
                 self.load.measure({victim}, afresh=True)
             if late := self.load.wait_flow():
@@ -224,12 +235,12 @@ class Cluster:
             gaps = gaps.worst(self.load.gaps())
             self.say(f"   longest gap: {gaps}")
         name = fault.name if fault.each or fault.together else f"{fault.name} {zone or victim}"
-        row = Row(name, fault.budget_ms, gaps, note=note)
+        row = Row(name, fault.budget_ms, gaps, note=note, pace=pace)
         self.load.count(row, page, 30)
         self.rows.append((row, page))
 
     def why_not(self, fault: Fault) -> str:
-        if fault.name == "slow-disc":
+        if fault.name in sick_host.DISC_FAULTS:
             return self.no_slow_disc
         if fault.name == "rolling-upgrade" and not self.options.to:
             return "no release to go to; name the folder with its programs: --to FOLDER"
@@ -294,26 +305,3 @@ class Cluster:
         faults.fill(host)
         self.hold()
         faults.empty(host)
-
-    # -- a slow disc -----------------------------------------------------------------------------------
-
-    def prepare_slow_disc(self) -> None:
-        """Nodes are started with a library that can delay their syncs."""
-        if "slow-disc" not in self.options.only:
-            return
-        library = self.cluster.folder / "slow_sync.so"
-        compiler = shutil.which("cc")
-        done = compiler and subprocess.run([compiler, "-shared", "-fPIC", "-O1", "-o", str(library),
-                                            str(pathlib.Path(__file__).parent / "slow_sync.c"), "-ldl"],
-                                           capture_output=True, text=True)
-        if not done or done.returncode:
-            self.no_slow_disc = "it takes a C compiler to slow a disc down here: " + (
-                done.stderr.strip()[-200:] if done else "there is no `cc` (apt-get install gcc libc6-dev)")
-            return
-        self.env = {"LD_PRELOAD": str(library), "DRILL_SLOW_SYNC": "/run/warren/slow-sync"}
-
-    def do_slow_disc(self, host: hosts.Host) -> None:
-        setting = host.folder / "run" / "slow-sync"
-        setting.write_text(str(SLOW_SYNC_MS))
-        self.hold()
-        setting.unlink()

@@ -11,6 +11,13 @@ if typing.TYPE_CHECKING:
 HEAD = ("fault", "confirms", "deliveries", "budget", "node's clients", "lost", "duplicated", "out of order",
         "")
 BUSY = 0.1  # seconds that this machine may keep the drill waiting before the table says so
+ALLOWED_SLOWDOWN = 2  # of the median confirm beside a host that limps
+
+
+class Pace(typing.NamedTuple):
+    """The median confirm of the slowest publisher on a healthy node, in seconds."""
+    healthy: float
+    limping: float
 
 
 @dataclasses.dataclass
@@ -26,6 +33,7 @@ class Row:
     note: str = ""
     broken: bool = False   # the cluster did not come back from it
     within_lag: int = 0    # lost with a site, and confirmed after the standby's last complete copy
+    pace: Pace | None = None
 
     def failures(self, times: bool = True) -> list[str]:
         if self.gaps is None:
@@ -33,7 +41,8 @@ class Row:
         found = [word for word, count in (("LOST", self.lost), ("DUPLICATED", self.twice),
                                           ("OUT OF ORDER", self.disorder)) if count]
         late = times and self.budget_ms and self.gaps.longest() * 1000 > self.budget_ms
-        return found + (["LATE"] if late else [])
+        slow = times and self.pace and self.pace.limping > ALLOWED_SLOWDOWN * self.pace.healthy
+        return found + (["LATE"] if late else []) + (["SLOW"] if slow else [])
 
 
 Played = list[tuple[Row, Page | None]]  # Each row with the page of the ledger that counts its messages.
@@ -66,10 +75,19 @@ def cells(row: Row, times: bool) -> list[str]:
 
 
 def table(rows: list[Row], times: bool = True) -> str:
-    """Lines of text, aligned."""
-    lines = [list(HEAD)] + [cells(row, times) for row in rows]
-    wide = [max(len(line[column]) for line in lines) for column in range(len(HEAD))]
-    text = ["  ".join(cell.ljust(width) if column in (0, len(HEAD) - 1) else cell.rjust(width)
+    return aligned([list(HEAD)] + [cells(row, times) for row in rows])
+
+
+def pace_table(rows: list[Row]) -> str:
+    return aligned([["median confirm", "before", "during", "ratio", ""]] + [
+        [row.name, *(f"{seconds * 1000:.1f} ms" for seconds in row.pace),
+         f"{row.pace.limping / row.pace.healthy:.1f}", ""] for row in rows if row.pace])
+
+
+def aligned(lines: list[list[str]]) -> str:
+    """Aligns the first and the last column to the left, and the others to the right."""
+    wide = [max(map(len, column)) for column in zip(*lines)]
+    text = ["  ".join(cell.ljust(width) if column in (0, len(wide) - 1) else cell.rjust(width)
                       for column, (cell, width) in enumerate(zip(line, wide))).rstrip() for line in lines]
     return "\n".join([text[0], "-" * max(map(len, text)), *text[1:]])
 

@@ -4,6 +4,7 @@ Nothing there is touched but queues named `drill-...`, which are deleted at the 
 """
 
 import argparse
+import contextlib
 import os
 import secrets
 import time
@@ -109,7 +110,8 @@ class Cluster:
             self.wait("press Enter as soon as it is mended")
             self.load.measure({victim}, afresh=True)
         else:
-            self.wait("press Enter when every node is back")
+            with self.load.beside_limping_host() if fault.limps else contextlib.nullcontext():
+                self.wait("press Enter when every node is back")
         name = fault.name if fault.each or fault.together else f"{fault.name} {victim}"
         self.close(Row(name, fault.budget_ms), page)
 
