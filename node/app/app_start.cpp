@@ -189,9 +189,12 @@ Result<void> App::open_group() {
   const auto disc_is_short = [this] {
     return storage_.room() != nullptr && storage_.room()->is_short();
   };
-  maintenance_ = std::make_unique<Maintenance>(Maintenance::Links{loop_, log_, identity_, *broker_,
-                                                                  *queue_groups_, *group_, *ports_,
-                                                                  *sockets_, disc_is_short});
+  const Maintenance::Clients clients{
+      [this] { return ports_->open(); }, [this] { ports_->close(); },
+      [this] { return sockets_->sessions.size(); },
+      [this](const char* reason, std::size_t may_stay) { ports_->send_away(reason, may_stay); }};
+  maintenance_ = std::make_unique<Maintenance>(Maintenance::Links{
+      loop_, log_, identity_, *broker_, *queue_groups_, *group_, clients, disc_is_short});
   placement_ = std::make_unique<QueuePlacement>(
       QueuePlacement::Links{loop_, settings_, identity_, *broker_, *group_, *maintenance_, log_});
   group_->names([this](raft::NodeId id) {

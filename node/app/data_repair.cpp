@@ -11,7 +11,7 @@
 namespace warren::server {
 
 DataRepair::DataRepair(replica::ReplicaNode& replica, storage::Store& store,
-                       metadata::CatalogueOwner& owner, Loop& loop, Logger& log)
+                       metadata::CatalogueOwner& owner, Scheduler& loop, Logger& log)
     : owner_(owner),
       store_(store),
       scrub_(storage::scrub_of(store)),

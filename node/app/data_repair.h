@@ -5,12 +5,12 @@
 
 #include <string>
 
+#include "base/scheduler.h"
 #include "cluster/metadata/owner.h"
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
 #include "cluster/replica/log_budget.h"
 #include "node/app/large_digests.h"
-#include "node/net/loop.h"
 #include "node/queues/logs/queue_repair.h"
 
 namespace warren::server {
@@ -22,7 +22,7 @@ class DataRepair {
  public:
   /// Requires: `replica` has not loaded its groups yet. All references outlive this object.
   DataRepair(replica::ReplicaNode& replica, storage::Store& store, metadata::CatalogueOwner& owner,
-             Loop& loop, Logger& log);
+             Scheduler& loop, Logger& log);
 
   /// Call after each turn of the replica node, and at least every second.
   void tick();

@@ -5,7 +5,6 @@
 #include "node/app/app_identity.h"
 #include "node/app/metadata_group.h"
 #include "node/broker/broker.h"
-#include "node/net/client_ports.h"
 #include "node/queues/logs/queue_groups.h"
 
 namespace warren::server {
@@ -24,17 +23,17 @@ void Maintenance::drain(Millis spread_ms) {
       LogArea::general,
       "this node enters maintenance mode: it closes client connections and transfers its "
       "leaderships");
-  links_.ports.close();
+  links_.clients.close_ports();
   links_.broker.queues().dead_letters().hold_back_movable(links_.clock.steady_ms() + kHoldBack +
                                                           links_.queue_groups.syncs_ms(8));
-  drain_ = Drain{links_.clock.steady_ms(), spread_ms, links_.sockets.sessions.size()};
+  drain_ = Drain{links_.clock.steady_ms(), spread_ms, links_.clients.count()};
   links_.queue_groups.members_changed();
   tick();
 }
 
 Result<void> Maintenance::revive() {
   if (!drain_) return {};
-  if (auto open = links_.identity.witness ? Result<void>() : links_.ports.open(); !open)
+  if (auto open = links_.identity.witness ? Result<void>() : links_.clients.open_ports(); !open)
     return open;
   drain_.reset();
   links_.broker.queues().dead_letters().hold_back_movable(0);
@@ -106,7 +105,7 @@ void Maintenance::tick() {
   if (passed < drain_->spread_ms)
     may_stay = drain_->clients * static_cast<std::size_t>(drain_->spread_ms - passed) /
                static_cast<std::size_t>(drain_->spread_ms);
-  links_.ports.send_away("Node was put into maintenance mode", may_stay);
+  links_.clients.send_away("Node was put into maintenance mode", may_stay);
 }
 
 bool Maintenance::stops(raft::NodeId node) const {

@@ -22,14 +22,19 @@ class QueueGroups;
 
 namespace warren::server {
 
-class ClientPorts;
 class MetadataGroup;
 struct AppIdentity;
-struct SocketShared;
 
 /// Owner: the app, on the loop's thread.
 class Maintenance {
  public:
+  /// The node's client ports and connections.
+  struct Clients {
+    std::function<Result<void>()> open_ports;
+    std::function<void()> close_ports;
+    std::function<std::size_t()> count;
+    std::function<void(const char* reason, std::size_t may_stay)> send_away;
+  };
   struct Links {
     const Clock& clock;
     Logger& log;
@@ -37,8 +42,7 @@ class Maintenance {
     broker::Broker& broker;
     queue_logs::QueueGroups& queue_groups;
     const MetadataGroup& group;
-    ClientPorts& ports;
-    const SocketShared& sockets;
+    Clients clients;
     std::function<bool()> disc_is_short;
   };
 

@@ -5,7 +5,6 @@
 #include "cluster/raft/quorum.h"
 #include "cluster/replica/pacer.h"
 #include "node/app/data_repair.h"
-#include "node/net/system_clock.h"
 #include "node/queues/logs/copy_audit.h"
 
 #include <fmt/format.h>
@@ -16,7 +15,7 @@ namespace warren::server {
 
 namespace {
 
-constexpr std::chrono::milliseconds kTick{20};
+constexpr Millis kTick = 20;
 constexpr Millis kProgressEvery = 10'000;
 
 metadata::ProposerOptions proposer_options(const GroupOptions& options) {
@@ -77,19 +76,13 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
       fence_(options_.self, options_.cluster_settings.suspect_max_ms, *this),
       leases_(make_leases()),
       // The patience covers an election, and the hand-over that follows a broken link.
-      gate_({*leases_, [this] { return uses_leases(); }, [this](auto work) { links_.loop.post(std::move(work)); }},
-            2 * options_.cluster_settings.command_timeout_ms),
-      ticker_(links_.loop.io()) {
+      gate_({*leases_, [this] { return uses_leases(); }, [this](auto work) { links_.loop.defer(std::move(work)); }},
+            2 * options_.cluster_settings.command_timeout_ms) {
   replica::Transport& transport = links_.consensus != nullptr ? *links_.consensus : nowhere_;
-  Loop& loop = links_.loop;
+  Scheduler& loop = links_.loop;
   replica_ = std::make_unique<replica::ReplicaNode>(
       replica_options(options_, links_.owner), links_.store, links_.committer, transport, loop, links_.log,
-      [&loop](std::function<void()> work) {
-        loop.post([&loop, work = std::move(work)] {
-          loop.refresh();
-          work();
-        });
-      },
+      [&loop](std::function<void()> work) { loop.defer(std::move(work)); },
       [&loop] { loop.want_turn(); }, links_.on_failure);
   repair_ = std::make_unique<DataRepair>(*replica_, links_.store, links_.owner, loop, links_.log);
   guard_ = std::make_unique<replica::RollbackGuard>(*replica_, replica::RollbackGuard::Links{
@@ -113,7 +106,7 @@ std::unique_ptr<metadata::Leases> MetadataGroup::make_leases() {
   };
   // The loop's cached time would hide a pause of the process.
   return std::make_unique<metadata::Leases>(options_.self, options_.incarnation, metadata::Leases::Links{
-      kSystemClock, [this] { return core(); },
+      links_.loop.exact_clock(), [this] { return core(); },
       [this](raft::NodeId to, std::string frame) { send(to, std::move(frame)); }, holders,
       [this](raft::NodeId node) { return fence_.applied_by(node); }});
 }
@@ -183,7 +176,7 @@ void MetadataGroup::propose(const std::vector<metadata::Command>& commands, meta
     const raft::Index index = core()->commit_index();
     std::function<void()> answer = [done, results = std::move(results)] { done(results); };
     if (!leased) return fence_.wait(index, std::move(answer));
-    fence_.wait(index, [this, index, at = kSystemClock.steady_ms(), answer = std::move(answer)]() mutable {
+    fence_.wait(index, [this, index, at = links_.loop.exact_clock().steady_ms(), answer = std::move(answer)]() mutable {
       leases_->wait(index, at, std::move(answer));
     });
   });
@@ -199,9 +192,9 @@ void MetadataGroup::serve() {
 bool MetadataGroup::may_be_behind() const { return !stopped_ && !(alone() && leads()); }
 
 void MetadataGroup::catch_up(std::function<void(bool)> done) {
-  if (majority_is_lost()) return links_.loop.post([done = std::move(done)] { done(false); });
+  if (majority_is_lost()) return links_.loop.defer([done = std::move(done)] { done(false); });
   replica_->read(kMetadataGroup, [&loop = links_.loop, done = std::move(done)](const Result<raft::Index>& read) {
-    loop.post([done, sure = read.has_value()] { done(sure); });  // the answer comes inside the group's turn
+    loop.defer([done, sure = read.has_value()] { done(sure); });  // the answer comes inside the group's turn
   });
   arm();
 }
@@ -224,7 +217,6 @@ void MetadataGroup::turn(bool all) {
 
 void MetadataGroup::stop() {
   if (std::exchange(stopped_, true)) return;
-  ticker_.cancel();
   fence_.stop_serving();
   fence_.release_all();
   leases_->stop();
@@ -242,11 +234,9 @@ void MetadataGroup::arm() {
   if (ticking_ || stopped_ || !has_group()) return;
   if (alone() && leads() && proposer_.idle() && leases_->idle() && !replica_->shared().need_clock()) return;
   ticking_ = true;
-  ticker_.expires_after(kTick);
-  ticker_.async_wait([this, alive = std::weak_ptr<char>(alive_)](boost::system::error_code ec) {
-    if (ec || alive.expired()) return;
+  links_.loop.after(kTick, [this, alive = std::weak_ptr<char>(alive_)] {
+    if (alive.expired()) return;
     ticking_ = false;
-    links_.loop.refresh();
     tick();
     arm();
   });

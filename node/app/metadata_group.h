@@ -2,15 +2,13 @@
 // The catalogue's replica group on this node: the replica, the machine over the broker's catalogue, and the
 // proposer, driven by the loop. Alone in its cluster a node runs a group of one in the same way.
 
+#include "base/scheduler.h"
 #include "cluster/metadata/fence.h"
 #include "cluster/metadata/freshness_gate.h"
 #include "cluster/metadata/proposer.h"
 #include "cluster/replica/replica_node.h"
 #include "cluster/replica/rollback_guard.h"
 #include "node/config/settings.h"
-#include "node/net/loop.h"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <functional>
 #include <memory>
@@ -40,7 +38,7 @@ struct GroupOptions {
 class MetadataGroup final : private metadata::ProposerLink, private metadata::FenceLink {
  public:
   struct Links {
-    Loop& loop;
+    Scheduler& loop;
     storage::Store& store;
     storage::Committer& committer;
     metadata::CatalogueOwner& owner;
@@ -158,7 +156,6 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   Millis progress_at_{0};
   Millis no_majority_since_{0};  ///< 0 = there is one
   bool given_up_{false};         ///< who waited for it was told
-  boost::asio::steady_timer ticker_;
   bool ticking_{false};
   bool stopped_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};

@@ -2,7 +2,7 @@
 // The event loop of a shard: one thread, one io_context. Work is done in turns: whatever the ready
 // sockets brought, then one pass over queues, outputs and the journal.
 
-#include "base/clock.h"
+#include "base/scheduler.h"
 #include "node/queues/logs/turns.h"
 #include "node/net/background_tasks.h"
 #include "node/net/running_clock.h"
@@ -16,7 +16,7 @@
 namespace warren::server {
 
 /// Owner: the thread that calls run(); `post` may be called from any thread, all else only there.
-class Loop final : public Clock {
+class Loop final : public Scheduler {
  public:
   using Executor = boost::asio::io_context::executor_type;
 
@@ -33,10 +33,14 @@ class Loop final : public Clock {
     boost::asio::post(io_, std::forward<F>(work));
   }
 
+  void defer(std::function<void()> work) override;
+  void after(Millis delay, std::function<void()> work) override;
+  const Clock& exact_clock() const override;
+
   /// What one turn's end does; set once before run().
   void on_turn(std::function<void()> turn) { turn_ = std::move(turn); }
   /// Asks for a turn's end behind the handlers that are ready now; repeated calls cost nothing.
-  void want_turn() {
+  void want_turn() override {
     if (turn_wanted_) return;
     turn_wanted_ = true;
     boost::asio::post(io_, [this] {
@@ -48,12 +52,7 @@ class Loop final : public Clock {
 
   /// For the rooms that know no loop. What is posted finds the clocks read.
   queue_logs::Turns turns() {
-    return {[this] { want_turn(); }, [this](std::function<void()> work) {
-              post([this, work = std::move(work)] {
-                refresh();
-                work();
-              });
-            }};
+    return {[this] { want_turn(); }, posting_};
   }
 
   /// Work that may take longer than a turn should.
@@ -75,12 +74,7 @@ class Loop final : public Clock {
   std::function<void()> turn_;
   bool turn_wanted_{false};
   LongTurns long_turns_;
-  std::function<void(std::function<void()>)> posting_ = [this](std::function<void()> work) {
-    post([this, work = std::move(work)] {
-      refresh();
-      work();
-    });
-  };
+  std::function<void(std::function<void()>)> posting_ = [this](std::function<void()> work) { defer(std::move(work)); };
   BackgroundTasks background_tasks_{posting_, long_turns_};
   Background background_{posting_};  // the last: its thread posts until it has ended
   Millis steady_{0};

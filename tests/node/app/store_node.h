@@ -1,19 +1,20 @@
 #pragma once
-// A node without sockets on a store that the test may crash: Loop, Journal and Broker as the app wires
-// them, a committer that writes when told to, and clients that are fed frames.
-
-#include "node/queues/logs/journal.h"
-#include "node/queues/logs/stored_queues.h"
-#include "node/app/metadata_group.h"
-#include "storage/faulty/faulty_store.h"
-#include "storage/journal/inline_committer.h"
-#include "storage/memory/memory_store.h"
-#include "tests/node/broker/broker_fixture.h"
+// A node without sockets on a store that the test may crash: Loop, Journal and Broker as the app
+// wires them, a committer that writes when told to, and clients that are fed frames.
 
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
+
+#include "node/app/metadata_group.h"
+#include "node/net/loop.h"
+#include "node/queues/logs/journal.h"
+#include "node/queues/logs/stored_queues.h"
+#include "storage/faulty/faulty_store.h"
+#include "storage/journal/inline_committer.h"
+#include "storage/memory/memory_store.h"
+#include "tests/node/broker/broker_fixture.h"
 
 namespace warren::server::test {
 
@@ -52,8 +53,10 @@ class StoreNode final : public broker::BrokerEnv {
     std::optional<Result<void>> booted;
     group_->boot([&](const Result<void>& result) { booted = result; }, [](const std::string&) {});
     settle();
-    if (!booted || !*booted) return booted ? *booted : make_error(Errc::timeout, "the group never boots");
-    if (auto restored = stores_.restore([this] { broker_->bring_up(); }); !restored) return restored;
+    if (!booted || !*booted)
+      return booted ? *booted : make_error(Errc::timeout, "the group never boots");
+    if (auto restored = stores_.restore([this] { broker_->bring_up(); }); !restored)
+      return restored;
     if (auto swept = journal_.sweep_retired(); !swept) return swept;
     auto retired = journal_.retire_others([this](storage::GroupUid uid) {
       return uid >= kMetadataGroup || broker_->queues().served().contains(uid);
@@ -103,9 +106,7 @@ class StoreNode final : public broker::BrokerEnv {
       commit();
     }
   }
-  void checkpoint_all() {
-    journal_.write_checkpoints();
-  }
+  void checkpoint_all() { journal_.write_checkpoints(); }
 
   broker::Broker& broker() { return *broker_; }
   queue_logs::Journal& journal() { return journal_; }
