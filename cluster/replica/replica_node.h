@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "cluster/replica/group.h"
 #include "cluster/replica/group_table.h"
+#include "cluster/replica/health/health_options.h"
 #include "cluster/replica/liveness.h"
 #include "cluster/replica/pacing/sync_times.h"
 #include "cluster/replica/transport.h"
@@ -23,6 +24,7 @@
 
 namespace warren::replica {
 
+class HealthMonitor;
 class Pacer;
 
 struct ReplicaOptions {
@@ -34,6 +36,7 @@ struct ReplicaOptions {
   GroupOptions group;
   LivenessOptions liveness;
   PacingOptions pacing;
+  HealthOptions health;
   Millis stall_transfer_ms{500};   ///< a sync this long: hand leaderships to quicker discs
   Millis stall_step_down_ms{2'000};  ///< and this long: give them up, stand for none
   Millis read_timeout_ms{2'000};
@@ -141,6 +144,7 @@ class ReplicaNode {
   std::vector<storage::GroupUid> groups() const;
   const PeerTable& peers() const { return peers_; }
   Pacer& pacer() { return *pacer_; }
+  HealthMonitor& health() const { return *health_; }
   /// The disc has kept a sync waiting for so long that leaderships may soon be handed over.
   bool disc_stalls() const { return committer_.stalled_ms() >= options_.stall_transfer_ms / 2; }
   /// What the groups add up to, as of the last turn.
@@ -209,6 +213,7 @@ class ReplicaNode {
   bool woken_{false};
   bool failed_{false};
   SyncTimes syncs_;
+  std::unique_ptr<HealthMonitor> health_;
   storage::GroupUid last_local_uid_{kLocalUid};
   std::array<std::uint64_t, static_cast<std::size_t>(FrameRefusal::count)> refused_{};
   std::array<std::uint64_t, static_cast<std::size_t>(raft::Refusal::count)> untrue_{};  ///< what cores refused

@@ -1,0 +1,25 @@
+#pragma once
+// The settings of a node's HealthMonitor, and the measurements that only its owner can take.
+
+#include <functional>
+#include <string>
+
+#include "base/clock.h"
+#include "cluster/raft/types.h"
+
+namespace warren::replica {
+
+/// Each of the functions may be empty.
+struct HealthOptions {
+  /// Whether all nodes understand probes and reports. Until then only stalled syncs are noticed.
+  std::function<bool()> is_enabled{};
+  /// The first quiet period of a demoted node. With 0, findings demote no node.
+  Millis quiet_ms{30'000};
+  /// The processor time that the event loop's thread has used.
+  std::function<Millis()> processor_ms{};
+  /// The time that a read from the disc takes at present; 0 while nothing is read.
+  std::function<Millis()> read_ms{};
+  std::function<std::string(raft::NodeId)> name_of{};
+};
+
+}  // namespace warren::replica
