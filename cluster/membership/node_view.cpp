@@ -222,7 +222,7 @@ Result<Admission> admission_from_json(const json::value& value) {
 json::object to_json(const JoinRequest& request) {
   return {{"name", request.name}, {"node_id", to_hex(request.node_id)}, {"ram", request.ram},
           {"replaces", to_hex(request.replaces)}, {"flags", to_json(request.flags)},
-          {"lost", request.lost}, {"witness", request.witness}};
+          {"lost", request.lost}, {"witness", request.witness}, {"takes_name", request.takes_name}};
 }
 
 Result<JoinRequest> join_request_from_json(const json::object& args) {
@@ -239,6 +239,7 @@ Result<JoinRequest> join_request_from_json(const json::object& args) {
   out.ram = flag_of(args, "ram");
   out.witness = flag_of(args, "witness");
   out.lost = flag_of(args, "lost");
+  out.takes_name = flag_of(args, "takes_name");
   const json::value* flags = args.if_contains("flags");
   auto known = flag_view_from_json(out.name, flags == nullptr ? json::value() : *flags);
   if (!known) return make_error(Errc::invalid_argument, known.error().text);

@@ -46,6 +46,8 @@ struct JoinRequest {
   FlagView flags;        ///< with the name again; `enabled` is not sent
   bool lost{false};      ///< what `replaces` stored is gone or damaged; refused while queues live only there
   bool witness{false};
+  /// The node asks to replace a member of its name, whose data is lost. Earlier releases ignore this, and refuse the name.
+  bool takes_name{false};
 };
 boost::json::object to_json(const JoinRequest& request);
 /// Errors: invalid_argument naming the field.

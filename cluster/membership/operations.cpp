@@ -142,8 +142,9 @@ Result<void> Operations::check_admission(const Admission& admission) {
 void Operations::enter(const std::string& target, const std::string& cluster_id, NodeType type,
                        const Former& former, Done done) {
   if (auto begun = begin_join(cluster_id); !begun) return done(begun.error());
-  const JoinRequest request{env_.self_name(), env_.state().joining_as, type.ram, former.node_id, own_flags(), former.keep != nullptr,
-                            type.witness};
+  const JoinRequest request{env_.self_name(), env_.state().joining_as, type.ram, former.node_id, own_flags(),
+                            former.keep != nullptr && !former.node_id.empty(), type.witness,
+                            options_.replaces_lost_identity && former.node_id.empty()};
   env_.ask(target, "member_join", to_json(request), options_.command_ms,
            [this, type, keep = former.keep, done = std::move(done)](Result<json::value> answer) {
              if (!answer) return done(answer.error());
@@ -322,7 +323,7 @@ void Operations::rebuild(Done done, const char* keep) {
     const LocalState& self = env_.state();
     std::string failures;
     for (const auto& answer : answers) {
-      if (runs_here(answer) && lists_us(answer.view->members))
+      if (runs_here(answer) && (lists_us(answer.view->members) || lists_successor(self, *answer.view)))
         return enter(answer.name, self.cluster_id, self.witness ? self.type() : NodeType(), {self.node_id, keep}, done);
       failures += fmt::format("{}{}: {}", failures.empty() ? "" : "; ", answer.name,
                               answer.view ? "its broker is stopped" : answer.failure);
@@ -406,9 +407,11 @@ void Operations::form_step(const std::shared_ptr<FirstStart>& start, const std::
   enter(step.target, target.cluster_id, start->type, {}, then);
 }
 
-void Operations::rejoin(const std::string& target, const std::string& cluster_id, Done done) {
-  done = begin("join " + target + " after force_boot", std::move(done));
-  if (done) enter(target, cluster_id, env_.state().witness ? env_.state().type() : NodeType(), {env_.state().node_id, kKeptStore}, std::move(done));
+void Operations::rejoin(const std::string& target, const std::string& cluster_id, Done done, Cause cause) {
+  const bool forced = cause == Cause::force_boot;
+  done = begin("join " + target + (forced ? " after force_boot" : " after a removal"), std::move(done));
+  const NodeType type = forced && !env_.state().witness ? NodeType() : env_.state().type();
+  if (done) enter(target, cluster_id, type, {forced ? env_.state().node_id : "", kKeptStore}, std::move(done));
 }
 
 /// The list as a member that runs has it: whoever we knew may have gone, or come back under another id, and

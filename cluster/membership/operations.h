@@ -54,6 +54,7 @@ struct OperationsOptions {
   std::int64_t retries{10};  ///< rounds of the first start; negative = for ever
   Millis founding_wait_ms{0};  ///< the founder's wait for silent peers; negative = for ever
   std::function<Millis()> wall_ms{[] { return Millis{0}; }};  ///< dates the founding of a cluster
+  bool replaces_lost_identity{false};  ///< see JoinRequest::takes_name
 };
 
 /// Where the names of a first start's peers come from: asked anew for every round.
@@ -78,8 +79,9 @@ class Operations {
   /// name, and has all it needs from the others. Errors: unavailable when none of them runs; conflict when queues
   /// live only here. The store is kept under the label `keep`.
   void rebuild(Done done, const char* keep = kDamagedStore);
+  enum class Cause : std::uint8_t { force_boot, removal };
   /// Joins the cluster of `target`, which went on without this node, as a new member. The store is kept.
-  void rejoin(const std::string& target, const std::string& cluster_id, Done done);
+  void rejoin(const std::string& target, const std::string& cluster_id, Done done, Cause cause = Cause::force_boot);
   /// Takes the list of members from `seed`, which must list this node.
   void update_nodes(const std::string& seed, Done done);
   /// First start: founds or joins according to the configured peers; nothing when already in a cluster.

@@ -62,6 +62,10 @@ Result<JoinVerdict> may_join(const LocalState& self, const std::string& self_nam
   return JoinVerdict::join;
 }
 
+bool lists_successor(const LocalState& self, const NodeView& peer) {
+  return !self.joining_as.empty() && std::ranges::count(peer.members, self.joining_as, &metadata::MemberDef::node_id) != 0;
+}
+
 Result<void> may_leave(const LocalState& self) {
   if (is_only_disc_node(self)) return only_disc_node();
   return {};

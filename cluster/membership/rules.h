@@ -51,6 +51,9 @@ enum class JoinVerdict : std::uint8_t { join, already_member };
 Result<JoinVerdict> may_join(const LocalState& self, const std::string& self_name, const NodeView& target,
                              const Release& release = warren::release());
 
+/// Whether the peer lists the identity under which this node has begun to join. The answer to that join was then lost.
+bool lists_successor(const LocalState& self, const NodeView& peer);
+
 /// May this node leave its cluster? Alone it always may.
 /// Errors: resetting_only_disc_node.
 Result<void> may_leave(const LocalState& self);

@@ -217,7 +217,8 @@ ClusterSettings cluster(const Config& c) {
   out.dns_hostname = c.get_string("cluster_formation.dns.hostname");
   out.discovery_retry_limit = c.get_int("cluster_formation.discovery_retry_limit");
   out.discovery_retry_interval_ms = c.get_int("cluster_formation.discovery_retry_interval");
-  if (out.discovery == "k8s") {
+  out.in_kubernetes = out.discovery == "k8s";
+  if (out.in_kubernetes) {
     if (auto pods = pods_of_set(c)) {  // from there on it is as if the names had been configured
       out.discovery = "classic_config";
       out.peers = std::move(*pods);
@@ -228,6 +229,10 @@ ClusterSettings cluster(const Config& c) {
   }
   out.size_hint = maybe_int(c, "cluster_formation.target_cluster_size_hint").value_or(0);
   out.partition_handling = c.get_string("cluster_partition_handling");
+  // The usual readiness probe of a pod connects to the AMQP port.
+  out.minority_stops_listening = out.partition_handling == "pause_minority" ||
+                                 (out.in_kubernetes && !c.is_given("cluster_partition_handling"));
+  out.replace_lost_identity = c.get_bool("warren.replace_lost_identity");
   out.cluster_tags = tags(c, "cluster_tags.$name");
   out.node_tags = tags(c, "node_tags.$name");
   out.peer_heartbeat_ms = c.get_int("warren.peer_heartbeat");

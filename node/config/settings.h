@@ -122,6 +122,9 @@ struct ClusterSettings {
   std::int64_t discovery_retry_limit{10}, discovery_retry_interval_ms{500};
   std::int64_t size_hint{0};  ///< 0: unknown
   std::string partition_handling;  ///< autoheal and pause_minority have an effect
+  bool in_kubernetes{false};       ///< the backend of peer discovery is k8s
+  bool minority_stops_listening{false};
+  bool replace_lost_identity{false};
   std::map<std::string, std::string> cluster_tags, node_tags;
   std::int64_t peer_heartbeat_ms{100}, suspect_min_ms{400}, suspect_max_ms{3000}, lease_ms{300};
   std::int64_t net_ticktime_ms{60000};

@@ -47,6 +47,7 @@ membership::OperationsOptions operations_options(Node& node) {
   const Millis wait = node.config().get_int("warren.founding_wait");
   options.founding_wait_ms = wait == config::kInfinity ? -1 : wait;
   options.wall_ms = [&node] { return node.loop().wall_ms(); };
+  options.replaces_lost_identity = settings.replace_lost_identity;
   return options;
 }
 
@@ -98,7 +99,7 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   events.on_stranger = [this](const std::string& name) { search_.heard_from(name); };
   events.on_refused = [this](raft::NodeId peer, const Error& why) {
     if (why.code == Errc::already_exists) end_copy(peer, why.text);
-    if (why.code == Errc::conflict && why.text.find(transport::kPutBack) != std::string::npos) begin_new_run();
+    if (why.code == Errc::conflict && why.text.find(transport::kPutBack) != std::string::npos) begin_new_run(true);
   };
   net_ = std::make_unique<transport::PeerNet>(std::move(options), std::move(events), post, kSystemClock,
                                               node_.log());
@@ -174,7 +175,11 @@ void ClusterService::check_then_dial(std::function<void(Result<void>)> done, int
         if (!recovered) return done(recovered.error());
         check_then_dial(done, attempts - 1);
       });
-    if (removed) return done(known.error());
+    if (removed)
+      return discovery_->rejoin().after_refusal(known.error(), [this, done](const Result<void>& joined) {
+        if (joined) set_peers(state().members);
+        done(joined);
+      });
     if (!known) say("starts without confirmation of its membership: " + known.error().text);
     set_peers(state().members);
     done({});
@@ -182,14 +187,7 @@ void ClusterService::check_then_dial(std::function<void(Result<void>)> done, int
 }
 
 void ClusterService::rebuild(const Error& damage, std::function<void(Result<void>)> done) {
-  warn("the store cannot be used; this node tries to join again as a new member: " + damage.text);
-  operations_.rebuild([this, damage, done = std::move(done)](const Result<std::string>& rebuilt) {
-    if (rebuilt) return done({});
-    done(make_error(damage.code, fmt::format(
-        "{}. It cannot be rebuilt from the other members at the moment: {}. Start this node again when the other "
-        "members can help. To give up the data stored only here, type 'rabbitmqctl force_reset' while it is stopped, "
-        "then 'rabbitmqctl forget_cluster_node {}' on another member, and join again", damage.text, rebuilt.error().text, self_name())));
-  });
+  discovery_->rejoin().after_damage(damage, done);
 }
 
 void ClusterService::app_opened() {
@@ -299,7 +297,9 @@ void ClusterService::search_leader() {
   if (core == nullptr) return;
   const Millis now = node_.loop().steady_ms();
   const Millis heard_ms = app->group()->replica().peers().heard_ms(core->leader());
-  search_.tick(now, membership::heard_leader(core->leader(), core->self(), heard_ms, now), app->broker().catalogue(), [this] {
+  const std::uint64_t leader = membership::heard_leader(core->leader(), core->self(), heard_ms, now);
+  discovery_->rejoin().tick(now, leader != 0, [this] { begin_new_run(false); });
+  search_.tick(now, leader, app->broker().catalogue(), [this] {
     if (ticking_) return members_changed();
     set_peers(search_.beside(membership::known_at_start(state().members, node_.member_app()->broker().catalogue())));
   });
@@ -351,15 +351,15 @@ void ClusterService::ask_for_later_runs(std::uint64_t start) {
     });
 }
 
-/// This process is as it was some time ago: the members have numbers of its run that it would use
-/// again.
-void ClusterService::begin_new_run() {
+/// A process that was put back is as it was some time ago: the members have numbers of its run that
+/// it would use again.
+void ClusterService::begin_new_run(bool was_put_back) {
   if (node_.app_stops()) return;
   if (still_starts(starts_)) return node_.outrun(state().incarnation);
   if (node_.app() == nullptr) return;
-  warn(
-      "this node was put back to an earlier moment, as by a snapshot of its machine; it stops its "
-      "broker and starts it again");
+  if (was_put_back)
+    warn("this node was put back to an earlier moment, as by a snapshot of its machine; it stops its "
+         "broker and starts it again");
   node_.stop_app([this] { start_broker_again(node_); });
 }
 

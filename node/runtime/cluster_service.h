@@ -109,7 +109,7 @@ class ClusterService final : public membership::OperationsEnv {
   void remember_members();
   void introduce();
   void end_copy(raft::NodeId refused_by, const std::string& why);
-  void begin_new_run();
+  void begin_new_run(bool was_put_back);
   void search_leader();
   bool still_starts(std::uint64_t start) const;
   void search_while_starting(std::uint64_t start);

@@ -42,7 +42,10 @@ PeerDiscovery::PeerDiscovery(Node& node, membership::OperationsEnv& env,
       watch_(
           {env, operations, [this](membership::LocalState state) { save_state(std::move(state)); },
            [this] { restart_broker(); }},
-          node.settings().cluster.connect_timeout_ms) {}
+          node.settings().cluster.connect_timeout_ms),
+      rejoin_(
+          env, operations,
+          node.settings().cluster.in_kubernetes || node.settings().cluster.replace_lost_identity) {}
 
 void PeerDiscovery::form(membership::Done done) {
   const auto& settings = node_.settings().cluster;

@@ -7,6 +7,7 @@
 
 #include "cluster/membership/older_cluster_watch.h"
 #include "cluster/membership/operations.h"
+#include "cluster/membership/rejoin.h"
 #include "cluster/transport/auth/refusal_log.h"
 #include "cluster/transport/sockets/resolver.h"
 
@@ -28,6 +29,7 @@ class PeerDiscovery {
   void on_asked_by(const std::string& name);
   /// Reports the nodes that the configured backend finds now.
   void discover(const membership::PeerSource::Found& found);
+  membership::Rejoin& rejoin() { return rejoin_; }
 
  private:
   membership::PeerSource dns_peers();
@@ -40,6 +42,7 @@ class PeerDiscovery {
   membership::OperationsEnv& env_;
   membership::Operations& operations_;
   membership::OlderClusterWatch watch_;
+  membership::Rejoin rejoin_;
   transport::Workers workers_;
   transport::RefusalLog rounds_told_;  ///< keeps each round from logging the same warning again
   std::shared_ptr<char> alive_{std::make_shared<char>()};

@@ -132,6 +132,11 @@ const std::vector<OptionSpec>& cluster_options() {
        .infinity = true,
        .doc = "How long the first of the listed nodes waits for a majority of them to answer before it [founds a "
               "cluster](clustering.md#peer-discovery) anyway. Use `infinity` if the nodes start in parallel."},
+      {.key = "warren.replace_lost_identity",
+       .type = boolean,
+       .default_text = "false",
+       .doc = "Whether an empty node that finds its name in the cluster of its peers [replaces that "
+              "member](kubernetes.md#a-pod-loses-its-volume) by itself, if every queue can do without it."},
       {.key = "cluster_formation.internal_lock_retries",
        .type = integer,
        .default_text = "10",
