@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/raft/quorum.h"
+
 namespace warren::membership {
 
 namespace {
@@ -17,13 +19,13 @@ std::optional<raft::NodeId> awaited_among(const Nodes& nodes, std::size_t enough
     const Reachability there = look(node);
     if (there.connected && there.caught_up)
       ++ready;
-    else if (!awaited || there.connected)
+    else if (!awaited || there.is_expected())
       awaited = node;
   }
   return ready >= enough ? std::nullopt : awaited;
 }
 
-Nodes without(Nodes nodes, raft::NodeId node) {
+Nodes all_but(Nodes nodes, raft::NodeId node) {
   std::erase(nodes, node);
   return nodes;
 }
@@ -41,14 +43,16 @@ std::optional<raft::NodeId> awaited_copy(Need need, raft::NodeId node, const raf
     case Need::majority:
       if (!config.is_voter(node)) return std::nullopt;
       if (config.voters.size() == 1) {  // one replica can take over the vote; two get their own
-        const auto heir = awaited_among(without(copies, node), copies.size() > 2 ? 2 : 1, look);
-        return heir && look(*heir).connected ? heir : std::nullopt;
+        const auto heir = awaited_among(all_but(copies, node), copies.size() > 2 ? 2 : 1, look);
+        return heir && look(*heir).is_expected() ? heir : std::nullopt;
       }
-      return awaited_among(without(config.voters, node), config.voters.size() / 2 + 1, look);
-    case Need::other_copy: return awaited_among(without(copies, node), 1, look);
+      return awaited_among(all_but(config.voters, node), raft::majority_of(config.voters.size()),
+                           look);
+    case Need::other_copy: return awaited_among(all_but(copies, node), 1, look);
     case Need::all_copies:
       for (const raft::NodeId copy : copies)
-        if (const Reachability there = look(copy); there.connected && !there.caught_up) return copy;
+        if (const Reachability there = look(copy); there.is_expected() && !there.caught_up)
+          return copy;
       break;
   }
   return std::nullopt;

@@ -1,8 +1,28 @@
 #include "cluster/membership/majority.h"
 
+#include <algorithm>
+
 #include "cluster/raft/quorum.h"
 
 namespace warren::membership {
+
+Survival survival(const raft::Config& group, const Standings& standings, Ability ability,
+                  const std::vector<raft::NodeId>& without) {
+  const auto count = [&](const std::vector<raft::NodeId>& voters) {
+    Survival half{voters.size(), 0, raft::majority_of(voters.size())};
+    for (const raft::NodeId voter : voters)
+      if (std::ranges::count(without, voter) == 0 && standings.can(voter, ability)) ++half.able;
+    return half;
+  };
+  const Survival incoming = count(group.voters);
+  if (!group.joint()) return incoming;
+  const Survival outgoing = count(group.outgoing);
+  return outgoing.able + incoming.needed < incoming.able + outgoing.needed ? outgoing : incoming;
+}
+
+raft::Config all_voting(const std::vector<std::uint64_t>& replicas) {
+  return raft::make_config(std::vector<raft::NodeId>(replicas.begin(), replicas.end()));
+}
 
 RemainingMembers rest_of_group(const raft::Config& config,
                                const std::function<bool(raft::NodeId)>& is_member) {

@@ -1,12 +1,33 @@
 #pragma once
 // Checks whether a Raft group can still reach a majority. Pure.
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <vector>
 
+#include "cluster/membership/standing.h"
 #include "cluster/raft/config.h"
 
 namespace warren::membership {
+
+/// The voters of a group that have some ability, compared with the majority that it needs. For a
+/// joint membership, the numbers describe the weaker half.
+struct Survival {
+  std::size_t voters{0}, able{0}, needed{1};
+
+  bool survives() const { return able >= needed; }
+  /// The number of further voters that may fail.
+  std::size_t spare() const { return survives() ? able - needed : 0; }
+};
+
+/// Says whether a group keeps a majority if the members in `without` fail. A voter counts if it has
+/// `ability`. Verdicts for an operator use Ability::secure_metadata or Ability::secure_queues.
+Survival survival(const raft::Config& group, const Standings& standings, Ability ability,
+                  const std::vector<raft::NodeId>& without = {});
+
+/// The membership in which all these replicas vote, for a queue whose group is not at hand.
+raft::Config all_voting(const std::vector<std::uint64_t>& replicas);
 
 /// A group's members, split into those that are still cluster nodes and those that are not. A
 /// removed node never returns under its old id.

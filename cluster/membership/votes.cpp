@@ -1,12 +1,13 @@
 #include "cluster/membership/votes.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "cluster/raft/quorum.h"
 
 namespace warren::membership {
 
 namespace {
-
-bool is_majority(std::size_t some, std::size_t all) { return 2 * some > all; }
 
 raft::Config without_vote(const raft::Config& current, raft::NodeId node) {
   std::vector<raft::NodeId> voters = current.voters;
@@ -18,13 +19,27 @@ raft::Config without_vote(const raft::Config& current, raft::NodeId node) {
 
 }  // namespace
 
+Look look_at(const Standings& standings, GroupKind kind,
+             std::function<bool(raft::NodeId)> is_caught_up) {
+  return [&standings, kind, is_caught_up = std::move(is_caught_up)](raft::NodeId node) {
+    const Standing standing = standings.of(node);
+    const bool is_queue = kind == GroupKind::queue;
+    const bool votes = standing.can(is_queue ? Ability::vote_on_queues : Ability::vote_on_metadata);
+    // A starting node has a link before it sends heartbeats, and needs the metadata to go on.
+    const bool is_there = !standing.has(Reason::unlinked) && !standing.has(Reason::hung_disc) &&
+                          (!is_queue || standing.can(Ability::run));
+    return Reachability{votes, votes && is_caught_up && is_caught_up(node),
+                        !standing.can(Ability::keep_vote), !votes && is_there};
+  };
+}
+
 bool goes_on_without(const raft::Config& current, raft::NodeId leaving, const Look& look) {
   if (!current.is_voter(leaving)) return true;
   if (current.joint()) return false;
   const auto staying = std::ranges::count_if(current.voters, [&](raft::NodeId voter) {
     return voter != leaving && look(voter).connected;
   });
-  return is_majority(static_cast<std::size_t>(staying), current.voters.size() - 1);
+  return raft::is_majority(staying, current.voters.size() - 1);
 }
 
 bool would_stop(const std::vector<raft::NodeId>& voters, raft::NodeId leaving, raft::NodeId self,
@@ -36,7 +51,7 @@ bool would_stop(const std::vector<raft::NodeId>& voters, raft::NodeId leaving, r
     ++there;
     staying += voter == leaving ? 0 : 1;
   }
-  return is_majority(there, voters.size()) && !is_majority(staying, voters.size() - 1);
+  return raft::is_majority(there, voters.size()) && !raft::is_majority(staying, voters.size() - 1);
 }
 
 std::optional<raft::Config> hand_over_step(const raft::Config& current, raft::NodeId self,
@@ -54,18 +69,18 @@ std::optional<raft::Config> hand_over_step(const raft::Config& current, raft::No
   }
   if (current.joint() || resting.empty() || staying == 0) return std::nullopt;
   const std::size_t voters = current.voters.size();
-  if (voters % 2 == 1 && is_majority(staying, voters)) return std::nullopt;
+  if (voters % 2 == 1 && raft::is_majority(staying, voters)) return std::nullopt;
   // The leader gives up its vote last, because it must first change the votes of the others.
   const raft::NodeId goes = resting.front() == self ? resting.back() : resting.front();
-  if (is_majority(staying, voters - 1)) return without_vote(current, goes);
-  if (!is_majority(staying + resting.size(), voters)) return std::nullopt;
+  if (raft::is_majority(staying, voters - 1)) return without_vote(current, goes);
+  if (!raft::is_majority(staying + resting.size(), voters)) return std::nullopt;
   // All votes are handed over in one joint configuration. A stopping node may not wait for a second
   // step, and after a first step the remaining voters would still depend on it.
   std::erase(resting, self);
   away.insert(away.end(), resting.begin(), resting.end());
   raft::Config next = current;
   for (const raft::NodeId node : away)
-    if (!is_majority(staying, next.voters.size())) next = without_vote(next, node);
+    if (!raft::is_majority(staying, next.voters.size())) next = without_vote(next, node);
   return next;
 }
 
@@ -79,7 +94,7 @@ bool has_to_give(const raft::Config& current, bool changing, raft::NodeId self, 
   if (current.voters == std::vector{self})
     return std::any_of(current.learners.begin(), current.learners.end(), [&](raft::NodeId node) {
       const Reachability now = look(node);
-      return now.connected && !now.rests;
+      return now.is_expected() && !now.rests;
     });
   return !current.is_voter(self) && changing &&
          look(current.voters.empty() ? self : current.voters.front()).connected;

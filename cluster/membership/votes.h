@@ -3,21 +3,33 @@
 // cleanly first hands over its vote through an ordinary membership change, so that the remaining
 // voters form a majority. The same rules apply to the metadata group and to queue groups. Pure.
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <vector>
 
+#include "cluster/membership/standing.h"
 #include "cluster/raft/config.h"
 
 namespace warren::membership {
 
-/// What the leader knows of a member.
+/// What a member's standing means for one group. Only look_at() fills it.
 struct Reachability {
-  bool connected{false};
+  bool connected{false};  ///< its vote would count now
   bool caught_up{false};  ///< holds (nearly) everything that is committed
   bool rests{false};      ///< stopping or in maintenance, so it needs no vote
+  bool returns{false};    ///< its vote would not count yet, but it runs and is worth waiting for
+
+  bool is_expected() const { return connected || returns; }
 };
 using Look = std::function<Reachability(raft::NodeId)>;
+
+enum class GroupKind : std::uint8_t { metadata, queue };
+
+/// Applies the standings to a group. Only a leader can supply `is_caught_up`; without it, no member
+/// has caught up. Requires: `standings` outlives the result.
+Look look_at(const Standings& standings, GroupKind kind,
+             std::function<bool(raft::NodeId)> is_caught_up = {});
 
 /// Whether the group can continue without `leaving`: either `leaving` has no vote, or a majority of
 /// the other voters is connected.

@@ -19,6 +19,26 @@ raft::Config deciding_nodes(const raft::Config& queue, const metadata::Members& 
   return raft::make_config(std::move(voters), {});
 }
 
+Standing standing_in(const metadata::Members& members, raft::NodeId node,
+                     const Standings::Source& observed) {
+  Standing standing = observed(node);
+  const auto found = members.find(node.value);
+  // The list is empty until the founder has entered itself.
+  if (found == members.end()) return standing.set(Reason::removed, !members.empty());
+  const metadata::MemberDef& member = found->second;
+  standing.set(Reason::ram, member.ram).set(Reason::out_of_sync, member.out());
+  if (!member.witness) return standing;
+  // The last data node keeps its vote when it stops, or the cluster could not start without the
+  // witness. Nor does a witness vote beside a single data node, which it could only stop.
+  const auto stays = [&](const auto& other) {
+    const Standing theirs = observed(raft::NodeId(other.first));
+    return other.second.holds_copies() && theirs.can(Ability::run) && theirs.can(Ability::stay);
+  };
+  const bool is_spare =
+      std::ranges::none_of(members, stays) || metadata::witnessed_nodes(members).size() < 2;
+  return standing.set(Reason::witness).set(Reason::spare_witness, is_spare);
+}
+
 CanLose with_witness(CanLose counted, const std::vector<metadata::MemberDef>& members,
                      const std::function<bool(const metadata::MemberDef&)>& runs) {
   std::size_t data_nodes = 0;

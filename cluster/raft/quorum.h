@@ -11,6 +11,13 @@
 
 namespace warren::raft {
 
+/// The size of the smallest majority among `voters`.
+constexpr std::size_t majority_of(std::size_t voters) { return voters / 2 + 1; }
+template <class Count>
+constexpr bool is_majority(Count some, std::size_t voters) {
+  return static_cast<std::size_t>(some) >= majority_of(voters);
+}
+
 /// The largest value that a majority of `voters` has reached; no voters: every value.
 template <class Value, class Get>
 Value majority_value(const std::vector<NodeId>& voters, Get&& get) {
