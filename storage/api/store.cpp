@@ -1,6 +1,7 @@
 #include "storage/api/store.h"
 
 #include "base/bytes.h"
+#include "storage/api/reader.h"
 
 #include <iterator>
 #include <utility>
@@ -41,5 +42,9 @@ void WriteBatch::clear() {
   ops_.clear();
   bytes_ = 0;
 }
+
+std::int64_t Store::read_ms() const { return reader_ == nullptr ? 0 : reader_->read_ms(); }
+
+bool Store::row_done() const { return reader_ == nullptr || reader_->row_done(); }
 
 }  // namespace warren::storage

@@ -15,6 +15,8 @@
 
 namespace warren::storage {
 
+class Reader;
+
 /// The keyspaces of a node, by life time of their rows (reliability E.5).
 enum class Keyspace : std::uint8_t {
   hard_state = 0,   ///< per group: term, vote, truncation, checkpoint index; overwritten in place
@@ -107,6 +109,17 @@ class Store {
   /// Keys in [from, to), in order; an empty `to` means the end of the keyspace.
   virtual Result<std::unique_ptr<Iterator>> scan(Keyspace space, std::string_view from,
                                                  std::string_view to) const = 0;
+  /// Whether the row is known to have been in a damaged block. A store on disc answers from memory.
+  virtual bool is_lost(Keyspace space, std::string_view key) const { return !get(space, key); }
+
+  /// The event loop leaves `get` and `scan` to this reader. It is null if the caller may wait: for a store in memory,
+  /// in the offline tools, and while a node starts. It is set before the first job, and outlives all jobs.
+  Reader* reader() const { return reader_; }
+  void set_reader(Reader* reader) { reader_ = reader; }
+  /// As Reader::read_ms.
+  std::int64_t read_ms() const;
+  /// As Reader::row_done.
+  bool row_done() const;
 
   /// Declares log entries dead (see Floor). Monotonic: a lower checkpoint is ignored.
   virtual void set_floor(GroupUid uid, Floor floor) = 0;
@@ -130,6 +143,9 @@ class Store {
   virtual std::uint64_t synced_batches() const { return 0; }
   /// Flushes nothing, waits for background work; idempotent.
   virtual void close() = 0;
+
+ private:
+  Reader* reader_{nullptr};
 };
 
 }  // namespace warren::storage
