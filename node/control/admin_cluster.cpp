@@ -1,18 +1,15 @@
 // The cluster: what members tell each other, joining and leaving, and what all of them say together.
 
+#include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/witness_status.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/cluster_status.h"
 #include "node/control/zone_report.h"
-#include "node/runtime/last_resort.h"
-#include "node/runtime/lost_members.h"
-#include "node/runtime/member_changes.h"
 #include "node/runtime/peer_discovery.h"
 #include "node/runtime/peer_status.h"
 #include "node/runtime/quorum_checks.h"
 #include "node/runtime/recovery_progress.h"
-#include "node/runtime/two_node_failover.h"
 #include "node/runtime/version.h"
 
 #include "cluster/membership/node_view.h"
@@ -59,14 +56,14 @@ bool from_node(AdminCall& call) {
 void cluster_probe(AdminCall& call) {
   if (call.sink->peer().role == "node" && !call.flag(membership::kFromWatch))
     call.node.cluster().discovery().on_asked_by(call.sink->peer().node_name);
-  call.sink->done(membership::to_json(call.node.cluster().view()));
+  call.sink->done(membership::to_json(call.node.cluster().lifecycle().view(call.node.booting())));
 }
 
 void member_join(AdminCall& call) {
   if (!from_node(call)) return;
   auto request = membership::join_request_from_json(call.args);
   if (!request) return call.sink->fail(request.error().code, request.error().text);
-  call.node.cluster().member_changes().admit(*request, [sink = call.sink](Result<membership::Admission> admission) {
+  call.node.cluster().lifecycle().member_changes().admit(*request, [sink = call.sink](Result<membership::Admission> admission) {
     if (!admission) return sink->fail(admission.error().code, admission.error().text);
     sink->done(membership::to_json(*admission));
   });
@@ -77,7 +74,7 @@ void member_leave(AdminCall& call) {
   const auto id = membership::from_hex(call.text("node_id"));
   if (!id || id->size() != membership::kIdBytes)
     return call.sink->fail(Errc::invalid_argument, "'node_id' is not an id of 16 bytes");
-  call.node.cluster().member_changes().dismiss(*id, [sink = call.sink](const Result<void>& left) {
+  call.node.cluster().lifecycle().member_changes().dismiss(*id, [sink = call.sink](const Result<void>& left) {
     if (!left) return sink->fail(left.error().code, left.error().text);
     sink->done(json::object{});
   });
@@ -96,7 +93,7 @@ void lost_entries(AdminCall& call) {
   if (!from_node(call)) return;
   if (call.text("node_id") != membership::to_hex(call.node.local_state().node_id))
     return call.sink->fail(Errc::not_found, "the node was replaced by another one");
-  if (auto begun = call.node.cluster().lost_members().come_back_as_new(); !begun)
+  if (auto begun = call.node.cluster().lifecycle().lost_members().come_back_as_new(); !begun)
     return call.sink->fail(begun.error().code, begun.error().text);
   call.sink->done(json::object{});
 }
@@ -159,7 +156,7 @@ class StatusReport {
       (member.witness ? witnesses : member.ram ? ram : disc).push_back(json::value(member.name));
       if (member.out()) out_of_sync.push_back(json::value(member.name));
       const bool votes = !member.ram && (app == nullptr || app->group()->config().is_voter(raft::NodeId(member.id)));
-      const bool lost = votes && node_.cluster().lost_members().lost_entries(member.id);
+      const bool lost = votes && node_.cluster().lifecycle().lost_members().lost_entries(member.id);
       if (lost)
         lost_ += "; " + member.name +
                  " lost entries that it had acknowledged, and counts as down until it has joined as a new member";
@@ -174,7 +171,7 @@ class StatusReport {
     auto can_lose = membership::can_lose(voters, voters_running, disc.size() + witnesses.size() - voters);
     if (!witnesses.empty())
       can_lose = membership::with_witness(std::move(can_lose), members_, [this](const auto& member) { return running_.contains(member.name); });
-    if (2 * voters_running <= voters) can_lose.text += "; " + membership::way_out(situation_of(node_));
+    if (2 * voters_running <= voters) can_lose.text += "; " + membership::way_out(lifecycle::situation_of(node_.cluster().host()));
     json::object out{{"cluster_name", name()},
                      {"cluster_id", membership::to_hex(node_.local_state().cluster_id)},
                      {"cluster_tags", tags},
@@ -315,9 +312,9 @@ void force_boot(AdminCall& call) {
 }
 
 void go_on_alone(AdminCall& call) {
-  const membership::Situation now = situation_of(call.node);
+  const membership::Situation now = lifecycle::situation_of(call.node.cluster().host());
   const bool needs_other_way = !now.may_go_on_alone && call.broker().env().lacks_majority();
-  call.node.cluster().two_node_failover().go_on_alone([answer = to(call.sink), now, needs_other_way](Result<std::string> result) {
+  call.node.cluster().lifecycle().two_node_failover().go_on_alone([answer = to(call.sink), now, needs_other_way](Result<std::string> result) {
     if (result || !needs_other_way) return answer(std::move(result));
     answer(make_error(result.error().code, result.error().text + "; " + membership::way_out(now)));
   });
@@ -343,9 +340,9 @@ void forget_member(Node& node, const Sink& sink, const metadata::MemberDef& memb
   if (costs.leaves_queues_down && node.loop().steady_ms() < until)
     return later(node, sink, 250, [&node, sink, member, can_start, until] { forget_member(node, sink, member, can_start, until); });
   if (!costs.refusal.empty()) return sink->fail(Errc::unavailable, std::move(costs.refusal));
-  node.cluster().member_changes().dismiss(member.node_id, [&node, sink, warnings = std::move(costs.warnings)](const Result<void>& removed) {
+  node.cluster().lifecycle().member_changes().dismiss(member.node_id, [&node, sink, warnings = std::move(costs.warnings)](const Result<void>& removed) {
     if (!removed && removed.error().code == Errc::timeout)
-      return sink->fail(Errc::timeout, removed.error().text + "; " + membership::way_out(situation_of(node)));
+      return sink->fail(Errc::timeout, removed.error().text + "; " + membership::way_out(lifecycle::situation_of(node.cluster().host())));
     if (!removed) return sink->fail(removed.error().code, removed.error().text);
     for (const std::string& text : warnings) node.cluster().warn(text);
     sink->done(warnings.empty() ? json::object{} : json::object{{"warnings", strings_json(warnings)}});

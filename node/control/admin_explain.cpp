@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/lifecycle/lifecycle.h"
 #include "cluster/metadata/witness.h"
 #include "cluster/placement/zone_losses.h"
 #include "node/app/app.h"
@@ -24,7 +25,6 @@
 #include "node/message/properties.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/stream/stream_start.h"
-#include "node/runtime/last_resort.h"
 
 namespace warren::server {
 
@@ -91,7 +91,7 @@ std::string remedy(const AdminCall& call, const QueueDef& def) {
       away.push_back(member->name);
   if (away.empty()) return {};
   return fmt::format("start {}{}; {}", away.size() == 1 ? "" : "one of ", fmt::join(away, ", "),
-                     membership::way_out_for_queues(situation_of(call.node), away,
+                     membership::way_out_for_queues(lifecycle::situation_of(call.node.cluster().host()), away,
                                                     away.size() < def.replicas.size()));
 }
 
@@ -108,7 +108,7 @@ void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::
     reasons.push_back(fmt::format(
         "{} nodes that had copies have left the cluster, and the remaining copies are no "
         "majority: {}",
-        copy->rest.gone.size(), membership::way_out_for_queues(situation_of(call.node), {})));
+        copy->rest.gone.size(), membership::way_out_for_queues(lifecycle::situation_of(call.node.cluster().host()), {})));
   else if (std::string todo = remedy(call, def);
            !todo.empty() && (core == nullptr || core->role() != raft::Role::leader))
     reasons.push_back(std::move(todo));

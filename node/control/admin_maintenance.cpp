@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/votes.h"
 #include "node/app/app.h"
 #include "node/app/maintenance.h"
@@ -14,7 +15,6 @@
 #include "node/queues/logs/group_members.h"
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/peer_status.h"
-#include "node/runtime/vote_hand_over.h"
 
 namespace warren::server {
 
@@ -77,7 +77,7 @@ void drain(AdminCall& call) {
   const std::int64_t spread = call.number("spread", call.node.settings().cluster.drain_spread_s);
   if (spread < 0 || spread > 3600)
     return call.sink->fail(Errc::invalid_argument, "--spread must be between 0 and 3600 seconds");
-  call.node.cluster().vote_hand_over().about_to_rest(
+  call.node.cluster().lifecycle().vote_hand_over().about_to_rest(
       [call, spread, since = call.node.loop().steady_ms()](const Result<void>& put) {
         if (!put) return call.sink->fail(put.error().code, put.error().text);
         if (!call.goes_on()) return;

@@ -1,1 +1,1 @@
-warren_room(warren_runtime DEPS warren_app TOGETHER ALONE cluster_service.cpp)
+warren_room(warren_runtime DEPS warren_app warren_lifecycle TOGETHER ALONE cluster_service.cpp)

@@ -1,22 +1,17 @@
 #include "node/runtime/cluster_service.h"
 
+#include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/duties.h"
-#include "cluster/membership/voter_choice.h"
 #include "node/app/app.h"
 #include "node/net/system_clock.h"
-#include "node/runtime/absence_watch.h"
 #include "node/runtime/kept_stores.h"
-#include "node/runtime/last_resort.h"
-#include "node/runtime/lost_members.h"
-#include "node/runtime/member_changes.h"
 #include "node/runtime/node.h"
-#include "node/runtime/partition_watch.h"
+#include "node/runtime/node_host.h"
 #include "node/runtime/peer_discovery.h"
 #include "node/runtime/peer_status.h"
+#include "node/runtime/queue_recovery.h"
 #include "node/runtime/quorum_checks.h"
 #include "node/runtime/role_hooks.h"
-#include "node/runtime/two_node_failover.h"
-#include "node/runtime/vote_hand_over.h"
 
 #include <fmt/format.h>
 #include <sys/random.h>
@@ -55,12 +50,10 @@ membership::OperationsOptions operations_options(Node& node) {
 
 ClusterService::ClusterService(Node& node)
     : node_(node), operations_(*this, operations_options(node)),
-      last_resort_(std::make_unique<LastResort>(node, *this, operations_)),
+      host_(make_node_host(node, *this)), lifecycle_(std::make_unique<lifecycle::Lifecycle>(*host_)),
       discovery_(std::make_unique<PeerDiscovery>(node, *this, operations_)),
       peer_status_(std::make_unique<PeerStatus>(node, *this)),
-      member_changes_(std::make_unique<MemberChanges>(node, *this)),
-      lost_members_(std::make_unique<LostMembers>(node, *this, *peer_status_)),
-      two_node_failover_(std::make_unique<TwoNodeFailover>(node, *this, operations_)), timer_(node.loop().io()),
+      queue_recovery_(std::make_unique<QueueRecovery>(node)), timer_(node.loop().io()),
       hooks_(std::make_unique<RoleHooks>(
           node.loop(), node.log(),
           RoleHookOptions{node.settings().cluster.on_leader_elected, node.settings().cluster.on_leader_lost,
@@ -96,15 +89,13 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
     peer_status_->peer_down(peer.value);
     if (App* app = node_.member_app()) app->on_peer_down(peer);
   };
-  events.on_stranger = [this](const std::string& name) { search_.heard_from(name); };
+  events.on_stranger = [this](const std::string& name) { lifecycle_->roster().heard_from(name); };
   events.on_refused = [this](raft::NodeId peer, const Error& why) {
     if (why.code == Errc::already_exists) end_copy(peer, why.text);
-    if (why.code == Errc::conflict && why.text.find(transport::kPutBack) != std::string::npos) begin_new_run(true);
+    if (why.code == Errc::conflict && why.text.find(transport::kPutBack) != std::string::npos) lifecycle_->begin_new_run(true);
   };
   net_ = std::make_unique<transport::PeerNet>(std::move(options), std::move(events), post, kSystemClock,
                                               node_.log());
-  absences_ = std::make_unique<AbsenceWatch>(node_, *net_);
-  vote_hand_over_ = std::make_unique<VoteHandOver>(node_, *this, *net_, *peer_status_);
   transport::PeerCallerOptions calls;
   calls.self = self;
   calls.self.cluster_id.clear();  // it also asks nodes of other clusters, before it joins them
@@ -144,123 +135,17 @@ void ClusterService::cookies_changed(const std::vector<transport::Cookie>& cooki
 
 // ---- the app's life ----------------------------------------------------------------------------------
 
-void ClusterService::before_app(std::function<void(Result<void>)> done) {
-  if (state().wipe) {
-    if (state().keep_store.empty()) say("deletes the data of the cluster that this node left");
-    membership::LocalState clean = state();
-    clean.wipe = false;
-    clean.keep_store.clear();
-    if (auto wiped = wipe_data(); !wiped) return done(wiped);
-    if (auto put = put_state(std::move(clean)); !put) return done(put);
-  }
-  discovery_->form([this, done = std::move(done)](Result<std::string> formed) {
-    if (!formed) return done(formed.error());
-    last_resort_->before_start([this, done](Result<std::string> recovered) {
-      if (!recovered) return done(recovered.error());
-      constexpr int kAttempts = 4;
-      check_then_dial(done, kAttempts);
-    });
-  });
-}
-
-/// A node that was forgotten learns it before it does anything in a cluster's name.
-void ClusterService::check_then_dial(std::function<void(Result<void>)> done, int attempts) {
-  if (state().taking_over) set_peers(state().members);
-  if (state().alone() || state().taking_over) return done({});
-  operations_.check_membership([this, done = std::move(done), attempts](Result<std::string> known) {
-    const bool removed = !known && known.error().code == Errc::conflict;
-    // The node that refuses may have been too slow for the forced start's own question.
-    if (removed && state().force_boot && attempts > 1)
-      return last_resort_->before_start([this, done, attempts](const Result<std::string>& recovered) {
-        if (!recovered) return done(recovered.error());
-        check_then_dial(done, attempts - 1);
-      });
-    if (removed)
-      return discovery_->rejoin().after_refusal(known.error(), [this, done](const Result<void>& joined) {
-        if (joined) set_peers(state().members);
-        done(joined);
-      });
-    if (!known) say("starts without confirmation of its membership: " + known.error().text);
-    set_peers(state().members);
-    done({});
-  });
-}
-
-void ClusterService::rebuild(const Error& damage, std::function<void(Result<void>)> done) {
-  discovery_->rejoin().after_damage(damage, done);
-}
-
-void ClusterService::app_opened() {
-  App* app = node_.member_app();
-  if (app == nullptr || app->group() == nullptr || state().alone() || state().taking_over) return;
-  set_peers(membership::known_at_start(state().members, app->broker().catalogue()));
-  search_while_starting(++starts_);
-}
-
-bool ClusterService::still_starts(std::uint64_t start) const {
-  return !ticking_ && start == starts_ && node_.member_app() != nullptr;
-}
-
-/// Everybody this node knew may have gone or come back as another while it was away.
-void ClusterService::search_while_starting(std::uint64_t start) {
-  if (!still_starts(start)) return;
-  search_leader();
-  last_resort_->tick(false);
-  after(kTickAlone.count(), [this, start] {
-    ask_for_later_runs(start);
-    search_while_starting(start);
-  });
-}
-
 void ClusterService::app_started() {
-  introduce();
-  // Asked for while this node waited, and not needed: it must not come true at some later start.
-  if (state().force_boot && !state().taking_over) {
-    membership::LocalState state = this->state();
-    state.force_boot = false;
-    say("force_boot: the request is dropped, because the cluster has a majority");
-    if (auto put = put_state(std::move(state)); !put) warn(put.error().text);
-  }
-  member_changes_->leave_behind();
-  member_changes_->forget_asked();
-  members_changed();
+  lifecycle_->app_started();
   ticking_ = true;
-  vote_hand_over_->set_app_started(true);
   arm();
 }
 
-void ClusterService::await_vote(std::function<void()> done) {
-  constexpr Millis kLongest = 10'000;
-  const Millis until = vote_hand_over_->limit_of(kLongest, 10);
-  struct Look {
-    static void again(ClusterService& self, Millis until, const std::function<void()>& done) {
-      App* app = self.node_.member_app();
-      const auto* group = app == nullptr ? nullptr : app->group();
-      const raft::Core* core = group == nullptr ? nullptr : app->group()->replica().core(kMetadataGroup);
-      const bool counted = core != nullptr && !core->config_pending() &&
-                           (core->config().is_voter(group->self()) ||
-                            (core->config().is_member(group->self()) && membership::limits_voters(app->broker().catalogue())));
-      const bool ready = counted && !self.state().taking_over;
-      if (core == nullptr || ready || self.state().ram || self.node_.loop().steady_ms() >= until) return done();
-      self.after(kTick.count(), [&self, until, done] { again(self, until, done); });
-    }
-  };
-  last_resort_->hold(true);
-  Look::again(*this, until, [this, done = std::move(done)] {
-    last_resort_->hold(false);
-    done();
-  });
-}
-
 void ClusterService::app_stopped() {
-  last_resort_->closed();
-  absences_->app_stopped();
-  ++starts_;
-  search_.reset();
+  lifecycle_->app_stopped();
   tell_role(false);
   peer_status_->app_stopped();
   ticking_ = false;
-  vote_hand_over_->set_app_started(false);
   timer_.cancel();
   net_->forget_peers();
 }
@@ -271,37 +156,13 @@ void ClusterService::arm() {
     if (ec || !ticking_) return;
     node_.loop().refresh();
     net_->end_silent();
-    member_changes_->reconcile();
-    lost_members_->tick();
-    discovery_->tick();
-    if (lingering_) members_changed();
-    search_leader();
-    last_resort_->tick(true);
+    lifecycle_->tick();
+    queue_recovery_->tick();
     if (App* app = node_.member_app(); app != nullptr && app->group() != nullptr) app->tick_members();
-    absences_->tick();
-    vote_hand_over_->tick();
     peer_status_->tell_news();
-    two_node_failover_->tick(absences_->any_absent());
-    node_.partition_watch().tick();
     peer_status_->ask_briefs();
     tell_role(node_.member_app() != nullptr && node_.member_app()->group() != nullptr && node_.member_app()->group()->leads());
     arm();
-  });
-}
-
-/// One that joined while this node heard nothing leads, perhaps, and is refused as a stranger.
-void ClusterService::search_leader() {
-  App* app = node_.member_app();
-  if (app == nullptr || app->group() == nullptr || state().alone() || state().taking_over) return;
-  const raft::Core* core = app->group()->replica().core(kMetadataGroup);
-  if (core == nullptr) return;
-  const Millis now = node_.loop().steady_ms();
-  const Millis heard_ms = app->group()->replica().peers().heard_ms(core->leader());
-  const std::uint64_t leader = membership::heard_leader(core->leader(), core->self(), heard_ms, now);
-  discovery_->rejoin().tick(now, leader != 0, [this] { begin_new_run(false); });
-  search_.tick(now, leader, app->broker().catalogue(), [this] {
-    if (ticking_) return members_changed();
-    set_peers(search_.beside(membership::known_at_start(state().members, node_.member_app()->broker().catalogue())));
   });
 }
 
@@ -328,39 +189,6 @@ void ClusterService::end_copy(raft::NodeId refused_by, const std::string& why) {
       if (peer.peer.id == refused_by && !peer.up && peer.last_error == why)
         return node_.shut_down(why);
   });
-}
-
-/// Members that know a later run of this node do not listen to this one. That is so when its data
-/// was put back, and its clock is earlier than it was then.
-void ClusterService::ask_for_later_runs(std::uint64_t start) {
-  constexpr Millis kPatience = 1'000;
-  constexpr std::int64_t kMost = std::int64_t{1} << 62;
-  if (!still_starts(start)) return;
-  for (const std::string& name : other_names())
-    ask(name, "node_brief", {}, kPatience, [this, start, name](const Result<json::value>& brief) {
-      if (!brief || !still_starts(start)) return;
-      boost::system::error_code missing;
-      const json::value* said =
-          brief->find_pointer("/incarnations/" + membership::to_hex(state().node_id), missing);
-      const std::int64_t known = said == nullptr ? 0 : said->to_number<std::int64_t>(missing);
-      if (known > kMost || known <= static_cast<std::int64_t>(state().incarnation)) return;
-      warn(name +
-           " knows a later run of this node: an older copy of its data was restored, and its clock "
-           "is earlier than it was then. It starts again as a new run");
-      node_.outrun(static_cast<std::uint64_t>(known));
-    });
-}
-
-/// A process that was put back is as it was some time ago: the members have numbers of its run that
-/// it would use again.
-void ClusterService::begin_new_run(bool was_put_back) {
-  if (node_.app_stops()) return;
-  if (still_starts(starts_)) return node_.outrun(state().incarnation);
-  if (node_.app() == nullptr) return;
-  if (was_put_back)
-    warn("this node was put back to an earlier moment, as by a snapshot of its machine; it stops its "
-         "broker and starts it again");
-  node_.stop_app([this] { start_broker_again(node_); });
 }
 
 // ---- membership::OperationsEnv -------------------------------------------------------------------------
@@ -413,17 +241,13 @@ void ClusterService::ask(const std::string& node, std::string method, json::obje
 }
 
 void ClusterService::after(Millis delay, std::function<void()> then) {
-  auto timer = std::make_shared<boost::asio::steady_timer>(node_.loop().io(), std::chrono::milliseconds(delay));
-  timer->async_wait([this, timer, then = std::move(then)](boost::system::error_code) {
-    node_.loop().refresh();
-    then();
-  });
+  node_.loop().after(delay, std::move(then));
 }
 
 void ClusterService::start_quietly(std::function<void(Result<void>)> done) {
   node_.start_app(StartMode::member_only, [this, done = std::move(done)](Result<void> started) mutable {
     if (!started) return done(std::move(started));
-    vote_hand_over_->start([this, done = std::move(done)] { await_copies(kCopiesPatience, done); });
+    lifecycle_->vote_hand_over().start([this, done = std::move(done)] { await_copies(kCopiesPatience, done); });
   });
 }
 

@@ -1,10 +1,9 @@
 #pragma once
 // The node's connection to its cluster: the streams and calls to the other members, on which the
-// operations of cluster/membership run. It owns the classes that watch and change the cluster, and
+// operations of cluster/membership run. It owns the decisions of cluster/lifecycle, and
 // gives them their ticks. Owner: the runtime; it also lives while the app is stopped.
 
 #include "cluster/membership/duties.h"
-#include "cluster/membership/leader_search.h"
 #include "cluster/membership/operations.h"
 #include "cluster/membership/votes.h"
 #include "cluster/metadata/catalogue.h"
@@ -19,18 +18,18 @@
 #include <string>
 #include <vector>
 
+namespace warren::lifecycle {
+class Host;
+class Lifecycle;
+}  // namespace warren::lifecycle
+
 namespace warren::server {
 
-class AbsenceWatch;
-class LastResort;
-class LostMembers;
-class MemberChanges;
 class Node;
 class PeerDiscovery;
 class PeerStatus;
+class QueueRecovery;
 class RoleHooks;
-class TwoNodeFailover;
-class VoteHandOver;
 
 /// Owner: the loop's thread.
 class ClusterService final : public membership::OperationsEnv {
@@ -48,33 +47,18 @@ class ClusterService final : public membership::OperationsEnv {
   membership::Operations& operations() { return operations_; }
   PeerStatus& peer_status() const { return *peer_status_; }
   PeerDiscovery& discovery() const { return *discovery_; }
-  MemberChanges& member_changes() const { return *member_changes_; }
-  LostMembers& lost_members() const { return *lost_members_; }
-  VoteHandOver& vote_hand_over() const { return *vote_hand_over_; }
-  TwoNodeFailover& two_node_failover() const { return *two_node_failover_; }
+  lifecycle::Lifecycle& lifecycle() const { return *lifecycle_; }
+  lifecycle::Host& host() const { return *host_; }
   void cookies_changed(const std::vector<transport::Cookie>& cookies);
   void identity_changed(const transport::PeerIdentity& self);
 
   // ---- the app's life
-  /// What must be so before the app starts: data of a cluster that was left are wiped, a first start has
-  /// founded or joined, a forgotten node stops here (CLU-11); and the streams are being dialled.
-  void before_app(std::function<void(Result<void>)> done);
-  /// Its store cannot be opened, for this reason: the damaged files are set aside, and the node is ready to start as a new
-  /// member that has everything from the others. Errors: what keeps it from that, with what people can do.
-  void rebuild(const Error& damage, std::function<void(Result<void>)> done);
-  /// What the disc holds of the catalogue is read; the start waits for the others.
-  void app_opened();
-  /// The catalogue is there: it says who the members are.
+  /// Starts the ticks.
   void app_started();
   void app_stopped();
-  /// `done` when the group counts on this node (a disc node votes), or after a while: only then does the
-  /// cluster survive what the operator was told it survives.
-  void await_vote(std::function<void()> done);
-  /// The catalogue's members or the cluster's name changed.
-  void members_changed();
 
-  // ---- what other nodes ask (admin_cluster.cpp)
-  membership::NodeView view() const;
+  // ---- the members
+  void set_peers(const std::vector<metadata::MemberDef>& members);
   /// What this release knows, and what is on in the cluster.
   membership::FlagView flags() const;
 
@@ -103,40 +87,25 @@ class ClusterService final : public membership::OperationsEnv {
   void warn(const std::string& text) override;
 
  private:
-  void set_peers(const std::vector<metadata::MemberDef>& members);
   void tell_replica();
-  void check_then_dial(std::function<void(Result<void>)> done, int attempts);
-  void remember_members();
-  void introduce();
   void end_copy(raft::NodeId refused_by, const std::string& why);
-  void begin_new_run(bool was_put_back);
-  void search_leader();
-  bool still_starts(std::uint64_t start) const;
-  void search_while_starting(std::uint64_t start);
-  void ask_for_later_runs(std::uint64_t start);
   void await_copies(Millis left, std::function<void(Result<void>)> done);
   void tell_role(bool leads);
   void arm();
 
   Node& node_;
   membership::Operations operations_;
-  membership::LeaderSearch search_{operations_};
-  std::unique_ptr<LastResort> last_resort_;
+  std::unique_ptr<lifecycle::Host> host_;
+  std::unique_ptr<lifecycle::Lifecycle> lifecycle_;
   std::unique_ptr<transport::PeerNet> net_;
   std::unique_ptr<transport::PeerCaller> caller_;
   std::unique_ptr<PeerDiscovery> discovery_;
   std::unique_ptr<PeerStatus> peer_status_;
-  std::unique_ptr<MemberChanges> member_changes_;
-  std::unique_ptr<LostMembers> lost_members_;
-  std::unique_ptr<TwoNodeFailover> two_node_failover_;
-  std::unique_ptr<AbsenceWatch> absences_;        ///< null before open()
-  std::unique_ptr<VoteHandOver> vote_hand_over_;  ///< the same
+  std::unique_ptr<QueueRecovery> queue_recovery_;
   transport::RefusalLog rounds_told_;             ///< for say_of_round()
   boost::asio::steady_timer timer_;
   std::unique_ptr<RoleHooks> hooks_;
   bool ticking_{false};
-  std::uint64_t starts_{0};
-  bool lingering_{false};  ///< streams stand to who is off the list and still counted
 };
 
 }  // namespace warren::server

@@ -1,5 +1,6 @@
 #include "node/runtime/node.h"
 
+#include "cluster/lifecycle/lifecycle.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
@@ -12,14 +13,12 @@
 #include "node/runtime/data_owner.h"
 #include "node/runtime/foreign_data.h"
 #include "node/runtime/link_encryption.h"
-#include "node/runtime/partition_watch.h"
 #include "node/runtime/peer_status.h"
 #include "node/runtime/rename_guard.h"
 #include "node/runtime/reset_guard.h"
 #include "node/runtime/service_notice.h"
 #include "node/runtime/stop_limit.h"
 #include "node/runtime/version.h"
-#include "node/runtime/vote_hand_over.h"
 #include "storage/disc/room.h"
 
 #include <fmt/format.h>
@@ -64,7 +63,7 @@ Node::Node(config::Config config, CallHandler call_handler, RoleCheck confirm_ro
     : config_(std::move(config)),
       settings_(config::make_settings(config_)),
       control_{call_handler, confirm_role, nullptr},
-      watches_{std::make_unique<PartitionWatch>(*this), std::make_unique<CopyComparison>(*this)},
+      copy_comparison_(std::make_unique<CopyComparison>(*this)),
       signals_(loop_.io()) {}
 
 Node::~Node() = default;
@@ -284,7 +283,7 @@ void Node::start_app(StartMode mode, std::function<void(Result<void>)> done) {
 
 void Node::prepare_and_launch(StartMode mode) {
   cluster_->operations().interrupt(app_stops());
-  cluster_->before_app([this, mode](const Result<void>& ready) {
+  cluster_->lifecycle().before_app([this, mode](const Result<void>& ready) {
     if (app_stops()) return app_started(make_error(Errc::unavailable, "the app was stopped while it started"));
     if (!ready) return app_started(ready);
     launch(mode);
@@ -355,12 +354,12 @@ void Node::launch(StartMode mode) {
     if (result) result = membership::may_use_data(release(), which->broker().catalogue().cluster().flags, "");
     if (result) {
       which->broker().on_members([this, which] {
-        cluster_->members_changed();
+        cluster_->lifecycle().roster().members_changed();
         which->members_changed();
       });
       cluster_->app_started();
       app_running_ = mode == StartMode::serve;
-      return cluster_->await_vote([this, result] { app_started(result); });
+      return cluster_->lifecycle().await_vote([this, result] { app_started(result); });
     }
     app_failed_ = true;
     loop_.post([this, mode, which, run, result] {
@@ -373,13 +372,13 @@ void Node::launch(StartMode mode) {
       const bool others = !state_.alone() && !state_.ram && !state_.taking_over;
       if (result.error().code != Errc::corruption || app_stops() || stopping_) return app_started(result);
       if (!others) return app_started(state_.alone() ? only_copy_damaged(result.error()) : result.error());
-      cluster_->rebuild(result.error(), [this, mode](const Result<void>& rebuilt) {
+      cluster_->lifecycle().rebuild(result.error(), [this, mode](const Result<void>& rebuilt) {
         if (!rebuilt) return app_started(rebuilt);
         prepare_and_launch(mode);
       });
     });
   });
-  if (!app_running_) cluster_->app_opened();
+  if (!app_running_) cluster_->lifecycle().app_opened();
 }
 
 void Node::app_started(const Result<void>& result) {
@@ -443,7 +442,7 @@ void Node::stop_app(std::function<void()> done) {
   stop_waiters_.push_back(std::move(done));
   if (!app_) return cluster_->operations().interrupt(true);
   if (stop_waiters_.size() > 1) return;  // on its way
-  cluster_->vote_hand_over().start([this, which = app_.get()] {
+  cluster_->lifecycle().vote_hand_over().start([this, which = app_.get()] {
     // It may have ended meanwhile.
     if (app_.get() == which) return end_app();
     for (auto& done : std::exchange(stop_waiters_, {})) done();

@@ -22,7 +22,6 @@
 namespace warren::server {
 
 class CopyComparison;
-class PartitionWatch;
 class Sampler;
 class MigrationService;
 class StandbyService;
@@ -68,8 +67,7 @@ class Node final : public transport::Handler {
   const StateWriter& state_writer() const { return state_writer_; }
   ClusterService& cluster() { return *cluster_; }
   const ClusterService& cluster() const { return *cluster_; }
-  PartitionWatch& partition_watch() { return *watches_.cuts; }
-  const CopyComparison& copy_comparison() const { return *watches_.copies; }
+  const CopyComparison& copy_comparison() const { return *copy_comparison_; }
   /// Null while the app is stopped, or serves no clients (yet).
   App* app() { return app_running_ ? app_.get() : nullptr; }
   const App* app() const { return app_running_ ? app_.get() : nullptr; }
@@ -142,10 +140,7 @@ class Node final : public transport::Handler {
     std::unique_ptr<transport::ControlServer> server;
   } control_;
   transport::NodeRegistration registration_;
-  struct {
-    std::unique_ptr<PartitionWatch> cuts;
-    std::unique_ptr<CopyComparison> copies;
-  } watches_;
+  std::unique_ptr<CopyComparison> copy_comparison_;
   std::unique_ptr<ClusterService> cluster_;
   std::unique_ptr<App> app_;
   struct {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/queue_losses.h"
 #include "cluster/membership/witness_status.h"
@@ -16,9 +17,7 @@
 #include "node/net/client_ports.h"
 #include "node/queues/logs/group_members.h"
 #include "node/runtime/advertised_addresses.h"
-#include "node/runtime/lost_members.h"
 #include "node/runtime/node.h"
-#include "node/runtime/partition_watch.h"
 #include "node/runtime/peer_status.h"
 #include "node/runtime/recovery_progress.h"
 #include "node/runtime/version.h"
@@ -106,11 +105,13 @@ json::object node_brief_of(Node& node) {
       {"queues_can_lose", group != nullptr ? led_queues(*app).to_json() : nullptr},
       {"queues_surviving_zone", group != nullptr ? queues_surviving_zone(*app) : json::object()},
       {"copies_catching_up", group != nullptr ? copies_catching_up(*app) : 0},
-      {"lost_entries", node.cluster().lost_members().lost_here()},
+      {"lost_entries", node.cluster().lifecycle().lost_members().lost_here()},
       {"limited_use", node.cluster().peer_status().connection_counts()},
-      {"hears", group == nullptr ? json::value() : json::value_from(heard_members(*app))},
-      {"is_cut", node.partition_watch().is_cut()},
-      {"is_fit_to_lead", node.partition_watch().is_fit_to_lead()},
+      {"hears", group == nullptr
+                    ? json::value()
+                    : json::value_from(lifecycle::heard_members(*node.cluster().host().member()))},
+      {"is_cut", node.cluster().lifecycle().partition_watch().is_cut()},
+      {"is_fit_to_lead", node.cluster().lifecycle().partition_watch().is_fit_to_lead()},
       {"incarnations", std::move(incarnations)},
       {"started_ms", node.started_wall_ms()},
       {"synced_batches", group != nullptr ? app->store().synced_batches() : 0},

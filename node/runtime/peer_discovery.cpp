@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/lifecycle/lifecycle.h"
 #include "cluster/transport/sockets/resolver.h"
 #include "node/runtime/kubernetes.h"
 #include "node/runtime/node.h"
@@ -36,16 +37,7 @@ Result<std::vector<std::string>> hosts_behind(const std::string& seed,
 
 PeerDiscovery::PeerDiscovery(Node& node, membership::OperationsEnv& env,
                              membership::Operations& operations)
-    : node_(node),
-      env_(env),
-      operations_(operations),
-      watch_(
-          {env, operations, [this](membership::LocalState state) { save_state(std::move(state)); },
-           [this] { restart_broker(); }},
-          node.settings().cluster.connect_timeout_ms),
-      rejoin_(
-          env, operations,
-          node.settings().cluster.in_kubernetes || node.settings().cluster.replace_lost_identity) {}
+    : node_(node), env_(env), operations_(operations) {}
 
 void PeerDiscovery::form(membership::Done done) {
   const auto& settings = node_.settings().cluster;
@@ -56,41 +48,19 @@ void PeerDiscovery::form(membership::Done done) {
       tell_pod_event(fmt::format("Node {} is registered", env_.self_name()), false);
     done(std::move(result));
   };
-  if (env_.state().founded()) return watch_.before_start(formed);
+  if (env_.state().founded())
+    return node_.cluster().lifecycle().older_cluster_watch().before_start(formed);
   if (settings.discovery == "dns" || settings.discovery == "k8s")
     return operations_.form(dns_peers(), type, formed);
   operations_.form(settings.peers, type, formed);
 }
-
-void PeerDiscovery::tick() { watch_.tick(node_.loop().steady_ms()); }
 
 /// A node that is given no peers is meant to run alone after a reset.
 void PeerDiscovery::on_asked_by(const std::string& name) {
   const auto& settings = node_.settings().cluster;
   if (settings.discovery != "classic_config" ||
       !membership::peers_to_ask(settings.peers, env_.self_name()).empty())
-    watch_.on_asked_by(name);
-}
-
-void PeerDiscovery::save_state(membership::LocalState state) {
-  node_.put_local_state_soon(std::move(state), [this](const Result<void>& written) {
-    if (!written) env_.warn("peer discovery: " + written.error().text);
-  });
-}
-
-/// The work is posted, because the caller may still use the app.
-void PeerDiscovery::restart_broker() {
-  constexpr Millis kLastStartEndsMs = 200;  // the previous start may still be waiting for its vote
-  const auto start = [this, node_id = env_.state().node_id] {
-    if (env_.state().node_id != node_id || operations_.busy()) return;
-    node_.start_app(StartMode::serve, [this](const Result<void>& started) {
-      if (!started) env_.say("the broker stays stopped: " + started.error().text);
-    });
-  };
-  node_.loop().post([this, start] {
-    if (node_.app() == nullptr || node_.app_stops()) return;
-    node_.stop_app([this, start] { env_.after(kLastStartEndsMs, start); });
-  });
+    node_.cluster().lifecycle().older_cluster_watch().on_asked_by(name);
 }
 
 void PeerDiscovery::discover(const membership::PeerSource::Found& found) {

@@ -5,9 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "cluster/membership/older_cluster_watch.h"
 #include "cluster/membership/operations.h"
-#include "cluster/membership/rejoin.h"
 #include "cluster/transport/auth/refusal_log.h"
 #include "cluster/transport/sockets/resolver.h"
 
@@ -23,26 +21,19 @@ class PeerDiscovery {
   /// Founds a cluster or joins that of the peers. A node that is a member already waits here while
   /// it knows of an older cluster.
   void form(membership::Done done);
-  /// Call at least once a second while the broker runs.
-  void tick();
   /// Another node has asked for this node's view.
   void on_asked_by(const std::string& name);
   /// Reports the nodes that the configured backend finds now.
   void discover(const membership::PeerSource::Found& found);
-  membership::Rejoin& rejoin() { return rejoin_; }
 
  private:
   membership::PeerSource dns_peers();
-  void save_state(membership::LocalState state);
-  void restart_broker();
   void tell_pod_event(std::string message, bool warning);
   bool news_of_round(const std::string& text);
 
   Node& node_;
   membership::OperationsEnv& env_;
   membership::Operations& operations_;
-  membership::OlderClusterWatch watch_;
-  membership::Rejoin rejoin_;
   transport::Workers workers_;
   transport::RefusalLog rounds_told_;  ///< keeps each round from logging the same warning again
   std::shared_ptr<char> alive_{std::make_shared<char>()};

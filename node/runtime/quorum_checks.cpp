@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/votes.h"
 #include "node/app/app.h"
 #include "node/app/maintenance.h"
 #include "node/runtime/cluster_service.h"
-#include "node/runtime/last_resort.h"
 #include "node/runtime/node.h"
 
 namespace warren::server {
@@ -153,7 +153,7 @@ Result<void> majority_runs(const Node& node) {
           "no_majority: {} of {} disc nodes run, {} are needed to change the list of members; "
           "missing: {}. Start them; {}",
           up, voters.size(), voters.size() / 2 + 1, missing,
-          membership::way_out(situation_of(node))));
+          membership::way_out(lifecycle::situation_of(node.cluster().host()))));
 }
 
 }  // namespace warren::server

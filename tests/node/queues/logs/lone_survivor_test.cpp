@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/lifecycle/rested_copies.h"
 #include "tests/cluster/replica/bench_nodes.h"
 
 namespace warren::queue_logs {
@@ -31,7 +32,7 @@ class RestedCopyTest : public ::testing::Test {
     ASSERT_TRUE(nodes.start(2));
   }
   const raft::Core& copy() { return *nodes.replica(2).core(kUid); }
-  void run(RestedCopies& rested, Millis ms) {
+  void run(lifecycle::RestedCopies& rested, Millis ms) {
     for (; ms > 0; ms -= 100) {
       rested.tick(nodes.replica(2));
       nodes.run(100);
@@ -43,7 +44,7 @@ class RestedCopyTest : public ::testing::Test {
 };
 
 TEST_F(RestedCopyTest, ACopyThatHasNotHeardItsLeaderDoesNotGoOnAlone) {
-  RestedCopies rested(nodes.replica(2));
+  lifecycle::RestedCopies rested(nodes.replica(2));
   run(rested, 10'000);
   EXPECT_TRUE(may_have_lost_its_vote(def, copy(), rested.contains(kUid)));
 
@@ -56,7 +57,7 @@ TEST_F(RestedCopyTest, ACopyThatHasNotHeardItsLeaderDoesNotGoOnAlone) {
 }
 
 TEST_F(RestedCopyTest, ACopyThatHasCaughtUpMayGoOnAloneAgain) {
-  RestedCopies rested(nodes.replica(2));
+  lifecycle::RestedCopies rested(nodes.replica(2));
   nodes.lose = nullptr;
   nodes.run(500);
   ASSERT_TRUE(nodes.replica(1).change_config(

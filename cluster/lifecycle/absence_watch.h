@@ -7,19 +7,13 @@
 #include <set>
 
 #include "base/clock.h"
+#include "cluster/lifecycle/host.h"
 
-namespace warren::transport {
-class PeerNet;
-}
+namespace warren::lifecycle {
 
-namespace warren::server {
-
-class Node;
-
-/// Owner: the cluster service, on the loop's thread.
 class AbsenceWatch {
  public:
-  AbsenceWatch(Node& node, const transport::PeerNet& net) : node_(node), net_(net) {}
+  explicit AbsenceWatch(Host& host) : host_(host), env_(host.env()) {}
 
   /// Call on every tick.
   void tick();
@@ -33,14 +27,13 @@ class AbsenceWatch {
     bool drop_proposed{false};  ///< the deletion of its transient queues is under way or done
   };
 
-  bool process_ended(std::uint64_t member) const;
   void drop_queues_of(std::uint64_t member);
 
-  Node& node_;
-  const transport::PeerNet& net_;
+  Host& host_;
+  membership::OperationsEnv& env_;
   std::map<std::uint64_t, Absence> absent_;
   std::set<std::uint64_t> seen_;  ///< the other members, as of the last check
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 
-}  // namespace warren::server
+}  // namespace warren::lifecycle

@@ -1,4 +1,4 @@
-#include "node/runtime/last_resort.h"
+#include "cluster/lifecycle/last_resort.h"
 
 #include <fmt/format.h>
 
@@ -6,29 +6,28 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/lifecycle/lost_members.h"
 #include "cluster/membership/survivor.h"
-#include "node/runtime/node.h"
-#include "node/runtime/node_brief.h"
 
-namespace warren::server {
+namespace warren::lifecycle {
 
 namespace {
 
-const raft::Core* metadata_core_of(const Node& node) {
-  const App* app = node.member_app();
-  if (app == nullptr || app->group() == nullptr) return nullptr;
-  return app->group()->replica().core(kMetadataGroup);
+const raft::Core* metadata_core_of(const Host& host) {
+  const Member* app = host.member();
+  if (app == nullptr) return nullptr;
+  return app->metadata_core();
 }
 
 /// A leader has sent entries that contradict entries which are committed here.
-bool is_contradicted(const App& app) {
-  return app.group()->replica().lost_entries().contains(app.group()->self());
+bool is_contradicted(const Member& app) {
+  return app.replica().lost_entries().contains(app.self());
 }
 
 /// A node that is starting cannot hand its votes over.
-bool has_an_only_vote(const App& app) {
-  const auto& replica = app.group()->replica();
-  const std::vector<raft::NodeId> self{app.group()->self()};
+bool has_an_only_vote(const Member& app) {
+  const auto& replica = app.replica();
+  const std::vector<raft::NodeId> self{app.self()};
   return std::ranges::any_of(replica.groups(), [&](storage::GroupUid uid) {
     const raft::Core* core = replica.core(uid);
     return core != nullptr && core->config().voters == self;
@@ -37,34 +36,30 @@ bool has_an_only_vote(const App& app) {
 
 }  // namespace
 
-membership::Situation situation_of(const Node& node) {
-  const membership::LocalState& state = node.local_state();
-  membership::Situation now{node.settings().node_name, state.ram,
-                            state.ram ? node.app() != nullptr : state.synced,
-                            node.app() != nullptr};
-  if (const raft::Core* core = metadata_core_of(node)) {
-    const App& app = *node.member_app();
-    const metadata::Catalogue& catalogue = app.broker().catalogue();
+membership::Situation situation_of(const Host& host) {
+  const membership::LocalState& state = host.env().state();
+  membership::Situation now{host.env().self_name(), state.ram,
+                            state.ram ? host.serves() : state.synced, host.serves()};
+  if (const raft::Core* core = metadata_core_of(host)) {
+    const Member& app = *host.member();
+    const metadata::Catalogue& catalogue = app.catalogue();
     now.may_go_on_alone = membership::may_go_on_alone(state, now.self_name, catalogue,
                                                       {core->config(), core->config_pending()})
                               .has_value();
     for (const auto& [id, member] : catalogue.members())
-      if (member.holds_copies() && member.node_id != state.node_id &&
-          app.group()->answers(raft::NodeId(id)))
+      if (member.holds_copies() && member.node_id != state.node_id && app.answers(raft::NodeId(id)))
         now.other_disc_node = member.name;
   }
-  now.has_majority = now.serves && node.app()->group()->without_majority_ms() <= 0;
+  now.has_majority = now.serves && host.member()->without_majority_ms() <= 0;
   return now;
 }
 
-LastResort::LastResort(Node& node, membership::OperationsEnv& env,
-                       membership::Operations& operations)
-    : node_(node),
-      env_(env),
-      operations_(operations),
-      forced_({env, operations, [this] { return copy(); }, [this] { restart(); }},
-              node.config().get_int("warren.force_boot_wait")),
-      queues_(node) {}
+LastResort::LastResort(Host& host)
+    : host_(host),
+      env_(host.env()),
+      operations_(host.operations()),
+      forced_({env_, operations_, [this] { return copy(); }, [this] { restart(); }},
+              host.options().force_boot_wait_ms) {}
 
 void LastResort::before_start(membership::Done done) {
   left_behind_at_start_ = env_.state().left_behind;
@@ -80,25 +75,23 @@ void LastResort::before_start(membership::Done done) {
 
 void LastResort::tick(bool started) {
   started_ = started;
-  if (metadata_core_of(node_) == nullptr) return;
+  if (metadata_core_of(host_) == nullptr) return;
   remember_copy();
   end_wait_if_forced();
-  queues_.tick();
-  if (held_ || node_.app_stops() || operations_.busy()) return;
+  if (held_ || host_.app_stops() || operations_.busy()) return;
   if (must_drop_memory() || must_give_store_up()) {
     held_ = true;
-    return node_.loop().post([this] { restart(); });  // the caller still uses the app
+    return host_.scheduler().defer([this] { restart(); });  // the caller still uses the app
   }
-  forced_.tick(node_.loop().steady_ms());
+  forced_.tick(host_.now());
 }
 
 /// An outdated node waits for all disc nodes, although those that answer may be a majority.
 void LastResort::end_wait_if_forced() {
-  const Millis now = node_.loop().steady_ms();
+  const Millis now = host_.now();
   if (!env_.state().force_boot || forced_since_ == 0) forced_since_ = now;
-  if (env_.state().force_boot &&
-      now - forced_since_ >= node_.config().get_int("warren.force_boot_wait"))
-    node_.member_app()->group()->guard().stop_waiting();
+  if (env_.state().force_boot && now - forced_since_ >= host_.options().force_boot_wait_ms)
+    host_.member()->guard().stop_waiting();
 }
 
 void LastResort::closed() {
@@ -110,10 +103,10 @@ void LastResort::closed() {
 
 membership::MetadataCopy LastResort::copy() const {
   membership::MetadataCopy copy;
-  const raft::Core* core = metadata_core_of(node_);
+  const raft::Core* core = metadata_core_of(host_);
   if (core == nullptr) return last_copy_of_ == env_.state().node_id ? last_copy_ : copy;
   copy.known = true;
-  copy.open = !node_.app_stops();
+  copy.open = !host_.app_stops();
   copy.led = core->leader() != raft::kNoNode;
   copy.end = core->log().end();
   copy.config = core->config();
@@ -121,7 +114,7 @@ membership::MetadataCopy LastResort::copy() const {
 }
 
 void LastResort::remember_copy() {
-  if (metadata_core_of(node_) == nullptr) return;
+  if (metadata_core_of(host_) == nullptr) return;
   last_copy_ = copy();
   last_copy_.open = last_copy_.led = false;
   last_copy_of_ = env_.state().node_id;
@@ -131,8 +124,7 @@ void LastResort::remember_copy() {
 bool LastResort::must_drop_memory() const {
   const membership::LocalState& state = env_.state();
   if (!state.ram) return false;
-  if (state.left_behind == left_behind_at_start_ && !is_contradicted(*node_.member_app()))
-    return false;
+  if (state.left_behind == left_behind_at_start_ && !is_contradicted(*host_.member())) return false;
   env_.warn(
       "the disc nodes went on from a copy of the metadata that may be older than this RAM node's; "
       "it starts its broker again and takes theirs");
@@ -141,11 +133,11 @@ bool LastResort::must_drop_memory() const {
 
 bool LastResort::must_give_store_up() {
   constexpr Millis kLookAgainMs = 2'000, kAbandonedAgainMs = 10'000, kTryAgainMs = 600'000;
-  const App& app = *node_.member_app();
-  const Millis now = node_.loop().steady_ms();
+  const Member& app = *host_.member();
+  const Millis now = host_.now();
   if (!is_contradicted(app) || now < rejoin_not_before_) return false;
   // No majority can depend on a node that has abandoned its store, because it casts no votes.
-  const bool is_abandoned = app.group()->guard().is_abandoned();
+  const bool is_abandoned = app.guard().is_abandoned();
   const char* finding =
       is_abandoned
           ? "this node's data has diverged from that of the other nodes, because one node went on "
@@ -154,13 +146,12 @@ bool LastResort::must_give_store_up() {
             "lost synced data, or an older copy of its data was restored, and a leader was elected "
             "while this node was away";
   std::string obstacle;
-  if (auto may = membership::may_replace_lost(app.broker().catalogue(), app.group()->self().value);
-      !may)
+  if (auto may = membership::may_replace_lost(app.catalogue(), app.self().value); !may)
     obstacle = may.error().text;
   else if (!is_abandoned && !started_ && has_an_only_vote(app))
     obstacle = "it has the only vote of a queue";
   else if (!is_abandoned)
-    obstacle = quorum_critical_text(node_, app);
+    obstacle = host_.quorum_critical_text();
   if (!obstacle.empty()) {
     rejoin_not_before_ = now + kLookAgainMs;
     env_.say_of_round(fmt::format(
@@ -173,7 +164,7 @@ bool LastResort::must_give_store_up() {
   }
   rejoin_not_before_ = now + (is_abandoned ? kAbandonedAgainMs : kTryAgainMs);
   rejoins_ = true;
-  node_.log().error(LogArea::cluster,
+  host_.log().error(LogArea::cluster,
                     "{}. The cluster may lack confirmed messages. This node keeps its store aside "
                     "and joins again as a new member",
                     finding);
@@ -181,15 +172,9 @@ bool LastResort::must_give_store_up() {
 }
 
 void LastResort::restart() {
-  if (node_.member_app() == nullptr || node_.app_stops()) return;
-  if (!started_) return node_.outrun(env_.state().incarnation);
-  node_.stop_app([this] {
-    node_.start_app(StartMode::serve, [this](const Result<void>& started) {
-      if (!started)
-        node_.log().error(LogArea::cluster, "the broker does not start again: {}",
-                          started.error().text);
-    });
-  });
+  if (host_.member() == nullptr || host_.app_stops()) return;
+  if (!started_) return host_.outrun(env_.state().incarnation);
+  host_.stop_app([this] { start_broker_again(host_); });
 }
 
-}  // namespace warren::server
+}  // namespace warren::lifecycle

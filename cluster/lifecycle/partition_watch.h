@@ -2,26 +2,21 @@
 // Detects a partial partition: a broken link between two running nodes that both have a majority.
 // The clients of one node cannot use the queues that the other leads, and no election resolves
 // that. A node therefore hands its leaderships to nodes that can reach more members than it can.
-// Owner: the runtime, on the loop's thread.
 
 #include <set>
 #include <string>
-#include <vector>
 
 #include "base/clock.h"
-#include "cluster/transport/calls/peer_caller.h"
+#include "cluster/lifecycle/host.h"
 
-namespace warren::server {
-
-class App;
-class Node;
+namespace warren::lifecycle {
 
 /// The members that this node hears from, including itself.
-std::set<std::string> heard_members(const App& app);
+std::set<std::string> heard_members(const Member& app);
 
 class PartitionWatch {
  public:
-  explicit PartitionWatch(Node& node) : node_(node) {}
+  explicit PartitionWatch(Host& host) : host_(host), env_(host.env()) {}
 
   /// Call several times a second.
   void tick();
@@ -33,14 +28,15 @@ class PartitionWatch {
   bool is_fit_to_lead() const;
 
  private:
-  void judge(const std::vector<transport::NodeAnswer>& briefs);
+  void judge(const Host::BriefsByName& briefs);
   void set_cut(bool cut);
 
-  Node& node_;
+  Host& host_;
+  membership::OperationsEnv& env_;
   Millis look_at_{0};
   Millis unfit_until_{0};
   bool asking_{false};
   bool cut_{false};
 };
 
-}  // namespace warren::server
+}  // namespace warren::lifecycle

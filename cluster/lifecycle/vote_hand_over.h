@@ -9,23 +9,14 @@
 
 #include "base/clock.h"
 #include "base/result.h"
+#include "cluster/lifecycle/host.h"
 #include "cluster/membership/operations.h"
 
-namespace warren::transport {
-class PeerNet;
-}
+namespace warren::lifecycle {
 
-namespace warren::server {
-
-class Node;
-class PeerStatus;
-
-/// Owner: the cluster service, on the loop's thread.
 class VoteHandOver {
  public:
-  VoteHandOver(Node& node, membership::OperationsEnv& env, const transport::PeerNet& net,
-               PeerStatus& status)
-      : node_(node), env_(env), net_(net), status_(status) {}
+  explicit VoteHandOver(Host& host) : host_(host), env_(host.env()) {}
 
   /// Only an app that has finished its start can hand anything over.
   void set_app_started(bool started) { app_started_ = started; }
@@ -33,7 +24,7 @@ class VoteHandOver {
   /// no other node stays, and after a few seconds in any case.
   void start(std::function<void()> done);
   /// Notes in the state file that the others may go on without this node's vote. Errors: io.
-  void about_to_rest(std::function<void(const Result<void>&)> done);
+  void about_to_rest(Completion done);
   /// Call on every tick. Removes that note when this node votes again.
   void tick();
   /// The time at which `ms` and that many syncs have passed; the syncs count only until `last`.
@@ -46,13 +37,11 @@ class VoteHandOver {
   void hand_votes_over(Millis last, std::function<void()> done);
   void await_handed_over(Millis until, std::function<void()> done);
 
-  Node& node_;
+  Host& host_;
   membership::OperationsEnv& env_;
-  const transport::PeerNet& net_;
-  PeerStatus& status_;
   bool app_started_{false};
   bool checks_vote_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 
-}  // namespace warren::server
+}  // namespace warren::lifecycle

@@ -7,22 +7,19 @@
 #include <string>
 #include <vector>
 
+#include "cluster/lifecycle/host.h"
 #include "cluster/membership/advice.h"
 #include "cluster/membership/duties.h"
 #include "cluster/membership/forced_start.h"
-#include "node/runtime/queue_recovery.h"
 
-namespace warren::server {
-
-class Node;
+namespace warren::lifecycle {
 
 /// This node as it is now, for membership::way_out().
-membership::Situation situation_of(const Node& node);
+membership::Situation situation_of(const Host& host);
 
-/// Owner: the cluster service, on the loop's thread.
 class LastResort {
  public:
-  LastResort(Node& node, membership::OperationsEnv& env, membership::Operations& operations);
+  explicit LastResort(Host& host);
 
   /// Call before the store is opened. Errors: as membership::ForcedStart::before_start.
   void before_start(membership::Done done);
@@ -43,11 +40,10 @@ class LastResort {
   bool must_give_store_up();
   void restart();
 
-  Node& node_;
+  Host& host_;
   membership::OperationsEnv& env_;
   membership::Operations& operations_;
   membership::ForcedStart forced_;
-  QueueRecovery queues_;
   membership::MetadataCopy last_copy_;  ///< while the store is closed, ...
   std::string last_copy_of_;            ///< ... for as long as the node has this id
   std::vector<std::string> left_behind_at_start_;
@@ -58,4 +54,4 @@ class LastResort {
   bool rejoins_{false};  ///< at the next start, as a new member
 };
 
-}  // namespace warren::server
+}  // namespace warren::lifecycle

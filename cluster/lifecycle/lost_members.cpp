@@ -1,4 +1,4 @@
-#include "node/runtime/lost_members.h"
+#include "cluster/lifecycle/lost_members.h"
 
 #include <fmt/format.h>
 
@@ -8,13 +8,8 @@
 #include <vector>
 
 #include "cluster/membership/voter_choice.h"
-#include "node/app/app.h"
-#include "node/runtime/cluster_service.h"
-#include "node/runtime/node.h"
-#include "node/runtime/node_brief.h"
-#include "node/runtime/peer_status.h"
 
-namespace warren::server {
+namespace warren::lifecycle {
 
 namespace json = boost::json;
 
@@ -25,33 +20,33 @@ constexpr Millis kAnewAgain = 600'000;  // the retry interval after a failed rej
 
 /// Whether the member has been repaired in place, or is being so. Where queues have only two
 /// copies, emptying one would risk more than a new identity gains.
-bool keeps_identity(const App& app, raft::NodeId member) {
-  const auto& members = app.broker().catalogue().members();
+bool keeps_identity(const Member& app, raft::NodeId member) {
+  const auto& members = app.catalogue().members();
   const auto discs = std::ranges::count(members, false, [](const auto& m) { return m.second.ram; });
   return (discs <= 2 || metadata::has_witness(members)) &&
-         app.group()->guard().once_outdated().contains(member);
+         app.guard().once_outdated().contains(member);
 }
 
 }  // namespace
 
-void start_broker_again(Node& node) {
-  node.start_app(StartMode::serve, [&node](const Result<void>& result) {
+void start_broker_again(Host& host) {
+  host.start_app([&host](const Result<void>& result) {
     if (!result)
-      node.log().error(LogArea::cluster, "the broker does not start again: {}",
+      host.log().error(LogArea::cluster, "the broker does not start again: {}",
                        result.error().text);
   });
 }
 
 json::array LostMembers::lost_here() const {
   json::array ids;
-  const App* app = node_.member_app();
-  if (app == nullptr || app->group() == nullptr) return ids;
-  const replica::RollbackGuard& guard = app->group()->guard();
+  const Member* app = host_.member();
+  if (app == nullptr) return ids;
+  const replica::RollbackGuard& guard = app->guard();
   std::set<raft::NodeId> lost = guard.once_outdated();
-  for (const auto& [id, entries] : app->group()->replica().lost_entries()) lost.insert(id);
-  for (const std::uint64_t id : status_.synced_marks().lost()) lost.emplace(id);
+  for (const auto& [id, entries] : app->replica().lost_entries()) lost.insert(id);
+  for (const std::uint64_t id : host_.members_that_lost_syncs()) lost.emplace(id);
   // This node's id means that the others lost entries (last_resort.h).
-  lost.erase(app->group()->self());
+  lost.erase(app->self());
   for (const raft::NodeId id : lost)
     if (!keeps_identity(*app, id) || guard.is_outdated(id))
       ids.push_back(json::value(fmt::format("{:x}", id.value)));
@@ -66,9 +61,9 @@ bool LostMembers::lost_entries(std::uint64_t member) const {
   };
   const json::value here = lost_here();
   if (names(&here)) return true;
-  const auto all = cluster_.members();
+  const auto all = roster_.members();
   return std::any_of(all.begin(), all.end(), [&](const metadata::MemberDef& other) {
-    const json::value* brief = status_.last_brief(other.id);
+    const json::value* brief = host_.last_brief(other.id);
     return brief != nullptr && brief->is_object() &&
            names(brief->get_object().if_contains("lost_entries"));
   });
@@ -77,18 +72,17 @@ bool LostMembers::lost_entries(std::uint64_t member) const {
 /// Rejoins one member at a time, and only while all others are present and counted, so that no
 /// majority depends on it.
 void LostMembers::tick() {
-  const App* app = node_.member_app();
-  const MetadataGroup* group = app == nullptr ? nullptr : app->group();
-  const Millis now = node_.loop().steady_ms();
-  if (group == nullptr || !group->leads() || now < look_at_) return;
+  const Member* app = host_.member();
+  const Millis now = host_.now();
+  if (app == nullptr || !app->leads() || now < look_at_) return;
   look_at_ = now + kLostEvery;
-  const raft::Config config = group->config();
-  const auto all = cluster_.members();
-  const bool some_stand_by = membership::limits_voters(app->broker().catalogue());
+  const raft::Config config = app->counted().config;
+  const auto all = roster_.members();
+  const bool some_stand_by = membership::limits_voters(app->catalogue());
   const bool whole = std::all_of(all.begin(), all.end(), [&](const metadata::MemberDef& member) {
     const raft::NodeId id(member.id);
     return member.ram || ((some_stand_by || config.is_voter(id)) &&
-                          (id == group->self() || cluster_.net().up(id)));
+                          (id == app->self() || host_.is_connected(id)));
   });
   std::vector<metadata::MemberDef> lost;
   for (const auto& member : all)
@@ -101,59 +95,58 @@ void LostMembers::tick() {
   const auto tell = [this, name = one.name](const std::string& outcome) {
     std::string& said = said_[name];
     if (std::exchange(said, outcome) == outcome) return;
-    node_.log().error(LogArea::cluster,
+    host_.log().error(LogArea::cluster,
                       "node {} lost entries that it had acknowledged: its disc lost synced data, "
                       "or an older copy of its data was restored. The other nodes send it the data "
                       "that they have, and it must join again as a new member: {}",
                       name, outcome);
   };
-  const replica::RollbackGuard& guard = group->guard();
+  const replica::RollbackGuard& guard = app->guard();
   if (guard.is_outdated(raft::NodeId(one.id)) || !guard.may_lead_queues()) return;
   if (!whole) return tell("it waits until all other disc nodes run");
-  if (auto may = membership::may_replace_lost(app->broker().catalogue(), one.id); !may)
+  if (auto may = membership::may_replace_lost(app->catalogue(), one.id); !may)
     return tell(
         "this needs an operator, since " + may.error().text +
         ". When they are empty or not needed, type on that node: 'rabbitmqctl stop_app', 'reset', "
         "'join_cluster' and 'start_app'");
-  if (raft::NodeId(one.id) == group->self()) {
+  if (raft::NodeId(one.id) == app->self()) {
     const auto begun = come_back_as_new();
     return tell(begun ? "it begins now" : begun.error().text);
   }
-  cluster_.caller().call(
-      one.name, "lost_entries", {{"node_id", membership::to_hex(one.node_id)}},
-      node_.settings().cluster.status_timeout_ms,
-      [tell, alive = std::weak_ptr<char>(alive_)](const Result<transport::CallAnswer>& answer) {
-        if (!alive.expired()) tell(answer ? "it begins now" : answer.error().text);
-      });
+  env_.ask(one.name, "lost_entries", {{"node_id", membership::to_hex(one.node_id)}},
+           host_.options().status_timeout_ms,
+           [tell, alive = std::weak_ptr<char>(alive_)](const Result<json::value>& answer) {
+             if (!alive.expired()) tell(answer ? "it begins now" : answer.error().text);
+           });
 }
 
 Result<void> LostMembers::come_back_as_new() {
-  const App* app = node_.member_app();
-  if (app == nullptr || !cluster_.operations().doing().empty() || cluster_.state().alone() ||
-      cluster_.state().ram)
+  const Member* app = host_.member();
+  if (app == nullptr || !host_.operations().doing().empty() || env_.state().alone() ||
+      env_.state().ram)
     return make_error(Errc::conflict, "it is busy with another change");
-  if (node_.loop().steady_ms() < rejoin_not_before_)
+  if (host_.now() < rejoin_not_before_)
     return make_error(Errc::conflict, "it failed and tries again later; its log says why");
-  if (auto critical = quorum_critical_text(node_, *app); !critical.empty())
+  if (auto critical = host_.quorum_critical_text(); !critical.empty())
     return make_error(Errc::unavailable, "it waits: " + critical);
-  rejoin_not_before_ = node_.loop().steady_ms() + kAnewAgain;
-  node_.log().error(
+  rejoin_not_before_ = host_.now() + kAnewAgain;
+  host_.log().error(
       LogArea::cluster,
       "this node lost entries that it had acknowledged: its disc lost synced data, or an older "
       "copy of its data was restored. It stops its broker and joins again as a new member, with "
       "all data from the other nodes");
   // The caller is answered first.
-  node_.loop().post([this] {
-    node_.stop_app([this] {
+  host_.scheduler().defer([this] {
+    host_.stop_app([this] {
       const auto start = [this](const Result<std::string>& rebuilt) {
         if (!rebuilt)
-          cluster_.warn("this node could not join again as a new member: " + rebuilt.error().text);
-        start_broker_again(node_);
+          env_.warn("this node could not join again as a new member: " + rebuilt.error().text);
+        start_broker_again(host_);
       };
-      cluster_.operations().rebuild(start, membership::kKeptStore);
+      host_.operations().rebuild(start, membership::kKeptStore);
     });
   });
   return {};
 }
 
-}  // namespace warren::server
+}  // namespace warren::lifecycle

@@ -8,26 +8,22 @@
 
 #include "base/clock.h"
 #include "base/result.h"
+#include "cluster/lifecycle/roster.h"
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/votes.h"
 
-namespace warren::server {
+namespace warren::lifecycle {
 
-class App;
-class ClusterService;
-class Node;
-
-/// Owner: the cluster service, on the loop's thread.
 class MemberChanges {
  public:
-  MemberChanges(Node& node, ClusterService& cluster) : node_(node), cluster_(cluster) {}
+  MemberChanges(Host& host, Roster& roster) : host_(host), env_(host.env()), roster_(roster) {}
 
   /// Puts a node that asks to join on the list. Requires: the app runs.
   void admit(const membership::JoinRequest& request,
              std::function<void(Result<membership::Admission>)> done);
   /// Takes a member off the list. `done` runs when the group no longer counts it. Requires: the app
   /// runs.
-  void dismiss(const std::string& node_id, std::function<void(Result<void>)> done);
+  void dismiss(const std::string& node_id, Completion done);
   /// Call on every tick. Records this node's tags, and changes the group's membership.
   void reconcile();
   /// Call when the app has started. Removes the members that a forced start left behind.
@@ -36,14 +32,15 @@ class MemberChanges {
   void forget_asked();
 
  private:
-  void announce_tags(App& app);
-  void await_removed(raft::NodeId node, Millis until, std::function<void(Result<void>)> done);
+  void announce_tags(Member& app);
+  void await_removed(raft::NodeId node, Millis until, Completion done);
 
-  Node& node_;
-  ClusterService& cluster_;
+  Host& host_;
+  membership::OperationsEnv& env_;
+  Roster& roster_;
   Millis announce_at_{0};
   bool warned_of_flag_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 
-}  // namespace warren::server
+}  // namespace warren::lifecycle

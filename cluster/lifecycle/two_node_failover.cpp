@@ -1,4 +1,4 @@
-#include "node/runtime/two_node_failover.h"
+#include "cluster/lifecycle/two_node_failover.h"
 
 #include <fmt/format.h>
 
@@ -7,12 +7,8 @@
 
 #include "cluster/membership/advice.h"
 #include "cluster/membership/survivor.h"
-#include "node/app/app.h"
-#include "node/queues/logs/lone_survivor.h"
-#include "node/runtime/node.h"
-#include "node/runtime/quorum_checks.h"
 
-namespace warren::server {
+namespace warren::lifecycle {
 
 namespace json = boost::json;
 
@@ -39,39 +35,32 @@ QueuesOfLost queues_of_lost(const metadata::Catalogue& catalogue,
 
 }  // namespace
 
-TwoNodeFailover::TwoNodeFailover(Node& node, membership::OperationsEnv& env,
-                                 membership::Operations& operations)
-    : node_(node), env_(env), operations_(operations) {}
-
-TwoNodeFailover::~TwoNodeFailover() = default;
-
 void TwoNodeFailover::check_rested_copies() {
   const membership::LocalState& state = env_.state();
-  App* app = node_.app();
+  Member* app = host_.serving_member();
   std::pair run(state.incarnation, state.cluster_id);
   if (app == nullptr || !state.rested_copies || state.rested || run != rested_in_) rested_.reset();
   if (app == nullptr || !state.rested_copies || state.rested) return;
-  auto& replica = app->group()->replica();
+  auto& replica = app->replica();
   // A cluster with a witness has its own record, and never uses go_on_alone.
-  if (!metadata::has_witness(app->broker().catalogue().members())) {
-    if (!rested_) rested_ = std::make_unique<queue_logs::RestedCopies>(replica);
+  if (!metadata::has_witness(app->catalogue().members())) {
+    if (!rested_) rested_ = std::make_unique<RestedCopies>(replica);
     rested_in_ = std::move(run);
     rested_->tick(replica);
     if (!rested_->empty()) return;
   }
-  if (node_.state_writer().busy()) return;
+  if (host_.is_writing_state()) return;
   membership::LocalState next = state;
   next.rested_copies = false;
-  node_.put_local_state_soon(std::move(next), [this](const Result<void>& put) {
+  host_.put_state_soon(std::move(next), [this](const Result<void>& put) {
     if (!put) env_.warn(put.error().text);
   });
 }
 
 Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& other) {
-  auto& replica = node_.member_app()->group()->replica();
+  auto& replica = host_.member()->replica();
   const raft::Core& metadata = *replica.core(kMetadataGroup);
-  if (!node_.member_app()->group()->guard().may_lead_queues() ||
-      metadata.promised() > metadata.log().end())
+  if (!host_.member()->guard().may_lead_queues() || metadata.promised() > metadata.log().end())
     return make_error(Errc::conflict,
                       fmt::format("cannot_go_on_alone: this node's data is outdated, and {} has "
                                   "newer data. Start that node, or use 'rabbitmqctl force_boot'",
@@ -80,16 +69,16 @@ Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& ot
   if (auto put = env_.put_state(membership::gone_on(env_.state(), env_.new_id())); !put)
     return put.error();
   if (auto begun = replica.go_on_alone(kMetadataGroup); !begun) return begun.error();
-  const raft::NodeId self = node_.member_app()->group()->self();
+  const raft::NodeId self = host_.member()->self();
   std::size_t behind = 0;
   for (const storage::GroupUid uid : replica.groups()) {
     const raft::Core& core = *replica.core(uid);
     const raft::Config config = core.config();
     const bool both = config.is_voter(raft::NodeId(other.id)) && config.is_voter(self);
     if (uid == kMetadataGroup || !both) continue;
-    const auto* def = node_.member_app()->broker().catalogue().find_queue(uid);
+    const auto* def = host_.member()->catalogue().find_queue(uid);
     const bool has_rested = rested_ && rested_->contains(uid);
-    if ((def != nullptr && queue_logs::may_have_lost_its_vote(*def, core, has_rested)) ||
+    if ((def != nullptr && host_.member()->may_have_lost_its_vote(*def, has_rested)) ||
         !replica.go_on_alone(uid))
       ++behind;
   }
@@ -97,9 +86,8 @@ Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& ot
     env_.warn(
         fmt::format("{} queues wait for {}: this node may lack some of their confirmed messages",
                     behind, other.name));
-  node_.loop().want_turn();
-  const auto queues =
-      queues_of_lost(node_.member_app()->broker().catalogue(), replica, self, other.id);
+  host_.scheduler().want_turn();
+  const auto queues = queues_of_lost(host_.member()->catalogue(), replica, self, other.id);
   std::string text = fmt::format(
       "{} goes on without {}, with all metadata and {} of the {} queues that have a copy there. "
       "When {} starts again, it joins by itself. If it still runs but is cut off, it must not be "
@@ -110,7 +98,7 @@ Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& ot
     text +=
         fmt::format(". {0} queues that {1} led stay down until it is back; {2}", down, other.name,
                     membership::way_out_for_queues(membership::kWithMajority, {other.name}));
-  if (!node_.member_app()->broker().catalogue().has_flag("replicated_classic_queues"))
+  if (!host_.member()->catalogue().has_flag("replicated_classic_queues"))
     text += fmt::format(
         ". The first release cannot join by itself: if {} still has it, upgrade that node before "
         "it starts, and keep its data directory",
@@ -121,12 +109,11 @@ Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& ot
 
 void TwoNodeFailover::go_on_alone(std::function<void(Result<std::string>)> done) {
   const auto may = [this]() -> Result<metadata::MemberDef> {
-    const App* app = node_.member_app();
-    if (app == nullptr || app->group() == nullptr)
-      return make_error(Errc::unavailable, "the broker on this node is stopping");
-    auto other = membership::may_go_on_alone(env_.state(), env_.self_name(),
-                                             app->broker().catalogue(), counted_members(node_));
-    if (other && reachability_of(node_, raft::NodeId(other->id)).connected)
+    const Member* app = host_.member();
+    if (app == nullptr) return make_error(Errc::unavailable, "the broker on this node is stopping");
+    auto other = membership::may_go_on_alone(env_.state(), env_.self_name(), app->catalogue(),
+                                             host_.counted());
+    if (other && host_.reachability(raft::NodeId(other->id)).connected)
       return make_error(
           Errc::conflict,
           fmt::format("cannot_go_on_alone: {} answers, so this node is not alone", other->name));
@@ -134,7 +121,7 @@ void TwoNodeFailover::go_on_alone(std::function<void(Result<std::string>)> done)
   };
   const auto other = may();
   if (!other) return done(other.error());
-  env_.ask(other->name, "cluster_probe", {}, node_.settings().cluster.connect_timeout_ms,
+  env_.ask(other->name, "cluster_probe", {}, host_.options().connect_timeout_ms,
            [this, may, id = other->node_id, alive = std::weak_ptr<char>(alive_),
             done = std::move(done)](Result<json::value> answer) {
              if (alive.expired()) return;
@@ -157,27 +144,26 @@ void TwoNodeFailover::go_on_alone(std::function<void(Result<std::string>)> done)
 void TwoNodeFailover::tick(bool other_is_absent) {
   constexpr int kAfter = 5;  // multiples of the silence after which a node counts as down
   constexpr Millis kAskAgain = 10'000;
-  const App* app = node_.app();
+  const Member* app = host_.serving_member();
   check_rested_copies();
   if (goes_on_ || app == nullptr) return;
-  const bool whole = !other_is_absent || app->group()->without_majority_ms() > 0;
+  const bool whole = !other_is_absent || app->without_majority_ms() > 0;
   if (!env_.state().formerly.empty() && !whole) {
     // The absent node may also have continued; it is refused, and the operator must learn why.
     goes_on_ = true;
     operations_.ask_for_members({}, [](const auto&) {});
     return env_.after(kAskAgain, [this] { goes_on_ = false; });
   }
-  if (node_.settings().cluster.partition_handling != "autoheal") return;
-  if (app->group()->without_majority_ms() < kAfter * node_.settings().cluster.suspect_max_ms)
-    return;
-  if (!membership::may_go_on_alone(env_.state(), env_.self_name(), app->broker().catalogue(),
-                                   counted_members(node_)))
+  if (!host_.options().autoheal) return;
+  if (app->without_majority_ms() < kAfter * host_.options().suspect_max_ms) return;
+  if (!membership::may_go_on_alone(env_.state(), env_.self_name(), app->catalogue(),
+                                   host_.counted()))
     return;
   goes_on_ = true;
   go_on_alone([this](const Result<std::string>& gone) {
     if (!gone) env_.say("cluster_partition_handling = autoheal: " + gone.error().text);
-    env_.after(node_.settings().cluster.suspect_max_ms, [this] { goes_on_ = false; });
+    env_.after(host_.options().suspect_max_ms, [this] { goes_on_ = false; });
   });
 }
 
-}  // namespace warren::server
+}  // namespace warren::lifecycle

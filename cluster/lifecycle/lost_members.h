@@ -12,21 +12,16 @@
 
 #include "base/clock.h"
 #include "base/result.h"
+#include "cluster/lifecycle/roster.h"
 
-namespace warren::server {
-
-class ClusterService;
-class Node;
-class PeerStatus;
+namespace warren::lifecycle {
 
 /// Starts the broker after the node itself has stopped it, and logs a failure.
-void start_broker_again(Node& node);
+void start_broker_again(Host& host);
 
-/// Owner: the cluster service, on the loop's thread.
 class LostMembers {
  public:
-  LostMembers(Node& node, ClusterService& cluster, const PeerStatus& status)
-      : node_(node), cluster_(cluster), status_(status) {}
+  LostMembers(Host& host, Roster& roster) : host_(host), env_(host.env()), roster_(roster) {}
 
   /// Call on every tick.
   void tick();
@@ -39,9 +34,9 @@ class LostMembers {
   Result<void> come_back_as_new();
 
  private:
-  Node& node_;
-  ClusterService& cluster_;
-  const PeerStatus& status_;
+  Host& host_;
+  membership::OperationsEnv& env_;
+  Roster& roster_;
   Millis look_at_{0};
   Millis rejoin_not_before_{0};
   std::size_t turn_{0};
@@ -49,4 +44,4 @@ class LostMembers {
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 
-}  // namespace warren::server
+}  // namespace warren::lifecycle

@@ -1,0 +1,96 @@
+#pragma once
+// The process in which the decisions of this folder run. A real node and the simulator each
+// implement it. Owner: the loop's thread, on which all callbacks run.
+
+#include <boost/json.hpp>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "base/scheduler.h"
+#include "cluster/lifecycle/member.h"
+#include "cluster/membership/operations.h"
+#include "cluster/membership/votes.h"
+
+namespace warren::lifecycle {
+
+/// The settings of the same names in docs/configuration.md.
+struct Options {
+  Millis suspect_max_ms{3'000};
+  Millis net_ticktime_ms{60'000};
+  Millis connect_timeout_ms{2'000};
+  Millis status_timeout_ms{1'000};
+  Millis metadata_timeout_ms{30'000};
+  Millis stop_timeout_ms{30'000};
+  Millis force_boot_wait_ms{0};
+  Millis replica_replace_after_ms{0};  ///< 0 means never.
+  bool autoheal{false};
+  bool returns_after_removal{false};  ///< see membership::Rejoin
+  std::map<std::string, std::string> node_tags;
+};
+
+class Host {
+ public:
+  /// The briefs of the members that have answered, by name.
+  using BriefsByName = std::map<std::string, boost::json::value>;
+
+  virtual ~Host() = default;
+
+  virtual membership::OperationsEnv& env() const = 0;
+  virtual membership::Operations& operations() const = 0;
+  virtual Scheduler& scheduler() const = 0;
+  virtual Logger& log() const = 0;
+  virtual const Options& options() const = 0;
+
+  /// Changes the state at once, and writes the state file without waiting for the disc.
+  virtual void put_state_soon(membership::LocalState state, Completion done) = 0;
+  virtual bool is_writing_state() const = 0;
+  virtual bool has_state_write_failed() const = 0;
+
+  /// Null while the store is closed. It is set while the app starts and stops, too.
+  virtual Member* member() const = 0;
+  /// Whether the app has started with its client ports.
+  virtual bool serves() const = 0;
+  /// Whether the app was told to stop and has not ended yet.
+  virtual bool app_stops() const = 0;
+  virtual void start_app(Completion done) = 0;
+  virtual void stop_app(std::function<void()> done) = 0;
+  /// Begins an unfinished start again, with an incarnation above `known`.
+  virtual void outrun(std::uint64_t known) = 0;
+  /// Founds a cluster, or joins that of the discovered peers. A member waits in
+  /// OlderClusterWatch::before_start instead.
+  virtual void form(membership::Done done) = 0;
+  /// The result of membership::introduction with this node's settings. Requires: member().
+  virtual std::vector<metadata::Command> introduction() const = 0;
+
+  /// Sets the members with which this node keeps streams. The list may include this node.
+  virtual void set_peers(const std::vector<metadata::MemberDef>& members) = 0;
+  virtual bool is_connected(raft::NodeId peer) const = 0;
+  /// Whether the peer's host refuses connections to its port.
+  virtual bool has_process_ended(raft::NodeId peer) const = 0;
+  /// Sends this node's brief to all members. `done` runs when they have answered, within `limit`.
+  virtual void tell_members(Millis limit, std::function<void()> done) = 0;
+  virtual void ask_briefs(const std::vector<std::string>& names, Millis limit,
+                          std::function<void(const BriefsByName&)> done) = 0;
+  /// Null if the member has sent no brief lately.
+  virtual const boost::json::value* last_brief(std::uint64_t member) const = 0;
+  /// The members whose count of synced batches has gone back (membership::SyncedMarks).
+  virtual std::vector<std::uint64_t> members_that_lost_syncs() const = 0;
+
+  virtual membership::Reachability reachability(raft::NodeId node) const = 0;
+  virtual Result<void> may_go(std::uint64_t member) const = 0;
+  virtual std::string quorum_critical_text() const = 0;
+
+  Millis now() const { return scheduler().steady_ms(); }
+  /// Null unless the node serves.
+  Member* serving_member() const { return serves() ? member() : nullptr; }
+  /// The members of the metadata group, or none while the store is closed.
+  membership::Counted counted() const {
+    return member() == nullptr ? membership::Counted() : member()->counted();
+  }
+};
+
+}  // namespace warren::lifecycle

@@ -1,0 +1,221 @@
+#include "cluster/lifecycle/lifecycle.h"
+
+#include <utility>
+
+#include "cluster/membership/voter_choice.h"
+
+namespace warren::lifecycle {
+
+namespace json = boost::json;
+
+Lifecycle::Lifecycle(Host& host)
+    : host_(host),
+      env_(host.env()),
+      operations_(host.operations()),
+      older_cluster_watch_({env_, operations_,
+                            [this](membership::LocalState state) { save_state(std::move(state)); },
+                            [this] { restart_broker(); }},
+                           host.options().connect_timeout_ms) {}
+
+void Lifecycle::before_app(Completion done) {
+  if (env_.state().wipe) {
+    if (env_.state().keep_store.empty())
+      env_.say("deletes the data of the cluster that this node left");
+    membership::LocalState clean = env_.state();
+    clean.wipe = false;
+    clean.keep_store.clear();
+    if (auto wiped = env_.wipe_data(); !wiped) return done(wiped);
+    if (auto put = env_.put_state(std::move(clean)); !put) return done(put);
+  }
+  host_.form([this, done = std::move(done)](Result<std::string> formed) {
+    if (!formed) return done(formed.error());
+    last_resort_.before_start([this, done](Result<std::string> recovered) {
+      if (!recovered) return done(recovered.error());
+      constexpr int kAttempts = 4;
+      check_then_dial(done, kAttempts);
+    });
+  });
+}
+
+/// A node that was forgotten learns it before it does anything in a cluster's name.
+void Lifecycle::check_then_dial(Completion done, int attempts) {
+  if (env_.state().taking_over) host_.set_peers(env_.state().members);
+  if (env_.state().alone() || env_.state().taking_over) return done({});
+  operations_.check_membership([this, done = std::move(done), attempts](Result<std::string> known) {
+    const bool removed = !known && known.error().code == Errc::conflict;
+    // The node that refuses may have been too slow for the forced start's own question.
+    if (removed && env_.state().force_boot && attempts > 1)
+      return last_resort_.before_start(
+          [this, done, attempts](const Result<std::string>& recovered) {
+            if (!recovered) return done(recovered.error());
+            check_then_dial(done, attempts - 1);
+          });
+    if (removed)
+      return rejoin_.after_refusal(known.error(), [this, done](const Result<void>& joined) {
+        if (joined) host_.set_peers(env_.state().members);
+        done(joined);
+      });
+    if (!known) env_.say("starts without confirmation of its membership: " + known.error().text);
+    host_.set_peers(env_.state().members);
+    done({});
+  });
+}
+
+void Lifecycle::rebuild(const Error& damage, const Completion& done) {
+  rejoin_.after_damage(damage, done);
+}
+
+void Lifecycle::app_opened() {
+  Member* app = host_.member();
+  if (app == nullptr || env_.state().alone() || env_.state().taking_over) return;
+  host_.set_peers(membership::known_at_start(env_.state().members, app->catalogue()));
+  search_while_starting(++starts_);
+}
+
+bool Lifecycle::still_starts(std::uint64_t start) const {
+  return !started_ && start == starts_ && host_.member() != nullptr;
+}
+
+/// Everybody this node knew may have gone or come back as another while it was away.
+void Lifecycle::search_while_starting(std::uint64_t start) {
+  if (!still_starts(start)) return;
+  constexpr Millis kRoundMs = 1'000;
+  watch_leader();
+  last_resort_.tick(false);
+  env_.after(kRoundMs, [this, start] {
+    ask_for_later_runs(start);
+    search_while_starting(start);
+  });
+}
+
+/// Members that know a later run of this node do not listen to this one. That is so when its data
+/// was put back, and its clock is earlier than it was then.
+void Lifecycle::ask_for_later_runs(std::uint64_t start) {
+  constexpr Millis kPatience = 1'000;
+  constexpr std::int64_t kMost = std::int64_t{1} << 62;
+  if (!still_starts(start)) return;
+  for (const std::string& name : roster_.other_names())
+    env_.ask(
+        name, "node_brief", {}, kPatience, [this, start, name](const Result<json::value>& brief) {
+          if (!brief || !still_starts(start)) return;
+          boost::system::error_code missing;
+          const json::value* said = brief->find_pointer(
+              "/incarnations/" + membership::to_hex(env_.state().node_id), missing);
+          const std::int64_t known = said == nullptr ? 0 : said->to_number<std::int64_t>(missing);
+          if (known > kMost || known <= static_cast<std::int64_t>(env_.state().incarnation)) return;
+          env_.warn(name +
+                    " knows a later run of this node: an older copy of its data was restored, and "
+                    "its clock "
+                    "is earlier than it was then. It starts again as a new run");
+          host_.outrun(static_cast<std::uint64_t>(known));
+        });
+}
+
+void Lifecycle::app_started() {
+  roster_.introduce();
+  // Asked for while this node waited, and not needed: it must not come true at some later start.
+  if (env_.state().force_boot && !env_.state().taking_over) {
+    membership::LocalState state = env_.state();
+    state.force_boot = false;
+    env_.say("force_boot: the request is dropped, because the cluster has a majority");
+    if (auto put = env_.put_state(std::move(state)); !put) env_.warn(put.error().text);
+  }
+  member_changes_.leave_behind();
+  member_changes_.forget_asked();
+  roster_.members_changed();
+  roster_.app_started();
+  started_ = true;
+  vote_hand_over_.set_app_started(true);
+}
+
+void Lifecycle::await_vote(std::function<void()> done) {
+  constexpr Millis kLongest = 10'000;
+  last_resort_.hold(true);
+  await_vote_until(vote_hand_over_.limit_of(kLongest, 10), [this, done = std::move(done)] {
+    last_resort_.hold(false);
+    done();
+  });
+}
+
+void Lifecycle::await_vote_until(Millis until, const std::function<void()>& done) {
+  constexpr Millis kLookAgainMs = 50;
+  const Member* app = host_.member();
+  if (app == nullptr || app->metadata_core() == nullptr) return done();
+  const auto [config, is_changing] = app->counted();
+  const bool stands_by =
+      config.is_member(app->self()) && membership::limits_voters(app->catalogue());
+  const bool is_counted = !is_changing && (config.is_voter(app->self()) || stands_by);
+  if ((is_counted && !env_.state().taking_over) || env_.state().ram || host_.now() >= until)
+    return done();
+  env_.after(kLookAgainMs, [this, until, done] { await_vote_until(until, done); });
+}
+
+void Lifecycle::tick() {
+  member_changes_.reconcile();
+  lost_members_.tick();
+  older_cluster_watch_.tick(host_.now());
+  watch_leader();
+  last_resort_.tick(true);
+  absences_.tick();
+  vote_hand_over_.tick();
+  two_node_failover_.tick(absences_.any_absent());
+  partition_watch_.tick();
+}
+
+void Lifecycle::watch_leader() {
+  if (const auto leader = roster_.heard_leader())
+    rejoin_.tick(host_.now(), *leader != 0, [this] { begin_new_run(false); });
+  roster_.tick();
+}
+
+void Lifecycle::app_stopped() {
+  last_resort_.closed();
+  absences_.app_stopped();
+  roster_.app_stopped();
+  vote_hand_over_.set_app_started(false);
+  ++starts_;
+  started_ = false;
+}
+
+membership::NodeView Lifecycle::view(bool is_booting) const {
+  membership::NodeView view = roster_.view(is_booting);
+  view.copy = last_resort_.report();
+  return view;
+}
+
+/// A process that was put back is as it was some time ago: the members have numbers of its run that
+/// it would use again.
+void Lifecycle::begin_new_run(bool was_put_back) {
+  if (host_.app_stops()) return;
+  if (still_starts(starts_)) return host_.outrun(env_.state().incarnation);
+  if (!host_.serves()) return;
+  if (was_put_back)
+    env_.warn(
+        "this node was put back to an earlier moment, as by a snapshot of its machine; it stops "
+        "its "
+        "broker and starts it again");
+  host_.stop_app([this] { start_broker_again(host_); });
+}
+
+void Lifecycle::save_state(membership::LocalState state) {
+  host_.put_state_soon(std::move(state), [this](const Result<void>& written) {
+    if (!written) env_.warn("peer discovery: " + written.error().text);
+  });
+}
+
+/// The work is posted, because the caller may still use the app.
+void Lifecycle::restart_broker() {
+  constexpr Millis kLastStartEndsMs = 200;  // the previous start may still be waiting for its vote
+  const auto start = [this, node_id = env_.state().node_id] {
+    if (env_.state().node_id != node_id || operations_.busy()) return;
+    host_.start_app([this](const Result<void>& started) {
+      if (!started) env_.say("the broker stays stopped: " + started.error().text);
+    });
+  };
+  host_.scheduler().defer([this, start] {
+    if (!host_.serves() || host_.app_stops()) return;
+    host_.stop_app([this, start] { env_.after(kLastStartEndsMs, start); });
+  });
+}
+
+}  // namespace warren::lifecycle

@@ -1,0 +1,88 @@
+#include "cluster/lifecycle/partition_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::lifecycle {
+
+namespace {
+
+constexpr Millis kEvery = 1'000;
+constexpr Millis kStallCounts = 30'000;
+
+/// Null for a member that gave no answer, or whose release does not say it.
+const boost::json::value* said_by(const boost::json::value& member, std::string_view key) {
+  return member.is_object() ? member.get_object().if_contains(key) : nullptr;
+}
+
+std::set<std::string> heard_by(const boost::json::value& member) {
+  std::set<std::string> names;
+  const auto* hears = said_by(member, "hears");
+  if (hears == nullptr || !hears->is_array()) return names;
+  for (const auto& name : hears->get_array())
+    if (name.is_string()) names.emplace(name.get_string());
+  return names;
+}
+
+}  // namespace
+
+std::set<std::string> heard_members(const Member& app) {
+  std::set<std::string> names;
+  for (const auto& [id, member] : app.catalogue().members())
+    if (app.answers(raft::NodeId(id))) names.insert(member.name);
+  return names;
+}
+
+void PartitionWatch::tick() {
+  const Millis now = host_.now();
+  if (!host_.serves()) return;
+  if (host_.member()->replica().disc_stalls()) unfit_until_ = now + kStallCounts;
+  if (asking_ || now < look_at_) return;
+  look_at_ = now + kEvery;
+  auto others = heard_members(*host_.member());
+  const bool hears_all = others.size() == host_.member()->catalogue().members().size();
+  others.erase(env_.self_name());
+  if (hears_all || others.empty()) return set_cut(false);
+  asking_ = true;
+  host_.ask_briefs({others.begin(), others.end()}, kEvery,
+                   [this](const Host::BriefsByName& briefs) {
+                     asking_ = false;
+                     if (host_.serves()) judge(briefs);
+                   });
+}
+
+bool PartitionWatch::is_fit_to_lead() const {
+  Member* const app = host_.serving_member();
+  return app != nullptr && !env_.state().witness && !app->is_resting() && !app->has_disc_alarm() &&
+         host_.now() >= unfit_until_;
+}
+
+/// Leaders move only after two such results in a row, because the nodes do not all notice a
+/// stopping or starting node at the same moment.
+void PartitionWatch::judge(const Host::BriefsByName& briefs) {
+  Member& app = *host_.member();
+  const auto ours = heard_members(app);
+  std::set<raft::NodeId> better;
+  bool cut = false;
+  for (const auto& [name, brief] : briefs) {
+    const auto theirs = heard_by(brief);
+    const auto* member = app.catalogue().find_member(std::string_view(name));
+    if (member == nullptr || std::ranges::includes(ours, theirs)) continue;
+    cut = true;
+    const auto* fit = said_by(brief, "is_fit_to_lead");
+    if (fit != nullptr && *fit == true && std::ranges::includes(theirs, ours))
+      better.emplace(member->id);
+  }
+  const auto is_better = [&better](raft::NodeId node) { return better.contains(node); };
+  if (cut_ && !better.empty() && app.hand_leaders_over(is_better))
+    host_.log().warning(LogArea::cluster,
+                        "this node does not reach a member that others reach, and hands what it "
+                        "leads to them; look at the network between the nodes");
+  set_cut(cut);
+}
+
+void PartitionWatch::set_cut(bool cut) {
+  if (std::exchange(cut_, cut) != cut) host_.tell_members(kEvery, [] {});
+}
+
+}  // namespace warren::lifecycle

@@ -1,0 +1,131 @@
+#include "node/runtime/node_host.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "node/app/app_member.h"
+#include "node/runtime/compat_level.h"
+#include "node/runtime/node.h"
+#include "node/runtime/node_brief.h"
+#include "node/runtime/peer_discovery.h"
+#include "node/runtime/peer_status.h"
+#include "node/runtime/quorum_checks.h"
+
+namespace warren::server {
+
+namespace {
+
+class NodeHost final : public lifecycle::Host {
+ public:
+  NodeHost(Node& node, ClusterService& cluster) : node_(node), cluster_(cluster) {
+    options_.force_boot_wait_ms = node.config().get_int("warren.force_boot_wait");
+  }
+
+  membership::OperationsEnv& env() const override { return cluster_; }
+  membership::Operations& operations() const override { return cluster_.operations(); }
+  Scheduler& scheduler() const override { return node_.loop(); }
+  Logger& log() const override { return node_.log(); }
+
+  /// The settings are read anew each time, because an operator can change them while the node runs.
+  const lifecycle::Options& options() const override {
+    const config::ClusterSettings& from = node_.settings().cluster;
+    options_.suspect_max_ms = from.suspect_max_ms;
+    options_.net_ticktime_ms = from.net_ticktime_ms;
+    options_.connect_timeout_ms = from.connect_timeout_ms;
+    options_.status_timeout_ms = from.status_timeout_ms;
+    options_.metadata_timeout_ms = from.metadata_timeout_ms;
+    options_.stop_timeout_ms = from.stop_timeout_ms;
+    const Millis replace_after = node_.settings().queues.replica_replace_after_ms;
+    options_.replica_replace_after_ms = replace_after == config::kInfinity ? 0 : replace_after;
+    options_.returns_after_removal = from.in_kubernetes || from.replace_lost_identity;
+    options_.autoheal = from.partition_handling == "autoheal";
+    if (options_.node_tags != from.node_tags) options_.node_tags = from.node_tags;
+    return options_;
+  }
+
+  void put_state_soon(membership::LocalState state, lifecycle::Completion done) override {
+    node_.put_local_state_soon(std::move(state), std::move(done));
+  }
+  bool is_writing_state() const override { return node_.state_writer().busy(); }
+  bool has_state_write_failed() const override { return node_.state_writer().failed(); }
+
+  lifecycle::Member* member() const override {
+    App* const app = node_.member_app();
+    if (app == nullptr || app->group() == nullptr) return nullptr;
+    if (app_life_.expired()) {
+      app_life_ = app->life();
+      member_.emplace(AppMember::Links{
+          *app->group(), app->broker(), app->queue_groups(), app->maintenance(),
+          [app] { return app->monitor().disk_alarm(); }, std::bind_front(&App::on_node_down, app)});
+    }
+    return &*member_;
+  }
+  bool serves() const override { return node_.app() != nullptr; }
+  bool app_stops() const override { return node_.app_stops(); }
+  void start_app(lifecycle::Completion done) override {
+    node_.start_app(StartMode::serve, std::move(done));
+  }
+  void stop_app(std::function<void()> done) override { node_.stop_app(std::move(done)); }
+  void outrun(std::uint64_t known) override { node_.outrun(known); }
+  void form(membership::Done done) override { cluster_.discovery().form(std::move(done)); }
+  std::vector<metadata::Command> introduction() const override {
+    return with_configured_level(
+        node_, membership::introduction(
+                   cluster_.state(), cluster_.self_name(), node_.settings().cluster.name,
+                   membership::founding_flags(release()), member()->catalogue(), counted()));
+  }
+
+  void set_peers(const std::vector<metadata::MemberDef>& members) override {
+    cluster_.set_peers(members);
+  }
+  bool is_connected(raft::NodeId peer) const override { return cluster_.net().up(peer); }
+  bool has_process_ended(raft::NodeId peer) const override {
+    return std::ranges::any_of(cluster_.net().states(), [peer](const transport::PeerState& state) {
+      return state.peer.id == peer && state.ended;
+    });
+  }
+  void tell_members(Millis limit, std::function<void()> done) override {
+    cluster_.peer_status().tell_members(limit, std::move(done));
+  }
+  void ask_briefs(const std::vector<std::string>& names, Millis limit,
+                  std::function<void(const BriefsByName&)> done) override {
+    cluster_.ask_members(
+        names, "node_brief", {}, limit,
+        [done = std::move(done)](const std::vector<transport::NodeAnswer>& answers) {
+          BriefsByName briefs;
+          for (const auto& [name, answer] : answers)
+            if (answer) briefs.emplace(name, answer->result);
+          done(briefs);
+        });
+  }
+  const boost::json::value* last_brief(std::uint64_t member) const override {
+    return cluster_.peer_status().last_brief(member);
+  }
+  std::vector<std::uint64_t> members_that_lost_syncs() const override {
+    return cluster_.peer_status().synced_marks().lost();
+  }
+
+  membership::Reachability reachability(raft::NodeId node) const override {
+    return reachability_of(node_, node);
+  }
+  Result<void> may_go(std::uint64_t member) const override { return server::may_go(node_, member); }
+  std::string quorum_critical_text() const override {
+    return server::quorum_critical_text(node_, *node_.member_app());
+  }
+
+ private:
+  Node& node_;
+  ClusterService& cluster_;
+  mutable lifecycle::Options options_;
+  mutable std::optional<AppMember> member_;
+  mutable std::weak_ptr<const void> app_life_;  ///< of the app that `member_` refers to
+};
+
+}  // namespace
+
+std::unique_ptr<lifecycle::Host> make_node_host(Node& node, ClusterService& cluster) {
+  return std::make_unique<NodeHost>(node, cluster);
+}
+
+}  // namespace warren::server
