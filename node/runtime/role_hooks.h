@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/net/loop.h"
+#include "node/runtime/orphan_reaper.h"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -60,6 +61,7 @@ class RoleHooks {
   std::string what_;  ///< the option whose command runs
   pid_t child_{0};
   Millis until_{0};
+  OrphanReaper orphans_{loop_.io(), child_};
 };
 
 }  // namespace warren::server
