@@ -17,6 +17,13 @@ bool is_named_after(std::string_view node_name, std::string_view host_name) {
   return part_before('.', node_name.substr(node_name.find('@') + 1)) == part_before('.', host_name);
 }
 
+/// Docker and Podman name a container after its id, unless they are given a host name.
+bool is_generated_by_container(std::string_view host_name) {
+  constexpr std::size_t kIdDigits = 12;
+  return host_name.size() == kIdDigits &&
+         host_name.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
 /// A host may return to a name under which it once ran alone, such as that of its image. The
 /// incarnations follow the clock, and so tell which directory was used last.
 bool may_be_former(const NodeDirectory& own, const NodeDirectory& other) {
@@ -35,8 +42,9 @@ bool differ_only_in_host(std::string_view first, std::string_view second) {
   return first != second && part_before('@', first) == part_before('@', second);
 }
 
-std::optional<FormerName> find_former_name(const NodeDirectory& own, std::string_view host_name,
-                                           const std::vector<NodeDirectory>& others) {
+std::optional<FormerName> find_former_name(
+    const NodeDirectory& own, std::string_view host_name, const std::vector<NodeDirectory>& others,
+    const std::function<bool(const NodeDirectory&)>& must_be_kept) {
   if (!own.state.alone() || !is_named_after(own.node_name, host_name)) return std::nullopt;
   const auto rank = [](const NodeDirectory& directory) {
     return std::pair(!directory.state.alone(), directory.state.incarnation);
@@ -48,19 +56,23 @@ std::optional<FormerName> find_former_name(const NodeDirectory& own, std::string
       former = &other;
   }
   if (former == nullptr) return std::nullopt;
-  if (former->state.alone())
+  const bool is_single = former->state.alone();
+  if (is_single &&
+      (is_generated_by_container(host_name) || is_named_after(former->node_name, "localhost") ||
+       !must_be_kept || !must_be_kept(*former)))
     return FormerName{
         false, fmt::format("this node starts without data, although {0} holds the data of {1}. If "
                            "this host was renamed, stop the node, and replace {2} with {0}",
                            former->path, former->node_name, own.path)};
   return FormerName{
-      true,
-      fmt::format("this host seems to have been renamed: {0} holds the data of the cluster member "
-                  "{1}, and {3} would start outside that cluster. Give the host its former name "
-                  "back. To keep the new name instead, {4}type 'mv -T {0} {2}'. If {3} is meant to "
-                  "be another node, set RABBITMQ_MNESIA_DIR={2}",
-                  former->path, former->node_name, own.path, own.node_name,
-                  own.state.node_id.empty() ? "" : "move " + own.path + " away, and ")};
+      true, fmt::format(
+                "this host seems to have been renamed: {0} holds the {5} {1}, and {3} would start "
+                "{6}. Give the host its former name back. To keep the new name instead, {4}type "
+                "'mv -T {0} {2}'. If {3} is meant to be another node, set RABBITMQ_MNESIA_DIR={2}",
+                former->path, former->node_name, own.path, own.node_name,
+                own.state.node_id.empty() ? "" : "move " + own.path + " away, and ",
+                is_single ? "durable queues of" : "data of the cluster member",
+                is_single ? "without them" : "outside that cluster")};
 }
 
 }  // namespace warren::membership

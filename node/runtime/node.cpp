@@ -146,7 +146,7 @@ Result<void> Node::prepare() {
   if (!cookie_.warning.empty()) log_->warning(LogArea::general, "{}", cookie_.warning);
 
   if (auto set_up = set_up_link_encryption(config_.env(), *log_); !set_up) return set_up;
-  if (auto same = check_host_not_renamed(config_.env(), *log_); !same) return same;
+  if (auto same = check_host_not_renamed(config_.env(), !settings_.definitions.empty(), *log_); !same) return same;
   if (auto loaded = load_identity(); !loaded) return loaded;
   control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);
   transport::ControlServerOptions options;

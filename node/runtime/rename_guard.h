@@ -9,7 +9,9 @@
 namespace warren::server {
 
 /// Call before the state file is written. A data directory that the operator has named is not
-/// checked. Errors: conflict, if this host was a member of a cluster under another name.
-Result<void> check_host_not_renamed(const config::NodeEnv& env, Logger& log);
+/// checked. Errors: conflict, if this host was a member of a cluster, or had durable queues, under
+/// another name.
+Result<void> check_host_not_renamed(const config::NodeEnv& env, bool loads_definitions,
+                                    Logger& log);
 
 }  // namespace warren::server

@@ -36,7 +36,6 @@ def test_the_first_pod_of_the_manifests_waits_for_its_peers_on_a_new_volume(bed)
     shutil.rmtree(bed["w-0"].lib / "mnesia")
     start_until_logged(bed, "w-0", "are known to have no cluster")
     bed.start("w-1", "w-2")
-    until(lambda: bed.ctl("w-1", "forget_cluster_node", "rabbit@w-0"), "the old identity is removed")
     bed["w-0"].wait_ready()
     eq(until(lambda: bed.drain("w-0", "orders"), "the message"), ["before"])
 
@@ -79,4 +78,21 @@ def test_a_member_on_a_renamed_host_refuses_to_start_and_names_the_cure(bed):
     bed.shell("new", re.search(r"type '(mv [^']*)'", refusal)[1])
     bed.start("new")
     bed.until_running(("n1", "new"), {"n1", "new"})
+    eq(until(lambda: bed.drain("new", "orders"), "the message"), ["before"])
+
+
+@case(names=("old", "new", "clone"), joined=False, start=False, weight=4, oracle=False)
+def test_a_single_node_on_a_renamed_host_refuses_to_start_only_if_it_had_queues(bed):
+    def copy_to(name):
+        bed["old"].kill()
+        shutil.copytree(bed["old"].lib / "mnesia", bed[name].lib / "mnesia", dirs_exist_ok=True)
+
+    bed.start("old")
+    copy_to("clone")
+    bed.start("clone", "old")
+    publish(bed, "old", "before")
+    copy_to("new")
+    refusal = bed.shell("new", "rabbitmq-server", code=1)
+    bed.shell("new", re.search(r"type '(mv [^']*)'", refusal)[1])
+    bed.start("new")
     eq(until(lambda: bed.drain("new", "orders"), "the message"), ["before"])

@@ -37,6 +37,18 @@ TEST_F(RenamedHostTest, TheDataOfASingleNodeOnlyCausesAWarningAtTheFirstStart) {
   EXPECT_FALSE(find());
 }
 
+TEST_F(RenamedHostTest, TheQueuesOfASingleNodeRefuseTheStartUnlessTheNamesShowAnotherUse) {
+  const auto refuses = [](const std::string& former, const std::string& host) {
+    const auto has_queues = [](const NodeDirectory&) { return true; };
+    return find_former_name({"r@" + host, "/d/own"}, host, {used_directory({former})}, has_queues)
+        .value()
+        .refuses_start;
+  };
+  EXPECT_TRUE(refuses("r@old", "new"));
+  EXPECT_FALSE(refuses("r@localhost", "new"));
+  EXPECT_FALSE(refuses("r@0123456789ab", "ba9876543210"));
+}
+
 TEST_F(RenamedHostTest, AHostMayNotReturnToANameUnderWhichItRanAlone) {
   own = used_directory({"r@new"}, 4);
   EXPECT_TRUE(find().value().refuses_start);
