@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -62,6 +63,10 @@ class Maintenance {
   bool is_set_aside(raft::NodeId node) const;
   /// Whether the member is about to stop.
   bool stops(raft::NodeId node) const;
+  /// Records that a caller, such as a pod's stop hook, waits for permission to stop this node. The
+  /// wait lasts for as long as the caller keeps the returned token.
+  std::shared_ptr<const void> begin_stop_wait() const { return stop_waits_; }
+  bool has_stop_wait() const { return stop_waits_.use_count() > 1; }
 
   /// Call twice a second.
   void tick();
@@ -82,6 +87,7 @@ class Maintenance {
 
   Links links_;
   std::optional<Drain> drain_;
+  std::shared_ptr<const char> stop_waits_{std::make_shared<const char>()};
   bool resting_{false};
   bool stopping_{false};
   Millis hand_over_at_{0}, hand_over_gap_{0};

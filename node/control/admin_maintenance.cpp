@@ -4,9 +4,13 @@
 
 #include <algorithm>
 #include <limits>
+#include <memory>
+#include <vector>
 
 #include "cluster/lifecycle/lifecycle.h"
+#include "cluster/membership/stop_deadlock.h"
 #include "cluster/membership/votes.h"
+#include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
 #include "node/app/maintenance.h"
 #include "node/control/admin.h"
@@ -132,11 +136,56 @@ void check_critical(AdminCall& call) {
   });
 }
 
+void stop_intent(AdminCall& call) {
+  const App* app = call.node.app();
+  const bool leaves =
+      call.node.app_stops() ||
+      (app != nullptr && (app->maintenance().draining() || app->maintenance().has_stop_wait()));
+  call.sink->done(json::object{{"leaves", leaves}});
+}
+
+/// An earlier release does not know the question, and counts as staying.
+membership::StopIntent stop_intent_in(const transport::NodeAnswer& one) {
+  using enum membership::StopIntent;
+  if (!one.answer) return one.answer.error().code == Errc::unsupported ? stays : silent;
+  const json::object* said = one.answer->result.if_object();
+  return said != nullptr && transport::flag_arg(*said, "leaves") ? leaves : stays;
+}
+
+struct StopWait {
+  std::shared_ptr<const void> token;
+  membership::StopDeadlock deadlock{};
+};
+
+/// Passes `why` on, unless waiting longer is useless. The call then fails, so that no script takes
+/// the end of the wait for a permission.
+void fail_if_all_pods_leave(const AdminCall& call, const std::shared_ptr<StopWait>& wait,
+                            const std::string& why, const LagAnswer& done) {
+  if (why.empty() || !call.node.settings().cluster.in_kubernetes) return done(why);
+  call.node.cluster().ask_members(
+      call.node.cluster().other_names(), "stop_intent", {},
+      call.within(call.node.settings().cluster.status_timeout_ms),
+      [=](const std::vector<transport::NodeAnswer>& answers) {
+        if (!call.goes_on()) return;
+        std::vector<membership::StopIntent> others(answers.size());
+        std::ranges::transform(answers, others.begin(), stop_intent_in);
+        if (!wait->deadlock.is_stuck(others, call.node.loop().steady_ms())) return done(why);
+        call.sink->fail(Errc::unavailable,
+                        "the wait ends, because every other pod is gone or about to stop. The node "
+                        "is still critical: " +
+                            why);
+      });
+}
+
 template <Need need>
 void await_not_critical(AdminCall& call) {
-  await_no_reason(
-      call, "time is up, and the node is still critical",
-      [](const AdminCall& again, LagAnswer done) { ask_critical(again, need, std::move(done)); });
+  const auto wait = std::make_shared<StopWait>(StopWait{call.app->maintenance().begin_stop_wait()});
+  await_no_reason(call, "time is up, and the node is still critical",
+                  [wait](const AdminCall& again, const LagAnswer& done) {
+                    ask_critical(again, need, [=](const std::string& why) {
+                      fail_if_all_pods_leave(again, wait, why, done);
+                    });
+                  });
 }
 
 }  // namespace
@@ -150,6 +199,7 @@ void add_maintenance_methods(AdminTable& table) {
   table["await_online_quorum_plus_one"] = reading(Needs::app, await_not_critical<Need::plus_one>);
   table["await_online_synchronized_mirror"] =
       reading(Needs::app, await_not_critical<Need::other_copy>);
+  table["stop_intent"] = reading(Needs::nothing, stop_intent);
   table["member_lag"] = reading(Needs::app, member_lag);
   table["copy_digests"] = {Needs::app, [](AdminCall& call) {
                              call.sink->done(answer_copy_digests(*call.app, call.args));
