@@ -7,7 +7,8 @@ spec:
   replicas: 3
   image: localhost/warren:0.5.0  # as kustomization.yaml builds it, or in your registry
   rabbitmq:
-    # Optional. Pod 0 on a new volume then waits for its peers, which may hold the cluster.
+    # Optional. A pod on a new volume then waits for its peers, and replaces its old identity.
     additionalConfig: |
       cluster_formation.target_cluster_size_hint = 3
       warren.founding_wait = infinity
+      warren.replace_lost_identity = true

@@ -17,7 +17,8 @@ spec:
     spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 600
+      # The two commands of the stop hook may take 600 s, and the node needs time to stop afterwards.
+      terminationGracePeriodSeconds: 660
       securityContext:
         runAsUser: 999
         runAsGroup: 999
@@ -100,7 +101,7 @@ spec:
               containerPort: 25672
             - name: standby
               containerPort: 26672
-          # A node that is waiting for the others counts as alive, so that it is not killed.
+          # A node that is waiting for the others counts as alive, so that it is not killed. The probe needs no DNS.
           livenessProbe:
             exec:
               command: ["rabbitmq-diagnostics", "-q", "ping"]
@@ -108,12 +109,13 @@ spec:
             periodSeconds: 30
             timeoutSeconds: 15
             failureThreshold: 5
-          # A node is ready when it serves clients: there is a majority, and it is not in maintenance.
+          # The port is closed while the node starts, is in maintenance, or is cut off from the majority.
           readinessProbe:
             tcpSocket:
               port: amqp
             periodSeconds: 5
           lifecycle:
+            # The first command gives up early when all remaining pods are being stopped.
             preStop:
               exec:
                 command:
@@ -128,7 +130,8 @@ spec:
           resources:
             requests:
               cpu: 250m
-              memory: 512Mi
+              # The memory watermark follows the limit. Kubernetes evicts first the pods that exceed their request.
+              memory: 2Gi
             limits:
               memory: 2Gi
           volumeMounts:

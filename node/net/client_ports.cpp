@@ -39,14 +39,19 @@ void ClientPorts::stop_listening() {
 }
 
 void ClientPorts::follow_majority(bool outvoted) {
-  const bool pause = outvoted && settings_.cluster.partition_handling == "pause_minority";
+  const bool pause = outvoted && settings_.cluster.minority_stops_listening;
   const bool changed = std::exchange(paused_, pause) != pause;
-  if (changed && pause) {
+  if (changed && pause && settings_.cluster.partition_handling == "pause_minority") {
     log_.warning(LogArea::cluster,
                  "this node is in a minority and pauses (pause_minority): it closes client "
                  "connections, and takes none until it reaches a majority again");
     stop_listening();
     send_away("Node is in a minority");
+  } else if (changed && pause) {
+    log_.warning(LogArea::cluster,
+                 "this pod is in a minority: it keeps its clients, but takes no new ones until it "
+                 "reaches a majority again");
+    stop_listening();
   }
   if (changed && !pause) log_.warning(LogArea::cluster, "this node's pause has ended");
   if (pause || !opened_ || !listeners_.empty()) return;
@@ -169,6 +174,8 @@ Result<void> ClientPorts::listen_for(const ClientProtocol& protocol) {
       tls = *made;
     }
   }
+  // Testcontainers for Go waits for RabbitMQ's wording of the line below.
+  const char* tls_name = protocol.plugin.empty() ? "TLS (SSL)" : "TLS";
   const std::size_t before = listeners_.size();
   for (const auto& wanted : protocol.addresses) {
     auto listener =
@@ -179,7 +186,7 @@ Result<void> ClientPorts::listen_for(const ClientProtocol& protocol) {
       return opened;
     }
     log_.info(LogArea::general, "started {}{} listener on {}:{}",
-              protocol.plugin.empty() ? "" : protocol.purpose + " ", wanted.tls ? "TLS" : "TCP",
+              protocol.plugin.empty() ? "" : protocol.purpose + " ", wanted.tls ? tls_name : "TCP",
               listener->interface(), listener->port());
     listeners_.push_back(std::move(listener));
   }

@@ -40,7 +40,7 @@ class ClientPorts {
   void send_away(const std::string& reason, std::size_t may_stay = 0);
   /// Call periodically. With `cluster_partition_handling = pause_minority`, a node in the minority
   /// closes its client connections and accepts no new ones, so that the clients move to the
-  /// majority.
+  /// majority. A pod without that setting only stops listening, so that it is not ready.
   void follow_majority(bool outvoted);
   /// Returns the protocol for an upgrade to WebSocket at this path of the management port.
   /// Errors: not_found; unavailable: the node takes no clients.

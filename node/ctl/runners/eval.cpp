@@ -116,8 +116,8 @@ int run_check_login(Context& context, const Invocation& invocation, const std::s
                                              Term::list({backend})})));
 }
 
-/// The start-up probe of older cluster operators: as many nodes run as the cluster is meant to
-/// have.
+/// The start-up probe of older cluster operators: the cluster has as many members as it is meant to
+/// have. They need not run, or no pod could restart while another one is down.
 int run_reached_size(Context& context, const Invocation& invocation) {
   const Outcome status = cluster_status(context, invocation);
   if (status.exit != kExitOk) return status.exit;
@@ -129,7 +129,11 @@ int run_reached_size(Context& context, const Invocation& invocation) {
     if (setting.at("key").as_string() == "cluster_formation.target_cluster_size_hint")
       wanted = std::max<std::size_t>(
           1, std::strtoul(setting.at("value").as_string().c_str(), nullptr, 10));
-  context.world.out << (running_nodes(status).size() >= wanted ? "true" : "false") << "\n";
+  std::size_t members = 0;
+  for (const char* kind : {"disk_nodes", "ram_nodes", "witness_nodes"})
+    if (const json::value* names = status.result.as_object().if_contains(kind))
+      members += names->as_array().size();
+  context.world.out << (members >= wanted ? "true" : "false") << "\n";
   return kExitOk;
 }
 
