@@ -143,8 +143,7 @@ void Operations::enter(const std::string& target, const std::string& cluster_id,
                        const Former& former, Done done) {
   if (auto begun = begin_join(cluster_id); !begun) return done(begun.error());
   const JoinRequest request{env_.self_name(), env_.state().joining_as, type.ram, former.node_id, own_flags(),
-                            former.keep != nullptr && !former.node_id.empty(), type.witness,
-                            options_.replaces_lost_identity && former.node_id.empty()};
+                            former.keep != nullptr && !former.node_id.empty(), type.witness, options_.replaces_lost_identity && former.node_id.empty()};
   env_.ask(target, "member_join", to_json(request), options_.command_ms,
            [this, type, keep = former.keep, done = std::move(done)](Result<json::value> answer) {
              if (!answer) return done(answer.error());
@@ -401,7 +400,8 @@ void Operations::form_step(const std::shared_ptr<FirstStart>& start, const std::
   const Done then = [this, start, step](Result<std::string> entered) {
     if (entered) return start->done(std::string());
     env_.say_of_round("peer discovery: " + step.target + " refused this node: " + entered.error().text);
-    form_again(start, "could not join " + step.target + ": " + entered.error().text);
+    form_again(start, "could not join " + step.target + ": " + entered.error().text,
+               !options_.replaces_lost_identity || entered.error().code != Errc::unavailable);
   };
   if (auto may = may_enter_as(start->type, env_.self_name(), target); !may) return then(may.error());
   enter(step.target, target.cluster_id, start->type, {}, then);

@@ -3,6 +3,7 @@
 
 #include "cluster/membership/leader_search.h"
 #include "cluster/membership/operations.h"
+#include "cluster/membership/rejoin.h"
 
 #include <gtest/gtest.h>
 
@@ -182,6 +183,53 @@ struct OperationsTest : testing::Test {
     return out;
   }
 };
+
+/// The second of two members is stopped, and cannot start under its identity.
+struct RejoinTest : OperationsTest {
+  RejoinTest() {
+    join(two, one.name);
+    two.app = false;
+    former_id = two.disc.node_id;
+  }
+  bool returns(void (Rejoin::*way)(const Error&, const Rejoin::Finished&), bool after_removal) {
+    Rejoin rejoin(two, two.operations, after_removal);
+    std::optional<bool> joined;
+    (rejoin.*way)(make_error(Errc::corruption, "cause"), [&](const Result<void>& result) { joined = result.has_value(); });
+    world.run();
+    EXPECT_EQ(joined, two.disc.node_id != former_id);
+    return joined.value_or(false);
+  }
+  TestNode& one = single("rabbit@n1");
+  TestNode& two = single("rabbit@n2");
+  std::string former_id;
+};
+
+TEST_F(RejoinTest, ADamagedNodeWaitsForItsPeerAndRepeatsAJoinWhoseAnswerWasLost) {
+  one.up = false;
+  world.on_timer = [this](int round) {
+    one.up = round >= 50;
+    world.lose_answers = round == 50;
+  };
+  EXPECT_TRUE(returns(&Rejoin::after_damage, false));
+  EXPECT_EQ(two.disc.members.size(), 2U);
+}
+
+TEST_F(RejoinTest, AStopEndsTheWaitOfADamagedNode) {
+  one.up = false;
+  world.on_timer = [this](int round) { two.operations.interrupt(round == 3); };
+  EXPECT_FALSE(returns(&Rejoin::after_damage, false));
+}
+
+TEST_F(RejoinTest, ANodeReturnsOnlyIfItMayAndAMemberWithALeaderReportsItsRemoval) {
+  EXPECT_FALSE(returns(&Rejoin::after_refusal, true));
+  world.lists[one.disc.cluster_id].pop_back();
+  EXPECT_FALSE(returns(&Rejoin::after_refusal, false));
+  EXPECT_FALSE(returns(&Rejoin::after_damage, false));
+  one.led = false;
+  EXPECT_FALSE(returns(&Rejoin::after_refusal, true));
+  one.led = true;
+  EXPECT_TRUE(returns(&Rejoin::after_refusal, true));
+}
 
 TEST_F(OperationsTest, CLU_05_JoinWipesOnlyAfterTheTargetAgreed) {
   auto& one = single("rabbit@n1");

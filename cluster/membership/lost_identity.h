@@ -1,0 +1,50 @@
+#pragma once
+// Decides whether an empty node may take the place of the member that has its name, without an
+// operator. That member's volume may only be misplaced, and a replaced member never votes again.
+// Every replica group must therefore already work without it. Pure.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+
+#include "base/clock.h"
+#include "base/result.h"
+#include "cluster/membership/standing.h"
+#include "cluster/metadata/catalogue.h"
+#include "cluster/raft/config.h"
+
+namespace warren::membership {
+
+/// Owner: the member that is asked to admit the empty node.
+class LostIdentity {
+ public:
+  /// One good verdict may rest on a leader or a voter whose failure is not known yet, so a second
+  /// one must follow after this time.
+  static constexpr Millis kSettleMs = 3'000;
+
+  struct Group {
+    raft::NodeId leader{};
+    const raft::Config* config{nullptr};  ///< null if this node has no copy
+  };
+  struct Facts {
+    const metadata::Catalogue& catalogue;
+    const Standings& standings;
+    Group metadata;
+    std::function<Group(metadata::QueueUid)> queue;
+  };
+
+  /// Call for each request of the empty node, which repeats it until it is admitted.
+  /// Errors: unavailable, with the obstacle and, if only an operator can remove it, with advice.
+  Result<void> may_replace(const metadata::MemberDef& lost, const Facts& facts, Millis now);
+
+ private:
+  struct Request {
+    Millis asked_at{0};
+    Millis safe_since{-1};           ///< negative while there is an obstacle
+    metadata::QueueUid obstacle{0};  ///< checked first, so that a long wait scans no queues
+  };
+
+  std::map<std::uint64_t, Request> requests_;  ///< by lost member
+};
+
+}  // namespace warren::membership
