@@ -2,10 +2,10 @@
 
 import itertools
 import random
-import re
 import shutil
 
-from harness import TOP, case, check, eq, until
+import manifests
+from harness import case, check, eq, until
 from kubernetes import Api, Service, install_account, settings
 from traffic import Consumer, Publisher, drained, missing, nothing_lost
 
@@ -100,17 +100,7 @@ def test_the_cluster_operators_commands(bed):
         one_cluster(bed, PODS)
 
 
-MANIFESTS = TOP / "deploy" / "kubernetes"
-
-
-def hook(name):
-    """The command of one of the pods' hooks and probes, as the manifest has it."""
-    text = (MANIFESTS / "statefulset.yaml").read_text().split(f" {name}:")[1]
-    found = re.search(r"- -c\n +- (.*)|command: \[(.*)\]", text)
-    return found[1] or " ".join(re.findall(r'"([^"]+)"', found[2]))
-
-
-@case(names=PODS, conf=(MANIFESTS / "20-cluster.conf").read_text(), joined=False, start=False, long=True,
+@case(names=PODS, conf=manifests.SETTINGS, joined=False, start=False, long=True,
       weight=60, oracle=False)
 def test_a_rolling_restart_under_load(bed):
     """As Kubernetes does it with our manifests: from the last pod to the first, each when the one before is
@@ -128,11 +118,10 @@ def test_a_rolling_restart_under_load(bed):
         client.wait_more(20)
     for pod in reversed(PODS):
         service.leave(pod)
-        bed.shell(pod, hook("preStop"), timeout=120)
-        bed[pod].signal(15)
-        bed[pod].wait_gone()
+        said = manifests.delete(bed[pod])
+        check("Error" not in said, said)
         bed.start(pod)
-        bed.shell(pod, hook("livenessProbe"))
+        check(manifests.is_alive(bed[pod]) and manifests.is_ready(bed[pod]), f"a probe of {pod} fails")
         service.enter(pod)
         for client in clients:
             client.wait_more(20)
