@@ -23,7 +23,8 @@ const std::vector<OptionSpec>& cluster_options() {
        .choices = "ignore|pause_minority|autoheal|pause_if_all_down",
        .doc = "The behaviour of a node without a majority: keep its clients (`ignore`, `pause_if_all_down`), [close their "
               "connections](failover.md#clients-of-a-node-that-is-cut-off) (`pause_minority`), or, as one of two "
-              "disc nodes, [go on alone](clustering.md#two-disc-nodes) (`autoheal`)."},
+              "disc nodes, [go on alone](clustering.md#two-disc-nodes) (`autoheal`). If it is not set, a "
+              "[pod](kubernetes.md#probes-and-the-stop-hook) accepts no new clients."},
       {.key = "cluster_partition_handling.pause_if_all_down.recover",
        .type = choice,
        .choices = "ignore|autoheal",
