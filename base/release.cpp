@@ -39,6 +39,7 @@ constexpr FeatureFlag kFlags[] = {
     {"mqtt", stable, "the metadata may hold MQTT sessions, wills and retained messages"},
     {"named_bodies", stable, "a copy that is filled or repaired gets a body once, however many queues share it"},
     {"native_messages", stable, "a message may keep the encoding of the protocol that it was published with"},
+    {"node_health", stable, "nodes compare their discs, processors and links, and a slow node gives its leaderships away"},
     {"node_zones", stable, "copies of queues and votes on the metadata are spread over the zones of the nodes"},
     {"offset_origins", stable, "a stored offset that a node repeats to a new leader does not replace a newer one"},
     {"paced_recovery", stable, "idle queues send few heartbeats of their own while leaders change"},

@@ -170,8 +170,9 @@ class Core {
   /// Errors: conflict when this is not one of exactly two voters, or has heard that the other one has more.
   Result<void> go_on_alone();
   /// Hands leadership to an up-to-date voter, when all proposals can be applied here. `disc_stalls`: when they are committed.
+  /// `resigns`: if the transfer takes too long, the leader steps down and lets the others elect one.
   /// Errors: conflict, invalid_argument.
-  Result<void> transfer(NodeId to, bool disc_stalls = false);
+  Result<void> transfer(NodeId to, bool disc_stalls = false, bool resigns = false);
   /// Asks for a read index; the answer comes in Output::reads under `ticket`.
   void read(std::uint64_t ticket);
   /// Gives leadership up at once (the disc stands still) and stands back for `ms`.
@@ -272,7 +273,7 @@ class Core {
     NodeId transferee{};
     Millis transfer_until{0};
     std::uint32_t heir_disc_ms{0};  ///< when the transfer began
-    bool disc_stalls{false};  ///< as transfer() was told
+    bool disc_stalls{false}, resigns{false};  ///< as transfer() was told
     std::vector<PendingRead> reads;
   };
   using Refusals = std::array<std::uint32_t, static_cast<std::size_t>(Refusal::count)>;

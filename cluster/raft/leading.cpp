@@ -28,6 +28,9 @@ unsigned heartbeats_until_probe(const Options& options, Millis disc_ms) {
   return static_cast<unsigned>(std::min<Millis>(1 + 3 * disc_ms / options.heartbeat_ms, 255));
 }
 
+/// The heir syncs the last entries and then its vote, each perhaps behind another sync.
+Millis syncs_of_heir(Millis disc_ms_before, Millis disc_ms_now) { return 4 * std::min(disc_ms_before, disc_ms_now); }
+
 }  // namespace
 
 bool Core::effective() const {
@@ -215,10 +218,13 @@ bool Core::hears_majority() const {
 }
 
 void Core::tick_leader() {
-  if (lead().transferee != kNoNode) {
-    // The heir syncs the last entries and then its vote, each perhaps behind another sync.
-    const Millis syncs = 4 * std::min<Millis>(lead().heir_disc_ms, liveness_->disc_ms(lead().transferee));
-    if (now_ >= lead().transfer_until + syncs) lead().transferee = kNoNode;
+  if (const NodeId heir = lead().transferee;
+      heir != kNoNode && now_ >= lead().transfer_until + syncs_of_heir(lead().heir_disc_ms, liveness_->disc_ms(heir))) {
+    lead().transferee = kNoNode;
+    if (lead().resigns) {
+      send(heir, TimeoutNow{});
+      return step_down(4 * options_->quorum_ms);  // Its log may be the longest, so it would win again.
+    }
   }
   if (now_ - lead().heartbeat_at > options_->heartbeat_ms) lead().resumed_at = now_;
   if (now_ - lead().since >= options_->quorum_ms && !hears_majority()) {
@@ -347,7 +353,7 @@ void Core::after_commit() {
   }
 }
 
-Result<void> Core::transfer(NodeId to, bool disc_stalls) {
+Result<void> Core::transfer(NodeId to, bool disc_stalls, bool resigns) {
   if (role_ != Role::leader) return make_error(Errc::conflict, "not the leader");
   auto found = lead().progress.find(to);
   if (found == lead().progress.end() || !config().is_voter(to)) {
@@ -358,6 +364,7 @@ Result<void> Core::transfer(NodeId to, bool disc_stalls) {
   lead().transfer_until = now_ + options_->transfer_ms;
   lead().heir_disc_ms = static_cast<std::uint32_t>(std::min(liveness_->disc_ms(to), 2 * options_->transfer_ms));
   lead().disc_stalls = disc_stalls;
+  lead().resigns = resigns;
   finish_transfer();
   finish();
   return {};

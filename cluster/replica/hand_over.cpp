@@ -14,18 +14,26 @@ bool HandOver::applies_to(const raft::Config& config) const {
 void HandOver::begin(storage::GroupUid uid, raft::Core& leader, const PeerTable& peers) const {
   if (leader.transferee() != raft::kNoNode) return;
   raft::NodeId heir{};
-  std::tuple<bool, bool, raft::Index> best;  // up to date, fast disc, longest log
+  std::tuple<bool, bool, bool, raft::Index> best;  // healthy, up to date, fast disc, longest log
   for (const raft::NodeId node : heirs) {
     const raft::Progress* progress = leader.progress(node);
     if (progress == nullptr || !leader.config().is_voter(node) || peers.suspected(node)) continue;
-    const std::tuple fit(progress->match() >= leader.commit_index(),
+    const std::tuple fit(std::ranges::count(demoted, node) == 0,
+                         progress->match() >= leader.commit_index(),
                          peers.disc_ms(node) < slow_disc_ms, progress->match());
     if (heir != raft::kNoNode && (fit < best || (fit == best && succeeds_before(uid, heir, node))))
       continue;
     best = fit;
     heir = node;
   }
-  if (heir != raft::kNoNode) (void)leader.transfer(heir, disc_stalls);
+  if (heir == raft::kNoNode) return;
+  const auto can_elect = [&](raft::NodeId node) {
+    return node != leader.self() && !peers.suspected(node) && !leader.abstains(node) &&
+           peers.disc_ms(node) < slow_disc_ms;
+  };
+  const bool resigns =
+      insists && !leader.config_pending() && raft::has_quorum(leader.config(), can_elect);
+  (void)leader.transfer(heir, disc_stalls, resigns);
 }
 
 }  // namespace warren::replica

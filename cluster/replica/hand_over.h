@@ -15,6 +15,9 @@ struct HandOver {
   Millis slow_disc_ms{0};           ///< an heir whose syncs take this long is the last choice
   bool disc_stalls{false};          ///< as raft::Core::transfer
   Millis until{kNever};             ///< groups that have not had their turn by then stay
+  /// If a transfer fails, the leader resigns, provided that the others can elect one without it.
+  bool insists{false};
+  std::vector<raft::NodeId> demoted{};  ///< these heirs would pass a leadership on
 
   /// Whether a group with this membership has a voter among the heirs.
   bool applies_to(const raft::Config& config) const;

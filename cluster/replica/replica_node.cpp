@@ -4,6 +4,7 @@
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
+#include "cluster/replica/health/health_monitor.h"
 #include "cluster/replica/pacer.h"
 #include "cluster/replica/read_ahead_store.h"
 #include "cluster/replica/rollback_guard.h"
@@ -50,7 +51,8 @@ ReplicaNode::ReplicaNode(const ReplicaOptions& options, storage::Store& store,
       pacer_(std::make_unique<Pacer>(Pacer::Links{groups_, peers_, clock, options_.raft, context_,
                                                   [this](Group& group) { touch(group); },
                                                   [this] { this->wake(); }},
-                                     options.pacing, options.seed)) {
+                                     options.pacing, options.seed)),
+      health_(make_health_monitor()) {
   options_.raft.self = options.self;
   auto raft = std::make_shared<raft::Options>(options.raft);
   raft->self = options.self;
@@ -317,7 +319,7 @@ Result<void> ReplicaNode::go_on_alone(GroupUid uid) {
 }
 
 void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string> bytes) {
-  if (failed_) return;
+  if (failed_ || health_->on_frame(peer, *bytes)) return;
   if (context_.repair != nullptr && is_repair_frame(*bytes)) {
     if (!context_.repair->on_frame(peer, bytes)) refuse(FrameRefusal::malformed, peer, 0);
     return;

@@ -9,7 +9,6 @@
 #include "cluster/replica/group_table.h"
 #include "cluster/replica/health/health_options.h"
 #include "cluster/replica/liveness.h"
-#include "cluster/replica/pacing/sync_times.h"
 #include "cluster/replica/transport.h"
 #include "storage/api/committer.h"
 
@@ -121,8 +120,8 @@ class ReplicaNode {
   /// floors are set: the answer to Store::on_floors_wanted (then call Store::floors_current).
   void write_checkpoints(std::function<void()> done);
   /// Hands all leaderships to other voters, some at a time, for a planned stop. False when there are none to hand over.
-  /// `may_lead`: only to these; empty = to any.
-  bool drain_leaderships(const std::function<bool(raft::NodeId)>& may_lead = {});
+  /// `may_lead`: only to these; empty = to any. `insists`: as in HandOver.
+  bool drain_leaderships(const std::function<bool(raft::NodeId)>& may_lead = {}, bool insists = false);
 
   /// A frame arrived on the authenticated stream of `peer`.
   void on_frame(raft::NodeId peer, std::shared_ptr<const std::string> bytes);
@@ -163,7 +162,7 @@ class ReplicaNode {
                    std::unique_ptr<StateMachine> machine, const storage::Store* from);
   void drop(storage::GroupUid uid, storage::WriteBatch batch);
   Group* find(storage::GroupUid uid) const { return groups_.find(uid); }
-  bool hand_over(const std::function<bool(raft::NodeId)>& may_lead, Millis until);
+  bool hand_over(const std::function<bool(raft::NodeId)>& may_lead, Millis until, bool insists);
   void ask_for_checkpoints();
   void touch(Group& group);
   std::vector<storage::GroupUid> take_dirty(std::size_t most);
@@ -174,13 +173,15 @@ class ReplicaNode {
   void fail_stop(const Error& error);
   void on_durable(const Result<void>& result);
   void submit(Turn& turn, storage::Durability durability = storage::Durability::synced);
+  /// As submit(), without the records of new groups and without a stamp.
+  void write(Turn& turn, storage::Durability durability);
   void send_mail(std::vector<GroupMessage> mail);
   void send(raft::NodeId to, Frame frame, bool ahead = false, FrameOrder::Kind kind = FrameOrder::Kind::fixed);
   void refresh_digests();
   void suspect(raft::NodeId peer);
   Result<void> load_promises();
   Result<void> sweep_orphans();
-  void watch_disc();
+  std::unique_ptr<HealthMonitor> make_health_monitor();
   storage::GroupUid new_uid(storage::GroupUid group, storage::WriteBatch& batch);
 
   ReplicaOptions options_;
@@ -212,7 +213,6 @@ class ReplicaNode {
   std::list<std::vector<std::function<void()>>> submitted_;
   bool woken_{false};
   bool failed_{false};
-  SyncTimes syncs_;
   std::unique_ptr<HealthMonitor> health_;
   storage::GroupUid last_local_uid_{kLocalUid};
   std::array<std::uint64_t, static_cast<std::size_t>(FrameRefusal::count)> refused_{};

@@ -166,6 +166,10 @@ void ReplicaNode::submit(Turn& turn, storage::Durability durability) {
     turn.batch = std::exchange(founded_, {});
   }
   if (context_.guard != nullptr && durability == storage::Durability::synced) context_.guard->stamp(turn);
+  write(turn, durability);
+}
+
+void ReplicaNode::write(Turn& turn, storage::Durability durability) {
   submitted_.push_back(std::exchange(turn.durable, {}));
   committer_.submit(std::move(turn.batch), durability,
                     [this, post = post_, alive = std::weak_ptr<bool>(alive_)](Result<void> result) {

@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <ctime>
 #include <chrono>
 #include <limits>
 #include <utility>
@@ -176,6 +177,11 @@ Result<void> App::open_group() {
   options.alone = !identity_.joins;
   options.takes_over = identity_.taking_over;
   options.disc_nodes = identity_.disc_nodes;
+  options.processor_ms = [] {
+    timespec used{};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return Millis{used.tv_sec} * 1000 + used.tv_nsec / 1'000'000;
+  };
   options.timeout_ms = settings_.cluster.metadata_timeout_ms;
   options.cluster_settings = settings_.cluster;
   options.storage_settings = settings_.storage;

@@ -80,8 +80,16 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
             2 * options_.cluster_settings.command_timeout_ms) {
   replica::Transport& transport = links_.consensus != nullptr ? *links_.consensus : nowhere_;
   Scheduler& loop = links_.loop;
+  const auto name_or_id = [this](raft::NodeId node) {
+    const std::string name = name_of_ ? name_of_(node) : "";
+    return name.empty() ? fmt::format("{:x}", node.value) : name;
+  };
+  replica::ReplicaOptions replicas = replica_options(options_, links_.owner);
+  replicas.health = {[this] { return links_.owner.catalogue().has_flag("node_health"); },
+                     options_.cluster_settings.demotion_period_ms, options_.processor_ms,
+                     [this] { return links_.store.read_ms(); }, name_or_id};
   replica_ = std::make_unique<replica::ReplicaNode>(
-      replica_options(options_, links_.owner), links_.store, links_.committer, transport, loop, links_.log,
+      replicas, links_.store, links_.committer, transport, loop, links_.log,
       [&loop](std::function<void()> work) { loop.defer(std::move(work)); },
       [&loop] { loop.want_turn(); }, links_.on_failure);
   repair_ = std::make_unique<DataRepair>(*replica_, links_.store, links_.owner, loop, links_.log);
@@ -89,10 +97,7 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
       [this] { return options_.disc_nodes ? options_.disc_nodes() : std::vector<raft::NodeId>(); },
       [this] { return links_.owner.catalogue().has_flag("data_stamps"); },
       [this] { return leader() != raft::kNoNode; }, queue_logs::adds_messages,
-      [this](raft::NodeId node) {
-        const std::string name = name_of_ ? name_of_(node) : "";
-        return name.empty() ? fmt::format("{:x}", node.value) : name;
-      }});
+      name_or_id});
 }
 
 MetadataGroup::~MetadataGroup() { stop(); }

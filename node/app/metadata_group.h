@@ -29,6 +29,7 @@ struct GroupOptions {
   bool ram{false};               ///< listens only: never votes, never leads
   bool takes_over{false};        ///< as AppIdentity::taking_over
   std::function<std::vector<raft::NodeId>()> disc_nodes;  ///< as in AppIdentity
+  std::function<Millis()> processor_ms;                   ///< as in replica::HealthOptions
   Millis timeout_ms{30'000};
   config::ClusterSettings cluster_settings;
   config::StorageSettings storage_settings;

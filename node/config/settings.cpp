@@ -246,6 +246,7 @@ ClusterSettings cluster(const Config& c) {
   out.append_bytes = c.get_int("warren.append_bytes");
   out.snapshot_chunk = c.get_int("warren.snapshot_chunk");
   out.rebuild_rate = c.get_int("warren.rebuild_rate");
+  out.demotion_period_ms = c.get_int("warren.demotion_period");
   out.metadata_timeout_ms = c.get_int("metadata_store.khepri.default_timeout");
   out.command_timeout_ms = maybe_int(c, "warren.command_timeout").value_or(out.suspect_max_ms);
   out.status_timeout_ms = c.get_int("warren.status_timeout");

@@ -96,7 +96,8 @@ def test_an_auto_delete_queue_is_gone_before_cancel_ok_on_slow_discs(bed):
     eq(bed.drain("n3", "q"), ["for the new queue"])
 
 
-@case(start=False, weight=38, oracle=False, conf="warren.rebalance_after = 1000\n")
+@case(start=False, weight=38, oracle=False,
+      conf="warren.rebalance_after = 1000\nwarren.demotion_period = 1000\n")
 def test_leaders_do_not_spread_to_a_slow_disc(bed):
     begin(bed)
     slow_down(bed, 700, "n2")

@@ -2,14 +2,16 @@
 // Exchanges vitals with the other nodes, has them judged, and orders this node's leaderships away
 // while it is demoted or its disc stalls. Pure. Owner: the replica node.
 
-#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/log.h"
 #include "cluster/replica/health/finding.h"
+#include "cluster/replica/health/health_options.h"
 
 namespace warren::storage {
 class Committer;
@@ -17,22 +19,34 @@ class Committer;
 
 namespace warren::replica {
 
-class PeerTable;
-class SharedGroups;
-class Transport;
-struct ReplicaOptions;
-
 class HealthMonitor {
  public:
   using MayLead = std::function<bool(raft::NodeId)>;
+  /// A frame goes ahead of all others, or with the traffic of a ProbePath.
+  enum class Route : std::uint8_t { ahead, queues, metadata };
+  struct PeerState {
+    raft::NodeId node{};
+    std::uint64_t incarnation{0};
+    bool is_heard{false};
+  };
+  struct Node {
+    raft::NodeId self{};
+    bool has_disc{true};
+    Millis stall_ms{0};  ///< as ReplicaOptions::stall_transfer_ms
+    Millis hung_ms{0};   ///< as ReplicaOptions::stall_step_down_ms
+  };
   struct Links {
-    const ReplicaOptions& options;
+    Node node;
+    const HealthOptions& options;
+    const std::uint64_t& cluster;
     const Clock& clock;
     Logger& log;
-    Transport& transport;
-    PeerTable& peers;
-    const SharedGroups& shared;
     const storage::Committer& committer;
+    /// In the order of their ids.
+    std::function<std::vector<PeerState>()> peers;
+    /// The peer's longest_sync_ms(), which its heartbeats carry.
+    std::function<Millis(raft::NodeId)> disc_ms;
+    std::function<void(raft::NodeId, std::string, Route)> send;
     /// Makes a small synced write, and calls its argument when that is durable.
     std::function<void(std::function<void()>)> sync;
     /// Gives the order that HandOver describes. Returns false if it concerns no group.
@@ -47,6 +61,10 @@ class HealthMonitor {
   std::vector<Finding> findings() const;
   /// Whether the node should lead nothing, by this node's judgement or by its own.
   bool is_demoted(raft::NodeId node) const;
+  /// As SyncTimes::longest_ms, for this node.
+  Millis longest_sync_ms() const;
+  /// Whether this node's current sync has waited so long that leaderships may soon be handed over.
+  bool disc_stalls() const;
   /// Whether a sync of the node has lately stalled for so long that it gave leaderships away.
   bool has_stalled(raft::NodeId node) const;
   /// Whether recent syncs of `peer` took `limit_ms`, and at least twice as long as those of this
@@ -65,6 +83,7 @@ class HealthMonitor {
   struct State;
 
   void watch_stall(Millis now);
+  void follow_peers(Millis now);
   void measure(Millis now);
   void exchange(Millis now);
   void judge(Millis now);

@@ -218,6 +218,13 @@ const std::vector<OptionSpec>& warren_options() {
        .scope = OptionScope::cluster,
        .doc = "How long all nodes must have been up before the copies of queues and their leaders are spread evenly; "
               "`infinity`: only `rabbitmq-queues rebalance` moves leaders, and nothing moves copies."},
+      {.key = "warren.demotion_period",
+       .type = duration,
+       .default_text = "30000",
+       .max = 86400000,
+       .unit = "ms",
+       .doc = "How long a node that was demoted for being slow must be healthy before it may lead again. The period "
+              "doubles with each relapse. With `0`, slow nodes are reported but not demoted."},
       {.key = "warren.rebuild_rate",
        .type = size,
        .default_text = "50MiB",

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/health/health_monitor.h"
 #include "node/queues/logs/all_copies.h"
-#include "node/queues/logs/witness_failover.h"
 
 namespace warren::queue_logs {
 
@@ -21,7 +21,7 @@ std::size_t discs_to_await(const raft::Config& config, std::size_t in_sync, std:
 }
 
 bool is_out_for_its_disc(const ConfirmDiscs::Links& links, raft::NodeId node, Millis limit_ms) {
-  if (!has_failed_disc(links.replica, node, limit_ms)) return false;
+  if (!links.replica.health().has_failed_disc(node, limit_ms)) return false;
   const auto* member = links.owner.catalogue().find_member(node.value);
   return member != nullptr && !member->out_marks.empty();
 }

@@ -392,10 +392,10 @@ Millis QueueGroups::syncs_ms(int count) const {
                   replica_->pacer().queueing_ms() / 2);
 }
 
-bool QueueGroups::hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead) {
+bool QueueGroups::hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead, bool insists) {
   if (replica_ == nullptr) return false;
   flush();  // so that the next leaders have the pending records
-  return replica_->drain_leaderships(may_lead);
+  return replica_->drain_leaderships(may_lead, insists);
 }
 
 void QueueGroups::flush_lazy() {

@@ -99,7 +99,7 @@ class QueueGroups : private broker::CopyOwner {
   Millis syncs_ms(int count) const;
   /// Those of this node, also the metadata's, to other members. False when there are none. As
   /// ReplicaNode::drain_leaderships.
-  bool hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead = {});
+  bool hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead = {}, bool insists = false);
   void after_turn();
   /// Some logs have records that nobody waits for: flush_lazy() is wanted in a moment.
   bool lazy_waiting() const { return !lazy_.empty(); }

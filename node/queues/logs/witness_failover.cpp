@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/health/health_monitor.h"
 #include "cluster/replica/pacer.h"
 #include "cluster/replica/rollback_guard.h"
 
@@ -49,11 +50,6 @@ bool is_being_refilled(const raft::Core& core, raft::NodeId voter) {
 
 }  // namespace
 
-bool has_failed_disc(const replica::ReplicaNode& replica, raft::NodeId node, Millis limit_ms) {
-  const Millis sync_ms = replica.peers().disc_ms(node);
-  return limit_ms != 0 && sync_ms >= limit_ms && 2 * replica.peers().own_disc_ms() <= sync_ms;
-}
-
 WitnessFailover::WitnessFailover(Links links)
     : links_(std::move(links)), tokens_(links_.incarnation ^ links_.self.value) {}
 
@@ -72,7 +68,8 @@ bool WitnessFailover::holds_mark(const metadata::MemberDef& other) {
 }
 
 bool WitnessFailover::has_failed(raft::NodeId node) const {
-  return !links_.connected(node) || has_failed_disc(links_.replica, node, links_.stalled_ms);
+  return !links_.connected(node) ||
+         links_.replica.health().has_failed_disc(node, links_.stalled_ms);
 }
 
 /// Whether this node lets the silent `node` propose its mark first. A node that has lost the
@@ -235,7 +232,7 @@ bool WitnessFailover::permits(metadata::QueueUid uid, const raft::Config& now,
     // A failed disc keeps up with a quiet queue, but with a vote it would delay every confirm.
     if (const raft::NodeId other(partner);
         next.is_voter(other) && !now.is_voter(other) && !rests(links_.self) &&
-        has_failed_disc(links_.replica, other, links_.stalled_ms))
+        links_.replica.health().has_failed_disc(other, links_.stalled_ms))
       return false;
     // If only this node is out, the proposal would be refused until the other one has checked it.
     if (partner != 0) permitted = asks_for_mark(partner);

@@ -92,8 +92,4 @@ class WitnessFailover {
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 
-/// Whether recent syncs of `node` took `limit_ms`, and at least twice as long as those of this
-/// node. On shared storage all discs are slow together, and none has failed.
-bool has_failed_disc(const replica::ReplicaNode& replica, raft::NodeId node, Millis limit_ms);
-
 }  // namespace warren::queue_logs

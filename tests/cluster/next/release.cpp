@@ -47,6 +47,7 @@ constexpr FeatureFlag kFlags[] = {
     {"mqtt", stable, ""},
     {"named_bodies", stable, ""},
     {"native_messages", stable, ""},
+    {"node_health", stable, ""},
     {"node_zones", stable, ""},
     {"offset_origins", stable, ""},
     {"paced_recovery", stable, ""},

@@ -1,5 +1,5 @@
 #pragma once
-// Tracks the longest recent sync time of this node's disc. Owner: the replica node.
+// Tracks the longest recent sync time of this node's disc. Owner: the health monitor.
 
 #include <algorithm>
 #include <utility>
