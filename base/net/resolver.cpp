@@ -26,10 +26,16 @@ struct Workers::State {
   std::deque<std::function<void()>> jobs;
   std::size_t threads{0};
   std::size_t idle{0};
+  std::size_t threads_max{0};
+  std::size_t jobs_max{0};
   bool closed{false};
 };
 
-Workers::Workers() : state_(std::make_shared<State>()) {}
+Workers::Workers(std::size_t threads_max, std::size_t jobs_max)
+    : state_(std::make_shared<State>()) {
+  state_->threads_max = threads_max;
+  state_->jobs_max = jobs_max;
+}
 
 Workers::~Workers() {
   const std::lock_guard guard(state_->lock);
@@ -40,9 +46,9 @@ Workers::~Workers() {
 
 bool Workers::run(std::function<void()> job) {
   const std::lock_guard guard(state_->lock);
-  if (state_->closed || state_->jobs.size() >= kJobsMax) return false;
+  if (state_->closed || state_->jobs.size() >= state_->jobs_max) return false;
   state_->jobs.push_back(std::move(job));
-  if (state_->idle >= state_->jobs.size() || state_->threads >= kWorkersMax) {
+  if (state_->idle >= state_->jobs.size() || state_->threads >= state_->threads_max) {
     state_->came.notify_one();
     return true;
   }
@@ -70,7 +76,19 @@ bool Workers::run(std::function<void()> job) {
   return true;
 }
 
+bool is_numeric_address(const std::string& text) {
+  in6_addr bytes{};
+  return text.find('\0') == std::string::npos && (::inet_pton(AF_INET, text.c_str(), &bytes) == 1 ||
+         ::inet_pton(AF_INET6, text.c_str(), &bytes) == 1);
+}
+
 Result<std::vector<std::string>> resolve_host(const std::string& host, int family) {
+  auto addresses = query_host(host, family);
+  if (!addresses) return make_error(Errc::not_found, addresses.error().text);
+  return addresses;
+}
+
+Result<std::vector<std::string>> query_host(const std::string& host, int family) {
   addrinfo hints{};
   hints.ai_family = family;
   hints.ai_socktype = SOCK_STREAM;
@@ -80,7 +98,7 @@ Result<std::vector<std::string>> resolve_host(const std::string& host, int famil
     char own[256] = "this host";
     ::gethostname(own, sizeof own - 1);
     return make_error(
-        Errc::not_found,
+        failed == EAI_NONAME || failed == EAI_NODATA ? Errc::not_found : Errc::unavailable,
         fmt::format("host name {} cannot be resolved on {}: {}; add it to /etc/hosts or the DNS",
                     host, own,
                     failed == EAI_SYSTEM ? std::strerror(errno) : ::gai_strerror(failed)));

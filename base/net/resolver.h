@@ -16,14 +16,20 @@ namespace warren::net {
 /// Errors: not_found naming host, reason and remedy.
 Result<std::vector<std::string>> resolve_host(const std::string& host, int family = 0);
 
+/// As resolve_host(), but the error is `unavailable` unless the name is known not to exist.
+Result<std::vector<std::string>> query_host(const std::string& host, int family = 0);
+
+bool is_numeric_address(const std::string& text);
+
 /// Runs what blocks (names, files of the registry) apart from loop and network threads.
-/// Bound: kWorkersMax threads, kJobsMax jobs; a job beyond it is refused.
+/// Bound: by default kWorkersMax threads and kJobsMax waiting jobs; a job beyond it is refused.
 class Workers {
  public:
   static constexpr std::size_t kWorkersMax = 4;
   static constexpr std::size_t kJobsMax = 256;
 
-  Workers();
+  Workers() : Workers(kWorkersMax, kJobsMax) {}
+  Workers(std::size_t threads_max, std::size_t jobs_max);
   /// Jobs that are waiting are dropped; those that run are not waited for.
   ~Workers();
   Workers(const Workers&) = delete;

@@ -238,7 +238,8 @@ void Operations::join(const std::string& target, NodeType type, Done done) {
   if (target == env_.self_name())
     return done(make_error(Errc::invalid_argument,
                            "cannot_cluster_node_with_itself: cannot cluster node with itself: " + target));
-  env_.ask(target, "cluster_probe", {}, options_.probe_ms,
+  // The first look-up of the name may be slow. The connection has its own, shorter limit.
+  env_.ask(target, "cluster_probe", {}, std::max(options_.probe_ms, options_.command_ms),
            [this, target, type, done = std::move(done)](Result<json::value> answer) {
              if (!answer) return done(unreachable(target, answer.error()));
              auto view = view_from_json(*answer);
@@ -336,7 +337,7 @@ void Operations::rebuild(Done done, const char* keep) {
 void Operations::update_nodes(const std::string& seed, Done done) {
   done = begin("update_cluster_nodes", std::move(done));
   if (!done) return;
-  env_.ask(seed, "cluster_probe", {}, options_.probe_ms,
+  env_.ask(seed, "cluster_probe", {}, std::max(options_.probe_ms, options_.command_ms),
            [this, seed, done = std::move(done)](Result<json::value> answer) {
              if (!answer) return done(unreachable(seed, answer.error()));
              auto view = view_from_json(*answer);

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <utility>
 
@@ -18,6 +20,9 @@ constexpr std::size_t kReadMax = 64 << 10;
 constexpr std::size_t kLinkPieces = 64;
 constexpr std::size_t kLinkAheadMax = 256 << 10;  // not yet sent
 constexpr std::uint32_t kConnectMs = 60'000, kConnectMsMax = 600'000;
+// A former broker may still accept messages at the old address. The link therefore waits for the
+// second name server, which the resolver asks after 5 s.
+constexpr std::chrono::milliseconds kNameWait{6'000};
 
 net::TlsOptions tls_settings(const shovel::Uri& uri) {
   net::TlsOptions out;
@@ -48,8 +53,10 @@ SocketLink::SocketLink(SocketShared& shared, LinkUser& user, shovel::Uri uri)
       began_(shared.loop.running_ms()) {}
 
 void SocketLink::begin() {
+  const std::chrono::milliseconds limit(
+      uri_.number("connection_timeout", kConnectMs, kConnectMsMax));
   dialler_.dial(
-      socket_.get_executor(), shared_.resolver, uri_.host, uri_.port,
+      socket_.get_executor(), {uri_.host, uri_.port, std::min(kNameWait, limit / 2)},
       [this](Result<Socket> socket) { shared_from_this()->on_dialled(std::move(socket)); });
 }
 

@@ -2,7 +2,6 @@
 // A client's socket: reads into the loop's one buffer, feeds the session, writes what it has to say.
 // An idle connection holds no buffer at all.
 
-#include "base/net/resolver.h"
 #include "base/net/socket.h"
 #include "base/net/threads/io_threads.h"
 #include "base/net/threads/threaded_socket.h"
@@ -52,7 +51,6 @@ struct SocketShared {
   std::map<SocketSession*, std::shared_ptr<SocketSession>> sessions;
   Handshakes handshakes{loop};
   PauseGuard after_pause{};
-  net::Workers resolver{};  ///< for the hosts of shovels and federation links
   net::IoThreads* io_threads{net::IoThreads::of(loop.io())};  ///< null: the loop does all I/O
 };
 

@@ -1,5 +1,6 @@
 #include "node/runtime/cluster_service.h"
 
+#include "base/net/address_book.h"
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/duties.h"
 #include "node/app/app.h"
@@ -74,6 +75,8 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   options.self = self;
   options.incarnation = node_.local_state().incarnation;
   options.cookies = cookies;
+  options.addresses = net::AddressBook::of_process();
+  options.dial_deadline_ms = node_.settings().cluster.connect_timeout_ms;
   options.silence_ms = kSilence;
   options.clock_skew_ms = node_.settings().cluster.clock_skew_max_ms;
   options.loop = {&node_.loop().io(), enter};
@@ -100,6 +103,8 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   calls.self = self;
   calls.self.cluster_id.clear();  // it also asks nodes of other clusters, before it joins them
   calls.cookies = cookies;
+  calls.addresses = net::AddressBook::of_process();
+  calls.own_port = node_.settings().cluster.dist_port;
   calls.answer_max_bytes = std::size_t{1} << 30;  // read_contents returns the largest message whole
   calls.dial_deadline_ms = node_.settings().cluster.connect_timeout_ms;
   caller_ = std::make_unique<transport::PeerCaller>(std::move(calls), post, kSystemClock);

@@ -1,5 +1,6 @@
 #include "node/runtime/node.h"
 
+#include "base/net/address_book.h"
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "node/config/advanced.h"
@@ -148,6 +149,7 @@ Result<void> Node::prepare() {
   if (auto set_up = set_up_link_encryption(config_.env(), *log_); !set_up) return set_up;
   if (auto same = check_host_not_renamed(config_.env(), !settings_.definitions.empty(), *log_); !same) return same;
   if (auto loaded = load_identity(); !loaded) return loaded;
+  net::AddressBook::of_process()->keep_in({settings_.data_dir + "/addresses", settings_.node_name});
   control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);
   transport::ControlServerOptions options;
   if (!settings_.cluster.dist_address.empty()) options.address = settings_.cluster.dist_address;
@@ -168,6 +170,7 @@ Result<void> Node::prepare() {
   transport::NodeEntry entry;
   entry.name = settings_.node_name;
   entry.port = *port;
+  entry.address = settings_.cluster.dist_address;
   entry.amqp_port = settings_.listeners.empty() ? std::uint16_t{0} : settings_.listeners.front().port;
   entry.pid = getpid();
   entry.cookie_file = cookie_.file;

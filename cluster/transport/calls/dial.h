@@ -15,6 +15,10 @@
 #include "cluster/transport/sockets/grpc_common.h"
 #include "cluster/transport/sockets/resolver.h"
 
+namespace warren::net {
+class AddressBook;
+}
+
 namespace warren::transport {
 
 /// A proved connection to one node; shared by the calls made over it.
@@ -39,17 +43,23 @@ struct DialRequest {
   std::string host;       ///< empty: from the name
   std::uint16_t port{0};  ///< where it was last; 0: unknown
   std::uint16_t default_port{25672};
+  std::uint16_t own_port{0};  ///< this node's; the hosts of a cluster usually have the same
+  std::shared_ptr<net::AddressBook> addresses;  ///< null: nothing is remembered
   std::vector<std::string> registry;
   std::vector<Cookie> cookies;
   PeerIdentity self;
   ChannelPatience patience{kPeerChannel};
   Millis deadline_ms{3'000};
+  Millis name_wait_ms{0};  ///< for up to so long, the deadline does not run while no address is known
 };
+
+/// The wait for a name that was never resolved. It covers several name servers that are down.
+inline constexpr Millis kFirstLookUpMs = 20'000;
 
 using DialDone = std::function<void(Result<std::shared_ptr<Session>>)>;
 
-/// Tries the port known, the one in this host's registry and the default one; where another node of
-/// that host answers, asks it. `done` is called once, on a thread of gRPC's or of `workers`.
+/// Tries the candidates of dial_plan.h side by side, and records the one at which the node proves its
+/// identity. `done` is called once, on any thread.
 /// Errors: not_found (name does not resolve), unavailable (nobody listens, or no such node there),
 ///         timeout, unauthenticated, conflict (other cluster), unsupported.
 void dial(const std::shared_ptr<Workers>& workers, DialRequest request, DialDone done);

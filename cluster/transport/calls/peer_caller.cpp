@@ -8,6 +8,7 @@
 #include <mutex>
 
 #include "base/assert.h"
+#include "base/net/address_book.h"
 #include "cluster/transport/calls/async_call.h"
 #include "cluster/transport/sockets/node_registry.h"
 
@@ -119,6 +120,9 @@ void PeerCallerCore::start_dial(const std::string& name) {
   request.host = node.host;
   request.port = node.port;
   request.default_port = options.default_port;
+  request.own_port = options.own_port;
+  request.addresses = options.addresses;
+  request.name_wait_ms = kFirstLookUpMs;
   request.registry = options.registry;
   request.cookies = options.cookies;
   request.self = options.self;
@@ -186,9 +190,11 @@ void PeerCallerCore::on_called(const CallPtr& call, const std::shared_ptr<Sessio
 
 void PeerCallerCore::on_late(const CallPtr& call) {
   const std::lock_guard guard(lock);
-  finish(call, make_error(Errc::timeout, fmt::format("node {} did not answer {} within {} ms",
-                                                     call->node_name, call->method,
-                                                     call->deadline_ms)));
+  std::string text = fmt::format("node {} did not answer {} within {} ms", call->node_name, call->method, call->deadline_ms);
+  const std::string host = host_part(call->node_name);
+  if (options.addresses && options.addresses->known(host, call->node_name).empty())
+    text += fmt::format(": host name {} has not been resolved; check the DNS, or add the name to /etc/hosts", host);
+  finish(call, make_error(Errc::timeout, std::move(text)));
 }
 
 void PeerCallerCore::finish(const CallPtr& call, Result<CallAnswer> answer) {

@@ -13,6 +13,10 @@
 #include "cluster/transport/auth/cookie.h"
 #include "cluster/transport/auth/handshake.h"
 
+namespace warren::net {
+class AddressBook;
+}
+
 namespace warren::transport {
 
 struct PeerCallerCore;
@@ -34,6 +38,8 @@ struct PeerCallerOptions {
   std::vector<Cookie> cookies;
   std::vector<std::string> registry;  ///< empty: registry_directories()
   std::uint16_t default_port{25672};
+  std::uint16_t own_port{0};  ///< also tried on other hosts
+  std::shared_ptr<net::AddressBook> addresses;  ///< null: nothing is remembered
   std::size_t answer_max_bytes{64u << 20};  ///< rows and result of one call; beyond it: exhausted
   std::size_t calls_max{1024};              ///< at once; beyond it: exhausted
   Millis dial_deadline_ms{3'000};           ///< or the call's own, when that is less

@@ -73,8 +73,8 @@ void DirectOut::connect(Session& session, std::uint64_t number, std::function<vo
     self->core_->swallowed(where);
     self->finish(false);
   });
-  dialler_.dial(core_->options.loop.io->get_executor(), *core_->workers, session.address,
-                session.port, [this](Result<net::Socket> socket) {
+  dialler_.dial(core_->options.loop.io->get_executor(), {session.address, session.port},
+                [this](Result<net::Socket> socket) {
                   const auto self = shared_from_this();
                   socket ? greet(std::move(*socket)) : finish(false);
                 });

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/net/address_book.h"
 #include "cluster/transport/auth/crypto.h"
 
 namespace warren::transport {
@@ -120,7 +121,7 @@ PeerState PeerLink::state() const {
   if (out_) state.address = fmt::format("{}:{}", out_->session().address, out_->session().port);
   if (out_) state.version = out_->session().proved.version;
   if (!up_) state.last_error = refusals_.last.text;
-  // As dial.cpp words them; a host that does not answer is "unavailable", too.
+  // As dial_attempt.cpp words them; a host that does not answer is "unavailable", too.
   state.ended = !up_ && refusals_.last.code == Errc::unavailable &&
                 (refusals_.last.text.find(": Connection refused") != std::string::npos ||
                  refusals_.last.text.find("no node of that name runs on its host") != std::string::npos);
@@ -192,11 +193,13 @@ void PeerLink::dial_now() {
   if (request.node_name == peer_.node_name) request.host = peer_.host;
   request.port = port_;
   request.default_port = core_->options.default_port;
+  request.addresses = core_->options.addresses;
   request.registry = core_->options.registry;
   request.deadline_ms = core_->options.dial_deadline_ms;
   if (core_->options.silence_ms > 0) request.patience = kSlowPeerChannel;
   {
     const std::lock_guard settings(core_->settings_lock);
+    request.own_port = core_->own_port;
     request.self = core_->options.self;
     request.cookies = core_->options.cookies;
   }
@@ -335,6 +338,7 @@ Result<> PeerLink::attach(const std::shared_ptr<InStream>& stream, const v1::Str
   caller_ = {name, address};
   by_called_ = true;
   if (open.port() > 0 && open.port() <= 65535) port_ = static_cast<std::uint16_t>(open.port());
+  if (core_->options.addresses) core_->options.addresses->note_caller(name, {address, port_});
   in_ = stream;
   silence_.begin(open.metadata_over_grpc());
   reading_ = false;

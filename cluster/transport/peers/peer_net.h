@@ -29,6 +29,10 @@ namespace boost::asio {
 class io_context;
 }
 
+namespace warren::net {
+class AddressBook;
+}
+
 namespace warren::transport {
 
 class RpcModule;
@@ -61,6 +65,7 @@ struct PeerNetOptions {
   std::vector<Cookie> cookies;   ///< as for the control server
   std::vector<std::string> registry;  ///< empty: registry_directories()
   std::uint16_t default_port{25672};
+  std::shared_ptr<net::AddressBook> addresses;  ///< null: nothing is remembered
   std::size_t unsent_max_bytes{128u << 20};   ///< per peer and lane, beside its largest frame; beyond it the stream is broken
   std::size_t untaken_max_bytes{8u << 20};    ///< per peer: arrived, not yet taken by the loop; then
                                               ///< its stream is not read

@@ -71,6 +71,7 @@ std::string serialise(const NodeEntry& entry) {
   out["name"] = entry.name;
   out["port"] = entry.port;
   out["amqp_port"] = entry.amqp_port;
+  out["address"] = entry.address;
   out["pid"] = entry.pid;
   out["cookie_file"] = entry.cookie_file;
   return boost::json::serialize(out) + "\n";
@@ -97,6 +98,8 @@ std::optional<NodeEntry> parse(const std::string& text) {
   }
   if (const auto* pid = from.if_contains("pid"); pid != nullptr && pid->is_int64())
     entry.pid = pid->get_int64();
+  if (const auto* address = from.if_contains("address"); address != nullptr && address->is_string())
+    entry.address = std::string(address->get_string());
   entry.port = port_of(from, "port");
   entry.amqp_port = port_of(from, "amqp_port");
   if (entry.name.empty() || entry.port == 0) return std::nullopt;

@@ -23,6 +23,12 @@ struct NodeEntry {
   long pid{0};
   std::string cookie_file;  ///< empty when the cookie came from elsewhere
   std::string file;         ///< of the entry itself; set by readers
+  std::string address{};    ///< to which the inter-node port is bound; may be empty or a wildcard
+
+  /// The address at which programs of this host reach the node.
+  std::string local_address() const {
+    return address.empty() || address == "::" || address == "0.0.0.0" ? "127.0.0.1" : address;
+  }
 };
 
 /// Directories in the order they are tried: $WARREN_RUN_DIR alone when set; else /run/warren,

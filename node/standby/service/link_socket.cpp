@@ -45,11 +45,11 @@ LinkSocket::LinkSocket(Loop& loop, std::string key, standby::Channel::Events eve
 
 // ---- opening and closing ------------------------------------------------------------------------
 
-void LinkSocket::dial(const standby::Address& address, net::Workers& resolver) {
+void LinkSocket::dial(const standby::Address& address) {
   dials_ = true;
   watch();
   dialler_.dial(
-      socket_.get_executor(), resolver, address.host, address.port,
+      socket_.get_executor(), {.host = address.host, .port = address.port, .proves_identity = true},
       [this](Result<net::Socket> socket) { shared_from_this()->on_dialled(std::move(socket)); });
 }
 

@@ -28,7 +28,7 @@ class LinkSocket : public std::enable_shared_from_this<LinkSocket> {
   LinkSocket(const LinkSocket&) = delete;
   LinkSocket& operator=(const LinkSocket&) = delete;
 
-  void dial(const standby::Address& address, net::Workers& resolver);
+  void dial(const standby::Address& address);
   void accept(net::Socket socket);
   void send(std::string head, std::string bytes);
   void close();

@@ -125,7 +125,7 @@ std::unique_ptr<standby::Channel> NodeSite::dial(const standby::Address& address
       std::make_shared<LinkSocket>(node_.loop(), key,
                                    standby::Channel::Events{guarded(std::move(events.frame)),
                                                             guarded(std::move(events.closed))});
-  socket->dial(address, resolver_);
+  socket->dial(address);
   return std::make_unique<DialledChannel>(socket);
 }
 

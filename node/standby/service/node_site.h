@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "cluster/transport/calls/peer_caller.h"
-#include "cluster/transport/sockets/resolver.h"
 #include "node/standby/link/site_env.h"
 #include "node/standby/service/node_profile.h"
 
@@ -78,7 +77,6 @@ class NodeSite final : public standby::SiteEnv {
   std::optional<metadata::SiteDef> fence_;  ///< set while the client ports are closed for it
   bool commits_fence_{false};
   std::map<std::string, std::uint16_t> ports_;  ///< of the other members, as they have said
-  transport::Workers resolver_;
   const std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

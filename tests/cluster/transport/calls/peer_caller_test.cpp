@@ -2,6 +2,7 @@
 #include "cluster/transport/calls/peer_caller.h"
 
 #include "cluster/transport/sockets/node_registry.h"
+#include "tests/base/net/fake_names.h"
 #include "tests/cluster/transport/peers/peer_world.h"
 
 namespace warren::transport {
@@ -62,6 +63,8 @@ class PeerCallerTest : public ::testing::Test {
     options.cookies = {cookie_of("CALLCALLCALL")};
     options.registry = {registry.path()};
     options.default_port = 1;
+    options.addresses = book;
+    options.own_port = own_port;
     options.answer_max_bytes = answer_max;
     caller = std::make_unique<PeerCaller>(
         options, [this](std::function<void()> work) { loop.post(std::move(work)); }, clock);
@@ -75,7 +78,10 @@ class PeerCallerTest : public ::testing::Test {
     return got ? *got : make_error(Errc::internal, "no callback");
   }
 
-  TempDir registry;
+  net::FakeNames names;
+  std::shared_ptr<net::AddressBook> book;
+  std::uint16_t own_port{0};
+  TempDir registry, far_registry;
   TestLoop loop;
   ManualClock clock;
   AnsweringHandler handler;
@@ -182,6 +188,50 @@ TEST_F(PeerCallerTest, AnotherNodeOfTheHostTellsWhereTheMeantOneIs) {
       << missing.error().text;
   EXPECT_NE(other.log.lines().find("wanted=missing@localhost"), std::string::npos)
       << "the host that was reached says so as well";
+}
+
+TEST_F(PeerCallerTest, ANodeIsFoundAtOurOwnPortBehindAnAddressThatDropsPackets) {
+  Server one(handler, "one@far", "CALLCALLCALL", far_registry.path());
+  const net::SilentPort silent("127.0.0.2", one.port);
+  names.answer("far", {"127.0.0.2", "127.0.0.1"});
+  book = names.book();
+  own_port = one.port;
+  make_caller();
+  const auto found = ask("one@far", "who");
+  ASSERT_TRUE(found) << found.error().text;
+  EXPECT_EQ(book->known("far", "one@far").last_good, (net::Endpoint{"127.0.0.1", one.port}));
+}
+
+TEST_F(PeerCallerTest, ANodeIsReachedAtItsLastAddressWhileItsNameDoesNotResolve) {
+  Server one(handler, "one@far", "CALLCALLCALL", far_registry.path());
+  book = names.book();
+  book->note_reached("one@far", {"127.0.0.1", one.port});
+  make_caller();
+  EXPECT_TRUE(ask("one@far", "who"));
+  names.fail("far", Errc::not_found);
+  make_caller();
+  EXPECT_TRUE(ask("one@far", "who"));
+}
+
+TEST_F(PeerCallerTest, ANodeThatHasCalledIsReachedAlthoughItsNameIsOutdated) {
+  Server one(handler, "one@far", "CALLCALLCALL", far_registry.path());
+  names.answer("far", {"127.0.0.3"});
+  book = names.book();
+  book->note_caller("one@far", {"127.0.0.1", one.port});
+  make_caller();
+  EXPECT_TRUE(ask("one@far", "who"));
+}
+
+TEST_F(PeerCallerTest, TheNewHolderOfARememberedAddressGetsNoProof) {
+  Server other(handler, "other@elsewhere", "CALLCALLCALL", far_registry.path());
+  names.fail("far", Errc::unavailable);
+  book = names.book();
+  book->note_reached("one@far", {"127.0.0.1", other.port});
+  make_caller();
+  const auto missing = ask("one@far", "who");
+  ASSERT_FALSE(missing);
+  EXPECT_NE(missing.error().text.find("last known address"), std::string::npos) << missing.error().text;
+  EXPECT_EQ(other.server.sessions().session_count(), 0u);
 }
 
 TEST_F(PeerCallerTest, NothingIsCalledBackAfterStop) {
