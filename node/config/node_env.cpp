@@ -71,6 +71,7 @@ class Resolver {
   }
 
   Result<void> read_conf_env_file();
+  std::string host_of_data(const std::string& name);
   Result<void> take_name(std::string_view node_override);
   Result<void> take_ports();
   void take_paths();
@@ -132,6 +133,18 @@ bool Resolver::take_flag(const std::string& name) {
   return text == "true" || text == "1" || text == "yes" || text == "on";
 }
 
+/// Without a name server, the host's domain is taken from the name of the node's data directory.
+std::string Resolver::host_of_data(const std::string& name) {
+  const auto given = find("MNESIA_BASE");
+  const std::string base = given ? given->value : system_or_own(std::string{kVarLib} + "/mnesia", "mnesia");
+  const std::string node = name + "@" + host_.short_name;
+  std::vector<std::string> hosts;
+  for (const std::string& entry : files_.list(base))
+    if ((entry == node || entry.starts_with(node + ".")) && files_.exists(base + "/" + entry + "/cluster.json"))
+      hosts.push_back(entry.substr(name.size() + 1));
+  return hosts.size() == 1 && !find("MNESIA_DIR") ? hosts.front() : host_.short_name;
+}
+
 Result<void> Resolver::take_name(std::string_view node_override) {
   out_.long_names = take_flag("USE_LONGNAME");
   const auto found = find("NODENAME");
@@ -144,6 +157,7 @@ Result<void> Resolver::take_name(std::string_view node_override) {
   std::string host = host_.short_name;
   if (out_.long_names && wanted.find('@') == std::string::npos && host_.full_name) {
     host = host_.full_name();
+    if (host == host_.short_name) host = host_of_data(wanted);
   }
   auto name = complete_node_name(wanted, host);
   if (!name) return make_error(Errc::invalid_argument, origin.text() + ": " + name.error().text);

@@ -1,6 +1,5 @@
 #include "node/ctl/ctl.h"
 
-#include <netdb.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -9,6 +8,7 @@
 #include <cstring>
 #include <exception>
 #include <iostream>
+#include <set>
 #include <thread>
 
 #include "cluster/transport/sockets/node_registry.h"
@@ -27,16 +27,23 @@ std::string host_name() {
   return name;
 }
 
-/// The canonical name of this host; resolving may take time, so only when the name has no domain.
-std::string long_name(const std::string& host) {
-  if (host.find('.') != std::string::npos) return host;
-  addrinfo hints{};
-  hints.ai_flags = AI_CANONNAME;
-  addrinfo* found = nullptr;
-  if (::getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return host;
-  const std::string name = found->ai_canonname == nullptr ? host : found->ai_canonname;
-  ::freeaddrinfo(found);
+/// The full name of this host. It is looked up only if the running nodes do not show it.
+std::string long_name() {
+  static const std::string name = [] {
+    const config::HostInfo host = config::host_info(config::process_environment());
+    std::set<std::string> shown;
+    for (const auto& entry : transport::list_nodes(transport::registry_directories()))
+      if (host_of(entry.name).starts_with(host.short_name + ".")) shown.insert(host_of(entry.name));
+    return shown.size() == 1 ? *shown.begin() : host.full_name();
+  }();
   return name;
+}
+
+Result<config::NodeEnv> node_settings(std::string_view node = {}) {
+  const config::EnvView variables = config::process_environment();
+  config::HostInfo host = config::host_info(variables);
+  host.full_name = long_name;
+  return config::resolve_node_env(variables, config::os_files(), host, node);
 }
 
 std::string read_line(const std::string& prompt) {
@@ -74,7 +81,7 @@ void use_encryption(Surroundings& world, const std::function<std::string(const s
 void use_settings(Surroundings& world) {
   world.env = environment;
   world.cookie_files = transport::CookieSearch::from_environment().files;
-  auto settings = config::this_node_env();
+  auto settings = node_settings();
   if (!settings) {
     world.err << "Warning: " << settings.error().text << "\n";
     return use_encryption(world, config::salvage_setting);
@@ -110,10 +117,12 @@ int ctl_main(int argc, char** argv) {
   world.in_is_tty = ::isatty(STDIN_FILENO) == 1;
   world.short_host = host.substr(0, host.find('.'));
   use_settings(world);
-  world.long_host = wants_long_names(world, args) ? long_name(host) : host;
+  world.long_host = [host, completes = wants_long_names(world, args) && host == world.short_host] {
+    return completes ? long_name() : host;
+  };
   world.registry = transport::registry_directories();
   world.data_dir = [](const std::string& node) {
-    const auto settings = config::this_node_env(node);
+    const auto settings = node_settings(node);
     return settings ? settings->data_dir : std::string();
   };
   world.read_password = read_line;

@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <chrono>
 
+#include "base/net/first_to_accept.h"
 #include "cluster/transport/auth/call_seal.h"
 #include "cluster/transport/calls/call_args.h"
 #include "cluster/transport/auth/crypto.h"
@@ -24,6 +26,26 @@ constexpr Millis kHandshakeDefaultMs = 10'000;
 constexpr Millis kForEverMs = 10LL * 365 * 24 * 3600 * 1000;
 
 Time in_ms(Millis ms) { return SocketStream::Clock::now() + std::chrono::milliseconds(ms); }
+
+/// Errors: those of resolve_host(); unavailable if the tool may connect to none of the addresses.
+Result<std::vector<net::Endpoint>> endpoints_of(const ControlTarget& target) {
+  Result<std::vector<std::string>> addresses = resolve_host(target.host);
+  if (!addresses) return addresses.error();
+  // The operator must still be able to stop the local node after a mistake in the settings.
+  if (const auto failure = certificate_failure()) {
+    std::erase_if(*addresses, [](const std::string& address) { return !is_own_address(address); });
+    if (addresses->empty()) {
+      return make_error(Errc::unavailable,
+                        fmt::format("this tool cannot verify the certificate of {}, so it does not connect: {}; "
+                                    "correct or unset RABBITMQ_CLUSTER_TLS_*", target.host, failure->text));
+    }
+  }
+  std::vector<net::Endpoint> endpoints;
+  for (const std::string& address : *addresses) endpoints.push_back({address, target.port});
+  if (target.other_port != 0 && target.other_port != target.port)
+    for (const std::string& address : *addresses) endpoints.push_back({address, target.other_port});
+  return endpoints;
+}
 
 }  // namespace
 
@@ -56,18 +78,18 @@ Result<> ControlClient::Impl::handshake(const ControlTarget& target, const Cooki
   const auto no_answer = [&](const Error& error) {
     if (error.code == Errc::timeout)
       return make_error(Errc::timeout, fmt::format("no answer from {} port {} ({}) in time",
-                                                   target.host, target.port, address));
+                                                   target.host, port, address));
     if (error.code != Errc::unavailable) return error;
     return make_error(Errc::unavailable,
                       fmt::format("cannot connect to {} port {} ({}): {}{}", target.host,
-                                  target.port, address, error.text, tls_remedy(error.text)));
+                                  port, address, error.text, tls_remedy(error.text)));
   };
   self.wall_clock_ms = std::chrono::duration_cast<std::chrono::milliseconds>(
                            std::chrono::system_clock::now().time_since_epoch())
                            .count();
   if (auto opened = open(deadline); !opened) return no_answer(opened.error());
   ClientHandshake machine(cookie, std::move(self),
-                          fmt::format("{} port {}", target.host, target.port));
+                          fmt::format("{} port {}", target.host, port));
   const auto hello = wire->ask("/warren.control.v1.Control/Hello",
                                hello_request(machine).SerializeAsString(), deadline);
   if (!hello) return no_answer(hello.error());
@@ -94,7 +116,7 @@ Result<> ControlClient::Impl::handshake(const ControlTarget& target, const Cooki
   // The peer's name can be trusted only now that it has authenticated.
   if (!target.expected_node.empty() && target.expected_node != opened->server.node_name) {
     return make_error(Errc::conflict,
-                      fmt::format("{} port {} is node {}, not {}", target.host, target.port,
+                      fmt::format("{} port {} is node {}, not {}", target.host, port,
                                   opened->server.node_name, target.expected_node));
   }
   session = std::move(*opened);
@@ -108,33 +130,30 @@ Result<std::unique_ptr<ControlClient>> ControlClient::connect(const ControlTarge
                                                               const Cookie& cookie,
                                                               const PeerIdentity& self,
                                                               Millis deadline_ms) {
-  const Result<std::vector<std::string>> addresses = resolve_host(target.host);
-  if (!addresses) return addresses.error();
+  Result<std::vector<net::Endpoint>> left = endpoints_of(target);
+  if (!left) return left.error();
   const Time deadline = in_ms(deadline_ms > 0 ? deadline_ms : kHandshakeDefaultMs);
-  Error last;
-  for (const std::string& address : *addresses) {
-    // The operator must still be able to stop the local node after a mistake in the settings.
-    if (const auto failure = certificate_failure(); failure && !is_own_address(address)) {
-      last = make_error(Errc::unavailable,
-                        fmt::format("this tool cannot verify the certificate of {}, so it does not connect: {}; "
-                                    "correct or unset RABBITMQ_CLUSTER_TLS_*", target.host, failure->text));
-      continue;
-    }
-    last = {};
+  Error first;
+  while (!left->empty()) {
+    const net::Endpoint at = (*left)[left->size() == 1 ? 0 : net::first_to_accept(*left, deadline).value_or(0)];
+    Error why;
     for (const Wire kind : encryption_policy().wires(self.version_max)) {
       auto impl = std::make_unique<Impl>();
-      impl->address = address;
-      impl->port = target.port;
+      impl->address = at.address;
+      impl->port = at.port;
       impl->kind = kind;
       const Result<> proved = impl->handshake(target, cookie, self, deadline);
       if (proved) return std::unique_ptr<ControlClient>(new ControlClient(std::move(impl)));
-      // Another kind of connection or another address is worth trying only if this one did not answer.
-      if (proved.error().code != Errc::unavailable) return proved.error();
-      if (last.text.empty() || kind == Wire::tls) last = proved.error();
-      if (!may_have_connected(proved.error().text)) break;
+      const bool is_unanswered = proved.error().code == Errc::unavailable;
+      if (why.text.empty() || kind == Wire::tls || !is_unanswered) why = proved.error();
+      if (!is_unanswered || !may_have_connected(proved.error().text)) break;
     }
+    // A node that has refused would do so at its other addresses too.
+    const bool is_final = why.code != Errc::unavailable;
+    std::erase_if(*left, [&](const net::Endpoint& each) { return is_final ? each.port == at.port : each == at; });
+    if (first.text.empty() || (is_final && first.code == Errc::unavailable)) first = why;
   }
-  return last;
+  return first;
 }
 
 const PeerIdentity& ControlClient::server() const { return impl_->session.server; }

@@ -21,6 +21,7 @@ struct ControlTarget {
   std::string host;  ///< name or numeric address
   std::uint16_t port{25672};
   std::string expected_node;  ///< the answering node must have this name; empty: anyone
+  std::uint16_t other_port{0};  ///< tried beside `port`, unless it is 0
 };
 
 /// A proved connection to one node.

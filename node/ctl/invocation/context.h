@@ -39,7 +39,7 @@ struct Surroundings {
   bool out_is_tty{false};
   bool in_is_tty{false};
   std::string short_host;
-  std::string long_host;
+  std::function<std::string()> long_host;  ///< may need a look-up
   std::function<std::optional<std::string>(const std::string&)> env;
   std::vector<std::string> registry;                          ///< directories of the node registry
   std::vector<std::string> cookie_files;                      ///< where the cookie is looked for

@@ -116,7 +116,7 @@ void print_diagnostics(const Context& context, const transport::ControlTarget& t
 }
 
 bool on_this_host(const Surroundings& world, const std::string& host) {
-  return host == world.short_host || host == world.long_host || host == "localhost";
+  return host == world.short_host || host == "localhost" || host == world.long_host();
 }
 
 Result<> probe_port(const std::string& address, std::uint16_t port, Millis deadline_ms) {

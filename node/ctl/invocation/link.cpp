@@ -41,6 +41,13 @@ std::uint16_t guess_port(const Surroundings& world, const Globals& globals,
   return kDefaultPort;
 }
 
+/// The hosts of a cluster usually have the same port, so that of this host's node is tried on others.
+std::uint16_t port_of_own_node(const Surroundings& world, const Globals& globals) {
+  const std::string own = full_node_name(world, globals, "");
+  const auto entry = transport::find_node(own, world.registry);
+  return entry ? entry->port : guess_port(world, globals, own);
+}
+
 transport::PeerIdentity own_identity(const Surroundings& world) {
   transport::PeerIdentity self;
   self.node_name = fmt::format("rabbitmqcli-{}-{}", ::getpid(), full_node_name(world, {}, ""));
@@ -82,6 +89,7 @@ Result<> connect_to(Context& context, Link& link, Millis deadline_ms) {
                                     link.target.host, link.target.port, name, context.node));
     }
     link.target.port = port;
+    link.target.other_port = 0;
   }
   return make_error(Errc::unavailable, fmt::format("node {} is not running", context.node));
 }
@@ -97,15 +105,18 @@ Result<> find_and_connect(Context& context, const Invocation& invocation, Link& 
   const auto entry = transport::find_node(context.node, context.world.registry);
   link.target.port =
       entry ? entry->port : guess_port(context.world, invocation.globals, context.node);
-  const Result<> connected = connect_to(context, link, deadline_ms);
-  const Errc why = connected ? Errc{} : connected.error().code;
-  if (connected || !entry || why == Errc::unauthenticated || why == Errc::permission_denied) return connected;
-  // It runs on this host, whose own name need not resolve here, as in many containers.
-  Link near = link;
-  near.target.host = "127.0.0.1";
-  if (!connect_to(context, near, deadline_ms)) return connected;
-  link = std::move(near);
-  return {};
+  const std::string& host = link.target.host;
+  const bool is_own_host = entry || host == host_of(full_node_name(context.world, invocation.globals, ""));
+  if (!is_own_host) link.target.other_port = port_of_own_node(context.world, invocation.globals);
+  // A node of this host is reached without a look-up, so probes pass while the name servers are down.
+  // It has no entry if it can write to none of the registry's directories.
+  if (entry || (is_own_host && host.substr(0, host.find('.')) == context.world.short_host)) {
+    Link near = link;
+    near.target.host = entry.value_or(transport::NodeEntry{}).local_address();
+    Result<> connected = connect_to(context, near, deadline_ms);
+    if (connected || (entry && connected.error().code != Errc::unavailable)) return connected;
+  }
+  return connect_to(context, link, deadline_ms);
 }
 
 Millis connect_deadline(const Invocation& invocation) {
@@ -125,7 +136,7 @@ std::string full_node_name(const Surroundings& world, const Globals& globals, st
   if (given.find('@') != std::string::npos) return given;
   const std::string use_long = env_or(world, "RABBITMQ_USE_LONGNAME", "false");
   const bool long_names = globals.longnames || use_long == "true";
-  return given + "@" + (long_names ? world.long_host : world.short_host);
+  return given + "@" + (long_names ? world.long_host() : world.short_host);
 }
 
 bool same_node(std::string_view a, std::string_view b) {

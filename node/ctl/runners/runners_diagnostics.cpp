@@ -206,11 +206,11 @@ int run_check_ports(Context& context, const Invocation& invocation) {
         interface.empty() || interface == "[::]" || interface == "0.0.0.0" || interface == "::";
     if (address.empty()) address = any ? host_of(context.node) : interface;
     const auto port = static_cast<std::uint16_t>(number_at(listener, "port"));
-    auto addresses = transport::resolve_host(address);
-    // A node of this host is reached although its name resolves nowhere, as in many containers.
-    if (!addresses && any && invocation.text("address").empty() &&
-        transport::find_node(context.node, context.world.registry))
-      addresses = std::vector<std::string>{"127.0.0.1"};
+    // A node of this host is reached without a look-up.
+    const bool is_local = any && invocation.text("address").empty() &&
+                          transport::find_node(context.node, context.world.registry);
+    if (is_local && (probe_port("127.0.0.1", port, kPortProbeMs) || probe_port("::1", port, kPortProbeMs))) continue;
+    const auto addresses = transport::resolve_host(is_local ? "127.0.0.1" : address);
     Result<> open =
         addresses ? Result<>(make_error(Errc::unavailable, "closed")) : Result<>(addresses.error());
     if (addresses) {

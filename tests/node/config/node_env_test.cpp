@@ -31,6 +31,16 @@ class NodeEnvTest : public ::testing::Test {
   HostInfo host;
 };
 
+TEST_F(NodeEnvTest, WithoutANameServerTheDomainComesFromTheDataDirectory) {
+  host.full_name = [] { return std::string{"centos7"}; };
+  const EnvView given{{"RABBITMQ_USE_LONGNAME", "true"}, {"RABBITMQ_MNESIA_BASE", "/data"}};
+  files.add("/data/rabbit@centos7.example.org/cluster.json", "{}");
+  files.add("/data/rabbit@centos7.example.org.pid", "1");
+  EXPECT_EQ(resolve_node_env(given, files, host).value().node_name, "rabbit@centos7.example.org");
+  files.add("/data/rabbit@centos7/cluster.json", "{}");
+  EXPECT_EQ(resolve_node_env(given, files, host).value().node_name, "rabbit@centos7");
+}
+
 TEST_F(NodeEnvTest, NeedsNothingAtAll) {
   const auto node = resolved();
   EXPECT_EQ(node.node_name, "rabbit@centos7");

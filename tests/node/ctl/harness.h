@@ -102,7 +102,7 @@ class CtlTest : public ::testing::Test {
     std::istringstream in(input_);
     Surroundings world{.out = out, .err = err, .in = in};
     world.short_host = "localhost";
-    world.long_host = "localhost.example";
+    world.long_host = [] { return std::string("localhost.example"); };
     world.env = [this](const std::string& name) -> std::optional<std::string> {
       const auto found = env_.find(name);
       return found == env_.end() ? std::nullopt : std::optional<std::string>(found->second);
