@@ -107,6 +107,11 @@ void CopyRepair::on_loss_reported(const Group& group, Index index) {
     copies_.at(group.uid()).entries.at(index).reported_in = group.core().term();
 }
 
+bool CopyRepair::is_paused(GroupUid uid, Millis now) const {
+  const auto found = copies_.find(uid);
+  return found != copies_.end() && now < found->second.paused_until_ms;
+}
+
 bool CopyRepair::holds_snapshots_up(GroupUid uid) const {
   const auto found = copies_.find(uid);
   const auto met = [](const auto& entry) { return entry.second.holds_snapshot_up; };

@@ -92,6 +92,9 @@ class CopyRepair {
   void on_unreadable(const Group& group, raft::Index index, bool for_snapshot = false);
   /// A reader is being told that the entry is lost. Its queue then stops for the rest of the term.
   void on_loss_reported(const Group& group, raft::Index index);
+  /// Whether the copy ignores Raft messages for a moment. Its log must stop growing before the
+  /// leader can show that it has stored as much.
+  bool is_paused(storage::GroupUid uid, Millis now) const;
   /// Whether a snapshot of the group has failed on damage and would fail again.
   bool holds_snapshots_up(storage::GroupUid uid) const;
   /// Returns whether the node can continue.

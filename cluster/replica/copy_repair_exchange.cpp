@@ -20,6 +20,9 @@ namespace {
 
 constexpr Millis kRepairAskMs = 500;
 constexpr Millis kAnchorAfterMs = 1'000;
+/// The group may need a paused copy for its majority, so pauses are short and rare.
+constexpr Millis kRebuildPauseMs = 800;
+constexpr Millis kBetweenRebuildPausesMs = 10'000;
 
 Index committed_in(const GroupRecord& record) {
   return std::max(record.hard.commit, record.base.index);
@@ -288,10 +291,20 @@ void CopyRepair::on_rebuild_answer(raft::NodeId peer, GroupUid uid, const Rebuil
   // long.
   const raft::LogEnd end = copy.closed ? copy.closed->survey.end : group->core().promised();
   // A leader of an earlier term has been deposed without knowing it, and lacks what came after.
-  // Where the end of this log is exact and stands still, the leader must have stored as much.
-  const bool is_exact = copy.closed && !copy.closed->survey.holes.contains(end.index);
-  const bool leads = answer.leads && (is_exact ? answer.end >= end : answer.end.term >= end.term);
-  if (leads || (answer.votes && !answer.knows_leader && answer.end >= end)) rebuild(uid, copy);
+  const bool leads = answer.leads && answer.end.term >= end.term;
+  // Where the end of this log is exact, the leader must have stored as much. A loss of power there
+  // would otherwise leave this member with a promise that no log can meet.
+  const bool is_stored = copy.closed
+                             ? answer.end >= end || copy.closed->survey.holes.contains(end.index)
+                             : answer.end >= group->core().log().end();
+  if ((leads && is_stored) || (answer.votes && !answer.knows_leader && answer.end >= end))
+    return rebuild(uid, copy);
+  const Millis now = node_.clock_.steady_ms();
+  const bool may_pause =
+      copy.paused_until_ms == 0 || now >= copy.paused_until_ms + kBetweenRebuildPausesMs;
+  if (!leads || copy.closed || !may_pause) return;
+  copy.paused_until_ms = now + kRebuildPauseMs;
+  copy.ask_at_ms = 0;
 }
 
 void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {

@@ -47,8 +47,9 @@ struct DamagedCopy {
   Millis since_ms{0};
   Millis review_at_ms{0};
   Millis ask_at_ms{0};
-  raft::Index asked_to{0};  ///< the next request starts after this index
-  int writes{0};            ///< writes that are not durable yet
+  Millis paused_until_ms{0};  ///< see CopyRepair::is_paused
+  raft::Index asked_to{0};    ///< the next request starts after this index
+  int writes{0};              ///< writes that are not durable yet
   bool wants_rebuild{false};
   bool logged{false};
   bool logged_as_lost{false};

@@ -359,7 +359,7 @@ void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string>
       refuse(FrameRefusal::unknown_group, peer, m.group);
     } else if (m.message.from != peer || m.message.to != options_.self) {
       refuse(FrameRefusal::not_the_sender, peer, m.group);
-    } else {
+    } else if (context_.repair == nullptr || !context_.repair->is_paused(m.group, now)) {
       pacer_->before_message(*group, m.message, now);
       group->step(std::move(m.message), now);
       if (auto why = group->core().take_refusal(); why != raft::Refusal::count) {

@@ -241,6 +241,41 @@ TEST_F(BitFlips, ACopyKeepsItsLogWhileTheOtherOneHasNotStoredAsMuch) {
   EXPECT_EQ(cluster.leader(), other);
 }
 
+TEST_F(BitFlips, ARunningCopyKeepsItsLogWhileTheLeaderHasNotStoredAsMuch) {
+  cluster.checkpoint();
+  const int hit = follower();
+  cluster.stalled = cluster.leader();
+  cluster.propose("on the followers alone");
+  cluster.run(100);
+  ASSERT_GT(cluster.core(hit)->durable_index(), cluster.core(cluster.stalled)->durable_index());
+  ASSERT_TRUE(cluster.rot_rows(hit));
+  cluster.host(hit).store.start();
+  cluster.run(1'000);
+  ASSERT_EQ(cluster.leader(), cluster.stalled);
+  EXPECT_EQ(counts(hit).copies_rebuilt, 0U);
+  cluster.stalled = 0;
+  cluster.run(5'000);
+  EXPECT_EQ(counts(hit).copies_rebuilt, 1U);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
+TEST_F(BitFlips, ARunningCopyIsRebuiltAlthoughItsLogGrowsAllTheTime) {
+  cluster.checkpoint();
+  const int hit = follower();
+  const int leader = cluster.leader();
+  ASSERT_TRUE(cluster.rot_rows(hit));
+  for (int step = 0; step < 100; ++step) {
+    if (step == 10) cluster.host(hit).store.start();
+    cluster.stalled = step % 4 == 0 ? 0 : leader;
+    cluster.propose("step " + std::to_string(step));
+    cluster.run(20);
+  }
+  EXPECT_EQ(counts(hit).copies_rebuilt, 1U);
+  cluster.stalled = 0;
+  cluster.run(5'000);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
 TEST_F(BitFlips, NoCheckpointHoldsHalfOfACommand) {
   const int slow = follower();
   auto& machine = dynamic_cast<MessageMachine&>(*cluster.host(slow).node->machine(kGroup));
