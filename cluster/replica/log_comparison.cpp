@@ -6,48 +6,101 @@
 #include <utility>
 
 #include "cluster/raft/quorum.h"
+#include "cluster/replica/copy_repair.h"
 #include "cluster/replica/replica_node.h"
 
 namespace warren::replica {
 
 using storage::GroupUid;
 
+namespace {
+
+/// Entries that are not durable yet are left out. A promise of entries that a crash takes away
+/// could never be kept. A copy that waits to be filled has only a term.
+LogReport running_copy_report(GroupUid uid, const raft::Core& core) {
+  const raft::LogBase end =
+      raft::describe(core, std::max(core.durable_index(), core.log().base_index()));
+  if (end.config->voters.empty()) return {{uid, {}}, 0, {}, false, core.term()};
+  const bool leads = core.role() == raft::Role::leader;
+  return {{uid, {end.term, end.index}}, end.config_index, *end.config, leads, core.term()};
+}
+
+/// A closed copy cannot take its group over, so it names its end only if the asker would not
+/// request that.
+LogReport closed_copy_report(GroupUid uid, const ClosedCopy& copy, raft::NodeId asker) {
+  const raft::Config& config = copy.survey.config;
+  const bool others_suffice =
+      !config.voters.empty() &&
+      raft::has_quorum(config, [asker](raft::NodeId node) { return node != asker; });
+  const raft::LogEnd end = others_suffice ? copy.survey.certain_end() : raft::LogEnd{};
+  return {{uid, end}, 0, config, false, copy.record.hard.term};
+}
+
+}  // namespace
+
 LogComparison::LogComparison(ReplicaNode& node, Plan plan, Send send)
     : node_(node),
       plan_(std::move(plan)),
       send_(std::move(send)),
       after_(plan_.peers.empty() ? kLastGroup : plan_.after),
+      skipped_to_(plan_.skipped_terms == 0 ? kLastGroup : plan_.after),
       round_(plan_.first_round) {
   if (const auto end = node_.groups_.lower_bound(kMetadataGroup); end != node_.groups_.begin())
     newest_queue_ = std::prev(end)->first;
 }
 
-/// Entries that are not durable yet are left out. A promise of entries that a crash takes away
-/// could never be kept.
-LogPage LogComparison::page_of(const ReplicaNode& node, const LogRequest& request) {
-  LogPage page{request.round, request.after, {}};
-  const auto report = [&page](GroupUid uid, const raft::Core& core) {
-    const raft::LogBase end =
-        raft::describe(core, std::max(core.durable_index(), core.log().base_index()));
-    if (end.config->voters.empty()) return;
-    const bool leads = core.role() == raft::Role::leader;
-    page.logs.push_back(
-        {{uid, {end.term, end.index}}, end.config_index, *end.config, leads, core.term()});
-  };
-  auto at = node.groups_.upper_bound(request.after);
-  for (std::size_t n = 1; at != node.groups_.end() && n < kLogsPerPage; ++at, ++n) {
-    page.upto = at->first;
-    report(at->first, at->second->core());
+LogPage LogComparison::page_of(const ReplicaNode& node, raft::NodeId asker,
+                               const LogRequest& request) {
+  std::map<GroupUid, LogReport> next;
+  for (auto at = node.groups_.upper_bound(request.after);
+       at != node.groups_.end() && next.size() < kLogsPerPage; ++at)
+    next[at->first] = running_copy_report(at->first, at->second->core());
+  if (const CopyRepair* repair = node.context_.repair)
+    for (const GroupUid uid : repair->damaged()) {
+      if (next.size() == 2 * kLogsPerPage) break;
+      if (const ClosedCopy* copy = uid > request.after ? repair->closed(uid) : nullptr)
+        next[uid] = closed_copy_report(uid, *copy, asker);
+    }
+  LogPage page{request.round, kLastGroup, {}};
+  if (next.size() >= kLogsPerPage) {
+    next.erase(std::next(next.begin(), kLogsPerPage - 1), next.end());
+    page.upto = next.rbegin()->first;
+    // Every page ends with the metadata, whose voters tell the asker which nodes it has to ask.
+    if (const raft::Core* metadata = node.core(kMetadataGroup))
+      next[kMetadataGroup] = running_copy_report(kMetadataGroup, *metadata);
   }
-  // Every page ends with the metadata, whose voters tell the asker which nodes it has to ask.
-  if (const raft::Core* metadata = node.core(kMetadataGroup); metadata && at != node.groups_.end())
-    report(kMetadataGroup, *metadata);
-  if (at == node.groups_.end()) page.upto = kLastGroup;
+  for (auto& [uid, report] : next)
+    if (report.term != 0) page.logs.push_back(std::move(report));
   return page;
 }
 
 void LogComparison::tick() {
-  if (!is_done() && !writes_ && node_.clock_.steady_ms() >= ask_at_) ask();
+  if (is_done() || writes_) return;
+  if (after_ == kLastGroup) return skip_some_terms();
+  if (node_.clock_.steady_ms() >= ask_at_) ask();
+}
+
+/// This follows the last page, because a page may be compared several times.
+void LogComparison::skip_some_terms() {
+  Turn turn;
+  GroupUid upto = kLastGroup;
+  auto at = node_.groups_.upper_bound(skipped_to_);
+  for (std::size_t n = 0; at != node_.groups_.end() && n < kLogsPerPage; ++at, ++n) {
+    upto = at->first;
+    recall_term(upto, at->second->core().term() + plan_.skipped_terms, turn.batch);
+  }
+  if (at == node_.groups_.end()) upto = kLastGroup;
+  if (const CopyRepair* repair = node_.context_.repair; repair != nullptr && upto == kLastGroup)
+    for (const GroupUid uid : repair->damaged())
+      if (const ClosedCopy* copy = repair->closed(uid))
+        recall_term(uid, copy->record.hard.term + plan_.skipped_terms, turn.batch);
+  writes_ = true;
+  turn.durable.emplace_back([this, upto, alive = std::weak_ptr<char>(alive_)] {
+    if (alive.expired()) return;
+    writes_ = false;
+    skipped_to_ = upto;
+  });
+  node_.submit(turn);
 }
 
 void LogComparison::ask() {
@@ -91,7 +144,7 @@ void LogComparison::compare_pages() {
     after_ = upto;
     behind_ += behind_in_page_.size();
     for (const auto& [uid, taken] : std::exchange(behind_in_page_, {})) taken_over_ += taken;
-    if (!is_done()) ask();
+    if (after_ != kLastGroup) ask();
   });
   node_.submit(turn);
 }
@@ -108,7 +161,10 @@ bool LogComparison::compare(GroupUid uid, Copies& copies, storage::WriteBatch& b
   const bool is_foreign = own.index == 0 && uid < newest_queue_ && !best.config.is_member(self);
   const bool has_promised = node_.promises_.contains(uid);
   if (is_foreign && !has_promised) return true;
-  if (!plan_.is_abandoned) recall_term(uid, copies, batch);
+  raft::Term term = 0;
+  for (const auto& [peer, log] : copies) term = std::max(term, log->term);
+  if (node_.find(uid) == nullptr) term += plan_.skipped_terms;
+  if (!plan_.is_abandoned) recall_term(uid, term, batch);
   if (own >= best.copy.end) return true;
 
   const auto voter = std::ranges::find_if(
@@ -139,9 +195,7 @@ raft::LogEnd LogComparison::own_end(GroupUid uid) const {
 
 /// A candidate stores its term before it asks for votes. If all copies have reported, the node has
 /// therefore forgotten no higher term. The promise covers a crash before the copy's own write.
-void LogComparison::recall_term(GroupUid uid, const Copies& copies, storage::WriteBatch& batch) {
-  raft::Term term = 0;
-  for (const auto& [peer, log] : copies) term = std::max(term, log->term);
+void LogComparison::recall_term(GroupUid uid, raft::Term term, storage::WriteBatch& batch) {
   Group* group = node_.find(uid);
   if (group != nullptr) {
     group->core().recall_term(term);

@@ -15,6 +15,9 @@ namespace warren::replica {
 
 class ReplicaNode;
 
+/// The terms that a node skips when it votes although it has not compared with another node.
+inline constexpr raft::Term kSkippedTerms = 10'000;
+
 /// Where another copy is ahead, the node records that copy's end as a promise. It then neither
 /// stands nor votes for a shorter log, as if it still had what it acknowledged. Where that would
 /// leave the group without a candidate, the best copy is told to take the group over.
@@ -28,20 +31,23 @@ class LogComparison {
     /// The node's copies count for nothing, and it will never vote again.
     bool is_abandoned{false};
     std::uint64_t first_round{0};  ///< higher than the rounds of earlier comparisons
+    /// The node enters a term that is this much higher than any that it sees. A node that is not
+    /// compared may have led the terms between with this node's forgotten vote.
+    raft::Term skipped_terms{0};
   };
   using Send = std::function<void(raft::NodeId, LogRequest)>;
 
   LogComparison(ReplicaNode& node, Plan plan, Send send);
 
   /// The answer of `node` to a request, without the take-overs.
-  static LogPage page_of(const ReplicaNode& node, const LogRequest& request);
+  static LogPage page_of(const ReplicaNode& node, raft::NodeId asker, const LogRequest& request);
 
   /// Call about every 20 ms.
   void tick();
   void on_page(raft::NodeId peer, LogPage page);
 
   /// Whether all groups are compared, and the promises are durable.
-  bool is_done() const { return after_ == kLastGroup; }
+  bool is_done() const { return after_ == kLastGroup && skipped_to_ == kLastGroup; }
   const Plan& plan() const { return plan_; }
   /// The number of groups in which the node was behind, and of those that were taken over.
   std::size_t behind() const { return behind_; }
@@ -55,13 +61,15 @@ class LogComparison {
   void compare_pages();
   bool compare(storage::GroupUid uid, Copies& copies, storage::WriteBatch& batch);
   raft::LogEnd own_end(storage::GroupUid uid) const;
-  void recall_term(storage::GroupUid uid, const Copies& copies, storage::WriteBatch& batch);
+  void recall_term(storage::GroupUid uid, raft::Term term, storage::WriteBatch& batch);
+  void skip_some_terms();
   void promise(storage::GroupUid uid, raft::LogEnd end, storage::WriteBatch& batch);
 
   ReplicaNode& node_;
   const Plan plan_;
   const Send send_;
   storage::GroupUid after_;
+  storage::GroupUid skipped_to_;       ///< The groups up to this uid have skipped their terms.
   storage::GroupUid newest_queue_{0};  ///< the highest uid among the node's queues
   std::uint64_t round_;
   Millis ask_at_{0};

@@ -21,6 +21,12 @@ struct LogSurvey {
   std::map<raft::Index, Hole> holes;
   raft::LogEnd end;     ///< the log ended here or later
   raft::Config config;  ///< the newest membership that can be read
+
+  /// The end with the lowest term that the last entry can have. `end` has the highest.
+  raft::LogEnd certain_end() const {
+    const auto last = holes.find(end.index);
+    return last == holes.end() ? end : raft::LogEnd{last->second.least, end.index};
+  }
 };
 
 /// Errors: corruption beyond kUnreadableEntriesMax holes, unsupported, io.

@@ -18,8 +18,6 @@ constexpr Millis kWriteMarksMs = 500;  // Marks also travel with every other syn
 /// A node that must yield takes no entries for this long, so that it can set its store aside
 /// before a leader shortens its logs.
 constexpr Millis kYieldIsolationMs = 5'000;
-/// The terms of the metadata that a node skips while it still waits for another node.
-constexpr raft::Term kSkippedTerms = 10'000;
 constexpr storage::GroupUid kAllWoken = ~storage::GroupUid{0};
 
 void add_disc_node(std::vector<raft::NodeId>& nodes, raft::NodeId node, raft::NodeId self) {
@@ -423,6 +421,7 @@ void RollbackGuard::compare_logs() {
   if (comparison_ && comparison_->is_done()) return finish_comparison();
   if (comparison_ && comparison_->plan().peers == plan.peers) return comparison_->tick();
   comparison_.reset();
+  if (!absent.empty() && stops_waiting_ && !is_abandoned) plan.skipped_terms = kSkippedTerms;
   if (!absent.empty() && !stops_waiting_) {
     const Millis now = node_.clock_.steady_ms();
     if (now < times_.greet_until) return;
@@ -494,7 +493,7 @@ void RollbackGuard::answer(raft::NodeId to, const LogRequest& request) {
     (void)node_.take_over(copy.group);  // If this fails, the asker repeats the request.
   }
   permit(metadata, queues);
-  send(to, LogComparison::page_of(node_, request));
+  send(to, LogComparison::page_of(node_, to, request));
 }
 
 }  // namespace warren::replica

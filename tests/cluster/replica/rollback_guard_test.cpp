@@ -243,6 +243,18 @@ TEST_P(DeposedLeaderTest, IsRefusedByANodeThatHasComparedItsLogs) {
   for (int i = 2; i <= 3; ++i) EXPECT_EQ(nodes.machine(i, uid).items, (Items{"on all", "newer"}));
 }
 
+TEST_P(DeposedLeaderTest, AForcedComparisonUsesNoTermThatTheMissingNodeHas) {
+  write_after_snapshot();
+  elect_successor();
+  const raft::Term unseen = nodes.replica(3).core(uid)->term();
+  nodes.down = {3};
+  nodes.restore(2);
+  nodes.guard(2).stop_waiting();
+  nodes.run(5'000);
+  nodes.put(uid, "forced");
+  EXPECT_GT(nodes.replica(2).core(uid)->log().last_term(), unseen + 100);
+}
+
 class DeposedMetadataLeaderTest : public DeposedLeaderTest {};
 INSTANTIATE_TEST_SUITE_P(Groups, DeposedMetadataLeaderTest, ::testing::Values(kMetadataGroup));
 

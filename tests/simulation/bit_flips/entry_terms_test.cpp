@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/replica/log_comparison.h"
 #include "cluster/replica/repair_anchor.h"
 #include "cluster/replica/takeover.h"
 #include "tests/simulation/bit_flips/fixture.h"
@@ -151,6 +152,18 @@ TEST_F(BitFlips, AForcedStartNotesTheTermOfItsEntry) {
   ASSERT_TRUE(replica::take_over(cluster.host(1).store, kGroup, NodeId(1)));
   EXPECT_EQ(cluster.record(1).terms.term_at(end.index), end.term);
   EXPECT_EQ(cluster.record(1).terms.term_at(end.index + 1), end.term + 1);
+}
+
+TEST_F(BitFlips, AClosedCopyTellsAnOutdatedNodeItsTermAndItsEnd) {
+  const raft::Term term = cluster.core(1)->term();
+  const raft::LogEnd end = cluster.core(1)->log().end();
+  ASSERT_TRUE(cluster.rot_entry(1, message(3)));
+  cluster.start(1);
+  ASSERT_EQ(cluster.core(1), nullptr);
+  const auto page = replica::LogComparison::page_of(*cluster.host(1).node, NodeId(2), {});
+  ASSERT_EQ(page.logs.size(), 1U);
+  EXPECT_EQ(page.logs.front().term, term);
+  EXPECT_EQ(page.logs.front().copy.end, end);
 }
 
 TEST(RepairSources, AnAnswerWithAnAnchorComesFromOneLog) {
