@@ -44,8 +44,7 @@ std::optional<Choice> choose_copy(const std::vector<CopyReport>& copies,
            (choice.copy == nullptr || !choice.copy->lost || damaged->end > choice.copy->end))
     choice.obstacle = fmt::format(
         "the copy on {} is damaged, and the queue needs its vote or its messages: 'rabbitmqctl "
-        "repair_queue --dry-run' shows the damage. To give that copy up, stop its node and remove "
-        "it with forget_cluster_node",
+        "repair_queue --dry-run' shows the damage, and how the queue can go on",
         damaged->node);
   else if (choice.copy == nullptr)
     choice.obstacle = "no remaining copy has received any data: delete the queue";

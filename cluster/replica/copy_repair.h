@@ -71,6 +71,7 @@ class CopyRepair {
   Result<raft::Entry> closed_entry(storage::GroupUid uid, raft::Index index) const;
   /// The last resort: replaces lost entries with these commands. Errors: conflict if the other
   /// members could disagree about such an entry.
+  /// Requires for a closed copy: no other member has a log (see CopySalvage).
   Result<void> replace(storage::GroupUid uid, const std::map<raft::Index, std::string>& commands);
   /// Schedules an immediate check of whether the unreadable entries are still needed.
   void review_soon(storage::GroupUid uid);
@@ -104,6 +105,8 @@ class CopyRepair {
   const RepairSource& source() const { return source_; }
 
  private:
+  friend class CopySalvage;
+
   DamagedCopy& copy_of(const Group& group);
   std::vector<raft::NodeId> others_in(storage::GroupUid uid, const raft::Config& config) const;
   void take_losses();
@@ -117,7 +120,9 @@ class CopyRepair {
   void on_entries(raft::NodeId peer, storage::GroupUid uid, const EntryAnswer& answer);
   void store(storage::GroupUid uid, DamagedCopy& copy, const std::vector<raft::Entry>& entries);
   void on_rebuild_answer(raft::NodeId peer, storage::GroupUid uid, const RebuildAnswer& answer);
-  void rebuild(storage::GroupUid uid, DamagedCopy& copy);
+  /// `survivor_end` limits the promise, because an operator has given up the entries behind it.
+  void rebuild(storage::GroupUid uid, DamagedCopy& copy,
+               std::optional<raft::LogEnd> survivor_end = {});
   void reopen(storage::GroupUid uid);
   void discard_log(storage::GroupUid log_uid, Turn& turn);
   void release_former_logs();

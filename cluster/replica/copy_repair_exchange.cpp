@@ -255,7 +255,7 @@ Result<void> CopyRepair::replace(GroupUid uid, const std::map<Index, std::string
   const GroupRecord& record = copy.closed ? copy.closed->record : group->record();
   std::vector<raft::Entry> entries;
   for (const auto& [index, command] : commands) {
-    if (index > committed_in(record) && !copy.others.empty())
+    if (!copy.closed && index > committed_in(record) && !copy.others.empty())
       return make_error(Errc::conflict, "a lost entry is not known to be committed");
     raft::Term term = own_term(copy, group, index).value_or(record.base.term);
     if (copy.closed) {
@@ -307,7 +307,8 @@ void CopyRepair::on_rebuild_answer(raft::NodeId peer, GroupUid uid, const Rebuil
   copy.ask_at_ms = 0;
 }
 
-void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
+void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy,
+                         std::optional<raft::LogEnd> survivor_end) {
   const std::vector<ReadableLog> logs = readable_logs(uid);
   std::shared_ptr<Group> group;
   if (!copy.closed) {
@@ -327,6 +328,7 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
   Promise& promise = node_.promises_[uid];
   promise.raise(former.hard.term, former.hard.vote);
   promise.end = std::max(promise.end, copy.closed->survey.end);
+  if (survivor_end) promise.end = std::min(promise.end, *survivor_end);
   if (WARREN_MUTANT(90)) promise.end = {};
   turn.batch.put(Keyspace::hard_state, promise_key(uid), encode_promise(promise));
   // A preserved log belongs to a history that an operator gave up. The current log matters more.
@@ -335,6 +337,7 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
       old != former_.all().end() && (old->second.last == 0 || covers(logs.front(), old->second)))
     discard_log(former_.release(uid, turn.batch), turn);
   if (!former_.keep(uid, logs.front(), former, turn.batch)) discard_log(former.log_uid, turn);
+  if (survivor_end && logs.front().last > survivor_end->index) former_.preserve(uid, turn.batch);
   discard_log(former.staging_uid, turn);
   GroupRecord& record = copy.closed->record;
   record.log_uid = copy.log_uid = node_.new_uid(uid, turn.batch);

@@ -56,11 +56,7 @@ void repair_there(AdminCall& call, const std::string& node) {
       });
 }
 
-void repair_queue(AdminCall& call) {
-  if (call.flag("all") != call.text("name").empty())
-    return call.sink->fail(Errc::invalid_argument,
-                           "name one queue, or use --all instead of a name");
-  if (call.flag("all")) return repair_all_queues(call);
+void repair_deciding_copy(AdminCall& call) {
   const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
   if (def == nullptr)
     return call.sink->fail(Errc::not_found, fmt::format("no queue '{}' in vhost '{}'",
@@ -92,6 +88,19 @@ void repair_queue(AdminCall& call) {
           sink->done({{"message", "The queue goes on without these messages"}});
         });
       });
+}
+
+void repair_queue(AdminCall& call) {
+  if (call.flag("all") != call.text("name").empty())
+    return call.sink->fail(Errc::invalid_argument,
+                           "name one queue, or use --all instead of a name");
+  if (call.flag("all")) return repair_all_queues(call);
+  const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
+  const bool has_several_copies =
+      def != nullptr && (def->replicas.size() > 1 || !def->leaving.empty());
+  if (has_several_copies && call.broker().queues().leader_of(def->uid) == 0)
+    return salvage_queue(call, *def, repair_deciding_copy);
+  repair_deciding_copy(call);
 }
 
 // ---- scrub --------------------------------------------------------------------------------------
@@ -271,6 +280,8 @@ std::vector<std::string> damage_reasons(const AdminCall& call, const metadata::Q
 
 void add_damage_methods(AdminTable& table) {
   table["repair_queue"] = {Needs::app_and_vhost, repair_queue, Effect::changes_unless_dry_run};
+  table["member_salvage_copy"] = {Needs::app, member_salvage_copy, Effect::changes_unless_dry_run,
+                                  Awaits::nothing};
   table["scrub"] = {Needs::app, scrub_now};
 }
 

@@ -3,6 +3,7 @@
 // a damaged queue.
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,6 +19,11 @@ namespace warren::server {
 void add_damage_methods(AdminTable& table);
 /// `repair_queue --all`; see repair/.
 void repair_all_queues(AdminCall& call);
+/// Asks all copies of the queue. Calls `otherwise` if none of them is closed as damaged.
+void salvage_queue(const AdminCall& call, const metadata::QueueDef& def,
+                   std::function<void(AdminCall&)> otherwise);
+/// The control method with which a node runs one step of a salvage on another.
+void member_salvage_copy(AdminCall& call);
 
 /// The node whose copy decides about a repair: the leader's, or the only one. Null for this node.
 const metadata::MemberDef* node_to_repair(const AdminCall& call, const metadata::QueueDef& def);

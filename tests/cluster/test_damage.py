@@ -75,6 +75,29 @@ def test_one_bit_on_each_of_three_nodes(bed):
         check(not list(bed[name].lib.rglob("store.damaged-*")), name, "gave its store up")
 
 
+@case(2, weight=25, oracle=False)
+def test_a_queue_goes_on_although_its_newest_copy_is_out_of_service(bed):
+    """Only n1 has the last message, so no checkpoint covers it, and n2 cannot be elected."""
+    fill(bed, "q", TYPES["quorum"])
+    channel = bed.channel("n1")
+    bed["n2"].pause()
+    channel.basic_publish("", "q", body("q", COUNT), PERSISTENT)
+    store = bed["n1"].lib / "mnesia" / "rabbit@n1" / "store"
+    until(lambda: any(body("q", COUNT)[-24:].encode() in log.read_bytes() for log in store.glob("*.log")),
+          "n1 has written the message")
+    scrub(bed, "n1")
+    bed.power_off("n1", "n2")
+    flip(bed, "n1", "q", COUNT)
+    bed.start("n1", "n2")
+    until(lambda: "copy on rabbit@n1" in bed.ctl("n2", "repair_queue", "q", "--dry-run", code=None).text,
+          "the copy has given up its repair", 30)
+    go_on_without(bed, "q")
+    bed.await_complete("n1", "n2")
+    until(lambda: bed.ctl("n1", "transfer_leadership", "q", "rabbit@n2", tool="rabbitmq-queues",
+                          code=None).returncode == 0, "n2 leads")
+    check(bed.drain("n2", "q") == bodies("q"), "confirmed messages are missing or changed")
+
+
 @case(weight=15, oracle=False)
 def test_a_bit_that_nobody_reads_is_repaired(bed):
     fill(bed, "q")

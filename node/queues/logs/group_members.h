@@ -114,6 +114,9 @@ class GroupMembers {
   /// Errors: not_found; conflict (a majority can come back, there is a leader, or the log does not
   /// end at `end`).
   Result<void> take_over(metadata::QueueUid uid, raft::LogEnd end);
+  /// Announces that the queue will go on from the local replica, although consumers may hold later
+  /// messages. Their acknowledgements must not remove new messages at the same positions.
+  void expect_lost_tail(metadata::QueueUid uid) const { links_.taken_over(uid); }
 
  private:
   void look_at_some();

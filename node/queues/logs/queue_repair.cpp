@@ -44,7 +44,8 @@ std::string QueueRepair::obstacle(const metadata::QueueDef& def,
            "queue, or restore this node from a backup";
   if (report.closed && !only_copy)
     return "this copy is out of service until another copy can lead the queue. Start the nodes "
-           "of the other copies";
+           "of the other copies. If they all run, 'rabbitmqctl repair_queue --dry-run' with the "
+           "queue's name shows how it can go on";
   if (!report.silent.empty())
     return "a copy that does not answer may have these messages. Start its node, or remove the "
            "node with 'rabbitmqctl forget_cluster_node'";
@@ -94,6 +95,29 @@ void QueueRepair::repair(const metadata::QueueDef& def, const std::string& token
                      "repair_queue: queue '{}' in vhost '{}' goes on without the messages of {} "
                      "unreadable log entries",
                      def.name, def.vhost, now->entries.size());
+  job.done = std::move(done);
+  jobs_.emplace(def.uid, std::move(job));
+  links_.want_turn();
+}
+
+void QueueRepair::salvage(const metadata::QueueDef& def, const replica::CopyRemains& agreed,
+                          std::function<void(Result<void>)> done) {
+  Job job{.stage = Stage::reopening,
+          .stream = def.type == metadata::QueueType::stream,
+          .deadline_ms = links_.clock.steady_ms() + kRepairStageMs,
+          .recounts = agreed.is_closed};
+  if (jobs_.contains(def.uid))
+    return done(make_error(Errc::conflict, "the queue is being repaired already"));
+  if (agreed.is_closed) {
+    if (replica::CopySalvage(links_.copies).remains(def.uid) != agreed)
+      return done(make_error(Errc::conflict, "the copy has changed since the dry run"));
+    const RepairPlan holes{{}, agreed.holes, {}, true, {}, {}};
+    if (auto begun = begin(def.uid, holes, job); !begun) return done(begun);
+  }
+  links_.log.warning(LogArea::queue,
+                     "repair_queue: queue '{}' in vhost '{}' goes on from this node's copy, which "
+                     "ends at index {} and lacks {} log entries",
+                     def.name, def.vhost, agreed.end.index, agreed.holes.size());
   job.done = std::move(done);
   jobs_.emplace(def.uid, std::move(job));
   links_.want_turn();
@@ -170,13 +194,13 @@ Result<bool> QueueRepair::advance(QueueUid uid, Job& job) {
            });
   if (core->leader() != raft::kNoNode && core->leader() != core->self())
     return make_error(Errc::conflict, "another node leads the queue now: type the command again");
-  // This is the only copy, but force_boot could not write that into a log that it could not read.
+  // No other copy has a log, but this log may still name other voters.
   if (job.stage == Stage::reopening && core->leader() == raft::kNoNode &&
       (core->config().joint() || core->config().voters != std::vector{core->self()}))
     if (auto taken = links_.replica.take_over(uid); !taken) return taken.error();
   if (!core->effective()) return false;
   if (job.stage == Stage::reopening) {
-    if (job.stream) return true;
+    if (job.stream || !job.recounts) return true;
     stop_serving(uid, job);  // its bytes are counted anew
     return false;
   }

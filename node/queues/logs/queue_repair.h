@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "cluster/metadata/types.h"
 #include "cluster/replica/copy_repair.h"
+#include "cluster/replica/copy_salvage.h"
 #include "node/queues/logs/lost_messages.h"
 
 namespace warren::queue_logs {
@@ -50,6 +51,10 @@ class QueueRepair {
   /// that of plan(), or the leader has changed), corruption (more damage was found).
   void repair(const metadata::QueueDef& def, const std::string& token,
               std::function<void(Result<void>)> done);
+  /// Lets a queue without a leader go on from this node's copy. Requires: the other copies have
+  /// given up their logs. Errors: as repair(); conflict if the copy is no longer as `agreed`.
+  void salvage(const metadata::QueueDef& def, const replica::CopyRemains& agreed,
+               std::function<void(Result<void>)> done);
   /// Call after each turn of the replica node.
   void step();
 
@@ -61,6 +66,7 @@ class QueueRepair {
     std::vector<raft::Index> entries{};  ///< the entries whose messages are removed
     raft::Term term{0};                  ///< the last one in which clients were served
     Millis deadline_ms{0};
+    bool recounts{true};  ///< false if the copy has lost no entry
     broker::Position counted_to{0};
     std::uint64_t readable_bytes{0};
     std::vector<broker::Range> lost{};
