@@ -7,7 +7,6 @@
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
 #include "cluster/replica/pacer.h"
-#include "cluster/replica/repair_anchor.h"
 #include "cluster/replica/replica_node.h"
 
 namespace warren::replica {
@@ -168,7 +167,7 @@ std::vector<ReadableLog> CopyRepair::readable_logs(GroupUid uid) const {
 
 /// Two entries of one index are the same when both are committed, or when their terms are equal. A
 /// leader never replaces its own entries, so the term of a later entry of this log proves it too.
-/// So does an anchor (see repair_anchor.h).
+/// So does an anchor (see kAnchorBit).
 void CopyRepair::on_entries(raft::NodeId peer, GroupUid uid, const EntryAnswer& answer) {
   const auto found = copies_.find(uid);
   const Group* group = node_.find(uid);

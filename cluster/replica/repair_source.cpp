@@ -1,7 +1,5 @@
 #include "cluster/replica/repair_source.h"
 
-#include "cluster/replica/repair_anchor.h"
-
 namespace warren::replica {
 namespace {
 

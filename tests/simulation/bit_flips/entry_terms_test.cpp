@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "cluster/replica/log_comparison.h"
-#include "cluster/replica/repair_anchor.h"
 #include "cluster/replica/takeover.h"
 #include "tests/simulation/bit_flips/fixture.h"
 
