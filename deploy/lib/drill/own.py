@@ -34,6 +34,11 @@ LAYOUTS = {"plain": "three hosts with a node each",
            "zones": "six hosts with a node each, in three zones",
            "witness": "two hosts with a data node each, and one with a witness",
            "sites": "two sites of three hosts each, a primary and its standby"}
+# Programs that were installed below a prefix, as RabbitMQ's may be, would otherwise share that folder.
+HOST_FOLDERS = {"RABBITMQ_CONFIG_FILE": "/etc/rabbitmq/rabbitmq.conf",
+                "RABBITMQ_ENABLED_PLUGINS_FILE": "/etc/rabbitmq/enabled_plugins",
+                "RABBITMQ_MNESIA_BASE": "/var/lib/rabbitmq/mnesia",
+                "RABBITMQ_LOG_BASE": "/var/log/rabbitmq"}
 CALM_S = 0.5  # of load before each fault
 
 Found = TypeVar("Found")
@@ -56,7 +61,7 @@ class Cluster:
         self.nodes = [f"n{number + 1}" for number in range({"zones": 6, "witness": 2}.get(kind, 3))]
         self.name, self.last_victim, self.no_slow_disc = f"drill-{os.getpid()}", "", ""
         self.rows: Played = []
-        self.env: dict[str, str] = {}
+        self.env = dict(HOST_FOLDERS)
 
     def __enter__(self) -> "Cluster":
         try:
@@ -97,7 +102,7 @@ class Cluster:
         """Nodes are started with a library that can delay their syncs and reads."""
         if sick_host.DISC_FAULTS.intersection(self.options.only):
             try:
-                self.env = limping.slow_disc_environment(self.cluster)
+                self.env |= limping.slow_disc_environment(self.cluster)
             except ClusterError as why:
                 self.no_slow_disc = str(why)
 
