@@ -46,6 +46,7 @@ enum class Setback {
   forced_boots,  ///< with damaged_queues: the majority is lost, and the rest is forced (queue_forced_boots.h)
   holds,         ///< the publishers of some queues are held back (queue_holds.h)
   lost_owners,   ///< with devices: nodes that meet again do not hear of each other's client ids, so runs must fail
+  limping,       ///< hosts are slow but alive, and are demoted for it
   small_windows,  ///< the flag delivery_marks is enabled, so deliveries often wait for a watermark
 };
 

@@ -12,7 +12,8 @@ const char* fault_name(FaultKind kind) {
       "isolate", "halves",    "ring",           "swizzle", "heal",       "loss",        "repeat",
       "slow",   "reorder",    "disc_stall",     "disc_error", "disc_damage", "disc_full", "disc_rot",
       "transfer", "membership", "clock_jump", "foreign", "coup",
-      "clock_stands", "sync_fails", "discs_slow", "disc_lost", "host_lost", "stop", "setback"};
+      "clock_stands", "sync_fails", "discs_slow", "disc_lost", "host_lost", "stop", "setback",
+      "starved_host", "lossy_host", "mtu_hole"};
   static_assert(kNames.size() == static_cast<std::size_t>(FaultKind::count));
   return kNames[static_cast<std::size_t>(kind)];
 }
@@ -168,6 +169,25 @@ std::vector<Fault> plan_witness(std::uint64_t seed, Millis duration) {
                     prng.between(20, 3'000)});
   std::stable_sort(plan.begin(), plan.end(), [](const Fault& a, const Fault& b) { return a.at < b.at; });
   return plan;
+}
+
+void add_limping(std::vector<Fault>& plan, std::uint64_t seed, Millis duration) {
+  constexpr std::array kKinds{FaultKind::starved_host, FaultKind::lossy_host, FaultKind::mtu_hole, FaultKind::discs_slow,
+                              FaultKind::pause};
+  constexpr Millis kLength = 6'000;
+  Prng prng(mix(seed, 0x11A9));
+  std::erase_if(plan, [&](const Fault& fault) { return fault.kind != FaultKind::restart && !prng.chance(1, 10); });
+  for (Millis at = 1'000; at + kLength < duration; at += kLength + 1) {
+    const FaultKind kind = kKinds[prng.below(kKinds.size())];
+    const std::uint64_t host = prng.below(3);
+    if (kind == FaultKind::pause) {  // a throttled processor
+      for (Millis passed = 0; passed < kLength; passed += 100) plan.push_back({at + passed, kind, host, 0, 85});
+    } else {
+      plan.push_back({at, kind, host, kind == FaultKind::mtu_hole ? (host + 1) % 3 : 0, prng.between(300, 1'500)});
+    }
+    plan.push_back({at + kLength, FaultKind::heal, 0, 0, 0});
+  }
+  std::ranges::stable_sort(plan, {}, &Fault::at);
 }
 
 std::vector<Fault> plan_lost_partner(std::uint64_t seed, Millis duration) {

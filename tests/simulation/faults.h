@@ -55,6 +55,9 @@ enum class FaultKind {
   host_lost,     ///< it never comes back, and perhaps another one with it
   stop,          ///< a planned one; it starts again `ms` after its end
   setback,       ///< the run's Setback; a restored snapshot is `ms` old
+  starved_host,  ///< its link carries 20 bytes a second for each of `ms`
+  lossy_host,    ///< it loses a fifth of its packets
+  mtu_hole,      ///< large frames between two machines vanish
   count
 };
 const char* fault_name(FaultKind kind);
@@ -88,6 +91,8 @@ std::vector<Fault> plan_flips(std::uint64_t seed, int machines, Millis duration)
 std::vector<Fault> plan_losses(std::uint64_t seed, int machines, Millis begin, Millis duration);
 /// The plan of losses. An odd seed adds either flipped bits, or lost discs, whose hosts come back as new members.
 std::vector<Fault> plan_witness(std::uint64_t seed, Millis duration);
+/// Hosts limp one after another. Few other faults stay in the plan, because a judgement takes seconds.
+void add_limping(std::vector<Fault>& plan, std::uint64_t seed, Millis duration);
 /// One of two hosts is lost again and again, sometimes after it was cut off from the other.
 std::vector<Fault> plan_lost_partner(std::uint64_t seed, Millis duration);
 

@@ -110,6 +110,7 @@ void Lanes::send(int from, int to, std::string frame) {
   Micros delay = network_.distance_us + world_.prng.between(100, 600);
   if (world_.prng.below(1000) < network_.slow_permille) delay += world_.prng.between(1'000, network_.slow_us);
   if (world_.prng.below(1000) < network_.loss_permille) delay += kResend;
+  delay += network_.limps.transit(world_, from, to, frame.size()).delay;
   Micros& last = pair.sides[1 - side].last;
   last = std::max(last, world_.now() + delay);
   auto kept = std::make_unique<std::string>(std::move(frame));

@@ -45,6 +45,9 @@ bool Network::inject(const Fault& fault, int machines) {
     case FaultKind::repeat: repeat_permille = 100; return true;
     case FaultKind::slow: slow_permille = 200; return true;
     case FaultKind::reorder: reorder = true; return true;
+    case FaultKind::starved_host: limps.starve(a, 20 * fault.ms); return true;
+    case FaultKind::lossy_host: limps.lose(a, 200); return true;
+    case FaultKind::mtu_hole: limps.drop_large(a, b, 200); return true;
     default: return false;
   }
 }

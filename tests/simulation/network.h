@@ -4,6 +4,7 @@
 #include "cluster/raft/types.h"
 #include "storage/api/store.h"
 #include "tests/simulation/faults.h"
+#include "tests/simulation/limping/limps.h"
 #include "tests/simulation/world.h"
 
 #include <algorithm>
@@ -32,9 +33,11 @@ class Network {
 
   void send(int from, int to, const std::shared_ptr<const Packet>& packet) {
     if (cut(from, to) || world_.prng.below(1000) < loss_permille) return;
+    const Limps::Transit transit = limps.transit(world_, from, to, packet->bytes.size());
+    if (transit.is_lost) return;
     int copies = world_.prng.below(1000) < repeat_permille ? 2 : 1;
     for (int i = 0; i < copies; ++i) {
-      Micros delay = distance_us + world_.prng.between(100, 600);
+      Micros delay = distance_us + transit.delay + world_.prng.between(100, 600);
       if (world_.prng.below(1000) < slow_permille) delay += world_.prng.between(1'000, slow_us);
       Micros when = world_.now() + delay;
       // A stream keeps order unless the fault says otherwise.
@@ -57,6 +60,7 @@ class Network {
     for (auto& row : cuts_) std::fill(std::begin(row), std::end(row), false);
     loss_permille = repeat_permille = slow_permille = 0;
     reorder = false;
+    limps = {};
   }
   /// Heals, and nothing that is still planned cuts again.
   void calm() {
@@ -78,6 +82,7 @@ class Network {
   std::uint64_t slow_permille{0};
   Micros slow_us{100'000};
   bool reorder{false};
+  Limps limps;
 
  private:
   static constexpr std::size_t kMachines = 16;

@@ -208,6 +208,7 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, S
   }
   if (setback == Setback::restores) restores_ = std::make_unique<Restores>(*this, seed);
   if (setback == Setback::forced_boots && damage_) forced_boots_ = std::make_unique<ForcedBoots>(*this, seed);
+  if (setback == Setback::limping) demoted_.emplace();
   if (setback == Setback::holds) holds_ = std::make_unique<Holds>(*this, seed);
   for (auto& each : hosts_) each->start();
   client_loop();
@@ -595,7 +596,7 @@ void Queues::add_to(RunResult& result) const {
   result.went_on += went_on_;
   result.rests += rests_;
   result.setbacks += (restores_ ? restores_->restored() : 0) + (forced_boots_ ? forced_boots_->forced() : 0) +
-                     (holds_ ? holds_->heard() : 0);
+                     (holds_ ? holds_->heard() : 0) + (demoted_ ? demoted_->size() : 0);
   result.went_alone += went_alone_;
   result.repaired += repaired_;
   result.outvoted += outvoted_;

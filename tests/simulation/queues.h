@@ -353,6 +353,7 @@ class Queues {
   std::unique_ptr<Restores> restores_;         ///< null without that setback
   std::unique_ptr<ForcedBoots> forced_boots_;  ///< the same
   std::unique_ptr<Holds> holds_;               ///< the same
+  std::optional<std::set<int>> demoted_;       ///< with Setback::limping: the hosts that were ever demoted
   std::unique_ptr<Freezes> freezes_;           ///< null in all scenes but that of the devices
   std::unique_ptr<Witness> witness_;  ///< null in all scenes but its own
   std::unique_ptr<Zones> zones_;      ///< the same

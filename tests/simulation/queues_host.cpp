@@ -1,4 +1,5 @@
 // One host: its process as a real node puts it together, and the catalogue's list that all hosts hear of.
+#include "cluster/replica/health/health_monitor.h"
 #include "tests/simulation/queues.h"
 
 #include "cluster/metadata/zones.h"
@@ -145,6 +146,7 @@ Result<void> Queues::Host::open() {
   replicas.raft = all.raft_;
   replicas.group = all.group_options_;
   replicas.owns_floors = false;
+  replicas.health = {[this] { return all.demoted_.has_value(); }, 2'000};
   replica = std::make_unique<replica::ReplicaNode>(replicas, disc, disc, *frames, clock, logger, post,
                                                    turns.want, on_failure);
   if (all.flips_) repair = Flips::make_repair(*this);
@@ -257,6 +259,7 @@ void Queues::Host::tick() {
     if (was != life) return;
     all.on(*this, [this] {
       replica->tick();
+      if (all.demoted_ && replica->health().is_demoted(id)) all.demoted_->insert(slot);
       if (guard) guard->tick();
       for (const auto uid : replica->groups())
         if (const raft::Core* core = replica->core(uid); core->effective()) all.led_since_.try_emplace({uid, core->term()}, all.world_.now());

@@ -43,6 +43,10 @@ std::vector<Fault> plan_for(std::uint64_t seed, Millis chaos_ms, Scene scene, Se
   const bool forces = setback == Setback::forced_boots;
   std::vector<Fault> plan = plan_for(seed, chaos_ms, forces ? Scene::queues : scene);
   if (setback == Setback::none || setback == Setback::lost_owners || setback == Setback::small_windows) return plan;
+  if (setback == Setback::limping) {
+    add_limping(plan, seed, chaos_ms);
+    return plan;
+  }
   Prng prng(mix(seed, 0x5E7BAC));
   // A restore needs a moment in which all hosts run, so half of the other faults are left out.
   const auto is_left_out = [&](const Fault& fault) { return fault.kind != FaultKind::heal && fault.kind != FaultKind::restart && prng.chance(1, 2); };

@@ -42,6 +42,11 @@ TEST(SmallWindowTest, NoFaultLetsAMessageArriveTwiceWithoutTheMark) {
     }
 }
 
+TEST(LimpingHostTest, DemotionsLoseAndRepeatNoMessage) {
+  run_setbacks(Scene::mixed_queues, Setback::limping, 6, "--mixed-queues --limping");
+  run_setbacks(Scene::streams, Setback::limping, 2, "--streams --limping");
+}
+
 TEST(RestoredDiscTest, TwoNodesLoseNoConfirmedMessage) {
   run_setbacks(Scene::lone_survivor, Setback::restores, 6, "--lone-survivor --restores");
 }

@@ -45,6 +45,7 @@ int main(int argc, char** argv) {
     else if (!std::strcmp(argv[i], "--trace")) trace = true;
     else if (!std::strcmp(argv[i], "--restores")) options.setback = warren::simulation::Setback::restores;
     else if (!std::strcmp(argv[i], "--forced-boots")) options.setback = warren::simulation::Setback::forced_boots;
+    else if (!std::strcmp(argv[i], "--limping")) options.setback = warren::simulation::Setback::limping;
     else if (!std::strcmp(argv[i], "--holds")) options.setback = warren::simulation::Setback::holds;
     else if (!std::strcmp(argv[i], "--small-windows")) options.setback = warren::simulation::Setback::small_windows;
     else if (!std::strcmp(argv[i], "--shrink")) shrinking = true;

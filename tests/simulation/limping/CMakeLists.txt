@@ -1,0 +1,1 @@
+warren_test(limping_test DEPS warren_simulation)
