@@ -17,6 +17,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::size_t kReportMaxBytes = 1u << 20;
+constexpr std::size_t kLargeCallBytes = 20'000;  // more than two jumbo frames
 constexpr const char* kOk = "ok";
 constexpr const char* kWarning = "warning";
 constexpr const char* kFailed = "failed";
@@ -36,7 +37,7 @@ Millis wall_now() {
 
 /// The checks that come of reaching the other node, in their order.
 const std::vector<std::string> kReaching{"name",     "port",    "node",   "cookie",
-                                         "versions", "cluster", "clocks", "reverse"};
+                                         "versions", "cluster", "clocks", "packets", "reverse"};
 
 class Doctor : public std::enable_shared_from_this<Doctor> {
  public:
@@ -193,8 +194,30 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
                                       options_.clock_skew_ms);
     say("clocks", clocks ? kWarning : kOk,
         clocks ? *clocks : fmt::format("{} ms apart", std::abs(session->skew_ms)));
+    send_large_packets(session);
+  }
+
+  /// The transport of every release refuses this call once it has received all of it.
+  void send_large_packets(const std::shared_ptr<Session>& session) {
+    const json::object args{{"padding", std::string(kLargeCallBytes, 'x')}};
+    const Millis deadline_ms = options_.deadline_ms * 3 / 5;
+    async_call(session, "locate_node", args, deadline_ms, kReportMaxBytes,
+               [self = shared_from_this(), session](const CallOutcome& outcome) {
+                 if (outcome.answer || outcome.answer.error().code == Errc::invalid_argument) {
+                   self->say("packets", kOk, fmt::format("a message of {} bytes arrives", kLargeCallBytes));
+                   return self->ask_for_reverse(session);
+                 }
+                 self->fail_at("packets",
+                               fmt::format("small messages reach {}, but one of {} bytes does not ({}); compare the MTU "
+                                           "of both hosts with that of the network between them",
+                                           self->options_.other, kLargeCallBytes, outcome.answer.error().text));
+                 self->finish();
+               });
+  }
+
+  void ask_for_reverse(const std::shared_ptr<Session>& session) {
     if (!options_.reverse) return finish();
-    json::object args{{"node", mine.node_name}, {"reverse", false}};
+    json::object args{{"node", options_.self.node_name}, {"reverse", false}};
     async_call(session, "cluster_doctor", args, options_.deadline_ms * 2, kReportMaxBytes,
                [self = shared_from_this()](const CallOutcome& outcome) { self->reversed(outcome); });
   }

@@ -72,7 +72,7 @@ TEST_F(DoctorTest, TwoHealthyNodesPassEverythingFromBothSides) {
   const auto statuses = examine(a, "b@localhost");
   EXPECT_TRUE(ok);
   for (const char* check :
-       {"own cookie", "own name", "name", "port", "node", "cookie", "versions", "cluster", "clocks", "reverse"})
+       {"own cookie", "own name", "name", "port", "node", "cookie", "versions", "cluster", "clocks", "packets", "reverse"})
     EXPECT_EQ(statuses.at(check), "ok") << check << ": " << texts[check];
   EXPECT_NE(texts["reverse"].find("b@localhost reaches a@localhost"), std::string::npos);
 }
