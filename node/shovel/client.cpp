@@ -14,7 +14,6 @@ using amqp::decode;
 namespace {
 
 constexpr std::size_t kFrameFloor = 131'072;  // the frame limit before tuning
-constexpr std::uint64_t kBodyMax = 512ULL << 20;
 constexpr std::uint32_t kHeartbeatMax = 3'600;
 
 FieldTable client_properties(const ClientOptions& options) {
@@ -87,16 +86,16 @@ std::size_t Client::take_frame(std::string_view bytes) {
   const std::string_view payload = bytes.substr(amqp::kFrameHeaderBytes, size);
   if (static_cast<std::uint8_t>(bytes[size + amqp::kFrameHeaderBytes]) != amqp::kFrameEnd)
     return fail("a frame without its end came"), 0;
+  if (channel > kChannel && handler_.on_frame(channel, type, payload))
+    return size + amqp::kFrameOverhead;
   if (type == amqp::kFrameMethod && size >= 4) {
     const auto id = load_be<amqp::MethodId>(payload.data());
     if (channel == 0)
       connection_method(id, payload.substr(4));
     else
       channel_method(id, payload.substr(4));
-  } else if (type == amqp::kFrameHeader) {
-    content_header(payload);
-  } else if (type == amqp::kFrameBody) {
-    content_body(payload);
+  } else if (type == amqp::kFrameHeader || type == amqp::kFrameBody) {
+    content_frame(type, payload);
   } else if (type != amqp::kFrameHeartbeat) {
     fail(fmt::format("a frame of unknown type {} came", type));
   }
@@ -164,6 +163,7 @@ void Client::on_tune(std::string_view arguments) {
   if (tune.frame_max != 0) frame_max_ = std::min(frame_max_, tune.frame_max);
   heartbeat_s_ = options_.heartbeat_s;
   if (tune.heartbeat != 0) heartbeat_s_ = std::min(heartbeat_s_, tune.heartbeat);
+  channel_max_ = tune.channel_max == 0 ? UINT16_MAX : tune.channel_max;
   amqp::ConnectionTuneOk ok;
   ok.channel_max = tune.channel_max;
   ok.frame_max = frame_max_;
@@ -240,7 +240,9 @@ void Client::channel_method(amqp::MethodId id, std::string_view arguments) {
     if (!done(arguments)) fail_unexpected("an answer");
     return;
   }
-  if (begin_content(id, arguments)) return;
+  const Result<bool> has_content = content_.begin(id, arguments);
+  if (!has_content) return fail(has_content.error().text);
+  if (*has_content) return;
   if (id == amqp::BasicGetEmpty::kId) return handler_.on_empty();
   if (id == amqp::BasicAck::kId) {
     amqp::BasicAck ack;
@@ -279,86 +281,32 @@ void Client::on_channel_close(std::string_view arguments) {
 
 void Client::publish(const amqp::BasicPublish& to, std::string_view properties,
                      std::string_view body, const BlockRef& keep) {
-  if (state_ != State::running) return;
-  if (!amqp::fits_frame(properties, frame_max_)) {
-    too_large_ = fmt::format(
-        "a message has {} bytes of properties, which do not fit into its frame_max of {} bytes",
-        properties.size(), frame_max_);
-    return;
-  }
-  output_.method(kChannel, to);
-  output_.content(kChannel, properties, body, std::min<std::uint32_t>(frame_max_, kFrameFloor),
+  if (const auto sent = publish_on(kChannel, to, properties, body, keep); !sent)
+    too_large_ = sent.error().text;
+}
+
+Result<void> Client::publish_on(std::uint16_t channel, const amqp::BasicPublish& to,
+                                std::string_view properties, std::string_view body,
+                                const BlockRef& keep) {
+  if (state_ != State::running) return {};
+  if (!amqp::fits_frame(properties, frame_max_))
+    return make_error(Errc::exhausted,
+                      fmt::format("a message has {} bytes of properties, which do not fit into its "
+                                  "frame_max of {} bytes",
+                                  properties.size(), frame_max_));
+  output_.method(channel, to);
+  output_.content(channel, properties, body, std::min<std::uint32_t>(frame_max_, kFrameFloor),
                   keep);
+  return {};
 }
 
-// ---- contents -----------------------------------------------------------------------------------
-
-bool Client::begin_content(amqp::MethodId id, std::string_view arguments) {
-  const auto take = [&](auto method) {
-    if (!decode(arguments, method)) return false;
-    content_.tag = method.delivery_tag;
-    content_.redelivered = method.redelivered;
-    content_.exchange = method.exchange;
-    content_.routing_key = method.routing_key;
-    content_.consumer_tag.clear();
-    if constexpr (requires { method.consumer_tag; }) content_.consumer_tag = method.consumer_tag;
-    return true;
-  };
-  if (id == amqp::BasicDeliver::kId) {
-    if (!take(amqp::BasicDeliver{})) return fail_unexpected("basic.deliver"), true;
-  } else if (id == amqp::BasicGetOk::kId) {
-    if (!take(amqp::BasicGetOk{})) return fail_unexpected("basic.get-ok"), true;
-  } else if (id == amqp::BasicReturn::kId) {
-    amqp::BasicReturn back;
-    if (!decode(arguments, back)) return fail_unexpected("basic.return"), true;
-    content_.exchange = back.reply_text;
-  } else {
-    return false;
-  }
-  content_.method = id;
-  content_.has_header = false;
-  return true;
-}
-
-void Client::content_header(std::string_view payload) {
+void Client::content_frame(std::uint8_t type, std::string_view payload) {
   if (state_ == State::closing) return;
-  ByteReader in(payload);
-  in.u32();  // class and weight
-  content_.size = in.u64();
-  if (!in.ok() || content_.method == 0 || content_.has_header)
-    return fail_unexpected("a content header");
-  if (content_.size > kBodyMax)
-    return fail(
-        fmt::format("a message of {} bytes came, the limit is {}", content_.size, kBodyMax));
-  content_.has_header = true;
-  content_.properties = in.bytes(in.remaining());
-  content_.text.clear();
-  content_.body.reset();
-  constexpr std::uint64_t kShareFrom = 2048;
-  if (content_.size >= kShareFrom) content_.body = Block::make(content_.size);
-  if (content_.size == 0) end_content();
-}
-
-void Client::content_body(std::string_view payload) {
-  if (state_ == State::closing) return;
-  const std::size_t had = content_.body ? content_.body->size() : content_.text.size();
-  if (!content_.has_header || payload.size() > content_.size - had)
-    return fail_unexpected("a part of a message");
-  if (content_.body)
-    std::memcpy(content_.body->append(payload.size()), payload.data(), payload.size());
-  else
-    content_.text.append(payload);
-  if (had + payload.size() == content_.size) end_content();
-}
-
-void Client::end_content() {
-  const auto method = std::exchange(content_.method, 0);
-  content_.has_header = false;
-  if (method == amqp::BasicReturn::kId) return handler_.on_return(content_.exchange);
-  const BlockRef body = std::move(content_.body);
-  handler_.on_delivery({content_.tag, content_.exchange, content_.routing_key, content_.properties,
-                        body ? body->bytes() : std::string_view(content_.text), body, std::nullopt,
-                        content_.redelivered, content_.consumer_tag});
+  const Result<bool> is_complete = content_.add(type, payload);
+  if (!is_complete) return fail(is_complete.error().text);
+  if (!*is_complete) return;
+  if (content_.is_return()) return handler_.on_return(content_.take().exchange);
+  handler_.on_delivery(content_.take());
 }
 
 }  // namespace warren::shovel

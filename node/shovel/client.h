@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/field_table.h"
+#include "node/shovel/content_reader.h"
 #include "node/shovel/endpoint.h"
 #include "node/shovel/uri.h"
 #include "node/wire/amqp091/output.h"
@@ -32,18 +33,6 @@ struct ClientOptions {
 /// Returns the options that a URI asks for, with the connection name `name`.
 ClientOptions client_options(const Uri& uri, std::string name);
 
-/// A message from the server. The views are valid only during the callback; `keep` owns the body of
-/// a large message.
-struct Incoming {
-  std::uint64_t tag{0};
-  std::string_view exchange, routing_key, properties, body;
-  BlockRef keep;
-  /// The whole message from a source in AMQP 1.0. Only `tag` is set beside it.
-  std::optional<std::string_view> sections{};
-  bool redelivered{false};
-  std::string_view consumer_tag{};  ///< empty after basic.get
-};
-
 class ClientHandler {
  public:
   virtual ~ClientHandler() = default;
@@ -59,6 +48,11 @@ class ClientHandler {
   virtual void on_return(std::string_view reply_text) = 0;
   /// The server has blocked or unblocked publishing.
   virtual void on_blocked(bool blocked) = 0;
+  /// Takes a frame of a channel above 1. Returns false if the handler opens no such channels.
+  virtual bool on_frame(std::uint16_t /*channel*/, std::uint8_t /*type*/,
+                        std::string_view /*payload*/) {
+    return false;
+  }
   /// The final callback. `why` says why the connection ended, and is empty after a completed
   /// close().
   virtual void on_end(const std::string& why) = 0;
@@ -100,6 +94,11 @@ class Client final : public Endpoint {
   /// A message whose properties do not fit into a frame is not sent, and too_large() says so.
   void publish(const amqp::BasicPublish& to, std::string_view properties, std::string_view body,
                const BlockRef& keep);
+  /// Publishes on a channel that the handler has opened. Errors: the properties do not fit.
+  Result<void> publish_on(std::uint16_t channel, const amqp::BasicPublish& to,
+                          std::string_view properties, std::string_view body, const BlockRef& keep);
+  /// The highest channel number that the server allows.
+  std::uint16_t channel_max() const { return channel_max_; }
   const std::string& too_large() const override { return too_large_; }
   void acknowledge(std::uint64_t tag) override { send(amqp::BasicAck{tag, true}); }
   void requeue(std::uint64_t tag) override { send(amqp::BasicNack{tag, false, true}); }
@@ -127,10 +126,7 @@ class Client final : public Endpoint {
   void on_start(std::string_view arguments);
   void on_tune(std::string_view arguments);
   void on_channel_close(std::string_view arguments);
-  bool begin_content(amqp::MethodId id, std::string_view arguments);
-  void content_header(std::string_view payload);
-  void content_body(std::string_view payload);
-  void end_content();
+  void content_frame(std::uint8_t type, std::string_view payload);
   void fail(const std::string& why);
   void fail_unexpected(std::string_view what);
 
@@ -139,7 +135,7 @@ class Client final : public Endpoint {
   amqp::Output output_;
   State state_{State::start};
   std::uint32_t frame_max_;
-  std::uint16_t heartbeat_s_{0};
+  std::uint16_t heartbeat_s_{0}, channel_max_{0};
   Millis now_;
   Millis received_, beat_;  ///< the last bytes; the last heartbeat sent
   Millis asked_;            ///< when the pending request was sent; 0 = none
@@ -150,14 +146,7 @@ class Client final : public Endpoint {
   Answer done_;
   Refusal refused_;
   std::function<void()> reopened_;  ///< runs when the channel has reopened after a refusal
-  // the content under way
-  struct Content {
-    amqp::MethodId method{0};  ///< 0 = none
-    bool has_header{false}, redelivered{false};
-    std::uint64_t tag{0}, size{0};
-    std::string exchange, routing_key, consumer_tag, properties, text;
-    BlockRef body;
-  } content_;
+  ContentReader content_;
 };
 
 }  // namespace warren::shovel
