@@ -7,17 +7,6 @@
 
 namespace warren::server {
 
-namespace {
-
-/// A partitioned leader stops its shovels when no majority has confirmed its leadership for this
-/// long.
-constexpr Millis kDoubt = 500;
-/// Its successor, which cannot lead before that lease has expired, waits this long before it starts
-/// them.
-constexpr Millis kSettled = 1'000;
-
-}  // namespace
-
 Shovels::Shovels(Links links, SocketShared& sockets)
     : links_(std::move(links)), sockets_(sockets) {}
 
@@ -35,16 +24,7 @@ bool Shovels::may_run() {
   const Millis now = sockets_.loop.steady_ms();
   const bool passive = sockets_.broker.catalogue().cluster().site.passive();
   const Lead lead = open_ && defaults_ && !passive ? links_.lead(now) : Lead::none;
-  if (lead == Lead::none) {
-    leads_since_ = 0;
-    return false;
-  }
-  if (lead == Lead::confirmed) {
-    sure_at_ = now;
-    if (leads_since_ == 0) leads_since_ = now;
-  }
-  const bool alone = sockets_.broker.catalogue().members().size() < 2;
-  return leads_since_ != 0 && now - sure_at_ <= kDoubt && (alone || now - leads_since_ >= kSettled);
+  return tenure_.update(lead, now, sockets_.broker.catalogue().members().size() < 2);
 }
 
 void Shovels::close() {
@@ -167,7 +147,7 @@ bool Shovels::restart(const std::string& vhost, const std::string& name) {
 std::vector<boost::json::object> Shovels::rows() const {
   std::vector<boost::json::object> out;
   for (const auto& run : static_runs_) out.push_back(run->row());
-  if (leads_since_ == 0) return out;
+  if (!tenure_.is_leader()) return out;
   for (const auto& parameter : sockets_.broker.catalogue().parameters()) {
     if (parameter.component != shovel::kComponent) continue;
     const auto running = shovels_.find({parameter.vhost, parameter.name});

@@ -14,6 +14,7 @@
 #include "cluster/metadata/catalogue.h"
 #include "node/bridges/shovel_run.h"
 #include "node/config/protection_settings.h"
+#include "node/shovel/tenure.h"
 
 namespace warren::server {
 
@@ -21,8 +22,7 @@ namespace warren::server {
 /// lead.
 class Shovels {
  public:
-  /// This member's role in the metadata group.
-  enum class Lead : std::uint8_t { none, unconfirmed, confirmed };
+  using Lead = shovel::Tenure::Lead;
   struct Links {
     /// `none` also in maintenance; `confirmed` while a majority vouches for the leader.
     std::function<Lead(Millis now)> lead;
@@ -80,8 +80,7 @@ class Shovels {
   bool review_wanted_{false};
   bool open_{false};
   bool runs_{false};
-  Millis leads_since_{0};  ///< 0 = not known to lead
-  Millis sure_at_{0};      ///< when the others last confirmed the leadership
+  shovel::Tenure tenure_;
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 
