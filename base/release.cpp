@@ -34,6 +34,7 @@ constexpr FeatureFlag kFlags[] = {
     {"message_restore", stable, "messages may be loaded from a backup or from a primary cluster"},
     {"metadata_leases", stable, "a node whose metadata may be outdated confirms no durable message by it"},
     {"migration", stable, "the cluster may take over the definitions and messages of a running RabbitMQ"},
+    {"migration_gradual", stable, "a migration may leave each queue on the old broker until its consumers move"},
     {"migration_vhosts", stable, "a migration may be limited to some virtual hosts"},
     {"min_confirm_discs", stable, "policies may have the key min-confirm-discs"},
     {"mqtt", stable, "the metadata may hold MQTT sessions, wills and retained messages"},

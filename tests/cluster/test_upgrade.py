@@ -64,7 +64,7 @@ def test_CLU_25_flags_of_one_release(bed):
         "delivery_marks",
         "encrypted_links", "extended_arguments", "inert_queues", "local_owners", "log_terms",
         "message_deduplication", "message_restore", "metadata_leases",
-        "migration", "migration_vhosts", "min_confirm_discs", "mqtt",
+        "migration", "migration_gradual", "migration_vhosts", "min_confirm_discs", "mqtt",
         "named_bodies", "native_messages", "node_health", "node_zones", "offset_origins",
         "paced_recovery", "paused_queues", "publisher_fences", "quotas",
         "replicated_classic_queues", "replicated_queues", "replicated_streams", "requeue_to",

@@ -41,6 +41,7 @@ constexpr FeatureFlag kFlags[] = {
     {"message_restore", stable, ""},
     {"metadata_leases", stable, ""},
     {"migration", stable, ""},
+    {"migration_gradual", stable, ""},
     {"migration_vhosts", stable, ""},
     {"min_confirm_discs", stable, ""},
     {"on_trial", experimental, "what the later release tries"},
