@@ -577,6 +577,16 @@ TEST_F(CommandTest, DefinitionsTravelThroughFiles) {
   EXPECT_EQ(run({"import_definitions", dir_.path("none")}).exit, 65);
 }
 
+TEST_F(CommandTest, AnExportWarnsThatItIsNotLimitedToAVirtualHost) {
+  Canned canned;
+  canned.result = json::object{{"users", json::array{}}};
+  node_.on("export_definitions", canned);
+  const auto done = run({"export_definitions", "-", "-p", "staging"});
+  EXPECT_EQ(done.exit, 0);
+  EXPECT_EQ(done.out, "{\"users\":[]}\n");
+  EXPECT_NE(done.err.find("--vhost has no effect"), std::string::npos) << done.err;
+}
+
 TEST_F(CommandTest, ImportReadsAllOfALongInputAndRefusesAFolder) {
   node_.on("import_definitions");
   const json::object definitions{{"explanation", std::string(200'000, 'x')}};
