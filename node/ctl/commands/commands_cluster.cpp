@@ -120,10 +120,10 @@ const Command kTable[] = {
     {.name = "migrate",
      .group = Group::cluster,
      .summary = "Moves a running RabbitMQ into this cluster. Steps: plan <address>, rehearse <address>, discard, "
-                "start <address>, status, finish, back",
+                "start <address> [--gradual], move <queue>..., status, finish, back",
      .arguments = "step addresses*",
      .options = "username=str,u password-file=str cacertfile=str certfile=str keyfile=str ports=str "
-                "retained-topics=str stream-names=str vhost=str,p back! force!",
+                "retained-topics=str stream-names=str vhost=str,p back! force! gradual!",
      .flags = kApp,
      .run = run_migrate},
     {.name = "standby",

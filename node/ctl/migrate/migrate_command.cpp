@@ -32,20 +32,28 @@ constexpr MigrateStep kMigrateSteps[] = {
     {"start", true, true,
      "The migration runs. Clients may change over; 'rabbitmqctl migrate status' shows the "
      "progress."},
+    {"move", false, false,
+     "The messages of these queues move here whenever the old broker has no consumer for them."},
     {"status", false, false, ""},
     {"finish", false, true, ""},
     {"back", true, false, ""},
 };
 
 std::string migrate_usage_problem(const MigrateStep& step, const Invocation& invocation) {
-  const bool has_address = !invocation.text("addresses").empty();
+  const bool has_words = !invocation.text("addresses").empty();
+  const bool has_address = has_words && step.name != "move";
+  if (step.name == "move" && !has_words) return "'migrate move' needs the name of a queue.";
+  const bool may_be_gradual =
+      step.name == "start" || (step.name == "plan" && !invocation.flag("back"));
   if (has_address && !step.takes_source) return "too many arguments.";
   for (const OptionSpec& option : options_of(*invocation.command)) {
-    const bool is_taken = option.name == "force"   ? step.takes_force
-                          : option.name == "back"  ? step.name == "plan"
-                          : option.name == "vhost" ? step.name != "discard"
-                                                   : has_address;
-    const bool needs_address = step.takes_source && option.name != "force" && option.name != "back";
+    const bool is_taken = option.name == "force"     ? step.takes_force
+                          : option.name == "back"    ? step.name == "plan"
+                          : option.name == "gradual" ? may_be_gradual
+                          : option.name == "vhost"   ? step.name != "discard"
+                                                     : has_address;
+    const bool needs_address = step.takes_source && option.name != "force" &&
+                               option.name != "back" && option.name != "gradual";
     if (invocation.args.contains(option.key()) && !is_taken)
       return fmt::format("'migrate {}' has no option --{}{}.", step.name, option.name,
                          needs_address ? " without an address" : "");
@@ -189,20 +197,24 @@ int follow_migration(Context& context, const Invocation& invocation, bool must_e
 
 int run_migrate(Context& context, const Invocation& invocation) {
   json::object args = call_args(invocation);
+  const std::string name = invocation.text("step");
+  if (name == "move") {
+    args["queues"] = json::value(args["addresses"]);
+    args.erase("addresses");
+  }
   // This check comes first, because the other errors repeat the command line.
   if (const auto taken = take_user_from_addresses(args); !taken) {
     context.world.err << "Error:\n" << taken.error().text << "\n";
     return kExitUsage;
   }
-  const std::string name = invocation.text("step");
   const auto* step = std::ranges::find(kMigrateSteps, name, &MigrateStep::name);
   const std::string problem =
       step == std::end(kMigrateSteps)
-          ? "the step must be plan, rehearse, discard, start, status, finish or back."
+          ? "the step must be plan, rehearse, discard, start, move, status, finish or back."
           : migrate_usage_problem(*step, invocation);
   if (!problem.empty())
     return usage_error(context, invocation, "Error (argument validation): " + problem);
-  if (!invocation.text("addresses").empty())
+  if (step->takes_source && !invocation.text("addresses").empty())
     if (const auto added = add_old_login(context, invocation, args); !added)
       return print_error(context, invocation, added.error());
   if (args.contains("retained_topics"))
@@ -212,8 +224,9 @@ int run_migrate(Context& context, const Invocation& invocation) {
       return print_error(context, invocation, added.error());
   if (const auto added = add_stream_names(invocation, args); !added)
     return print_error(context, invocation, added.error());
-  // A leader of version 0.4.0 would ignore these two options, but it refuses an unknown step.
+  // A leader of version 0.4.0 would ignore these options, but it refuses an unknown step.
   args["name"] = name + (invocation.flag("back") ? "_back" : "") +
+                 (invocation.flag("gradual") ? "_gradual" : "") +
                  (invocation.args.contains("vhost") ? "_vhost" : "");
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   const Outcome outcome = ask_method(
@@ -235,6 +248,8 @@ int run_migrate(Context& context, const Invocation& invocation) {
     show_return_plan(context.world.out, outcome.result);
   else if (step->takes_source)
     show_migration_plan(context.world.out, outcome.result);
+  if (name == "start" || (name == "plan" && !invocation.flag("back")))
+    show_migration_mode(context.world.out, outcome.result);
   if (!step->advice.empty()) context.world.out << step->advice << "\n";
   return kExitOk;
 }

@@ -75,8 +75,26 @@ void show_migration_plan(std::ostream& out, const json::value& plan) {
                  items_at(plan, "blockers"));
   show_sentences(out, "Conflicts, which are not copied", items_at(plan, "conflicts"));
   show_sentences(out, "Data that cannot move", items_at(plan, "left_behind"));
+  show_sentences(out, "Routes that change", items_at(plan, "routes"));
+  show_sentences(out, "Exclusive rights that both brokers can grant at once",
+                 items_at(plan, "exclusive"));
   show_sentences(out, "Differences", items_at(plan, "differences"));
   out << "\n";
+}
+
+void show_migration_mode(std::ostream& out, const json::value& plan) {
+  const json::value* gradual = find_at(plan, "gradual");
+  if (gradual == nullptr) return;  // the leader has version 0.4.0
+  if (*gradual == true) {
+    out << "Each queue stays on the old broker until it has a consumer here, 'migrate move' names "
+           "it, or 'migrate finish' runs.\n";
+    return;
+  }
+  out << "Without --gradual, 'start' drains each queue of the old broker whenever it has no "
+         "consumer there.\n";
+  show_sentences(out, "Queues that are drained at once", items_at(plan, "drained"));
+  out << "\nRecommended: 'migrate start --gradual' leaves each queue in place until its consumers "
+         "have moved.\n";
 }
 
 void show_return_plan(std::ostream& out, const json::value& plan) {

@@ -12,6 +12,8 @@ bool has_migration_ended(const boost::json::value& status);
 std::string migration_totals(const boost::json::value& status);
 
 void show_migration_plan(std::ostream& out, const boost::json::value& plan);
+/// Says which queues leave the old broker at the start.
+void show_migration_mode(std::ostream& out, const boost::json::value& plan);
 void show_return_plan(std::ostream& out, const boost::json::value& plan);
 /// The status of a migration that has ended is its account.
 void show_migration_status(std::ostream& out, const boost::json::value& status);

@@ -84,11 +84,17 @@ void AmqpLink::on_return(std::string_view reply_text) {
   on_end(fmt::format("a message has reached no queue ({})", reply_text));
 }
 
+bool AmqpLink::on_frame(std::uint16_t channel, std::uint8_t type, std::string_view payload) {
+  if (!events_.frame) return false;
+  events_.frame(channel, type, payload);
+  return true;
+}
+
 void AmqpLink::on_end(const std::string& why) {
   if (std::exchange(ended_, true)) return;
   if (client_) client_->abandon();
   if (why.empty()) return;
-  error_ = fmt::format("{}: {}", uri_.is_here() ? "this cluster" : uri_.shown, why);
+  error_ = fmt::format("{}: {}", peer(), why);
   if (!was_open_ && !uri_.is_here()) old_.note_failure(uri_);
 }
 

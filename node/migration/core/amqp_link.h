@@ -12,6 +12,7 @@
 namespace warren::migration {
 
 enum class Side : std::uint8_t { old, here };
+constexpr Side opposite(Side side) { return side == Side::old ? Side::here : Side::old; }
 constexpr const char* place_of(Side side) {
   return side == Side::old ? "on the old broker" : "in this cluster";
 }
@@ -28,6 +29,8 @@ class AmqpLink final : private server::LinkUser, private shovel::ClientHandler {
     std::function<void(std::uint64_t number, bool multiple, bool accepted)> confirm{};
     std::function<void()> after_input{};
     std::function<bool()> reads{};  ///< false pauses the input until the next flush()
+    /// Takes the frames of the channels above 1.
+    std::function<void(std::uint16_t channel, std::uint8_t type, std::string_view payload)> frame{};
   };
 
   /// `purpose` ends the connection's name. A returned message ends the link.
@@ -43,6 +46,8 @@ class AmqpLink final : private server::LinkUser, private shovel::ClientHandler {
   bool has_ended() const { return ended_; }
   /// Empty after an orderly close.
   const std::string& error() const { return error_; }
+  /// The name of the broker in an error.
+  std::string peer() const { return uri_.is_here() ? "this cluster" : uri_.shown; }
   /// Requires: the event `open` has come.
   shovel::Client& client() { return *client_; }
 
@@ -66,6 +71,7 @@ class AmqpLink final : private server::LinkUser, private shovel::ClientHandler {
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override;
   void on_return(std::string_view reply_text) override;
   void on_blocked(bool blocked) override { blocked_ = blocked; }
+  bool on_frame(std::uint16_t channel, std::uint8_t type, std::string_view payload) override;
   void on_end(const std::string& why) override;
 
   Env& env_;

@@ -35,7 +35,7 @@ constexpr std::array kPagePaths{
     "exchanges?columns=vhost,name,type,messages_delayed",
     "connections?columns=name,type,user,vhost,protocol,client_properties.connection_name,client_"
     "properties.client_id",
-    "consumers?columns=queue,channel_details.connection_name",
+    "consumers?columns=queue,exclusive,activity_status,channel_details.connection_name",
     "shovels"};
 
 ObjectName name_in(const json::object& row) {
@@ -58,6 +58,7 @@ OldQueue queue_in(const json::object& row, ExportedPolicies& policies) {
   queue.of_session = text_in(row, "name").starts_with("mqtt-subscription-") && !queue.auto_delete &&
                      !flag_in(row, "exclusive");
   queue.arguments = object_in(row, "arguments");
+  queue.has_single_active_consumer = flag_in(queue.arguments, "x-single-active-consumer");
   queue.policy = object_in(row, "effective_policy_definition");
   queue.limits = queue.reported_limits = policies.limits(row);
   if (row.contains("effective_policy_definition"))
@@ -105,9 +106,27 @@ void read_clients(Estate& estate, const json::value& connections, const json::va
   each_row(consumers, [&](const json::object& row) {
     const auto queue = estate.queues.find(name_in(object_in(row, "queue")));
     std::string connection = text_in(object_in(row, "channel_details"), "connection_name");
-    if (queue != estate.queues.end() && names.contains(connection))
-      queue->second.consumers.push_back(std::move(connection));
+    if (queue == estate.queues.end()) return;
+    queue->second.has_exclusive_consumer |= flag_in(row, "exclusive");
+    queue->second.has_single_active_consumer |= text_in(row, "activity_status") == "single_active";
+    if (names.contains(connection)) queue->second.consumers.push_back(std::move(connection));
   });
+}
+
+void read_connection_limits(Estate& estate) {
+  for (const json::value& item : array_in(estate.definitions, "parameters")) {
+    const json::object& row = object_of(item);
+    if (text_in(row, "component") != "vhost-limits" || !row.contains("value")) continue;
+    const json::object limits =
+        broker::object_of_pairs(row.at("value")).value_or(object_in(row, "value"));
+    if (const json::value* limit = limits.if_contains("max-connections");
+        limit != nullptr && limit->is_int64() && limit->get_int64() >= 0)
+      estate.free_connections[text_in(row, "vhost")] = limit->get_int64();
+  }
+  for (const OldClient& client : estate.clients)
+    if (const auto room = estate.free_connections.find(client.vhost);
+        room != estate.free_connections.end())
+      --room->second;
 }
 
 Result<EstateRef> estate_of(const std::vector<std::string>& texts, const std::string& user,
@@ -146,6 +165,7 @@ Result<EstateRef> estate_of(const std::vector<std::string>& texts, const std::st
     if (text_in(row, "type") == "static") estate->static_shovels.push_back(text_in(row, "name"));
   });
   read_clients(*estate, pages[kConnections], pages[kConsumers]);
+  read_connection_limits(*estate);
   mark_retry_queues(*estate);
   return EstateRef(estate);
 }

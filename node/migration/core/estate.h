@@ -39,6 +39,9 @@ struct OldQueue {
   bool of_session{false};  ///< it belongs to a persistent MQTT session
   /// It gets the dead letters of a queue with consumers, and its own lead back to such a queue.
   bool holds_retries{false};
+  /// It has a time to live, and lies between queues that make dead letters.
+  bool delays_retries{false};
+  bool has_exclusive_consumer{false}, has_single_active_consumer{false};
   json::object arguments, policy;
   /// The first follow from the definitions, which are current. The second follow from `policy`,
   /// which is late, but shows the broker's own choice among the policies.
@@ -69,6 +72,8 @@ struct Estate {
   /// Neither the migration's connections nor those of the broker's own shovels and links.
   std::vector<OldClient> clients;
   std::set<std::string> vhosts;
+  /// For each virtual host with a limit, the number of connections that the clients leave free.
+  std::map<std::string, std::int64_t> free_connections;
   std::vector<std::string> closed_vhosts;  ///< in which the login lacks some permission
 };
 using EstateRef = std::shared_ptr<const Estate>;

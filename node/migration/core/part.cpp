@@ -9,12 +9,12 @@ namespace warren::migration {
 
 namespace {
 
-constexpr std::size_t kSentencesMax = 200, kRowsMax = 500, kRowConsumersMax = 10;
+constexpr std::size_t kRowsMax = 500, kRowConsumersMax = 10;
 
 }  // namespace
 
 void Sentences::add(std::string sentence) {
-  if (kept_.size() < kSentencesMax)
+  if (kept_.size() < limit_)
     kept_.push_back(std::move(sentence));
   else
     ++omitted_;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "node/migration/core/estate.h"
+#include "node/migration/core/moved_queues.h"
 
 namespace warren::migration {
 
@@ -24,12 +25,17 @@ struct Context {
   ReplyAddresses* replies{nullptr};  ///< set while the part that relays replies exists
   /// Takes the routing keys of moving messages that may be MQTT topics. It may be empty.
   std::function<void(const std::string& vhost, std::string_view key)> on_topic{};
-  Millis commanded_at{0};  ///< the steady time at which this leader took the record
+  Millis commanded_at{0};      ///< the steady time at which this leader took the record
+  bool has_taken_over{false};  ///< the migration was running before this node began to lead
+  MovedQueues moved{env};
 };
 
 /// A list of sentences that keeps the first ones, and counts the others.
 class Sentences {
  public:
+  Sentences() = default;
+  explicit Sentences(std::size_t limit) : limit_(limit) {}
+
   void add(std::string sentence);
   bool empty() const { return kept_.empty(); }
   std::vector<std::string> all() const;
@@ -38,7 +44,7 @@ class Sentences {
 
  private:
   std::vector<std::string> kept_;
-  std::size_t omitted_{0};
+  std::size_t limit_{200}, omitted_{0};
 };
 
 /// The results of a plan, which `finish` repeats in part.

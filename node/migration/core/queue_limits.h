@@ -14,8 +14,9 @@
 namespace warren::migration {
 
 inline constexpr std::int64_t kUnlimited = INT64_MAX;
-/// At most this many queues keep a lane open while they are empty.
-inline constexpr std::size_t kStandingLanesMax = 64;
+/// The number of standing lanes for which a connection with RabbitMQ's default channel_max has
+/// room.
+inline constexpr std::size_t kStandingLanesMax = 2000;
 
 struct QueueLimits {
   std::int64_t ttl_ms{kUnlimited}, expires_ms{kUnlimited}, max_age_ms{kUnlimited};

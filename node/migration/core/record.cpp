@@ -31,6 +31,7 @@ Record stored_record(const metadata::Catalogue& catalogue) {
   record.began_ms = static_cast<Millis>(number_in(note, "began_ms"));
   record.imported = flag_in(note, "imported");
   record.forced = flag_in(note, "forced");
+  record.gradual = flag_in(note, "gradual");
   record.cluster_id = text_in(note, "cluster_id");
   record.cluster_name = text_in(note, "cluster_name");
   record.first_uid = number_in(note, "first_uid");
@@ -60,6 +61,7 @@ metadata::Command put_record(const Record& record) {
                                 {"began_ms", record.began_ms},
                                 {"imported", record.imported},
                                 {"forced", record.forced},
+                                {"gradual", record.gradual},
                                 {"cluster_id", record.cluster_id},
                                 {"cluster_name", record.cluster_name},
                                 {"first_uid", record.first_uid},

@@ -42,6 +42,7 @@ struct Record {
   Millis began_ms{0};
   bool imported{false};  ///< the definitions are complete, so messages may move
   bool forced{false};    ///< `finish --force` was given
+  bool gradual{false};   ///< a queue stays on the old broker until it is among the MovedQueues
   Source source;
   std::string cluster_id, cluster_name;  ///< of the old broker
   metadata::QueueUid first_uid{0};       ///< queues below it existed before the migration

@@ -43,6 +43,7 @@ class ReplyGate {
   void add(const shovel::Incoming& message);
   void tick();
   bool has_room() const;
+  std::size_t bytes() const { return bytes_; }
   bool empty() const { return waiting_.empty(); }
 
  private:

@@ -52,17 +52,26 @@ std::set<RouteStop> stops_reached(const RouteSteps& steps, std::vector<RouteStop
 }  // namespace
 
 void mark_retry_queues(Estate& estate) {
-  std::vector<RouteStop> consumed;
-  for (const auto& [name, queue] : estate.queues)
+  std::vector<RouteStop> consumed, rejecting;
+  for (const auto& [name, queue] : estate.queues) {
     if (!queue.consumers.empty()) consumed.emplace_back(true, name);
+    if (queue.setting("dead-letter-exchange") != nullptr) rejecting.emplace_back(true, name);
+  }
   const RouteSteps forward = dead_letter_routes(estate);
   RouteSteps backward;
   for (const auto& [from, to] : forward) backward.emplace(to, from);
-  const std::set<RouteStop> after = stops_reached(forward, consumed);
-  const std::set<RouteStop> before = stops_reached(backward, consumed);
-  for (auto& [name, queue] : estate.queues)
-    queue.holds_retries =
-        queue.consumers.empty() && after.contains({true, name}) && before.contains({true, name});
+  const auto stops_between = [&](const std::vector<RouteStop>& queues) {
+    std::set<RouteStop> stops = stops_reached(forward, queues);
+    const std::set<RouteStop> before = stops_reached(backward, queues);
+    std::erase_if(stops, [&before](const RouteStop& stop) { return !before.contains(stop); });
+    return stops;
+  };
+  const std::set<RouteStop> used = stops_between(consumed), possible = stops_between(rejecting);
+  for (auto& [name, queue] : estate.queues) {
+    queue.holds_retries = queue.consumers.empty() && used.contains({true, name});
+    queue.delays_retries =
+        queue.setting("message-ttl") != nullptr && possible.contains({true, name});
+  }
 }
 
 }  // namespace warren::migration

@@ -6,7 +6,7 @@
 
 namespace warren::migration {
 
-/// Sets OldQueue::holds_retries. Requires: the queues have their consumers.
+/// Sets OldQueue::holds_retries and delays_retries. Requires: the queues have their consumers.
 ///
 /// The keys of bindings are not compared, so a queue that no message reaches may be marked too.
 void mark_retry_queues(Estate& estate);

@@ -12,6 +12,7 @@
 #include "node/broker/definitions/imported_level.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/routing/stable_hash.h"
+#include "node/migration/definitions/binding_arguments.h"
 
 namespace warren::migration {
 
@@ -60,7 +61,9 @@ std::string identity_of(const Section& section, const json::object& row) {
   const std::string vhost =
       row.contains("vhost") ? fmt::format(" in vhost '{}'", field("vhost")) : "";
   if (section.key == "bindings") {
-    const std::string arguments = canonical_text(row.if_contains("arguments"));
+    json::value exported = object_in(row, "arguments");
+    export_voids(exported);
+    const std::string arguments = canonical_text(&exported);
     return fmt::format("binding from '{}' to {} '{}' with key '{}'{}{}", field("source"),
                        field("destination_type"), field("destination"), field("routing_key"),
                        arguments == "{}" ? "" : " and " + arguments, vhost);
@@ -185,6 +188,9 @@ metadata::CompatLevel level_of(const Estate& estate) {
 
 std::string import_text(std::vector<Definition> definitions, const Estate& estate) {
   for (Definition& definition : definitions) {
+    if (json::value* arguments = definition.value.if_contains("arguments");
+        arguments != nullptr && definition.section == "bindings")
+      restore_voids(*arguments);
     if (definition.section != "queues") continue;
     json::object& row = definition.value;
     row["compat_level"] = compat_level_name(level_of(estate));

@@ -13,6 +13,10 @@ constexpr std::size_t kCopiedPerPass = 200;
 }  // namespace
 
 void TopologySync::tick() {
+  if (const auto outcome = binding_ ? binding_->tick() : std::nullopt) {
+    binding_.reset();
+    on_sent(*outcome);
+  }
   if (busy_ || context_.stopping || context_.record.phase == Phase::rehearsing ||
       compared_ == context_.estate->asked_at)
     return;
@@ -56,9 +60,14 @@ void TopologySync::reconcile(ComparisonRef comparison) {
   shared_before_ = std::move(shared);
   release_in_background(context_.env, std::exchange(last_, std::move(comparison)));
 
-  for (const Definition& definition : choose(last_->only_here, Side::here))
-    requests_.emplace_back(definition.identity,
-                           ApiRequest{HttpMethod::post, "definitions", export_text(definition)});
+  for (const Definition& definition : choose(last_->only_here, Side::here)) {
+    requests_.push_back({definition.identity,
+                         {HttpMethod::post, "definitions", export_text(definition)},
+                         binding_beyond_json(context_.env.catalogue(), definition)});
+    // The application that has declared this queue uses this cluster already.
+    if (context_.record.gradual && definition.section == "queues")
+      context_.moved.add(queue_of(definition), MovedQueues::Reason::used_here);
+  }
   const std::vector<Definition> arriving = choose(last_->only_old, Side::old);
   has_copied_ = !requests_.empty();
   if (arriving.empty()) return send_next();
@@ -109,13 +118,14 @@ bool TopologySync::revives(const Definition& queue, Side side) {
   const ObjectName name = queue_of(queue);
   const QueueMove* move = queues_.find(name);
   if (move == nullptr) return false;
-  const Sample& sample = move->sample(side);
+  const Sample& sample = move->use().sample(side);
   if (sample.consumers != 0) return true;
-  if (!flag_in(queue.value, "auto_delete") || !move->has_had_consumers()) return sample.ready != 0;
+  if (!flag_in(queue.value, "auto_delete") || !move->use().has_had_consumers())
+    return sample.ready != 0;
   if (side == Side::old)
-    requests_.emplace_back(
-        "", ApiRequest{HttpMethod::remove,
-                       api_path({"queues", name.vhost, name.name}) + "?if-unused=true"});
+    requests_.push_back(
+        {"",
+         {HttpMethod::remove, api_path({"queues", name.vhost, name.name}) + "?if-unused=true"}});
   else
     context_.env.call("delete_queue",
                       {{{"vhost", name.vhost}, {"name", name.name}, {"if_unused", true}}},
@@ -126,18 +136,25 @@ bool TopologySync::revives(const Definition& queue, Side side) {
 /// The objects go one by one, because the old broker abandons a document at its first refusal.
 void TopologySync::send_next() {
   if (requests_.empty()) return end_pass({});
-  context_.old.send(requests_.front().second,
+  if (const auto& binding = requests_.front().binding) {
+    binding_ = std::make_unique<BindingCall>(context_, *binding);
+    return;
+  }
+  context_.old.send(requests_.front().http,
                     lifetime_.guard([this](const Result<std::string>& answer) {
-                      if (!answer && answer.error().code == Errc::unavailable)
-                        return end_pass(answer.error());
-                      const std::string& identity = requests_.front().first;
-                      if (answer)
-                        shared_before_.insert(identity);
-                      else if (!identity.empty() && refused_.size() < kCopiedPerPass)
-                        refused_[identity] = answer.error().text;
-                      requests_.pop_front();
-                      send_next();
+                      answer ? on_sent({}) : on_sent(answer.error());
                     }));
+}
+
+void TopologySync::on_sent(const Result<void>& result) {
+  if (!result && result.error().code == Errc::unavailable) return end_pass(result);
+  const std::string& identity = requests_.front().identity;
+  if (result)
+    shared_before_.insert(identity);
+  else if (!identity.empty() && refused_.size() < kCopiedPerPass)
+    refused_[identity] = result.error().text;
+  requests_.pop_front();
+  send_next();
 }
 
 void TopologySync::end_pass(const Result<void>& result) {

@@ -5,9 +5,11 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
+#include "node/migration/definitions/binding_arguments.h"
 #include "node/migration/definitions/comparison.h"
 #include "node/migration/queues/queue_mover.h"
 
@@ -26,12 +28,19 @@ class TopologySync final : public Part {
   void note_restart() { restarted_ = true; }
 
  private:
+  struct Request {
+    std::string identity;
+    ApiRequest http;
+    std::optional<metadata::BindingDef> binding{};  ///< is sent with AMQP instead
+  };
+
   void reconcile(ComparisonRef comparison);
   std::vector<Definition> choose(const std::vector<Definition>& lone, Side side);
   bool belongs_on_old(const Definition& definition) const;
   bool is_transient(const Definition& definition) const;
   bool revives(const Definition& queue, Side side);
   void send_next();
+  void on_sent(const Result<void>& result);
   void end_pass(const Result<void>& result);
 
   Context& context_;
@@ -39,7 +48,8 @@ class TopologySync final : public Part {
   ComparisonRef last_;
   std::set<std::string> shared_before_;  ///< identities that are on one side, and were on both
   std::map<std::string, std::string> refused_;  ///< by the old broker: identity and reason
-  std::deque<std::pair<std::string, ApiRequest>> requests_;
+  std::deque<Request> requests_;
+  std::unique_ptr<BindingCall> binding_;
   Millis compared_{0}, complete_since_{0};  ///< times of estates
   bool busy_{false}, has_copied_{false}, restarted_{false};
   std::string error_;

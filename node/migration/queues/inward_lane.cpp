@@ -7,9 +7,9 @@
 
 namespace warren::migration {
 
-InwardLane::InwardLane(Context& context, LaneOptions options, Tally& tally,
+InwardLane::InwardLane(Context& context, LaneLinks& links, LaneOptions options, Tally& tally,
                        const metadata::QueueDef& target)
-    : Lane(context, std::move(options), tally), uid_(target.uid) {
+    : Lane(context, links, std::move(options), tally), uid_(target.uid) {
   rules_.ttl_ms = context.env.settings_of(target).message_ttl_ms;
   rules_.of_session = is_session_queue(target);
   rules_.from_mqtt_proxy = has_mqtt_proxy(*context.estate);
@@ -18,11 +18,10 @@ InwardLane::InwardLane(Context& context, LaneOptions options, Tally& tally,
     rules_.record_bytes_max = broker::kCopiedRecordMax;
 }
 
-bool InwardLane::has_room() const {
-  constexpr std::size_t kHeldBytesMax = 2 << 20;
+std::size_t InwardLane::held_bytes() const {
   std::size_t bytes = 0;
   for (const Batch& batch : batches_) bytes += batch.messages.bytes();
-  return bytes < kHeldBytesMax;
+  return bytes;
 }
 
 void InwardLane::on_message(const shovel::Incoming& message) {
@@ -43,6 +42,7 @@ void InwardLane::on_message(const shovel::Incoming& message) {
 
 /// The first load is empty. It proves that the queue is available before any message is taken.
 void InwardLane::advance() {
+  if (!is_running()) batches_.resize(first_is_sent_ ? 1 : 0);
   if (!locked_ || loading_ || context_.env.steady_ms() < retry_at_) return;
   if (!first_is_sent_ && (!is_running() || !old_->is_open())) return;
   if (!asks_position_ && batches_.empty()) {
@@ -95,8 +95,7 @@ void InwardLane::on_loaded(const Result<Loaded>& loaded) {
   } else {
     next_ = std::min(next_, loaded->next);  // a forced recovery may have cut the queue's log
   }
-  advance();
-  old_->flush();
+  work();
 }
 
 void InwardLane::complete_first() {

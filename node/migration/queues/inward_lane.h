@@ -12,12 +12,13 @@
 
 namespace warren::migration {
 
-/// A load whose outcome is unknown is repeated until it succeeds, even after the connection has
+/// A load whose outcome is unknown is repeated until it succeeds, even after the channel has
 /// ended. Another lane would otherwise give its positions to other messages, which the queue would
 /// then skip.
 class InwardLane final : public Lane {
  public:
-  InwardLane(Context& context, LaneOptions options, Tally& tally, const metadata::QueueDef& target);
+  InwardLane(Context& context, LaneLinks& links, LaneOptions options, Tally& tally,
+             const metadata::QueueDef& target);
 
  private:
   struct Batch {
@@ -29,7 +30,7 @@ class InwardLane final : public Lane {
   void on_locked() override { locked_ = true; }
   void on_message(const shovel::Incoming& message) override;
   void advance() override;
-  bool has_room() const override;
+  std::size_t held_bytes() const override;
   bool awaits_answer() const override { return first_is_sent_; }
 
   void on_loaded(const Result<Loaded>& loaded);

@@ -1,10 +1,7 @@
 #include "node/migration/queues/lane.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
-#include "node/broker/routing/stable_hash.h"
 #include "node/message/properties.h"
 
 namespace warren::migration {
@@ -13,7 +10,7 @@ namespace {
 
 /// A quorum queue may deliver after basic.cancel-ok, and applies acknowledgements with a delay.
 constexpr Millis kQuietBeforeCloseMs = 150;
-constexpr Millis kCloseWithinMs = 5000;
+constexpr Millis kQuietBeforeRestMs = 1000;
 constexpr std::string_view kLaneConsumerTag = "warren.migration";
 
 bool has_short_expiration(const shovel::Incoming& message) {
@@ -26,87 +23,60 @@ bool has_short_expiration(const shovel::Incoming& message) {
 
 }  // namespace
 
-/// RabbitMQ 4 keeps the exclusive queues of a stopped node, although their connections have ended.
-ObjectName lock_of(const ObjectName& queue, const Estate& estate) {
-  ObjectName lock{queue.vhost, fmt::format("{}lock.{:016x}", kOwnPrefix,
-                                           broker::routing::stable_hash(queue.name))};
-  while (estate.is_unreachable(lock)) lock.name += '+';
-  return lock;
-}
-
-Lane::Lane(Context& context, LaneOptions options, Tally& tally)
+Lane::Lane(Context& context, LaneLinks& links, LaneOptions options, Tally& tally)
     : context_(context),
       options_(std::move(options)),
       tally_(tally),
+      lock_(links.link(LaneLinks::consume_on_old)),
       began_at_(context.env.steady_ms()),
       active_at_(began_at_) {
-  old_ = open(Side::old, [this] { lock(); });
+  const bool is_inward = options_.from == Side::old;
+  old_ = std::make_unique<LaneChannel>(is_inward ? lock_ : links.link(LaneLinks::publish_on_old),
+                                       events());
+  if (!is_inward)
+    here_ = std::make_unique<LaneChannel>(links.link(LaneLinks::consume_here), events());
 }
 
-std::unique_ptr<AmqpLink> Lane::open(Side side, std::function<void()> opened) {
-  AmqpLink::Events events{std::move(opened)};
-  events.confirm = [this](std::uint64_t number, bool multiple, bool accepted) {
+LaneChannel::Events Lane::events() {
+  LaneChannel::Events handlers;
+  handlers.delivery = [this](const shovel::Incoming& message) {
+    asking_ = is_resting_ = false;
+    ++taken_;
+    active_at_ = context_.env.steady_ms();
+    if (has_short_expiration(message)) tally_.has_short_expirations = true;
+    gate_.add(message);
+  };
+  handlers.empty = [this] {
+    constexpr Millis kGetPauseMs = 20;
+    asking_ = false;
+    get_at_ = context_.env.steady_ms() + kGetPauseMs;
+  };
+  handlers.confirm = [this](std::uint64_t number, bool multiple, bool accepted) {
     on_confirm(number, multiple, accepted);
   };
-  events.after_input = [this] {
-    advance();
-    poll();
-  };
-  if (side == options_.from) {
-    events.delivery = [this](const shovel::Incoming& message) {
-      asking_ = false;
-      ++taken_;
-      active_at_ = context_.env.steady_ms();
-      if (has_short_expiration(message)) tally_.has_short_expirations = true;
-      gate_.add(message);
-    };
-    events.empty = [this] {
-      asking_ = false;
-      found_empty_ = true;
-    };
-    events.reads = [this] { return !is_running() || (has_room() && gate_.has_room()); };
+  handlers.after_input = [this] { work(); };
+  return handlers;
+}
+
+void Lane::work() {
+  if (step_ == Step::connecting && lock_->is_ready() && old_->is_open() && origin().is_open()) {
+    step_ = Step::preparing;
+    on_locked();
   }
-  return std::make_unique<AmqpLink>(context_.env, context_.old, side, options_.queue.vhost,
-                                    "queue " + options_.queue.name, std::move(events));
-}
-
-/// The connection of a node that has lost its power holds messages until its heartbeats time out.
-/// Its exclusive queue keeps the next lane from overtaking them.
-void Lane::lock() {
-  const std::string name = lock_of(options_.queue, *context_.estate).name;
-  FieldTable classic;
-  classic.set("x-queue-type", "classic");
-  const std::string arguments = classic.encode();
-  amqp::QueueDeclare declare;
-  declare.queue = name;
-  declare.exclusive = true;
-  declare.arguments.pairs = arguments;
-  old_->client().call<amqp::QueueDeclareOk>(
-      declare, [this](const auto&) { on_locked(); },
-      [this](std::uint16_t code, const std::string&) {
-        // A virtual host at its limit of queues must still be able to move.
-        if (code != static_cast<std::uint16_t>(amqp::ReplyCode::resource_locked))
-          return on_locked();
-        fail("an earlier connection of the migration has not ended yet");
-      });
-}
-
-void Lane::begin_taking() {
-  if (step_ != Step::preparing || !old_->is_open()) return;
-  step_ = Step::subscribing;
-  if (options_.from == Side::old) return subscribe();
-  here_ = open(Side::here, [this] { subscribe(); });
+  advance();
+  poll();
+  // A lane that is closing must not keep its link from reading the answer.
+  origin().set_held_bytes(is_running() ? held_bytes() + gate_.bytes() : 0);
+  old_->link().flush();
+  if (here_) here_->link().flush();
 }
 
 /// The low priority leaves to the applications' consumers whatever they have room for.
-void Lane::subscribe() {
-  if (options_.polls) {
-    step_ = Step::taking;
-    return poll();
-  }
-  amqp::BasicQos qos;
-  qos.prefetch_count = options_.prefetch;
-  origin().client().call<amqp::BasicQosOk>(qos, [this](const auto&) {
+void Lane::begin_taking() {
+  if (step_ != Step::preparing || stops_) return;
+  step_ = options_.polls ? Step::taking : Step::subscribing;
+  if (options_.polls) return;
+  origin().call<amqp::BasicQosOk>(amqp::BasicQos{0, options_.prefetch, false}, [this](const auto&) {
     FieldTable priority;
     priority.set("x-priority", FieldValue(std::int32_t{-1000}));
     const std::string arguments = priority.encode();
@@ -114,19 +84,19 @@ void Lane::subscribe() {
     consume.queue = options_.queue.name;
     consume.consumer_tag = kLaneConsumerTag;
     consume.arguments.pairs = arguments;
-    origin().client().call<amqp::BasicConsumeOk>(consume,
-                                                 [this](const auto&) { step_ = Step::taking; });
+    origin().call<amqp::BasicConsumeOk>(consume, [this](const auto&) {
+      step_ = Step::taking;
+      active_at_ = context_.env.steady_ms();
+    });
   });
-  origin().flush();
 }
 
 void Lane::poll() {
-  if (!options_.polls || step_ != Step::taking || stops_ || asking_ || found_empty_ ||
-      held() >= options_.prefetch)
+  if (!options_.polls || step_ != Step::taking || stops_ || asking_ || !origin().can_call() ||
+      held() >= options_.prefetch || context_.env.steady_ms() < get_at_)
     return;
   asking_ = true;
-  origin().client().send(amqp::BasicGet{0, options_.queue.name, false});
-  origin().flush();
+  origin().send(amqp::BasicGet{0, options_.queue.name, false});
 }
 
 void Lane::acknowledge(std::uint64_t tag, std::uint32_t count, bool multiple) {
@@ -136,50 +106,75 @@ void Lane::acknowledge(std::uint64_t tag, std::uint32_t count, bool multiple) {
     stop();
     wind_down();
   }
-  origin().client().send(amqp::BasicAck{tag, multiple});
+  origin().send(amqp::BasicAck{tag, multiple});
   acknowledged_ += count;
   active_at_ = context_.env.steady_ms();
 }
 
 std::optional<std::uint32_t> Lane::consumers_on(Side side) const {
-  if (side != options_.from || options_.polls || step_ == Step::preparing) return 0;
-  if (step_ == Step::taking) return 1;
+  if (side != options_.from || options_.polls || step_ <= Step::preparing) return 0;
+  if (step_ == Step::taking && origin().is_open()) return 1;
   return std::nullopt;
 }
 
+bool Lane::has_lost_link() const {
+  return error_ == lock_->error() || error_ == old_->link().error() ||
+         error_ == origin().link().error();
+}
+
+/// The lane does not wait for the end of a channel that only publishes, because an alarm of the old
+/// broker can block that.
 void Lane::tick() {
-  bool all_ended = true;
-  for (AmqpLink* link : {old_.get(), here_.get()}) {
-    if (link == nullptr) continue;
-    link->tick();
-    // A broker that closes the channel has refused a message, and would do so again.
-    if (!link->error().empty())
-      fail(link->error(), options_.from == Side::here && held() != 0 &&
-                              link->error().find("PRECONDITION_FAILED") != std::string::npos);
-    all_ended &= link->has_ended();
-  }
-  found_empty_ = false;
+  check_channels();
   if (is_running()) gate_.tick();
-  advance();
-  poll();
-  if (stops_) wind_down();
-  if (step_ != Step::closing || (!all_ended && idle_ms() <= kCloseWithinMs)) return;
-  if (!all_ended) fail("a broker has not answered connection.close");
-  step_ = Step::ended;
+  stops_ ? wind_down() : come_to_rest();
+  work();
+  if (step_ == Step::closing && origin().has_ended()) step_ = Step::ended;
+}
+
+void Lane::check_channels() {
+  constexpr Millis kStuckMs = 5000;
+  constexpr std::size_t kHarmlessBytes = 64 << 10;
+  for (LaneChannel* channel : {old_.get(), here_.get()}) {
+    if (channel == nullptr) continue;
+    channel->tick();
+    // A broker that closes the channel has refused a message, and would do so again.
+    if (!channel->error().empty())
+      fail(channel->error(), options_.from == Side::here && held() != 0 &&
+                                 channel->error().find("PRECONDITION_FAILED") != std::string::npos);
+  }
+  if (step_ == Step::connecting && !lock_->error().empty()) fail(lock_->error());
+  if (!is_running() || error_.empty() || origin().link().is_reading()) return;
+  // An alarm stops all lanes of this direction, so none of them would gain from the memory.
+  const bool has_alarm = here_ ? old_->link().is_blocked() : context_.env.has_alarm();
+  is_evicted_ = !has_alarm && idle_ms() > kStuckMs && held() > 1 && held_bytes() > kHarmlessBytes;
+  if (is_evicted_) fail(error_);
+}
+
+/// An acknowledgement has no answer, so the answer to a later call shows that it has arrived.
+void Lane::come_to_rest() {
+  if (step_ != Step::taking || held() != 0 || asking_ || !origin().can_call() ||
+      idle_ms() < kQuietBeforeRestMs)
+    return;
+  is_resting_ = settled_ == acknowledged_;
+  if (is_resting_) return;
+  // A lane with a quota must be able to cancel at any moment. It is replaced instead.
+  if (options_.quota != UINT64_MAX) return stop();
+  origin().call<amqp::BasicQosOk>(amqp::BasicQos{0, options_.prefetch, false},
+                                  [this, count = acknowledged_](const auto&) { settled_ = count; });
 }
 
 void Lane::wind_down() {
-  if (step_ == Step::preparing) return close();
+  if (step_ <= Step::preparing) return close();
   if (step_ == Step::taking && options_.polls) {
     step_ = Step::draining;
   } else if (step_ == Step::taking && origin().can_call()) {
     step_ = Step::cancelling;
-    origin().client().call<amqp::BasicCancelOk>(amqp::BasicCancel{kLaneConsumerTag, false},
-                                                [this](const auto&) {
-                                                  step_ = Step::draining;
-                                                  active_at_ = context_.env.steady_ms();
-                                                });
-    origin().flush();
+    origin().call<amqp::BasicCancelOk>(amqp::BasicCancel{kLaneConsumerTag, false},
+                                       [this](const auto&) {
+                                         step_ = Step::draining;
+                                         active_at_ = context_.env.steady_ms();
+                                       });
   }
   if (step_ == Step::draining && !asking_ && held() == 0 && idle_ms() >= kQuietBeforeCloseMs)
     close();
@@ -194,7 +189,7 @@ void Lane::fail(std::string why, bool hopeless) {
 
 void Lane::close() {
   step_ = Step::closing;
-  active_at_ = context_.env.steady_ms();
+  is_resting_ = false;
   old_->close();
   if (here_) here_->close();
 }

@@ -27,16 +27,11 @@ void OutwardLane::on_locked() {
   amqp::QueueDeclare look;
   look.queue = options_.queue.name;
   look.passive = true;
-  old_->client().call<amqp::QueueDeclareOk>(look, [this](const amqp::QueueDeclareOk& queue) {
+  old_->call<amqp::QueueDeclareOk>(look, [this](const amqp::QueueDeclareOk& queue) {
     if (options_.needs_old_consumer && queue.consumer_count == 0) return stop();
-    old_->client().call<amqp::ConfirmSelectOk>(amqp::ConfirmSelect{},
-                                               [this](const auto&) { begin_taking(); });
+    old_->call<amqp::ConfirmSelectOk>(amqp::ConfirmSelect{},
+                                      [this](const auto&) { begin_taking(); });
   });
-}
-
-bool OutwardLane::has_room() const {
-  constexpr std::size_t kHeldBytesMax = 2 << 20;
-  return bytes_ < kHeldBytesMax;
 }
 
 void OutwardLane::on_message(const shovel::Incoming& message) {
@@ -59,8 +54,16 @@ void OutwardLane::on_message(const shovel::Incoming& message) {
 
 void OutwardLane::advance() {
   constexpr Millis kPatienceMs = 5000;
+  constexpr std::string_view kBlocked = "the old broker has blocked publishing";
   if (!is_running()) return;
-  if (old_->is_blocked()) error_ = "the old broker has blocked publishing";
+  if (old_->link().is_blocked() && (held() != 0 || is_opening()))
+    error_ = kBlocked;
+  else if (error_ == kBlocked)
+    error_.clear();
+  if (is_resting()) {
+    retry_at_ = 0;
+    room_ = 0;
+  }
   if (is_stopping() && !error_.empty() && idle_ms() > kPatienceMs) return fail(error_);
   if (unadmitted_ != 0 && tally_.bound.admit(Side::here, unadmitted_)) unadmitted_ = 0;
   while (waiting_.size() > unadmitted_ && old_->can_call()) {
@@ -72,8 +75,6 @@ void OutwardLane::advance() {
     const std::string& exchange = waiting_.begin()->second.exchange;
     exchanges_.contains(exchange) ? publish_first() : declare_exchange(exchange);
   }
-  old_->flush();
-  origin().flush();
 }
 
 std::optional<std::uint64_t> OutwardLane::dead_lettering_limit() const {
@@ -95,7 +96,7 @@ void OutwardLane::ask_for_room() {
   amqp::QueueDeclare look;
   look.queue = options_.queue.name;
   look.passive = true;
-  old_->client().call<amqp::QueueDeclareOk>(look, [this](const amqp::QueueDeclareOk& queue) {
+  old_->call<amqp::QueueDeclareOk>(look, [this](const amqp::QueueDeclareOk& queue) {
     const std::uint64_t limit = dead_lettering_limit().value_or(UINT64_MAX);
     room_ = limit - std::min<std::uint64_t>(limit, queue.message_count);
     if (room_ != 0) return;
@@ -109,21 +110,20 @@ void OutwardLane::declare_exchange(const std::string& name) {
   declare.exchange = name;
   declare.type = "fanout";
   declare.durable = declare.auto_delete = true;
-  old_->client().call<amqp::ExchangeDeclareOk>(declare, [this, name](const auto&) {
+  old_->call<amqp::ExchangeDeclareOk>(declare, [this, name](const auto&) {
     amqp::QueueBind bind;
     bind.queue = options_.queue.name;
     bind.exchange = name;
-    old_->client().call<amqp::QueueBindOk>(bind,
-                                           [this, name](const auto&) { exchanges_.insert(name); });
+    old_->call<amqp::QueueBindOk>(bind, [this, name](const auto&) { exchanges_.insert(name); });
   });
 }
 
 void OutwardLane::publish_first() {
   auto entry = waiting_.extract(waiting_.begin());
   const Message& message = entry.mapped();
-  old_->client().publish({0, message.exchange, message.routing_key, true, false},
-                         message.properties, message.body->bytes(), message.body);
-  if (!old_->client().too_large().empty()) return fail(old_->client().too_large(), true);
+  const auto sent = old_->publish({0, message.exchange, message.routing_key, true, false},
+                                  message.properties, message.body);
+  if (!sent) return fail(sent.error().text, true);
   tally_.repeats.note_sent(message.fingerprint);
   if (room_ != 0) --room_;
   entry.key() = ++published_;

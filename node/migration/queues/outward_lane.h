@@ -12,8 +12,8 @@ namespace warren::migration {
 
 class OutwardLane final : public Lane {
  public:
-  OutwardLane(Context& context, LaneOptions options, Tally& tally)
-      : Lane(context, std::move(options), tally) {}
+  OutwardLane(Context& context, LaneLinks& links, LaneOptions options, Tally& tally)
+      : Lane(context, links, std::move(options), tally) {}
 
  private:
   struct Message {
@@ -28,7 +28,7 @@ class OutwardLane final : public Lane {
   void on_message(const shovel::Incoming& message) override;
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override;
   void advance() override;
-  bool has_room() const override;
+  std::size_t held_bytes() const override { return bytes_; }
 
   /// The old queue's limit of messages if it makes dead letters of those that it refuses.
   std::optional<std::uint64_t> dead_lettering_limit() const;

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -29,6 +30,8 @@ class QueueMover final : public Part {
   void observe(Side side, const ObjectName& name, Sample sample);
   void recount_all();
   void recount_next();
+  void hurry(const ObjectName& name, Side side);
+  void open_lanes();
   void run_lanes();
   void drop_vanished();
   void wake(const ObjectName& name, QueueMove& queue);
@@ -37,13 +40,16 @@ class QueueMover final : public Part {
   Millis polled_since() const;
 
   Context& context_;
+  LaneBudgets budgets_;
+  std::map<std::string, std::shared_ptr<LaneLinks>> links_;  ///< by virtual host
   std::map<ObjectName, QueueMove> queues_;
   std::map<std::pair<std::string, Side>, QueuePoll> polls_;
   Millis followed_{0};              ///< identifies the estate whose virtual hosts are polled
   std::deque<ObjectName> waiting_;  ///< for a lane
   std::set<ObjectName> is_waiting_;
-  std::set<ObjectName> standing_;  ///< the queues that may keep a lane while they are empty
-  std::vector<std::pair<QueueMove*, std::size_t>> running_;  ///< with the weights of their lanes
+  std::vector<QueueMove*> running_;     ///< the queues with a lane
+  std::size_t steered_{0}, ticked_{0};  ///< positions in `running_`
+  QueueMove::Shortage shortage_;
   ObjectName sweep_;
   QueueDigest digest_{queues_};
 

@@ -1,14 +1,15 @@
 #pragma once
-// Asks one broker about the queues of a virtual host, round after round. A passive declaration
-// gives exact counts, while the statistics of the HTTP API are late. It also keeps the queue from
-// expiring while its clients use the other broker. Pure.
+// Counts the consumers and the backlog of each queue of a virtual host on one broker, round after
+// round, because AMQP does not announce a consumer. A passive declaration is exact, while the
+// statistics of the HTTP API are late. It also keeps the queue from expiring while its clients use
+// the other broker. Pure.
 
 #include <functional>
 #include <memory>
-#include <optional>
+#include <set>
 #include <string>
 
-#include "node/migration/queues/queue_move.h"
+#include "node/migration/queues/queue_use.h"
 
 namespace warren::migration {
 
@@ -21,6 +22,8 @@ class QueuePoll {
 
   QueuePoll(Context& context, Side side, std::string vhost, Observer observer);
   void tick();
+  /// Counts this queue ahead of its turn.
+  void hurry(const std::string& queue) { hurried_.insert(queue); }
   /// The time at which the last complete round began.
   Millis complete_since() const { return complete_since_; }
 
@@ -36,6 +39,9 @@ class QueuePoll {
   const Observer observer_;
   std::unique_ptr<AmqpLink> link_;
   ObjectName cursor_;
+  ObjectName current_;  ///< the queue at the cursor, or a hurried one
+  std::set<std::string> hurried_;
+  bool was_hurried_{false};
   std::string failure_;  ///< of the link; it answers for all queues of this round
   Millis asked_at_{0};   ///< 0 while no question is open
   Millis round_at_{0}, round_began_{0}, complete_since_{0};

@@ -1,5 +1,7 @@
 #include "node/migration/queues/repeat_detector.h"
 
+#include <algorithm>
+
 #include "node/broker/routing/stable_hash.h"
 
 namespace warren::migration {
@@ -21,10 +23,32 @@ std::uint32_t RepeatDetector::fingerprint(const shovel::Incoming& message) {
       message.body.substr(0, kHashedBytes), stable_hash(message.routing_key, message.body.size())));
 }
 
+/// Half of the budget is kept for small rings, so that a few busy queues cannot take all of it.
+void RepeatDetector::grow() {
+  constexpr std::size_t kFirstRing = 16, kSmallRing = 1024;
+  const std::size_t entries = std::max(kFirstRing, 2 * sent_.size());
+  const std::size_t bytes = 2 * entries * sizeof(std::uint32_t);  // with `suspects_`
+  const ByteBudget& budget = share_.budget();
+  if (entries > kRememberedMax ||
+      budget.used - share_.size() + bytes > budget.limit / (entries > kSmallRing ? 2 : 1))
+    return;
+  share_.resize(bytes);
+  sent_.reserve(entries);
+}
+
+void RepeatDetector::forget() {
+  sent_ = std::vector<std::uint32_t>();
+  suspects_ = std::vector<std::uint32_t>();
+  oldest_ = 0;
+  share_.resize(0);
+}
+
 void RepeatDetector::note_sent(std::uint32_t fingerprint) {
-  if (sent_.size() < kRememberedMax) return sent_.push_back(fingerprint);
+  if (sent_.size() == sent_.capacity() && oldest_ == 0) grow();
+  if (sent_.size() < sent_.capacity()) return sent_.push_back(fingerprint);
+  if (sent_.empty()) return;
   sent_[oldest_] = fingerprint;
-  oldest_ = (oldest_ + 1) % kRememberedMax;
+  oldest_ = (oldest_ + 1) % sent_.size();
 }
 
 void RepeatDetector::note_fault() {

@@ -22,7 +22,6 @@ inline std::string stand_in_name(const std::string& address) {
 inline bool is_direct_reply(std::string_view address) {
   return address.starts_with("amq.rabbitmq.reply-to.");
 }
-inline Side far_side(Side home) { return home == Side::old ? Side::here : Side::old; }
 /// For one virtual host on one broker.
 inline constexpr std::size_t kStandInsMax = 10'000;
 

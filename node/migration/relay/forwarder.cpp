@@ -20,9 +20,9 @@ Forwarder::Forwarder(Context& context, Side home, const std::string& vhost, Rela
       home_(home),
       vhost_(vhost),
       account_(account),
-      gate_(context, far_side(home), vhost, std::bind_front(&Forwarder::forward, this)),
+      gate_(context, opposite(home), vhost, std::bind_front(&Forwarder::forward, this)),
       publishes_(context, home, vhost, std::bind_front(&Forwarder::settle, this)),
-      link_(context.env, context.old, far_side(home), vhost, "relay", events()) {}
+      link_(context.env, context.old, opposite(home), vhost, "relay", events()) {}
 
 AmqpLink::Events Forwarder::events() {
   constexpr std::uint16_t kPrefetch = 200;

@@ -42,7 +42,7 @@ StandIns::StandIns(Context& context, Side home, std::string vhost, RelayAccount&
       vhost_(std::move(vhost)),
       account_(account),
       forwarder_(context, home, vhost_, account),
-      control_(context.env, context.old, far_side(home), vhost_, "relay",
+      control_(context.env, context.old, opposite(home), vhost_, "relay",
                {.after_input = [this] { advance(); }}),
       used_at_(context.env.steady_ms()) {}
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "node/broker/definitions/admission.h"
@@ -18,6 +19,8 @@ namespace {
 
 /// A leader without this feature flag would move all virtual hosts.
 constexpr std::string_view kVhostsFlag = "migration_vhosts";
+/// A leader without this feature flag would drain all queues that have no consumer.
+constexpr std::string_view kGradualFlag = "migration_gradual";
 
 Result<void> require_flag(const metadata::Catalogue& catalogue, std::string_view flag) {
   if (catalogue.has_flag(flag)) return {};
@@ -69,6 +72,46 @@ class Finish final : public Command {
   bool stores_{false};
 };
 
+/// Lets the named queues of a gradual migration leave the old broker.
+class MoveQueues final : public Command {
+ public:
+  MoveQueues(Context& context, const json::object& args, Answer answer)
+      : Command(std::move(answer)), context_(context), since_(context.env.steady_ms()) {
+    const std::string vhost = args.contains("vhost") ? text_in(args, "vhost") : "/";
+    const std::vector<std::string> queues = texts_in(args, "queues");
+    for (const std::string& name : queues)
+      if (const auto checked = check({vhost, name}); !checked) {
+        end(checked.error());
+        return;
+      }
+    for (const std::string& name : queues)
+      context.moved.add({vhost, name}, MovedQueues::Reason::named_by_operator);
+  }
+
+  void tick() override {
+    constexpr Millis kStoredWithinMs = 30'000;
+    if (context_.moved.is_stored())
+      end(json::object());
+    else if (context_.env.steady_ms() - since_ > kStoredWithinMs)
+      end(make_error(Errc::timeout, "the names could not be stored; repeat the command"));
+  }
+
+ private:
+  Result<void> check(const ObjectName& name) const {
+    const metadata::QueueDef* queue = context_.env.catalogue().find_queue(name.vhost, name.name);
+    if (queue == nullptr || !context_.record.scope.includes(name.vhost))
+      return make_error(Errc::not_found, "the migration has no " + describe("queue", name));
+    if (queue_kind(*queue) != QueueKind::ordinary && queue_kind(*queue) != QueueKind::mqtt)
+      return make_error(
+          Errc::invalid_argument,
+          describe("queue", name) + " is a stream or a temporary queue, and needs no move");
+    return {};
+  }
+
+  Context& context_;
+  const Millis since_;
+};
+
 /// Ends a migration whose start was interrupted, without asking the old broker.
 class Abandon final : public Command {
  public:
@@ -95,6 +138,10 @@ std::string_view refusal_of_step(const std::string& step, const Record& record, 
     return record.phase == Phase::finishing
                ? "the migration is finishing; see 'rabbitmqctl migrate status'"
                : "";
+  if (step == "move")
+    return record.phase == Phase::moving && record.imported && record.gradual
+               ? ""
+               : "only a migration that runs with 'start --gradual' keeps queues on the old broker";
   if (step != "finish" && step != "back" && step != "plan_back") return "there is no such step";
   if (record.phase == Phase::none || (step == "finish" && !record.is_active()))
     return "no migration is running";
@@ -103,7 +150,10 @@ std::string_view refusal_of_step(const std::string& step, const Record& record, 
 
 }  // namespace
 
-Driver::Driver(Env& env) : env_(env) { reload(false); }
+Driver::Driver(Env& env) : env_(env) {
+  reload(false);
+  if (migration_) migration_->context().has_taken_over = true;
+}
 
 /// A proposal of this node or of its predecessor may have been committed without an answer, so the
 /// catalogue decides what runs.
@@ -113,7 +163,7 @@ void Driver::reload(bool retry) {
   if (migration_ && migration_->is_closing() && !migration_->has_ended()) return;
   const Record before = std::exchange(record_, stored_record(env_.catalogue()));
   const bool changed = before.phase != record_.phase || before.forced != record_.forced ||
-                       before.scope != record_.scope;
+                       before.scope != record_.scope || before.gradual != record_.gradual;
   if (changed && (record_.is_active() || before.is_active()))
     env_.log().info(LogArea::general, "migration: phase={} source={}", phase_name(record_.phase),
                     record_.cluster_name);
@@ -152,7 +202,7 @@ Result<void> Driver::check(const std::string& step) const {
 Result<void> Driver::check_vhost(const std::string& step, const std::string& vhost) const {
   if (vhost.empty())
     return make_error(Errc::invalid_argument, "the name of the virtual host is empty");
-  if (step == "plan") return {};
+  if (step == "plan" || step == "move") return {};
   if (step == "discard")
     return make_error(Errc::invalid_argument,
                       "'discard' deletes all virtual hosts, and has no option --vhost");
@@ -170,19 +220,25 @@ Result<void> Driver::check_vhost(const std::string& step, const std::string& vho
 }
 
 void Driver::command(const std::string& name, json::object args, const Answer& answer) {
-  const std::string step = name.substr(0, name.rfind("_vhost"));
+  const std::string step = name.substr(0, std::min(name.rfind("_gradual"), name.rfind("_vhost")));
   reload_at_ = 0;
   tick();
   if (auto allowed = check(step); !allowed) return answer(allowed.error());
-  if (step != name || args.contains("vhost"))
+  if (name.ends_with("_vhost") || args.contains("vhost"))
     if (auto allowed = check_vhost(step, text_in(args, "vhost")); !allowed)
       return answer(allowed.error());
+  args["gradual"] = name.starts_with("start_gradual") || name.starts_with("plan_gradual");
+  if (step == "start" && flag_in(args, "gradual"))
+    if (auto enabled = require_flag(env_.catalogue(), kGradualFlag); !enabled)
+      return answer(enabled.error());
   args["back"] = step == "plan_back";
   const bool force = flag_in(args, "force");
-  command_retries_ = !step.starts_with("plan") && step != "finish";
+  command_retries_ = !step.starts_with("plan") && step != "finish" && step != "move";
   if (step == "discard") {
     migration_.reset();
     command_ = std::make_unique<Discard>(env_, record_, force, answer);
+  } else if (step == "move") {
+    command_ = std::make_unique<MoveQueues>(migration_->context(), args, answer);
   } else if (step == "finish" && !migration_) {
     if (!force)
       return answer(make_error(Errc::conflict,
@@ -212,6 +268,7 @@ json::object Driver::status() {
   if (record_.phase == Phase::none) return status;
   status["source"] = record_.cluster_name;
   status["vhosts"] = record_.scope.names();
+  status["gradual"] = record_.gradual;
   status["began_ms"] = record_.began_ms;
   return status;
 }

@@ -17,8 +17,9 @@ class Driver {
   /// Call about 20 times a second while is_busy().
   void tick();
   bool is_busy() const { return command_ || migration_; }
-  /// `name` is plan, plan_back, rehearse, discard, start, finish or back. With the argument `vhost`
-  /// it ends in "_vhost", so that a version which would ignore that argument refuses the step.
+  /// `name` is plan, plan_back, rehearse, discard, start, move, finish or back. The options
+  /// `gradual` and `vhost` append "_gradual" and "_vhost", so that a version which would ignore
+  /// them refuses the step.
   void command(const std::string& name, json::object args, const Answer& answer);
   json::object status();
 

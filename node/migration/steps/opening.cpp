@@ -80,6 +80,7 @@ Opening::Opening(Env& env, Record stored, Phase goal, json::object args, Answer 
     record_.source = std::move(*source);
   }
   if (!stored_.is_active()) record_.options.clear();
+  record_.gradual = flag_in(args_, "gradual") || (stored_.is_active() && stored_.gradual);
   for (const auto& option : object_in(args_, "options"))
     record_.options[option.key()] = option.value();
   // A running migration keeps its virtual hosts, and `back` takes those of the last one by default.
@@ -305,7 +306,7 @@ void Opening::store_record() {
   if (stored_.is_active()) return goes_back() ? complete({}) : import_definitions();
   // A second attempt after `back` goes on from the queues and streams of the first one.
   const bool begins_anew = !goes_back() && (!knows_broker() || catalogue.queue_count() == 0);
-  std::vector<metadata::Command> commands;
+  std::vector<metadata::Command> commands = delete_notes(catalogue, kMovedNote);
   if (!knows_broker())
     commands = delete_notes(catalogue);
   else if (begins_anew || record_.scope != stored_.scope)

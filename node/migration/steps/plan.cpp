@@ -8,6 +8,7 @@
 #include "node/config/plugins.h"
 #include "node/migration/mqtt/old_mqtt.h"
 #include "node/migration/relay/relay.h"
+#include "node/migration/steps/application_checks.h"
 #include "node/migration/steps/loss_checks.h"
 #include "node/migration/streams/stream_plan.h"
 #include "node/queues/queue/queue_api.h"
@@ -69,9 +70,6 @@ void check_queue(const ObjectName& name, const OldQueue& queue, const Capacity& 
   if (const json::value* limit = queue.setting("delivery-limit"); limit != nullptr && *limit != -1)
     findings.differences.add(about(
         "has a delivery limit, and a broken connection of the migration counts as a delivery"));
-  if (flag_in(queue.arguments, "x-single-active-consumer"))
-    findings.differences.add(
-        about("has an active consumer on each broker while its consumers use both"));
 }
 
 /// An address without a host means the broker on which the shovel runs.
@@ -199,6 +197,13 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
     findings.differences.add(
         "a broken connection of the migration counts towards the default delivery limit of quorum "
         "queues");
+  constexpr std::int64_t kUsualConnections = 8;
+  for (const auto& [vhost, room] : estate.free_connections)
+    if (room < 2 * kUsualConnections)
+      findings.differences.add(
+          fmt::format("vhost '{}' allows only {} further connections on the old broker, and the "
+                      "migration needs about {}; raise its max-connections",
+                      vhost, room, kUsualConnections));
   check_retry_permissions(estate, findings);
   find_left_behind(estate, findings);
   for (const std::string& node : estate.stopped_nodes)
@@ -243,6 +248,11 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
           {"needed_bytes", needed},
           {"free_bytes", target.capacity.free_bytes},
           {"client_count", estate.clients.size()},
+          {"gradual", record.gradual},
+          {"drained",
+           to_json_array((record.gradual ? Sentences() : find_drained_queues(estate)).all())},
+          {"routes", to_json_array(find_changed_routes(estate).all())},
+          {"exclusive", to_json_array(find_exclusive_uses(estate).all())},
           {"blockers", to_json_array(findings.blockers.all())},
           {"conflicts", to_json_array(target.choice->conflicts.all())},
           {"left_behind", to_json_array(findings.left_behind.all())},

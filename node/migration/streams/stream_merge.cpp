@@ -227,6 +227,8 @@ std::vector<Publication> StreamMerge::offer_again() {
     outgoing_.pop_front();
     settle_early_echoes();
   }
+  // A publisher whose spent ids are forgotten only waits for one more echo.
+  if (spent_ids_.size() > broker::FollowState::kNamesMax) spent_ids_.clear();
   for (const auto& [reference, id] : ids_) spent_ids_[reference] = id;
   return make_batch(true);
 }

@@ -47,7 +47,8 @@ std::optional<StricterLimit> stricter_retention(const Context& context, const Ob
 
 void StreamMover::tick() {
   if (!context_.stopping) follow_estate();
-  const bool is_contested = streams_.size() > kStreamLanesMax;
+  const bool is_contested =
+      streams_.size() > kStreamLanesMax || context_.env.steady_ms() < limited_until_;
   for (auto lane = lanes_.begin(); lane != lanes_.end();) {
     if (lane->second.tick(is_contested)) {
       ++lane;
@@ -79,6 +80,7 @@ void StreamMover::follow_estate() {
   std::erase_if(streams_, [this](const auto& one) {
     return !one.second.is_on_old && one.second.progress.uid == 0 && !lanes_.contains(one.first);
   });
+  limit_spent_ids();
   if (streams_.empty() || lists_ != 0 || !context_.old.offers("stream")) return;
   list_clients("stream/consumers?columns=queue,properties", &TrackedNames::readers);
   list_clients("stream/publishers?columns=queue,reference", &TrackedNames::publishers);
@@ -110,6 +112,28 @@ void StreamMover::list_clients(const char* path, NamedNumbers TrackedNames::*kin
       }));
 }
 
+/// A stream whose spent ids are forgotten only waits for one more echo, as after a failover.
+void StreamMover::limit_spent_ids() {
+  constexpr std::size_t kSpentIdsMax = 20'000;
+  std::size_t kept = 0;
+  for (auto& [name, stream] : streams_) {
+    NamedNumbers& ids = stream.progress.spent_ids;
+    if (kept + ids.size() > kSpentIdsMax &&
+        (stream.progress.outgoing == 0 || !lanes_.contains(name)))
+      ids.clear();
+    kept += ids.size();
+  }
+}
+
+/// Streams take a quarter of the connections that the limit of a virtual host leaves.
+bool StreamMover::has_free_connection(const std::string& vhost) const {
+  const auto room = context_.estate->free_connections.find(vhost);
+  if (room == context_.estate->free_connections.end()) return true;
+  const auto used =
+      std::distance(lanes_.lower_bound({vhost, ""}), lanes_.lower_bound({vhost + '\0', ""}));
+  return used < std::max<std::int64_t>(1, room->second / 4);
+}
+
 void StreamMover::open_lanes() {
   constexpr std::size_t kSeenPerTick = 200, kOpenedPerTick = 12;
   // A rehearsal copies the numbers only once, so it waits for the names.
@@ -120,13 +144,19 @@ void StreamMover::open_lanes() {
        --n, ++at) {
     if (at == streams_.end()) at = streams_.begin();
     auto& [name, stream] = *at;
-    last_opened_ = name;
+    const ObjectName previous = std::exchange(last_opened_, name);
     if (lanes_.contains(name) || context_.env.steady_ms() < stream.open_at) continue;
     const metadata::QueueDef* here = find_stream(context_.env.catalogue(), name);
     if (const metadata::QueueUid uid = here != nullptr ? here->uid : 0; uid != stream.progress.uid)
       stream.progress = {.uid = uid, .revealed = std::move(stream.progress.revealed)};
-    if (here != nullptr && !stream.progress.has_ended)
-      lanes_.try_emplace(name, context_, name, stream.progress);
+    if (here == nullptr || stream.progress.has_ended) continue;
+    if (!has_free_connection(name.vhost)) {
+      // The stream keeps its place, and the others give up their lanes in turn.
+      limited_until_ = context_.env.steady_ms() + kStreamRestMs;
+      last_opened_ = previous;
+      return;
+    }
+    lanes_.try_emplace(name, context_, name, stream.progress);
   }
 }
 

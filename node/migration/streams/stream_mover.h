@@ -27,6 +27,8 @@ class StreamMover final : public Part {
   void follow_estate();
   void add_streams_here();
   void list_clients(const char* path, NamedNumbers TrackedNames::*kind);
+  void limit_spent_ids();
+  bool has_free_connection(const std::string& vhost) const;
   void open_lanes();
   void report_stream(const ObjectName& name, const Stream& stream, Report& report) const;
 
@@ -34,6 +36,7 @@ class StreamMover final : public Part {
   std::map<ObjectName, Stream> streams_;
   std::map<ObjectName, StreamLane> lanes_;
   ObjectName last_opened_;
+  Millis limited_until_{0};  ///< a stream has recently waited for a limit of connections
   Millis followed_{-1};
   int lists_{0};  ///< requests for the old broker's stream clients that have no answer yet
   Lifetime lifetime_;

@@ -50,12 +50,14 @@ TEST_F(PlanTest, WaitingMessagesMayHaveAnExpirationOfTheirOwn) {
 
 TEST_F(PlanTest, TooManyConsumedQueuesWithAShortTimeToLiveStopTheStart) {
   for (std::size_t n = 0; n <= kStandingLanesMax; ++n) {
-    EXPECT_THAT(planned("blockers"), IsEmpty());
+    if (n == kStandingLanesMax) {
+      EXPECT_THAT(planned("blockers"), IsEmpty());
+    }
     OldQueue& queue = estate_.queues[{"/", std::to_string(n)}];
     queue.limits.ttl_ms = 100;
     queue.consumers = {"worker"};
   }
-  EXPECT_THAT(planned("blockers"), ElementsAre(HasSubstr("65 queues with consumers")));
+  EXPECT_THAT(planned("blockers"), ElementsAre(HasSubstr("2001 queues with consumers")));
 }
 
 TEST_F(PlanTest, AConsumerThatMayNotRetryThroughTheMigrationsExchangesIsNamed) {
@@ -108,6 +110,31 @@ TEST_F(PlanTest, TheDiscNeedsRoomForTheBodiesAndTheirRecords) {
   EXPECT_THAT(planned("blockers"), IsEmpty());
   --target_.capacity.free_bytes;
   EXPECT_THAT(planned("blockers"), ElementsAre(HasSubstr("needs about 300000 bytes")));
+}
+
+TEST_F(PlanTest, HashExchangesAndInexactHeaderBindingsAreNamedAsChangedRoutes) {
+  constexpr const char* kDefinitions = R"({"exchanges": [
+      {"name": "plain", "type": "topic"}, {"name": "ring", "type": "x-consistent-hash"},
+      {"name": "late", "type": "x-delayed-message",
+       "arguments": {"x-delayed-type": "x-modulus-hash"}}], "bindings": [
+      {"source": "plain", "destination": "q", "arguments": {"price": 1.15}},
+      {"source": "amq.match", "destination": "q", "arguments": {"n": 1, "tags": ["a"]}},
+      {"source": "amq.match", "destination": "q", "arguments": {"price": 1.15}},
+      {"source": "amq.match", "destination": "q", "arguments": {"id": "undefined"}}]})";
+  estate_.definitions = json::parse(kDefinitions).as_object();
+  EXPECT_THAT(planned("routes"),
+              ElementsAre(HasSubstr("'ring'"), HasSubstr("'late'"),
+                          HasSubstr("no value of 'price'"), HasSubstr("any value of 'id'")));
+}
+
+TEST_F(PlanTest, EachRightThatBothBrokersCouldGrantIsNamed) {
+  estate_.queues[{"/", "amq.gen-1"}].kind = estate_.queues[{"/", "leader"}].kind =
+      QueueKind::exclusive;
+  estate_.queues[{"/", "one"}].has_exclusive_consumer = true;
+  estate_.queues[{"/", "shared"}].consumers = {"worker"};
+  estate_.queues[{"/", "single"}].has_single_active_consumer = true;
+  EXPECT_THAT(planned("exclusive"),
+              ElementsAre(HasSubstr("'leader'"), HasSubstr("'one'"), HasSubstr("'single'")));
 }
 
 }  // namespace

@@ -2,11 +2,14 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
+
 namespace warren::migration {
 namespace {
 
 TEST(RepeatDetector, ASentMessageIsARepeatOnceIfItIsRedeliveredAfterAFault) {
-  RepeatDetector detector;
+  ByteBudget budget{1 << 20};
+  RepeatDetector detector(budget);
   detector.note_sent(1);
   EXPECT_FALSE(detector.may_be_repeat(1, true));
   detector.note_fault();
@@ -18,7 +21,8 @@ TEST(RepeatDetector, ASentMessageIsARepeatOnceIfItIsRedeliveredAfterAFault) {
 
 TEST(RepeatDetector, OnlyTheLatestMessagesAreRemembered) {
   constexpr std::uint32_t kSent = 40'000, kOldestKept = kSent - 32'768;
-  RepeatDetector detector;
+  ByteBudget budget{1 << 20};
+  RepeatDetector detector(budget);
   for (std::uint32_t message = 0; message < kSent; ++message) detector.note_sent(message);
   detector.note_fault();
   for (std::uint32_t message = kOldestKept - 1; message < kSent; ++message)
@@ -35,6 +39,21 @@ TEST(RepeatDetector, AFingerprintIgnoresThePropertiesButNotTheKeyOrTheBody) {
   EXPECT_EQ(of("k", "p", "b"), of("k", "q", "b"));
   EXPECT_NE(of("k", "p", "b"), of("l", "p", "b"));
   EXPECT_NE(of("k", "p", "b"), of("k", "p", "c"));
+}
+
+TEST(RepeatDetector, ManyBusyQueuesShareOneBudgetAndEachRemembersItsLastMessages) {
+  ByteBudget budget{1 << 20};
+  std::deque<RepeatDetector> detectors;
+  for (int queue = 0; queue < 50; ++queue) {
+    RepeatDetector& detector = detectors.emplace_back(budget);
+    for (std::uint32_t message = 0; message < 40'000; ++message) detector.note_sent(message);
+    detector.note_fault();
+    EXPECT_TRUE(detector.may_be_repeat(39'000, true));
+  }
+  EXPECT_FALSE(detectors.back().may_be_repeat(30'000, true));
+  EXPECT_LE(budget.used, budget.limit);
+  detectors.clear();
+  EXPECT_EQ(budget.used, 0U);
 }
 
 }  // namespace

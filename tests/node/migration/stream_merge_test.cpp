@@ -116,5 +116,13 @@ TEST(StreamMergeTest, TheIdsOfAReplacedStreamAreUsedAgain) {
   EXPECT_TRUE(merge.awaits_echo());
 }
 
+TEST(StreamMergeTest, TheSpentIdsOfFormerPublishersDoNotPileUp) {
+  NamedNumbers spent;
+  for (int n = 0; n < 2000; ++n) spent[std::to_string(n)] = 1;
+  StreamMerge merge = merge_of({{"twice", 6}}, spent);
+  EXPECT_EQ(ids_of(merge.offer_again()), (Ids{{"r.again", 1}}));
+  EXPECT_EQ(spent, (NamedNumbers{{"twice", 20}}));
+}
+
 }  // namespace
 }  // namespace warren::migration

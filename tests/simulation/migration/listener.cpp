@@ -190,6 +190,13 @@ void Listener::break_some(bool silent) {
   }
 }
 
+std::size_t Listener::connections_of_migration() const {
+  std::size_t count = 0;
+  for (const auto& socket : sockets_)
+    if (socket->session && socket->from != nullptr) ++count;
+  return count;
+}
+
 boost::json::array Listener::applications() const {
   boost::json::array rows;
   for (const auto& socket : sockets_) {

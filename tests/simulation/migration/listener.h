@@ -25,6 +25,7 @@ class Listener {
   void break_some(bool silent);
   /// The connections of applications, as rows of a listing.
   boost::json::array applications() const;
+  std::size_t connections_of_migration() const;
 
   Site& site;
   std::string version{"3.10.8"};  ///< of RabbitMQ, as the HTTP API names it

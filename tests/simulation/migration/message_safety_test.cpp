@@ -72,16 +72,16 @@ TEST_F(MigratingMessages, ShortLivedMessagesReachAConsumerOnTheOtherBroker) {
   EXPECT_EQ(phase(), "finished") << status();
 }
 
-TEST_F(MigratingMessages, AQueueKeepsItsLaneOnceAMessageHasHadAShortExpiration) {
+TEST_F(MigratingMessages, MessagesWithAShortExpirationOfTheirOwnArriveFromTheFirstOn) {
   declare(old_, "requests");
   run("start");
   const ScriptedClient& server = connect(new_, "requests");
   ScriptedClient& requester = connect(old_);
-  for (const char* expiration : {"5000", "0"}) {
+  for (const char* expiration : {"0", "5000", "0"}) {
     requester.publish({"", "requests"}, expiration);
     pass_seconds(15);
   }
-  EXPECT_EQ(server.deliveries.size(), 2U);
+  EXPECT_EQ(server.deliveries.size(), 3U);
 }
 
 TEST_F(MigratingMessages, AnAutoDeleteQueueWhoseMessagesExpireAtOnceStopsTheStart) {

@@ -47,6 +47,7 @@ class MigrationRun {
     declare(old_.site, "polled", "classic", true);
     add_busy_queue(old_.site, "orders", "quorum");
     add_busy_queue(old_.site, kStream, "stream");
+    is_gradual_ = seed % 6 == 0 || seed % 6 == 4;
     if (seed % 4 < 2) old_.version = "4.2.5";
     old_.offers_streams = prng_.chance(2, 3);
     if (old_.offers_streams) add_application<NamedPublisher>(old_);
@@ -203,7 +204,7 @@ class MigrationRun {
 
   void start() {
     disturb();
-    command("start", Phase::moving, Phase::moving);
+    command(is_gradual_ ? "start_gradual" : "start", Phase::moving, Phase::moving);
   }
 
   void finish() {
@@ -251,6 +252,7 @@ class MigrationRun {
   Application events_{world_, history_, Role::publisher, kStream};
   Device sleeper_{world_, history_, "sleeper"};
   Device* sensor_{nullptr};
+  bool is_gradual_{false};
   StreamCopies stream_{old_.site, new_.site, history_};
   std::deque<std::unique_ptr<RoamingClient>> applications_;
   std::set<std::string> untouched_{"backlog", "polled"}, ordered_{untouched_};

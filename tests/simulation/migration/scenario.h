@@ -89,10 +89,12 @@ class MigrationScenario : public ::testing::Test {
   // ---- the operator
 
   /// Returns the answer as JSON, or "refused: " and the reason. The step gets time to take effect.
-  std::string attempt(const std::string& step, const std::string& vhost = "") {
+  std::string attempt(const std::string& step, const std::string& vhost = "",
+                      const std::vector<std::string>& queues = {}) {
     boost::json::object args{{"addresses", migration::to_json_array({"old1"})},
                              {"username", "guest"},
                              {"password", "guest"}};
+    args["queues"] = migration::to_json_array(queues);
     if (!vhost.empty()) args["vhost"] = vhost;
     const auto text = std::make_shared<std::string>();
     pass_seconds(1);
