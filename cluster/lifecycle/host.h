@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/scheduler.h"
 #include "cluster/lifecycle/member.h"
+#include "cluster/membership/node_brief.h"
 #include "cluster/membership/operations.h"
 #include "cluster/membership/votes.h"
 
@@ -26,7 +27,6 @@ struct Options {
   Millis metadata_timeout_ms{30'000};
   Millis stop_timeout_ms{30'000};
   Millis force_boot_wait_ms{0};
-  Millis replica_replace_after_ms{0};  ///< 0 means never.
   bool autoheal{false};
   bool returns_after_removal{false};  ///< see membership::Rejoin
   std::map<std::string, std::string> node_tags;
@@ -35,7 +35,7 @@ struct Options {
 class Host {
  public:
   /// The briefs of the members that have answered, by name.
-  using BriefsByName = std::map<std::string, boost::json::value>;
+  using BriefsByName = std::map<std::string, membership::NodeBrief>;
 
   virtual ~Host() = default;
 
@@ -75,14 +75,8 @@ class Host {
   virtual void tell_members(Millis limit, std::function<void()> done) = 0;
   virtual void ask_briefs(const std::vector<std::string>& names, Millis limit,
                           std::function<void(const BriefsByName&)> done) = 0;
-  /// Null if the member has sent no brief lately.
-  virtual const boost::json::value* last_brief(std::uint64_t member) const = 0;
   /// The members whose count of synced batches has gone back (membership::SyncedMarks).
   virtual std::vector<std::uint64_t> members_that_lost_syncs() const = 0;
-
-  virtual membership::Reachability reachability(raft::NodeId node) const = 0;
-  virtual Result<void> may_go(std::uint64_t member) const = 0;
-  virtual std::string quorum_critical_text() const = 0;
 
   Millis now() const { return scheduler().steady_ms(); }
   /// Null unless the node serves.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/lifecycle/lost_members.h"
+#include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/survivor.h"
 
 namespace warren::lifecycle {
@@ -151,7 +152,7 @@ bool LastResort::must_give_store_up() {
   else if (!is_abandoned && !started_ && has_an_only_vote(app))
     obstacle = "it has the only vote of a queue";
   else if (!is_abandoned)
-    obstacle = host_.quorum_critical_text();
+    obstacle = membership::rejoin_critical_text(app.table());
   if (!obstacle.empty()) {
     rejoin_not_before_ = now + kLookAgainMs;
     env_.say_of_round(fmt::format(

@@ -92,22 +92,22 @@ void Lifecycle::search_while_starting(std::uint64_t start) {
 /// was put back, and its clock is earlier than it was then.
 void Lifecycle::ask_for_later_runs(std::uint64_t start) {
   constexpr Millis kPatience = 1'000;
-  constexpr std::int64_t kMost = std::int64_t{1} << 62;
+  constexpr std::uint64_t kMost = std::uint64_t{1} << 62;
   if (!still_starts(start)) return;
   for (const std::string& name : roster_.other_names())
     env_.ask(
         name, "node_brief", {}, kPatience, [this, start, name](const Result<json::value>& brief) {
           if (!brief || !still_starts(start)) return;
-          boost::system::error_code missing;
-          const json::value* said = brief->find_pointer(
-              "/incarnations/" + membership::to_hex(env_.state().node_id), missing);
-          const std::int64_t known = said == nullptr ? 0 : said->to_number<std::int64_t>(missing);
-          if (known > kMost || known <= static_cast<std::int64_t>(env_.state().incarnation)) return;
+          const auto said = membership::brief_from_json(*brief);
+          if (!said) return;
+          const std::uint64_t known =
+              membership::value_named(said->incarnations, membership::to_hex(env_.state().node_id));
+          if (known > kMost || known <= env_.state().incarnation) return;
           env_.warn(name +
                     " knows a later run of this node: an older copy of its data was restored, and "
                     "its clock "
                     "is earlier than it was then. It starts again as a new run");
-          host_.outrun(static_cast<std::uint64_t>(known));
+          host_.outrun(known);
         });
 }
 

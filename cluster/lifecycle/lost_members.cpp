@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/voter_choice.h"
 
 namespace warren::lifecycle {
@@ -37,8 +38,8 @@ void start_broker_again(Host& host) {
   });
 }
 
-json::array LostMembers::lost_here() const {
-  json::array ids;
+std::vector<std::uint64_t> LostMembers::lost_here() const {
+  std::vector<std::uint64_t> ids;
   const Member* app = host_.member();
   if (app == nullptr) return ids;
   const replica::RollbackGuard& guard = app->guard();
@@ -48,25 +49,8 @@ json::array LostMembers::lost_here() const {
   // This node's id means that the others lost entries (last_resort.h).
   lost.erase(app->self());
   for (const raft::NodeId id : lost)
-    if (!keeps_identity(*app, id) || guard.is_outdated(id))
-      ids.push_back(json::value(fmt::format("{:x}", id.value)));
+    if (!keeps_identity(*app, id) || guard.is_outdated(id)) ids.push_back(id.value);
   return ids;
-}
-
-bool LostMembers::lost_entries(std::uint64_t member) const {
-  const json::value wanted(fmt::format("{:x}", member));
-  const auto names = [&](const json::value* ids) {
-    const json::array* list = ids == nullptr ? nullptr : ids->if_array();
-    return list != nullptr && std::find(list->begin(), list->end(), wanted) != list->end();
-  };
-  const json::value here = lost_here();
-  if (names(&here)) return true;
-  const auto all = roster_.members();
-  return std::any_of(all.begin(), all.end(), [&](const metadata::MemberDef& other) {
-    const json::value* brief = host_.last_brief(other.id);
-    return brief != nullptr && brief->is_object() &&
-           names(brief->get_object().if_contains("lost_entries"));
-  });
 }
 
 /// Rejoins one member at a time, and only while all others are present and counted, so that no
@@ -86,7 +70,8 @@ void LostMembers::tick() {
   });
   std::vector<metadata::MemberDef> lost;
   for (const auto& member : all)
-    if (!member.ram && lost_entries(member.id)) lost.push_back(member);
+    if (!member.ram && app->standings().of(member.id).has(membership::Reason::lost_entries))
+      lost.push_back(member);
   std::erase_if(lost, [&](const metadata::MemberDef& member) {
     return keeps_identity(*app, raft::NodeId(member.id));
   });
@@ -127,7 +112,7 @@ Result<void> LostMembers::come_back_as_new() {
     return make_error(Errc::conflict, "it is busy with another change");
   if (host_.now() < rejoin_not_before_)
     return make_error(Errc::conflict, "it failed and tries again later; its log says why");
-  if (auto critical = host_.quorum_critical_text(); !critical.empty())
+  if (auto critical = membership::rejoin_critical_text(app->table()); !critical.empty())
     return make_error(Errc::unavailable, "it waits: " + critical);
   rejoin_not_before_ = host_.now() + kAnewAgain;
   host_.log().error(

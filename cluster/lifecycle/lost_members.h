@@ -3,12 +3,12 @@
 // membership::SyncedMarks). The leader of the metadata has them join again as new members, one
 // at a time.
 
-#include <boost/json.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/result.h"
@@ -25,10 +25,8 @@ class LostMembers {
 
   /// Call on every tick.
   void tick();
-  /// The numbers, in hex, of the members that this node has found to have lost entries.
-  boost::json::array lost_here() const;
-  /// This node or another one has found that the member lost entries.
-  bool lost_entries(std::uint64_t member) const;
+  /// The members that this node has found to have lost entries.
+  std::vector<std::uint64_t> lost_here() const;
   /// Begins to replace this node by a new member, which gets all data from the others. Errors:
   /// conflict or unavailable, with the obstacle.
   Result<void> come_back_as_new();

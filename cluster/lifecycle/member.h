@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "cluster/membership/duties.h"
+#include "cluster/membership/member_table.h"
 #include "cluster/metadata/catalogue.h"
 #include "cluster/replica/replica_node.h"
 #include "cluster/replica/rollback_guard.h"
@@ -26,6 +27,7 @@ class Member {
   virtual const metadata::Catalogue& catalogue() const = 0;
   virtual replica::ReplicaNode& replica() const = 0;
   virtual replica::RollbackGuard& guard() const = 0;
+  virtual const membership::MemberTable& table() const = 0;
 
   /// Proposes a change of the catalogue.
   virtual void apply(const metadata::Command& command, Completion done) = 0;
@@ -38,9 +40,6 @@ class Member {
 
   /// Announces that this node will stop soon.
   virtual void rest() = 0;
-  /// Whether this node is in maintenance mode or about to stop.
-  virtual bool is_resting() const = 0;
-  virtual bool is_draining() const = 0;
   virtual bool has_disc_alarm() const = 0;
 
   /// Begins to transfer this node's leaderships to the nodes that `may_lead` accepts, or to any
@@ -70,10 +69,16 @@ class Member {
     if (metadata_core() == nullptr) return {};
     return {metadata_core()->config(), metadata_core()->config_pending()};
   }
-  bool suspected(raft::NodeId peer) const { return replica().peers().suspected(peer); }
-  bool answers(raft::NodeId node) const {
-    return node == self() || replica().peers().answers(node);
+  const membership::Standings& standings() const { return table().standings(); }
+  bool suspected(raft::NodeId peer) const {
+    return !standings().can(peer, membership::Ability::run);
   }
+  bool answers(raft::NodeId node) const {
+    return standings().can(node, membership::Ability::answer);
+  }
+  /// Whether this node is in maintenance mode or about to stop.
+  bool is_resting() const { return !standings().can(self(), membership::Ability::stay); }
+  bool is_draining() const { return standings().of(self()).has(membership::Reason::maintenance); }
 };
 
 }  // namespace warren::lifecycle

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/membership/duties.h"
+#include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/node_tags.h"
 #include "cluster/membership/reconcile.h"
 #include "cluster/membership/voter_choice.h"
@@ -49,7 +50,8 @@ void MemberChanges::admit(const membership::JoinRequest& request,
   if (auto may = membership::may_dismiss(host_.member()->catalogue(), host_.counted(), replaces);
       !may)
     return done(may.error());
-  if (auto may = host_.may_go(replaces); !may) return done(may.error());
+  if (auto may = membership::may_go(host_.member()->table(), replaces); !may)
+    return done(may.error());
   if (request.lost) {
     if (auto may = membership::may_replace_lost(host_.member()->catalogue(), replaces); !may)
       return done(may.error());
@@ -80,7 +82,7 @@ void MemberChanges::dismiss(const std::string& node_id, Completion done) {
   if (auto may = membership::may_dismiss(host_.member()->catalogue(), host_.counted(), number);
       !may)
     return done(may);
-  if (auto may = host_.may_go(number); !may) return done(may);
+  if (auto may = membership::may_go(host_.member()->table(), number); !may) return done(may);
   std::vector<metadata::Command> commands =
       membership::keep_other_copies(host_.member()->catalogue(), {number});
   commands.emplace_back(metadata::RemoveMember{number});
@@ -135,17 +137,11 @@ void MemberChanges::reconcile() {
   // While the state file says so, a restart takes the group over again. Until that ends, no other
   // member may get a vote.
   if (app == nullptr || !app->leads() || env_.state().taking_over) return;
-  const auto look = [&](raft::NodeId node) {
-    membership::Reachability now = host_.reachability(node);
-    const raft::Core& core = *app->metadata_core();
-    now.connected = now.connected && !core.abstains(node);
-    now.caught_up = membership::caught_up(core, node);
-    return now;
-  };
-  const auto is_lost = [&](raft::NodeId node) {
-    const std::int64_t after = host_.options().replica_replace_after_ms;
-    return after != 0 && app->suspected(node) &&
-           app->replica().peers().silent_for(node, after, host_.now());
+  const membership::Look look = membership::look_at(
+      app->standings(), membership::GroupKind::metadata,
+      [app](raft::NodeId node) { return membership::caught_up(*app->metadata_core(), node); });
+  const auto is_lost = [app](raft::NodeId node) {
+    return app->standings().of(node).has(membership::Reason::long_absent);
   };
   const auto& catalogue = app->catalogue();
   const auto step =

@@ -10,20 +10,6 @@ namespace {
 constexpr Millis kEvery = 1'000;
 constexpr Millis kStallCounts = 30'000;
 
-/// Null for a member that gave no answer, or whose release does not say it.
-const boost::json::value* said_by(const boost::json::value& member, std::string_view key) {
-  return member.is_object() ? member.get_object().if_contains(key) : nullptr;
-}
-
-std::set<std::string> heard_by(const boost::json::value& member) {
-  std::set<std::string> names;
-  const auto* hears = said_by(member, "hears");
-  if (hears == nullptr || !hears->is_array()) return names;
-  for (const auto& name : hears->get_array())
-    if (name.is_string()) names.emplace(name.get_string());
-  return names;
-}
-
 }  // namespace
 
 std::set<std::string> heard_members(const Member& app) {
@@ -53,7 +39,11 @@ void PartitionWatch::tick() {
 
 bool PartitionWatch::is_fit_to_lead() const {
   Member* const app = host_.serving_member();
-  return app != nullptr && !env_.state().witness && !app->is_resting() && !app->has_disc_alarm() &&
+  if (app == nullptr) return false;
+  // The nodes that ask compare for themselves which members this node reaches.
+  const membership::Standing own =
+      app->standings().of(app->self()).set(membership::Reason::cut, false);
+  return own.can(membership::Ability::lead) && !env_.state().witness && !app->has_disc_alarm() &&
          host_.now() >= unfit_until_;
 }
 
@@ -65,13 +55,11 @@ void PartitionWatch::judge(const Host::BriefsByName& briefs) {
   std::set<raft::NodeId> better;
   bool cut = false;
   for (const auto& [name, brief] : briefs) {
-    const auto theirs = heard_by(brief);
+    const auto theirs = brief.hears.value_or(std::set<std::string>());
     const auto* member = app.catalogue().find_member(std::string_view(name));
     if (member == nullptr || std::ranges::includes(ours, theirs)) continue;
     cut = true;
-    const auto* fit = said_by(brief, "is_fit_to_lead");
-    if (fit != nullptr && *fit == true && std::ranges::includes(theirs, ours))
-      better.emplace(member->id);
+    if (brief.is_fit_to_lead && std::ranges::includes(theirs, ours)) better.emplace(member->id);
   }
   const auto is_better = [&better](raft::NodeId node) { return better.contains(node); };
   if (cut_ && !better.empty() && app.hand_leaders_over(is_better))

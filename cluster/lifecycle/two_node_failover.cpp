@@ -113,7 +113,8 @@ void TwoNodeFailover::go_on_alone(std::function<void(Result<std::string>)> done)
     if (app == nullptr) return make_error(Errc::unavailable, "the broker on this node is stopping");
     auto other = membership::may_go_on_alone(env_.state(), env_.self_name(), app->catalogue(),
                                              host_.counted());
-    if (other && host_.reachability(raft::NodeId(other->id)).connected)
+    if (other && host_.is_connected(raft::NodeId(other->id)) &&
+        !app->suspected(raft::NodeId(other->id)))
       return make_error(
           Errc::conflict,
           fmt::format("cannot_go_on_alone: {} answers, so this node is not alone", other->name));

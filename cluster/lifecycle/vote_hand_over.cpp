@@ -25,13 +25,7 @@ std::size_t VoteHandOver::votes_to_give() const {
   if (app == nullptr) return 0;
   const raft::NodeId self = app->self();
   const membership::Counted now = host_.counted();
-  const auto seen = [&](raft::NodeId node) {
-    membership::Reachability there = host_.reachability(node);
-    // A node that starts again is connected before it takes part, and needs this node's vote then.
-    const bool comes_back = !now.config.is_voter(node) && host_.is_connected(node);
-    there.connected = there.connected || comes_back;
-    return there;
-  };
+  const auto seen = membership::look_at(app->standings(), membership::GroupKind::metadata);
   return (membership::has_to_give(now.config, now.changing, self, seen) ? 1 : 0) +
          app->queue_votes_to_give();
 }

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <numeric>
 
+#include "cluster/membership/majority.h"
+
 namespace warren::membership {
 
 namespace json = boost::json;
@@ -14,14 +16,8 @@ void QueueLosses::count(std::size_t nodes, std::size_t queues) {
   queues_[nodes] += queues;
 }
 
-void QueueLosses::add(const raft::Config& config, std::size_t queues,
-                      const std::function<bool(raft::NodeId)>& is_up) {
-  const auto spare = [&](const std::vector<raft::NodeId>& voters) {
-    const auto up = static_cast<std::size_t>(std::ranges::count_if(voters, is_up));
-    return up - std::min(up, voters.size() / 2 + 1);
-  };
-  const std::size_t nodes = spare(config.voters);
-  if (queues != 0) count(config.joint() ? std::min(nodes, spare(config.outgoing)) : nodes, queues);
+void QueueLosses::add(const raft::Config& config, std::size_t queues, const Standings& standings) {
+  if (queues != 0) count(survival(config, standings, Ability::secure_queues).spare(), queues);
 }
 
 json::value QueueLosses::to_json() const {

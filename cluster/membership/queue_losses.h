@@ -4,20 +4,18 @@
 
 #include <boost/json/value.hpp>
 #include <cstddef>
-#include <functional>
 #include <string>
 #include <vector>
 
+#include "cluster/membership/standing.h"
 #include "cluster/raft/config.h"
 
 namespace warren::membership {
 
 class QueueLosses {
  public:
-  /// Counts `queues` queues that this node leads with the membership `config`. `is_up` is called
-  /// for the voters.
-  void add(const raft::Config& config, std::size_t queues,
-           const std::function<bool(raft::NodeId)>& is_up);
+  /// Counts `queues` queues that this node leads with the membership `config`.
+  void add(const raft::Config& config, std::size_t queues, const Standings& standings);
   /// Counts replicated queues led by this node that confirm a message once it is on a single disc.
   void add_on_one_disc(std::size_t queues) { on_one_disc_ += queues; }
   /// Shape: how many queues can lose no node, one, two and so on; then {"on_one_disc": n}, unless n

@@ -7,6 +7,14 @@
 
 namespace warren::membership {
 
+bool has_one_vote(const metadata::QueueDef& def) {
+  return def.type != metadata::QueueType::quorum && def.replicas.size() == 2;
+}
+
+bool has_one_vote(const metadata::QueueDef& def, const metadata::Catalogue& catalogue) {
+  return has_one_vote(def) && !metadata::has_witness(catalogue.members());
+}
+
 raft::Config deciding_nodes(const raft::Config& queue, const metadata::Members& members) {
   if (queue.voters.size() != 2 || queue.joint() || !queue.learners.empty()) return queue;
   std::vector<raft::NodeId> voters = queue.voters;

@@ -7,10 +7,20 @@
 
 #include "cluster/membership/rules.h"
 #include "cluster/membership/standing.h"
+#include "cluster/metadata/catalogue.h"
 #include "cluster/metadata/witness.h"
 #include "cluster/raft/config.h"
 
 namespace warren::membership {
+
+/// With two voters both are needed, so the failure of either node would stop the queue. Classic
+/// queues and streams therefore have a single voter until they have three replicas; each replica
+/// then becomes a voter as soon as it is up to date. In a quorum queue every replica votes, as
+/// RabbitMQ's users expect.
+bool has_one_vote(const metadata::QueueDef& def);
+/// The same, but considering the cluster: with a witness, both of two replicas vote
+/// (witness_failover.h).
+bool has_one_vote(const metadata::QueueDef& def, const metadata::Catalogue& catalogue);
 
 /// The nodes of which a queue needs a majority. While both data nodes of a witnessed pair are in
 /// sync, the witness decides between them, and so counts like a third voter.

@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "cluster/metadata/zones.h"
-#include "cluster/raft/quorum.h"
 
 namespace warren::placement {
 
@@ -18,22 +17,13 @@ Zones zones_of(const std::map<std::uint64_t, metadata::MemberDef>& members) {
   return zones;
 }
 
-bool keeps_majority(const raft::Config& config, const std::vector<raft::NodeId>& zone,
-                    const IsUp& is_up) {
-  return raft::has_quorum(config, [&](raft::NodeId node) {
-    return std::ranges::count(zone, node) == 0 && is_up(node);
-  });
-}
-
-std::vector<ZoneLoss> zone_losses(const Zones& zones, const raft::Config& metadata,
-                                  const IsUp& is_up, const QueuesByZone& going_on,
-                                  std::size_t durable) {
+std::vector<ZoneLoss> zone_losses(const Zones& zones, const SurvivesWithout& metadata,
+                                  const QueuesByZone& going_on, std::size_t durable) {
   std::vector<ZoneLoss> out;
   for (const auto& [name, nodes] : zones) {
     const auto counted = going_on.find(name);
     const std::size_t safe = counted == going_on.end() ? 0 : counted->second;
-    out.push_back(
-        {name, keeps_majority(metadata, nodes, is_up), durable - std::min(durable, safe)});
+    out.push_back({name, metadata(nodes), durable - std::min(durable, safe)});
   }
   return out;
 }

@@ -14,17 +14,14 @@
 
 namespace warren::placement {
 
-using IsUp = std::function<bool(raft::NodeId)>;
+/// Says whether a group survives the failure of these nodes.
+using SurvivesWithout = std::function<bool(const std::vector<raft::NodeId>&)>;
 /// The members of each zone, by the zone's name.
 using Zones = std::map<std::string, std::vector<raft::NodeId>>;
 /// For each zone, a number of queues.
 using QueuesByZone = std::map<std::string, std::size_t>;
 
 Zones zones_of(const std::map<std::uint64_t, metadata::MemberDef>& members);
-
-/// Whether a majority of the group's voters is up and outside `zone`.
-bool keeps_majority(const raft::Config& config, const std::vector<raft::NodeId>& zone,
-                    const IsUp& is_up);
 
 /// The consequences of losing one zone.
 struct ZoneLoss {
@@ -37,9 +34,8 @@ struct ZoneLoss {
 
 /// `going_on` counts the durable queues that survive the loss of each zone. The rest of the
 /// `durable` queues count as stopped, including those that no leader has counted.
-std::vector<ZoneLoss> zone_losses(const Zones& zones, const raft::Config& metadata,
-                                  const IsUp& is_up, const QueuesByZone& going_on,
-                                  std::size_t durable);
+std::vector<ZoneLoss> zone_losses(const Zones& zones, const SurvivesWithout& metadata,
+                                  const QueuesByZone& going_on, std::size_t durable);
 
 /// One sentence about all zones. It ends with `advice` if some loss is not survived.
 std::string zone_summary(const std::vector<ZoneLoss>& losses, const std::string& advice);

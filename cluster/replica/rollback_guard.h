@@ -67,6 +67,7 @@ class RollbackGuard {
   StoreHistory::State state() const { return history_.state; }
   bool is_abandoned() const { return state() == StoreHistory::State::abandoned; }
   bool may_lead_queues() const { return permits_.own().queues; }
+  VotePermit permit_of(raft::NodeId node) const { return permits_.of(node); }
   /// Whether the two nodes have answered each other's marks.
   bool has_greeted(raft::NodeId peer) const;
   /// Whether the peer says that its store is outdated.

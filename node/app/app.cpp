@@ -43,7 +43,7 @@ App::App(Loop& loop, const config::Settings& settings, AppIdentity identity, Log
       log_(log),
       on_failure_([this](const Error& why) { store_failed(why); }),
       stop_node_(std::move(on_failure)),
-      leader_balancer_(std::make_unique<LeaderBalancer>(*this, loop, identity.is_cut)),
+      leader_balancer_(std::make_unique<LeaderBalancer>(*this, loop)),
       monitor_(settings.alarms, settings.data_dir),
       ticker_(loop.io()),
       timer_(loop.io()),

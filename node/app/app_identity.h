@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/membership/standing.h"
 #include "cluster/metadata/catalogue.h"
 #include "cluster/raft/types.h"
 #include "node/config/protection_settings.h"
@@ -43,11 +44,11 @@ struct AppIdentity {
   replica::Transport* consensus{nullptr};  ///< null if the node runs alone
   replica::Transport* metadata{nullptr};
   replica::Transport* queues{nullptr};
-  /// The state of another member. These four functions may be empty.
-  std::function<bool(std::uint64_t member)> in_maintenance;
-  std::function<bool(std::uint64_t member)> disc_stalls;  ///< the same
-  std::function<bool(std::uint64_t member)> stops;        ///< the same
-  std::function<bool(std::uint64_t member)> is_cut;       ///< see partition_watch.h
+  /// The part of a member's standing that comes from connections and briefs. It may be empty.
+  membership::Standings::Source reported;
+  /// Whether another member's brief says that its disc stalls, which names the cause of a failover.
+  /// It may be empty.
+  std::function<bool(std::uint64_t member)> disc_stalls;
   /// Finds out whether a standby has taken the cluster's place, before the node serves clients. It
   /// may be empty.
   std::function<void(std::function<void()> done)> confirm_role;

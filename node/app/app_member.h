@@ -32,6 +32,7 @@ class AppMember final : public lifecycle::Member {
   const metadata::Catalogue& catalogue() const override { return links_.broker.catalogue(); }
   replica::ReplicaNode& replica() const override { return links_.group.replica(); }
   replica::RollbackGuard& guard() const override { return links_.group.guard(); }
+  const membership::MemberTable& table() const override { return links_.group.table(); }
 
   void apply(const metadata::Command& command, lifecycle::Completion done) override {
     links_.broker.apply(command, std::move(done));
@@ -45,8 +46,6 @@ class AppMember final : public lifecycle::Member {
   Millis without_majority_ms() const override { return links_.group.without_majority_ms(); }
 
   void rest() override { links_.maintenance.rest(); }
-  bool is_resting() const override { return links_.maintenance.rests(self()); }
-  bool is_draining() const override { return links_.maintenance.draining(); }
   bool has_disc_alarm() const override { return links_.has_disc_alarm(); }
 
   bool hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead) override {

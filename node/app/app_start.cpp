@@ -82,11 +82,8 @@ void App::start(std::function<void(Result<void>)> done) {
   store().on_floors_wanted([this] { loop_.post([this] { write_checkpoints(); }); });
   queue_groups_ = std::make_unique<queue_logs::QueueGroups>(queue_logs::QueueGroups::Links{
       loop_, log_, loop_.turns(), identity_.self, on_failure_,
-      [this](raft::NodeId node) { return !group_->suspected(node); },
+      membership::Standings([this](raft::NodeId node) { return group_->standings().of(node); }),
       [this](const metadata::QueueDef& def) { return placement_->copy_plan(def); },
-      [this](raft::NodeId node) { return maintenance_->rests(node); },
-      [this](raft::NodeId node) { return placement_->is_lost(node); },
-      [this](raft::NodeId node) { return maintenance_->stops(node); },
       settings_.queues.confirm_after == "all-disc", identity_.incarnation});
   stores_ = std::make_unique<queue_logs::StoredQueues>(store(), *journal_, queue_groups_.get(),
                                                        storage_.pages());
@@ -182,6 +179,9 @@ Result<void> App::open_group() {
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
     return Millis{used.tv_sec} * 1000 + used.tv_nsec / 1'000'000;
   };
+  options.reported = [this](raft::NodeId node) { return maintenance_->reported_standing(node); };
+  if (settings_.queues.replica_replace_after_ms != config::kInfinity)
+    options.replace_after_ms = settings_.queues.replica_replace_after_ms;
   options.timeout_ms = settings_.cluster.metadata_timeout_ms;
   options.cluster_settings = settings_.cluster;
   options.storage_settings = settings_.storage;
@@ -202,7 +202,7 @@ Result<void> App::open_group() {
   maintenance_ = std::make_unique<Maintenance>(Maintenance::Links{
       loop_, log_, identity_, *broker_, *queue_groups_, *group_, clients, disc_is_short});
   placement_ = std::make_unique<QueuePlacement>(
-      QueuePlacement::Links{loop_, settings_, identity_, *broker_, *group_, *maintenance_, log_});
+      QueuePlacement::Links{settings_, identity_, *broker_, *group_, log_});
   group_->names([this](raft::NodeId id) {
     const auto* member = broker_->catalogue().find_member(id.value);
     return member == nullptr ? std::string() : member->name;

@@ -23,10 +23,7 @@ bool LeaderBalancer::is_calm() const {
   const auto& members = app_.broker().catalogue().members();
   return members.size() > 1 &&
          std::all_of(members.begin(), members.end(), [this](const auto& member) {
-           const raft::NodeId node(member.first);
-           return !app_.maintenance().rests(node) && !app_.maintenance().is_set_aside(node) &&
-                  !(is_cut_ && is_cut_(node.value)) &&
-                  (node == app_.group()->self() || !app_.group()->suspected(node));
+           return app_.group()->standings().can(member.first, membership::Ability::lead);
          });
 }
 

@@ -22,9 +22,7 @@ class Loop;
 /// move briefly pauses a queue. Owner: the app.
 class LeaderBalancer {
  public:
-  /// `is_cut` says whether a member cannot reach another member. It may be empty.
-  LeaderBalancer(App& app, Loop& loop, std::function<bool(std::uint64_t)> is_cut)
-      : app_(app), loop_(loop), is_cut_(std::move(is_cut)) {}
+  LeaderBalancer(App& app, Loop& loop) : app_(app), loop_(loop) {}
   /// Call periodically.
   void tick();
 
@@ -38,7 +36,6 @@ class LeaderBalancer {
 
   App& app_;
   Loop& loop_;
-  const std::function<bool(std::uint64_t)> is_cut_;
   Millis calm_since_{0};  ///< 0 = some member is absent or resting
   Millis look_at_{0};
   bool looking_{false};

@@ -48,9 +48,13 @@ void Maintenance::rest() {
   links_.queue_groups.members_changed();
 }
 
-bool Maintenance::rests(raft::NodeId node) const {
-  if (node == links_.identity.self) return resting_ || draining();
-  return links_.identity.in_maintenance && links_.identity.in_maintenance(node.value);
+membership::Standing Maintenance::reported_standing(raft::NodeId node) const {
+  using membership::Reason;
+  membership::Standing standing;
+  if (links_.identity.reported) standing = links_.identity.reported(node);
+  if (node == links_.identity.self)
+    standing.set(Reason::stopping, resting_).set(Reason::maintenance, draining());
+  return standing.set(Reason::alarm, has_node_alarm(node));
 }
 
 /// Hands over the leaderships again if this node was re-elected or another drained node handed them
@@ -62,18 +66,18 @@ void Maintenance::hand_over() {
   const bool moved = drain_ || !links_.broker.options().node_alarm_scope
                          ? links_.queue_groups.hand_leaders_over()
                          : links_.queue_groups.hand_leaders_over(
-                               [this](raft::NodeId node) { return !is_set_aside(node); });
+                               [this](raft::NodeId node) { return !has_node_alarm(node); });
   if (!moved) return;
   hand_over_gap_ = std::clamp<Millis>(hand_over_gap_ * 2, kFirstGap, kLastGap);
   hand_over_at_ = now + hand_over_gap_;
 }
 
-bool Maintenance::is_set_aside(raft::NodeId node) const {
+bool Maintenance::has_node_alarm(raft::NodeId node) const {
   broker::Broker& broker = links_.broker;
+  if (!broker.options().node_alarm_scope) return false;
   const auto* member = broker.catalogue().find_member(node.value);
-  return broker.options().node_alarm_scope && member != nullptr &&
-         (broker.alarms().is_set(member->name, "disk") ||
-          broker.alarms().is_set(member->name, "memory"));
+  return member != nullptr && (broker.alarms().is_set(member->name, "disk") ||
+                               broker.alarms().is_set(member->name, "memory"));
 }
 
 /// Whether another disc node could lead because its own disc is not short of space.
@@ -81,7 +85,8 @@ bool Maintenance::somebody_has_room() const {
   const auto alarms = links_.broker.alarms().list();
   for (const auto& [id, member] : links_.broker.catalogue().members()) {
     if (raft::NodeId(id) == links_.identity.self || !member.holds_copies() ||
-        links_.group.suspected(raft::NodeId(id)) || is_set_aside(raft::NodeId(id)))
+        !links_.group.standings().can(id, membership::Ability::write) ||
+        has_node_alarm(raft::NodeId(id)))
       continue;
     const auto full = [&name = member.name](const auto& alarm) {
       return alarm.first == name && alarm.second == "disk";
@@ -95,7 +100,7 @@ bool Maintenance::somebody_has_room() const {
 /// ends.
 void Maintenance::tick() {
   if (stopping_) return;
-  const bool full = links_.disc_is_short() || is_set_aside(links_.identity.self);
+  const bool full = links_.disc_is_short() || has_node_alarm(links_.identity.self);
   if (!drain_ && !full) hand_over_at_ = hand_over_gap_ = 0;
   if (drain_ || (full && somebody_has_room())) hand_over();
   if (!drain_) return;
@@ -106,11 +111,6 @@ void Maintenance::tick() {
     may_stay = drain_->clients * static_cast<std::size_t>(drain_->spread_ms - passed) /
                static_cast<std::size_t>(drain_->spread_ms);
   links_.clients.send_away("Node was put into maintenance mode", may_stay);
-}
-
-bool Maintenance::stops(raft::NodeId node) const {
-  if (node == links_.identity.self) return resting_;
-  return links_.identity.stops && links_.identity.stops(node.value);
 }
 
 void Maintenance::look_at_dead_letters() {

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "cluster/membership/standing.h"
 #include "cluster/raft/types.h"
 
 namespace warren::broker {
@@ -57,12 +58,9 @@ class Maintenance {
   /// Announces that this node will stop soon. The node serves until then, but its votes move to
   /// other nodes.
   void rest();
-  /// Whether the member is in maintenance mode or about to stop, and so needs no vote.
-  bool rests(raft::NodeId node) const;
-  /// Whether the member should lead nothing, because it has an alarm whose scope is the node.
-  bool is_set_aside(raft::NodeId node) const;
-  /// Whether the member is about to stop.
-  bool stops(raft::NodeId node) const;
+  /// Adds this node's maintenance mode and all nodes' alarms to AppIdentity::reported. It is a
+  /// source of MetadataGroup::standings(), which other code should read instead.
+  membership::Standing reported_standing(raft::NodeId node) const;
   /// Records that a caller, such as a pod's stop hook, waits for permission to stop this node. The
   /// wait lasts for as long as the caller keeps the returned token.
   std::shared_ptr<const void> begin_stop_wait() const { return stop_waits_; }
@@ -82,6 +80,7 @@ class Maintenance {
     std::size_t clients;
   };
 
+  bool has_node_alarm(raft::NodeId node) const;
   void hand_over();
   bool somebody_has_room() const;
 

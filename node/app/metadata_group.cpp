@@ -2,7 +2,6 @@
 
 #include "cluster/membership/majority.h"
 #include "cluster/metadata/leases.h"
-#include "cluster/raft/quorum.h"
 #include "cluster/replica/pacer.h"
 #include "node/app/data_repair.h"
 #include "node/queues/logs/copy_audit.h"
@@ -92,6 +91,9 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
       replicas, links_.store, links_.committer, transport, loop, links_.log,
       [&loop](std::function<void()> work) { loop.defer(std::move(work)); },
       [&loop] { loop.want_turn(); }, links_.on_failure);
+  table_ = std::make_unique<membership::MemberTable>(membership::MemberTable::Links{
+      options_.self, loop, *replica_, [this]() -> const metadata::Catalogue& { return links_.owner.catalogue(); },
+      options_.reported, options_.replace_after_ms});
   repair_ = std::make_unique<DataRepair>(*replica_, links_.store, links_.owner, loop, links_.log);
   guard_ = std::make_unique<replica::RollbackGuard>(*replica_, replica::RollbackGuard::Links{
       [this] { return options_.disc_nodes ? options_.disc_nodes() : std::vector<raft::NodeId>(); },
@@ -269,14 +271,12 @@ Millis MetadataGroup::without_majority_ms() const {
 
 bool MetadataGroup::outvoted() const {
   return without_majority_ms() >= options_.cluster_settings.suspect_max_ms &&
-         membership::is_outvoted(config(), [this](raft::NodeId node) { return node == self() || !suspected(node); });
+         membership::is_outvoted(config(), [this](raft::NodeId node) { return standings().can(node, membership::Ability::run); });
 }
 
 void MetadataGroup::watch_majority(Millis now) {
   const raft::Config config = this->config();
-  const bool there = config.voters.empty() || raft::has_quorum(config, [&](raft::NodeId node) {
-                       return node == options_.self || !suspected(node);
-                     });
+  const bool there = config.voters.empty() || membership::survival(config, standings(), membership::Ability::run).survives();
   if (there) {
     no_majority_since_ = 0;
     given_up_ = false;

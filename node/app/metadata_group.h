@@ -3,6 +3,7 @@
 // proposer, driven by the loop. Alone in its cluster a node runs a group of one in the same way.
 
 #include "base/scheduler.h"
+#include "cluster/membership/member_table.h"
 #include "cluster/metadata/fence.h"
 #include "cluster/metadata/freshness_gate.h"
 #include "cluster/metadata/proposer.h"
@@ -30,6 +31,8 @@ struct GroupOptions {
   bool takes_over{false};        ///< as AppIdentity::taking_over
   std::function<std::vector<raft::NodeId>()> disc_nodes;  ///< as in AppIdentity
   std::function<Millis()> processor_ms;                   ///< as in replica::HealthOptions
+  membership::Standings::Source reported;  ///< as in membership::MemberTable::Links
+  Millis replace_after_ms{0};              ///< the same
   Millis timeout_ms{30'000};
   config::ClusterSettings cluster_settings;
   config::StorageSettings storage_settings;
@@ -99,8 +102,10 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   /// Errors: conflict (not the leader, a change is under way), as raft::Core::change_config.
   Result<void> change_config(const raft::Config& target);
   bool suspected(raft::NodeId peer) const override { return replica_->peers().suspected(peer); }
-  /// This node, or a peer that was heard and is not suspected: right after a start no peer is suspected yet.
-  bool answers(raft::NodeId node) const { return node == self() || replica_->peers().answers(node); }
+  const membership::MemberTable& table() const { return *table_; }
+  const membership::Standings& standings() const { return table_->standings(); }
+  /// Whether the member is worth asking: right after a start no peer is suspected yet.
+  bool answers(raft::NodeId node) const { return standings().can(node, membership::Ability::answer); }
   /// The highest of that member that this node has heard, or finds in the log; 0 = none.
   std::uint64_t incarnation_of(raft::NodeId member) const;
   /// Called behind each change of leader, term or effectiveness.
@@ -147,6 +152,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   metadata::Fence fence_;
   std::unique_ptr<metadata::Leases> leases_;
   metadata::FreshnessGate gate_;
+  std::unique_ptr<membership::MemberTable> table_;
   std::unique_ptr<replica::ReplicaNode> replica_;
   std::unique_ptr<DataRepair> repair_;
   std::unique_ptr<replica::RollbackGuard> guard_;

@@ -6,13 +6,12 @@
 #include <utility>
 
 #include "base/json_text.h"
+#include "cluster/membership/majority.h"
 #include "cluster/membership/node_tags.h"
 #include "cluster/metadata/zones.h"
 #include "cluster/placement/copy_places.h"
 #include "cluster/placement/placement.h"
-#include "cluster/raft/quorum.h"
 #include "node/app/app_identity.h"
-#include "node/app/maintenance.h"
 #include "node/app/metadata_group.h"
 #include "node/broker/broker.h"
 #include "node/broker/policies/queue_arguments.h"
@@ -55,12 +54,12 @@ void QueuePlacement::place(metadata::QueueDef& def) const {
   std::vector<broker::Place> places;
   for (const auto& [id, member] : links_.broker.catalogue().members()) {
     if (member.witness) continue;
-    const bool self = id == links_.identity.self.value;
-    places.push_back(
-        {id, member.ram, !links_.group.answers(raft::NodeId(id)),
-         links_.maintenance.is_set_aside(raft::NodeId(id)) ||
-             (self ? spread && links_.maintenance.draining()
-                   : links_.identity.in_maintenance && links_.identity.in_maintenance(id))});
+    membership::Standing standing = links_.group.standings().of(id);
+    // A client that is still connected to a drained node may ask for a queue there.
+    if (id == links_.identity.self.value && !spread)
+      standing.set(membership::Reason::maintenance, false);
+    places.push_back({id, member.ram, !standing.can(membership::Ability::answer),
+                      !standing.can(membership::Ability::lead)});
   }
   // If one of the nodes that the policy names is up, the leader is placed on such a node.
   const auto led_there = [&](const broker::Place& place) {
@@ -74,14 +73,6 @@ void QueuePlacement::place(metadata::QueueDef& def) const {
   for (const auto& [member, count] : placing_) queues[member] += count;
   def.home = broker::place_queue(locator, links_.identity.self.value, fit, queues,
                                  std::hash<std::string>{}(def.name));
-}
-
-bool QueuePlacement::is_lost(raft::NodeId node) const {
-  const std::int64_t after = links_.settings.queues.replica_replace_after_ms;
-  if (after == 0 || after == config::kInfinity || node == links_.identity.self ||
-      !links_.group.suspected(node))
-    return false;
-  return links_.group.replica().peers().silent_for(node, after, links_.clock.steady_ms());
 }
 
 /// The number of replicas from arguments and policies, or else from the setting.
@@ -120,12 +111,12 @@ queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) co
   const bool by_tag = !tag.empty() && membership::is_tag_in_use(links_.broker.catalogue(), tag);
   for (const auto& [id, member] : links_.broker.catalogue().members()) {
     if (!member.holds_copies()) continue;
-    const raft::NodeId node(id);
+    const membership::Standing standing = links_.group.standings().of(id);
     const auto found = copies.find(id);
     plan.places.push_back({id, found == copies.end() ? 0 : found->second,
-                           (node != links_.identity.self && links_.group.suspected(node)) ||
-                               links_.maintenance.rests(node),
-                           is_lost(node), std::ranges::count(wishes.nodes, member.name) > 0});
+                           !standing.can(membership::Ability::take_copies),
+                           standing.has(membership::Reason::long_absent),
+                           std::ranges::count(wishes.nodes, member.name) > 0});
     plan.places.back().zone = by_tag ? metadata::tag_of(member, tag) : metadata::zone_of(member);
   }
   return plan;
@@ -147,12 +138,14 @@ void QueuePlacement::place_copies(metadata::QueueDef& def) const {
   if (!has_copies(def)) return;
   def.copies = wanted_copies(def);
   def.replicas = {def.home};
-  const auto answers = [this](raft::NodeId node) { return links_.group.answers(node); };
+  const membership::Standings& standings = links_.group.standings();
   queue_logs::CopyPlan plan = copy_plan(def);
   for (queue_logs::CopyPlace& place : plan.places)
-    place.away = place.away || !answers(raft::NodeId(place.node));
-  def.replicas =
-      queue_logs::first_copies(def, plan, raft::has_quorum(links_.group.config(), answers));
+    place.away = place.away || !standings.can(place.node, membership::Ability::answer);
+  def.replicas = queue_logs::first_copies(
+      def, plan,
+      membership::survival(links_.group.config(), standings, membership::Ability::answer)
+          .survives());
   // With a witness both copies vote from the start, also those of a classic queue.
   if (def.replicas.size() > 1 || def.copies < 2 ||
       !metadata::has_witness(links_.broker.catalogue().members()))

@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "cluster/metadata/catalogue.h"
@@ -27,7 +26,6 @@ struct CopyPlan;
 
 namespace warren::server {
 
-class Maintenance;
 class MetadataGroup;
 struct AppIdentity;
 
@@ -35,12 +33,10 @@ struct AppIdentity;
 class QueuePlacement {
  public:
   struct Links {
-    const Clock& clock;
     const config::Settings& settings;
     const AppIdentity& identity;
     const broker::Broker& broker;
     MetadataGroup& group;
-    const Maintenance& maintenance;
     Logger& log;
   };
 
@@ -53,8 +49,6 @@ class QueuePlacement {
   queue_logs::CopyPlan copy_plan(const metadata::QueueDef& def) const;
   bool has_copies(const metadata::QueueDef& def) const;
   std::uint32_t wanted_copies(const metadata::QueueDef& def) const;
-  /// Whether the member has been away for longer than warren.replica_replace_after.
-  bool is_lost(raft::NodeId node) const;
 
  private:
   void place(metadata::QueueDef& def) const;

@@ -1,6 +1,8 @@
 // The cluster: what members tell each other, joining and leaving, and what all of them say together.
 
 #include "cluster/lifecycle/lifecycle.h"
+#include "cluster/membership/fault_tolerance.h"
+#include "cluster/membership/majority.h"
 #include "cluster/membership/witness_status.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
@@ -8,7 +10,6 @@
 #include "node/control/zone_report.h"
 #include "node/runtime/peer_discovery.h"
 #include "node/runtime/peer_status.h"
-#include "node/runtime/quorum_checks.h"
 #include "node/runtime/recovery_progress.h"
 #include "node/runtime/version.h"
 
@@ -83,9 +84,10 @@ void member_leave(AdminCall& call) {
 /// A member says something new of itself before it is asked.
 void node_changed(AdminCall& call) {
   if (!from_node(call)) return;
-  if (const json::value* brief = call.args.if_contains("brief"))
-    call.node.cluster().peer_status().remember_brief(call.sink->peer().node_name, *brief);
-  call.sink->done(json::object{{"brief", node_brief_of(call.node)}});
+  if (const json::value* said = call.args.if_contains("brief"))
+    if (auto brief = membership::brief_from_json(*said))
+      call.node.cluster().peer_status().remember_brief(call.sink->peer().node_name, std::move(*brief));
+  call.sink->done(json::object{{"brief", to_json(node_brief_of(call.node))}});
 }
 
 /// The leader found that this node does not hold what it had acknowledged.
@@ -99,7 +101,7 @@ void lost_entries(AdminCall& call) {
 }
 
 void node_brief(AdminCall& call) {
-  call.sink->done(transport::flag_arg(call.args, "links") ? node_brief_with_links(call.node) : node_brief_of(call.node));
+  call.sink->done(to_json(call.flag("links") ? node_brief_with_links(call.node) : node_brief_of(call.node)));
 }
 
 // ---- cluster_status --------------------------------------------------------------------------------------
@@ -113,72 +115,52 @@ class StatusReport {
     std::sort(members_.begin(), members_.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   }
 
-  void add(const std::string& name, const json::value& answer) {
-    const json::object* from = answer.if_object();
-    if (from == nullptr || !from->contains("running") || !from->at("running").is_bool()) return;
-    if (!from->at("running").get_bool()) return;
+  void add(const std::string& name, const membership::NodeBrief& brief) {
+    if (!brief.running) return;
     // Another node under the name of a member is not that member (a wiped one, CLU-11).
-    const auto* id = from->if_contains("node_id");
     const auto member = std::find_if(members_.begin(), members_.end(), [&](const auto& m) { return m.name == name; });
-    if (member == members_.end() || id == nullptr || !id->is_string() ||
-        (!member->node_id.empty() && membership::to_hex(member->node_id) != std::string_view(id->get_string())))
+    if (member == members_.end() || (!member->node_id.empty() && membership::to_hex(member->node_id) != brief.node_id))
       return missed(name, "another node runs under this name");
     running_.insert(name);
-    zones_.add(name, answer);
+    zones_.add(name, brief);
+    const json::object shown = to_json(brief);  // The status shows these fields in the form in which they are sent.
     const auto take = [&](const char* key, json::object& into) {
-      if (const auto* value = from->if_contains(key)) into[name] = *value;
+      if (const auto* value = shown.if_contains(key)) into[name] = *value;
     };
     take("version", versions_);
     take("cpu_cores", cores_);
     take("maintenance", maintenance_);
     take("listeners", listeners_);
     take("links", links_);
-    if (const auto* queues = from->if_contains("queues_can_lose")) queues_.add(*queues);
-    catching_up_ += static_cast<std::size_t>(std::max<std::int64_t>(0, transport::number_arg(*from, "copies_catching_up", 0)));
-    if (const auto* flags = from->if_contains("flags"); flags != nullptr && name != node_.settings().node_name)
-      if (auto view = membership::flag_view_from_json(name, *flags)) flags_.push_back(std::move(*view));
-    if (const auto* alarms = from->if_contains("alarms"); alarms != nullptr && alarms->is_array())
-      for (const auto& alarm : alarms->get_array())
-        if (alarm.is_object() && alarm.get_object().contains("node") &&
-            alarm.get_object().at("node") == json::value(name))
-          alarms_.push_back(alarm);
-    if (const auto* list = from->if_contains("unreachable"); list != nullptr && list->is_array())
-      unreachable_[name] = *list;
+    if (brief.queues_can_lose) queues_.add(brief.queues_can_lose->to_json());
+    catching_up_ += brief.copies_catching_up;
+    if (brief.flags && name != node_.settings().node_name) flags_.emplace_back(*brief.flags).node = name;
+    for (const auto& alarm : brief.alarms)
+      if (alarm.node == name) alarms_.push_back(alarm);
+    unreachable_[name] = brief.unreachable;
   }
   void missed(const std::string& name, const std::string& why) { stale_[name] = why; }
 
   json::object result() {
     const std::string& self = node_.settings().node_name;
     json::array disc, ram, running, witnesses, out_of_sync;
-    std::size_t voters = 0, voters_running = 0;
     const App* app = node_.app();
     for (const auto& member : members_) {
       (member.witness ? witnesses : member.ram ? ram : disc).push_back(json::value(member.name));
       if (member.out()) out_of_sync.push_back(json::value(member.name));
-      const bool votes = !member.ram && (app == nullptr || app->group()->config().is_voter(raft::NodeId(member.id)));
-      const bool lost = votes && node_.cluster().lifecycle().lost_members().lost_entries(member.id);
-      if (lost)
-        lost_ += "; " + member.name +
-                 " lost entries that it had acknowledged, and counts as down until it has joined as a new member";
-      voters += votes ? 1 : 0;
-      voters_running += votes && !lost && running_.contains(member.name) ? 1 : 0;
       if (running_.contains(member.name) && member.name != self) running.push_back(json::value(member.name));
     }
     if (running_.contains(self)) running.push_back(json::value(self));
     const auto& settings = node_.settings().cluster;
     json::object tags;
     for (const auto& [key, value] : settings.cluster_tags) tags[key] = value;
-    auto can_lose = membership::can_lose(voters, voters_running, disc.size() + witnesses.size() - voters);
-    if (!witnesses.empty())
-      can_lose = membership::with_witness(std::move(can_lose), members_, [this](const auto& member) { return running_.contains(member.name); });
-    if (2 * voters_running <= voters) can_lose.text += "; " + membership::way_out(lifecycle::situation_of(node_.cluster().host()));
     json::object out{{"cluster_name", name()},
                      {"cluster_id", membership::to_hex(node_.local_state().cluster_id)},
                      {"cluster_tags", tags},
                      {"disk_nodes", disc},
                      {"ram_nodes", ram},
                      {"running_nodes", running},
-                     {"alarms", alarms_},
+                     {"alarms", membership::to_json(alarms_)},
                      {"partitions", partitions()},
                      {"app_running", node_.app() != nullptr},
                      {"asked_node", self},
@@ -195,9 +177,7 @@ class StatusReport {
     out["listeners"] = listeners_;
     out["links"] = links_;
     out["feature_flags"] = feature_flags(node_, flags_);
-    const auto queues = queues_.least(app->broker().catalogue().queue_shares().durable(), can_lose.nodes);
-    out["can_lose"] = json::object{{"metadata", can_lose.nodes}, {"queues", queues.nodes}, {"may_stop", can_lose.may_stop},
-                                   {"text", can_lose.text + queues.text + lost_}};
+    out["can_lose"] = can_lose(app->group()->table(), zones_.standings(*app));
     zones_.put(*app, out);
     if (auto recovery = recovery_json(pending_elections(node_.app()->broker()), catching_up_); !recovery.empty())
       out["recovery"] = std::move(recovery);
@@ -205,6 +185,16 @@ class StatusReport {
   }
 
  private:
+  json::object can_lose(const membership::MemberTable& table, const membership::Standings& standings) const {
+    const raft::Config config = table.metadata_config();
+    auto metadata = membership::metadata_can_lose(table, standings);
+    if (!membership::survival(config, standings, membership::Ability::secure_metadata).survives())
+      metadata.text += "; " + membership::way_out(lifecycle::situation_of(node_.cluster().host()));
+    const auto queues = queues_.least(table.catalogue().queue_shares().durable(), metadata.nodes);
+    std::string text = metadata.text + queues.text;
+    for (const std::string& clause : membership::uncounted_members(table, standings, config.members())) text += "; " + clause;
+    return {{"metadata", metadata.nodes}, {"queues", queues.nodes}, {"may_stop", metadata.may_stop}, {"text", text}};
+  }
   std::string name() const {
     const App* app = node_.app();
     if (app != nullptr) return app->broker().options().cluster_name;
@@ -216,8 +206,8 @@ class StatusReport {
     json::object out;
     for (const auto& [name, list] : unreachable_) {
       json::array cut;
-      for (const auto& other : list.as_array())
-        if (other.is_string() && running_.contains(std::string(other.get_string()))) cut.push_back(other);
+      for (const auto& other : list)
+        if (running_.contains(other)) cut.emplace_back(other);
       if (!cut.empty()) out[name] = std::move(cut);
     }
     return out;
@@ -227,13 +217,12 @@ class StatusReport {
   std::vector<metadata::MemberDef> members_;
   std::set<std::string> running_;
   json::object versions_, cores_, maintenance_, listeners_, links_, stale_;
-  json::array alarms_;
+  std::vector<membership::NodeBrief::Alarm> alarms_;
   membership::QueueLosses queues_;
   std::size_t catching_up_{0};
   ZoneReport zones_;
-  std::string lost_;  // members that lost entries, in words
   std::vector<membership::FlagView> flags_;  // of the others
-  std::map<std::string, json::value> unreachable_;
+  std::map<std::string, std::vector<std::string>> unreachable_;
 };
 
 void cluster_status(AdminCall& call) {
@@ -333,7 +322,9 @@ void set_cluster_name(AdminCall& call) {
 /// `can_start`: its process runs, and only its broker is stopped. Elections have time `until` then.
 void forget_member(Node& node, const Sink& sink, const metadata::MemberDef& member, bool can_start, Millis until) {
   if (node.app() == nullptr) return sink->fail(Errc::unavailable, "the broker on this node is stopping");
-  if (auto agreed = majority_runs(node); !agreed) return sink->fail(agreed.error().code, agreed.error().text);
+  const std::string way_out = membership::way_out(lifecycle::situation_of(node.cluster().host()));
+  if (auto agreed = membership::majority_runs(node.app()->group()->table(), way_out); !agreed)
+    return sink->fail(agreed.error().code, agreed.error().text);
   const broker::Broker& broker = node.app()->broker();
   const auto leader_of = [&](metadata::QueueUid uid) { return broker.queues().leader_of(uid); };
   auto costs = membership::forgetting_costs(broker.catalogue(), leader_of, member, can_start);
@@ -438,8 +429,10 @@ void gather_cluster_status(const AdminCall& call, std::function<void(json::objec
       [&node = call.node, report, then = std::move(then)](std::vector<transport::NodeAnswer> answers) {
         for (auto& one : answers) {
           if (one.answer) {
-            report->add(one.node_name, one.answer->result);
-            node.cluster().peer_status().remember_brief(one.node_name, std::move(one.answer->result));
+            auto brief = brief_in(one.answer);
+            if (!brief) continue;
+            report->add(one.node_name, *brief);
+            node.cluster().peer_status().remember_brief(one.node_name, std::move(*brief));
             continue;
           }
           if (const auto* before = node.cluster().peer_status().recent_brief(one.node_name)) report->add(one.node_name, *before);

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/membership/fault_tolerance.h"
+#include "cluster/membership/majority.h"
 #include "cluster/placement/placement.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
@@ -13,7 +15,6 @@
 #include "node/control/copy_lag.h"
 #include "node/queues/logs/group_members.h"
 #include "node/runtime/peer_status.h"
-#include "node/runtime/quorum_checks.h"
 #include "node/stats/failover_rows.h"
 #include "node/stats/queue_samples.h"
 
@@ -118,7 +119,7 @@ std::vector<std::string> copy_names(const AdminCall& call, const metadata::Queue
   const MetadataGroup& group = *call.app->group();
   for (const std::uint64_t id : all_copies(def)) {
     const auto* member = member_of(call, id);
-    const bool there = raft::NodeId(id) == group.self() || !group.suspected(raft::NodeId(id));
+    const bool there = group.standings().can(id, membership::Ability::run);
     if (member != nullptr && (there || !online)) names.push_back(member->name);
   }
   return names;
@@ -209,9 +210,11 @@ void change_copy(AdminCall& call, const metadata::QueueDef& def, const std::stri
                  ChangeReplica::What what, std::function<void(Result<void>)> done) {
   const auto* member = call.broker().catalogue().find_member(std::string_view(node));
   if (member != nullptr && what == ChangeReplica::What::remove)
-    if (auto may = may_lose_copy(call.node, def, member->id); !may) return done(may);
-  const bool runs = member != nullptr && (!call.app->group()->suspected(raft::NodeId(member->id)) ||
-                                          def.has_copy(member->id));
+    if (auto may = membership::may_lose_copy(call.app->group()->table(), def, member->id); !may)
+      return done(may);
+  const bool runs = member != nullptr &&
+                    (call.app->group()->standings().can(member->id, membership::Ability::run) ||
+                     def.has_copy(member->id));
   if (runs || (member != nullptr && what != ChangeReplica::What::add))
     return call.broker().apply(ChangeReplica{def.uid, member->id, what}, std::move(done));
   done(what == ChangeReplica::What::add ? make_error(Errc::unavailable, "node_not_running")
@@ -230,15 +233,17 @@ Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::s
   // A leader of the first release keeps its own copy for as long as it leads.
   if (!call.broker().catalogue().has_flag("replicated_classic_queues")) return Leaving::over;
   const raft::Core* core = call.app->group()->replica().core(uid);
+  const membership::Standings& standings = call.app->group()->standings();
   const auto rests = [&](std::uint64_t id) {
-    return call.app->maintenance().rests(raft::NodeId(id));
+    return !standings.can(id, membership::Ability::stay);
   };
   const auto gets_no_vote = [&](std::uint64_t id) {
     return (rests(id) || !answers(id)) && core != nullptr &&
            !core->config().is_voter(raft::NodeId(id));
   };
-  const auto running = static_cast<std::size_t>(std::ranges::count_if(def->replicas, answers));
-  const bool stuck = 2 * running <= def->replicas.size() ||
+  const bool stuck = !membership::survival(membership::all_voting(def->replicas), standings,
+                                           membership::Ability::write)
+                          .survives() ||
                      std::ranges::all_of(def->replicas, rests) ||
                      std::ranges::any_of(def->replicas, gets_no_vote);
   return stuck ? Leaving::stuck : Leaving::waits;
@@ -270,10 +275,14 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
       std::find(def.replicas.begin(), def.replicas.end(), to->id) == def.replicas.end())
     return call.sink->fail(Errc::not_found, fmt::format("node {} has no copy of the queue", node));
   if (leader == to->id) return call.sink->done(answer);
-  if (call.app->group()->suspected(raft::NodeId(to->id)) ||
-      call.app->maintenance().rests(raft::NodeId(to->id)))
+  const membership::Standing heir = call.app->group()->standings().of(to->id);
+  if (!heir.can(membership::Ability::run) || !heir.can(membership::Ability::stay))
     return call.sink->fail(Errc::unavailable,
                            fmt::format("node {} is down or in maintenance", node));
+  // An operator may overrule a mere judgement, but a node without a vote cannot be elected.
+  if (const auto reason = heir.why_not(membership::Ability::vote_on_queues))
+    return call.sink->fail(Errc::unavailable, "node " + call.app->group()->table().describe(
+                                                            raft::NodeId(to->id), *reason));
   if (queue_logs::has_one_vote(def, call.broker().catalogue()))
     return call.sink->fail(Errc::conflict,
                            "the second of two copies has no vote; it leads when the first one's "

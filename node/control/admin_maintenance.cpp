@@ -37,13 +37,15 @@ void tell_others(const AdminCall& call, std::function<void()> then) {
 /// The number of groups whose leadership or vote another node could still take over from this one.
 std::size_t to_hand_over(const App& app) {
   const MetadataGroup& group = *app.group();
-  const membership::Look look = [&](raft::NodeId node) {
-    const auto* member = app.broker().catalogue().find_member(node.value);
-    return membership::Reachability{
-        group.answers(node) && !group.guard().is_outdated(node), false,
-        app.maintenance().rests(node) || member == nullptr || member->ram};
+  const membership::Look look =
+      membership::look_at(group.standings(), membership::GroupKind::queue);
+  // A starting node will vote in a moment, but an outdated one may wait for a node that is down.
+  const auto stays = [&](raft::NodeId node) {
+    const membership::Standing standing = group.standings().of(node);
+    return look(node).is_expected() && !look(node).rests &&
+           !standing.has(membership::Reason::outdated) &&
+           !standing.has(membership::Reason::removed);
   };
-  const auto stays = [&](raft::NodeId node) { return look(node).connected && !look(node).rests; };
   std::size_t left = 0;
   for (const auto& [config, groups] : group.replica().shared().memberships())
     if (std::ranges::any_of(config.members(), stays))

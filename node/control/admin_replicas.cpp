@@ -250,8 +250,8 @@ const metadata::MemberDef* place_for_copy(const AdminCall& call, const QueueDef&
   };
   const metadata::MemberDef* best = nullptr;
   for (const auto& [id, member] : call.broker().catalogue().members())
-    if (const raft::NodeId node(id); member.holds_copies() && !def.has_copy(id) && !call.app->group()->suspected(node) &&
-                                     !call.app->maintenance().rests(node) && (best == nullptr || rank(member) < rank(*best)))
+    if (!def.has_copy(id) && call.app->group()->standings().can(id, membership::Ability::take_copies) &&
+        (best == nullptr || rank(member) < rank(*best)))
       best = &member;
   return best;
 }

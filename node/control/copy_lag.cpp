@@ -7,12 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/voter_choice.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
-#include "node/app/maintenance.h"
 #include "node/queues/logs/group_members.h"
-#include "node/runtime/node_brief.h"
 
 namespace warren::server {
 
@@ -67,8 +66,8 @@ std::vector<raft::NodeId> planned_copies(const App& app, const metadata::QueueDe
   for (const auto& [id, member] : app.broker().catalogue().members()) {
     if (copies.size() >= wanted) break;
     const raft::NodeId node(id);
-    if (member.holds_copies() && !def.has_copy(id) && app.group()->answers(node) &&
-        !app.maintenance().rests(node))
+    if (!def.has_copy(id) && app.group()->answers(node) &&
+        app.group()->standings().can(node, membership::Ability::take_copies))
       copies.push_back(node);
   }
   return copies;
@@ -127,7 +126,8 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
     const MetadataGroup& group = *call_.app->group();
     const auto* def = call_.broker().catalogue().find_queue(open.uid);
     if (question_.need == Need::plus_one && !question_.only_running &&
-        (def != nullptr || open.uid == kMetadataGroup) && !call_.app->maintenance().rests(node_) &&
+        (def != nullptr || open.uid == kMetadataGroup) &&
+        group.standings().can(node_, membership::Ability::stay) &&
         membership::awaits_vote(node_, core.config(), core.config_pending(),
                                 planned_voters(*call_.app, def)))
       return node_;
@@ -135,14 +135,14 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
     if (def != nullptr &&
         (question_.need != Need::other_copy || def->type == metadata::QueueType::classic))
       copies = planned_copies(*call_.app, *def);
-    return membership::awaited_copy(
-        question_.need, node_, core.config(), copies, [&](raft::NodeId node) {
-          const raft::Progress* progress = core.progress(node);
-          return membership::Reachability{
-              group.answers(node),
-              node == group.self() || (progress != nullptr && progress->match() >= open.wanted &&
-                                       !core.abstains(node))};
-        });
+    const auto is_caught_up = [&](raft::NodeId node) {
+      const raft::Progress* progress = core.progress(node);
+      return node == group.self() || (progress != nullptr && progress->match() >= open.wanted);
+    };
+    const auto kind =
+        open.uid == kMetadataGroup ? membership::GroupKind::metadata : membership::GroupKind::queue;
+    return membership::awaited_copy(question_.need, node_, core.config(), copies,
+                                    membership::look_at(group.standings(), kind, is_caught_up));
   }
 
   /// True when the group has to be looked at again.
@@ -150,7 +150,8 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
     const raft::Core* core = led(open.uid);
     if (core == nullptr) --lag_.led;
     const auto copy = core == nullptr ? std::nullopt : awaited(open, *core);
-    const bool runs = copy && call_.app->group()->answers(*copy);
+    const bool runs = copy && call_.app->group()->answers(*copy) &&
+                      call_.app->group()->standings().can(*copy, membership::Ability::write);
     if (!copy || (question_.only_running && !runs)) return false;
     if (runs && call_.node.loop().steady_ms() < until_) return true;
     lag_.add({0, 1, open.uid, *copy});
@@ -290,7 +291,7 @@ void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done) {
 }
 
 void ask_quorum_critical(const AdminCall& call, Need need, LagAnswer done) {
-  std::string why = quorum_critical_text(call.node, *call.app);
+  std::string why = membership::quorum_critical_text(call.app->group()->table());
   why.empty() ? ask_lag(call, {need}, std::move(done)) : done(std::move(why));
 }
 

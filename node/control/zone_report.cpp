@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "base/json_text.h"
+#include "cluster/membership/fault_tolerance.h"
+#include "cluster/membership/majority.h"
 #include "cluster/membership/node_tags.h"
 #include "cluster/membership/voter_choice.h"
 #include "cluster/metadata/witness.h"
@@ -67,6 +69,11 @@ void answer_zone(const AdminCall& call, const ZoneReport& report) {
     reasons.push_back(
         fmt::format("{} durable queue{} would have no majority of running copies outside the zone",
                     loss->queues_stopped, loss->queues_stopped == 1 ? "" : "s"));
+  if (!reasons.empty())
+    for (std::string& clause :
+         membership::uncounted_members(call.app->group()->table(), report.standings(*call.app),
+                                       call.app->group()->config().members()))
+      reasons.push_back(std::move(clause));
   const auto nodes = sorted_names(catalogue, placement::zones_of(catalogue.members())[zone]);
   std::string text = fmt::format("zone {} has the nodes {}{}", zone, fmt::join(nodes, ", "),
                                  reasons.empty() ? "; the cluster survives its loss" : "");
@@ -77,27 +84,28 @@ void answer_zone(const AdminCall& call, const ZoneReport& report) {
 
 }  // namespace
 
-void ZoneReport::add(const std::string& member, const json::value& brief) {
-  const json::object* said = brief.if_object();
-  if (said == nullptr || !transport::flag_arg(*said, "running")) return;
+void ZoneReport::add(const std::string& member, const membership::NodeBrief& brief) {
+  if (!brief.running) return;
   running_.insert(member);
-  const json::value* counts = said->if_contains("queues_surviving_zone");
-  if (counts == nullptr || !counts->is_object()) return;
-  for (const auto& [zone, count] : counts->get_object()) {
-    boost::system::error_code wrong;
-    const auto queues = count.to_number<std::uint32_t>(wrong);
-    if (!wrong) going_on_[std::string(zone)] += queues;
-  }
+  for (const auto& [zone, queues] : brief.queues_surviving_zone) going_on_[zone] += queues;
+}
+
+membership::Standings ZoneReport::standings(const App& app) const {
+  return membership::Standings([this, &table = app.group()->table()](raft::NodeId node) {
+    return table.standings().of(node).set(membership::Reason::down,
+                                          !running_.contains(table.name(node)));
+  });
 }
 
 std::vector<placement::ZoneLoss> ZoneReport::losses(const App& app) const {
   const auto& catalogue = app.broker().catalogue();
-  const auto is_up = [&](raft::NodeId node) {
-    const auto* member = catalogue.find_member(node.value);
-    return member != nullptr && running_.contains(member->name);
+  const auto survives = [&](const std::vector<raft::NodeId>& zone) {
+    return membership::survival(app.group()->config(), standings(app),
+                                membership::Ability::secure_metadata, zone)
+        .survives();
   };
-  return placement::zone_losses(placement::zones_of(catalogue.members()), app.group()->config(),
-                                is_up, going_on_, catalogue.queue_shares().durable());
+  return placement::zone_losses(placement::zones_of(catalogue.members()), survives, going_on_,
+                                catalogue.queue_shares().durable());
 }
 
 void ZoneReport::put(const App& app, json::object& status) const {
@@ -146,7 +154,8 @@ void explain_zone(AdminCall& call) {
                                     report.add(call.node.settings().node_name,
                                                node_brief_of(call.node));
                                     for (const auto& one : answers)
-                                      if (one.answer) report.add(one.node_name, one.answer->result);
+                                      if (const auto brief = brief_in(one.answer))
+                                        report.add(one.node_name, *brief);
                                     answer_zone(call, report);
                                   });
 }

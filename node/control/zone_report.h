@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/membership/node_brief.h"
 #include "cluster/placement/zone_losses.h"
 #include "node/control/admin.h"
 
@@ -15,7 +16,10 @@ namespace warren::server {
 class ZoneReport {
  public:
   /// Takes the brief of a member. A member whose broker does not run counts as down.
-  void add(const std::string& member, const boost::json::value& brief);
+  void add(const std::string& member, const membership::NodeBrief& brief);
+  /// This node's standings, in which exactly those members are down that gave no brief of a running
+  /// broker. Requires: this object and `app` outlive the result.
+  membership::Standings standings(const App& app) const;
   /// Adds `node_tags`, `metadata_voters`, `can_lose.zones` and `can_lose.zone_text` to the result
   /// of cluster_status, as far as the cluster has tags, zones or disc nodes without a vote.
   void put(const App& app, boost::json::object& status) const;

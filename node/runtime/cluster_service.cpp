@@ -3,6 +3,7 @@
 #include "base/net/address_book.h"
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/duties.h"
+#include "cluster/membership/fault_tolerance.h"
 #include "node/app/app.h"
 #include "node/net/system_clock.h"
 #include "node/runtime/kept_stores.h"
@@ -11,7 +12,6 @@
 #include "node/runtime/peer_discovery.h"
 #include "node/runtime/peer_status.h"
 #include "node/runtime/queue_recovery.h"
-#include "node/runtime/quorum_checks.h"
 #include "node/runtime/role_hooks.h"
 
 #include <fmt/format.h>
@@ -261,7 +261,7 @@ void ClusterService::start_quietly(std::function<void(Result<void>)> done) {
 void ClusterService::await_copies(Millis left, std::function<void(Result<void>)> done) {
   const App* app = node_.member_app();
   const auto copies = app == nullptr ? std::vector<queue_logs::QueueGroups::OnlyCopy>() : app->queue_groups().only_here();
-  const Result<void> go_on = app == nullptr ? Result<void>() : queues_go_on(node_);
+  const Result<void> go_on = app == nullptr ? Result<void>() : membership::queues_go_on(app->group()->table());
   if (!go_on && left <= 0) return stop_quietly([go_on, done] { done(go_on); });
   const bool known = std::all_of(copies.begin(), copies.end(), [](const auto& copy) { return copy.messages.has_value(); });
   if (go_on && (known || left <= 0)) return done({});

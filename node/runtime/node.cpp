@@ -331,10 +331,11 @@ void Node::launch(StartMode mode) {
       state_, settings_.node_name, settings_.cluster.name, membership::founding_flags(release()), {}, {}));
   identity.disc_nodes = [this] { return membership::other_disc_nodes(state_); };
   identity.consensus = &cluster_->net().lane(transport::Lane::consensus);
-  identity.in_maintenance = [this](std::uint64_t member) { return cluster_->peer_status().in_maintenance(member); };
-  identity.disc_stalls = [this](std::uint64_t member) { return cluster_->peer_status().says(member, "disc_stalls"); };
-  identity.stops = [this](std::uint64_t member) { return cluster_->peer_status().says(member, "stops"); };
-  identity.is_cut = [this](std::uint64_t member) { return cluster_->peer_status().says(member, "is_cut"); };
+  identity.reported = [this, self = identity.self](raft::NodeId node) { return cluster_->peer_status().reported_standing(node, self); };
+  identity.disc_stalls = [this](std::uint64_t member) {
+    const auto* brief = cluster_->peer_status().last_brief(member);
+    return brief != nullptr && brief->disc_stalls;
+  };
   identity.used_elsewhere = [this](std::string_view kind, std::string_view name) {
     std::uint64_t sum = 0;
     for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->peer_status().recent_brief(other), kind, name);

@@ -10,7 +10,6 @@
 #include "node/runtime/node_brief.h"
 #include "node/runtime/peer_discovery.h"
 #include "node/runtime/peer_status.h"
-#include "node/runtime/quorum_checks.h"
 
 namespace warren::server {
 
@@ -36,8 +35,6 @@ class NodeHost final : public lifecycle::Host {
     options_.status_timeout_ms = from.status_timeout_ms;
     options_.metadata_timeout_ms = from.metadata_timeout_ms;
     options_.stop_timeout_ms = from.stop_timeout_ms;
-    const Millis replace_after = node_.settings().queues.replica_replace_after_ms;
-    options_.replica_replace_after_ms = replace_after == config::kInfinity ? 0 : replace_after;
     options_.returns_after_removal = from.in_kubernetes || from.replace_lost_identity;
     options_.autoheal = from.partition_handling == "autoheal";
     if (options_.node_tags != from.node_tags) options_.node_tags = from.node_tags;
@@ -95,23 +92,12 @@ class NodeHost final : public lifecycle::Host {
         [done = std::move(done)](const std::vector<transport::NodeAnswer>& answers) {
           BriefsByName briefs;
           for (const auto& [name, answer] : answers)
-            if (answer) briefs.emplace(name, answer->result);
+            if (auto brief = brief_in(answer)) briefs.emplace(name, std::move(*brief));
           done(briefs);
         });
   }
-  const boost::json::value* last_brief(std::uint64_t member) const override {
-    return cluster_.peer_status().last_brief(member);
-  }
   std::vector<std::uint64_t> members_that_lost_syncs() const override {
     return cluster_.peer_status().synced_marks().lost();
-  }
-
-  membership::Reachability reachability(raft::NodeId node) const override {
-    return reachability_of(node_, node);
-  }
-  Result<void> may_go(std::uint64_t member) const override { return server::may_go(node_, member); }
-  std::string quorum_critical_text() const override {
-    return server::quorum_critical_text(node_, *node_.member_app());
   }
 
  private:

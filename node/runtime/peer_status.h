@@ -2,11 +2,9 @@
 // The summaries (briefs, see node_brief.h) that the members exchange: this class keeps those of the
 // other members and sends this node's own.
 
-#include <boost/json.hpp>
 #include <cstdint>
 #include <functional>
 #include <string>
-#include <string_view>
 
 #include "base/clock.h"
 #include "cluster/membership/briefs.h"
@@ -28,28 +26,27 @@ class PeerStatus {
   void app_stopped() { briefs_.clear(); }
   /// Call on every tick. Asks the members whose briefs are due.
   void ask_briefs();
-  /// Call on every tick. Sends this node's brief when its disc or its connection counts changed.
+  /// Call on every tick. Sends this node's brief when its disc, its connection counts or the
+  /// members that lost entries changed.
   void tell_news();
   /// Sends this node's brief at once. `done` runs when the others have answered, within `limit`.
   void tell_members(Millis limit, std::function<void()> done);
   /// Stores a brief that arrived in another call.
-  void remember_brief(const std::string& name, boost::json::value brief);
+  void remember_brief(const std::string& name, membership::NodeBrief brief);
 
   /// The member's last brief; null when there is none, or when it is old.
-  const boost::json::value* last_brief(std::uint64_t member) const;
+  const membership::NodeBrief* last_brief(std::uint64_t member) const;
   /// The same, but only of a member that is connected and sends heartbeats.
-  const boost::json::value* recent_brief(const std::string& name) const;
-  /// The member's last brief says that it is in maintenance.
-  bool in_maintenance(std::uint64_t member) const;
-  /// The member's last brief has this flag set: "disc_stalls", "stops" or "is_cut".
-  bool says(std::uint64_t member, std::string_view flag) const;
+  const membership::NodeBrief* recent_brief(const std::string& name) const;
+  /// The part of a member's standing that comes from the briefs and from its connection.
+  membership::Standing reported_standing(raft::NodeId node, raft::NodeId self) const;
   /// The amount of synced data that each member has reported while this process has run.
   const membership::SyncedMarks& synced_marks() const { return marks_; }
   /// This node's own counts, as last sent. See connection_counts.h.
-  const boost::json::object& connection_counts() const { return told_use_.use(); }
+  const membership::NodeBrief::LimitedUse& connection_counts() const { return told_use_.use(); }
 
  private:
-  void keep_brief(std::uint64_t member, boost::json::value brief);
+  void keep_brief(std::uint64_t member, membership::NodeBrief brief);
 
   Node& node_;
   ClusterService& cluster_;

@@ -1,5 +1,6 @@
 // One host: its process as a real node puts it together, and the catalogue's list that all hosts hear of.
 #include "cluster/replica/health/health_monitor.h"
+#include "cluster/membership/member_table.h"
 #include "tests/simulation/queues.h"
 
 #include "cluster/metadata/zones.h"
@@ -118,14 +119,16 @@ Result<void> Queues::Host::open() {
   const auto on_failure = [this](const Error& why) { failed(why); };
   journal = std::make_unique<queue_logs::Journal>(turns, disc, disc, on_failure);
   journal->on_progress([this] { broker->check_flow(); });
-  queue_logs::QueueGroups::Links links{clock, logger, turns, id, on_failure, [this](NodeId node) { return !suspects(node.value); },
+  const membership::Standings standings([this](NodeId node) {
+    return membership::observed_standing(*replica, id, node)
+        .set(membership::Reason::down, suspects(node.value))
+        .set(membership::Reason::stopping, all.hands_over_ && resting.contains(node))
+        .set(membership::Reason::long_absent, all.damage_ && suspects(node.value) && silence(node) > kReplaceAfter);
+  });
+  queue_logs::QueueGroups::Links links{clock, logger, turns, id, on_failure, standings,
                                        [this](const metadata::QueueDef& def) { return copy_plan(def); }};
   links.incarnation = incarnation;
-  if (all.hands_over_) links.rests = links.stops = [this](NodeId node) { return resting.contains(node); };
-  if (all.damage_) {
-    links.lost = [this](NodeId node) { return silence(node) > kReplaceAfter; };
-    disc.on_broken = on_failure;
-  }
+  if (all.damage_) disc.on_broken = on_failure;
   groups = std::make_unique<WatchedGroups>(std::move(links), *this);
   kept = std::make_unique<queue_logs::StoredQueues>(disc, *journal, groups.get());
   broker::BrokerOptions options;

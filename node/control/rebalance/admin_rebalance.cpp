@@ -70,10 +70,7 @@ class Rebalancing : public std::enable_shared_from_this<Rebalancing> {
   }
 
   bool may_lead(std::uint64_t member) const {
-    const MetadataGroup& group = *call_.app->group();
-    if (raft::NodeId(member) == group.self()) return !call_.app->maintenance().draining();
-    return !group.suspected(raft::NodeId(member)) &&
-           !call_.node.cluster().peer_status().in_maintenance(member);
+    return call_.app->group()->standings().can(member, membership::Ability::lead);
   }
 
   void note_leader(const metadata::QueueDef& def) {

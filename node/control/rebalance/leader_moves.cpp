@@ -87,7 +87,8 @@ class LeaderMoves : public std::enable_shared_from_this<LeaderMoves> {
     const auto* from = catalogue.find_member(call_.broker().queues().leader_of(move.uid));
     const auto* heir = catalogue.find_member(move.to);
     if (def == nullptr || from == nullptr || heir == nullptr) return;
-    if (call_.app->maintenance().rests(raft::NodeId(move.to))) return;  // drained since the plan
+    // The node may have been drained or demoted since the plan was made.
+    if (!call_.app->group()->standings().can(move.to, membership::Ability::lead)) return;
     if (raft::NodeId(from->id) == call_.app->group()->self()) {
       (void)call_.app->queue_groups().hand_over(move.uid, raft::NodeId(move.to));
       return call_.node.loop().want_turn();

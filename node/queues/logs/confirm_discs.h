@@ -39,7 +39,7 @@ class ConfirmDiscs {
     const GroupsOwner& owner;
     const Clock& clock;
     std::function<bool(raft::NodeId)> connected;
-    std::function<bool(raft::NodeId)> stops;  ///< as QueueGroups::Links; may be empty
+    std::function<bool(raft::NodeId)> stops;  ///< the member is about to stop; may be empty
     std::function<std::size_t(const metadata::QueueDef&)> wanted_copies;
     /// Asks for the next step towards a new queue's second replica at once; may be empty.
     std::function<void(metadata::QueueUid)> hurry{};

@@ -12,16 +12,9 @@
 
 namespace warren::queue_logs {
 
+using membership::Ability;
 using metadata::ChangeReplica;
 using metadata::QueueUid;
-
-bool has_one_vote(const metadata::QueueDef& def) {
-  return def.type != metadata::QueueType::quorum && def.replicas.size() == 2;
-}
-
-bool has_one_vote(const metadata::QueueDef& def, const metadata::Catalogue& catalogue) {
-  return has_one_vote(def) && !metadata::has_witness(catalogue.members());
-}
 
 bool lacks_membership(const raft::Core& leader, raft::NodeId node) {
   const raft::Progress* progress = leader.progress(node);
@@ -173,7 +166,8 @@ void GroupMembers::keep_leaving(const metadata::QueueDef& def, const raft::Confi
       }))
     return;
   for (const std::uint64_t id : def.leaving)
-    if (const raft::NodeId node(id); now.is_member(node) && links_.connected(node))
+    if (const raft::NodeId node(id);
+        now.is_member(node) && links_.standings.can(node, Ability::write))
       members[id] = {.id = id, .ram = !now.is_voter(node)};
 }
 
@@ -195,18 +189,15 @@ bool GroupMembers::is_settled(QueueUid uid) {
   keep_leaving(*def, core->config(), members);
   if (const auto aside = aside_.find(uid); aside != aside_.end())
     members.erase(aside->second.member.value);
-  const bool rests = links_.rests && links_.rests(links_.self);
+  const bool rests = !links_.standings.can(links_.self, Ability::stay);
   // A leader whose replica is being removed needs another voter to hand over to.
   const bool witnessed = metadata::has_witness(owner.catalogue().members());
   const bool alone = !witnessed && def->type != metadata::QueueType::quorum &&
                      def->has_copy(links_.self.value) && def->replicas.size() <= 2 &&
                      core->config().voters == std::vector{links_.self} && !rests;
-  const membership::Look look = [&](raft::NodeId node) {
-    // A node that abstains adds nothing to a majority, so it is treated like a node that is down.
-    return membership::Reachability{links_.connected(node) && !core->abstains(node),
-                                    membership::caught_up(*core, node),
-                                    links_.rests && links_.rests(node)};
-  };
+  const membership::Look look =
+      membership::look_at(links_.standings, membership::GroupKind::queue,
+                          [core](raft::NodeId node) { return membership::caught_up(*core, node); });
   auto step = witnessed ? std::nullopt : step_to_one_vote(*def, core->config(), links_.self, look);
   if (!step) step = take_early_vote(*def, *core, look);
   if (!step)
@@ -259,7 +250,7 @@ bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
   if (!change) return is_spread_over_zones(def, plan);  // until the members or the policies change
   // A leader that is about to hand over leaves removals to its successor, so that its own replica
   // does not become the only one.
-  if (change->add == 0 && links_.rests && links_.rests(links_.self)) return true;
+  if (change->add == 0 && !links_.standings.can(links_.self, Ability::stay)) return true;
   if (!take_budget(def.uid)) return false;
   if (change->lead != 0) {
     (void)links_.replica.transfer(def.uid, raft::NodeId(change->lead));
@@ -330,7 +321,7 @@ bool GroupMembers::awaits_next_voter(QueueUid uid) const {
     return false;
   const auto is_there = [this](std::uint64_t id) {
     const raft::NodeId node(id);
-    return node != links_.self && links_.connected(node) && !(links_.rests && links_.rests(node));
+    return node != links_.self && links_.standings.can(node, Ability::take_copies);
   };
   if (std::ranges::any_of(def->replicas, is_there)) return true;
   const auto change = next_change(*def, links_.plan(*def), links_.self.value);

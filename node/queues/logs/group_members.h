@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cluster/membership/majority.h"
+#include "cluster/membership/witness_status.h"
 #include "cluster/placement/copy_places.h"
 #include "cluster/replica/replica_node.h"
 #include "node/queues/logs/groups_owner.h"
@@ -26,14 +27,7 @@ struct Leaderless {
   std::uint64_t messages{0};  ///< in the committed entries
 };
 
-/// With two voters both are needed, so the failure of either node would stop the queue. Classic
-/// queues and streams therefore have a single voter until they have three replicas; each replica
-/// then becomes a voter as soon as it is up to date. In a quorum queue every replica votes, as
-/// RabbitMQ's users expect.
-bool has_one_vote(const metadata::QueueDef& def);
-/// The same, but considering the cluster: with a witness, both of two replicas vote
-/// (witness_failover.h).
-bool has_one_vote(const metadata::QueueDef& def, const metadata::Catalogue& catalogue);
+using membership::has_one_vote;
 
 /// Whether the member's log ends before the committed membership entry. That is the case for a new
 /// replica that votes while it is still being filled.
@@ -46,8 +40,7 @@ class GroupMembers {
     replica::ReplicaNode& replica;
     GroupsOwner& owner;
     raft::NodeId self;
-    std::function<bool(raft::NodeId)> connected;
-    std::function<bool(raft::NodeId)> rests;                  ///< as QueueGroups::Links
+    const membership::Standings& standings;
     std::function<CopyPlan(const metadata::QueueDef&)> plan;  ///< as QueueGroups::Links
     /// Proposes the queue's pending records. Returns false while records with reserved indexes are
     /// still waiting.

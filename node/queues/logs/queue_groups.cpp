@@ -48,8 +48,11 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
   owner_ = std::move(owner);
   confirms.all_copies = links_.needs_all_copies;
   const auto copies = [this](const auto& def) { return links_.plan(def).copies; };
+  const auto runs = [this](raft::NodeId node) { return links_.standings.can(node, membership::Ability::run); };
+  const auto rests = [this](raft::NodeId node) { return !links_.standings.can(node, membership::Ability::stay); };
+  const auto stops = [this](raft::NodeId node) { return links_.standings.of(node).has(membership::Reason::stopping); };
   confirms_ = std::make_unique<ConfirmDiscs>(
-      ConfirmDiscs::Links{replica, *owner_, links_.clock, links_.connected, links_.stops, copies,
+      ConfirmDiscs::Links{replica, *owner_, links_.clock, runs, stops, copies,
                           [this](metadata::QueueUid uid) { members_->hurry(uid); }},
       confirms);
   const auto proposed = [this](metadata::QueueUid uid) { return all_proposed(uid); };
@@ -64,10 +67,10 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
   };
   witness_ = std::make_unique<WitnessFailover>(
       WitnessFailover::Links{replica, *owner_, links_.clock, links_.log, links_.self,
-                             links_.incarnation, confirms.failed_disc_ms, links_.connected,
-                             links_.rests, proposed, skip, next_copy, copies, links_.turns.want});
+                             links_.incarnation, confirms.failed_disc_ms, runs,
+                             rests, proposed, skip, next_copy, copies, links_.turns.want});
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
-      replica, *owner_, links_.self, links_.connected, links_.rests, links_.plan, proposed, skip,
+      replica, *owner_, links_.self, links_.standings, links_.plan, proposed, skip,
       [this](metadata::QueueUid uid) {
         const auto found = copies_.find(uid);
         return found == copies_.end() ? 0 : found->second.machine->messages();
@@ -453,10 +456,11 @@ void QueueGroups::look_for_changes() {
   Members now;
   for (const auto& [id, member] : owner_->catalogue().members()) {
     const raft::NodeId node(id);
-    if (links_.stops && links_.stops(node)) now.stopping.insert(id);
+    const membership::Standing standing = links_.standings.of(node);
+    if (standing.has(membership::Reason::stopping)) now.stopping.insert(id);
     if (node == links_.self) continue;
-    if (!links_.connected(node)) now.silent.insert(id);
-    if (links_.lost && links_.lost(node)) now.lost.insert(id);
+    if (!standing.can(membership::Ability::vote_on_queues)) now.silent.insert(id);
+    if (standing.has(membership::Reason::long_absent)) now.lost.insert(id);
   }
   const bool some_answer_again = !std::ranges::includes(now.silent, seen_.silent);
   const bool votes_may_be_needed = !now.stopping.empty() && !now.silent.empty() &&
@@ -478,16 +482,11 @@ bool QueueGroups::all_proposed(metadata::QueueUid uid) {
 }
 
 std::size_t QueueGroups::votes_to_give() const {
-  if (replica_ == nullptr || !links_.rests) return 0;
+  if (replica_ == nullptr) return 0;
+  const membership::Look look = membership::look_at(links_.standings, membership::GroupKind::queue);
   return static_cast<std::size_t>(
       std::count_if(copies_.begin(), copies_.end(), [&](const auto& copy) {
         const raft::Core* core = replica_->core(copy.first);
-        const auto look = [this, core](raft::NodeId node) {
-          const bool abstains = core->abstains(node) && core->config().is_voter(node);
-          return membership::Reachability{
-              node == links_.self || (links_.connected(node) && !abstains), false,
-              links_.rests(node)};
-        };
         return core != nullptr && (membership::has_to_give(core->config(), core->config_pending(),
                                                            links_.self, look) ||
                                    members_->awaits_next_voter(copy.first));

@@ -3,6 +3,7 @@
 // each group has. The broker hears who leads; what it appends is proposed at the end of the turn.
 
 #include "base/clock.h"
+#include "cluster/membership/standing.h"
 #include "cluster/replica/replica_node.h"
 #include "node/queues/logs/confirm_options.h"
 #include "node/queues/logs/copy_machine.h"
@@ -36,15 +37,9 @@ class QueueGroups : private broker::CopyOwner {
     Turns turns;
     raft::NodeId self;
     std::function<void(const Error&)> on_failure;
-    std::function<bool(raft::NodeId)> connected;
+    membership::Standings standings;
     /// How many copies the queue should have now, and where they could be.
     std::function<CopyPlan(const metadata::QueueDef&)> plan;
-    /// The member stops or is in maintenance: its votes go to those who stay (cluster/membership/votes.h).
-    std::function<bool(raft::NodeId)> rests{};
-    /// The member has been away for so long that its copies are made anew elsewhere.
-    std::function<bool(raft::NodeId)> lost{};
-    /// The member rests because it stops: it ends in a few seconds, with its votes or without.
-    std::function<bool(raft::NodeId)> stops{};
     /// Messages count as safe when all copies have them on disc, unless a policy says otherwise (confirm-after).
     bool needs_all_copies{false};
     /// Differs for each start of this node (witness_failover.h).

@@ -40,7 +40,7 @@ class WitnessFailover {
     std::uint64_t incarnation;  ///< differs for each start; the tokens are drawn from it
     Millis stalled_ms;          ///< a node whose disc stalls for so long counts as failed
     std::function<bool(raft::NodeId)> connected;
-    std::function<bool(raft::NodeId)> rests;           ///< as QueueGroups::Links; may be empty
+    std::function<bool(raft::NodeId)> rests;           ///< stopping or drained; may be empty
     std::function<bool(metadata::QueueUid)> proposed;  ///< as GroupMembers::Links
     std::function<void(metadata::QueueUid)> skip;      ///< the same
     std::function<metadata::QueueUid(metadata::QueueUid)> next_copy;  ///< the same

@@ -10,6 +10,28 @@ namespace {
 using Ids = std::vector<std::uint64_t>;
 constexpr Millis kNow = 1'000'000;
 
+NodeBrief brief_of(const char* node_id) {
+  NodeBrief brief;
+  brief.node_id = node_id;
+  return brief;
+}
+
+TEST(BriefsTest, BriefsGiveReasonsUntilTheirSenderDisconnects) {
+  Briefs briefs;
+  NodeBrief brief;
+  brief.in_maintenance = true;
+  brief.lost_entries = {9};
+  briefs.up(7);
+  briefs.put(7, brief, kNow);
+  EXPECT_EQ(briefs.reported_standing(7, kNow), Standing{Reason::maintenance});
+  EXPECT_EQ(briefs.reported_standing(9, kNow), Standing{Reason::lost_entries});
+  briefs.down(7);
+  EXPECT_EQ(briefs.reported_standing(9, kNow), Standing());
+  EXPECT_TRUE(briefs.set_lost_here({9}));
+  EXPECT_FALSE(briefs.set_lost_here({9}));
+  EXPECT_EQ(briefs.reported_standing(9, kNow), Standing{Reason::lost_entries});
+}
+
 TEST(BriefsTest, AskedAsSoonAsConnectedAndNotTwiceAtOnce) {
   Briefs briefs;
   EXPECT_EQ(briefs.due(kNow), Ids{});
@@ -24,9 +46,9 @@ TEST(BriefsTest, AnAnswerIsKeptAndRefreshed) {
   Briefs briefs;
   briefs.up(7);
   briefs.due(kNow);
-  briefs.put(7, "one", kNow);
+  briefs.put(7, brief_of("one"), kNow);
   ASSERT_NE(briefs.find(7, kNow), nullptr);
-  EXPECT_EQ(*briefs.find(7, kNow), boost::json::value("one"));
+  EXPECT_EQ(briefs.find(7, kNow)->node_id, "one");
   EXPECT_EQ(briefs.due(kNow + Briefs::kRefresh - 1), Ids{});
   EXPECT_EQ(briefs.due(kNow + Briefs::kRefresh), Ids{7});
   EXPECT_NE(briefs.find(7, kNow + Briefs::kOldest), nullptr);
@@ -36,7 +58,7 @@ TEST(BriefsTest, AnAnswerIsKeptAndRefreshed) {
 TEST(BriefsTest, AMissedAnswerIsAskedForAgainAndTheLastOneStays) {
   Briefs briefs;
   briefs.up(7);
-  briefs.put(7, "one", kNow);
+  briefs.put(7, brief_of("one"), kNow);
   const Millis later = kNow + Briefs::kRefresh;
   EXPECT_EQ(briefs.due(later), Ids{7});
   briefs.missed(7, later + 100);
@@ -48,10 +70,10 @@ TEST(BriefsTest, AMissedAnswerIsAskedForAgainAndTheLastOneStays) {
 TEST(BriefsTest, WhoIsNotConnectedSaidNothing) {
   Briefs briefs;
   briefs.up(7);
-  briefs.put(7, "one", kNow);
+  briefs.put(7, brief_of("one"), kNow);
   briefs.down(7);
   EXPECT_EQ(briefs.find(7, kNow), nullptr);
-  briefs.put(7, "late", kNow);
+  briefs.put(7, brief_of("late"), kNow);
   briefs.missed(7, kNow);
   EXPECT_EQ(briefs.find(7, kNow), nullptr);
   EXPECT_EQ(briefs.due(kNow), Ids{});

@@ -17,16 +17,18 @@ std::vector<NodeId> first(std::uint64_t count) {
   return nodes;
 }
 
-bool all_up(NodeId /*node*/) { return true; }
+Standings up_to(std::uint64_t last) {
+  return Standings([last](NodeId node) { return Standing().set(Reason::down, node.value > last); });
+}
 
 TEST(QueueLossesTest, OnlyVotersThatAreUpCount) {
   QueueLosses losses;
-  losses.add(raft::make_config(first(5)), 7, all_up);
-  losses.add(raft::make_config(first(5)), 3, [](NodeId node) { return node != NodeId(5); });
-  losses.add(raft::make_config(first(1), {NodeId(2), NodeId(3)}), 1, all_up);
-  losses.add(raft::make_config(first(3)), 1, [](NodeId node) { return node == NodeId(1); });
-  losses.add(raft::Config{first(5), first(2), {}}, 2, all_up);
-  losses.add(raft::make_config(first(7)), 0, all_up);
+  losses.add(raft::make_config(first(5)), 7, Standings());
+  losses.add(raft::make_config(first(5)), 3, up_to(4));
+  losses.add(raft::make_config(first(1), {NodeId(2), NodeId(3)}), 1, Standings());
+  losses.add(raft::make_config(first(3)), 1, up_to(1));
+  losses.add(raft::Config{first(5), first(2), {}}, 2, Standings());
+  losses.add(raft::make_config(first(7)), 0, Standings());
   EXPECT_EQ(boost::json::serialize(losses.to_json()), "[4,3,7]");
 }
 

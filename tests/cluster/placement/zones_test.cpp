@@ -10,6 +10,7 @@
 
 #include "cluster/placement/copy_places.h"
 #include "cluster/placement/zone_losses.h"
+#include "cluster/raft/quorum.h"
 
 namespace warren::queue_logs {
 namespace {
@@ -137,8 +138,12 @@ TEST(Zones, TheSummaryNamesTheLossesThatStopSomething) {
   const raft::Config voters =
       raft::make_config({NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)}, {});
   const auto summary = [&](std::uint64_t down, const placement::QueuesByZone& going_on) {
-    const auto is_up = [down](NodeId node) { return node.value != down; };
-    return placement::zone_summary(placement::zone_losses(zones, voters, is_up, going_on, 4), "");
+    const auto survives = [&](const std::vector<NodeId>& zone) {
+      return raft::has_quorum(voters, [&](NodeId node) {
+        return node.value != down && std::ranges::count(zone, node) == 0;
+      });
+    };
+    return placement::zone_summary(placement::zone_losses(zones, survives, going_on, 4), "");
   };
   EXPECT_EQ(summary(0, {{"a", 4}, {"b", 4}, {"c", 4}}),
             "the cluster survives the loss of any one zone");

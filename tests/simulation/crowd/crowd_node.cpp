@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "cluster/membership/member_table.h"
 #include "cluster/metadata/zones.h"
 #include "cluster/placement/copy_places.h"
 #include "node/broker/groups_owner.h"
@@ -111,15 +112,18 @@ void CrowdNode::start() {
 
 void CrowdNode::make_broker(const queue_logs::Turns& turns) {
   journal_ = std::make_unique<queue_logs::Journal>(turns, host.store, host, fail);
+  const membership::Standings standings([this](raft::NodeId node) {
+    return membership::observed_standing(*replica, raft::NodeId(id), node)
+        .set(membership::Reason::maintenance, crowd_.node(node.value).rests);
+  });
   queue_logs::QueueGroups::Links links{
       clock_,
       log(),
       turns,
       raft::NodeId(id),
       fail,
-      [this](raft::NodeId node) { return !suspects(node.value); },
-      [this](const metadata::QueueDef& def) { return copy_plan(def); },
-      [this](raft::NodeId node) { return crowd_.node(node.value).rests; }};
+      standings,
+      [this](const metadata::QueueDef& def) { return copy_plan(def); }};
   links.incarnation = life;
   groups = std::make_unique<queue_logs::QueueGroups>(std::move(links));
   stores_ = std::make_unique<queue_logs::StoredQueues>(host.store, *journal_, groups.get());

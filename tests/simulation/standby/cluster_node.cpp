@@ -1,5 +1,6 @@
 #include "tests/simulation/standby/cluster_node.h"
 
+#include "cluster/membership/member_table.h"
 #include "cluster/placement/copy_places.h"
 #include "node/broker/groups_owner.h"
 #include "node/queues/logs/copy_machine.h"
@@ -76,9 +77,10 @@ void ClusterNode::assemble() {
   const queue_logs::Turns turns{[this] { want_turn(); }, post};
   journal_ = std::make_unique<queue_logs::Journal>(turns, disc_, disc_, fail_node);
   journal_->on_progress([this] { broker->check_flow(); });
-  const auto is_connected = [this](raft::NodeId node) { return !suspects(node.value); };
+  const membership::Standings standings(
+      [this](raft::NodeId node) { return membership::observed_standing(*replica, id, node); });
   const auto plan = [this](const metadata::QueueDef& def) { return copy_plan(def); };
-  queue_logs::QueueGroups::Links links{clock_, log(), turns, id, fail_node, is_connected, plan};
+  queue_logs::QueueGroups::Links links{clock_, log(), turns, id, fail_node, standings, plan};
   links.incarnation = life;
   groups = std::make_unique<queue_logs::QueueGroups>(std::move(links));
   stores_ = std::make_unique<queue_logs::StoredQueues>(disc_, *journal_, groups.get());

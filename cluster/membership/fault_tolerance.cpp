@@ -1,0 +1,246 @@
+#include "cluster/membership/fault_tolerance.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "cluster/membership/majority.h"
+#include "cluster/membership/votes.h"
+#include "cluster/membership/witness_status.h"
+#include "cluster/metadata/catalogue.h"
+#include "cluster/replica/replica_node.h"
+
+namespace warren::membership {
+
+namespace {
+
+Survival queue_survival(const MemberTable& table, const Standings& standings,
+                        const raft::Config& config, const std::vector<raft::NodeId>& failed) {
+  return survival(deciding_nodes(config, table.catalogue().members()), standings,
+                  Ability::secure_queues, failed);
+}
+
+/// Calls `visit` with each membership of the queues that this node leads, and with their number.
+template <class Visit>
+void each_led_membership(const MemberTable& table, const Visit& visit) {
+  const raft::Core* core = table.replica().core(replica::kMetadataGroup);
+  const bool leads_metadata = core != nullptr && core->role() == raft::Role::leader;
+  for (const auto& [config, groups] : table.replica().shared().memberships()) {
+    const std::size_t others = leads_metadata && core->config() == config ? 1 : 0;
+    if (groups.led > others) visit(config, groups.led - others);
+  }
+}
+
+std::string uncounted_suffix(const MemberTable& table, const Standings& standings,
+                             const std::vector<raft::NodeId>& among) {
+  std::string text;
+  for (const std::string& clause : uncounted_members(table, standings, among))
+    text += "; " + clause;
+  return text;
+}
+
+std::string critical_text(const MemberTable& table, const Standings& standings) {
+  const std::vector self{table.self()};
+  // A group of one has no other member to wait for.
+  const auto shares_votes = [&](const raft::Config& config) {
+    return config.voters.size() > 1 && config.is_voter(table.self());
+  };
+  if (const raft::Config config = table.metadata_config();
+      shares_votes(config) &&
+      !survival(config, standings, Ability::secure_metadata, self).survives()) {
+    const Survival now = survival(config, standings, Ability::secure_metadata);
+    return fmt::format(
+        "{} of {} disc nodes are up: the cluster's metadata would lose its majority if node {} "
+        "failed; stopped in order, it hands its vote over first{}",
+        now.able, now.voters, table.name(table.self()),
+        uncounted_suffix(table, standings, config.voters));
+  }
+  // The few distinct memberships are judged first, because there may be very many queues.
+  std::set<raft::Config> critical;
+  for (const auto& [config, groups] : table.replica().shared().memberships())
+    if (config.voters == self ||
+        (shares_votes(config) && !queue_survival(table, standings, config, self).survives()))
+      critical.insert(config);
+  if (critical.empty()) return "";
+  // The only vote is critical if other replicas should vote too, or if this replica is leaving.
+  const auto should_share = [&](const metadata::QueueDef& def) {
+    return !def.has_copy(table.self().value) ||
+           (def.replicas.size() > 1 && !has_one_vote(def, table.catalogue()));
+  };
+  std::size_t queues = 0;
+  const metadata::QueueDef* first = nullptr;
+  for (const auto& [vhost, entry] : table.catalogue().vhosts())
+    entry.each_queue([&](const metadata::QueueDef& def) {
+      const raft::Core* core =
+          def.still_has_copy(table.self().value) ? table.replica().core(def.uid) : nullptr;
+      if (core == nullptr || !critical.contains(core->config())) return;
+      if (core->config().voters == self && !should_share(def)) return;
+      if (++queues == 1) first = &def;
+    });
+  if (first == nullptr) return "";
+  return fmt::format(
+      "{} queues would lose their majority if node {} failed, among them '{}' in vhost '{}'; "
+      "stopped in order, it hands its votes over first{}",
+      queues, table.name(table.self()), first->name, first->vhost,
+      uncounted_suffix(table, standings, all_voting(first->replicas).voters));
+}
+
+/// A vote does not prove that a copy is complete: a new copy may have one while it is filled.
+bool another_voter_is_complete(const raft::Core& core) {
+  const raft::Config& config = core.config();
+  if (!config.is_voter(core.self())) return true;
+  if (core.role() != raft::Role::leader)
+    return core.leader() != raft::kNoNode || config.voters.size() > 2;
+  const raft::Index needed = core.effective() ? core.commit_index() : core.log().last_index();
+  return std::ranges::any_of(config.voters, [&](raft::NodeId voter) {
+    const raft::Progress* progress = core.progress(voter);
+    return progress != nullptr && progress->match() >= needed;
+  });
+}
+
+Result<void> check_removal(const MemberTable& table, const raft::Config& config, Ability ability,
+                           raft::NodeId leaving, const std::string& whose) {
+  // With no other voter, the code that applies the change decides whether the last replica may go.
+  if (config.voters.size() == 1) return {};
+  const Standings& standings = table.standings();
+  const raft::Config before = raft::make_config(config.voters);
+  raft::Config after = before;
+  std::erase(after.voters, leaving);
+  // The removal of a member that is down may be the very thing that an abstaining node waits for.
+  const bool has_majority =
+      survival(before, standings, standings.can(leaving, ability) ? Ability::answer : ability)
+          .survives();
+  if (after == before || !has_majority || survival(after, standings, ability).survives()) return {};
+  std::vector<std::string> away;
+  for (const raft::NodeId voter : after.voters)
+    if (!standings.can(voter, ability)) away.push_back(table.name(voter));
+  return make_error(
+      Errc::unavailable,
+      fmt::format(
+          "no_majority_left: without {} {} would have no majority, as {} does not answer{}. "
+          "Start that first; or, if it never comes back: rabbitmqctl forget_cluster_node",
+          table.name(leaving), whose, fmt::join(away, ", "),
+          uncounted_suffix(table, standings, after.voters)));
+}
+
+}  // namespace
+
+CanLose metadata_can_lose(const MemberTable& table, const Standings& standings) {
+  std::vector<metadata::MemberDef> members;
+  for (const auto& [id, member] : table.catalogue().members())
+    if (!member.ram) members.push_back(member);
+  std::ranges::sort(members, {}, &metadata::MemberDef::name);
+  const Survival now = survival(table.metadata_config(), standings, Ability::secure_metadata);
+  CanLose out =
+      can_lose(now.voters, now.able, members.size() - std::min(members.size(), now.voters));
+  if (!metadata::has_witness(table.catalogue().members())) return out;
+  return with_witness(std::move(out), members, [&](const metadata::MemberDef& member) {
+    return standings.can(member.id, Ability::run);
+  });
+}
+
+QueueLosses led_queues(const MemberTable& table) {
+  QueueLosses out;
+  each_led_membership(table, [&](const raft::Config& config, std::size_t queues) {
+    out.add(deciding_nodes(config, table.catalogue().members()), queues, table.standings());
+  });
+  return out;
+}
+
+std::size_t led_queues_surviving(const MemberTable& table, const std::vector<raft::NodeId>& nodes) {
+  std::size_t sum = 0;
+  each_led_membership(table, [&](const raft::Config& config, std::size_t queues) {
+    if (queue_survival(table, table.standings(), config, nodes).survives()) sum += queues;
+  });
+  return sum;
+}
+
+std::vector<std::string> uncounted_members(const MemberTable& table, const Standings& standings,
+                                           const std::vector<raft::NodeId>& among) {
+  std::vector<std::string> clauses;
+  for (const raft::NodeId node : among) {
+    const Standing standing = standings.of(node);
+    if (!standing.can(Ability::answer) || standing.has(Reason::ram)) continue;
+    auto reason = standing.why_not(Ability::secure_metadata);
+    if (!reason) reason = standing.why_not(Ability::secure_queues);
+    if (!reason) continue;
+    clauses.push_back(
+        fmt::format("{} {}, and counts as down{}", table.name(node), reason_text(*reason),
+                    reason == Reason::lost_entries ? " until it has joined as a new member" : ""));
+  }
+  return clauses;
+}
+
+std::string quorum_critical_text(const MemberTable& table) {
+  return critical_text(table, table.standings());
+}
+
+std::string rejoin_critical_text(const MemberTable& table) {
+  return critical_text(table, Standings([&table](raft::NodeId node) {
+                         return table.standings().of(node).set(Reason::lost_entries, false);
+                       }));
+}
+
+Result<void> majority_runs(const MemberTable& table, const std::string& way_out) {
+  const raft::Config config = table.metadata_config();
+  const Survival now = survival(config, table.standings(), Ability::vote_on_metadata);
+  if (now.survives()) return {};
+  std::vector<std::string> missing;
+  for (const raft::NodeId voter : config.members())
+    if (config.is_voter(voter) && !table.standings().can(voter, Ability::vote_on_metadata))
+      missing.push_back(table.name(voter));
+  return make_error(
+      Errc::unavailable,
+      fmt::format("no_majority: {} of {} disc nodes run, {} are needed to change the list of "
+                  "members; missing: {}{}. Start them; {}",
+                  now.able, now.voters, now.needed, fmt::join(missing, ", "),
+                  uncounted_suffix(table, table.standings(), config.voters), way_out));
+}
+
+Result<void> may_lose_copy(const MemberTable& table, const metadata::QueueDef& queue,
+                           std::uint64_t member) {
+  if (!queue.still_has_copy(member)) return {};
+  const raft::Core* core = table.replica().core(queue.uid);
+  const bool is_known = core != nullptr && !core->config().voters.empty();
+  return check_removal(table, is_known ? core->config() : all_voting(queue.replicas),
+                       Ability::vote_on_queues, raft::NodeId(member),
+                       fmt::format("queue '{}' in vhost '{}'", queue.name, queue.vhost));
+}
+
+Result<void> may_go(const MemberTable& table, std::uint64_t member) {
+  if (member == 0) return {};
+  Result<void> may = check_removal(table, table.metadata_config(), Ability::vote_on_metadata,
+                                   raft::NodeId(member), "the cluster's metadata");
+  for (const auto& [vhost, entry] : table.catalogue().vhosts())
+    entry.each_queue([&](const metadata::QueueDef& queue) {
+      if (may) may = may_lose_copy(table, queue, member);
+    });
+  return may;
+}
+
+/// Only the leaving node knows all groups in which it votes. A queue that is meant to have no other
+/// replica is removed with the node.
+Result<void> queues_go_on(const MemberTable& table) {
+  const raft::NodeId self = table.self();
+  const Look look = look_at(table.standings(), GroupKind::queue);
+  for (const storage::GroupUid uid : table.replica().groups()) {
+    const auto* def = table.catalogue().find_queue(uid);
+    if (def == nullptr) continue;
+    const raft::Core& core = *table.replica().core(uid);
+    if (goes_on_without(core.config(), self, look) && another_voter_is_complete(core)) continue;
+    if (def->copies <= 1 && def->replicas == std::vector{self.value} && def->leaving.empty())
+      continue;
+    return make_error(
+        Errc::unavailable,
+        fmt::format("no_majority_left: without {} queue '{}' in vhost '{}' would have no majority, "
+                    "and could lose confirmed messages: its other copies are down or not up to "
+                    "date. Start this node and theirs, and try again later; or delete the queue",
+                    table.name(self), def->name, def->vhost));
+  }
+  return {};
+}
+
+}  // namespace warren::membership

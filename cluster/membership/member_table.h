@@ -1,0 +1,66 @@
+#pragma once
+// Fills the standings of one node from its failure detector, its rollback guard, its health monitor
+// and its catalogue. Pure. Owner: the metadata group.
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "cluster/membership/standing.h"
+#include "cluster/raft/config.h"
+
+namespace warren::metadata {
+class Catalogue;
+}
+namespace warren::replica {
+class ReplicaNode;
+}
+
+namespace warren::membership {
+
+/// Adds to `standing` what the failure detector and the rollback guard of `self` know about `node`.
+Standing observed_standing(const replica::ReplicaNode& replica, raft::NodeId self,
+                           raft::NodeId node, Standing standing = {});
+
+class MemberTable {
+ public:
+  struct Links {
+    raft::NodeId self;
+    const Clock& clock;
+    const replica::ReplicaNode& replica;
+    std::function<const metadata::Catalogue&()> catalogue;
+    /// Gives the reasons that come from connections, briefs, alarms and maintenance mode. It may
+    /// be empty.
+    Standings::Source reported;
+    Millis replace_after_ms{0};  ///< for Reason::long_absent; 0 means never
+  };
+
+  explicit MemberTable(Links links);
+  MemberTable(const MemberTable&) = delete;
+  MemberTable& operator=(const MemberTable&) = delete;
+
+  const Standings& standings() const { return standings_; }
+  raft::NodeId self() const { return links_.self; }
+  const metadata::Catalogue& catalogue() const { return links_.catalogue(); }
+  const replica::ReplicaNode& replica() const { return links_.replica; }
+  /// The membership of the metadata group; empty while this node has no such group.
+  raft::Config metadata_config() const;
+  std::string name(raft::NodeId node) const;
+  /// The health monitor's measurements behind the reason; empty for a reason that has none.
+  std::string evidence(raft::NodeId node, Reason reason) const;
+  /// A clause with the member's name, the reason and its evidence.
+  std::string describe(raft::NodeId node, Reason reason) const;
+
+ private:
+  Standing observe(raft::NodeId node) const;
+  const std::vector<raft::NodeId>& hung_nodes() const;
+
+  const Links links_;
+  const Standings standings_;
+  /// Finding these visits all peers, so the result is kept for a millisecond.
+  mutable std::vector<raft::NodeId> hung_;
+  mutable Millis hung_at_{-1};
+};
+
+}  // namespace warren::membership
