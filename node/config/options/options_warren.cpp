@@ -253,7 +253,7 @@ const std::vector<OptionSpec>& warren_options() {
        .max = 600000,
        .unit = "ms",
        .doc = "How long a queue's new leader waits until the other nodes have reported which messages their consumers "
-              "hold. The messages of a node that reports later are delivered again."},
+              "hold. The messages of a node that reports later may be delivered again."},
       {.key = "warren.command_timeout",
        .type = duration,
        .min = 100,

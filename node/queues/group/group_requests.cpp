@@ -24,9 +24,9 @@ void GroupQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
   ask(&QueueEndpoint::purge, std::move(done));
 }
 
-/// A leader that hears of this node only after it has begun to serve ignores what its clients hold
-/// or have settled, and does not say so. The answer is therefore certain only if one leader has
-/// delivered the messages and answered. A caller that needs this certainty asks right after its
+/// A leader that hears of this node only after it has begun to serve may ignore what its clients
+/// hold or have settled, and does not say so. The answer is therefore certain only if one leader
+/// has delivered the messages and answered. A caller that needs this certainty asks right after its
 /// settlement.
 void GroupQueue::ask_settled(std::function<void(Asked<bool>)> done) {
   const bool is_certain = !std::exchange(asked_.in_doubt, false) && serving_;

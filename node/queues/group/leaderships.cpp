@@ -1,6 +1,7 @@
 #include "node/queues/group/leaderships.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace warren::broker {
@@ -21,14 +22,14 @@ void Leaderships::on_attach(pipe::MemberId member, metadata::QueueUid uid, std::
   const auto found = led_.find(uid);
   if (found == led_.end() || found->second.term != term) return;
   Led& led = found->second;
-  if (led.served) {
-    // Too late for what its clients hold: that has been given to others, or will be.
+  if (led.served && attachment.holdings.empty() && !led.attached.contains(member)) {
     led.queue->expect_from(member, attachment.incarnation, attachment.first);
     return host_.tell_serves(member, uid, term);
   }
   led.awaited.erase(member);
-  led.attached[member] = std::move(attachment);  // while the queue is taken over, too late in the same way
-  serve_if_ready(uid);
+  if (led.queue) void_disputed(uid, {~Position{0}, 0}, attachment.holdings);
+  led.attached[member] = std::move(attachment);
+  led.served ? admit_attached(uid, led) : serve_if_ready(uid);
 }
 
 void Leaderships::serve_if_ready(metadata::QueueUid uid) {
@@ -74,18 +75,38 @@ void Leaderships::go_on() {
   // One step of one queue: others wait for this turn.
   const metadata::QueueUid uid = *taken_over_.begin();
   const auto found = led_.find(uid);
-  const bool gone = found == led_.end() || !found->second.queue || found->second.served;
-  if (gone || found->second.queue->take_over()) taken_over_.erase(uid);
-  if (!gone && !taken_over_.contains(uid)) serve(uid, found->second);
+  if (found == led_.end() || !found->second.queue) {
+    taken_over_.erase(uid);
+  } else if (Led& led = found->second; led.served || led.queue->take_over()) {
+    taken_over_.erase(uid);
+    led.served ? admit_attached(uid, led) : serve(uid, led);
+  }
   if (!taken_over_.empty()) host_.want_leadership_turn();
 }
 
 void Leaderships::serve(metadata::QueueUid uid, Led& led) {
   led.served = true;
   led.awaited.clear();
+  host_.served(*led.queue, led.term);
+  admit_attached(uid, led);
+}
+
+/// Holdings that are still here have missed the take-over. They are applied in steps, before their
+/// node's consumers can subscribe and get the same messages again.
+void Leaderships::admit_attached(metadata::QueueUid uid, Led& led) {
+  constexpr std::size_t kStep = 2'048;
+  for (auto& [member, attachment] : led.attached) {
+    std::vector<Holding>& holdings = attachment.holdings;
+    if (holdings.empty()) continue;
+    const std::size_t count = std::min(holdings.size(), kStep);
+    led.queue->reclaim(std::span(holdings).last(count));
+    holdings.resize(holdings.size() - count);
+    if (holdings.empty()) continue;
+    taken_over_.insert(uid);
+    return host_.want_leadership_turn();
+  }
   const std::uint64_t term = led.term;
   const auto attached = std::exchange(led.attached, {});
-  host_.served(*led.queue, term);
   for (const auto& [member, attachment] : attached)
     led.queue->expect_from(member, attachment.incarnation, attachment.first);
   for (const auto& [member, attachment] : attached) host_.tell_serves(member, uid, term);
@@ -95,9 +116,9 @@ void Leaderships::on_session_lost(pipe::MemberId member) {
   attached_at_.erase(member);
   std::vector<metadata::QueueUid> ready;
   for (auto& [uid, led] : led_) {
+    if (led.attached.contains(member)) led.attached.erase(member);
     if (led.served) continue;
     led.awaited.erase(member);
-    led.attached.erase(member);
     ready.push_back(uid);
   }
   for (const auto uid : ready) serve_if_ready(uid);

@@ -35,7 +35,8 @@ class LeadershipHost {
 };
 
 /// Invariants: a member in `awaited` has not attached; a queue is taken over when nobody is awaited any more, or after
-/// `holders_wait_ms`: who cannot be heard by then gets its messages delivered again. A member that is still attaching to
+/// `holders_wait_ms`: the messages of a member that is not heard by then are ready again, until it reclaims them.
+/// A member that is still attaching to
 /// other queues gets more time. The queue is served when the take-over is done, step by step.
 class Leaderships {
  public:
@@ -74,6 +75,7 @@ class Leaderships {
   };
   void serve_if_ready(metadata::QueueUid uid);
   void serve(metadata::QueueUid uid, Led& led);
+  void admit_attached(metadata::QueueUid uid, Led& led);
 
   LeadershipHost& host_;
   const std::uint64_t self_;
@@ -82,7 +84,7 @@ class Leaderships {
   std::map<metadata::QueueUid, Range> disputed_;
   std::map<pipe::MemberId, Millis> attached_at_;  ///< when each member last attached to any queue
   std::set<metadata::QueueUid> unserved_;  ///< of led_, and perhaps a few that are served by now
-  std::set<metadata::QueueUid> taken_over_;  ///< the same, while that goes on
+  std::set<metadata::QueueUid> taken_over_;  ///< the same, while a take-over or a late attachment needs further steps
 };
 
 }  // namespace warren::broker

@@ -22,13 +22,14 @@ void Dispatcher::recovered(const IntervalSet& live) {
   state_.wants_pump = true;
 }
 
+TakeOver::Holders Dispatcher::holder_calls() {
+  return {[this](HolderId id, const Held& held) { hold(id, held); },
+          [this](HolderId id, std::span<const Position> positions) { settle(id, positions, Settle::ack); }};
+}
+
 bool Dispatcher::take_over(TakeOver& rest) {
   if (!rest.begun()) expect_subscribers(rest.subscribers());
-  const TakeOver::Holders holders{[this](HolderId id, const Held& held) { hold(id, held); },
-                                  [this](HolderId id, std::span<const Position> positions) {
-                                    settle(id, positions, Settle::ack);
-                                  }};
-  if (!rest.step(state_, dead_letters_, holders)) return false;
+  if (!rest.step(state_, dead_letters_, holder_calls())) return false;
   enqueuer_.begin_reading();
   state_.wants_pump = true;
   return true;

@@ -40,6 +40,8 @@ class Dispatcher final : public LiveSource {
   /// Like recovered(), for a replica's ledger with messages held by clients. Does one bounded step,
   /// and returns false if more remain.
   bool take_over(TakeOver& rest);
+  /// See ServedQueue::reclaim.
+  void reclaim(std::span<const Holding> holdings) { reclaim_deliveries(state_, holdings, holder_calls()); }
 
   // ---- consumers
   QueueError subscribe(ConsumerSpec spec, ConsumerSink& sink);
@@ -79,8 +81,6 @@ class Dispatcher final : public LiveSource {
   bool life_is_over() const;
   /// Frees the memory of empty containers, and closes a delivery window that is too large.
   void shrink();
-  /// True when a pump would find something to do.
-  bool wants_pump() const { return state_.wants_pump; }
   void ask_pump() { state_.wants_pump = true; }
   /// `new_lease` says that the queue's expiry time has changed, and restarts it.
   void settings_changed(bool new_lease);
@@ -125,6 +125,7 @@ class Dispatcher final : public LiveSource {
   bool deliver_stretch();
   bool try_get(PendingGet& get);
   void hold(HolderId id, const Held& held);
+  TakeOver::Holders holder_calls();
   void serve_gets();
   Holder& holder_of(HolderId id);
   void drop_holder_if_idle(HolderId id);

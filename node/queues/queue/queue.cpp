@@ -50,7 +50,7 @@ void Queue::note_change() {
 
 void Queue::after() {
   note_change();
-  if (over() || use_ == Use::wants_pump || !dispatcher_.wants_pump()) return;
+  if (over() || use_ == Use::wants_pump || !dispatcher_.state().wants_pump) return;
   use_ = Use::wants_pump;
   host_.want_pump(*this);
 }
@@ -383,6 +383,12 @@ bool Queue::take_over(std::vector<Holding> holdings, Subscribers subscribers) {
   take_over_.reset();
   after();
   return true;
+}
+
+void Queue::reclaim(std::span<const Holding> holdings) {
+  if (over() || settings_->passive) return;
+  dispatcher_.reclaim(holdings);
+  after();
 }
 
 void Queue::check_invariants() const {

@@ -115,6 +115,7 @@ class Queue final : public ServedQueue {
   void shrink_if_idle() override;
   void retry_dead_letters() override;
   void close_delivery_window() override;
+  void reclaim(std::span<const Holding> holdings) override;
   bool remembers_consumer() const override { return ledger_.marks().latest().had_consumer; }
   void after();
   void note_change();

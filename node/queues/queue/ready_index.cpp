@@ -223,22 +223,29 @@ void ReadyIndex::take(const Head& at) {
     return removed(at.level, 1);
   }
   if (at.behind || (l.ahead && l.ahead->order.front().first == p)) return consume(at, 1);
-  if (l.ahead && l.ahead->all.contains(p)) {
+  IntervalSet one;
+  one.insert(p, p + 1);
+  take_returned(one);
+}
+
+void ReadyIndex::take_returned(const IntervalSet& positions) {
+  for (unsigned level = 0; level < levels(); ++level) {
+    if (level_empty(level)) continue;
+    Level& l = at_level(level);
+    const auto erase_from = [&](IntervalSet& set) {
+      const std::uint64_t before = set.count();
+      positions.each([&set](const Range& r) { set.erase(r.first, r.end); });
+      removed(level, before - set.count());
+      return set.count() != before;
+    };
+    erase_from(l.returned);
+    if (!l.ahead || !erase_from(l.ahead->all)) continue;
     ChunkRing<Range, 3> kept;
-    for (auto& order = l.ahead->order; !order.empty(); order.pop_front()) {
-      const Range r = order.front();
-      const bool here = r.first <= p && p < r.end;
-      if (const Range before{r.first, here ? p : r.end}; before.first < before.end)
-        kept.push_back(before);
-      if (here && p + 1 < r.end) kept.push_back({p + 1, r.end});
-    }
+    for (auto& order = l.ahead->order; !order.empty(); order.pop_front())
+      l.ahead->all.each(order.front().first, order.front().end, [&kept](const Range& r) { kept.push_back(r); });
     l.ahead->order = std::move(kept);
-    l.ahead->all.erase(p, p + 1);
     if (l.ahead->all.empty()) l.ahead.reset();
-  } else {
-    l.returned.erase(p, p + 1);
   }
-  removed(at.level, 1);
 }
 
 void ReadyIndex::insert_level(unsigned level) {

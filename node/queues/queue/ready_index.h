@@ -87,6 +87,8 @@ class ReadyIndex {
   std::optional<Head> next_from(Position from) const;
   /// Takes that position out, wherever it waits. Requires: next_from(p) begins with it.
   void take(const Head& at);
+  /// Takes many positions out in one pass. Requires: they were returned, but not with put_behind().
+  void take_returned(const IntervalSet& positions);
 
   /// Calls `f(level, Range, returned)` for every stretch, level by level from the highest.
   template <class F>

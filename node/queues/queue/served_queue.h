@@ -3,6 +3,7 @@
 // other nodes and the tools. It hides whether the queue is a stream.
 
 #include <functional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -95,6 +96,9 @@ class ServedQueue : public QueueEndpoint {
   /// `subscribers` describes the consumers that will resubscribe.
   virtual bool take_over(std::vector<Holding> holdings, Subscribers subscribers) = 0;
   bool take_over(std::vector<Holding> holdings = {}) { return take_over(std::move(holdings), {}); }
+  /// Applies the holdings of a node that has reported after the take-over, as far as their messages
+  /// still wait for a redelivery. A message that another client has by now stays with that client.
+  virtual void reclaim(std::span<const Holding>) {}
   /// Announces that `member` will resend its unanswered publishes, from sequence number `first` on.
   virtual void expect_from(std::uint64_t member, std::uint64_t incarnation,
                            std::uint64_t first) = 0;

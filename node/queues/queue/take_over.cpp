@@ -49,6 +49,19 @@ void die_again(QueueState& state, DeadLetterSender& dead_letters, Position p,
                     mark.beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected);
 }
 
+/// Takes a claimed message out of the sum of ready bytes. The last message takes all remaining
+/// bytes, so that a wrong size from another node does not stay in the sums.
+Held check_out(QueueState& state, const Holding& holding, bool is_last) {
+  Held held{};
+  held.position = holding.position;
+  held.level = logged_level_of(state, holding.position);
+  held.body_bytes = static_cast<std::uint32_t>(
+      is_last ? state.ready_bytes : std::min<std::uint64_t>(holding.body_bytes, state.ready_bytes));
+  held.persistent = held.logged = true;
+  state.ready_bytes -= held.body_bytes;
+  return held;
+}
+
 /// The holders of another node have the number of its session in front.
 bool is_held_as(const Holding& holding, HolderId special) {
   return (holding.holder & kRejected) == special;
@@ -80,6 +93,26 @@ void restore_messages(QueueState& state, const IntervalSet& live) {
       state.ready.put_back(logged_level_of(state, p), p);
     }
   ready.each([&](const Range& range) { make_ready(state, range); });
+}
+
+void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
+                        const TakeOver::Holders& holders) {
+  const std::uint64_t waiting = state.ready.count() + state.retries.size();
+  IntervalSet taken;
+  std::vector<Position> settled;
+  for (const Holding& holding : holdings) {
+    const Position p = holding.position;
+    if (is_held_as(holding, kReturned) || taken.contains(p) ||
+        !state.ledger.recorded().live.contains(p))
+      continue;
+    const auto at = state.ready.next_from(p);
+    if (!at || at->first != p || !at->returned || at->behind) continue;
+    taken.insert(p, p + 1);
+    holders.hold(holding.holder, check_out(state, holding, taken.count() == waiting));
+    if (holding.holder == 0) settled.push_back(p);
+  }
+  state.ready.take_returned(taken);
+  if (!settled.empty()) holders.acknowledge(0, settled);
 }
 
 void TakeOver::forget(HolderId first, HolderId end) {
@@ -152,18 +185,7 @@ void TakeOver::hold_again(QueueState& state, const Holding& holding, const Holde
   const Position p = holding.position;
   if (!live.contains(p) || not_ready_.contains(p)) return;
   not_ready_.insert(p, p + 1);
-  Held held{};
-  held.position = p;
-  held.level = logged_level_of(state, p);
-  // The last message takes all remaining bytes, so that a wrong size from another node does not
-  // stay in the sums.
-  held.body_bytes = not_ready_.count() == live.count()
-                        ? static_cast<std::uint32_t>(state.ready_bytes)
-                        : static_cast<std::uint32_t>(
-                              std::min<std::uint64_t>(holding.body_bytes, state.ready_bytes));
-  held.persistent = held.logged = true;
-  state.ready_bytes -= held.body_bytes;
-  holders.hold(holding.holder, held);
+  holders.hold(holding.holder, check_out(state, holding, not_ready_.count() == live.count()));
 }
 
 }  // namespace warren::broker

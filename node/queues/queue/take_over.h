@@ -51,4 +51,8 @@ class TakeOver {
   Position next_{0};          ///< from here on nothing is ready yet
 };
 
+/// See ServedQueue::reclaim.
+void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
+                        const TakeOver::Holders& holders);
+
 }  // namespace warren::broker

@@ -30,10 +30,16 @@ class Qos2CompletionTest : public StateCluster {
     give_up(2, 1);
     broker(2).queues().tick_leaderships();
   }
+  /// Another client has the message at that moment, so node 2 cannot reclaim it.
   void heal() {
+    const auto at_leader = broker(1).endpoint("/", "out");
+    const HolderId other = broker(1).next_holder();
+    at_leader->get(other, false, [](const GetResult&) {});
+    settle();
     node(2).env->majority = true;
     join(1, 2);
     run(2'000);
+    at_leader->release(other);
   }
   void acknowledge() { queue_->settle(holder_, {&delivery_.position, 1}, Settle::ack); }
   void complete(std::shared_ptr<AckProof> proof = nullptr) {

@@ -311,6 +311,54 @@ TEST_F(OutageTest, ANameIsMissingOnlyIfTheClusterSaysSo) {
   }
 }
 
+TEST_F(OutageTest, AReturningNodeKeepsTheDeliveriesThatNoOtherClientHasTaken) {
+  declare();
+  elect(1);
+  consume(client_, "q", "worker");
+  std::uint64_t tag = 0;
+  for (const bool leader_changes : {true, false}) {
+    for (const char* body : {"taken", "done", "held"}) publish(client_, "q", body);
+    run();
+    ASSERT_EQ(bodies(client_.receive()).size(), 3U);
+    cut_off();
+    for (const MemberId other : {2, 3}) give_up(other, 1);
+    if (leader_changes) elect(2);
+    run();
+    TestClient& other = client_on(3);
+    other.send(1, amqp::BasicGet{0, "q", false});
+    for (int n = 0; n < 2; ++n) ack(client_, ++tag);
+    run();
+    ASSERT_EQ(stats().ready, 2U);
+    heal();
+    EXPECT_EQ(bodies(client_.receive()), Texts{});
+    EXPECT_EQ(stats().unacked, 2U);
+    ack(client_, ++tag);
+    ack(other, 1);
+    run();
+    EXPECT_EQ(stats().ready + stats().unacked, 0U);
+  }
+}
+
+TEST_F(OutageTest, ThousandsOfReclaimedDeliveriesReturnWhenTheirClientLeaves) {
+  begin();
+  consume(client_, "q", "worker");
+  Texts sent;
+  while (sent.size() < 5'000) {
+    for (int n = 0; n < 100; ++n)
+      publish(client_, "q", sent.emplace_back(std::to_string(sent.size())));
+    run();
+    (void)client_.receive();
+  }
+  cut_off();
+  give_up(2, 1);
+  ASSERT_EQ(stats().ready, sent.size());
+  heal();
+  EXPECT_EQ(bodies(client_.receive()), Texts{});
+  node(1).clients.clear();
+  run();
+  EXPECT_EQ(take_all(), sent);
+}
+
 TEST_F(OutageTest, ARefusedCommitReturnsItsDeliveries) {
   begin_with_full_queue();
   commit_work();
