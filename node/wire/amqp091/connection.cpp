@@ -182,7 +182,12 @@ bool Connection::take_frame(std::uint8_t type, std::uint16_t channel, std::strin
 bool Connection::channel_frame(std::uint8_t type, std::uint16_t number, std::string_view payload) {
   if (state_ == ConnectionState::closing) return true;
   if (state_ != ConnectionState::running) {
-    frame_error(ReplyCode::unexpected_frame, "a frame on channel " + std::to_string(number) + " before connection.open");
+    std::string text = "a frame on channel " + std::to_string(number) + " before connection.open";
+    // Some libraries publish while they reconnect, and lose every message until the socket closes.
+    if (state_ == ConnectionState::open)
+      frame_error(ReplyCode::unexpected_frame, std::move(text));
+    else
+      refuse(std::move(text), 0);
     return true;
   }
   if (type == kFrameHeartbeat) {

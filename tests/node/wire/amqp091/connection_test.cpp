@@ -182,6 +182,15 @@ TEST(ConnectionHandshake, UndecodableStepsAreRefused) {
   }
 }
 
+TEST(ConnectionHandshake, APublishClosesTheSocketWithoutADelay) {
+  for (const std::string& before : {std::string(), Client::start_ok()}) {
+    Client client;
+    client.send(std::string(kProtocolHeader) + before);
+    client.send(1, BasicPublish{});
+    EXPECT_TRUE(client.connection.finished());
+  }
+}
+
 TEST(ConnectionHandshake, MethodsOutOfPlaceEndIt) {
   {
     Client client;  // open before login: not even an answer
