@@ -20,7 +20,7 @@ class DeliveryWindow {
  public:
   /// The window is between these multiples of the messages that the consumers can hold.
   static constexpr std::uint64_t kLeastMultiple = 4, kMostMultiple = 16;
-  /// The window of basic.get is between 1 and this.
+  /// The window of basic.get is between 1 and this. That of fast consumers can always reach it.
   static constexpr std::uint32_t kMostForGet = 64;
   /// Within those limits, the window has the messages that the clients take in this time.
   static constexpr Millis kLookAheadMs = 20;

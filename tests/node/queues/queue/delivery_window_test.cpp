@@ -62,9 +62,17 @@ TEST_F(DeliveryWindowTest, AFastConsumerGetsALargerWindowUpToALimit) {
   begin();
   publish_numbered(0, 1'000);
   work(consume(1, prefetch(1)), 400, 0);
-  EXPECT_LT(log_->appends, 60);
+  EXPECT_LT(log_->appends, 25);
   crash();
-  EXPECT_LE(marked().size(), 16U);
+  EXPECT_LE(marked().size(), 64U);
+}
+
+TEST_F(DeliveryWindowTest, ACrashMarksNoMoreThanAConsumerTakesInTwentyMilliseconds) {
+  begin();
+  publish_numbered(0, 1'000);
+  work(consume(1, prefetch(1)), 400, 2);
+  crash();
+  EXPECT_LE(marked().size(), 10U);
 }
 
 TEST_F(DeliveryWindowTest, ACrashMarksNothingAheadOfASlowPollingClient) {
