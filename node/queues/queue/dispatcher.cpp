@@ -390,7 +390,7 @@ void Dispatcher::give_back(Returning& together, const Held& held, Settle how, st
   if (until != 0)
     state_.retries.add(p, until, held.level);
   else if (together.to_back)
-    state_.ready.put_behind(held.level, p, state_.ledger.next());
+    state_.requeue_to_back(held);
   else
     state_.ready.put_back(held.level, p);
   if (together.limited) together.messages.push_back(held);

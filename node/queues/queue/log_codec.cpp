@@ -67,8 +67,14 @@ Returns unpack(std::uint64_t packed) {
 
 /// In the place of that number, which never has this value: the count, the time and the headers follow in full.
 constexpr std::uint64_t kReturnsInFull = ~std::uint64_t{0};
+/// Likewise: Returns::before follows, and then the rest in either form.
+constexpr std::uint64_t kReturnsAtBack = kReturnsInFull - 1;
 
 void put_returns(std::string& out, const Returns& returns) {
+  if (returns.before != 0) {
+    put(out, kReturnsAtBack);
+    put(out, returns.before);
+  }
   if (returns.headers.empty() && ReturnCounts::decode(returns.count).failed == 0) return put(out, pack(returns));
   put(out, kReturnsInFull);
   put(out, returns.count);
@@ -77,12 +83,21 @@ void put_returns(std::string& out, const Returns& returns) {
   out += returns.headers;
 }
 
-Returns take_returns(ByteReader& in) {
-  if (const std::uint64_t packed = take(in); packed != kReturnsInFull) return unpack(packed);
+Returns take_rest_of_returns(ByteReader& in, std::uint64_t packed) {
+  if (packed != kReturnsInFull) return unpack(packed);
   const std::uint64_t count = take(in), until = take(in), bytes = take(in);
   if (count > UINT32_MAX || until >= 2 * static_cast<std::uint64_t>(Returns::kDead) || bytes > kAddedHeadersBytesMax) in.fail();
   if (!in.ok()) return {};
   return {static_cast<std::uint32_t>(count), static_cast<Millis>(until), std::string(in.bytes(bytes))};
+}
+
+Returns take_returns(ByteReader& in) {
+  if (const std::uint64_t first = take(in); first != kReturnsAtBack) return take_rest_of_returns(in, first);
+  const Position before = take(in);
+  if (before >= kPositionLimit) in.fail();
+  Returns returns = take_rest_of_returns(in, take(in));
+  returns.before = before;
+  return returns;
 }
 
 void put_counts(std::string& out, const ReturnedMessages& counts, Position from) {

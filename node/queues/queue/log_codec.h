@@ -50,6 +50,7 @@ struct Returns {
   std::uint32_t count{0};  ///< failed deliveries so far
   Millis until{0};         ///< wall time before which it is not delivered again; 0 = it may be at once
   std::string headers{};   ///< encoded pairs that consumers have added; needs the feature flag compat_level
+  Position before{0};      ///< if it went to the back, the position of the next new message; needs the flag delivery_marks
   bool operator==(const Returns&) const = default;
 
   /// Takes the earlier headers if there are no new ones, or if `returned` messages are too many for a further one with headers.

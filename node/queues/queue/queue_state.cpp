@@ -95,6 +95,13 @@ QueueState::ReturnVerdict QueueState::count_return(Position p, Settle how,
   return {false, until};
 }
 
+void QueueState::requeue_to_back(const Held& held) {
+  const Position p = held.position;
+  ready.put_behind(held.level, p, ledger.next());
+  if (held.logged && logs_marks())
+    ledger.set_failures(p, {.count = ledger.failures(p).count, .before = ledger.next()});
+}
+
 void QueueState::log_had_consumer() {
   if (ledger.marks().latest().had_consumer || settings->inert || !logs_marks()) return;
   DeliveryMarks marks = ledger.marks().latest();

@@ -94,6 +94,8 @@ struct QueueState {
   /// Counts a return in the ledger, unless the message dies. Call after note_settlement(), with the
   /// same arguments.
   ReturnVerdict count_return(Position p, Settle how, std::string_view headers);
+  /// Makes a returned message ready behind all others of its level, and logs that place.
+  void requeue_to_back(const Held& held);
   bool logs_marks() const { return ledger.log() != nullptr && ledger.log()->takes_marks(); }
   /// Lets the next leaders of an auto-delete queue know that it has had a consumer.
   void log_had_consumer();

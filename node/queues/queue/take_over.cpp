@@ -36,6 +36,12 @@ void make_ready(QueueState& state, Range range) {
   }
 }
 
+/// `place` has Returns::before and the message. Messages that were not logged may have been lost.
+void restore_at_back(QueueState& state, std::pair<Position, Position> place) {
+  const auto [before, p] = place;
+  state.ready.put_behind(logged_level_of(state, p), p, std::min(before, state.ledger.next()));
+}
+
 /// Resumes a dead letter that the former leader was keeping for its targets.
 void die_again(QueueState& state, DeadLetterSender& dead_letters, Position p,
                const codec::Returns& mark) {
@@ -84,14 +90,19 @@ void restore_counts(QueueState& state, const Holding& holding) {
 void restore_messages(QueueState& state, const IntervalSet& live) {
   restore_sums(state);
   IntervalSet ready = live;
+  std::set<std::pair<Position, Position>> at_back;
   for (const auto& [p, returns] : state.ledger.returned())
     if (returns.until > state.host.wall_ms()) {
       ready.erase(p, p + 1);
       state.retries.add(p, returns.until, logged_level_of(state, p));
+    } else if (returns.before != 0 && live.contains(p)) {
+      ready.erase(p, p + 1);
+      at_back.emplace(returns.before, p);
     } else if (state.ranked && live.contains(p)) {
       ready.erase(p, p + 1);
       state.ready.put_back(logged_level_of(state, p), p);
     }
+  for (const auto& place : at_back) restore_at_back(state, place);
   ready.each([&](const Range& range) { make_ready(state, range); });
 }
 
@@ -151,15 +162,19 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
     returned_ = p;
     // With strict priorities, a returned message stays ahead of those with a higher one.
     const bool due = returns.until <= state.host.wall_ms();
-    if ((due && !state.ranked) || not_ready_.contains(p)) continue;
+    if ((due && !state.ranked && returns.before == 0) || not_ready_.contains(p)) continue;
     not_ready_.insert(p, p + 1);
     if (returns.dead())
       die_again(state, dead_letters, p, returns);
+    else if (returns.before != 0)
+      at_back_.emplace(returns.before, p);
     else if (due)
       state.ready.put_back(logged_level_of(state, p), p);
     else
       state.retries.add(p, returns.until, logged_level_of(state, p));
   }
+  for (; !at_back_.empty() && steps < kStep; ++steps)
+    restore_at_back(state, at_back_.extract(at_back_.begin()).value());
   for (; steps < kStep; ++steps) {
     Range piece = live.next_from(next_);
     if (state.top_level != 0 && piece.end - piece.first > kStep - steps)

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <set>
 #include <span>
 #include <utility>
 #include <vector>
@@ -44,6 +45,7 @@ class TakeOver {
   std::vector<Holding> holdings_;
   Subscribers subscribers_;
   std::vector<Holding> returns_;  ///< those of kReturned, which yield to all other holdings
+  std::set<std::pair<Position, Position>> at_back_;  ///< Returns::before, and the message
   bool begun_{false};
   std::size_t looked_at_{0};  ///< of the holdings
   IntervalSet not_ready_;     ///< held, dying, or waiting for a retry

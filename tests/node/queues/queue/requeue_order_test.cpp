@@ -79,6 +79,26 @@ TEST_F(RequeueToBackTest, AReturnedMessageSurvivesACheckpointButNotAPurge) {
   }
 }
 
+TEST_F(RequeueToBackTest, TheOrderSurvivesARestartWithAndWithoutACheckpoint) {
+  for (const Kind kind : {durable, journal})
+    for (const bool has_checkpoint : {false, true}) {
+      settings_.requeues_to_back = true;
+      make(kind, settings_);
+      log_->has_marks = true;
+      publish({"a", "b", "c"});
+      get(2, false);
+      const Position first = got_position_;
+      return_head();
+      publish({"d"});
+      settle(2, {first}, Settle::requeue);
+      publish({"e"});
+      run();
+      if (has_checkpoint) checkpoint();
+      restart();
+      for (const char* body : {"c", "b", "d", "a", "e"}) EXPECT_EQ(get(), body);
+    }
+}
+
 TEST(ReadyIndexTest, PositionsThatGoToTheBackKeepTheOrderOfAList) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
