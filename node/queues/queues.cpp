@@ -147,7 +147,7 @@ void Queues::go_on() {
   leaderships_.go_on();
   waiting_.go_on(steady_ms());
   for (const auto uid : std::exchange(soon_, {}))
-    if (const auto found = groups_.find(uid); found != groups_.end()) (void)found->second->tick();
+    if (const auto queue = group(uid)) (void)queue->tick();
 }
 
 void Queues::want_tick_soon(metadata::QueueUid uid) {

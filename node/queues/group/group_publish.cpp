@@ -83,11 +83,21 @@ void GroupQueue::send_unsent() {
   auto first = outbox_.all.end();
   while (first != outbox_.all.begin() && !std::prev(first)->sent) --first;
   std::uint64_t next = first == outbox_.all.end() ? next_sequence_ : first->sequence;
+  constexpr std::size_t kSliceBytes = 512 << 10, kBatchCost = 2 << 10;
+  std::size_t replayed = 0;
+  outbox_.is_replaying = false;
   while (epoch == epoch_) {
     Sending* const sending = sending_from(next);
     if (sending == nullptr) break;
     next = sending->sequence + 1;
     if (!sending->batch || sending->sent) continue;
+    if (replayed >= kSliceBytes) {
+      outbox_.is_replaying = true;
+      host_.want_tick_soon(def_->uid);
+      break;
+    }
+    // Newer publishes do not count, so that a fast publisher cannot keep the replay from ending.
+    if (sending->is_parked) replayed += kBatchCost + sending->batch->block->size();
     host_.waiting_for_leader(-bytes_of(*sending));
     sending->batch->withdrawn ? answer(*sending, {}) : send(*sending);
   }
@@ -95,6 +105,7 @@ void GroupQueue::send_unsent() {
 }
 
 bool GroupQueue::is_ready_for_requests() {
+  if (outbox_.is_replaying) return false;
   if (serving_ && !sending_again_ && has_unsent()) {
     if (turn_ != QueueTurn::admitted) leave_line();
     send_unsent();
@@ -202,7 +213,8 @@ void GroupQueue::check_invariants() const {
     answered += sending.batch ? 0 : 1;
     bytes += bytes_of(sending);
     WARREN_ASSERT(!sending.sent || (sending.batch && serving_));
-    WARREN_ASSERT(!serving_ || !sending.batch || sending.sent || turn_ != QueueTurn::none);
+    WARREN_ASSERT(!serving_ || !sending.batch || sending.sent || turn_ != QueueTurn::none ||
+                  outbox_.is_replaying);
   }
   WARREN_ASSERT(outbox_.all.empty() || outbox_.all.front().batch);
   WARREN_ASSERT(answered == outbox_.answered && bytes == outbox_.bytes);

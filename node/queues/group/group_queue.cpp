@@ -121,6 +121,12 @@ void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term, const std::
   }
   if (epoch == epoch_) send_unsent();
   sending_again_ = false;
+  if (epoch == epoch_) repeat_requests();
+}
+
+void GroupQueue::repeat_requests() {
+  if (!serving_ || outbox_.is_replaying) return;
+  const std::uint64_t epoch = epoch_;
   for (std::size_t n = waiting_.size(); n > 0 && epoch == epoch_ && !waiting_.empty(); --n) {
     const auto again = std::move(waiting_.front().again);
     waiting_.pop_front();
@@ -144,6 +150,7 @@ void GroupQueue::lose_leader() {
   if (!attached_) return;
   attached_ = false;
   endings_.clear();
+  outbox_.is_replaying = false;
   ++epoch_;
   if (!std::exchange(serving_, false)) return;
   host_.leader_lost(def_->uid);
@@ -166,6 +173,10 @@ bool GroupQueue::tick() {
   const Millis now = host_.steady_ms();
   if (asked_.forget_at != 0 && now >= asked_.forget_at) forget_asked();
   ask_for_settled();
+  if (outbox_.is_replaying) {
+    send_unsent();
+    repeat_requests();
+  }
   if (deleted_) return false;
   // The former leader may still answer declares, which renew x-expires. This leader hears of none of them.
   const bool renews = serving_ && !way_.remote && term_ > 1 && def_->replicas.size() > 1 &&

@@ -168,6 +168,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   void on_settled(PublishBatch& batch) override;
   void send(Sending& sending);
   void send_unsent();
+  void repeat_requests();
   bool has_unsent() const { return !outbox_.all.empty() && outbox_.all.back().batch && !outbox_.all.back().sent; }
   /// Whether requests can go to a leader. If so, the publishes before them have gone.
   bool is_ready_for_requests();
@@ -225,6 +226,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
     Queued<Sending> all;
     std::size_t answered{0};  ///< of them
     std::int64_t bytes{0};    ///< of the others
+    bool is_replaying{false};  ///< the publishes of an outage are being sent, one slice in each turn
   };
   Outbox outbox_;
   LazyContainer<std::map<HolderId, std::unique_ptr<Relay>>> relays_;

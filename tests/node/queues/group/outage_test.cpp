@@ -359,6 +359,25 @@ TEST_F(OutageTest, ThousandsOfReclaimedDeliveriesReturnWhenTheirClientLeaves) {
   EXPECT_EQ(take_all(), sent);
 }
 
+TEST_F(OutageTest, WaitingMessagesAreSentInSlicesThatNothingOvertakes) {
+  begin();
+  cut_off();
+  outlast_patience();
+  Texts sent;
+  for (int n = 0; n < 3'000; ++n) publish(client_, "q", sent.emplace_back(std::to_string(n)));
+  elect(1);
+  turn(node(1));
+  EXPECT_GT(stats().ready, 0U);
+  EXPECT_LT(stats().ready, 1'000U);
+  publish(client_, "q", sent.emplace_back("later"));
+  std::uint64_t counted = 0;
+  broker(1).endpoint("/", "q")->ask_depth(
+      [&counted](Asked<QueueDepth> depth) { counted = depth.value.ready; });
+  heal();
+  EXPECT_EQ(counted, sent.size());
+  EXPECT_EQ(take_all(), sent);
+}
+
 TEST_F(OutageTest, ARefusedCommitReturnsItsDeliveries) {
   begin_with_full_queue();
   commit_work();
