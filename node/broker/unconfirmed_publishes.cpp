@@ -10,6 +10,7 @@ namespace warren::broker {
 
 void UnconfirmedPublishes::watch(PublishBatch& batch, std::uint64_t client) {
   batch.watcher = this;
+  batch.is_unconfirmed = true;
   batch.client = client;
   counts_.unanswered += batch.count;
 }

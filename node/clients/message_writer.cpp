@@ -183,8 +183,12 @@ MessageWriter::Outcome MessageWriter::finish() {
   }
   if (routed_at_ != caller_.broker().route_version(caller_.vhost())) [[unlikely]]
     leave_out_deleted();
-  if (doubts_bindings_ && needs_current_bindings(*route_)) [[unlikely]]
-    batch_->reject(batch_->count);
+  if (doubts_bindings_ && needs_current_bindings(*route_)) [[unlikely]] {
+    if (outage_.is_unconfirmed)
+      batch_->reject(batch_->count, 0, RefusalReason::unconfirmable);
+    else
+      batch_->reject(batch_->count);
+  }
   return hand_over(*route_);
 }
 

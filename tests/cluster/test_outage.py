@@ -1,6 +1,8 @@
 """Clients without confirms come through an outage, and a failed commit loses no work."""
 
-from harness import case, closes, eq, shows, until
+import signal
+
+from harness import case, eq, shows, until
 from test_amqp10_failover import amqp10, durable
 from test_stomp_failover import stomp
 from traffic import PERSISTENT
@@ -55,17 +57,39 @@ def test_publishers_and_subscribers_of_each_protocol_outlast_a_lost_majority(bed
     eq(outage_metric(bed, "dropped_messages_total"), 0)
 
 
-@case(1, oracle=False)
-def test_a_publisher_without_confirms_is_told_that_its_queue_lacks_discs(bed):
+@case(2, oracle=False)
+def test_a_queue_that_lacks_discs_stores_messages_without_confirms(bed):
     enable_plugins(bed)
-    bed.ctl("n1", "set_policy", "two", "^q$", '{"min-confirm-discs": 2}')
+    bed.ctl("n1", "set_policy", "three", ".*", '{"min-confirm-discs": 3}')
+    for node, last_frame in (("n1", "DISCONNECT"), ("n2", "BEGIN")):
+        bed.channel(node).queue_declare(node, durable=True)
+        channel, client = bed.channel("n1"), stomp(bed, "n1")
+
+        def await_count(count):
+            until(lambda: channel.queue_declare(node, passive=True).method.message_count == count, "it is stored")
+        channel.basic_publish("", node, "1", PERSISTENT)
+        await_count(1)
+        for count in (2, 3):
+            client.send("SEND", {"destination": f"/amq/queue/{node}", "persistent": "true"}, str(count))
+            await_count(count)
+        client.send(last_frame, {"receipt": "covers both", "transaction": "t"})
+        eq(client.error("Message refused", closes=True)["receipt-id"], "covers both")
+        eq(bed.drain("n1", node), ["1", "2", "3"])
+    eq(outage_metric(bed, "dropped_messages_total"), 0)
+
+
+@case(oracle=False, weight=10)
+def test_a_node_that_stops_during_an_outage_logs_its_waiting_messages(bed):
     channel = bed.channel("n1")
     channel.queue_declare("q", durable=True)
-    with closes(320, "published messages were dropped: queue 'q'"):
+    bed.await_copies("n1")
+    bed.power_off("n2", "n3")
+    for _ in range(3):
         channel.basic_publish("", "q", "m", PERSISTENT)
-        channel.connection.sleep(30)
-    eq(outage_metric(bed, "dropped_messages_total"), 1)
-    until(lambda: "1 messages without confirms were dropped" in bed["n1"].tail(20000), "the log says it")
+    channel.connection.close()
+    bed["n1"].signal(signal.SIGTERM)
+    bed["n1"].wait_gone(120)
+    shows(bed["n1"].tail(20000), "stops while 3 messages without confirms wait")
 
 
 @case(1, oracle=False)

@@ -31,9 +31,12 @@ class Receipts final : public broker::BatchPublisher {
     std::optional<std::string> receipt;
   };
   /// Writes the receipts that are due. Stops at a message that a queue has refused, and returns it.
+  /// A message without a receipt that merely cannot be confirmed is returned at the next receipt.
   std::optional<RefusedMessage> flush();
   /// Whether every message is confirmed and every receipt is written.
   bool idle() const { return confirmed_ == sent_ && waiting_.empty(); }
+  /// Whether a message has been passed over that no receipt may cover.
+  bool has_uncertain() const { return certain_.has_value(); }
   /// While this holds, the session reads no further frame.
   bool full() const { return waiting_bytes_ > kWaitingBytesMax; }
   std::size_t unconfirmed() const { return sent_ - confirmed_; }
@@ -60,6 +63,7 @@ class Receipts final : public broker::BatchPublisher {
   std::deque<Waiting> waiting_;
   std::size_t waiting_bytes_{0};
   std::uint64_t sent_{0}, confirmed_{0};
+  std::optional<std::uint64_t> certain_;  ///< if set, receipts may cover only this many messages
 };
 
 std::string receipt_frame(Version version, const std::string& id);

@@ -317,7 +317,13 @@ void Session::flush() {
   apply_committed();
   if (channel_ && state_ <= State::draining) {
     channel_->sender.writer().flush();
-    if (const auto refused = channel_->receipts.flush())
+    auto refused = channel_->receipts.flush();
+    // The receipt of a DISCONNECT covers all messages, but it does not pass through Receipts.
+    if (!refused && channel_->receipts.has_uncertain() && frame_.command == "DISCONNECT" &&
+        state_ == State::draining)
+      if (const std::string* receipt = frame_.find("receipt"))
+        refused = Receipts::RefusedMessage{*receipt};
+    if (refused)
       fail({"Message refused",
             "A queue has refused a message or cannot be reached. The message may not be stored.",
             true},

@@ -67,6 +67,7 @@ void GroupQueue::send(Sending& sending) {
   PublishBatchRef batch(new PublishBatch(static_cast<Publisher*>(this)));
   batch->block = sending.batch->block;
   batch->count = sending.batch->count;
+  batch->is_unconfirmed = sending.batch->is_unconfirmed;
   batch->origin = host_.origin();
   batch->origin.sequence = sending.sequence;
   sending.sent = batch;

@@ -105,7 +105,7 @@ bool ConfirmDiscs::awaits_second_copy(QueueUid uid, const raft::Core& leader, Mi
 bool ConfirmDiscs::takes(QueueUid uid, const broker::PublishBatch& batch,
                          std::span<const broker::RecordRef> records) {
   Led* const led = find(uid);
-  if (led == nullptr || led->least == 1) return true;
+  if (led == nullptr || led->least == 1 || batch.is_unconfirmed) return true;
   const raft::Core* core = leading_core(uid);
   if (core == nullptr) return true;  // The next leader decides.
   const std::size_t in_sync = led->copies.count(*core, links_.connected);
@@ -174,7 +174,10 @@ void ConfirmDiscs::take_answered(QueueUid uid, Led& led,
       if (discs_to_await(core->config(), in_sync, at->least) >= at->least ||
           expects_copies(uid, led, at->least))
         break;
-      for (const std::uint32_t number : at->records) at->batch->reject(number, uid);
+      using broker::RefusalReason;
+      const RefusalReason reason =
+          at->batch->is_unconfirmed ? RefusalReason::unconfirmable : RefusalReason::unavailable;
+      for (const std::uint32_t number : at->records) at->batch->reject(number, uid, reason);
     }
     done.push_back(std::move(at->batch));
   }

@@ -18,7 +18,7 @@ bool waits_for_home(const PublishBatch& batch, Lifespan lifespan) {
 }  // namespace
 
 Out ClientSide::op(Op op) {
-  if (link_.full() && op != Op::publish && op != Op::publish_next && op != Op::same_block) link_.cut();
+  if (link_.full() && !is_publish(op) && op != Op::same_block) link_.cut();
   if (link_.out().empty()) host_.want_pipe_turn();
   Out out(link_.out());
   out.u8(static_cast<std::uint8_t>(op));
@@ -81,7 +81,8 @@ void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool w
     last_cut_ = link_.cuts();
   }
   const std::uint64_t sequence = entry.batch->origin.sequence;
-  Out out = op(sequence == 0 ? Op::publish : Op::publish_next);
+  const Op sequenced = entry.batch->is_unconfirmed && link_.sixth() ? Op::publish_unconfirmed : Op::publish_next;
+  Out out = op(sequence == 0 ? Op::publish : sequenced);
   out.num(part.uid);
   if (sequence != 0) out.num(sequence);
   put_records(out, part.records);
@@ -123,7 +124,7 @@ bool ClientSide::on_refused(In& in) {
   for (std::uint64_t n = in.num(in.remaining()); n > 0 && in.ok(); --n) {
     Refusal refusal{.record = static_cast<std::uint32_t>(in.num(UINT32_MAX))};
     refusal.queue = in.num();
-    if (const std::uint64_t reason = in.num(); reason <= static_cast<std::uint64_t>(RefusalReason::outage))
+    if (const std::uint64_t reason = in.num(); reason <= static_cast<std::uint64_t>(RefusalReason::unconfirmable))
       refusal.reason = static_cast<RefusalReason>(reason);
     if (entry != nullptr && entry->batch) entry->batch->refusals.push_back(refusal);
   }

@@ -129,9 +129,9 @@ bool HomeSide::on_block(In& in, bool same) {
   return true;
 }
 
-bool HomeSide::on_publish(In& in, bool sequenced) {
+bool HomeSide::on_publish(In& in, Op op) {
   const metadata::QueueUid uid = in.num();
-  const std::uint64_t sequence = sequenced ? in.num() : 0;
+  const std::uint64_t sequence = op == Op::publish ? 0 : in.num();
   const std::uint64_t n = in.num(in.remaining());
   std::vector<RecordRef> records;
   std::uint64_t number = 0, offset = 0;
@@ -149,6 +149,7 @@ bool HomeSide::on_publish(In& in, bool sequenced) {
   if (n == 0 && !all_records(*batch->block, records)) return false;
   batch->count = std::max(batch->count, records.empty() ? 0 : records.back().number + 1);
   if (sequence != 0) batch->origin = {peer_, incarnation_, sequence};
+  batch->is_unconfirmed = op == Op::publish_unconfirmed;
   // The peer may have heard of a promotion first. Its clients must not be refused for that.
   const bool awaits_promotion = host_.local_queues().is_standby();
   const auto here = host_.local_queues().local_queue(uid);
@@ -398,7 +399,7 @@ void HomeSide::end_queue(std::uint64_t request, metadata::QueueUid uid, Question
 }
 
 bool HomeSide::on_op(Op op, In& in) {
-  if (op == Op::publish || op == Op::publish_next) return on_publish(in, op == Op::publish_next);
+  if (is_publish(op)) return on_publish(in, op);
   if (op == Op::block || op == Op::same_block) return on_block(in, op == Op::same_block);
   finish_batch();
   switch (op) {

@@ -12,7 +12,9 @@ constexpr unsigned kForgetAfter = 8;  // hellos without agreement
 constexpr std::size_t kCrowdedBytes = 64U << 10;
 constexpr std::size_t kSharedPayloadBytes = 4096;  // a smaller one is copied in less time
 
-std::uint8_t version_of(const Frame& hello) { return !hello.second ? 1 : !hello.third ? 2 : !hello.fourth ? 3 : !hello.fifth ? 4 : 5; }
+std::uint8_t version_of(const Frame& hello) {
+  return !hello.second ? 1 : !hello.third ? 2 : !hello.fourth ? 3 : !hello.fifth ? 4 : !hello.sixth ? 5 : 6;
+}
 
 }  // namespace
 
@@ -88,7 +90,7 @@ void Link::hello(bool ask, Millis now) {
   if (transport_ == nullptr) return;
   Frame frame = frame_of(FrameKind::hello);
   frame.ask = ask;
-  frame.second = frame.third = frame.fourth = frame.fifth = true;
+  frame.second = frame.third = frame.fourth = frame.fifth = frame.sixth = true;
   if (ask) asked_at_ = now;
   told_ = received_;
   transport_->send(peer_, encode_frame(frame));

@@ -91,6 +91,7 @@ class Link {
   /// The same for versions 4 and 5.
   bool fourth() const { return opened_ && version_ >= 4; }
   bool fifth() const { return opened_ && version_ >= 5; }
+  bool sixth() const { return opened_ && version_ >= 6; }
   std::uint64_t peer_incarnation() const { return known_.incarnation; }
   std::uint64_t session() const { return me_.session; }
 

@@ -93,7 +93,7 @@ struct Pipes::Peer final : LinkUser {
     while (good && !in.at_end() && session == link.session()) {
       const auto op = static_cast<Op>(in.u8());
       // Published records get a block of their own, so a message with nothing else is not copied.
-      const bool publishes = op == Op::block || op == Op::same_block || op == Op::publish || op == Op::publish_next;
+      const bool publishes = op == Op::block || op == Op::same_block || is_publish(op);
       if (!block && !publishes) {
         block = Block::copy_of(bytes);
         const std::size_t offset = in.offset();

@@ -19,7 +19,7 @@ std::uint64_t In::num() {
 
 namespace {
 
-constexpr std::uint8_t kAsk = 1, kMore = 2, kSecond = 4, kThird = 8, kFourth = 16, kFifth = 32;  // others are ignored
+constexpr std::uint8_t kAsk = 1, kMore = 2, kSecond = 4, kThird = 8, kFourth = 16, kFifth = 32, kSixth = 64;  // others are ignored
 
 }  // namespace
 
@@ -30,7 +30,8 @@ std::string encode_frame(const Frame& frame) {
   out.u8(kVersion);
   out.u8(static_cast<std::uint8_t>(frame.kind));
   out.u8(static_cast<std::uint8_t>((frame.ask ? kAsk : 0) | (frame.more ? kMore : 0) | (frame.second ? kSecond : 0) |
-                                   (frame.third ? kThird : 0) | (frame.fourth ? kFourth : 0) | (frame.fifth ? kFifth : 0)));
+                                   (frame.third ? kThird : 0) | (frame.fourth ? kFourth : 0) | (frame.fifth ? kFifth : 0) |
+                                   (frame.sixth ? kSixth : 0)));
   out.fixed(frame.from.incarnation);
   out.num(frame.from.session);
   out.fixed(frame.about.incarnation);
@@ -61,6 +62,7 @@ std::optional<Frame> decode_frame(std::string_view bytes) {
   frame.third = (flags & kThird) != 0;
   frame.fourth = (flags & kFourth) != 0;
   frame.fifth = (flags & kFifth) != 0;
+  frame.sixth = (flags & kSixth) != 0;
   frame.payload = in.raw(in.remaining());
   if (frame.kind != FrameKind::data && !frame.payload.empty()) return std::nullopt;
   if (frame.kind == FrameKind::data && frame.seq == 0) return std::nullopt;

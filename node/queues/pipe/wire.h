@@ -95,6 +95,7 @@ struct Frame {
   bool third{false};       ///< hello: and those of version 3
   bool fourth{false};      ///< hello: and those of version 4
   bool fifth{false};       ///< hello: and those of version 5
+  bool sixth{false};       ///< hello: and those of version 6
 };
 
 std::string encode_frame(const Frame& frame);
@@ -123,6 +124,7 @@ enum class Op : std::uint8_t {
   same_block = 15,  ///< version 3: as block, without bytes: those of the last block in this message
   settle_with = 16, ///< as settle, then the headers to add; needs the feature flag compat_level
   attach_counted = 17,  ///< version 5: as attach_active, then the counts of each holding
+  publish_unconfirmed = 18,  ///< version 6: as publish_next, for a client that has asked for no confirm
   // both ways
   reply = 20,       ///< token, record: a direct reply
   reply_known = 21, ///< request, token
@@ -143,6 +145,9 @@ enum class Op : std::uint8_t {
   inactive = 38,    ///< holder: it is no longer that consumer; only for queues from level 4.2 on
   refused = 39,     ///< version 5: id, n, n x (number, uid, reason); before the answer to that block
 };
+
+/// Whether the operation hands the records of the preceding block to a queue.
+constexpr bool is_publish(Op op) { return op == Op::publish || op == Op::publish_next || op == Op::publish_unconfirmed; }
 
 enum class Question : std::uint8_t {
   depth = 1, stats = 2, consumers = 3, purge = 4, touched = 5, pause = 6, resume = 7,

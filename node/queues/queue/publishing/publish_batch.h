@@ -59,6 +59,8 @@ enum class RefusalReason : std::uint8_t {
   outage = 2,  ///< the queue lacks its node, a leader or discs, or its cluster has become a standby
   unknown_route =
       3,  ///< the message matches no queue, and the node has no majority to be sure of that
+  unconfirmable =
+      4,  ///< a message without a confirm went to its queues, but no receipt may cover it
 };
 
 /// A record of a batch: its number, and where it begins in the block.
@@ -95,7 +97,8 @@ class PublishBatch {
   bool lost{false};  ///< with an origin: the queue's leader changed, nobody knows what became of it
   bool withdrawn{
       false};  ///< another node sends its messages instead: it is not sent to a new leader
-  bool has_waited{false};  ///< the watcher was told that it waits
+  bool is_unconfirmed{false};  ///< its client has asked for no confirm
+  bool has_waited{false};      ///< the watcher was told that it waits
   OutageWatcher* watcher{
       nullptr};  ///< if set, the batch waits for an unavailable queue instead of being refused
   std::uint64_t client{0};  ///< with a watcher: the connection that has published it
