@@ -122,8 +122,7 @@ Result<void> Access::require(const Identity& who, std::string_view vhost, Permis
                                   : can(who, vhost, permission, resource_name);
   if (!granted) return pending_error();
   if (*granted) return {};
-  return make_error(Errc::permission_denied,
-                    refused_text(permission, kind, resource_name, vhost, who.name));
+  return refusal_error(who.remote.get(), refused_text(permission, kind, resource_name, vhost, who.name));
 }
 
 Result<void> Access::require_topic(const Identity& who, std::string_view vhost,
@@ -134,8 +133,8 @@ Result<void> Access::require_topic(const Identity& who, std::string_view vhost,
                  : can_use_topic(who, vhost, exchange, routing_key, permission, context);
   if (!granted) return pending_error();
   if (*granted) return {};
-  return make_error(
-      Errc::permission_denied,
+  return refusal_error(
+      who.remote.get(),
       fmt::format("access to topic '{}' in exchange '{}' in vhost '{}' refused for user '{}'",
                   routing_key, permission_name(exchange), vhost, who.name));
 }

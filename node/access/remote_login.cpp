@@ -8,6 +8,7 @@ namespace warren::access {
 namespace {
 
 constexpr std::string_view kPendingText = "the authorisation backend has not answered yet";
+constexpr std::string_view kFailedText = ", because a login backend is unavailable";
 
 }  // namespace
 
@@ -15,6 +16,15 @@ Error pending_error() { return make_error(Errc::unavailable, std::string(kPendin
 
 bool is_pending(const Error& error) {
   return error.code == Errc::unavailable && error.text == kPendingText;
+}
+
+Error refusal_error(const RemoteLogin* remote, std::string text) {
+  if (remote != nullptr && remote->has_failed()) text += kFailedText;
+  return make_error(Errc::permission_denied, std::move(text));
+}
+
+bool is_backend_failure(const Error& error) {
+  return error.code == Errc::permission_denied && error.text.ends_with(kFailedText);
 }
 
 RemoteLogin::RemoteLogin(std::weak_ptr<RemoteBackend> backend, RemoteUser user,
@@ -48,27 +58,33 @@ std::optional<bool> RemoteLogin::allows_topic(std::string_view vhost, Permission
 
 std::optional<bool> RemoteLogin::allows(const PermissionQuestion& question) {
   const auto backend = backend_.lock();
-  if (!backend) return false;
-  const auto added = answers_.try_emplace(question);
+  if (!backend) return report(Answer::refused);
+  const auto added = answers_.try_emplace(question, Answer::pending);
   const auto entry = added.first;
-  if (!added.second) return entry->second;
+  if (!added.second) return report(entry->second);
   // If the backend answers synchronously, the waiting callers are not woken, because their calls
   // must not run inside this call. An open question keeps this login alive, because calls may still
   // wait for it after a new token has replaced it.
   const auto inside = std::make_shared<bool>(true);
   backend->authorize(user_, question,
                      [self = shared_from_this(), entry, inside](const Result<bool>& granted) {
-                       self->keep_answer(entry, granted && *granted);
+                       self->keep_answer(entry, granted);
                        if (*inside) return;
                        for (const auto& then : std::exchange(self->waiting_, {})) then();
                      });
   *inside = false;
-  return entry->second;
+  return report(entry->second);
 }
 
-void RemoteLogin::keep_answer(Answers::iterator entry, bool granted) {
-  entry->second = granted;
-  has_refusals_ = has_refusals_ || !granted;
+std::optional<bool> RemoteLogin::report(Answer answer) {
+  has_failed_ = answer == Answer::failed;
+  if (answer == Answer::pending) return std::nullopt;
+  return answer == Answer::granted;
+}
+
+void RemoteLogin::keep_answer(Answers::iterator entry, const Result<bool>& granted) {
+  entry->second = !granted ? Answer::failed : *granted ? Answer::granted : Answer::refused;
+  has_refusals_ = has_refusals_ || entry->second != Answer::granted;
   // Answers about virtual hosts stand first and are not evicted, because a list of the HTTP API
   // needs all of them at once. The number of virtual hosts bounds them.
   const auto is_about_vhost = [](Answers::iterator each) {
@@ -91,8 +107,9 @@ void RemoteLogin::forget_answers() {
 
 void RemoteLogin::forget_refusals() {
   if (!has_refusals_ || answers_.size() != answered_.size()) return;
-  std::erase_if(answered_, [](Answers::iterator entry) { return entry->second == false; });
-  std::erase_if(answers_, [](const auto& entry) { return entry.second == false; });
+  std::erase_if(answered_,
+                [](Answers::iterator entry) { return entry->second != Answer::granted; });
+  std::erase_if(answers_, [](const auto& entry) { return entry.second != Answer::granted; });
   has_refusals_ = false;
 }
 

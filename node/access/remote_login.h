@@ -3,6 +3,7 @@
 // come later, so a permission check may be pending: the caller waits and checks again.
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
@@ -33,6 +34,8 @@ class RemoteLogin : public std::enable_shared_from_this<RemoteLogin> {
                                       ResourceKind kind, std::string_view name);
   std::optional<bool> allows_topic(std::string_view vhost, Permission permission,
                                    std::string_view exchange, std::string_view routing_key);
+  /// Whether the last check was refused only because the backend has failed.
+  bool has_failed() const { return has_failed_; }
   /// Calls `then` when the next answer arrives. Requires: a check has just returned "pending".
   void when_answered(std::function<void()> then) { waiting_.push_back(std::move(then)); }
   /// These two make later checks ask the backend again. They do nothing while a question is open,
@@ -41,15 +44,18 @@ class RemoteLogin : public std::enable_shared_from_this<RemoteLogin> {
   void forget_refusals();
 
  private:
-  using Answers = std::map<PermissionQuestion, std::optional<bool>>;
+  enum class Answer : std::uint8_t { pending, granted, refused, failed };
+  using Answers = std::map<PermissionQuestion, Answer>;
 
   std::optional<bool> allows(const PermissionQuestion& question);
-  void keep_answer(Answers::iterator entry, bool granted);
+  std::optional<bool> report(Answer answer);
+  void keep_answer(Answers::iterator entry, const Result<bool>& granted);
 
   const std::weak_ptr<RemoteBackend> backend_;
   const RemoteUser user_;
   const std::string host_, client_id_;
   bool has_refusals_{false};
+  bool has_failed_{false};
   Answers answers_;                         // includes the questions that are still unanswered
   std::deque<Answers::iterator> answered_;  // the oldest first
   std::vector<std::function<void()>> waiting_;
@@ -59,5 +65,9 @@ class RemoteLogin : public std::enable_shared_from_this<RemoteLogin> {
 /// refusal.
 Error pending_error();
 bool is_pending(const Error& error);
+/// The permission_denied for the check that has just been made. `remote` may be null.
+Error refusal_error(const RemoteLogin* remote, std::string text);
+/// Whether that error comes from a failing backend, so that a later attempt may succeed.
+bool is_backend_failure(const Error& error);
 
 }  // namespace warren::access

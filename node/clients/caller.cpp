@@ -95,6 +95,8 @@ Error Caller::held_error(metadata::QueueUid queue) {
 }
 
 Error final_error(const Caller& caller, const Error& error, const Attempt& attempt) {
+  if (access::is_backend_failure(error) && caller.asker().is_application)
+    return make_error(Errc::unavailable, error.text);
   if (error.code != Errc::not_found || !attempt.in_vain || !caller.asker().is_application)
     return error;
   return make_error(Errc::unavailable,
@@ -130,6 +132,9 @@ Error Caller::error_of(QueueError refused, const metadata::QueueDef& def) const 
   switch (refused) {
     case QueueError::exclusive_use:
       return make_error(Errc::permission_denied, queue + " in exclusive use");
+    case QueueError::consumer_silent:
+      return make_error(asker().is_application ? Errc::unavailable : Errc::permission_denied,
+                        queue + " in exclusive use through a node that does not answer");
     case QueueError::home_down: return unreachable_error(broker_, asker(), def);
     case QueueError::in_use: return make_error(Errc::conflict, queue + " in use");
     case QueueError::not_empty: return make_error(Errc::conflict, queue + " not empty");

@@ -126,7 +126,8 @@ class Caller {
 };
 
 /// The error for a call that is not retried. A node that could not catch up does not tell an
-/// application that a name is missing, because the cluster may know it.
+/// application that a name is missing, because the cluster may know it. A refusal by a failing
+/// login backend is reported as an outage too.
 Error final_error(const Caller& caller, const Error& error, const Attempt& attempt);
 /// Calls `again` when the hold of the queue may have ended. Requires: the caller has a connection.
 void wait_for_hold(const Caller& caller, metadata::QueueUid queue, Caller::Retry again);

@@ -9,17 +9,6 @@
 
 namespace warren::broker {
 
-namespace {
-
-/// Only a leader can grant exclusive use, or fix a position that depends on the end of a stream.
-bool needs_answer_of_leader(const metadata::QueueDef& def, const ConsumerSpec& spec) {
-  if (!is_stream(def)) return spec.exclusive && def.type == metadata::QueueType::classic;
-  const FieldValue* offset = spec.arguments.find("x-stream-offset");
-  return offset == nullptr || offset->as_string().value_or("first") != "first";
-}
-
-}  // namespace
-
 std::uint64_t Subscription::room() const {
   if (timed_out_ != 0) return 0;
   return shares_limits() ? std::min(credit, owner_->shared_room()) : credit;
@@ -182,8 +171,7 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
   spec.holder = caller_.broker().next_holder();
   spec.prefetch = spec.no_ack ? 0 : prefetch_;
   spec.channel_name = connection.channel_name(caller_.number());
-  spec.outlasts_outage = spec.outlasts_outage && may_await_leader(caller_.asker(), queue->def()) &&
-                         !needs_answer_of_leader(queue->def(), spec);
+  spec.outlasts_outage = spec.outlasts_outage && may_await_leader(caller_.asker(), queue->def());
   spec.user = connection.user();
   spec.connection = connection.id();
   Subscription& consumer = *sink;

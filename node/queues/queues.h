@@ -148,6 +148,9 @@ class Queues final : public QueueHost,
   void want_delete(QueueEndpoint& queue, std::string_view) override {
     links_.owner.unused(queue.def().uid);
   }
+  bool is_silent(std::uint64_t member) const override {
+    return !links_.pipes.answers(member) || suspects(member);
+  }
   bool refuses_client(const PublishBatch& batch, std::span<const RecordRef> records) const override;
   QueuePages* pages() override { return links_.stores.pages(); }
   void figures_changed(metadata::QueueUid uid) override {

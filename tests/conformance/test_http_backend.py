@@ -67,9 +67,10 @@ def test_only_allow_lets_a_client_in(env):
     service.answer = lambda request: (201, request.fields.get("name", "Allow"))
     conn = env.conn(user="u", password="hidden-pw")
     conn.channel().declare("allow")
-    for name in ("deny", "allow nobody"):
-        with closes_channel(403, "ACCESS_REFUSED"):
-            conn.channel().declare(name)
+    with closes_channel(403, "ACCESS_REFUSED"):
+        conn.channel().declare("deny")
+    with closes_connection(541, "INTERNAL_ERROR - configure access"):
+        conn.channel().declare("allow nobody")
 
     for cause in ("the status is 500", "larger than 65536 bytes", "neither allow nor deny"):
         until(lambda: cause in env.node.tail(100000), cause)

@@ -243,10 +243,10 @@ def test_a_failure_goes_on_to_the_next_backend_and_is_logged_once(env):
         env.conn()
         with closes_connection(541, "INTERNAL_ERROR - A login backend is unavailable"):
             env.conn(**ANN)
-    with closes_channel(403, "ACCESS_REFUSED"):
+    with closes_connection(541, "INTERNAL_ERROR - configure access"):
         conn.channel().declare("q")
     site.service.answer = working
-    conn.channel().declare("q")
+    env.conn(**ANN).channel().declare("q")
     until(lambda: "login refused" in site.node.log_text(), "the log")
     causes = [line.split("has failed: ")[1] for line in site.node.log_text().splitlines()
               if "the login backend http has failed: " in line]
@@ -375,7 +375,7 @@ def test_the_cache_answers_for_later_connections(env):
 @case(**NEW)
 def test_a_grant_outlasts_a_new_channel_while_the_backend_fails(env):
     site = Site(env, "outage")
-    conn = env.conn(**ANN)
+    conn, other = env.conn(**ANN), env.conn(**ANN)
     ch = conn.channel()
     for name in ("kept", "revoked"):
         ch.declare(name)
@@ -385,9 +385,9 @@ def test_a_grant_outlasts_a_new_channel_while_the_backend_fails(env):
     site.service.answer = lambda _: (500, "")
     conn.channel()
     ch.declare("kept")
-    for name in ("revoked", "never-granted"):
-        with closes_channel(403, "ACCESS_REFUSED"):
-            conn.channel().declare(name)
+    for client, name in ((conn, "revoked"), (other, "never-granted")):
+        with closes_connection(541, "INTERNAL_ERROR - configure access"):
+            client.channel().declare(name)
 
 
 @case(**NEW)

@@ -50,7 +50,7 @@ void ChannelCalls::error(ReplyCode code, std::string text, MethodId method) {
 void ChannelCalls::error(const Error& e, MethodId method) {
   if (call_id_ != 0 && may_retry(e, attempt_)) return retry(e, attempt_, make_again());
   ReplyCode code = ReplyCode::internal_error;
-  switch (e.code) {
+  switch (final_error(*this, e, {}).code) {
     case Errc::not_found: code = ReplyCode::not_found; break;
     case Errc::permission_denied: code = ReplyCode::access_refused; break;
     case Errc::already_exists: code = ReplyCode::resource_locked; break;  // exclusive elsewhere

@@ -34,6 +34,13 @@ std::function<void(QueueError)> cancel_if_refused(ConsumerSink* sink) {
   };
 }
 
+/// Only a leader can grant exclusive use, or fix a position that depends on the end of a stream.
+bool needs_answer_of_leader(const metadata::QueueDef& def, const ConsumerSpec& spec) {
+  if (def.type != metadata::QueueType::stream) return spec.exclusive && def.type == metadata::QueueType::classic;
+  const FieldValue* offset = spec.arguments.find("x-stream-offset");
+  return offset == nullptr || offset->as_string().value_or("first") != "first";
+}
+
 Held held_by_client(const Delivery& delivery) {
   Held held{};
   held.position = delivery.position;
@@ -322,18 +329,20 @@ void GroupQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink, std::function<
   relay.spec = std::move(spec);
   relay.sink = &sink;
   relay.asked = std::move(done);
+  if (given_up_ && needs_answer_of_leader(*def_, *relay.spec)) return;
   if (given_up_) return std::exchange(relay.asked, cancel_if_refused(&sink))(QueueError::none);
   if (!serving_) return enter_line(QueueTurn::single);  // it is attached with the others, when there is a leader
   attach_consumer(holder, relay);
 }
 
-/// Libraries give a consumer up if its request takes long, so even those that go on waiting are answered.
+/// Libraries give a consumer up if its request takes long, so those that go on waiting are answered if possible.
 void GroupQueue::answer_subscribes() {
   std::vector<std::pair<std::function<void(QueueError)>, QueueError>> asked;
   for (auto& [holder, relay] : relays_) {
     if (!relay->asked) continue;
     if (relay->spec && relay->spec->outlasts_outage) {
-      asked.emplace_back(std::exchange(relay->asked, cancel_if_refused(relay->sink)), QueueError::none);
+      if (!needs_answer_of_leader(*def_, *relay->spec))
+        asked.emplace_back(std::exchange(relay->asked, cancel_if_refused(relay->sink)), QueueError::none);
       continue;
     }
     forget_at_lost(holder);

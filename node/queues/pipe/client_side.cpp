@@ -61,7 +61,7 @@ void ClientSide::publish(const metadata::QueueDef& queue, PublishBatch& batch,
 
 /// Each replicated queue gets a batch of its own, but the batches of one publish have one block.
 bool ClientSide::follows_same_block(const Unanswered& entry) {
-  if (!link_.third() || last_cut_ != link_.cuts()) return false;
+  if (!link_.takes_version(3) || last_cut_ != link_.cuts()) return false;
   const Unanswered* last = unanswered_.find(last_written_);
   return last != nullptr && last->block == entry.block;
 }
@@ -81,7 +81,7 @@ void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool w
     last_cut_ = link_.cuts();
   }
   const std::uint64_t sequence = entry.batch->origin.sequence;
-  const Op sequenced = entry.batch->is_unconfirmed && link_.sixth() ? Op::publish_unconfirmed : Op::publish_next;
+  const Op sequenced = entry.batch->is_unconfirmed && link_.takes_version(6) ? Op::publish_unconfirmed : Op::publish_next;
   Out out = op(sequence == 0 ? Op::publish : sequenced);
   out.num(part.uid);
   if (sequence != 0) out.num(sequence);
@@ -293,7 +293,7 @@ void ClientSide::leave(metadata::QueueUid uid) {
 
 void ClientSide::attach(metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment) {
   if (!reachable_) return;
-  Out out = op(link_.fifth() ? Op::attach_counted : link_.second() ? Op::attach_active : Op::attach);
+  Out out = op(link_.takes_version(5) ? Op::attach_counted : link_.second() ? Op::attach_active : Op::attach);
   out.num(uid);
   out.num(term);
   out.num(attachment.first);
@@ -303,7 +303,7 @@ void ClientSide::attach(metadata::QueueUid uid, std::uint64_t term, const Attach
   out.num(attachment.subscribers.count);
   out.num(attachment.subscribers.again);
   out.u8(attachment.subscribers.ever ? 1 : 0);
-  if (link_.fifth())  // kUnknownCounts becomes 0, which takes one byte
+  if (link_.takes_version(5))  // kUnknownCounts becomes 0, which takes one byte
     for (const Holding& holding : attachment.holdings) out.num(holding.counts + 1U);
 }
 
@@ -388,7 +388,7 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
     case Op::answer: {
       const std::uint64_t id = in.num();
       const std::uint64_t code = in.num();
-      const bool is_known = code <= static_cast<std::uint64_t>(QueueError::home_down);
+      const bool is_known = code <= static_cast<std::uint64_t>(QueueError::consumer_silent);
       const QueueError error = is_known ? static_cast<QueueError>(code) : QueueError::unsupported;
       const std::string_view value = in.text();
       if (!in.ok()) return false;

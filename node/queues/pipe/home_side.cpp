@@ -199,7 +199,7 @@ void HomeSide::end_turn() {
     }
   }
   if (answers_.empty()) return;
-  if (!refusals_.empty() && link_.fifth()) tell_reasons();
+  if (!refusals_.empty() && link_.takes_version(5)) tell_reasons();
   Out out = op(Op::answered);
   out.num(answers_.size());
   for (const std::uint64_t id : answers_) {
@@ -278,7 +278,8 @@ bool HomeSide::on_subscribe(In& in) {
     if (found == consumers_.end() || found->second->request() != request)
       return answer(request, QueueError::gone);  // given up meanwhile
     HomeConsumer& sink = *found->second;
-    const QueueError error = queue ? queue->subscribe(spec, sink) : missing(uid);
+    QueueError error = queue ? queue->subscribe(spec, sink) : missing(uid);
+    if (error == QueueError::consumer_silent && !link_.takes_version(6)) error = QueueError::exclusive_use;
     std::string value;
     if (sink.begin() != 0) Out(value).num(sink.begin());
     if (error == QueueError::none)

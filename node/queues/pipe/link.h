@@ -86,12 +86,8 @@ class Link {
   bool is_confirmed(std::uint64_t frame) const { return frame < first_seq_; }
   /// The peer takes operations of version 2.
   bool second() const { return version_ >= 2; }
-  /// The peer of this session is known to take operations of version 3.
-  bool third() const { return opened_ && version_ >= 3; }
-  /// The same for versions 4 and 5.
-  bool fourth() const { return opened_ && version_ >= 4; }
-  bool fifth() const { return opened_ && version_ >= 5; }
-  bool sixth() const { return opened_ && version_ >= 6; }
+  /// The peer of this session is known to take the operations of this version, from 3 on.
+  bool takes_version(unsigned version) const { return opened_ && version_ >= version; }
   std::uint64_t peer_incarnation() const { return known_.incarnation; }
   std::uint64_t session() const { return me_.session; }
 

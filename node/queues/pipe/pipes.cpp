@@ -214,7 +214,7 @@ struct Pipes::Peer final : LinkUser {
   }
 
   void tell_gap(metadata::QueueUid uid) {
-    if (!link.fifth())
+    if (!link.takes_version(5))
       return all.host_.pipe_log().warning(LogArea::queue, "a subscriber on node {} has missed messages, and the "
                                           "release of that node cannot tell it", all.host_.name_of(id));
     const metadata::ChangeClientState notice{.vhost = "", .expect = {{kGapNotice, uid}}};
@@ -224,7 +224,7 @@ struct Pipes::Peer final : LinkUser {
   }
 
   void tell_memory_room() {
-    if (told_room == all.memory_room_ || !link.fourth() || !client.reachable()) return;
+    if (told_room == all.memory_room_ || !link.takes_version(4) || !client.reachable()) return;
     told_room = all.memory_room_;
     std::string number;
     Out(number).num(told_room);

@@ -67,7 +67,7 @@ class RemoteQueue final : public QueueEndpoint {
   /// Of a queue with several copies: see ClientSide.
   void leave() { side_.leave(def_->uid); }
   /// Whether the queue's node is told Holding::counts, and knows kReturned.
-  bool takes_counts() const { return side_.link().fifth(); }
+  bool takes_counts() const { return side_.link().takes_version(5); }
 
  private:
   template <class T, class Read>

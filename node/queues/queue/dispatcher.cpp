@@ -51,7 +51,7 @@ void Dispatcher::drop_holder_if_idle(HolderId id) {
 
 QueueError Dispatcher::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   if (spec.again && leading_ && leading_->consumers_again != 0) --leading_->consumers_again;
-  if (shuts_out(spec)) return QueueError::exclusive_use;
+  if (shuts_out(spec)) return why_shut_out();
   if (leading_) leading_->exclusive_expected = 0;
   Holder& holder = holder_of(spec.holder);
   if (holder.consumer != nullptr) return QueueError::in_use;

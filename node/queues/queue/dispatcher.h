@@ -145,6 +145,7 @@ class Dispatcher final : public LiveSource {
     return consumers_.size() + (leading_ ? leading_->consumers_again : 0);
   }
   bool shuts_out(const ConsumerSpec& spec) const;
+  QueueError why_shut_out() const;
   void end_if_unused();
   void let_go_of_purged(std::size_t most);
 

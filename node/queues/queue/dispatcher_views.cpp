@@ -71,6 +71,14 @@ bool Dispatcher::shuts_out(const ConsumerSpec& spec) const {
   return state_.settings->single_active || (spec.again ? consumers_.size() : consumer_count()) != 0;
 }
 
+QueueError Dispatcher::why_shut_out() const {
+  const auto is_silent = [this](const auto& consumer) {
+    return consumer->spec.node != 0 && state_.host.is_silent(consumer->spec.node);
+  };
+  const bool will_pass = !consumers_.empty() && std::ranges::all_of(consumers_.all(), is_silent);
+  return will_pass ? QueueError::consumer_silent : QueueError::exclusive_use;
+}
+
 void Dispatcher::end_if_unused() {
   if (state_.auto_delete && state_.had_consumer && consumer_count() == 0 &&
       !state_.settings->passive && !state_.settings->inert)

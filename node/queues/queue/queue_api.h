@@ -79,7 +79,7 @@ struct ConsumerSpec {
   bool exclusive{false};
   bool again{false};               ///< a former leader had it
   bool stream_protocol{false};     ///< it reads whole chunks, or makes a request (stream_requests.h)
-  bool outlasts_outage{false};     ///< a queue without a leader accepts it, and cancels it if the next leader refuses
+  bool outlasts_outage{false};     ///< it waits for a leader for as long as the queue exists
   std::int32_t priority{0};
   std::uint32_t prefetch{0};       ///< 0 = no limit
   FieldTable arguments;
@@ -102,7 +102,8 @@ constexpr bool is_rejection(Settle how) { return how == Settle::reject || how ==
 /// Why an operation was refused; the channel turns it into a reply code.
 /// in_use -> 403 (exclusive consumer) or 406, not_empty -> 406, gone -> 404, home_down -> 541.
 enum class QueueError : std::uint8_t {
-  none, exclusive_use, in_use, not_empty, gone, unsupported, home_down
+  none, exclusive_use, in_use, not_empty, gone, unsupported, home_down,
+  consumer_silent,  ///< as exclusive_use, but the consumers in the way are on nodes that do not answer
 };
 
 /// A delivery that some client still holds, or has acknowledged or rejected lately, as its node tells a new leader.
@@ -389,6 +390,8 @@ class QueueHost {
   virtual void want_delete(QueueEndpoint& queue, std::string_view reason) = 0;
   /// Whether the cluster serves no clients, and these records come from one. The queue must refuse them.
   virtual bool refuses_client(const PublishBatch&, std::span<const RecordRef>) const { return false; }
+  /// Whether another member does not answer, so that its consumers are probably about to be cancelled.
+  virtual bool is_silent(std::uint64_t /*member*/) const { return false; }
   /// Where unlogged bodies may go; null = they stay in memory. Outlives the queue.
   virtual QueuePages* pages() { return nullptr; }
 };

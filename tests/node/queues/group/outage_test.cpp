@@ -289,7 +289,6 @@ TEST_F(OutageTest, RequestsThatCannotWaitCloseTheConnection) {
   amqp::BasicGet get;
   get.queue = "q";
   EXPECT_EQ(code_of(get), 541);
-  EXPECT_EQ(code_of(consumer_of("q", true)), 541);
   amqp::QueueDeclare mine;
   mine.queue = "mine";
   mine.exclusive = true;
@@ -376,6 +375,31 @@ TEST_F(OutageTest, WaitingMessagesAreSentInSlicesThatNothingOvertakes) {
   heal();
   EXPECT_EQ(counted, sent.size());
   EXPECT_EQ(take_all(), sent);
+}
+
+TEST_F(OutageTest, AnExclusiveSubscriptionIsAnsweredWhenTheLeaderIsBack) {
+  begin();
+  cut_off();
+  client_.send(1, consumer_of("q", true));
+  outlast_patience();
+  TestClient& second = client_on(1);
+  second.send(1, consumer_of("q", true));
+  outlast_patience();
+  EXPECT_TRUE(client_.receive().empty() && second.receive().empty());
+  heal();
+  EXPECT_EQ(client_.receive().at(0).id(), amqp::BasicConsumeOk::kId);
+  EXPECT_EQ(closed_with(second.receive()), 403);
+}
+
+TEST_F(OutageTest, TheExclusiveConsumerOfASilentNodeClosesTheConnectionsOfOthers) {
+  begin();
+  ask(client_, consumer_of("q", true));
+  EXPECT_EQ(closed_with({ask(client_on(3), consumer_of("q"))}), 403);
+  part(1, 2);
+  for (const MemberId member : {2, 3})
+    EXPECT_EQ(closed_with({ask(client_on(member), consumer_of("q", true))}), 541);
+  give_up(2, 1);
+  EXPECT_EQ(ask(client_on(3), consumer_of("q", true)).id(), amqp::BasicConsumeOk::kId);
 }
 
 TEST_F(OutageTest, ARefusedCommitReturnsItsDeliveries) {
