@@ -64,10 +64,11 @@ void HeldPublishers::release(const std::function<bool(metadata::QueueUid)>& is_h
   }
 }
 
-void HeldPublishers::review() {
+void HeldPublishers::review(const std::function<void(metadata::QueueUid)>& on_gone) {
   for (auto& [queue, waiters] : waiting_)
     for (Waiter& waiter : std::exchange(waiters, {})) {
       const Client* client = broker_.clients().find(waiter.client);
+      if (client == nullptr || waiter.alive.expired()) on_gone(queue);
       if (client != nullptr && !waiter.alive.expired() &&
           waiter.route_version == route_version_of(*client))
         waiters.push_back(std::move(waiter));

@@ -42,7 +42,8 @@ class HeldPublishers {
   /// Schedules the clients of the queues that are not held any more.
   void release(const std::function<bool(metadata::QueueUid)>& is_held);
   /// Schedules the clients that have gone, and those whose routes may have changed.
-  void review();
+  /// `on_gone` gets the queue of each client that has gone.
+  void review(const std::function<void(metadata::QueueUid)>& on_gone);
   /// Lets some of the scheduled clients go on. Returns true if more are left.
   bool resume_some();
   std::map<metadata::QueueUid, PublishersOfQueue> by_queue() const;

@@ -177,7 +177,7 @@ void PublishHolds::reconcile() {
     collect_holds();
     if (check_limits()) holds_changed();
   }
-  unconfirmed_.close_connections();
+  unconfirmed_.go_on();
   if (const bool full = unconfirmed_.is_full(); std::exchange(holds_unavailable_, full) != full)
     holds_changed();
   if (publishers_.resume_some() || more) broker_.env().want_turn();
@@ -191,7 +191,7 @@ void PublishHolds::tick() {
   // While a node has an alarm, a queue's hold also depends on its replicas and on suspicions.
   if (read_alarms() || limits || !alarmed_.empty() || holds_unavailable_) holds_changed();
   unconfirmed_.log_losses();
-  publishers_.review();
+  publishers_.review([this](auto queue) { unconfirmed_.on_publisher_left(queue); });
   review_sources();
   publishers_.release([this](auto queue) { return is_held(queue); });
   report_stored_bytes();

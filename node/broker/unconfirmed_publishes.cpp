@@ -45,13 +45,45 @@ void UnconfirmedPublishes::on_settled(const PublishBatch& batch) {
   if (batch.has_waited) end_wait(batch);
 }
 
+/// The connection stays open, because even a publisher with confirms is not refused for this.
+void UnconfirmedPublishes::on_queue_ended(metadata::QueueUid queue, std::size_t messages) {
+  counts_.given_up += messages;
+  last_reason_ = name_of(queue) + " has ended with its node";
+}
+
+void UnconfirmedPublishes::on_unknown_route(const std::string& vhost, std::uint64_t client,
+                                            MessageView message) {
+  ++counts_.unroutable;
+  if (unrouted_.add(vhost, client, message)) return;
+  ++counts_.given_up;
+  last_reason_ = "this node has no majority, and no room for more messages that match no queue";
+  to_close_.try_emplace(client, last_reason_);
+  broker_.env().want_turn();
+}
+
+/// Only the first message can be counted. The others may not even have left the client's host.
+void UnconfirmedPublishes::on_publisher_left(metadata::QueueUid queue) {
+  if (!would_wait(queue)) return;
+  ++counts_.lost_publishers;
+  ++counts_.given_up;
+  last_reason_ = "its publisher disconnected while it was blocked for " + name_of(queue) +
+                 "; the unread messages of that publisher are lost too";
+}
+
+UnconfirmedPublishes::Counts UnconfirmedPublishes::counts() const {
+  Counts all = counts_;
+  all.unanswered += unrouted_.count();
+  all.waiting += unrouted_.count();
+  all.waiting_bytes += unrouted_.bytes();
+  return all;
+}
+
 /// A full queue refuses messages by design, and so does a queue that is being deleted. The latter
 /// counts only if an outage has kept the messages from the queue.
 void UnconfirmedPublishes::count_losses(const PublishBatch& batch) {
   std::vector<std::uint32_t> lost;
   metadata::QueueUid queue = 0;
   for (const Refusal& refusal : batch.refusals) {
-    if (refusal.reason == RefusalReason::unknown_route) ++counts_.unroutable;
     const bool has_waited_in_vain = refusal.reason == RefusalReason::unavailable &&
                                     batch.has_waited && queues_.contains(refusal.queue);
     if (refusal.reason != RefusalReason::outage && !has_waited_in_vain) continue;
@@ -95,7 +127,8 @@ bool UnconfirmedPublishes::would_wait(metadata::QueueUid queue) const {
   return endpoint && !endpoint->takes_publishes();
 }
 
-void UnconfirmedPublishes::close_connections() {
+void UnconfirmedPublishes::go_on() {
+  unrouted_.go_on();
   constexpr int kAtOnce = 16;
   for (int n = 0; n < kAtOnce && !to_close_.empty(); ++n) {
     const auto entry = to_close_.extract(to_close_.begin());
@@ -109,18 +142,11 @@ void UnconfirmedPublishes::close_connections() {
 void UnconfirmedPublishes::log_losses() {
   constexpr Millis kPauseMs = 5'000;
   const std::uint64_t given_up = counts_.given_up - logged_.given_up;
-  const std::uint64_t unroutable = counts_.unroutable - logged_.unroutable;
-  if (given_up + unroutable == 0 || broker_.steady_ms() < logged_.next_at) return;
-  logged_ = {counts_.given_up, counts_.unroutable, broker_.steady_ms() + kPauseMs};
-  if (given_up != 0)
-    broker_.log().warning(LogArea::queue,
-                          "{} messages without confirms were dropped, the last one because {}",
-                          given_up, last_reason_);
-  if (unroutable != 0)
-    broker_.log().warning(LogArea::queue,
-                          "{} messages without confirms were dropped as unroutable while this node "
-                          "had no majority, so it may not have known their queues",
-                          unroutable);
+  if (given_up == 0 || broker_.steady_ms() < logged_.next_at) return;
+  logged_ = {counts_.given_up, broker_.steady_ms() + kPauseMs};
+  broker_.log().warning(LogArea::queue,
+                        "{} messages without confirms were dropped, the last one because {}",
+                        given_up, last_reason_);
 }
 
 }  // namespace warren::broker

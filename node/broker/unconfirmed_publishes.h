@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/broker/log_limiter.h"
+#include "node/broker/unrouted_messages.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {
@@ -23,7 +24,9 @@ class UnconfirmedPublishes final : public OutageWatcher {
     std::uint64_t waiting{0};     ///< those of them that wait for the end of an outage
     std::uint64_t waiting_bytes{0};
     std::uint64_t given_up{0};
-    std::uint64_t unroutable{0};  ///< dropped while the node could not ask for newer bindings
+    std::uint64_t unroutable{
+        0};  ///< matched no queue while the node could not ask for newer bindings
+    std::uint64_t lost_publishers{0};  ///< left while they were blocked
   };
 
   explicit UnconfirmedPublishes(Broker& broker) : broker_(broker) {}
@@ -31,17 +34,23 @@ class UnconfirmedPublishes final : public OutageWatcher {
   /// Call before the batch is handed to its queues.
   void watch(PublishBatch& batch, std::uint64_t client);
   void on_waiting(PublishBatch& batch, metadata::QueueUid queue) override;
+  void on_queue_ended(metadata::QueueUid queue, std::size_t messages) override;
   void on_settled(const PublishBatch& batch) override;
+  /// The message matches no queue, but the cluster may have one that this node does not know.
+  void on_unknown_route(const std::string& vhost, std::uint64_t client, MessageView message);
+  /// A publisher has gone while its next message was held back for this queue.
+  void on_publisher_left(metadata::QueueUid queue);
 
   /// Whether the waiting messages have used up their room.
   bool is_full() const;
   /// Whether a further message for this queue would have to wait.
   bool would_wait(metadata::QueueUid queue) const;
-  /// Closes some of the connections whose messages were given up. Call it in each turn.
-  void close_connections();
+  /// Routes waiting messages, and closes connections whose messages were given up. Call it in each
+  /// turn.
+  void go_on();
   /// Logs the messages that were dropped since the last such line. Call it periodically.
   void log_losses();
-  const Counts& counts() const { return counts_; }
+  Counts counts() const;
 
  private:
   struct WaitingBatch {
@@ -53,7 +62,7 @@ class UnconfirmedPublishes final : public OutageWatcher {
     std::string name;  ///< kept because the queue may be deleted
   };
   struct Logged {
-    std::uint64_t given_up{0}, unroutable{0};
+    std::uint64_t given_up{0};
     Millis next_at{0};
   };
 
@@ -62,7 +71,8 @@ class UnconfirmedPublishes final : public OutageWatcher {
   std::string name_of(metadata::QueueUid queue) const;
 
   Broker& broker_;
-  Counts counts_;
+  UnroutedMessages unrouted_{broker_, *this};
+  Counts counts_;                                        // without the messages in unrouted_
   std::map<const PublishBatch*, WaitingBatch> batches_;  // never iterated
   std::map<metadata::QueueUid, AwaitedQueue> queues_;
   std::map<std::uint64_t, std::string> to_close_;  // the reason for each client

@@ -78,7 +78,12 @@ Result<void> MessageWriter::begin_changed(std::string_view props, const NativeSe
   if (route_ == &own_route_ || scan.has_extra_keys)
     if (auto routed = route_by_properties(props); !routed) return routed;
   std::string changed;
-  if (scan.has_extra_keys && !route_->held)  // a delayed message keeps BCC until it is due
+  // A message keeps BCC if it will be routed again: after its delay, or with the newest bindings.
+  const auto awaits_bindings = [&] {
+    return route_->targets.empty() && route_->reply_token.empty() && outage_.is_unconfirmed &&
+           unroutable_ == IfUnroutable::drop && caller_.broker().env().lacks_majority();
+  };
+  if (scan.has_extra_keys && !route_->held && !awaits_bindings())
     if (auto stripped = without_bcc(props)) props = changed = std::move(*stripped);
   if (broker.options().stamp_time || broker.options().stamp_node)
     props = changed = with_stamps(broker, props);
@@ -239,8 +244,12 @@ MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
   if (route.counts) ++route.counts->dropped;
   // The message is nacked if the cluster may have a queue for it that this node does not know.
   // Routes that depend on headers are not looked up again.
-  if (route.unsure || (route.reply_token.empty() && broker.env().lacks_majority()))
+  if (route.unsure || (route.reply_token.empty() && broker.env().lacks_majority())) {
     batch_->reject(batch_->count - 1, 0, RefusalReason::unknown_route);
+    if (outage_.is_unconfirmed)
+      broker.alarms().holds().unconfirmed().on_unknown_route(
+          caller_.vhost_name(), caller_.connection()->id(), finished());
+  }
   return Outcome::dropped;
 }
 

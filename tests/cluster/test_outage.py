@@ -2,6 +2,8 @@
 
 import signal
 
+import pika
+
 from harness import case, eq, shows, until
 from test_amqp10_failover import amqp10, durable
 from test_stomp_failover import stomp
@@ -49,7 +51,12 @@ def test_publishers_and_subscribers_of_each_protocol_outlast_a_lost_majority(bed
     channel.basic_consume("amqp091", lambda *delivery: got.append(delivery[3]))
     source = receiver.receiver("/queues/amqp10")
     subscriber.call("SUBSCRIBE", {"destination": "/queue/stomp", "id": "s"})
+    elsewhere = bed.channel("n2")
+    elsewhere.queue_declare("new", durable=True)
+    channel.basic_publish("", "nowhere", "blind copy", pika.BasicProperties(headers={"BCC": ["new"], "k": 1}))
+    until(lambda: outage_metric(bed, "waiting_messages") == 7, "the unroutable message waits")
     bed.heal()
+    eq(until(lambda: elsewhere.basic_get("new")[1], "it is routed again", 60).headers, {"k": 1})
     until(lambda: channel.connection.process_data_events(0.1) or len(got) == 2, "both messages", 60)
     eq(got, [b"early", b"late"])
     eq([receiver.receive(source).data for _ in got], got)

@@ -25,6 +25,9 @@ void put_outage_messages(MetricsText& text, const broker::UnconfirmedPublishes::
   text.one("warren_outage_unroutable_messages_total", Metric::counter,
            "Messages without confirms that matched no queue while this node had no majority",
            static_cast<double>(counts.unroutable));
+  text.one("warren_outage_lost_publishers_total", Metric::counter,
+           "Publishers that disconnected with unread messages while an outage blocked them",
+           static_cast<double>(counts.lost_publishers));
 }
 
 }  // namespace

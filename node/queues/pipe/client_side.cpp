@@ -15,6 +15,12 @@ bool waits_for_home(const PublishBatch& batch, Lifespan lifespan) {
   return batch.watcher != nullptr && lifespan != Lifespan::durable;
 }
 
+/// The messages of a subscription are not counted, because its subscriber has ended too.
+void count_if_transient(const PublishBatch& batch, const PublishPart& part) {
+  if (batch.watcher != nullptr && part.lifespan == Lifespan::transient)
+    batch.watcher->on_queue_ended(part.uid, part.all ? batch.count : part.records.size());
+}
+
 }  // namespace
 
 Out ClientSide::op(Op op) {
@@ -35,6 +41,7 @@ void ClientSide::publish(const metadata::QueueDef& queue, PublishBatch& batch,
   const bool may_wait = waits_for_home(batch, part.lifespan);
   const bool follows_backlog = (reachable_ || may_wait) && absent_.has_entries_for(queue.uid);
   if (follows_backlog || (!reachable_ && absent_.confirms(part.lifespan))) {
+    count_if_transient(batch, part);
     if (!tolerates_gaps(queue)) absent_.add({0, batch.block, batch.count, std::move(part)});
     return;
   }
@@ -246,6 +253,8 @@ void ClientSide::on_deleted(const metadata::QueueDef& queue) {
   if (queue.own && reachable_ && !link_.open()) return;
   const Lifespan lifespan = lifespan_of(queue);
   const bool ends_with_peer = lifespan == Lifespan::transient && reachable_ && !link_.agreed();
+  if (ends_with_peer)
+    unanswered_.each_of(queue.uid, [](Unanswered& entry, Part& part) { count_if_transient(*entry.batch, part); });
   // Any other queue may have been deleted because it was empty, by a client that could not know of these publishes.
   is_subscription(lifespan) || ends_with_peer ? forget(queue.uid) : refuse(queue.uid);
 }
@@ -342,6 +351,7 @@ void ClientSide::lose_part(Unanswered& entry, Part& part, Loss loss) {
     if (!std::exchange(part.has_waited, true)) entry.batch->watcher->on_waiting(*entry.batch, part.uid);
     return;
   }
+  count_if_transient(*entry.batch, part);
   if (loss == Loss::node_down) absent_.add_sent({entry.id, entry.block, entry.batch->count, part});
   answer_part(entry, part, confirmed ? std::vector<std::uint32_t>() : numbers_of(part, *entry.batch), RefusalReason::outage);
 }

@@ -40,6 +40,8 @@ class OutageWatcher {
   /// The queue is unavailable, and its endpoint keeps the batch until it is back. Called once for
   /// each such queue.
   virtual void on_waiting(PublishBatch& batch, metadata::QueueUid queue) = 0;
+  /// The messages were for a non-durable queue that has ended with the process of its node.
+  virtual void on_queue_ended(metadata::QueueUid queue, std::size_t messages) = 0;
   virtual void on_settled(const PublishBatch& batch) = 0;
 };
 

@@ -30,6 +30,11 @@ class OutageTest : public GroupTest {
     publish(client_on(3), "q", "first");
     run();
   }
+  void limit_room() {
+    BrokerOptions options = broker(1).options();
+    options.queue.share_bytes = 20'000;
+    broker(1).change_options(options);
+  }
   void cut_off() {
     for (const MemberId other : {2, 3}) {
       part(1, other);
@@ -72,7 +77,7 @@ class OutageTest : public GroupTest {
     client_.send(1, amqp::TxCommit{});
     settle();
   }
-  const UnconfirmedPublishes::Counts& counts() {
+  UnconfirmedPublishes::Counts counts() {
     return broker(1).alarms().holds().unconfirmed().counts();
   }
   static FieldTable capable() {
@@ -153,9 +158,7 @@ TEST_F(OutageTest, RandomOutagesNeitherLoseNorRepeatNorReorderMessagesWithoutCon
 }
 
 TEST_F(OutageTest, AFullRoomBlocksOnlyThePublishersThatWouldWait) {
-  BrokerOptions options = broker(1).options();
-  options.queue.share_bytes = 20'000;
-  broker(1).change_options(options);
+  limit_room();
   begin();
   queue_on(1, "local", false);
   cut_off();
@@ -400,6 +403,56 @@ TEST_F(OutageTest, TheExclusiveConsumerOfASilentNodeClosesTheConnectionsOfOthers
     EXPECT_EQ(closed_with({ask(client_on(member), consumer_of("q", true))}), 541);
   give_up(2, 1);
   EXPECT_EQ(ask(client_on(3), consumer_of("q", true)).id(), amqp::BasicConsumeOk::kId);
+}
+
+TEST_F(OutageTest, UnroutableMessagesWaitForTheNewestBindingsWhileThereIsRoom) {
+  limit_room();
+  begin();
+  node(1).env->behind.emplace();
+  node(1).env->reaches_majority = false;
+  client_.send(publish_frame(1, {"amq.fanout", "", "bound elsewhere"}));
+  publish(client_, "unknown", "bound nowhere");
+  pass(1'000);
+  EXPECT_EQ(counts().waiting, 2U);
+  publish(client_, "unknown", std::string(20'000, 'x'));
+  run();
+  EXPECT_EQ(closed_with(client_.receive()), 320);
+  amqp::QueueBind binding;
+  binding.queue = "q";
+  binding.exchange = "amq.fanout";
+  ask(client_on(3), binding);
+  node(1).env->reaches_majority = true;
+  pass(1'000);
+  EXPECT_EQ(take_all(), Texts{"bound elsewhere"});
+  EXPECT_EQ(counts().given_up, 1U);
+  EXPECT_EQ(counts().unanswered + counts().waiting_bytes, 0U);
+}
+
+TEST_F(OutageTest, ABlockedPublisherThatDisconnectsIsCounted) {
+  limit_room();
+  begin();
+  cut_off();
+  outlast_patience();
+  for (int n = 0; n < 2; ++n) {
+    publish(client_, "q", std::string(20'000, 'x'));
+    pass(500);
+  }
+  EXPECT_EQ(counts().lost_publishers, 0U);
+  node(1).clients.clear();
+  outlast_patience();
+  EXPECT_EQ(counts().lost_publishers, 1U);
+  EXPECT_EQ(counts().given_up, 1U);
+}
+
+TEST_F(OutageTest, MessagesForATransientQueueWhoseProcessHasEndedAreCounted) {
+  queue_on(2, "transient", false);
+  part(1, 2);
+  publish(client_, "transient", "in flight");
+  broker(1).pipes().on_node_down(2, true);
+  publish(client_, "transient", "later");
+  settle();
+  EXPECT_EQ(counts().given_up, 2U);
+  EXPECT_TRUE(client_.receive().empty());
 }
 
 TEST_F(OutageTest, ARefusedCommitReturnsItsDeliveries) {
