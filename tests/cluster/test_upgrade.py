@@ -154,10 +154,13 @@ def test_CLU_26_queues_of_an_earlier_release_get_copies(bed):
     check(2000 <= count < 2100, "the last gets may not have been on disc:", count)
     channel.basic_publish("", "q", "3000", PERSISTENT)
     channel.connection.close()
-    policy = ("set_policy", "discs", "^none$", '{"min-confirm-discs": 2}')
-    shows(bed.ctl("n1", *policy, code=None).text, "needs the feature flag min_confirm_discs")
+    policies = {"min_confirm_discs": '{"min-confirm-discs": 2}', "requeue_to": '{"requeue-to": "back"}'}
+    for flag, policy in policies.items():
+        shows(bed.ctl("n1", "set_policy", flag, "^none$", policy, code=None).text,
+              f"needs the feature flag {flag}")
     bed.ctl("n1", "enable_feature_flag", "all")
-    bed.ctl("n1", *policy)
+    for flag, policy in policies.items():
+        bed.ctl("n1", "set_policy", flag, "^none$", policy)
     for how in (bed["n1"].stop, bed["n1"].kill):
         how()
         bed.start("n1")

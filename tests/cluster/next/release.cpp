@@ -64,8 +64,8 @@ constexpr FeatureFlag kFlags[] = {
     {"replicated_queues", stable, ""},
 #if !WARREN_TEST_EARLIER
     {"replicated_streams", stable, ""},
-#endif
     {"requeue_to", stable, ""},
+#endif
     {"shared_bodies", stable, ""},
     {"standby", stable, ""},
     {"stream_queue", required, ""},
