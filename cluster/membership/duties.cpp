@@ -94,8 +94,13 @@ bool caught_up(const raft::Core& leader, raft::NodeId learner) {
   const raft::Index has = progress->match(), wanted = leader.commit_index();
   if (has + 1 >= wanted) return true;
   if (has + kMayLack < wanted) return false;
-  std::uint64_t bytes = 0;  // to know an entry's size may be to read it
-  for (raft::Index lacks = has + 1; lacks <= wanted && bytes <= kMayLackBytes; ++lacks) bytes += leader.size_of(lacks);
+  std::uint64_t bytes = 0;
+  for (raft::Index lacks = has + 1; lacks <= wanted && bytes <= kMayLackBytes; ++lacks) {
+    const std::uint64_t size = leader.size_of(lacks);
+    // The size of an entry on disc is known only if the entry has been sent.
+    if (size == 0) return progress->next() > wanted && progress->inflight_bytes() <= kMayLackBytes + leader.uncommitted_bytes();
+    bytes += size;
+  }
   return bytes <= kMayLackBytes;
 }
 

@@ -144,6 +144,7 @@ void Core::hold_until_durable() {
 }
 
 Output Core::take() {
+  if (role_ == Role::leader && sizes_->has_loaded()) send_all();
   if (!out_) return {};
   Output taken = std::move(*out_);
   out_.reset();

@@ -47,7 +47,10 @@ const char* refusal_name(Refusal refusal);
 class LogSizes {
  public:
   virtual ~LogSizes() = default;
+  /// Returns 0 while the entry is being read from the disc. It is not sent until then.
   virtual std::uint64_t bytes(Index index) const = 0;
+  /// Whether such a read has ended since the last Core::take().
+  virtual bool has_loaded() const { return false; }
 };
 
 /// What the heartbeats between two nodes prove about this group. Times of the local steady
@@ -222,7 +225,7 @@ class Core {
   bool rests(Millis now) const;
   bool staging() const { return staging_ != nullptr; }
   std::uint64_t uncommitted_bytes() const { return lead().uncommitted_bytes; }
-  /// Size of the entry at `index`. Requires: base_index() < index <= last_index().
+  /// Size of the entry at `index`, as LogSizes::bytes. Requires: base_index() < index <= last_index().
   std::uint64_t size_of(Index index) const;
   std::uint64_t refused(Refusal why) const { return refusals_ ? (*refusals_)[static_cast<std::size_t>(why)] : 0; }
   /// Nothing unless leader and `node` is a member.

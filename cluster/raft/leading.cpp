@@ -174,12 +174,11 @@ void Core::send_entries(NodeId to, Progress& progress) {
     }
     std::uint64_t bytes = 0;
     Index last = prev;
-    while (last < end) {
-      std::uint64_t size = size_of(last + 1);
+    for (std::uint64_t size = 0; last < end && (size = size_of(last + 1)) != 0; ++last) {
       if (last > prev && bytes + size > options_->max_append_bytes) break;
       bytes += size;
-      ++last;
     }
+    if (last == prev) return;
     send(to, Append{prev, *prev_term, last, hard_.commit, Echo{lead().round, now_}, {}});
     progress.sent(last, bytes);
   }

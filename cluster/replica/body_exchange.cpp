@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "base/assert.h"
 #include "base/bytes.h"
+#include "cluster/replica/reads/deferred_frames.h"
 #include "cluster/replica/replica_node.h"
 
 namespace warren::replica {
@@ -29,12 +29,21 @@ void drop_items(RepairFrame& frame, const std::vector<std::size_t>& numbers) {
     erase_numbered(answer->copies, numbers);
 }
 
+void leave_for_later(Frame& frame, DeferredFrames& deferred) {
+  for (const GroupMessage& m : std::exchange(frame.messages, {})) deferred.note_group(m.group);
+}
+
+void leave_for_later(RepairFrame& frame, DeferredFrames&) { frame.payload = EntryAnswer{}; }
+
 }  // namespace
 
 BodyExchange::BodyExchange(ReplicaNode& node, Links links)
     : node_(node),
       links_(std::move(links)),
-      source_(dynamic_cast<const storage::BodySource*>(&node.store_)) {
+      cache_(std::make_shared<storage::BodyCache>(
+          dynamic_cast<const storage::BodySource*>(&node.store_), links_.sha256)),
+      deferred_(std::make_unique<DeferredFrames>(node.store_, cache_,
+                                                 std::bind_front(&ReplicaNode::on_frame, &node))) {
   node_.context_.bodies = this;
 }
 
@@ -44,43 +53,18 @@ void BodyExchange::tick() {
   constexpr Millis kHoldBytesMs = 2'000, kRememberMs = 3'600'000;
   constexpr std::size_t kForgottenPerTick = 256;
   const Millis idle = node_.clock_.steady_ms() - used_ms_;
-  if (idle >= kHoldBytesMs) recent_.rest(kForgottenPerTick);
+  if (idle >= kHoldBytesMs) cache_->rest(kForgottenPerTick);
   if (idle < kRememberMs) return;
-  names_.forget_oldest(kForgottenPerTick);
+  cache_->forget_names(kForgottenPerTick);
   sent_.forget_oldest(kForgottenPerTick);
 }
 
 // ---- sending ------------------------------------------------------------------------------------
 
-Result<std::optional<raft::Slice>> BodyExchange::read(std::string_view key) {
-  if (source_ != nullptr && links_.may_send()) {
-    auto parts = source_->get_parts(key);
-    if (!parts) return parts.error();
-    if (!*parts) return std::optional<raft::Slice>();
-    if ((*parts)->body == 0) return std::optional(raft::Slice::of(std::move((*parts)->head)));
-    if (auto named = read_named(**parts)) return named;
-  }
-  return read_log_row(node_.store_, key, nullptr);
-}
-
-std::optional<raft::Slice> BodyExchange::read_named(const storage::StoredParts& parts) {
-  const storage::BodyName* known = names_.find(parts.body);
-  storage::BodyName name = known != nullptr ? *known : storage::BodyName{};
-  RecentBodies::Bytes bytes = known != nullptr ? recent_.find(name) : nullptr;
-  if (!bytes) {
-    auto body = source_->shared_body(parts);
-    if (!body || body->size() < storage::kSharedBodyBytesMin) return std::nullopt;
-    if (known == nullptr) {
-      const std::string digest = links_.sha256(*body);
-      WARREN_ASSERT(digest.size() == name.size());
-      std::ranges::copy(digest, name.begin());
-      names_.put(parts.body, name);
-    }
-    bytes = recent_.find(name);  // the disc may hold the same bytes under several numbers
-    if (!bytes) bytes = recent_.add(name, std::move(*body));
-  }
-  used_ms_ = node_.clock_.steady_ms();
-  return with_named_tail(parts.head, name, std::move(bytes));
+std::shared_ptr<storage::BodyCache> bodies_to_send(const BodyExchange* exchange) {
+  const bool names =
+      exchange != nullptr && exchange->cache_->source() != nullptr && exchange->links_.may_send();
+  return names ? exchange->cache_ : nullptr;
 }
 
 BodyExchange::Delivery BodyExchange::delivery_of(raft::NodeId peer, const storage::BodyName& name) {
@@ -129,14 +113,12 @@ Rope BodyExchange::encode(RepairFrame frame) {
 
 // ---- receiving ----------------------------------------------------------------------------------
 
-RecentBodies::Bytes BodyExchange::resolve(const BodyEnvelope::Body& body) {
+storage::RecentBodies::Bytes BodyExchange::resolve(const BodyEnvelope::Body& body) {
   used_ms_ = node_.clock_.steady_ms();
-  RecentBodies::Bytes bytes = recent_.find(body.name);
+  storage::RecentBodies::Bytes bytes = cache_->find(body.name);
   if (!bytes && !body.value.bytes.empty())
-    bytes = recent_.add(body.name, std::string(body.value.bytes));
-  if (!bytes && source_ != nullptr)
-    if (auto stored = source_->find_body(body.name))
-      bytes = recent_.add(body.name, std::move(*stored));
+    bytes = cache_->add(body.name, std::string(body.value.bytes));
+  if (!bytes && node_.store_.reader() == nullptr) bytes = cache_->read(body.name);
   return bytes && bytes->size() == body.size ? bytes : nullptr;
 }
 
@@ -146,9 +128,11 @@ Result<std::vector<std::size_t>> BodyExchange::unpack(raft::NodeId peer,
                                                       const std::vector<BodySlot>& slots) {
   for (const storage::BodyName& name : envelope.wanted)
     if (bool* sent = sent_.find(delivery_of(peer, name))) *sent = false;
-  std::vector<RecentBodies::Bytes> bodies;
+  std::vector<storage::RecentBodies::Bytes> bodies;
   bodies.reserve(envelope.bodies.size());
-  for (const BodyEnvelope::Body& body : envelope.bodies) bodies.push_back(resolve(body));
+  // A new body may push another one of this frame out of the cache.
+  for (const BodyEnvelope::Body& body : envelope.bodies) bodies.push_back(cache_->find(body.name));
+  for (std::size_t n = 0; n < bodies.size(); ++n) bodies[n] = resolve(envelope.bodies[n]);
   auto dropped = put_bodies_back(envelope, bodies, slots);
   if (!dropped || dropped->empty()) return dropped;
   // The other bodies of a dropped item are not stored either. Asking for all of them makes sure
@@ -175,6 +159,10 @@ Result<AnyFrame> BodyExchange::open_envelope(
   if (!envelope) return envelope.error();
   auto frame = decode_inner(envelope->inner);
   if (!frame) return frame;
+  if (deferred_->defer(peer, bytes, *envelope)) {
+    leave_for_later(*frame, *deferred_);
+    return frame;
+  }
   const auto dropped = unpack(peer, *envelope, slots_of(*frame));
   if (!dropped) return dropped.error();
   drop_items(*frame, *dropped);
@@ -183,7 +171,9 @@ Result<AnyFrame> BodyExchange::open_envelope(
 
 Result<Frame> BodyExchange::decode(raft::NodeId peer,
                                    const std::shared_ptr<const std::string>& bytes) {
-  return open_envelope<Frame>(peer, bytes, kGroupsEnvelope, decode_frame);
+  auto frame = open_envelope<Frame>(peer, bytes, kGroupsEnvelope, decode_frame);
+  if (frame) deferred_->defer_followers(peer, *frame);
+  return frame;
 }
 
 Result<RepairFrame> BodyExchange::decode_repair(raft::NodeId peer,

@@ -102,6 +102,7 @@ void CopyRepair::ask(GroupUid uid, DamagedCopy& copy, Millis now) {
     // A leader may have replaced the entry, or the fault was in memory.
     const Group* group = node_.find(uid);
     if (group != nullptr &&
+        !node_.store_.is_lost(Keyspace::log, storage::log_key(copy.log_uid, at->first)) &&
         read_entry(node_.store_, copy.log_uid, at->first, group->record().bare_to)) {
       recover_from_loss(*group, at->second.reported_in);
       at = copy.entries.erase(at);
@@ -132,7 +133,10 @@ Result<void> CopyRepair::on_frame(raft::NodeId peer,
     return make_error(Errc::invalid_argument, "repair frame: meant for another node");
   const GroupUid uid = frame->group;
   if (const auto* request = std::get_if<EntryRequest>(&frame->payload)) {
-    send(peer, uid, source_.entries(*request, readable_logs(uid), bodies));
+    source_.answer(*request, readable_logs(uid), bodies_to_send(bodies),
+                   [this, peer, uid](EntryAnswer found) {
+                     if (!node_.failed_) send(peer, uid, std::move(found));
+                   });
   } else if (const auto* answer = std::get_if<EntryAnswer>(&frame->payload)) {
     on_entries(peer, uid, *answer);
   } else if (const auto* state = std::get_if<RebuildAnswer>(&frame->payload)) {
@@ -368,10 +372,7 @@ void CopyRepair::reopen(GroupUid uid) {
 }
 
 void CopyRepair::discard_log(GroupUid log_uid, Turn& turn) {
-  if (log_uid == 0) return;
-  // The erasure fails only on a broken store, which also refuses the batch.
-  (void)erase_rows(node_.store_, log_uid, turn.batch);
-  turn.durable.emplace_back([this, log_uid] { node_.store_.retire(log_uid); });
+  replica::discard_log(node_.context_, log_uid, turn);
 }
 
 /// While the group goes on elsewhere, the log of an unfinished repair may still hold the last good

@@ -3,7 +3,9 @@
 #include "base/assert.h"
 #include "cluster/raft/codec.h"
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
+#include "cluster/replica/reads/row_sweeper.h"
 #include "storage/api/named_bodies.h"
 
 #include <algorithm>
@@ -15,14 +17,6 @@ using raft::Index;
 using storage::Keyspace;
 
 namespace {
-
-/// Other groups may be sending the same messages from their logs.
-Result<raft::Entry> read_to_send(GroupContext& context, const GroupRecord& record, Index index) {
-  auto entry = read_entry(context.store, record.log_uid, index, record.bare_to, context.bodies);
-  if (entry && entry->kind == raft::EntryKind::data && entry->body.tail.empty())
-    entry->body = context.read_tails.share(std::move(entry->body));
-  return entry;
-}
 
 /// Whether this member leads, and the node of another member is taken for dead.
 bool misses_a_member(const raft::Core& core, const PeerTable& peers) {
@@ -55,7 +49,25 @@ Index last_to_apply(const raft::Core& core, const StateMachine& machine, const L
   return runs_ahead && core.config_at(committed).first <= stored ? committed : stored;
 }
 
+/// Nothing in it that another member, or this one after a loss of power, could miss. The machine judges by what it has
+/// applied, so nothing else may be under way.
+bool may_skip_sync(const raft::Write& write, const raft::Core& core, const GroupRecord& record, const StateMachine& machine) {
+  const bool next = write.append.empty() || write.append.front().index == core.applied_index() + 1;
+  const bool alone = core.config().single() && !core.config_pending() && next;
+  const bool same_term = write.hard.term == record.hard.term && write.hard.vote == record.hard.vote;
+  if (!alone || !same_term || write.install || write.truncate_from) return false;
+  return std::all_of(write.append.begin(), write.append.end(), [&](const raft::Entry& entry) {
+    return entry.kind == raft::EntryKind::data && machine.passes(entry.body);
+  });
+}
+
 }  // namespace
+
+void discard_log(GroupContext& context, storage::GroupUid log_uid, Turn& turn) {
+  if (log_uid == 0) return;
+  RowSweeper::mark(log_uid, turn.batch);
+  turn.durable.emplace_back([&context, log_uid] { context.sweeper->sweep(log_uid); });
+}
 
 Result<std::unique_ptr<Group>> Group::open(GroupContext& context, storage::GroupUid uid,
                                            const GroupRecord& record, raft::LogEnd promised,
@@ -67,6 +79,8 @@ Result<std::unique_ptr<Group>> Group::open(GroupContext& context, storage::Group
   if (opened) opened = group->make_core(std::move(restored), promised, now);
   if (opened) opened = from == nullptr ? group->restore_machine(NoRows())
                                        : group->restore_machine(StoredRows(*from, record.log_uid, record.bare_to));
+  if (const storage::GroupUid staging = group->record_.staging_uid; opened && staging != 0)
+    if (!group->loads().staged.emplace(context.store, staging).add_stored()) group->loads_.reset();
   if (opened) return group;
   machine = std::move(group->machine_);
   return opened.error();
@@ -117,10 +131,10 @@ Result<void> Group::restore_machine(const RowSource& rows) {
 std::uint64_t Group::bytes(Index index) const {
   // Read for its size, and kept to be sent in this turn: a guess would let a member that is far behind
   // have windows of any size.
-  auto entry = entry_at(index, true);
-  if (!entry) return raft::kEntryOverhead;  // whoever sends it meets the same error, and handles it
-  if (!cache_.find(index)) sized_.emplace(index, *entry);
-  return entry->bytes();
+  if (index > last_written_) return raft::kEntryOverhead;
+  const auto entry = own_entry(index, true);
+  if (entry) return entry->bytes();
+  return is_being_read(entry.error()) ? 0 : raft::kEntryOverhead;  // whoever sends it meets the same error, and handles it
 }
 
 void Group::propose(raft::Term term, std::vector<raft::Slice> bodies, ProposeDone done) {
@@ -181,12 +195,12 @@ void Group::expire_reads(Millis now) {
 Result<bool> Group::drain(Turn& turn, Millis now) {
   if (failure_) return *failure_;
   ask_reads(now);
-  if (auto dropped = drop_refused(turn); !dropped) return dropped.error();
+  drop_refused(turn);
   raft::Output out = core_->take();
   for (raft::Write& write : out.writes) {
     if (core_->role() == raft::Role::leader)
       for (const raft::Entry& entry : write.append) context_.held_body.note(uid_, entry.body.tail, now);
-    if (auto done = submit(write, turn); !done) return done.error();
+    submit(write, turn);
   }
   for (raft::Message& m : released_) turn.mail.push_back({uid_, std::move(m)});
   released_.clear();
@@ -194,15 +208,13 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   for (raft::Message& m : out.now) {
     if (auto done = mail(std::move(m), turn); !done) return done.error();
   }
-  sized_.clear();
-  for (raft::ChunkOrder& order : out.chunks) {
-    if (auto done = stage(order, turn); !done) return done.error();
-  }
+  for (raft::ChunkOrder& order : out.chunks) stage(order, turn);
   for (const raft::SnapshotOrder& order : out.snapshots) {
     transfers_.insert_or_assign(order.to, Transfer{context_.next_ticket++, now});
   }
   for (const raft::ReadAnswer& answer : out.reads) on_read_answer(answer, now);
-  if (auto done = apply_ready(); !done) return done.error();
+  const auto waits_for_entry = apply_ready();
+  if (!waits_for_entry) return waits_for_entry.error();
   announce();
   release_reads();
   if (auto done = maybe_checkpoint(turn); !done) return done.error();
@@ -221,28 +233,17 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   // A member that returns gets its entries from the store, which knows the bodies that groups share.
   if (cache_.bytes() >= storage::kSharedBodyBytesMin && misses_a_member(*core_, context_.peers))
     cache_.evict(std::min(evictable, slowest_match(*core_, context_.peers)), 0);
-  bool more = !install_ && core_->applied_index() < last_to_apply(*core_, *machine_, cache_, context_);
+  if (loads_) load_entries();
+  bool more = !install_ && !*waits_for_entry && core_->applied_index() < last_to_apply(*core_, *machine_, cache_, context_);
   if (more && context_.repair != nullptr) more = !context_.repair->is_unreadable(uid_, core_->applied_index() + 1);
   return more || !released_.empty() || (reads_ && !reads_->fresh.empty());
 }
 
-/// Nothing in it that another member, or this one after a loss of power, could miss. The machine judges by what it has
-/// applied, so nothing else may be under way.
-bool Group::passes(const raft::Write& write) const {
-  const bool next = write.append.empty() || write.append.front().index == core_->applied_index() + 1;
-  const bool alone = core_->config().single() && !core_->config_pending() && next;
-  const bool same_term = write.hard.term == record_.hard.term && write.hard.vote == record_.hard.vote;
-  if (!alone || !same_term || write.install || write.truncate_from) return false;
-  return std::all_of(write.append.begin(), write.append.end(), [this](const raft::Entry& entry) {
-    return entry.kind == raft::EntryKind::data && machine_->passes(entry.body);
-  });
-}
-
-Result<void> Group::submit(raft::Write& write, Turn& turn) {
-  const bool lasting = turn.lasting || !passes(write);
+void Group::submit(raft::Write& write, Turn& turn) {
+  const bool lasting = turn.lasting || !may_skip_sync(write, *core_, record_, *machine_);
   if (write.install) {
-    install_ = std::make_unique<Install>(Install{write.seq, record_.log_uid});
-    if (auto done = erase_rows(context_.store, install_->retiring, turn.batch); !done) return done;
+    install_ = std::make_unique<Install>(Install{write.seq});
+    discard_log(context_, record_.log_uid, turn);
     record_.log_uid = std::exchange(record_.staging_uid, 0);
     record_.staged.reset();
     record_.base = *write.install;
@@ -252,7 +253,7 @@ Result<void> Group::submit(raft::Write& write, Turn& turn) {
     cache_.clear();
     kept_.clear();
   }
-  if (write.install || write.truncate_from) sized_.clear();
+  if (loads_ && (write.install || write.truncate_from)) loads_->entries.reset();
   if (write.truncate_from) {
     for (Index i = *write.truncate_from; i <= last_written_; ++i) {
       turn.batch.erase(Keyspace::log, storage::log_key(record_.log_uid, i));
@@ -283,7 +284,6 @@ Result<void> Group::submit(raft::Write& write, Turn& turn) {
     if (lasting && static_cast<std::int32_t>(number - loose_) > 0) loose_ = 0;  // all before it lasts, too
     on_durable(seq);
   });
-  return {};
 }
 
 void Group::put_record(Turn& turn) {
@@ -295,9 +295,12 @@ Result<void> Group::mail(raft::Message message, Turn& turn) {
   if (auto* append = std::get_if<raft::Append>(&message.payload)) {
     if (loose_ != 0) return {};  // to a member that has just joined; sent again with the next heartbeat
     for (Index i = append->prev_index + 1; i <= append->last_index; ++i) {
-      auto entry = entry_at(i, true);
-      if (!entry && is_repaired(entry.error())) return {};  // as if it were lost on its way
+      auto entry = own_entry(i, true);
+      if (!entry && (is_repaired(entry.error()) || is_being_read(entry.error()))) return {};  // as if it were lost on its way
       if (!entry) return entry.error();
+      // Other groups may be sending the same messages from their logs.
+      if (!cache_.find(i) && entry->kind == raft::EntryKind::data && entry->body.tail.empty())
+        entry->body = context_.read_tails.share(std::move(entry->body));
       append->entries.push_back(std::move(*entry));
     }
   }
@@ -305,13 +308,34 @@ Result<void> Group::mail(raft::Message message, Turn& turn) {
   return {};
 }
 
-Result<raft::Entry> Group::entry_at(Index index, bool to_send) const {
+Result<raft::Entry> Group::entry_at(Index index, EntryLoader& loader, bool to_send) const {
   if (const raft::Entry* entry = cache_.find(index)) return *entry;
-  if (auto found = sized_.find(index); found != sized_.end()) return found->second;
-  auto entry = to_send ? read_to_send(context_, record_, index)
-                       : read_entry(context_.store, record_.log_uid, index, record_.bare_to);
+  if (context_.store.reader() != nullptr && context_.repair != nullptr && context_.repair->is_unreadable(uid_, index))
+    return make_error(Errc::corruption, "log: the entry is unreadable");  // The repair tries it again by itself.
+  // Only the group's own loader is emptied when the log is cut, so other users get no entries ahead of the machine.
+  const bool is_own = loads_ && loads_->entries && &*loads_->entries == &loader;
+  const Index last = cache_.last_evicted(is_own ? last_written_ : core_->applied_index());
+  auto entry = loader.get(context_.store, {record_.log_uid, record_.bare_to, index, last,
+                                           to_send ? bodies_to_send(context_.bodies) : nullptr});
   if (!entry && is_repaired(entry.error())) context_.repair->on_unreadable(*this, index);
   return entry;
+}
+
+Result<raft::Entry> Group::own_entry(Index index, bool to_send) const {
+  if (const raft::Entry* entry = cache_.find(index)) return *entry;
+  if (!loads().entries) loads_->entries.emplace(EntryLoader::Mode::ahead);
+  return entry_at(index, *loads_->entries, to_send);
+}
+
+/// Entries that were read ahead stay while a follower or the machine may still want them. The pacer's windows bound the groups.
+void Group::load_entries() {
+  if (std::optional<EntryLoader>& entries = loads_->entries) {
+    entries->release_used();
+    const bool is_wanted = (core_->role() == raft::Role::leader && (pacing.is_admitted || !pacing.is_paced)) ||
+                           core_->applied_index() < core_->commit_index();
+    if (!entries->load(waker()) && (entries->empty() || !is_wanted)) entries.reset();
+  }
+  if (!loads_->entries && !loads_->staged) loads_.reset();
 }
 
 void Group::on_durable(raft::WriteSeq seq) {
@@ -327,27 +351,33 @@ void Group::on_durable(raft::WriteSeq seq) {
   held_.erase(held_.begin(), waits);
   held_.rest();
   if (!install_ || install_->seq > seq) return;
-  context_.store.retire(std::exchange(install_, nullptr)->retiring);
-  if (auto restored = restore_machine(rows()); !restored) {
+  install_.reset();
+  const StoredRows stored(context_.store, record_.log_uid);
+  const RowSource& rows = staged_rows(record_.log_uid, stored);
+  if (auto restored = restore_machine(rows); !restored) {
     failure_ = std::make_unique<Error>(restored.error());
   } else {
     core_->applied(record_.base.index);  // not before: others are told what this member has carried out
   }
+  if (&rows != &stored) loads_->staged.reset();
   if (WARREN_MUTANT(15)) skip_one_ = true;
 }
 
-Result<void> Group::apply_ready() {
-  if (install_ || failure_) return {};
+/// Returns true if the next entry is being read.
+Result<bool> Group::apply_ready() {
+  if (install_ || failure_) return false;
   Index at = core_->applied_index();
   Index limit = std::min(last_to_apply(*core_, *machine_, cache_, context_), at + context_.options.apply_per_turn);
   while (at < limit) {
-    auto entry = entry_at(++at);
-    if (!entry && is_repaired(entry.error())) return {};
+    auto entry = own_entry(++at, false);
+    if (!entry && is_being_read(entry.error())) return true;
+    if (!entry && is_repaired(entry.error())) return false;
     if (!entry) return entry.error();
+    if (loads_ && loads_->entries && context_.store.reader() == nullptr) loads_->entries->release_used();
     if (entry->kind == raft::EntryKind::data && !std::exchange(skip_one_, false)) {
       if (!entry->body.tail.empty() && !machine_->takes_tails()) entry->body = entry->body.joined();
       machine_->apply(Command{entry->index, entry->term, entry->body});
-      if (machine_->unfinished()) return {};
+      if (machine_->unfinished()) return false;
     }
     core_->applied(at);
     if (entry->kind == raft::EntryKind::config) announce_members();
@@ -359,7 +389,7 @@ Result<void> Group::apply_ready() {
     pending.done(ours ? Result<Index>(at)
                       : make_error(Errc::conflict, "replaced by another leader's entry"));
   }
-  return {};
+  return false;
 }
 
 /// The membership in force at what is applied here.

@@ -11,15 +11,15 @@
 #include "cluster/replica/liveness.h"
 #include "cluster/replica/log_cache.h"
 #include "cluster/replica/pacing/pacing.h"
-#include "cluster/replica/pinned.h"
 #include "cluster/replica/pacing/rebuild_rate.h"
+#include "cluster/replica/reads/entry_loader.h"
+#include "cluster/replica/reads/staged_rows.h"
 #include "cluster/replica/recent_tails.h"
 #include "cluster/replica/records.h"
 #include "cluster/replica/shared_groups.h"
+#include "cluster/replica/snapshot_transfer.h"
 #include "cluster/replica/state_machine.h"
 #include "storage/api/store.h"
-
-#include <boost/container/flat_map.hpp>
 
 #include <functional>
 #include <limits>
@@ -30,8 +30,10 @@
 
 namespace warren::replica {
 
+class BodyExchange;
 class CopyRepair;
 class RollbackGuard;
+class RowSweeper;
 
 struct GroupOptions {
   std::uint64_t checkpoint_entries{4'096};  ///< entries applied before rows are written
@@ -46,7 +48,7 @@ struct GroupOptions {
   std::size_t apply_per_turn{1'024};
   std::size_t chunk_bytes{1ULL << 20};
   std::size_t chunks_inflight{4};  ///< of one snapshot; at most raft::kMaxChunksInFlight
-  std::uint64_t pinned_bytes{16ULL << 20};  ///< of rows that changed while snapshots of them are sent; then checkpoints wait
+  std::uint64_t pinned_bytes{16ULL << 20};  ///< of rows kept for a snapshot; with more, checkpoints wait until they are sent
   std::uint64_t transfer_bytes{32ULL << 20};  ///< of all snapshots this node sends, in memory
   std::uint64_t rebuild_bytes_per_s{50ULL << 20};  ///< of snapshots for new copies of queues
   Millis chunk_resend_ms{300};
@@ -80,6 +82,8 @@ struct GroupContext {
   LogBudget budget{options.kept_bytes};
   RollbackGuard* guard{nullptr};  ///< null: the store is assumed never to go back in time
   std::uint64_t unsynced_bytes{0};  ///< of the entries of all groups that are on their way to the disc
+  std::function<void(storage::GroupUid)> touch{};  ///< gives a group a turn, if it still exists
+  std::shared_ptr<RowSweeper> sweeper{};
 };
 
 using ProposeDone = std::function<void(Result<raft::Index>)>;
@@ -92,6 +96,9 @@ struct Turn {
   std::vector<GroupMessage> mail;
   bool lasting{false};  ///< something must outlast a loss of power
 };
+
+/// Gives up the log and the rows of a uid with this turn.
+void discard_log(GroupContext& context, storage::GroupUid log_uid, Turn& turn);
 
 /// Invariants: the record last submitted equals record_; the rows on disc stand at record_.base
 /// unless a checkpoint is in flight; the machine stands at core().applied_index(), also while an install is under way.
@@ -115,9 +122,9 @@ class Group final : public raft::LogSizes {
   /// What the store has of it, once all is written.
   const GroupRecord& record() const { return record_; }
   std::uint64_t bytes(raft::Index index) const override;
-  /// From memory or from the store. Errors: corruption when it is not there, io.
+  /// From memory, or from the store through `loader`. Errors: those of EntryLoader::get.
   /// `to_send`: a body that other groups' entries have too becomes the entry's tail.
-  Result<raft::Entry> entry_at(raft::Index index, bool to_send = false) const;
+  Result<raft::Entry> entry_at(raft::Index index, EntryLoader& loader, bool to_send = false) const;
 
   void propose(raft::Term term, std::vector<raft::Slice> bodies, ProposeDone done);
   void read(ReadDone done, Millis deadline);
@@ -131,6 +138,7 @@ class Group final : public raft::LogSizes {
   void on_rest() {
     machine_->on_rest();
     cache_.evict(std::min(core_->applied_index(), core_->durable_index()), 0);
+    if (loads_ && !loads_->is_needed(core_->staging() || install_)) loads_.reset();
     proposals_.rest();
     transfers_.rest();
   }
@@ -164,30 +172,16 @@ class Group final : public raft::LogSizes {
     std::vector<std::pair<raft::Index, PendingRead>> granted;
     bool empty() const { return fresh.empty() && asked.empty() && granted.empty(); }
   };
-  /// A piece on its way; counts towards the node's budget while it lives.
-  struct Piece {
-    raft::Slice body;
-    bool last;
-    std::string position;  ///< where it begins
-    Millis sent_ms{0};
-    std::shared_ptr<void> budget;
-  };
-  struct Transfer {
-    /// Numbered as reads are, elsewhere in each life of the process: a member's disc may still be at a piece of the
-    /// former life's snapshot when the new one's first piece comes, and must not answer for that.
-    std::uint64_t id;
-    Millis progress_ms;
-    std::uint64_t first{0};    ///< number of pieces.front(); all before are on the other disc
-    std::uint64_t stored{0};   ///< pieces that the other side says it has
-    std::uint64_t read_to{0};  ///< number behind the last piece that was ever read
-    std::vector<Piece> pieces{};
-    std::string position{};  ///< where the next piece begins
-    bool all_read{false};
-    std::shared_ptr<Pinned> from{};  ///< the checkpoint that is sent; null until the rows on disc hold still
+  using Transfer = SnapshotTransfer;
+  /// What the group holds so that it need not wait for the disc.
+  struct Loads {
+    std::optional<EntryLoader> entries{};
+    std::optional<StagedRows> staged{};
+
+    bool is_needed(bool stages) const { return (staged && stages) || (entries && (entries->is_loading() || entries->has_news())); }
   };
   struct Install {
     raft::WriteSeq seq;
-    storage::GroupUid retiring;  ///< where the log was until then
   };
 
   Group(GroupContext& context, storage::GroupUid uid, GroupRecord record,
@@ -198,15 +192,25 @@ class Group final : public raft::LogSizes {
   Result<void> read_log(const storage::Store& from, raft::Restored& to);
   Result<void> make_core(raft::Restored restored, raft::LogEnd promised, Millis now);
   Result<void> restore_machine(const RowSource& rows);
-  StoredRows rows() const { return {context_.store, record_.log_uid, record_.bare_to}; }
+  Loads& loads() const { return loads_ ? *loads_ : *(loads_ = std::make_unique<Loads>()); }
+  bool has_loaded() const override { return loads_ && loads_->entries && loads_->entries->has_news(); }
+  /// The rows from memory, if they are there.
+  const RowSource& staged_rows(storage::GroupUid uid, const StoredRows& stored) const {
+    if (loads_ && loads_->staged && loads_->staged->uid() == uid) return *loads_->staged;
+    return stored;
+  }
+  std::function<void()> waker() const {
+    return [&context = context_, uid = uid_] { context.touch(uid); };
+  }
+  Result<raft::Entry> own_entry(raft::Index index, bool to_send) const;
+  void load_entries();
   bool accepts_staged(storage::GroupUid uid, raft::NodeId from, raft::Index index);
-  Result<void> drop_refused(Turn& turn);
-  Result<void> submit(raft::Write& write, Turn& turn);
-  bool passes(const raft::Write& write) const;
+  void drop_refused(Turn& turn);
+  void submit(raft::Write& write, Turn& turn);
   void put_record(Turn& turn);
   Result<void> mail(raft::Message message, Turn& turn);
   void on_durable(raft::WriteSeq seq);
-  Result<void> apply_ready();
+  Result<bool> apply_ready();
   bool is_repaired(const Error& error) const { return context_.repair != nullptr && error.code == Errc::corruption; }
   void announce();
   void announce_members();
@@ -220,14 +224,12 @@ class Group final : public raft::LogSizes {
   void on_checkpoint_durable(storage::GroupUid log_uid, std::shared_ptr<const LiveEntries> live);
   void compact(Keep keep = Keep::for_all_members);
   void set_floor(raft::Index upto);
-  std::vector<Pinned*> pinned() const;
+  Result<bool> may_overwrite_rows();
   void pin(Transfer& transfer);
-  Result<void> stage(raft::ChunkOrder& order, Turn& turn);
+  void stage(raft::ChunkOrder& order, Turn& turn);
   Result<void> drive_transfers(Turn& turn, Millis now);
   Result<void> read_pieces(raft::NodeId to, Transfer& transfer, Millis now);
   void abandon_transfers();
-  void put_back(Transfer& transfer);
-  void drop_stored(Transfer& transfer);
   void on_snapshot_reply(const raft::Message& m, const raft::SnapshotReply& reply, Millis now);
 
   // Beside `dirty`, as there are many groups.
@@ -243,7 +245,7 @@ class Group final : public raft::LogSizes {
   std::unique_ptr<StateMachine> machine_;
   std::optional<raft::Core> core_;  ///< from open() on
   LogCache cache_{context_.cached_bytes};
-  mutable LazyContainer<boost::container::flat_map<raft::Index, raft::Entry>> sized_;  ///< read since the last turn, for bytes()
+  mutable std::unique_ptr<Loads> loads_;  ///< null while there is nothing: idle groups are many
   raft::Index last_written_{0};
   LazyContainer<std::vector<raft::Held>> held_;
   LazyContainer<std::vector<raft::Message>> released_;  ///< their durability came; sent with the next turn

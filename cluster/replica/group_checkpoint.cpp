@@ -19,14 +19,18 @@ std::uint64_t rebuild_cost(GroupContext& context, raft::NodeId to, const raft::S
   return piece.size() - known + known / 8;
 }
 
+/// Counts the bytes towards the node's budget for snapshots while the result lives.
+std::shared_ptr<void> take_transfer_budget(GroupContext& context, std::uint64_t bytes) {
+  context.transfer_bytes += bytes;
+  return {nullptr, [total = &context.transfer_bytes, bytes](void*) { *total -= bytes; }};
+}
+
 }  // namespace
 
 Result<void> Group::maybe_checkpoint(Turn& turn) {
   if (checkpoint_inflight_ || install_ || failure_) return {};
   if (transfers_.empty() && kept_.has_served(*core_, record_.base.index)) compact();
   const GroupOptions& options = context_.options;
-  for (const auto& [to, transfer] : transfers_)
-    if (!transfer.from || transfer.from->bytes() > options.pinned_bytes) return {};
   Index applied = core_->applied_index();
   // Half of the next command would give this checkpoint another digest than the other copies have at its index.
   if (applied <= record_.base.index || machine_->unfinished()) return {};
@@ -34,18 +38,18 @@ Result<void> Group::maybe_checkpoint(Turn& turn) {
       bytes_since_checkpoint_ < options.checkpoint_bytes) {
     return {};
   }
+  if (const auto may = may_overwrite_rows(); !may) {
+    if (!is_repaired(may.error()) || !context_.repair->on_rows_unreadable(*this)) return may.error();
+    abandon_transfers();
+  } else if (!*may) {
+    return {};
+  }
   // The store wants the room back: keep just what a member a moment behind may ask for.
   const Index few = (applied - record_.base.index) / 128 + 1;
   kept_.set_trailing(checkpoint_wanted_ ? std::min(options.trailing_entries, few) : options.trailing_entries);
   checkpoint_wanted_ = false;
   BatchRows rows(turn.batch, record_.log_uid);
-  const std::vector<Pinned*> pins = pinned();
-  KeepingRows keeping(rows, pins, context_.store, record_.log_uid);
-  machine_->checkpoint(keeping);
-  if (const Result<void>& kept = keeping.status(); !kept) {
-    if (!is_repaired(kept.error()) || !context_.repair->on_rows_unreadable(*this)) return kept;
-    abandon_transfers();
-  }
+  machine_->checkpoint(rows);
   auto live = live_entries(*machine_, applied);
   record_.base = raft::describe(*core_, WARREN_MUTANT(13) ? core_->commit_index() : applied);
   const Index first_live = live ? live->next(1) : 0;
@@ -92,26 +96,25 @@ void Group::set_floor(Index upto) {
   context_.store.set_floor(record_.log_uid, {upto, std::move(live)});
 }
 
-Result<void> Group::stage(raft::ChunkOrder& order, Turn& turn) {
+void Group::stage(raft::ChunkOrder& order, Turn& turn) {
   const raft::SnapshotChunk& chunk = order.chunk;
   // Behind a piece that was refused: the sender gives up after a while and starts anew. The last may come twice.
   const bool same = record_.staged && record_.staged->from == order.from && record_.staged->transfer == chunk.transfer;
   const std::uint64_t wanted = same ? record_.staged->next : 0;
-  if (chunk.number != 0 && chunk.number != wanted && !(chunk.last && chunk.number + 1 == wanted)) return {};
+  if (chunk.number != 0 && chunk.number != wanted && !(chunk.last && chunk.number + 1 == wanted)) return;
   storage::WriteBatch rows;
   storage::GroupUid uid = record_.staging_uid;
-  if (chunk.number == 0) {
-    if (uid != 0) {
-      context_.store.retire(uid);
-      if (auto done = erase_rows(context_.store, uid, turn.batch); !done) return done;
-    }
-    uid = context_.new_uid(uid_, turn.batch);
-  }
+  if (chunk.number == 0) uid = context_.new_uid(uid_, turn.batch);
   if (auto done = write_piece(chunk.body.bytes, chunk.body.owner, uid, rows); !done) {
     context_.logger.warning(LogArea::raft, "snapshot chunk refused group={} from={} reason={}",
                             uid_, order.from.value, done.error().text);
-    return {};
+    return;
   }
+  if (chunk.number == 0) {
+    discard_log(context_, record_.staging_uid, turn);
+    loads().staged.emplace(context_.store, uid);
+  }
+  if (loads_ && loads_->staged && loads_->staged->uid() == uid) loads_->staged->add(rows);
   turn.batch.append(std::move(rows));
   record_.staging_uid = uid;
   record_.staged = std::make_shared<const raft::StagedSnapshot>(raft::StagedSnapshot{
@@ -121,12 +124,11 @@ Result<void> Group::stage(raft::ChunkOrder& order, Turn& turn) {
                           last = chunk.last, index = chunk.base.index] {
     if (!last || accepts_staged(uid, from, index)) core_->chunk_stored(from, transfer, number);
   });
-  return {};
 }
 
 /// The log that a snapshot replaces is good: what the machine could not read must not take its place.
 bool Group::accepts_staged(storage::GroupUid uid, raft::NodeId from, Index index) {
-  auto checked = machine_->check(StoredRows(context_.store, uid), index);
+  auto checked = machine_->check(staged_rows(uid, StoredRows(context_.store, uid)), index);
   if (checked) return true;
   context_.logger.error(LogArea::raft, "snapshot refused group={} from={} reason={}", uid_, from.value,
                         checked.error().text);
@@ -134,15 +136,14 @@ bool Group::accepts_staged(storage::GroupUid uid, raft::NodeId from, Index index
   return false;
 }
 
-Result<void> Group::drop_refused(Turn& turn) {
+void Group::drop_refused(Turn& turn) {
   storage::GroupUid uid = std::exchange(refused_staging_, 0);
-  if (uid == 0 || uid != record_.staging_uid) return {};
-  context_.store.retire(uid);
-  if (auto done = erase_rows(context_.store, uid, turn.batch); !done) return done;
+  if (uid == 0 || uid != record_.staging_uid) return;
+  discard_log(context_, uid, turn);
+  if (loads_) loads_->staged.reset();
   record_.staging_uid = 0;
   record_.staged.reset();
   put_record(turn);
-  return {};
 }
 
 bool Group::want_checkpoint() {
@@ -168,7 +169,7 @@ Result<void> Group::drive_transfers(Turn& turn, Millis now) {
     if (!transfer.from) continue;
     // Not heard_ms: that speaks of groups which the member leads, and may lack for other reasons.
     if (context_.peers.silent_for(to, options.transfer_silence_ms, now)) {
-      put_back(transfer);  // others may need the room; what is on the other's disc stays there
+      transfer.put_back();  // others may need the room; what is on the other's disc stays there
       continue;
     }
     if (context_.repair == nullptr || !context_.repair->holds_snapshots_up(uid_))
@@ -178,7 +179,7 @@ Result<void> Group::drive_transfers(Turn& turn, Millis now) {
     bool resend = !transfer.pieces.empty() && transfer.pieces.front().sent_ms != 0 && !context_.peers.crowded(to) &&
                   now - transfer.pieces.front().sent_ms >= options.chunk_resend_ms;
     std::uint64_t number = transfer.first;
-    for (Piece& piece : transfer.pieces) {
+    for (Transfer::Piece& piece : transfer.pieces) {
       raft::SnapshotChunk chunk{transfer.id, number++, piece.last, transfer.from->base(), piece.body};
       if (piece.sent_ms != 0 && !resend) continue;
       piece.sent_ms = now;
@@ -205,10 +206,19 @@ Result<void> Group::read_pieces(raft::NodeId to, Transfer& transfer, Millis now)
   const bool needless = !config.is_voter(to) ||
                         (core_->progress(to)->next() == 1 && core_->effective() && raft::has_quorum(config, stands_in));
   const bool rebuilds = !machine_->followers_wait() && needless && config.voters.size() > 1;
-  while (!transfer.all_read && transfer.pieces.size() < window && context_.transfer_bytes < options.transfer_bytes &&
-         (!rebuilds || context_.rebuild.has_room(options.rebuild_bytes_per_s, now))) {
-    auto piece = transfer.from->read(context_.store, record_.log_uid, transfer.position, options.chunk_bytes, record_.bare_to,
-                                     context_.bodies);
+  for (;;) {
+    if (!transfer.reading.is_started()) {
+      if (transfer.all_read || transfer.pieces.size() >= window || context_.transfer_bytes >= options.transfer_bytes ||
+          (rebuilds && !context_.rebuild.has_room(options.rebuild_bytes_per_s, now)))
+        return {};
+      transfer.reading_budget = take_transfer_budget(context_, options.chunk_bytes);
+      transfer.reads_stored_rows = is_among_rows(transfer.position) && !transfer.from->has_saved_rows();
+      auto work = transfer.from->piece_job(transfer.position, options.chunk_bytes, bodies_to_send(context_.bodies));
+      transfer.reading.start(context_.store.reader(), std::move(work), waker());
+    }
+    if (!transfer.reading.is_ready()) return {};
+    auto piece = transfer.reading.take();
+    transfer.reading_budget.reset();
     if (!piece && is_repaired(piece.error()) && context_.repair->on_rows_unreadable(*this)) return {};
     if (!piece) return piece.error();
     if (piece->unreadable != 0) {
@@ -216,21 +226,11 @@ Result<void> Group::read_pieces(raft::NodeId to, Transfer& transfer, Millis now)
       context_.repair->on_unreadable(*this, piece->unreadable, true);
       return {};
     }
-    std::string begin = std::exchange(transfer.position, std::move(piece->next));
-    transfer.all_read = transfer.position.empty();
     std::uint64_t bytes = piece->body.size();
-    context_.transfer_bytes += bytes;
     if (rebuilds) context_.rebuild.take(rebuild_cost(context_, to, piece->body));
     if (transfer.first + transfer.pieces.size() >= transfer.read_to) kept_.snapshot_advanced(bytes);
-    std::shared_ptr<void> budget(nullptr, [total = &context_.transfer_bytes, bytes](void*) {
-      *total -= bytes;
-    });
-    transfer.pieces.push_back(
-        {std::move(piece->body), transfer.all_read, std::move(begin), 0, std::move(budget)});
-    transfer.read_to = std::max(transfer.read_to, transfer.first + transfer.pieces.size());
-    drop_stored(transfer);  // read again after put_back()
+    transfer.add(std::move(*piece), take_transfer_budget(context_, bytes));
   }
-  return {};
 }
 
 /// The next checkpoint waits for that, too, so that no snapshot waits for a moment without one.
@@ -238,29 +238,20 @@ void Group::pin(Transfer& transfer) {
   if (checkpoint_inflight_) return;
   for (const auto& [to, other] : transfers_)
     if (other.from && other.from->base().index == record_.base.index) transfer.from = other.from;
-  if (!transfer.from) transfer.from = std::make_shared<Pinned>(record_.base, durable_live_);
+  if (!transfer.from) transfer.from = std::make_shared<Pinned>(context_.store, record_, durable_live_);
 }
 
-std::vector<Pinned*> Group::pinned() const {
-  std::vector<Pinned*> pins;
-  for (const auto& [to, transfer] : transfers_)
-    if (transfer.from && std::find(pins.begin(), pins.end(), transfer.from.get()) == pins.end())
-      pins.push_back(transfer.from.get());
-  return pins;
+/// A snapshot needs the rows of its checkpoint until the receiver has stored them.
+Result<bool> Group::may_overwrite_rows() {
+  for (auto& [to, transfer] : transfers_)
+    if (auto released = transfer.release_rows(context_.options.pinned_bytes, waker()); !released || !*released) return released;
+  return true;
 }
 
 /// The members get new snapshots, of a later checkpoint.
 void Group::abandon_transfers() {
   for (const auto& [to, transfer] : transfers_) core_->snapshot_failed(to);
   transfers_.clear();
-}
-
-/// Pieces are read again, the same.
-void Group::put_back(Transfer& transfer) {
-  if (transfer.pieces.empty()) return;
-  transfer.position = std::move(transfer.pieces.front().position);
-  transfer.all_read = false;
-  transfer.pieces.clear();
 }
 
 void Group::on_snapshot_reply(const raft::Message& m, const raft::SnapshotReply& reply, Millis now) {
@@ -272,20 +263,11 @@ void Group::on_snapshot_reply(const raft::Message& m, const raft::SnapshotReply&
     if (reply.next <= transfer.stored) return;
     transfer.stored = reply.next;
     transfer.progress_ms = now;
-    drop_stored(transfer);
+    transfer.drop_stored();
   } else if (reply.next == 0 && transfer.first > 0) {
     // The other side forgot what it had.
     transfer = Transfer{context_.next_ticket++, transfer.progress_ms};
   }
-}
-
-/// Drops what is on the other disc. The last piece stays: only the acknowledgement of the whole ends a transfer.
-void Group::drop_stored(Transfer& transfer) {
-  if (transfer.pieces.empty() || transfer.stored <= transfer.first) return;
-  std::uint64_t count = std::min<std::uint64_t>(transfer.stored - transfer.first, transfer.pieces.size());
-  if (count == transfer.pieces.size() && transfer.pieces.back().last) --count;
-  transfer.pieces.erase(transfer.pieces.begin(), transfer.pieces.begin() + static_cast<std::ptrdiff_t>(count));
-  transfer.first += count;
 }
 
 }  // namespace warren::replica

@@ -56,6 +56,8 @@ class LogCache {
     }
     return &(*entries_)[index - entries_.front().index];
   }
+  /// The entries up to here, and at most up to `last`, are only in the store.
+  raft::Index last_evicted(raft::Index last) const { return entries_.empty() ? last : std::min(last, entries_.front().index - 1); }
   std::uint64_t bytes() const { return bytes_; }
 
  private:

@@ -2,23 +2,38 @@
 
 namespace warren::replica {
 
-Result<SnapshotPiece> Pinned::read(const storage::Store& store, storage::GroupUid uid,
-                                   std::string_view position, std::size_t max_bytes,
-                                   raft::Index bare_to, BodyExchange* bodies) const {
-  static const LiveEntries kNothing;
-  return read_piece(store, uid, former_, live_ ? *live_ : kNothing, position, max_bytes, bare_to,
-                    bodies);
+std::function<Result<SnapshotPiece>()> Pinned::piece_job(
+    std::string position, std::size_t max_bytes, std::shared_ptr<storage::BodyCache> bodies) const {
+  return [&store = store_, uid = log_uid_, bare_to = bare_to_, saved = saved_,
+          live = live_ ? *live_ : LiveEntries(), position = std::move(position), max_bytes,
+          bodies = std::move(bodies)] {
+    return read_piece(store, uid, saved.get(), live, position, max_bytes, bare_to, bodies.get());
+  };
 }
 
-Result<void> Pinned::keep(const storage::Store& store, storage::GroupUid uid,
-                          std::string_view key) {
-  if (former_.find(key) != former_.end()) return {};
-  auto found = store.get(storage::Keyspace::queue_state, row_key(uid, key));
-  if (!found) return found.error();
-  constexpr std::uint64_t kNode = 100;  // the overhead of a map node
-  bytes_ += kNode + key.size() + (*found ? (*found)->size() : 0);
-  former_.emplace(key, std::move(*found));
-  return {};
+Result<bool> Pinned::save_rows(std::uint64_t max_bytes, std::function<void()> wake) {
+  if (saved_ || is_too_large_) return !is_too_large_;
+  const auto work = [&store = store_, uid = log_uid_, max_bytes]() -> Result<SavedRows> {
+    constexpr std::uint64_t kNode = 100;  // the overhead of a map node
+    SavedRows rows;
+    std::uint64_t bytes = 0;
+    const auto read = StoredRows(store, uid).each([&](auto key, auto value) -> Result<void> {
+      bytes += kNode + key.size() + value.size();
+      if (bytes > max_bytes) return make_error(Errc::exhausted, "the checkpoint is too large");
+      rows.emplace_hint(rows.end(), key, value);
+      store.row_done(value.size());
+      return {};
+    });
+    if (!read) return read.error();
+    return rows;
+  };
+  if (!saving_.is_started()) saving_.start(store_.reader(), work, std::move(wake));
+  if (!saving_.is_ready()) return false;
+  auto rows = saving_.take();
+  if (!rows && rows.error().code != Errc::exhausted) return rows.error();
+  is_too_large_ = !rows;
+  if (rows) saved_ = std::make_shared<const SavedRows>(std::move(*rows));
+  return !is_too_large_;
 }
 
 }  // namespace warren::replica

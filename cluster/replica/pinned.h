@@ -1,6 +1,7 @@
 #pragma once
 // A checkpoint that is being sent as a snapshot while newer checkpoints overwrite its rows.
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -9,70 +10,49 @@
 #include "cluster/raft/config.h"
 #include "cluster/replica/records.h"
 #include "cluster/replica/state_machine.h"
+#include "storage/api/reader.h"
 #include "storage/api/store.h"
 
 namespace warren::replica {
 
-/// A row is copied into memory just before it first changes, so a snapshot of an idle group costs
-/// no memory. The log entries from `base` on, and those in `live`, must stay in the store
-/// meanwhile. Owner: the group.
+/// The rows are copied into memory only if a newer checkpoint is due before the receiver has them.
+/// The log entries from the base on, and those in `live`, must stay in the store meanwhile.
+/// Owner: the group.
 class Pinned {
  public:
-  /// Requires: the stored rows are the checkpoint at `base`, and no write to them is in progress.
-  Pinned(raft::LogBase base, std::shared_ptr<const LiveEntries> live)
-      : base_(std::move(base)), live_(std::move(live)) {}
+  /// Requires: the stored rows are the record's checkpoint, and no write to them is in progress.
+  Pinned(const storage::Store& store, const GroupRecord& record,
+         std::shared_ptr<const LiveEntries> live)
+      : store_(store),
+        log_uid_(record.log_uid),
+        bare_to_(record.bare_to),
+        base_(record.base),
+        live_(std::move(live)) {}
 
   const raft::LogBase& base() const { return base_; }
-  /// The memory used by the saved rows.
-  std::uint64_t bytes() const { return bytes_; }
-  /// A piece of the snapshot; see read_piece.
-  Result<SnapshotPiece> read(const storage::Store& store, storage::GroupUid uid,
-                             std::string_view position, std::size_t max_bytes, raft::Index bare_to,
-                             BodyExchange* bodies) const;
+  /// Returns the work that reads a piece of the snapshot on any thread; see read_piece.
+  std::function<Result<SnapshotPiece>()> piece_job(
+      std::string position, std::size_t max_bytes,
+      std::shared_ptr<storage::BodyCache> bodies) const;
   /// Whether more than half of its entries have been consumed. `live` belongs to the newest
   /// checkpoint, and may be null.
   bool is_mostly_consumed(const LiveEntries* live) const {
     return live_ && (live == nullptr || 2 * live->count() < live_->count());
   }
-  /// Saves the old value of a row that is about to change. Errors: io.
-  Result<void> keep(const storage::Store& store, storage::GroupUid uid, std::string_view key);
+  /// Begins or continues to copy the rows into memory, and returns has_saved_rows(). That stays
+  /// false if they exceed `max_bytes`. Errors: corruption, io.
+  Result<bool> save_rows(std::uint64_t max_bytes, std::function<void()> wake);
+  bool has_saved_rows() const { return saved_ != nullptr; }
 
  private:
+  const storage::Store& store_;
+  const storage::GroupUid log_uid_;
+  const raft::Index bare_to_;
   raft::LogBase base_;
   std::shared_ptr<const LiveEntries> live_;  ///< null = none
-  FormerRows former_;
-  std::uint64_t bytes_{0};
-};
-
-/// Forwards the rows of a checkpoint, after saving the rows that they replace in each pinned
-/// checkpoint.
-class KeepingRows final : public RowSink {
- public:
-  KeepingRows(RowSink& rows, const std::vector<Pinned*>& pins, const storage::Store& store,
-              storage::GroupUid uid)
-      : rows_(rows), pins_(pins), store_(store), uid_(uid) {}
-  void put(std::string_view key, std::string value) override {
-    keep(key);
-    rows_.put(key, std::move(value));
-  }
-  void erase(std::string_view key) override {
-    keep(key);
-    rows_.erase(key);
-  }
-  /// The first error of the store.
-  const Result<void>& status() const { return status_; }
-
- private:
-  void keep(std::string_view key) {
-    for (Pinned* pin : pins_)
-      if (auto kept = pin->keep(store_, uid_, key); !kept && status_) status_ = kept;
-  }
-
-  RowSink& rows_;
-  const std::vector<Pinned*>& pins_;
-  const storage::Store& store_;
-  const storage::GroupUid uid_;
-  Result<void> status_;
+  storage::PendingRead<Result<SavedRows>> saving_;
+  std::shared_ptr<const SavedRows> saved_;
+  bool is_too_large_{false};
 };
 
 }  // namespace warren::replica

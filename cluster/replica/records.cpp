@@ -2,7 +2,8 @@
 
 #include "base/bytes.h"
 #include "cluster/raft/codec.h"
-#include "cluster/replica/body_exchange.h"
+#include "cluster/replica/body_slots.h"
+#include "storage/api/body_cache.h"
 
 #include <algorithm>
 
@@ -209,15 +210,22 @@ Result<raft::Slice> StoredRows::entry(raft::Index index) const {
   return std::move(entry->body);
 }
 
-Result<std::optional<raft::Slice>> read_log_row(const storage::Store& store, std::string_view key, BodyExchange* bodies) {
-  if (bodies != nullptr) return bodies->read(key);
+Result<std::optional<raft::Slice>> read_log_row(const storage::Store& store, std::string_view key, storage::BodyCache* bodies) {
+  if (bodies != nullptr) {
+    auto parts = bodies->source()->get_parts(key);
+    if (!parts) return parts.error();
+    if (!*parts) return std::optional<raft::Slice>();
+    if ((*parts)->body == 0) return std::optional(raft::Slice::of(std::move((*parts)->head)));
+    if (auto body = bodies->read(**parts); body.bytes)
+      return std::optional(with_named_tail(std::move((*parts)->head), body.name, std::move(body.bytes)));
+  }
   auto found = store.get(Keyspace::log, key);
   if (!found) return found.error();
   return *found ? std::optional(raft::Slice::of(std::move(**found))) : std::nullopt;
 }
 
 Result<raft::Entry> read_entry(const storage::Store& store, storage::GroupUid uid,
-                               raft::Index index, raft::Index bare_to, BodyExchange* bodies) {
+                               raft::Index index, raft::Index bare_to, storage::BodyCache* bodies) {
   auto found = read_log_row(store, storage::log_key(uid, index), bodies);
   if (!found) return found.error();
   if (!*found) return make_error(Errc::corruption, "log: an entry that must exist is not there");
@@ -305,43 +313,42 @@ std::shared_ptr<const LiveEntries> live_entries(const StateMachine& machine, raf
   return std::make_shared<const LiveEntries>(std::move(live));
 }
 
+bool is_among_rows(std::string_view position) { return position.empty() || position.front() == kRowsPhase; }
+
 Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid uid,
-                                 const FormerRows& former, const LiveEntries& live, std::string_view position,
-                                 std::size_t max_bytes, raft::Index bare_to, BodyExchange* bodies) {
+                                 const SavedRows* saved, const LiveEntries& live, std::string_view position,
+                                 std::size_t max_bytes, raft::Index bare_to, storage::BodyCache* bodies) {
   PieceText piece;
   ByteWriter out(piece.bytes);
   // One row may be larger than a piece should be, and then is a piece by itself.
   auto full = [&](std::size_t more) { return !piece.bytes.empty() && piece.bytes.size() + more > max_bytes; };
   std::string_view rest = position.empty() ? position : position.substr(1);
-  if (position.empty() || position.front() == kRowsPhase) {
+  const auto takes_row = [&](std::string_view key, std::string_view value) {
+    if (full(8 + key.size() + value.size())) return false;
+    out.u8(kRowsPhase);
+    out.str32(key);
+    out.str32(value);
+    store.row_done(value.size());  // A piece that is read again must be the same, so it never ends early.
+    return true;
+  };
+  if (is_among_rows(position) && saved != nullptr) {
+    for (auto row = saved->lower_bound(rest); row != saved->end(); ++row)
+      if (!takes_row(row->first, row->second)) return piece.finish(kRowsPhase + row->first);
+  } else if (is_among_rows(position)) {
     auto rows = store.scan(Keyspace::queue_state, row_key(uid, rest), end_key(uid));
     if (!rows) return rows.error();
-    auto kept = former.lower_bound(rest);
-    while ((*rows)->valid() || kept != former.end()) {
-      // Below 0: the store's next row is as it was. 0: it has changed. Above: one is not there any more.
-      const int order = !(*rows)->valid()     ? 1
-                        : kept == former.end() ? -1
-                                               : (*rows)->key().substr(8).compare(kept->first);
-      if (order < 0 || kept->second) {
-        const std::string_view key = order < 0 ? (*rows)->key().substr(8) : std::string_view(kept->first);
-        const std::string_view value = order < 0 ? (*rows)->value() : std::string_view(*kept->second);
-        if (full(8 + key.size() + value.size())) return piece.finish(kRowsPhase + std::string(key));
-        out.u8(kRowsPhase);
-        out.str32(key);
-        out.str32(value);
-      }
-      if (order <= 0) (*rows)->next();
-      if (order >= 0) ++kept;
-    }
+    for (; (*rows)->valid(); (*rows)->next())
+      if (const std::string_view key = (*rows)->key().substr(8); !takes_row(key, (*rows)->value()))
+        return piece.finish(kRowsPhase + std::string(key));
     if (auto status = (*rows)->status(); !status) return status.error();
-    rest = {};
   }
-  raft::Index from = rest.size() == 8 ? load_be<std::uint64_t>(rest.data()) : 0;
+  raft::Index from = !is_among_rows(position) && rest.size() == 8 ? load_be<std::uint64_t>(rest.data()) : 0;
   for (raft::Index at = live.next(from); at != 0; at = live.next(at + 1)) {
     auto found = read_log_row(store, storage::log_key(uid, at), bodies);
     if (!found && found.error().code != Errc::corruption) return found.error();
     if (!found || !*found) return SnapshotPiece{{}, {}, at};
     const raft::Slice& row = **found;
+    store.row_done(row.size());
     const std::string head = at <= bare_to ? raft::encode_entry_head({at, kBareTerm, raft::EntryKind::data, {}}) : "";
     if (full(head.size() + row.size())) return piece.finish(kEntriesPhase + be64(at));
     out.u8(kEntriesPhase);

@@ -17,9 +17,11 @@
 #include <string_view>
 #include <vector>
 
-namespace warren::replica {
+namespace warren::storage {
+class BodyCache;
+}
 
-class BodyExchange;
+namespace warren::replica {
 
 /// The one row of a group in Keyspace::hard_state, rewritten whole with every batch of the group.
 struct GroupRecord {
@@ -115,10 +117,10 @@ class NoRows final : public RowSource {
 inline constexpr raft::Term kBareTerm = 1;
 /// A row of the log. With `bodies`, here and below, the row is read in order to be sent, and a shared body is its named
 /// tail. Errors: those of Store::get.
-Result<std::optional<raft::Slice>> read_log_row(const storage::Store& store, std::string_view key, BodyExchange* bodies);
+Result<std::optional<raft::Slice>> read_log_row(const storage::Store& store, std::string_view key, storage::BodyCache* bodies);
 /// One log entry from the store. Errors: corruption when absent or malformed, io.
 Result<raft::Entry> read_entry(const storage::Store& store, storage::GroupUid uid,
-                               raft::Index index, raft::Index bare_to = 0, BodyExchange* bodies = nullptr);
+                               raft::Index index, raft::Index bare_to = 0, storage::BodyCache* bodies = nullptr);
 /// Adds the row of an entry to `batch`, without copying its body.
 void put_entry(storage::WriteBatch& batch, storage::GroupUid uid, const raft::Entry& entry, raft::Index bare_to = 0);
 /// Visits the log behind `after` in order. Errors: corruption at a gap, unsupported, io.
@@ -152,12 +154,14 @@ struct SnapshotPiece {
   std::string next;
   raft::Index unreadable{0};  ///< a live entry that cannot be read; the piece is void then
 };
-/// Rows as they were before they changed; nothing for those that were not there.
-using FormerRows = std::map<std::string, std::optional<std::string>, std::less<>>;
-/// `former` stands for what the store has under the same keys.
-Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid uid, const FormerRows& former,
+/// All rows of a checkpoint.
+using SavedRows = std::map<std::string, std::string, std::less<>>;
+/// Whether the pieces from `position` on contain rows.
+bool is_among_rows(std::string_view position);
+/// The rows come from `saved`, or from the store if that is null.
+Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid uid, const SavedRows* saved,
                                  const LiveEntries& live, std::string_view position,
-                                 std::size_t max_bytes, raft::Index bare_to = 0, BodyExchange* bodies = nullptr);
+                                 std::size_t max_bytes, raft::Index bare_to = 0, storage::BodyCache* bodies = nullptr);
 /// Turns a piece into writes under `uid`. Errors: corruption.
 Result<void> write_piece(std::string_view body, const std::shared_ptr<const void>& owner,
                          storage::GroupUid uid, storage::WriteBatch& batch);

@@ -22,30 +22,50 @@ EntryCopy find_anchor(const storage::Store& store, raft::Index anchor,
   return {anchor, std::nullopt, false};
 }
 
-}  // namespace
-
-EntryAnswer RepairSource::entries(const EntryRequest& request, std::span<const ReadableLog> logs,
-                                  BodyExchange* bodies) const {
+EntryAnswer find_entries(const storage::Store& store, const EntryRequest& request,
+                         std::span<const ReadableLog> logs, storage::BodyCache* bodies) {
   EntryAnswer answer;
   std::size_t bytes = 0;
   for (const raft::Index index : request.indexes) {
     if (bytes >= kRepairAnswerBytes) break;
     if (answer.copies.empty() && is_anchor(index)) {
-      answer.copies.push_back(find_anchor(store_, index, logs));
+      answer.copies.push_back(find_anchor(store, index, logs));
       continue;
     }
     EntryCopy& copy = answer.copies.emplace_back();
     copy.index = index;
     for (const ReadableLog& log : logs) {
       if (index > log.last || copy.committed) continue;
-      auto entry = read_entry(store_, log.log_uid, index, log.bare_to, bodies);
+      auto entry = read_entry(store, log.log_uid, index, log.bare_to, bodies);
       if (!entry) continue;
       bytes += entry->bytes();
+      store.row_done(entry->bytes());
       copy.entry = std::move(*entry);
       copy.committed = index <= log.committed;
     }
   }
   return answer;
+}
+
+}  // namespace
+
+void RepairSource::answer(EntryRequest request, std::vector<ReadableLog> logs,
+                          std::shared_ptr<storage::BodyCache> bodies,
+                          const std::function<void(EntryAnswer)>& send) {
+  // Members repeat their requests twice a second, which a slow disc could never keep up with.
+  const std::size_t most = store_.read_ms() < storage::kSlowReadMs ? 4'096 : 2;
+  if (answers_.size() >= most) return;
+  const auto job = answers_.emplace(answers_.end());
+  const auto finish = [this, job, send] {
+    send(job->take());
+    answers_.erase(job);
+  };
+  auto work = [&store = store_, request = std::move(request), logs = std::move(logs),
+               bodies = std::move(bodies)] {
+    return find_entries(store, request, logs, bodies.get());
+  };
+  job->start(store_.reader(), std::move(work), finish);
+  if (job->is_ready()) finish();
 }
 
 RebuildAnswer RepairSource::on_rebuild_request(raft::NodeId member, storage::GroupUid group,

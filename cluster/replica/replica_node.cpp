@@ -6,7 +6,8 @@
 #include "cluster/replica/copy_repair.h"
 #include "cluster/replica/health/health_monitor.h"
 #include "cluster/replica/pacer.h"
-#include "cluster/replica/read_ahead_store.h"
+#include "cluster/replica/reads/read_ahead_store.h"
+#include "cluster/replica/reads/row_sweeper.h"
 #include "cluster/replica/rollback_guard.h"
 #include "storage/api/scrub.h"
 
@@ -17,6 +18,16 @@ namespace warren::replica {
 
 using storage::GroupUid;
 using storage::Keyspace;
+
+namespace {
+
+bool brings_queue_data(const GroupMessage& m) {
+  const auto* append = std::get_if<raft::Append>(&m.message.payload);
+  return m.group != kMetadataGroup &&
+         (append != nullptr ? !append->entries.empty() : std::holds_alternative<raft::SnapshotChunk>(m.message.payload));
+}
+
+}  // namespace
 
 const char* frame_refusal_name(FrameRefusal refusal) {
   switch (refusal) {
@@ -64,6 +75,10 @@ ReplicaNode::ReplicaNode(const ReplicaOptions& options, storage::Store& store,
   context_.patient_raft = std::move(patient);
   context_.next_ticket = Prng(options.incarnation ^ options.self.value * 0x9E3779B97F4A7C15ULL).next();
   context_.new_uid = [this](GroupUid group, storage::WriteBatch& batch) { return new_uid(group, batch); };
+  context_.touch = [this](GroupUid uid) {
+    if (Group* group = find(uid)) touch(*group);
+  };
+  context_.sweeper = std::make_shared<RowSweeper>(store, committer);
 }
 
 ReplicaNode::~ReplicaNode() { *alive_ = false; }
@@ -161,7 +176,7 @@ Result<void> ReplicaNode::found(GroupUid uid, const raft::Config& config,
       record.hard = raft::HardState{promise->second.term, promise->second.vote, 0};
   } else {
     // The keys that a damaged block may have held can include uids that were not in use yet.
-    const bool among_lost = context_.repair != nullptr && !store_.get(Keyspace::queue_state, row_key(uid, ""));
+    const bool among_lost = context_.repair != nullptr && store_.is_lost(Keyspace::queue_state, row_key(uid, ""));
     record.log_uid = among_lost ? new_uid(uid, founded_) : uid;
     record.base = raft::LogBase{1, 1, config, 1};
     record.hard = raft::HardState{1, raft::kNoNode, 1};
@@ -217,32 +232,28 @@ void ReplicaNode::drop(GroupUid uid, storage::WriteBatch batch) {
   pacer_->remove(*group);
   group->fail_all(make_error(Errc::not_found, "the group was removed"));
   turn.batch.erase(Keyspace::hard_state, group_key(uid));
-  if (auto erased = erase_rows(store_, group->record().log_uid, turn.batch); !erased) {
-    return fail_stop(erased.error());
-  }
-  // The store records a retirement only with its next write. Until then the log is marked as the
-  // journal marks its own, so that the node retires it when it starts after a crash.
-  std::string marker(sizeof(GroupUid), '\0');
-  store_be(marker.data(), group->record().log_uid);
-  turn.batch.put(Keyspace::hard_state, marker, "retired");
-  turn.durable.push_back([this, group, marker] {
-    store_.retire(group->record().log_uid);
-    founded_.erase(Keyspace::hard_state, marker);
-  });
+  discard_log(context_, group->record().log_uid, turn);
+  turn.durable.push_back([group] {});  // Its earlier writes still refer to it.
   submit(turn);
 }
 
-Result<raft::Slice> ReplicaNode::entry(GroupUid uid, raft::Index index) const {
+Result<raft::Slice> ReplicaNode::entry(GroupUid uid, raft::Index index, EntryLoader& loader) const {
   const Group* group = find(uid);
   if (group == nullptr) return make_error(Errc::not_found, "group: not on this node");
-  auto entry = group->entry_at(index);
+  auto entry = group->entry_at(index, loader);
   if (entry) return entry->body.joined();
+  if (is_being_read(entry.error())) return entry.error();
   // A machine whose log is what it keeps has other readers, so one lost entry only holds up those who want it.
   const bool waits = context_.repair != nullptr && context_.repair->is_unreadable(uid, index) &&
                      (!context_.repair->is_lost(uid, index) ||
                       find(uid)->machine().live_from() != StateMachine::kNone);
   if (!waits && context_.repair != nullptr) context_.repair->on_loss_reported(*group, index);
   return waits ? make_error(Errc::unavailable, "log: the entry is being repaired") : entry.error();
+}
+
+Result<raft::Slice> ReplicaNode::entry(GroupUid uid, raft::Index index) const {
+  EntryLoader blocking(EntryLoader::Mode::blocking);
+  return entry(uid, index, blocking);
 }
 
 const raft::Core* ReplicaNode::core(GroupUid uid) const {
@@ -353,6 +364,8 @@ void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string>
     peers_.on_reply(peer, *frame->reply, now);
   }
   if (context_.guard != nullptr && !context_.guard->admits(peer, head.incarnation)) return;
+  // The committer would make the loop wait for the disc. The leaders send the entries again.
+  if (committer_.is_nearly_full() && disc_stalls()) std::erase_if(frame->messages, brings_queue_data);
   for (GroupMessage& m : frame->messages) {
     Group* group = find(m.group);
     if (!group) {

@@ -4,8 +4,8 @@
 #include <sys/resource.h>
 
 #include <algorithm>
-#include <ctime>
 #include <chrono>
+#include <ctime>
 #include <limits>
 #include <utility>
 
@@ -306,6 +306,8 @@ Result<void> App::bring_up() {
   });
   if (!retired) return retired;
   store().floors_loaded();
+  storage_.begin_serving();
+  monitor_.use_reader(store().reader(), [this] { check_resources(); });
   return {};
 }
 

@@ -7,9 +7,11 @@
 #include "cluster/replica/transport.h"
 #include "node/app/page_area.h"
 #include "node/config/settings.h"
+#include "node/net/loop.h"
 #include "storage/disc/disc_store.h"
 #include "storage/disc/room.h"
 #include "storage/journal/thread_committer.h"
+#include "storage/journal/thread_reader.h"
 #include "storage/memory/memory_store.h"
 
 namespace warren::server {
@@ -43,14 +45,23 @@ Result<void> AppStore::open(const config::Settings& settings, bool ram, Links li
                                                      std::move(links.disk_alarm)});
     if (!pages) return pages.error();
     pages_ = std::move(*pages);
+    reader_ = std::make_unique<storage::ThreadReader>([&loop = links.loop](std::function<void()> work) {
+      loop.post([&loop, work = std::move(work)] {
+        loop.refresh();
+        work();
+      });
+    });
   }
   committer_ =
       std::make_unique<storage::ThreadCommitter>(*store_, storage::CommitterOptions{}, links.log);
   return {};
 }
 
+void AppStore::begin_serving() { store_->set_reader(reader_.get()); }
+
 void AppStore::stop_writing() {
   if (room_) room_->wait(false);
+  if (reader_) reader_->stop();
   if (committer_) committer_->stop();
 }
 

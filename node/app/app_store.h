@@ -1,6 +1,6 @@
 #pragma once
-// Opens and closes the app's storage: the store on disc or in memory, the thread that commits to
-// it, the reserve of disc space, and the area for paged-out messages.
+// Opens and closes the app's storage: the store on disc or in memory, the threads that write and
+// read it, the reserve of disc space, and the area for paged-out messages.
 
 #include <atomic>
 #include <functional>
@@ -21,6 +21,7 @@ namespace warren::storage {
 class Committer;
 class Room;
 class Store;
+class ThreadReader;
 }  // namespace warren::storage
 
 namespace warren::server {
@@ -46,7 +47,9 @@ class AppStore {
 
   /// With `ram`, everything stays in memory. Errors: those of the store and of the page area.
   Result<void> open(const config::Settings& settings, bool ram, Links links);
-  /// Stops the committer. A write that waits for disc space gives up.
+  /// From now on, the event loop leaves the reads of a disc to other threads.
+  void begin_serving();
+  /// Stops the reader and the committer. A write that waits for disc space gives up.
   void stop_writing();
   void close();
 
@@ -66,6 +69,7 @@ class AppStore {
   std::shared_ptr<storage::Room> room_;
   std::unique_ptr<storage::Store> store_;
   std::unique_ptr<storage::Committer> committer_;
+  std::unique_ptr<storage::ThreadReader> reader_;
   std::shared_ptr<PageArea> pages_;
 };
 

@@ -79,6 +79,12 @@ void ResourceMonitor::set_disk_limit(std::optional<double> memory_relative,
 
 namespace {
 
+std::optional<std::uint64_t> free_bytes_in(const std::string& directory) {
+  struct statvfs fs {};
+  if (statvfs(directory.c_str(), &fs) != 0) return std::nullopt;
+  return std::uint64_t{fs.f_bavail} * fs.f_frsize;
+}
+
 /// Again before the fastest client, or disc, could have used up what is left. In an alarm there is no hurry, and what
 /// comes and goes every moment helps nobody.
 Millis next_look(std::uint64_t from, std::uint64_t to, Millis at_most) {
@@ -97,10 +103,13 @@ void ResourceMonitor::check(Millis now) {
     if (in >> pages >> resident) memory_used_ = resident * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
     memory_due_ = now + next_look(memory_used_, memory_limit(), settings_.memory_interval_ms);
   }
-  if (now >= disk_due_) {
-    struct statvfs fs {};
-    disk_known_ = statvfs(data_dir_.c_str(), &fs) == 0;
-    if (disk_known_) disk_free_ = std::uint64_t{fs.f_bavail} * fs.f_frsize;
+  // A node that starts on a full disc must know it before its first client comes.
+  if (now >= disk_due_ && !free_space_.is_started())
+    free_space_.start(disk_known_ ? reader_ : nullptr, std::bind_front(free_bytes_in, data_dir_), check_again_);
+  if (free_space_.is_ready()) {
+    const auto bytes = free_space_.take();
+    disk_known_ = bytes.has_value();
+    disk_free_ = bytes.value_or(disk_free_);
     disk_due_ = now + next_look(disk_limit(), disk_free_, 10'000);
   }
 }

@@ -5,8 +5,10 @@
 #include "base/clock.h"
 #include "node/broker/runaway_detector.h"
 #include "node/config/settings.h"
+#include "storage/api/reader.h"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -24,8 +26,13 @@ class ResourceMonitor {
   /// Reads the figures that are due: memory each second, the disc every 10 s, and down to 20 ms as one of them
   /// nears its limit.
   void check(Millis now);
+  /// From now on, `reader` measures the free space, and `check_again` is called with each new figure.
+  void use_reader(storage::Reader* reader, std::function<void()> check_again) {
+    reader_ = reader;
+    check_again_ = std::move(check_again);
+  }
   /// Memory or disc could have reached its limit since the last check.
-  bool is_due(Millis now) const { return now >= disk_due_ || now >= memory_due_; }
+  bool is_due(Millis now) const { return (now >= disk_due_ && !free_space_.is_started()) || now >= memory_due_; }
 
   /// The next check reads the memory, whenever it did last.
   void doubt_memory() { memory_due_ = 0; }
@@ -59,6 +66,9 @@ class ResourceMonitor {
   bool disk_known_{false};
   Millis memory_due_{0};
   Millis disk_due_{0};
+  storage::Reader* reader_{nullptr};
+  std::function<void()> check_again_;
+  storage::PendingRead<std::optional<std::uint64_t>> free_space_;
 };
 
 }  // namespace warren::server

@@ -17,6 +17,7 @@
 #include "node/control/admin_values.h"
 #include "node/control/copy_lag.h"
 #include "node/queues/logs/group_members.h"
+#include "node/runtime/content_comparison.h"
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/peer_status.h"
 
@@ -190,6 +191,17 @@ void await_not_critical(AdminCall& call) {
                   });
 }
 
+void copy_digests(AdminCall& call) {
+  const json::value* entries = call.args.if_contains("entries");
+  if (entries == nullptr || !entries->is_array())
+    return call.sink->done(answer_copy_digests(*call.app, call.args));
+  answer_content_digests(*call.app, entries->get_array(), [sink = call.sink](json::array digests) {
+    json::object answer;
+    answer["contents"] = std::move(digests);
+    sink->done(std::move(answer));
+  });
+}
+
 }  // namespace
 
 void add_maintenance_methods(AdminTable& table) {
@@ -203,9 +215,7 @@ void add_maintenance_methods(AdminTable& table) {
       reading(Needs::app, await_not_critical<Need::other_copy>);
   table["stop_intent"] = reading(Needs::nothing, stop_intent);
   table["member_lag"] = reading(Needs::app, member_lag);
-  table["copy_digests"] = {Needs::app, [](AdminCall& call) {
-                             call.sink->done(answer_copy_digests(*call.app, call.args));
-                           }};
+  table["copy_digests"] = {Needs::app, copy_digests};
   table["set_copy_aside"] = {Needs::app, [](AdminCall& call) {
                                call.sink->done(answer_set_copy_aside(*call.app, call.args));
                              }};

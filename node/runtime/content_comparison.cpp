@@ -19,7 +19,7 @@ namespace json = boost::json;
 namespace {
 
 constexpr Millis kContentPauseMs = 50, kContentAnswerMs = 2'000;
-/// The entries are read on the event loop, and mostly from the disc.
+/// The entries are mostly read from the disc, and are hashed on the event loop.
 constexpr queue_logs::ContentBudget kContentStep{16, std::size_t{128} << 10};
 /// A request sets this bit in the index of a large entry.
 constexpr std::uint64_t kLargeEntryBit = std::uint64_t{1} << 63;
@@ -50,9 +50,10 @@ std::uint64_t index_to_ask(const queue_logs::ContentCursor& entry) {
 /// Requires: the queue has an open copy. A large entry is the only one in `indexes`.
 std::vector<std::uint64_t> digests_here(App& app, metadata::QueueUid uid,
                                         const std::vector<raft::Index>& indexes,
-                                        queue_logs::ContentBudget& budget) {
+                                        queue_logs::ContentBudget& budget,
+                                        replica::EntryLoader& loader) {
   if (indexes.size() != 1 || (indexes.front() & kLargeEntryBit) == 0)
-    return queue_logs::content_digests(app.group()->replica(), uid, indexes, budget);
+    return queue_logs::content_digests(app.group()->replica(), uid, indexes, budget, loader);
   budget.entries = 0;
   DataRepair& repair = app.group()->repair();
   const auto logs = repair.copies().readable_logs(uid);
@@ -62,9 +63,23 @@ std::vector<std::uint64_t> digests_here(App& app, metadata::QueueUid uid,
               .value_or(kDigestPending)};
 }
 
-}  // namespace
+/// Repeats `attempt` until it misses no entry. A busy queue always has other entries, so the
+/// attempts are limited. The reader's job owns this object, which therefore ends with the app.
+template <class Digests>
+struct DigestAttempts : std::enable_shared_from_this<DigestAttempts<Digests>> {
+  std::function<Digests(replica::EntryLoader&)> attempt;
+  std::function<void(Digests)> done;
+  replica::EntryLoader loader;
+  int left{4};
 
-json::array answer_content_digests(App& app, const json::array& entries) {
+  void run() {
+    Digests digests = attempt(loader);
+    const auto again = [self = this->shared_from_this()] { self->run(); };
+    if (--left == 0 || !loader.load(again, 2 * kContentStep.bytes)) done(std::move(digests));
+  }
+};
+
+json::array requested_digests(App& app, const json::array& entries, replica::EntryLoader& loader) {
   json::array all;
   queue_logs::ContentBudget budget = kContentStep;
   for (const json::value& list : entries) {
@@ -72,10 +87,22 @@ json::array answer_content_digests(App& app, const json::array& entries) {
     const std::vector<std::uint64_t> numbers = content_numbers(list);
     std::vector<std::uint64_t> digests;
     if (!numbers.empty() && open_copy(app, numbers.front()) != nullptr)
-      digests = digests_here(app, numbers.front(), {numbers.begin() + 1, numbers.end()}, budget);
+      digests =
+          digests_here(app, numbers.front(), {numbers.begin() + 1, numbers.end()}, budget, loader);
     all.emplace_back(json::array(digests.begin(), digests.end()));
   }
   return all;
+}
+
+}  // namespace
+
+void answer_content_digests(App& app, json::array entries, std::function<void(json::array)> done) {
+  const auto attempts = std::make_shared<DigestAttempts<json::array>>();
+  attempts->attempt = [&app, entries = std::move(entries)](replica::EntryLoader& loader) {
+    return requested_digests(app, entries, loader);
+  };
+  attempts->done = std::move(done);
+  attempts->run();
 }
 
 ContentComparison::ContentComparison(Node& node, Millis interval, OnDifference on_difference)
@@ -98,7 +125,8 @@ void ContentComparison::go_on() {
   after(rests ? interval_ : kContentPauseMs);
 }
 
-std::vector<ContentComparison::Asked> ContentComparison::next_entries(App& app) {
+std::vector<ContentComparison::Asked> ContentComparison::next_entries(
+    App& app, replica::EntryLoader& loader) {
   constexpr std::size_t kLooks = 500;
   std::vector<Asked> all;
   queue_logs::ContentBudget budget = kContentStep;
@@ -112,7 +140,7 @@ std::vector<ContentComparison::Asked> ContentComparison::next_entries(App& app) 
     std::vector<raft::Index> indexes;
     indexes.reserve(asked.entries.size());
     for (const auto& entry : asked.entries) indexes.push_back(index_to_ask(entry));
-    asked.digests = digests_here(app, asked_to_, indexes, budget);
+    asked.digests = digests_here(app, asked_to_, indexes, budget, loader);
     asked.entries.resize(asked.digests.size());
     if (!asked.entries.empty()) all.push_back(std::move(asked));
   }
@@ -121,10 +149,22 @@ std::vector<ContentComparison::Asked> ContentComparison::next_entries(App& app) 
 
 void ContentComparison::step() {
   App* const app = node_.app();
-  if (app == nullptr || !app->broker().catalogue().has_flag("copy_digests"))
+  if (app == nullptr || !reading_.expired() || !app->broker().catalogue().has_flag("copy_digests"))
     return after(interval_);
   node_.loop().refresh();
-  std::vector<Asked> asked = next_entries(*app);
+  after(interval_);  // in case the app stops while the entries are being read
+  const auto attempts = std::make_shared<DigestAttempts<std::vector<Asked>>>();
+  attempts->attempt = [this, app, from = asked_to_](replica::EntryLoader& loader) {
+    asked_to_ = from;
+    return next_entries(*app, loader);
+  };
+  attempts->done = [this, app](std::vector<Asked> asked) { ask_others(*app, std::move(asked)); };
+  reading_ = attempts;
+  attempts->run();
+}
+
+void ContentComparison::ask_others(App& app, std::vector<Asked> asked) {
+  timer_.cancel();
   std::set<std::string> others;
   json::array entries;
   for (const Asked& one : asked) {
@@ -132,9 +172,9 @@ void ContentComparison::step() {
     list.emplace_back(one.uid);
     for (const auto& entry : one.entries) list.emplace_back(index_to_ask(entry));
     entries.emplace_back(std::move(list));
-    for (const std::uint64_t id : app->broker().catalogue().find_queue(one.uid)->replicas)
-      if (raft::NodeId(id) != app->group()->self() && app->group()->answers(raft::NodeId(id)))
-        others.insert(app->member_name(id));
+    for (const std::uint64_t id : app.broker().catalogue().find_queue(one.uid)->replicas)
+      if (raft::NodeId(id) != app.group()->self() && app.group()->answers(raft::NodeId(id)))
+        others.insert(app.member_name(id));
   }
   if (others.empty()) return go_on();
   json::object request;

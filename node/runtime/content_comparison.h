@@ -6,6 +6,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/json/array.hpp>
 #include <functional>
+#include <memory>
 #include <vector>
 
 #include "base/clock.h"
@@ -22,7 +23,9 @@ class Node;
 /// is compared with them.
 /// Shape: [[uid, index, ...], ...] gives [[digest, ...], ...], as queue_logs::content_digests.
 /// The index of a large entry has its top bit set, and its digest is 1 until it has been read.
-boost::json::array answer_content_digests(App& app, const boost::json::array& entries);
+/// `done` is not called if the app stops first.
+void answer_content_digests(App& app, boost::json::array entries,
+                            std::function<void(boost::json::array)> done);
 
 class ContentComparison {
  public:
@@ -42,7 +45,8 @@ class ContentComparison {
 
   void after(Millis ms);
   void step();
-  std::vector<Asked> next_entries(App& app);
+  std::vector<Asked> next_entries(App& app, replica::EntryLoader& loader);
+  void ask_others(App& app, std::vector<Asked> asked);
   void compare(App& app, const std::vector<Asked>& asked,
                const std::vector<transport::NodeAnswer>& answers);
   void go_on();
@@ -55,6 +59,7 @@ class ContentComparison {
   bool has_advanced_{false};        ///< in this round
   int repeats_{0};                  ///< consecutive requests for the same queue
   int waits_{0};                    ///< consecutive requests for the same large entry
+  std::weak_ptr<void> reading_;     ///< lives while the own entries are being read
 };
 
 }  // namespace warren::server

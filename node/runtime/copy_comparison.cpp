@@ -120,8 +120,6 @@ Result<std::string> save_extra_messages(const std::string& folder, const std::st
 }  // namespace
 
 json::object answer_copy_digests(App& app, const json::object& request) {
-  if (const json::value* entries = request.if_contains("entries"); entries && entries->is_array())
-    return {{"contents", answer_content_digests(app, entries->get_array())}};
   json::array all;
   const json::value* queues = request.if_contains("queues");
   if (queues == nullptr || !queues->is_array()) return {{"digests", all}};

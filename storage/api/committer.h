@@ -24,6 +24,8 @@ class Committer {
   /// Milliseconds (steady clock) since the sync now in flight began, or since a large one should have ended; 0 when
   /// none is.
   virtual std::int64_t stalled_ms() const = 0;
+  /// So much waits for the disc that `submit` may soon block.
+  virtual bool is_nearly_full() const { return false; }
   /// How long writes with a sync took; null when nobody counts them.
   virtual const Durations* sync_times() const { return nullptr; }
   /// Finishes what was submitted, then stops; idempotent.

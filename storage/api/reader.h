@@ -22,7 +22,7 @@ class Reader {
   virtual void submit(std::function<void()> work, std::function<void()> done) = 0;
   /// A job calls this after each row. Returns false if the job has taken so long that it should
   /// deliver what it has.
-  virtual bool row_done() = 0;
+  virtual bool row_done(std::size_t bytes) = 0;
   /// The time that one read from the disc has lately taken, or 0 if nothing has been read.
   virtual std::int64_t read_ms() const = 0;
 };

@@ -45,6 +45,6 @@ void WriteBatch::clear() {
 
 std::int64_t Store::read_ms() const { return reader_ == nullptr ? 0 : reader_->read_ms(); }
 
-bool Store::row_done() const { return reader_ == nullptr || reader_->row_done(); }
+bool Store::row_done(std::size_t bytes) const { return reader_ == nullptr || reader_->row_done(bytes); }
 
 }  // namespace warren::storage

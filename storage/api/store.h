@@ -119,7 +119,7 @@ class Store {
   /// As Reader::read_ms.
   std::int64_t read_ms() const;
   /// As Reader::row_done.
-  bool row_done() const;
+  bool row_done(std::size_t bytes) const;
 
   /// Declares log entries dead (see Floor). Monotonic: a lower checkpoint is ignored.
   virtual void set_floor(GroupUid uid, Floor floor) = 0;

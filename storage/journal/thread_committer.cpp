@@ -73,6 +73,12 @@ std::int64_t ThreadCommitter::stalled_ms() const {
   return began == 0 ? 0 : std::max<std::int64_t>(0, (now_us() - began) / 1000);
 }
 
+bool ThreadCommitter::is_nearly_full() const {
+  if (queued_bytes() < options_.max_queued_bytes / 2) return false;
+  const std::lock_guard lock(mutex_);
+  return queue_bytes_ >= options_.max_queued_bytes / 2;
+}
+
 void ThreadCommitter::stop() {
   std::lock_guard once(stop_mutex_);
   {

@@ -48,6 +48,7 @@ class ThreadCommitter final : public Committer {
 
   void submit(WriteBatch batch, Durability durability, Done done) override;
   std::int64_t stalled_ms() const override;
+  bool is_nearly_full() const override;
   const Durations* sync_times() const override { return &sync_times_; }
   void stop() override;
 

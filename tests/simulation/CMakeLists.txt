@@ -13,6 +13,7 @@ target_link_libraries(warren_simulation PUBLIC warren_replica warren_membership 
 file(GLOB mutant_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cluster/raft/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/replica/*.cpp ${CMAKE_SOURCE_DIR}/cluster/replica/pacing/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/replica/stamps/*.cpp ${CMAKE_SOURCE_DIR}/cluster/replica/health/*.cpp
+     ${CMAKE_SOURCE_DIR}/cluster/replica/reads/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/metadata/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/membership/*.cpp)
 list(FILTER simulation_sources EXCLUDE REGEX "/queue[^/]*$")  # a broker over the shipped core

@@ -164,6 +164,8 @@ bool ContentsCall::step_next() {
   const bool held_up = std::ranges::find(held_up_, item.def.uid) != held_up_.end();
   auto stepped = held_up ? Result<ContentsStep>(ContentsStep::waits) : step(number, item);
   const bool waits = stepped && *stepped == ContentsStep::waits;
+  if (waits && awaits_disc()) return false;
+  loader_.release_used();
   if (!waits || rounds_ == 0) call_.node.loop().want_turn();
   if (stepped && *stepped == ContentsStep::more) return true;
   ++at_;
@@ -184,6 +186,30 @@ bool ContentsCall::step_next() {
                                item.def.name, item.def.vhost, stepped.error().text)));
   }
   return true;
+}
+
+broker::ContentsHost ContentsCall::host() {
+  broker::ContentsHost parts = contents_host(*call_.app);
+  parts.loader = &loader_;
+  return parts;
+}
+
+/// The later items wait too, because their room in the answer depends on this one. The timer
+/// notices a disc that hangs, and an app that stops.
+bool ContentsCall::awaits_disc() {
+  constexpr Millis kLookAgainMs = 20;
+  if (call_.node.loop().steady_ms() >= until_ || !loader_.load([this] { resume(); })) return false;
+  is_paused_ = true;
+  if (!std::exchange(has_timer_, true))
+    later(call_.node, call_.sink, kLookAgainMs, [self = shared_from_this()] {
+      self->has_timer_ = false;
+      self->resume();
+    });
+  return true;
+}
+
+void ContentsCall::resume() {
+  if (std::exchange(is_paused_, false)) run();
 }
 
 /// The items wait for commits, for a take-over or for the disc, so they are looked at again soon.

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/replica/reads/entry_loader.h"
 #include "node/control/admin.h"
 #include "node/queues/contents/contents_jobs.h"
 
@@ -56,6 +57,8 @@ class ContentsCall : public std::enable_shared_from_this<ContentsCall> {
   virtual void adapt(boost::json::object& /*args*/, std::size_t /*items*/) {}
 
   std::size_t item_count() const { return items_.size(); }
+  /// The host for the jobs of this call.
+  broker::ContentsHost host();
 
   const AdminCall call_;
 
@@ -67,6 +70,8 @@ class ContentsCall : public std::enable_shared_from_this<ContentsCall> {
   const metadata::MemberDef* other_leader(const metadata::QueueDef& def) const;
   void run();
   bool step_next();
+  bool awaits_disc();
+  void resume();
   bool end_round();
   void forward(const std::string& node, const std::vector<std::size_t>& numbers);
   void take_answer(const std::vector<std::size_t>& numbers,
@@ -83,6 +88,9 @@ class ContentsCall : public std::enable_shared_from_this<ContentsCall> {
   std::vector<std::size_t> given_up_;        ///< failed on this follower
   unsigned rounds_{0};
   bool answered_{false};
+  replica::EntryLoader loader_{replica::EntryLoader::Mode::ahead};
+  bool is_paused_{false};  ///< the current item waits for the disc
+  bool has_timer_{false};
 };
 
 }  // namespace warren::server

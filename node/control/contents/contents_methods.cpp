@@ -71,7 +71,7 @@ class ReadContents final : public ContentsCall {
       request.live_from = std::max<std::uint64_t>(1, unsigned_arg(item.args, "live_from", 1));
       if (request.from == 0 || request.from > kPositionMax)
         return make_error(Errc::invalid_argument, "'from' is not a position");
-      job = jobs_.try_emplace(number, contents_host(*call_.app), item.def, request).first;
+      job = jobs_.try_emplace(number, host(), item.def, request).first;
     }
     // The first slice here is never empty for want of room, so that every call makes progress.
     auto stepped = job->second.step(std::max<std::uint64_t>(room_, has_read_ ? 0 : 1));
@@ -155,8 +155,7 @@ class LoadContents final : public ContentsCall {
       if (!slice) return slice.error();
       request.slice = std::move(*slice);
     }
-    load.job =
-        std::make_unique<broker::LoadJob>(contents_host(*call_.app), item.def, std::move(request));
+    load.job = std::make_unique<broker::LoadJob>(host(), item.def, std::move(request));
     return {};
   }
 
@@ -207,7 +206,7 @@ class FollowStream final : public ContentsCall {
     }
     auto request = broker::decode_follow_request(in_parts ? std::string_view(*whole) : item.input);
     if (!request) return make_error(Errc::invalid_argument, "the request is malformed");
-    jobs_.try_emplace(number, contents_host(*call_.app), item.def.uid, std::move(*request));
+    jobs_.try_emplace(number, host(), item.def.uid, std::move(*request));
     return ContentsStep::more;
   }
 

@@ -18,7 +18,20 @@ Error no_usable_copy() {
   return make_error(Errc::unavailable, "this node has no usable copy of the queue");
 }
 
+Result<raft::Slice> journal_entry(const ContentsHost& host, metadata::QueueUid uid,
+                                  raft::Index index) {
+  constexpr raft::Index kAll = replica::StateMachine::kNone;
+  auto entry = host.loader != nullptr ? host.loader->get(host.store, {uid, kAll, index, kAll})
+                                      : replica::read_entry(host.store, uid, index, kAll);
+  if (!entry) return entry.error();
+  return std::move(entry->body);
+}
+
 }  // namespace
+
+Result<raft::Slice> ContentsHost::entry(metadata::QueueUid uid, raft::Index index) const {
+  return loader != nullptr ? replica.entry(uid, index, *loader) : replica.entry(uid, index);
+}
 
 std::uint64_t contents_version(const ContentsHost& host, const metadata::QueueDef& def) {
   if (def.moves()) {
@@ -34,13 +47,14 @@ Result<std::unique_ptr<ContentsSource>> open_contents(const ContentsHost& host,
                                                       const metadata::QueueDef& def,
                                                       bool only_durable) {
   const metadata::QueueUid uid = def.uid;
-  FetchEntry fetch = [&replica = host.replica, uid](raft::Index at) {
-    return replica.entry(uid, at);
+  FetchEntry fetch = [host, uid, is_replicated = def.moves()](raft::Index at) {
+    auto entry = is_replicated ? host.entry(uid, at) : journal_entry(host, uid, at);
+    // With this error a slice ends early, instead of running into its time-out.
+    if (!entry && replica::is_being_read(entry.error()) &&
+        host.store.read_ms() >= storage::kSlowReadMs)
+      entry = make_error(Errc::unavailable, "the disc is slow");
+    return entry;
   };
-  if (!def.moves())
-    fetch = [&store = host.store, uid](raft::Index at) {
-      return replica::StoredRows(store, uid, replica::StateMachine::kNone).entry(at);
-    };
   const auto queue = std::dynamic_pointer_cast<Queue>(host.served(uid));
   if (queue && ServedContents::can_read(*queue) &&
       (!def.moves() || (!only_durable && ServedContents::has_unlogged(*queue))))

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "cluster/metadata/types.h"
+#include "cluster/raft/types.h"
 #include "node/queues/contents/slice_loader.h"
 #include "node/queues/contents/slice_reader.h"
 
@@ -16,8 +17,9 @@ namespace warren::queue_logs {
 class CopyMachine;
 }
 namespace warren::replica {
+class EntryLoader;
 class ReplicaNode;
-}
+}  // namespace warren::replica
 namespace warren::storage {
 class Store;
 }
@@ -32,6 +34,11 @@ struct ContentsHost {
   std::function<std::shared_ptr<ServedQueue>(metadata::QueueUid)> served;
   /// The machine of this node's copy, or null.
   std::function<queue_logs::CopyMachine*(metadata::QueueUid)> copy;
+  /// The owner of a job calls its load() after each step. Null: the job waits for the disc.
+  replica::EntryLoader* loader{nullptr};
+
+  /// An entry of a replicated queue. Errors: those of ReplicaNode::entry.
+  Result<raft::Slice> entry(metadata::QueueUid uid, raft::Index index) const;
 };
 
 /// Only these queues are backed up and mirrored.

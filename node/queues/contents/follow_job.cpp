@@ -60,8 +60,8 @@ Result<ContentsStep> FollowJob::read_outgoing(const std::shared_ptr<const Stream
     return ContentsStep::done;
   const StreamIndex* holder =
       answer_.state.own.empty() ? &index->find_follow()->outbox() : index.get();
-  const auto source = stream_contents(
-      {index, holder}, [this](raft::Index at) { return host_.replica.entry(uid_, at); });
+  const auto source =
+      stream_contents({index, holder}, [this](raft::Index at) { return host_.entry(uid_, at); });
   const auto run = source->run_of(unread_.first, read_entry_);
   if (!run && run.error().code == Errc::unavailable) return ContentsStep::waits;
   if (!run) return run.error();

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/replica/reads/entry_loader.h"
+
 namespace warren::broker {
 
 namespace {
@@ -92,6 +94,7 @@ Result<ContentsStep> SliceReader::step(ContentsSource& source) {
     if (!outcome_.more || records_.size() >= request_.max_bytes) return ContentsStep::done;
     at_ = live.first;
     auto run = source.run_of(at_, previous_);
+    if (!run && replica::is_being_read(run.error())) return ContentsStep::waits;
     // The slice ends where it would have to wait, so that no time-out discards what has been read.
     if (!run && run.error().code == Errc::unavailable && !records_.empty())
       return ContentsStep::done;

@@ -91,7 +91,7 @@ std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t mos
 std::vector<std::uint64_t> content_digests(const replica::ReplicaNode& replica,
                                            metadata::QueueUid uid,
                                            const std::vector<raft::Index>& indexes,
-                                           ContentBudget& budget) {
+                                           ContentBudget& budget, replica::EntryLoader& loader) {
   std::vector<std::uint64_t> digests;
   const raft::Core* core = replica.core(uid);
   for (const raft::Index index : indexes) {
@@ -99,7 +99,7 @@ std::vector<std::uint64_t> content_digests(const replica::ReplicaNode& replica,
     --budget.entries;
     std::uint64_t& digest = digests.emplace_back(0);
     if (index == 0 || index > core->applied_index()) continue;
-    const auto entry = replica.entry(uid, index);
+    const auto entry = replica.entry(uid, index, loader);
     if (!entry) continue;
     budget.bytes -= std::min(budget.bytes, entry->bytes.size());
     digest = std::uint64_t{entry->bytes.size()} << 32 | crc32c(0, entry->bytes);

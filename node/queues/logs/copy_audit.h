@@ -50,11 +50,11 @@ struct ContentBudget {
 std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t most);
 
 /// Returns a digest of all bytes of each entry, until the budget is spent. The digest is 0 for an
-/// entry that the copy has not applied, has dropped, or cannot read.
+/// entry that the copy has not applied, has dropped, cannot read, or has not loaded yet.
 std::vector<std::uint64_t> content_digests(const replica::ReplicaNode& replica,
                                            metadata::QueueUid uid,
                                            const std::vector<raft::Index>& indexes,
-                                           ContentBudget& budget);
+                                           ContentBudget& budget, replica::EntryLoader& loader);
 
 /// The digest of the record that ends in the entry `index`, with all its pieces. It equals that of
 /// content_digests() for a record of one entry, and is 0 if `fetch` fails. Any thread may call it.

@@ -58,7 +58,32 @@ broker::LogIndex LocalLog::append_lazy(std::string head) {
   return index;
 }
 
-void LocalLog::read(broker::LogIndex index) { journal_.read(uid_, index); }
+void LocalLog::read(broker::LogIndex index) {
+  wanted_.push_back(index);
+  if (wanted_.size() > 1) return;
+  journal_.turns_.post([&journal = journal_, uid = uid_] {
+    if (LocalLog* log = journal.find(uid)) log->answer_reads();
+  });
+}
+
+void LocalLog::answer_reads() {
+  constexpr raft::Index kAllBare = ~raft::Index{0};  // a journal's rows have no heads
+  const auto served = queue();
+  if (!served) return;
+  std::vector<std::pair<broker::LogIndex, Result<raft::Entry>>> answers;
+  for (const broker::LogIndex index : std::exchange(wanted_, {})) {
+    auto entry = loader_.get(journal_.store_, {uid_, kAllBare, index});
+    if (!entry && replica::is_being_read(entry.error()))
+      wanted_.push_back(index);
+    else
+      answers.emplace_back(index, std::move(entry));
+  }
+  loader_.release_used();
+  loader_.load([this] { answer_reads(); });
+  journal_.turns_.want();
+  for (const auto& [index, entry] : answers)
+    entry ? served->on_read(index, Block::copy_of(entry->body.bytes), {}) : served->on_read(index, nullptr, entry.error());
+}
 
 void LocalLog::checkpoint(std::vector<std::pair<std::string, std::optional<std::string>>> rows,
                           broker::LogIndex covers, std::vector<broker::LogIndex> live) {
@@ -124,8 +149,8 @@ void Journal::close(storage::GroupUid uid, bool retire) {
   if (found == logs_.end()) return;
   logs_.erase(found);
   if (!retire) return;
-  batch_.put(Keyspace::hard_state, hard_state_key(uid), std::string(kRetired));
-  (void)erase_state(uid);  // what it misses, the next start sweeps
+  replica::RowSweeper::mark(uid, batch_);
+  if (store_.reader() == nullptr) (void)erase_state(uid);  // what it misses, the next start sweeps
   open_.retired.push_back(uid);
   turns_.want();
 }
@@ -184,7 +209,7 @@ void Journal::completed(std::uint64_t number, const Result<void>& result) {
   bytes_in_flight_ -= ticket.bytes;
   if (!result) return on_failure_(result.error());
   for (auto& floor : ticket.floors) store_.set_floor(floor.uid, std::move(floor.floor));
-  for (const auto uid : ticket.retired) store_.retire(uid);
+  for (const auto uid : ticket.retired) store_.reader() == nullptr ? store_.retire(uid) : sweeper_.sweep(uid);
   for (auto& [log, upto] : ticket.logs)
     if (auto queue = log->queue()) queue->on_durable(upto);
   for (auto& done : ticket.done) done();
@@ -299,25 +324,6 @@ Result<void> Journal::erase_state(storage::GroupUid uid) {
   for (; (*rows)->valid(); (*rows)->next())
     batch_.erase(Keyspace::queue_state, std::string((*rows)->key()));
   return status_of_sweep(store_, **rows);
-}
-
-void Journal::read(storage::GroupUid uid, broker::LogIndex index) {
-  // From the block cache or the operating system's this takes microseconds; a read that must wait
-  // for the disc delays this shard, which is the price of keeping the order of answers simple.
-  turns_.post([this, uid, index] {
-    LocalLog* log = find(uid);
-    auto queue = log != nullptr ? log->queue() : nullptr;
-    if (!queue) return;
-    auto value = store_.get(Keyspace::log, storage::log_key(uid, index));
-    if (!value) return queue->on_read(index, nullptr, value.error());
-    if (!*value)
-      return queue->on_read(
-          index, nullptr,
-          make_error(Errc::corruption, "log entry " + std::to_string(index) + " of queue " +
-                                           std::to_string(uid) + " is missing"));
-    queue->on_read(index, Block::copy_of(**value), {});
-    turns_.want();
-  });
 }
 
 }  // namespace warren::queue_logs

@@ -3,6 +3,8 @@
 // write batch, and tells queues and metadata when it is.
 
 #include "cluster/metadata/catalogue.h"
+#include "cluster/replica/reads/entry_loader.h"
+#include "cluster/replica/reads/row_sweeper.h"
 #include "node/queues/queue/queue.h"
 #include "node/queues/logs/turns.h"
 #include "storage/api/committer.h"
@@ -42,10 +44,14 @@ class LocalLog final : public broker::QueueLog {
   bool in_batch{false};  ///< appended to the batch that is being gathered
 
  private:
+  void answer_reads();
+
   Journal& journal_;
   storage::GroupUid uid_;
   std::weak_ptr<broker::Queue> queue_;
   broker::LogIndex next_{1};
+  std::vector<broker::LogIndex> wanted_;
+  replica::EntryLoader loader_;
 };
 
 /// Owner: the broker's thread. Completions come back through the loop.
@@ -103,11 +109,11 @@ class Journal {
   void completed(std::uint64_t number, const Result<void>& result);
   void note(LocalLog& log);
   Result<void> erase_state(storage::GroupUid uid);
-  void read(storage::GroupUid uid, broker::LogIndex index);
 
   Turns turns_;
   storage::Store& store_;
   storage::Committer& committer_;
+  replica::RowSweeper sweeper_{store_, committer_};
   std::function<void(const Error&)> on_failure_;
   std::function<void()> progress_;
   std::map<storage::GroupUid, std::shared_ptr<LocalLog>> logs_;

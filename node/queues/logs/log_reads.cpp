@@ -13,13 +13,21 @@ std::vector<metadata::QueueUid> ReadScheduler::run() {
       std::ranges::any_of(readers_, [](const Reader& one) { return one.reads->is_within_record; });
   std::vector<metadata::QueueUid> unfinished;
   for (const Reader& reader : readers_) {
-    if (bytes_ < budget_) {
+    LogReads& reads = *reader.reads;
+    if (!reads.loader) reads.loader = std::make_unique<replica::EntryLoader>();
+    // Entries that have arrived are in memory already, so they do not wait for the budget.
+    if (!reads.loader->is_loading() && (bytes_ < budget_ || reads.loader->has_news())) {
       serve(reader);
-    } else {
-      ++reader.reads->turns_waited;
+      reads.loader->release_used();
+      reads.loader->load(std::bind_front(on_loaded_, reader.uid), budget_ / 8);
+    } else if (!reads.loader->is_loading()) {
+      ++reads.turns_waited;
       turns_.want();
     }
-    if (!reader.reads->wanted.empty()) unfinished.push_back(reader.uid);
+    if (reads.wanted.empty())
+      reads.loader.reset();
+    else if (!reads.loader->is_loading() || reads.is_within_record)
+      unfinished.push_back(reader.uid);
   }
   return unfinished;
 }
@@ -33,14 +41,16 @@ void ReadScheduler::serve(const Reader& reader) {
   for (const broker::LogIndex index : std::exchange(reads.wanted, {})) {
     const bool large = reads.large.contains(index);
     if (large && is_behind_another) reads.turns_waited = waited;  // It keeps its place in the line.
-    const bool may_read = large ? may_read_piece : bytes_ < budget_;
+    const bool may_read = large ? may_read_piece : bytes_ < budget_ || reads.loader->has_news();
     auto record = may_read ? read_some(reader, index) : Result<BlockRef>(BlockRef());
-    if (large && record && std::exchange(may_read_piece, false))
-      reads.is_within_record = is_record_begun_ = !*record;
-    // An entry is unavailable until another copy has sent it.
+    const bool is_loading = !record && replica::is_being_read(record.error());
+    if (large && (record || is_loading) && std::exchange(may_read_piece, false))
+      reads.is_within_record = is_record_begun_ = is_loading || !*record;
+    // A record that waits for another one goes on in the turn after that one's last piece.
+    if (may_read ? record && (large || !*record) : !large) turns_.want();
+    // An entry is unavailable until it is loaded, or another copy has sent it.
     if (record ? *record == nullptr : record.error().code == Errc::unavailable) {
       reads.wanted.push_back(index);
-      if (record) turns_.want();
       continue;
     }
     turns_.post([queue = reader.queue, index, record = std::move(record)] {
@@ -52,8 +62,8 @@ void ReadScheduler::serve(const Reader& reader) {
 }
 
 Result<BlockRef> ReadScheduler::read_some(const Reader& reader, broker::LogIndex index) {
-  const auto fetch = [this, uid = reader.uid](raft::Index at) {
-    auto entry = replica_.entry(uid, at);
+  const auto fetch = [this, &reader](raft::Index at) {
+    auto entry = replica_.entry(reader.uid, at, *reader.reads->loader);
     if (entry) bytes_ += entry->size();
     return entry;
   };

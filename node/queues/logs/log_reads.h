@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <vector>
@@ -20,6 +21,7 @@ struct LogReads {
   std::vector<broker::LogIndex> wanted;
   /// The records that span several entries, and whose reading has begun.
   std::map<broker::LogIndex, PiecewiseRead> large;
+  std::unique_ptr<replica::EntryLoader> loader;  ///< null while nothing is wanted
   bool is_within_record{false};   ///< it has read a piece of a large record, and goes on with it
   std::uint32_t turns_waited{0};  ///< because other queues used up those turns
 };
@@ -34,11 +36,17 @@ class ReadScheduler {
     std::weak_ptr<broker::ServedQueue> queue;  ///< gets the records in a later turn
   };
 
-  ReadScheduler(const replica::ReplicaNode& replica, const Turns& turns, bool is_contested)
-      : replica_(replica), turns_(turns), budget_(is_contested ? kContestedBytes : kBytesPerTurn) {}
+  /// `on_loaded` is called in a later turn, when the disc has delivered entries of a queue.
+  ReadScheduler(const replica::ReplicaNode& replica, const Turns& turns, bool is_contested,
+                std::function<void(metadata::QueueUid)> on_loaded)
+      : replica_(replica),
+        turns_(turns),
+        on_loaded_(std::move(on_loaded)),
+        budget_(is_contested ? kContestedBytes : kBytesPerTurn) {}
 
   void add(Reader reader) { readers_.push_back(std::move(reader)); }
-  /// Serves the queues that have waited longest. Returns the queues that still have reads.
+  /// Serves the queues that have waited longest. Returns the queues that the next turn must add
+  /// again.
   std::vector<metadata::QueueUid> run();
 
  private:
@@ -54,6 +62,7 @@ class ReadScheduler {
 
   const replica::ReplicaNode& replica_;
   const Turns& turns_;
+  const std::function<void(metadata::QueueUid)> on_loaded_;
   const std::size_t budget_;
   std::vector<Reader> readers_;
   std::size_t bytes_{0};

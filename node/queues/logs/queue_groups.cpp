@@ -199,7 +199,10 @@ void QueueGroups::before_turn() {
   witness_->turn();
   const bool is_contested = owner_ != nullptr && owner_->is_contested();
   replica_->pacer().set_catch_ups_yield(is_contested);
-  ReadScheduler reads(*replica_, links_.turns, is_contested);
+  ReadScheduler reads(*replica_, links_.turns, is_contested, [this](metadata::QueueUid uid) {
+    busy_.insert(uid);
+    links_.turns.want();
+  });
   for (const auto uid : std::exchange(busy_, {})) {
     const auto found = copies_.find(uid);
     if (found == copies_.end() || !found->second.log) continue;

@@ -90,13 +90,19 @@ Result<raft::Slice> whole_record(raft::Index index, raft::Slice last, const Fetc
   ByteReader in(last.bytes.substr(kHead));
   const std::uint64_t pieces = take_varint(in);
   if (!in.ok() || pieces == 0 || pieces >= index) return damaged();
-  std::string record;
-  record.reserve(std::min<std::uint64_t>((pieces + 1) * kPieceBytes, kLargestRecordBytes));
+  // Nothing is copied until all pieces are there, because the caller may have to ask several times.
+  std::vector<raft::Slice> parts;
   for (raft::Index at = index - pieces; at < index; ++at) {
-    const auto piece = fetch(at);
+    auto piece = fetch(at);
     if (!piece) return piece.error();
     if (!is(*piece, codec::Kind::piece)) return damaged();
-    record.append(piece->bytes.substr(kHead)).append(piece->tail);
+    parts.push_back(std::move(*piece));
+  }
+  std::string record;
+  record.reserve(std::min<std::uint64_t>((pieces + 1) * kPieceBytes, kLargestRecordBytes));
+  for (raft::Slice& part : parts) {
+    record.append(part.bytes.substr(kHead)).append(part.tail);
+    part = {};
   }
   record.append(in.bytes(in.remaining())).append(last.tail);
   return raft::Slice::of(std::move(record));

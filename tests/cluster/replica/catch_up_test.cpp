@@ -108,10 +108,10 @@ class SlowSnapshotTest : public CatchUpTest {
     options.raft.inflight.count = 1;
     return options;
   }
-  SlowSnapshotTest() {
+  explicit SlowSnapshotTest(int items = 20) {
     nodes.found(7, 1);
     nodes.run(3'000);
-    propose(nodes, 20, 4);
+    propose(nodes, items, 4);
     nodes.lose = [this](const Nodes::InFlight& f) {
       const auto frame = decode_frame(f.frame);
       for (const auto& m : frame->messages) {
@@ -162,17 +162,21 @@ TEST_F(SlowSnapshotTest, ItIsNotFollowedByAnother) {
   EXPECT_EQ(transfers.size(), 1u);
 }
 
-/// Rows that changed are in memory: not more of them than allowed.
-TEST_F(SlowSnapshotTest, CheckpointsWaitWhenTooMuchHasChanged) {
+class LargeSlowSnapshotTest : public SlowSnapshotTest {
+ protected:
+  LargeSlowSnapshotTest() : SlowSnapshotTest(120) {}
+};
+
+TEST_F(LargeSlowSnapshotTest, CheckpointsWaitWhenTheRowsDoNotFitIntoMemory) {
   const Index before = checkpoint();
   propose(nodes, 400, 4);
-  EXPECT_LT(checkpoint(), before + 200);
+  EXPECT_EQ(checkpoint(), before);
   lost = false;
   nodes.run(1'000);
   propose(nodes, 10, 4);
   nodes.run(200);
   EXPECT_GE(checkpoint(), before + 400);
-  EXPECT_EQ(nodes.machine(2, 7).items.size(), 430u);
+  EXPECT_EQ(nodes.machine(2, 7).items.size(), 530u);
 }
 
 /// Also when the entries are no longer in memory, one append holds what it may hold.

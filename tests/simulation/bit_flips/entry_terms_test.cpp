@@ -174,7 +174,10 @@ TEST(RepairSources, AnAnswerWithAnAnchorComesFromOneLog) {
   ASSERT_TRUE(store.write(batch, storage::Durability::synced));
   const std::vector<replica::ReadableLog> logs{{1, 0, 1, 3}, {2, 0, 1, 2}};
   const auto terms = [&](std::vector<Index> indexes) {
-    const auto answer = replica::RepairSource(store).entries({std::move(indexes)}, logs, nullptr);
+    replica::EntryAnswer answer;
+    replica::RepairSource(store).answer(
+        {std::move(indexes)}, logs, nullptr,
+        [&](replica::EntryAnswer read) { answer = std::move(read); });
     std::vector<raft::Term> found;
     found.reserve(answer.copies.size());
     for (const auto& copy : answer.copies) found.push_back(copy.entry ? copy.entry->term : 0);

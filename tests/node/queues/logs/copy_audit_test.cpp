@@ -271,7 +271,8 @@ TEST_F(CopyAuditTest, ACopyWithAnotherMessageOfTheSameSizeIsOutvoted) {
   std::ranges::transform(entries, indexes.begin(), &ContentCursor::index);
   const auto on = [&](int node) {
     ContentBudget budget;
-    return content_digests(nodes.replica(node), kUid, indexes, budget);
+    replica::EntryLoader loader;
+    return content_digests(nodes.replica(node), kUid, indexes, budget, loader);
   };
   const int third = 6 - leader - follower;
   EXPECT_EQ(judge_contents(on(leader), {on(follower), on(third)}, 3).equal, 6U);

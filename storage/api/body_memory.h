@@ -1,5 +1,5 @@
 #pragma once
-// The bounded tables in which a BodyExchange remembers bodies. Owner: the BodyExchange.
+// The bounded tables in which shared bodies are remembered. They have no locks of their own.
 
 #include <cstddef>
 #include <deque>
@@ -10,7 +10,7 @@
 
 #include "storage/api/named_bodies.h"
 
-namespace warren::replica {
+namespace warren::storage {
 
 /// A map that forgets its oldest key when it is full.
 template <class Key, class Value>
@@ -47,11 +47,11 @@ class RecentBodies {
   using Bytes = std::shared_ptr<const std::string>;
 
   /// Null if the body is not in memory.
-  Bytes find(const storage::BodyName& name) {
+  Bytes find(const BodyName& name) {
     const auto* known = known_.find(name);
     return known == nullptr ? nullptr : known->lock();
   }
-  Bytes add(const storage::BodyName& name, std::string body) {
+  Bytes add(const BodyName& name, std::string body) {
     Bytes bytes = std::make_shared<const std::string>(std::move(body));
     known_.put(name, bytes);
     held_bytes_ += held_.emplace_back(bytes)->size();
@@ -70,9 +70,9 @@ class RecentBodies {
   static constexpr std::size_t kKnownMax = 16'384;
   static constexpr std::size_t kHeldBytesMax = 4U << 20;  ///< a single body may be larger
 
-  FifoMap<storage::BodyName, std::weak_ptr<const std::string>> known_{kKnownMax};
+  FifoMap<BodyName, std::weak_ptr<const std::string>> known_{kKnownMax};
   std::deque<Bytes> held_;
   std::size_t held_bytes_{0};
 };
 
-}  // namespace warren::replica
+}  // namespace warren::storage

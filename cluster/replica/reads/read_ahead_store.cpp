@@ -1,4 +1,4 @@
-#include "cluster/replica/read_ahead_store.h"
+#include "cluster/replica/reads/read_ahead_store.h"
 
 #include <utility>
 

@@ -1,0 +1,51 @@
+#pragma once
+// A snapshot that is being sent to one member: the pieces in flight, and the read of the next one.
+// Owner: the group.
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "cluster/replica/pinned.h"
+
+namespace warren::replica {
+
+struct SnapshotTransfer {
+  struct Piece {
+    raft::Slice body;
+    bool last;
+    std::string position;  ///< where it begins
+    Millis sent_ms{0};
+    std::shared_ptr<void> budget;  ///< counts the piece towards the node's budget
+  };
+
+  /// The numbers begin elsewhere in each run of the process. A member's answer for a snapshot of
+  /// the previous run must not count for a new one.
+  std::uint64_t id;
+  Millis progress_ms;
+  std::uint64_t first{0};    ///< the number of pieces.front(); the member has stored all before it
+  std::uint64_t stored{0};   ///< the pieces that the member says it has
+  std::uint64_t read_to{0};  ///< the number behind the last piece that was ever read
+  std::vector<Piece> pieces{};
+  std::string position{};  ///< where the next piece begins
+  bool all_read{false};
+  std::shared_ptr<Pinned> from{};  ///< null until no checkpoint is being written
+  storage::PendingRead<Result<SnapshotPiece>> reading{};  ///< the piece at `position`
+  std::shared_ptr<void> reading_budget{};
+  bool reads_stored_rows{false};  ///< `reading` began before the rows were saved
+
+  /// Takes the piece at `position`.
+  void add(SnapshotPiece piece, std::shared_ptr<void> budget);
+  /// Frees all pieces. They are read again later, with the same contents.
+  void put_back();
+  /// Frees the pieces that the member has stored. The last piece stays, because only the
+  /// acknowledgement of the whole snapshot ends a transfer.
+  void drop_stored();
+  /// Returns true once a newer checkpoint may overwrite the rows on disc. The arguments and errors
+  /// are those of Pinned::save_rows.
+  Result<bool> release_rows(std::uint64_t max_bytes, std::function<void()> wake);
+  void stop_reading();
+};
+
+}  // namespace warren::replica
