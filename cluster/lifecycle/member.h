@@ -48,6 +48,8 @@ class Member {
   /// The number of queues in which the other nodes still need this resting node's vote.
   virtual std::size_t queue_votes_to_give() const = 0;
   virtual std::size_t replicated_queues() const = 0;
+  /// The queue's leader as far as this node knows, also if it has no copy.
+  virtual raft::NodeId leader_of(metadata::QueueUid queue) const = 0;
   virtual std::size_t dead_letters_under_way() const = 0;
   /// The time that `count` syncs take at present.
   virtual Millis syncs_ms(int count) const = 0;

@@ -25,8 +25,33 @@ constexpr Millis kAgainMs = 3'000;
 
 }  // namespace
 
+/// Turns the request into one that replaces the member of the same name, if there is one.
+Result<membership::JoinRequest> MemberChanges::as_replacement(membership::JoinRequest request) {
+  using Group = membership::LostIdentity::Group;
+  request.takes_name = false;
+  const Member& app = *host_.member();
+  const auto* former = app.catalogue().find_member(std::string_view(request.name));
+  if (former == nullptr || former->node_id == request.node_id) return request;
+  const auto queue = [&app](metadata::QueueUid uid) {
+    const raft::Core* core = app.replica().core(uid);
+    return Group{app.leader_of(uid), core == nullptr ? nullptr : &core->config()};
+  };
+  const raft::Core* core = app.metadata_core();
+  const Group metadata = core == nullptr ? Group{} : Group{core->leader(), &core->config()};
+  const auto may = lost_identity_.may_replace(
+      *former, {app.catalogue(), app.standings(), metadata, queue}, host_.now());
+  if (!may) return may.error();
+  request.replaces = former->node_id;
+  request.lost = true;
+  return request;
+}
+
 void MemberChanges::admit(const membership::JoinRequest& request,
                           std::function<void(Result<membership::Admission>)> done) {
+  if (request.takes_name) {
+    const auto replacement = as_replacement(request);
+    return replacement ? admit(*replacement, std::move(done)) : done(replacement.error());
+  }
   if (env_.state().taking_over)
     return done(make_error(
         Errc::unavailable,

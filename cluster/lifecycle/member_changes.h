@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "cluster/lifecycle/roster.h"
+#include "cluster/membership/lost_identity.h"
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/votes.h"
 
@@ -32,12 +33,14 @@ class MemberChanges {
   void forget_asked();
 
  private:
+  Result<membership::JoinRequest> as_replacement(membership::JoinRequest request);
   void announce_tags(Member& app);
   void await_removed(raft::NodeId node, Millis until, Completion done);
 
   Host& host_;
   membership::OperationsEnv& env_;
   Roster& roster_;
+  membership::LostIdentity lost_identity_;
   Millis announce_at_{0};
   bool warned_of_flag_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};

@@ -55,6 +55,9 @@ class AppMember final : public lifecycle::Member {
   std::size_t replicated_queues() const override {
     return links_.broker.queues().replicated_count();
   }
+  raft::NodeId leader_of(metadata::QueueUid queue) const override {
+    return raft::NodeId(links_.broker.queues().leader_of(queue));
+  }
   std::size_t dead_letters_under_way() const override {
     return links_.broker.queues().dead_letters().under_way();
   }
