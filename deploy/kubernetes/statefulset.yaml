@@ -70,6 +70,13 @@ spec:
                 secretKeyRef:
                   name: warren
                   key: cookie
+            # The secret has this key only while the cookie is being changed (docs/maintenance.md).
+            - name: RABBITMQ_ERLANG_COOKIE_PREVIOUS
+              valueFrom:
+                secretKeyRef:
+                  name: warren
+                  key: previous-cookie
+                  optional: true
             - name: RABBITMQ_DEFAULT_USER
               valueFrom:
                 secretKeyRef:

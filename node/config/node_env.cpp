@@ -263,6 +263,10 @@ void Resolver::take_erlang_arguments() {
 
 void Resolver::take_rest() {
   out_.cookie_file = choose_cookie_file(files_, host_);
+  if (auto previous = find("ERLANG_COOKIE_PREVIOUS")) {
+    out_.previous_cookie = previous->value;
+    out_.variables.push_back({"RABBITMQ_ERLANG_COOKIE_PREVIOUS", "(hidden)", previous->origin});
+  }
   if (auto cookie = find("ERLANG_COOKIE")) {
     out_.cookie = cookie->value;
     out_.variables.push_back({"RABBITMQ_ERLANG_COOKIE", "(hidden)", cookie->origin});

@@ -19,6 +19,7 @@ const std::vector<VariableSpec>& known_variables() {
        "accepted, but the tools need no port of their own"},
       {"CTL_DIST_PORT_MAX", "CTL_DIST_PORT_MIN + 10", true, "accepted, but the tools need no port of their own"},
       {"ERLANG_COOKIE", "(unset)", true, "the shared secret itself; overrides the cookie file"},
+      {"ERLANG_COOKIE_PREVIOUS", "(unset)", true, "a former cookie that the node also accepts while the cookie is being changed"},
       {"CLUSTER_ENCRYPTION", "on", true,
        "TLS between nodes and for the tools: `on`, `off`, `optional` (tools of earlier releases may use clear text) or `required`"},
       {"CLUSTER_TLS_CACERTFILE", "(unset)", true,

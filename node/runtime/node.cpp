@@ -2,6 +2,7 @@
 
 #include "base/net/address_book.h"
 #include "cluster/lifecycle/lifecycle.h"
+#include "cluster/transport/auth/cookie_rotation.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
@@ -56,6 +57,13 @@ std::uint64_t incarnation_behind(std::uint64_t last, const Clock& clock) {
   std::uint32_t chance = 0;
   random_bytes(reinterpret_cast<char*>(&chance), sizeof chance);
   return membership::next_incarnation(last, clock.wall_ms(), chance);
+}
+
+std::vector<std::string> other_member_names(const membership::LocalState& state) {
+  std::vector<std::string> names;
+  for (const auto& member : state.members)
+    if (member.node_id != state.node_id) names.push_back(member.name);
+  return names;
 }
 
 }  // namespace
@@ -145,6 +153,8 @@ Result<void> Node::prepare() {
   if (!cookie) return cookie.error();
   cookie_ = std::move(*cookie);
   if (!cookie_.warning.empty()) log_->warning(LogArea::general, "{}", cookie_.warning);
+  const auto accepted = transport::cookies_at_start(cookie_, config_.env().previous_cookie);
+  if (!accepted) return accepted.error();
 
   if (auto set_up = set_up_link_encryption(config_.env(), *log_); !set_up) return set_up;
   if (auto same = check_host_not_renamed(config_.env(), !settings_.definitions.empty(), *log_); !same) return same;
@@ -155,14 +165,20 @@ Result<void> Node::prepare() {
   if (!settings_.cluster.dist_address.empty()) options.address = settings_.cluster.dist_address;
   options.port = settings_.cluster.dist_port;
   options.limits.clock_skew_ms = settings_.cluster.clock_skew_max_ms;
-  options.cookies = {cookie_};
+  options.cookies = *accepted;
+  options.addresses = net::AddressBook::of_process();
+  options.connect_timeout_ms = settings_.cluster.connect_timeout_ms;
   options.identity = identity_;
   cluster_ = std::make_unique<ClusterService>(*this);
-  cluster_->open(identity_, {cookie_});
+  cluster_->open(identity_, options.cookies);
   options.modules = {cluster_->net().module()};
   options.on_cookies = [this](std::vector<transport::Cookie> cookies) {
-    loop_.post([this, cookies = std::move(cookies)] { cluster_->cookies_changed(cookies); });
+    loop_.post([this, cookies = std::move(cookies)] {
+      cookie_ = cookies.front();
+      cluster_->cookies_changed(cookies);
+    });
   };
+  control_.server->set_members(other_member_names(state_));
   auto port = control_.server->start(std::move(options));
   if (!port) return port.error();
   cluster_->net().start(*port);  // from now on peers are dialled
@@ -261,6 +277,7 @@ Result<void> Node::put_local_state(membership::LocalState state) {
   state.release = release().version;
   if (auto written = state_writer_.write(membership::StateFile(settings_.data_dir), state); !written) return written;
   state_ = std::move(state);
+  control_.server->set_members(other_member_names(state_));
   transport::set_cluster_facts(state_.flags, !state_.alone());
   identity_.node_id = state_.node_id;
   identity_.cluster_id = membership::to_hex(state_.cluster_id);
@@ -271,6 +288,7 @@ Result<void> Node::put_local_state(membership::LocalState state) {
 
 void Node::put_local_state_soon(membership::LocalState state, StateWriter::Done done) {
   state_ = state;
+  control_.server->set_members(other_member_names(state_));
   transport::set_cluster_facts(state_.flags, !state_.alone());
   state_writer_.write_soon(membership::StateFile(settings_.data_dir), std::move(state), std::move(done));
 }

@@ -13,6 +13,7 @@ namespace warren::transport {
 namespace {
 
 constexpr char kRetiring[] = "before rotation";
+constexpr char kPreviousVariable[] = "environment variable RABBITMQ_ERLANG_COOKIE_PREVIOUS";
 
 Result<Cookie> read_cookie(const std::string& file) {
   CookieSearch search;
@@ -20,13 +21,11 @@ Result<Cookie> read_cookie(const std::string& file) {
   return find_cookie(search);
 }
 
-bool staged(const std::vector<Cookie>& cookies) {
-  return cookies.size() > 1 && cookies[1].source != kRetiring;
+bool committed(const std::vector<Cookie>& cookies) {
+  return cookies.size() > 1 && (cookies[1].source == kRetiring || cookies[1].source == kPreviousVariable);
 }
 
-bool committed(const std::vector<Cookie>& cookies) {
-  return cookies.size() > 1 && cookies[1].source == kRetiring;
-}
+bool staged(const std::vector<Cookie>& cookies) { return cookies.size() > 1 && !committed(cookies); }
 
 std::string standing(const std::vector<Cookie>& cookies) {
   const std::string used = cookies.front().fingerprint();
@@ -98,8 +97,9 @@ Result<RotationStep> commit(const std::vector<Cookie>& cookies) {
 
 Result<RotationStep> retire(std::vector<Cookie> cookies) {
   if (staged(cookies)) return make_error(Errc::conflict, "the new cookie is staged, not committed");
+  const bool returns = cookies.back().source == kPreviousVariable;
   cookies.resize(1);
-  return RotationStep{cookies, standing(cookies)};
+  return RotationStep{cookies, standing(cookies) + (returns ? "; unset RABBITMQ_ERLANG_COOKIE_PREVIOUS before the next start" : "")};
 }
 
 }  // namespace
@@ -110,14 +110,15 @@ std::string next_cookie_file(const std::vector<Cookie>& cookies) {
 
 Result<RotationStep> rotate_cookie(const std::vector<Cookie>& cookies, const std::string& step) {
   if (step.empty()) return RotationStep{cookies, standing(cookies)};
+  if (step == "retire") return retire(cookies);
   if (next_cookie_file(cookies).empty()) {
     return make_error(Errc::conflict,
-                      fmt::format("the cookie comes from {}, not from a file; it cannot be rotated",
+                      fmt::format("the cookie comes from {}, not from a file; restart one node at a time with "
+                                  "the new cookie there, and the old one in RABBITMQ_ERLANG_COOKIE_PREVIOUS",
                                   cookies.front().source));
   }
   if (step == "stage") return stage(cookies);
   if (step == "commit") return commit(cookies);
-  if (step == "retire") return retire(cookies);
   return make_error(Errc::invalid_argument, "unknown step; one of stage, commit, retire");
 }
 
@@ -131,6 +132,43 @@ std::vector<Cookie> with_staged(std::vector<Cookie> cookies) {
     cookies.push_back(std::move(*next));
   }
   return cookies;
+}
+
+Result<std::vector<Cookie>> cookies_at_start(const Cookie& used, const std::string& previous) {
+  std::vector<Cookie> cookies = with_staged({used});
+  if (previous.empty() || cookies.size() > 1) return cookies;
+  CookieSearch search;
+  search.environment = previous;
+  Result<Cookie> old = find_cookie(search);
+  if (!old) {
+    return make_error(Errc::invalid_argument,
+                      fmt::format("the {} must hold a cookie of 1 to {} characters", kPreviousVariable, kCookieMaxBytes));
+  }
+  old->source = kPreviousVariable;
+  if (old->secret != used.secret) cookies.push_back(std::move(*old));
+  return cookies;
+}
+
+CookieState cookie_state(const std::vector<Cookie>& cookies) {
+  const auto in_file = [](const std::string& file) {
+    const Result<Cookie> cookie = read_cookie(file);
+    return cookie ? cookie->fingerprint() : std::string();
+  };
+  CookieState state;
+  state.used = state.used_after_restart = cookies.front().fingerprint();
+  if (cookies.size() > 1) {
+    state.phase = staged(cookies) ? CookieState::Phase::staged : CookieState::Phase::committed;
+    state.also_accepted = cookies[1].fingerprint();
+  }
+  if (!cookies.front().file.empty()) {
+    state.used_after_restart = in_file(cookies.front().file);
+    state.also_after_restart = in_file(next_cookie_file(cookies));
+  }
+  // A leftover copy of the cookie is no new one.
+  if (state.also_after_restart == state.used_after_restart) state.also_after_restart.clear();
+  if (state.also_after_restart.empty() && cookies.back().source == kPreviousVariable)
+    state.also_after_restart = state.also_accepted;
+  return state;
 }
 
 }  // namespace warren::transport

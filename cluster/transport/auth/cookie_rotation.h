@@ -5,12 +5,16 @@
 //   stage   both are accepted, the old one is used     (on every node, then)
 //   commit  the file moves over the old one; the new one is used, the old one still accepted
 //   retire  only the new one                           (when every node has committed)
+//
+// A node whose cookie is a variable is restarted with the new one, and with the old one in
+// RABBITMQ_ERLANG_COOKIE_PREVIOUS. It has then committed.
 
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "cluster/transport/auth/cookie.h"
+#include "cluster/transport/auth/cookie_state.h"
 
 namespace warren::transport {
 
@@ -33,5 +37,12 @@ Result<RotationStep> rotate_cookie(const std::vector<Cookie>& cookies, const std
 /// The cookies to accept at start: a staged one survives a restart by its file. A file that may not
 /// be used is left out, with a warning in `cookies.front()`.
 std::vector<Cookie> with_staged(std::vector<Cookie> cookies);
+
+/// The cookie in use, and a staged one or else that of RABBITMQ_ERLANG_COOKIE_PREVIOUS, if there is one.
+/// Errors: invalid_argument.
+Result<std::vector<Cookie>> cookies_at_start(const Cookie& used, const std::string& previous);
+
+/// Blocks for files.
+CookieState cookie_state(const std::vector<Cookie>& cookies);
 
 }  // namespace warren::transport

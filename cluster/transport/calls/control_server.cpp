@@ -7,12 +7,15 @@
 #include <chrono>
 
 #include "base/assert.h"
+#include "base/net/address_book.h"
 #include "cluster/transport/calls/call_args.h"
 #include "cluster/transport/auth/call_seal.h"
 #include "cluster/transport/calls/call_stream.h"
 #include "cluster/transport/auth/cookie_rotation.h"
 #include "cluster/transport/calls/dial.h"
 #include "cluster/transport/calls/doctor.h"
+#include "cluster/transport/calls/member_survey.h"
+#include "cluster/transport/calls/rotation_service.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "cluster/transport/sockets/node_certificate.h"
 #include "cluster/transport/sockets/inter_node_acceptor.h"
@@ -49,17 +52,38 @@ grpc::ServerWriteReactor<control::v1::CallReply>* refuse(const grpc::Status& sta
   return new Refusal(status);
 }
 
+/// The names of the other members. Owner: any thread.
+class MemberNames {
+ public:
+  void set(std::vector<std::string> names) {
+    const std::lock_guard guard(lock_);
+    names_ = std::move(names);
+  }
+  std::vector<std::string> get() const {
+    const std::lock_guard guard(lock_);
+    return names_;
+  }
+
+ private:
+  mutable std::mutex lock_;
+  std::vector<std::string> names_;
+};
+
 class ControlService final : public control::v1::Control::CallbackService {
  public:
   /// `port` is known once the server listens.
   ControlService(Handler& handler, Logger& log, SessionTable& sessions, InterNodeAcceptor& door,
-                 const ControlServerOptions& options, const std::atomic<std::uint16_t>& port)
+                 const ControlServerOptions& options, const std::atomic<std::uint16_t>& port,
+                 const MemberNames& members)
       : handler_(handler),
-        log_(log),
         sessions_(sessions),
         door_(door),
         options_(options),
-        port_(port) {}
+        port_(port),
+        members_(members),
+        rotation_(std::make_shared<RotationService>(sessions, log, options.on_cookies)) {}
+
+  void close() { rotation_->close(); }
 
   grpc::ServerUnaryReactor* Hello(grpc::CallbackServerContext* context,
                                   const control::v1::HelloRequest* request,
@@ -146,7 +170,8 @@ class ControlService final : public control::v1::Control::CallbackService {
     } else if (request->method() == "cluster_doctor") {
       examine(*args, std::move(sink));
     } else if (request->method() == "rotate_cookie") {
-      rotate(*args, std::move(sink));
+      rotation_->call(*args, sink,
+                      [this](const auto& done) { survey_cookies(workers_, doctor_options(), members_.get(), done); });
     } else {
       handler_.call(request->method(), std::move(*args), std::move(sink));
     }
@@ -190,8 +215,7 @@ class ControlService final : public control::v1::Control::CallbackService {
     sink.done(boost::json::object{{"name", entry->name}, {"port", entry->port}});
   }
 
-  /// Answered here, so that it works whatever the node itself is doing.
-  void examine(const boost::json::object& args, std::shared_ptr<CallSink> sink) const {
+  DoctorOptions doctor_options() const {
     DoctorOptions options;
     options.self = sessions_.self();
     options.cookies = sessions_.cookies();
@@ -199,6 +223,14 @@ class ControlService final : public control::v1::Control::CallbackService {
     options.registry = options_.registry;
     options.default_port = options_.default_port;
     options.clock_skew_ms = options_.limits.clock_skew_ms;
+    options.addresses = options_.addresses;
+    options.connect_timeout_ms = options_.connect_timeout_ms;
+    return options;
+  }
+
+  /// Answered here, so that it works whatever the node itself is doing.
+  void examine(const boost::json::object& args, std::shared_ptr<CallSink> sink) const {
+    DoctorOptions options = doctor_options();
     if (const auto* node = args.if_contains("node"); node != nullptr && node->is_string())
       options.other = std::string(node->get_string());
     if (const auto* both = args.if_contains("reverse"); both != nullptr && both->is_bool())
@@ -207,40 +239,19 @@ class ControlService final : public control::v1::Control::CallbackService {
       return sink->fail(Errc::invalid_argument, "the node's name is too long");
     if (!options.other.empty() && options.other.find('@') == std::string::npos)
       options.other += "@" + host_part(options.self.node_name);
-    run_doctor(workers_, options, [options, sink](const std::vector<DoctorCheck>& checks) {
+    const auto members = options.other.empty() ? members_.get() : std::vector<std::string>();
+    survey_links(workers_, options, members, [options, sink](const std::vector<DoctorCheck>& checks) {
       sink->done(doctor_report(options, checks));
     });
   }
 
-  void rotate(const boost::json::object& args, std::shared_ptr<CallSink> sink) {
-    std::string step;
-    for (const char* name : {"stage", "commit", "retire"}) {
-      const auto* wanted = args.if_contains(name);
-      if (wanted == nullptr || !wanted->is_bool() || !wanted->get_bool()) continue;
-      if (!step.empty()) return sink->fail(Errc::invalid_argument, "give one step: stage, commit or retire");
-      step = name;
-    }
-    // Two small files, and rarely: not worth a thread that could outlive the server.
-    const std::lock_guard guard(rotation_lock_);
-    const Result<RotationStep> taken = rotate_cookie(sessions_.cookies(), step);
-    if (!taken) return sink->fail(taken.error().code, taken.error().text);
-    if (!step.empty()) {
-      sessions_.set_cookies(taken->cookies);
-      if (options_.on_cookies) options_.on_cookies(taken->cookies);
-      log_.info(LogArea::cluster, "cookie rotation: step={} by={} state=\"{}\"", step,
-                sink->peer().node_name, taken->message);
-      AuditLine("rotate_cookie").add("step", step).write(log_, sink->caller());
-    }
-    sink->done(boost::json::object{{"message", taken->message}});
-  }
-
   Handler& handler_;
-  Logger& log_;
-  std::mutex rotation_lock_;
   SessionTable& sessions_;
   InterNodeAcceptor& door_;
   const ControlServerOptions& options_;
   const std::atomic<std::uint16_t>& port_;
+  const MemberNames& members_;
+  const std::shared_ptr<RotationService> rotation_;
   std::shared_ptr<Workers> workers_{std::make_shared<Workers>()};
   std::atomic<std::size_t> calls_{0};
 };
@@ -272,6 +283,7 @@ struct ControlServer::Impl {
   std::unique_ptr<ControlService> service;
   std::unique_ptr<grpc::Server> server;
   std::atomic<std::uint16_t> port{0};
+  MemberNames members{};
 };
 
 ControlServer::ControlServer(Handler& handler, const Clock& clock, Logger& log)
@@ -288,12 +300,13 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
   if (impl_->options.cookies.front().warning.starts_with("a staged"))
     impl_->log.warning(LogArea::cluster, "{}", impl_->options.cookies.front().warning);
   if (impl_->options.registry.empty()) impl_->options.registry = registry_directories();
+  if (!impl_->options.addresses) impl_->options.addresses = std::make_shared<net::AddressBook>();
   const ControlServerOptions& chosen = impl_->options;
   impl_->sessions = std::make_unique<SessionTable>(chosen.cookies, chosen.identity, impl_->clock,
                                                    impl_->log, chosen.limits);
   impl_->door = std::make_unique<InterNodeAcceptor>(impl_->clock, impl_->log);
   impl_->service = std::make_unique<ControlService>(impl_->handler, impl_->log, *impl_->sessions,
-                                                    *impl_->door, chosen, impl_->port);
+                                                    *impl_->door, chosen, impl_->port, impl_->members);
   const std::string where = endpoint(chosen.address, chosen.port);
   const auto bound = impl_->door->open(chosen.address, chosen.port);
   if (!bound) {
@@ -336,10 +349,13 @@ void ControlServer::stop(Millis grace_ms) {
   if (impl_->server == nullptr) return;
   RenewalStatus::of_process().log_to(nullptr);
   impl_->door->stop();
+  impl_->service->close();
   impl_->server->Shutdown(std::chrono::system_clock::now() + std::chrono::milliseconds(grace_ms));
   impl_->server->Wait();
   impl_->server.reset();
 }
+
+void ControlServer::set_members(std::vector<std::string> names) { impl_->members.set(std::move(names)); }
 
 std::uint16_t ControlServer::port() const { return impl_->port; }
 

@@ -21,6 +21,10 @@ namespace grpc {
 class Service;
 }
 
+namespace warren::net {
+class AddressBook;
+}
+
 namespace warren::transport {
 
 /// Another gRPC service on the same port (the peer streams). It must check each stream's session
@@ -52,6 +56,8 @@ struct ControlServerOptions {
   std::function<void(std::vector<Cookie>)> on_cookies;
   std::vector<std::string> registry;  ///< for `locate_node`; empty: registry_directories()
   std::uint16_t default_port{25672};  ///< where `cluster_doctor` looks for nodes that are not told
+  Millis connect_timeout_ms{5'000};   ///< of the connections that `cluster_doctor` and `rotate_cookie` make
+  std::shared_ptr<net::AddressBook> addresses;  ///< for those connections; null: a book of its own
 };
 
 /// Owner: one thread starts and stops it. `stop` waits until no gRPC thread is left in our code.
@@ -68,6 +74,9 @@ class ControlServer {
   /// Cancels the calls under way, after `grace_ms` for those that are answering. Repeat: does
   /// nothing.
   void stop(Millis grace_ms = 200);
+
+  /// The other members, which `cluster_doctor` and `rotate_cookie` ask. May be called before start().
+  void set_members(std::vector<std::string> names);
 
   std::uint16_t port() const;
   /// Requires: started once.

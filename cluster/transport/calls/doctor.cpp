@@ -5,7 +5,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
 
+#include "base/net/address_book.h"
 #include "cluster/transport/calls/async_call.h"
 #include "cluster/transport/calls/dial.h"
 #include "cluster/transport/sockets/node_registry.h"
@@ -18,6 +20,7 @@ namespace json = boost::json;
 
 constexpr std::size_t kReportMaxBytes = 1u << 20;
 constexpr std::size_t kLargeCallBytes = 20'000;  // more than two jumbo frames
+constexpr Millis kSlowLookUpMs = 3'000;
 constexpr const char* kOk = "ok";
 constexpr const char* kWarning = "warning";
 constexpr const char* kFailed = "failed";
@@ -47,24 +50,21 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
 
   /// On a worker.
   void start() {
-    own_cookie();
-    own_name();
+    if (options_.checks_self) {
+      own_cookie();
+      own_name();
+      if (const std::string why = options_.addresses->write_failure(); !why.empty())
+        say("addresses", kWarning, why + "; after a restart, this node may need the DNS to find the others");
+    }
     if (options_.other.empty()) return finish();
     if (options_.other == options_.self.node_name) {
       say("node", kFailed, options_.other + " is this node itself; name the other one");
       return finish();
     }
     if (!other_name()) return finish();
-    DialRequest request;
-    request.node_name = options_.other;
-    request.default_port = options_.default_port;
-    request.registry = options_.registry;
-    request.cookies = options_.cookies;
-    request.self = options_.self;
+    DialRequest request = dial_request(options_, options_.other);
     // Clusters are compared below, with a text of their own: a handshake between two would end.
     request.self.cluster_id.clear();
-    request.patience = kPatientChannel;
-    request.deadline_ms = options_.deadline_ms;
     dial(workers_, std::move(request),
          [self = shared_from_this()](Result<std::shared_ptr<Session>> outcome) {
            if (outcome) {
@@ -105,10 +105,22 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
     say("own cookie", kOk, std::move(text));
   }
 
+  /// Errors: those of the look-up; timeout.
+  net::AddressBook::Answer resolve(const std::string& host, Millis limit) {
+    const auto answer = std::make_shared<std::promise<net::AddressBook::Answer>>();
+    auto future = answer->get_future();
+    options_.addresses->look_up(host, weak_from_this(),
+                                [answer](const net::AddressBook::Answer& found) { answer->set_value(found); });
+    if (future.wait_for(std::chrono::milliseconds(limit)) == std::future_status::ready) return future.get();
+    return make_error(Errc::timeout, fmt::format("host name {} was not resolved within {} ms; check the name servers, "
+                                                 "or add it to /etc/hosts", host, limit));
+  }
+
   void own_name() {
     const std::string host = host_part(options_.self.node_name);
-    const Result<std::vector<std::string>> addresses = resolve_host(host);
-    if (!addresses) return say("own name", kFailed, addresses.error().text);
+    const Result<std::vector<std::string>> addresses = resolve(host, kSlowLookUpMs);
+    if (!addresses)
+      return say("own name", addresses.error().code == Errc::timeout ? kWarning : kFailed, addresses.error().text);
     const bool own = std::all_of(addresses->begin(), addresses->end(), is_own_address);
     if (!own) {
       return say("own name", kFailed,
@@ -128,7 +140,12 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
 
   bool other_name() {
     const std::string host = host_part(options_.other);
-    const Result<std::vector<std::string>> addresses = resolve_host(host);
+    const bool is_known = !options_.addresses->known(host, options_.other).empty();
+    const Result<std::vector<std::string>> addresses = resolve(host, is_known ? kSlowLookUpMs : kFirstLookUpMs);
+    if (!addresses && is_known) {
+      say("name", kWarning, addresses.error().text + "; the last known address is used");
+      return true;
+    }
     if (!addresses) {
       fail_at("name", addresses.error().text);
       return false;
@@ -183,7 +200,9 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
     say("port", kOk, fmt::format("{} port {} answers", session->address, session->port));
     say("node", kOk, theirs.node_name);
     say("cookie", kOk,
-        fmt::format("the same on both sides, fingerprint {}", options_.cookies.front().fingerprint()));
+        options_.cookies.size() > 1
+            ? "it accepts one of the two cookies that this node has during the rotation"
+            : fmt::format("the same on both sides, fingerprint {}", options_.cookies.front().fingerprint()));
     say("versions", mine.product_version == theirs.product_version ? kOk : kWarning,
         fmt::format("{} runs {} (protocol {} to {}), {} runs {} (protocol {} to {})", mine.node_name,
                     mine.product_version, mine.version_min, mine.version_max, theirs.node_name,
@@ -218,7 +237,7 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
   void ask_for_reverse(const std::shared_ptr<Session>& session) {
     if (!options_.reverse) return finish();
     json::object args{{"node", options_.self.node_name}, {"reverse", false}};
-    async_call(session, "cluster_doctor", args, options_.deadline_ms * 2, kReportMaxBytes,
+    async_call(session, "cluster_doctor", args, kFirstLookUpMs + options_.deadline_ms * 2, kReportMaxBytes,
                [self = shared_from_this()](const CallOutcome& outcome) { self->reversed(outcome); });
   }
 
@@ -277,6 +296,21 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
 };
 
 }  // namespace
+
+DialRequest dial_request(const DoctorOptions& options, const std::string& node_name) {
+  DialRequest request;
+  request.node_name = node_name;
+  request.default_port = options.default_port;
+  request.own_port = options.own_port;
+  request.addresses = options.addresses;
+  request.registry = options.registry;
+  request.cookies = options.cookies;
+  request.self = options.self;
+  request.patience = kPatientChannel;
+  request.deadline_ms = options.connect_timeout_ms;
+  request.name_wait_ms = kFirstLookUpMs;
+  return request;
+}
 
 json::object doctor_report(const DoctorOptions& options, const std::vector<DoctorCheck>& checks) {
   json::array lines;

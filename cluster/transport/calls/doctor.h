@@ -13,7 +13,13 @@
 #include "cluster/transport/auth/handshake.h"
 #include "cluster/transport/sockets/resolver.h"
 
+namespace warren::net {
+class AddressBook;
+}
+
 namespace warren::transport {
+
+struct DialRequest;
 
 struct DoctorOptions {
   PeerIdentity self;
@@ -21,11 +27,17 @@ struct DoctorOptions {
   std::uint16_t own_port{0};
   std::vector<std::string> registry;
   std::uint16_t default_port{25672};
+  std::shared_ptr<net::AddressBook> addresses;  ///< not null
+  bool checks_self{true};
   std::string other;     ///< rabbit@host to check against; empty: this node alone
   bool reverse{true};    ///< ask the other node to check us as well
-  Millis deadline_ms{5'000};
+  Millis connect_timeout_ms{5'000};
+  Millis deadline_ms{5'000};  ///< of a call
   Millis clock_skew_ms{kClockSkewWarnMs};
 };
+
+/// How the doctor dials a node.
+DialRequest dial_request(const DoctorOptions& options, const std::string& node_name);
 
 /// One line of the answer.
 struct DoctorCheck {

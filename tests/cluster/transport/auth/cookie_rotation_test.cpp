@@ -84,6 +84,15 @@ TEST_F(CookieRotation, AStagedCookieSurvivesARestartByItsFile) {
   EXPECT_NE(left_out[0].warning.find("staged"), std::string::npos);
 }
 
+TEST_F(CookieRotation, APreviousCookieCountsAsCommittedAndCanBeRetired) {
+  EXPECT_EQ(cookies_at_start(cookie_of("NEWNEW"), "NEWNEW\n")->size(), 1u);
+  EXPECT_EQ(cookies_at_start(cookie_of("NEWNEW"), std::string(256, 'x')).error().code, Errc::invalid_argument);
+  cookies = *cookies_at_start(cookie_of("NEWNEW"), "OLDOLD");
+  EXPECT_EQ(cookie_state(cookies).phase, CookieState::Phase::committed);
+  ASSERT_TRUE(step("retire"));
+  EXPECT_EQ(cookies.size(), 1u);
+}
+
 TEST_F(CookieRotation, ARunningServerTakesTheStepsWithoutAPause) {
   SilentHandler handler;
   ManualClock clock;
