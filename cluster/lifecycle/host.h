@@ -34,8 +34,8 @@ struct Options {
 
 class Host {
  public:
-  /// The briefs of the members that have answered, by name.
-  using BriefsByName = std::map<std::string, membership::NodeBrief>;
+  /// The results of a call, by the names of the members that have answered it.
+  using Answers = std::map<std::string, boost::json::value>;
 
   virtual ~Host() = default;
 
@@ -71,12 +71,12 @@ class Host {
   virtual bool is_connected(raft::NodeId peer) const = 0;
   /// Whether the peer's host refuses connections to its port.
   virtual bool has_process_ended(raft::NodeId peer) const = 0;
-  /// Sends this node's brief to all members. `done` runs when they have answered, within `limit`.
-  virtual void tell_members(Millis limit, std::function<void()> done) = 0;
-  virtual void ask_briefs(const std::vector<std::string>& names, Millis limit,
-                          std::function<void(const BriefsByName&)> done) = 0;
-  /// The members whose count of synced batches has gone back (membership::SyncedMarks).
-  virtual std::vector<std::uint64_t> members_that_lost_syncs() const = 0;
+  /// Calls these members at once. `done` runs within `limit`.
+  virtual void ask_members(const std::vector<std::string>& names, const std::string& method,
+                           const boost::json::object& args, Millis limit,
+                           std::function<void(const Answers&)> done) = 0;
+  /// Lifecycle::brief(), with the facts that only the process knows.
+  virtual membership::NodeBrief own_brief() const = 0;
 
   Millis now() const { return scheduler().steady_ms(); }
   /// Null unless the node serves.

@@ -158,8 +158,10 @@ void Lifecycle::tick() {
   last_resort_.tick(true);
   absences_.tick();
   vote_hand_over_.tick();
+  peer_status_.tell_news();
   two_node_failover_.tick(absences_.any_absent());
   partition_watch_.tick();
+  peer_status_.ask_briefs();
 }
 
 void Lifecycle::watch_leader() {
@@ -172,9 +174,28 @@ void Lifecycle::app_stopped() {
   last_resort_.closed();
   absences_.app_stopped();
   roster_.app_stopped();
+  peer_status_.app_stopped();
   vote_hand_over_.set_app_started(false);
   ++starts_;
   started_ = false;
+}
+
+membership::NodeBrief Lifecycle::brief() const {
+  membership::NodeBrief brief;
+  brief.node_id = membership::to_hex(env_.state().node_id);
+  brief.running = host_.serves();
+  brief.stops = host_.app_stops();
+  brief.lost_entries = lost_members_.lost_here();
+  brief.is_cut = partition_watch_.is_cut();
+  brief.is_fit_to_lead = partition_watch_.is_fit_to_lead();
+  brief.flags = roster_.flags();
+  // The app is consulted even while it stops, so that the node is not given its vote back then.
+  if (host_.member() == nullptr) return brief;
+  const Member& member = *host_.member();
+  brief.in_maintenance = member.is_resting();
+  brief.disc_stalls = member.replica().disc_stalls();
+  brief.hears = heard_members(member);
+  return brief;
 }
 
 membership::NodeView Lifecycle::view(bool is_booting) const {

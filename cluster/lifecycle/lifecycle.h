@@ -11,6 +11,7 @@
 #include "cluster/lifecycle/lost_members.h"
 #include "cluster/lifecycle/member_changes.h"
 #include "cluster/lifecycle/partition_watch.h"
+#include "cluster/lifecycle/peer_status.h"
 #include "cluster/lifecycle/roster.h"
 #include "cluster/lifecycle/two_node_failover.h"
 #include "cluster/lifecycle/vote_hand_over.h"
@@ -44,6 +45,9 @@ class Lifecycle {
 
   /// The answer to `cluster_probe`. `is_booting`: the first start of this process is under way.
   membership::NodeView view(bool is_booting) const;
+  /// The part of this node's brief on which the other members base their decisions.
+  membership::NodeBrief brief() const;
+  PeerStatus& peer_status() { return peer_status_; }
   Roster& roster() { return roster_; }
   MemberChanges& member_changes() { return member_changes_; }
   LostMembers& lost_members() { return lost_members_; }
@@ -66,13 +70,14 @@ class Lifecycle {
   membership::OperationsEnv& env_;
   membership::Operations& operations_;
   Roster roster_{host_};
+  PeerStatus peer_status_{host_, *this};
   MemberChanges member_changes_{host_, roster_};
-  LostMembers lost_members_{host_, roster_};
+  LostMembers lost_members_{host_, roster_, peer_status_.synced_marks()};
   LastResort last_resort_{host_};
   AbsenceWatch absences_{host_};
-  VoteHandOver vote_hand_over_{host_};
+  VoteHandOver vote_hand_over_{host_, std::bind_front(&PeerStatus::tell_members, &peer_status_)};
   TwoNodeFailover two_node_failover_{host_};
-  PartitionWatch partition_watch_{host_};
+  PartitionWatch partition_watch_{host_, peer_status_};
   membership::OlderClusterWatch older_cluster_watch_;
   membership::Rejoin rejoin_{env_, operations_, host_.options().returns_after_removal};
   bool started_{false};

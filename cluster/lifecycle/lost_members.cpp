@@ -45,7 +45,7 @@ std::vector<std::uint64_t> LostMembers::lost_here() const {
   const replica::RollbackGuard& guard = app->guard();
   std::set<raft::NodeId> lost = guard.once_outdated();
   for (const auto& [id, entries] : app->replica().lost_entries()) lost.insert(id);
-  for (const std::uint64_t id : host_.members_that_lost_syncs()) lost.emplace(id);
+  for (const std::uint64_t id : marks_.lost()) lost.emplace(id);
   // This node's id means that the others lost entries (last_resort.h).
   lost.erase(app->self());
   for (const raft::NodeId id : lost)

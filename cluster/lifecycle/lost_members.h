@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "cluster/lifecycle/roster.h"
+#include "cluster/membership/synced_marks.h"
 
 namespace warren::lifecycle {
 
@@ -21,7 +22,8 @@ void start_broker_again(Host& host);
 
 class LostMembers {
  public:
-  LostMembers(Host& host, Roster& roster) : host_(host), env_(host.env()), roster_(roster) {}
+  LostMembers(Host& host, Roster& roster, const membership::SyncedMarks& marks)
+      : host_(host), env_(host.env()), roster_(roster), marks_(marks) {}
 
   /// Call on every tick.
   void tick();
@@ -35,6 +37,7 @@ class LostMembers {
   Host& host_;
   membership::OperationsEnv& env_;
   Roster& roster_;
+  const membership::SyncedMarks& marks_;
   Millis look_at_{0};
   Millis rejoin_not_before_{0};
   std::size_t turn_{0};

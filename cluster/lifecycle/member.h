@@ -42,6 +42,8 @@ class Member {
   virtual void rest() = 0;
   virtual bool has_disc_alarm() const = 0;
 
+  /// Has the queues check again which of their members should vote.
+  virtual void members_changed() = 0;
   /// Begins to transfer this node's leaderships to the nodes that `may_lead` accepts, or to any
   /// node if it is empty. Returns whether there was one to transfer.
   virtual bool hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead) = 0;

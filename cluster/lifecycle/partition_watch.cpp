@@ -30,11 +30,11 @@ void PartitionWatch::tick() {
   others.erase(env_.self_name());
   if (hears_all || others.empty()) return set_cut(false);
   asking_ = true;
-  host_.ask_briefs({others.begin(), others.end()}, kEvery,
-                   [this](const Host::BriefsByName& briefs) {
-                     asking_ = false;
-                     if (host_.serves()) judge(briefs);
-                   });
+  host_.ask_members({others.begin(), others.end()}, "node_brief", {}, kEvery,
+                    [this](const Host::Answers& briefs) {
+                      asking_ = false;
+                      if (host_.serves()) judge(briefs);
+                    });
 }
 
 bool PartitionWatch::is_fit_to_lead() const {
@@ -49,12 +49,13 @@ bool PartitionWatch::is_fit_to_lead() const {
 
 /// Leaders move only after two such results in a row, because the nodes do not all notice a
 /// stopping or starting node at the same moment.
-void PartitionWatch::judge(const Host::BriefsByName& briefs) {
+void PartitionWatch::judge(const Host::Answers& briefs) {
   Member& app = *host_.member();
   const auto ours = heard_members(app);
   std::set<raft::NodeId> better;
   bool cut = false;
-  for (const auto& [name, brief] : briefs) {
+  for (const auto& [name, answer] : briefs) {
+    const auto brief = membership::brief_from_json(answer).value_or(membership::NodeBrief());
     const auto theirs = brief.hears.value_or(std::set<std::string>());
     const auto* member = app.catalogue().find_member(std::string_view(name));
     if (member == nullptr || std::ranges::includes(ours, theirs)) continue;
@@ -70,7 +71,7 @@ void PartitionWatch::judge(const Host::BriefsByName& briefs) {
 }
 
 void PartitionWatch::set_cut(bool cut) {
-  if (std::exchange(cut_, cut) != cut) host_.tell_members(kEvery, [] {});
+  if (std::exchange(cut_, cut) != cut) status_.tell_members(kEvery, [] {});
 }
 
 }  // namespace warren::lifecycle

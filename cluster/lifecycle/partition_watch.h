@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/clock.h"
-#include "cluster/lifecycle/host.h"
+#include "cluster/lifecycle/peer_status.h"
 
 namespace warren::lifecycle {
 
@@ -16,7 +16,7 @@ std::set<std::string> heard_members(const Member& app);
 
 class PartitionWatch {
  public:
-  explicit PartitionWatch(Host& host) : host_(host), env_(host.env()) {}
+  PartitionWatch(Host& host, PeerStatus& status) : host_(host), env_(host.env()), status_(status) {}
 
   /// Call several times a second.
   void tick();
@@ -28,11 +28,12 @@ class PartitionWatch {
   bool is_fit_to_lead() const;
 
  private:
-  void judge(const Host::BriefsByName& briefs);
+  void judge(const Host::Answers& briefs);
   void set_cut(bool cut);
 
   Host& host_;
   membership::OperationsEnv& env_;
+  PeerStatus& status_;
   Millis look_at_{0};
   Millis unfit_until_{0};
   bool asking_{false};

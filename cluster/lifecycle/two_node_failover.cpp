@@ -35,6 +35,22 @@ QueuesOfLost queues_of_lost(const metadata::Catalogue& catalogue,
 
 }  // namespace
 
+QueuesLedAlone lead_queues_alone(Member& app, raft::NodeId other, const RestedCopies* rested) {
+  QueuesLedAlone out;
+  for (const storage::GroupUid uid : app.replica().groups()) {
+    const raft::Config config = app.replica().core(uid)->config();
+    if (uid == kMetadataGroup || !config.is_voter(other) || !config.is_voter(app.self())) continue;
+    const auto* def = app.catalogue().find_queue(uid);
+    const bool has_rested = rested != nullptr && rested->contains(uid);
+    if ((def != nullptr && app.may_have_lost_its_vote(*def, has_rested)) ||
+        !app.replica().go_on_alone(uid))
+      ++out.behind;
+    else
+      out.led.push_back(uid);
+  }
+  return out;
+}
+
 void TwoNodeFailover::check_rested_copies() {
   const membership::LocalState& state = env_.state();
   Member* app = host_.serving_member();
@@ -70,18 +86,8 @@ Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& ot
     return put.error();
   if (auto begun = replica.go_on_alone(kMetadataGroup); !begun) return begun.error();
   const raft::NodeId self = host_.member()->self();
-  std::size_t behind = 0;
-  for (const storage::GroupUid uid : replica.groups()) {
-    const raft::Core& core = *replica.core(uid);
-    const raft::Config config = core.config();
-    const bool both = config.is_voter(raft::NodeId(other.id)) && config.is_voter(self);
-    if (uid == kMetadataGroup || !both) continue;
-    const auto* def = host_.member()->catalogue().find_queue(uid);
-    const bool has_rested = rested_ && rested_->contains(uid);
-    if ((def != nullptr && host_.member()->may_have_lost_its_vote(*def, has_rested)) ||
-        !replica.go_on_alone(uid))
-      ++behind;
-  }
+  const std::size_t behind =
+      lead_queues_alone(*host_.member(), raft::NodeId(other.id), rested_.get()).behind;
   if (behind > 0)
     env_.warn(
         fmt::format("{} queues wait for {}: this node may lack some of their confirmed messages",

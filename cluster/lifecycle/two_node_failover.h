@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/result.h"
 #include "cluster/lifecycle/host.h"
@@ -13,6 +14,14 @@
 #include "cluster/membership/operations.h"
 
 namespace warren::lifecycle {
+
+struct QueuesLedAlone {
+  std::vector<storage::GroupUid> led;
+  std::size_t behind{0};  ///< These queues wait, because this node may lack confirmed messages.
+};
+/// Makes this node the only voter of the queues in which it votes together with `other`. `rested`
+/// is null unless this node has lately handed its votes over.
+QueuesLedAlone lead_queues_alone(Member& app, raft::NodeId other, const RestedCopies* rested);
 
 class TwoNodeFailover {
  public:

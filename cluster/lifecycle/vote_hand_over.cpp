@@ -18,8 +18,23 @@ constexpr Millis kHear = 1'000;  // the longest wait for the others' first answe
 
 }  // namespace
 
-/// The number of votes that this resting node still has to hand over, in the metadata group and in
-/// queue groups.
+std::size_t VoteHandOver::groups_to_hand_over() const {
+  const Member& app = *host_.member();
+  const membership::Look look = membership::look_at(app.standings(), membership::GroupKind::queue);
+  // A starting node will vote in a moment, but an outdated one may wait for a node that is down.
+  const auto stays = [&](raft::NodeId node) {
+    const membership::Standing standing = app.standings().of(node);
+    return look(node).is_expected() && !look(node).rests &&
+           !standing.has(membership::Reason::outdated) &&
+           !standing.has(membership::Reason::removed);
+  };
+  std::size_t left = 0;
+  for (const auto& [config, groups] : app.replica().shared().memberships())
+    if (std::ranges::any_of(config.members(), stays))
+      left += membership::has_to_give(config, false, app.self(), look) ? groups.groups : groups.led;
+  return left;
+}
+
 std::size_t VoteHandOver::votes_to_give() const {
   const Member* app = host_.member();
   if (app == nullptr) return 0;
@@ -40,7 +55,7 @@ void VoteHandOver::start(std::function<void()> done) {
   const Millis last = host_.now() + host_.options().stop_timeout_ms * 4 / 5;
   // If two nodes stop at the same time, at least one of them learns that here, and hands its votes
   // to the remaining nodes.
-  host_.tell_members(kHear, [this, last, done = std::move(done)] {
+  tell_members_(kHear, [this, last, done = std::move(done)] {
     await_dead_letters(limit_of(kDeadLetters, 4, last), [this, last, done] {
       await_next_leaders(limit_of(kHandOver, 6, last),
                          [this, last, done] { hand_votes_over(last, done); });
@@ -78,7 +93,7 @@ void VoteHandOver::hand_votes_over(Millis last, std::function<void()> done) {
   if (votes_to_give() == 0) return done();
   about_to_rest([this, last, done = std::move(done)](const Result<void>& put) {
     if (!put) env_.warn("this node keeps its vote: " + put.error().text);
-    host_.tell_members(kHandOver, [] {});
+    tell_members_(kHandOver, [] {});
     await_handed_over(limit_of(kHandOver, 20, last), done);
   });
 }
@@ -144,7 +159,7 @@ void VoteHandOver::await_handed_over(Millis until, std::function<void()> done) {
   const Member* app = host_.member();
   const std::size_t queues = app == nullptr ? 0 : app->replicated_queues();
   const Millis pause = std::max(kHandOverLook, static_cast<Millis>(queues / kQueuesPerMs));
-  if (rest / kTellAgain != (rest + pause) / kTellAgain) host_.tell_members(kTellAgain, [] {});
+  if (rest / kTellAgain != (rest + pause) / kTellAgain) tell_members_(kTellAgain, [] {});
   env_.after(pause, [this, until, done = std::move(done)] { await_handed_over(until, done); });
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/result.h"
@@ -16,7 +17,11 @@ namespace warren::lifecycle {
 
 class VoteHandOver {
  public:
-  explicit VoteHandOver(Host& host) : host_(host), env_(host.env()) {}
+  /// As PeerStatus::tell_members.
+  using TellMembers = std::function<void(Millis limit, std::function<void()> done)>;
+
+  VoteHandOver(Host& host, TellMembers tell_members)
+      : host_(host), env_(host.env()), tell_members_(std::move(tell_members)) {}
 
   /// Only an app that has finished its start can hand anything over.
   void set_app_started(bool started) { app_started_ = started; }
@@ -30,8 +35,14 @@ class VoteHandOver {
   /// The time at which `ms` and that many syncs have passed; the syncs count only until `last`.
   Millis limit_of(Millis ms, int syncs, Millis last = INT64_MAX) const;
 
- private:
+  /// The number of votes that this resting node still has to hand over, in the metadata group and
+  /// in queue groups.
   std::size_t votes_to_give() const;
+  /// The number of groups whose leadership or vote another node could still take over from this
+  /// one. A drain waits for 0. Requires: the store is open.
+  std::size_t groups_to_hand_over() const;
+
+ private:
   void await_dead_letters(Millis until, std::function<void()> done);
   void await_next_leaders(Millis until, std::function<void()> done);
   void hand_votes_over(Millis last, std::function<void()> done);
@@ -39,6 +50,7 @@ class VoteHandOver {
 
   Host& host_;
   membership::OperationsEnv& env_;
+  TellMembers tell_members_;
   bool app_started_{false};
   bool checks_vote_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};

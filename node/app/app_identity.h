@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/membership/local_state.h"
 #include "cluster/membership/standing.h"
 #include "cluster/metadata/catalogue.h"
 #include "cluster/raft/types.h"
@@ -60,5 +61,20 @@ struct AppIdentity {
                                                       std::string_view listener)>
       advertised_by;
 };
+
+/// The facts that come from the state file.
+inline AppIdentity identity_from(const membership::LocalState& state) {
+  AppIdentity identity;
+  identity.self = raft::NodeId(membership::member_number(state.node_id));
+  identity.cluster = membership::cluster_number(state.cluster_id);
+  identity.incarnation = state.incarnation;
+  identity.joins = !state.alone();
+  identity.synced = state.synced;
+  identity.taking_over = state.taking_over;
+  identity.ram = state.ram;
+  identity.witness = state.witness;
+  identity.serves = !state.witness;
+  return identity;
+}
 
 }  // namespace warren::server

@@ -48,6 +48,7 @@ class AppMember final : public lifecycle::Member {
   void rest() override { links_.maintenance.rest(); }
   bool has_disc_alarm() const override { return links_.has_disc_alarm(); }
 
+  void members_changed() override { links_.queues.members_changed(); }
   bool hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead) override {
     return links_.queues.hand_leaders_over(may_lead);
   }

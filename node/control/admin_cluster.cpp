@@ -9,7 +9,6 @@
 #include "node/control/cluster_status.h"
 #include "node/control/zone_report.h"
 #include "node/runtime/peer_discovery.h"
-#include "node/runtime/peer_status.h"
 #include "node/runtime/recovery_progress.h"
 #include "node/runtime/version.h"
 

@@ -14,7 +14,6 @@
 #include "node/control/admin_values.h"
 #include "node/control/copy_lag.h"
 #include "node/queues/logs/group_members.h"
-#include "node/runtime/peer_status.h"
 #include "node/stats/failover_rows.h"
 #include "node/stats/queue_samples.h"
 

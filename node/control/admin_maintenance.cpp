@@ -19,7 +19,6 @@
 #include "node/queues/logs/group_members.h"
 #include "node/runtime/content_comparison.h"
 #include "node/runtime/copy_comparison.h"
-#include "node/runtime/peer_status.h"
 
 namespace warren::server {
 
@@ -35,26 +34,6 @@ void tell_others(const AdminCall& call, std::function<void()> then) {
       call.within(call.node.settings().cluster.status_timeout_ms), std::move(then));
 }
 
-/// The number of groups whose leadership or vote another node could still take over from this one.
-std::size_t to_hand_over(const App& app) {
-  const MetadataGroup& group = *app.group();
-  const membership::Look look =
-      membership::look_at(group.standings(), membership::GroupKind::queue);
-  // A starting node will vote in a moment, but an outdated one may wait for a node that is down.
-  const auto stays = [&](raft::NodeId node) {
-    const membership::Standing standing = group.standings().of(node);
-    return look(node).is_expected() && !look(node).rests &&
-           !standing.has(membership::Reason::outdated) &&
-           !standing.has(membership::Reason::removed);
-  };
-  std::size_t left = 0;
-  for (const auto& [config, groups] : group.replica().shared().memberships())
-    if (std::ranges::any_of(config.members(), stays))
-      left +=
-          membership::has_to_give(config, false, group.self(), look) ? groups.groups : groups.led;
-  return left;
-}
-
 struct DrainProgress {
   Millis began_at{0};
   Millis progress_at{0};  ///< when `fewest` was reached
@@ -66,7 +45,10 @@ void await_handed_over(const AdminCall& call, DrainProgress progress) {
   if (!call.goes_on()) return;
   constexpr Millis kPatience = 10'000, kToAnswer = 300;
   const Millis now = call.node.loop().steady_ms();
-  const std::size_t left = call.app->maintenance().draining() ? to_hand_over(*call.app) : 0;
+  const std::size_t left =
+      call.app->maintenance().draining()
+          ? call.node.cluster().lifecycle().vote_hand_over().groups_to_hand_over()
+          : 0;
   if (left == 0) return call.sink->done(json::object{});
   if (left < progress.fewest) progress = {progress.began_at, now, left};
   const Millis longest =

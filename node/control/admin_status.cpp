@@ -11,7 +11,7 @@
 #include "node/net/client_ports.h"
 #include "node/net/tls.h"
 #include "node/runtime/cluster_service.h"
-#include "node/runtime/peer_status.h"
+#include "cluster/lifecycle/peer_status.h"
 #include "node/runtime/version.h"
 
 #include <sys/resource.h>

@@ -1,8 +1,8 @@
 #include "node/runtime/advertised_addresses.h"
 
+#include "cluster/lifecycle/peer_status.h"
 #include "node/net/client_ports.h"
 #include "node/runtime/node.h"
-#include "node/runtime/peer_status.h"
 
 namespace warren::server {
 
@@ -23,7 +23,7 @@ membership::NamedValues<membership::NodeBrief::Address> advertised_addresses(con
 }
 
 std::function<std::pair<std::string, std::uint16_t>(std::uint64_t, std::string_view)>
-advertised_by_members(const PeerStatus& peers) {
+advertised_by_members(const lifecycle::PeerStatus& peers) {
   return [&peers](std::uint64_t member, std::string_view listener) {
     membership::NodeBrief::Address address;
     if (const auto* brief = peers.last_brief(member))

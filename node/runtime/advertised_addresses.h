@@ -10,10 +10,13 @@
 
 #include "cluster/membership/node_brief.h"
 
+namespace warren::lifecycle {
+class PeerStatus;
+}
+
 namespace warren::server {
 
 class Node;
-class PeerStatus;
 
 /// A host and a port for each open listener whose protocol advertises addresses.
 membership::NamedValues<membership::NodeBrief::Address> advertised_addresses(const Node& node);
@@ -21,6 +24,6 @@ membership::NamedValues<membership::NodeBrief::Address> advertised_addresses(con
 /// listener. The port is 0 if it gives none. Requires: `peers` outlive the function.
 std::function<std::pair<std::string, std::uint16_t>(std::uint64_t member,
                                                     std::string_view listener)>
-advertised_by_members(const PeerStatus& peers);
+advertised_by_members(const lifecycle::PeerStatus& peers);
 
 }  // namespace warren::server

@@ -6,11 +6,11 @@
 #include "cluster/membership/fault_tolerance.h"
 #include "node/app/app.h"
 #include "node/net/system_clock.h"
+#include "node/runtime/connection_counts.h"
 #include "node/runtime/kept_stores.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_host.h"
 #include "node/runtime/peer_discovery.h"
-#include "node/runtime/peer_status.h"
 #include "node/runtime/queue_recovery.h"
 #include "node/runtime/role_hooks.h"
 
@@ -31,6 +31,7 @@ namespace {
 constexpr Millis kSilence = 5'000;
 constexpr std::chrono::milliseconds kTick{50};
 constexpr std::chrono::milliseconds kTickAlone{1'000};
+constexpr Millis kNewsPatience = 1'000;
 constexpr Millis kCopiesPatience = 5'000;
 
 membership::OperationsOptions operations_options(Node& node) {
@@ -53,7 +54,7 @@ ClusterService::ClusterService(Node& node)
     : node_(node), operations_(*this, operations_options(node)),
       host_(make_node_host(node, *this)), lifecycle_(std::make_unique<lifecycle::Lifecycle>(*host_)),
       discovery_(std::make_unique<PeerDiscovery>(node, *this, operations_)),
-      peer_status_(std::make_unique<PeerStatus>(node, *this)),
+      connection_counts_(std::make_unique<ReportedConnectionCounts>()),
       queue_recovery_(std::make_unique<QueueRecovery>(node)), timer_(node.loop().io()),
       hooks_(std::make_unique<RoleHooks>(
           node.loop(), node.log(),
@@ -85,11 +86,11 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
     if (App* app = node_.member_app()) app->on_frame(peer, lane, std::move(frame));
   };
   events.on_peer_up = [this](raft::NodeId peer, std::uint64_t incarnation) {
-    peer_status_->peer_up(peer.value);
+    peer_status().peer_up(peer.value);
     if (App* app = node_.member_app()) app->on_peer_up(peer, incarnation);
   };
   events.on_peer_down = [this](raft::NodeId peer, const std::string&) {
-    peer_status_->peer_down(peer.value);
+    peer_status().peer_down(peer.value);
     if (App* app = node_.member_app()) app->on_peer_down(peer);
   };
   events.on_stranger = [this](const std::string& name) { lifecycle_->roster().heard_from(name); };
@@ -109,6 +110,8 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   calls.dial_deadline_ms = node_.settings().cluster.connect_timeout_ms;
   caller_ = std::make_unique<transport::PeerCaller>(std::move(calls), post, kSystemClock);
 }
+
+lifecycle::PeerStatus& ClusterService::peer_status() const { return lifecycle_->peer_status(); }
 
 void ClusterService::stop() {
   timer_.cancel();
@@ -149,7 +152,6 @@ void ClusterService::app_started() {
 void ClusterService::app_stopped() {
   lifecycle_->app_stopped();
   tell_role(false);
-  peer_status_->app_stopped();
   ticking_ = false;
   timer_.cancel();
   net_->forget_peers();
@@ -164,8 +166,8 @@ void ClusterService::arm() {
     lifecycle_->tick();
     queue_recovery_->tick();
     if (App* app = node_.member_app(); app != nullptr && app->group() != nullptr) app->tick_members();
-    peer_status_->tell_news();
-    peer_status_->ask_briefs();
+    if (App* app = node_.member_app(); app != nullptr && connection_counts_->has_news(app->broker(), node_.loop().steady_ms()))
+      peer_status().tell_members(kNewsPatience, [] {});
     tell_role(node_.member_app() != nullptr && node_.member_app()->group() != nullptr && node_.member_app()->group()->leads());
     arm();
   });

@@ -21,14 +21,15 @@
 namespace warren::lifecycle {
 class Host;
 class Lifecycle;
+class PeerStatus;
 }  // namespace warren::lifecycle
 
 namespace warren::server {
 
 class Node;
 class PeerDiscovery;
-class PeerStatus;
 class QueueRecovery;
+class ReportedConnectionCounts;
 class RoleHooks;
 
 /// Owner: the loop's thread.
@@ -45,7 +46,9 @@ class ClusterService final : public membership::OperationsEnv {
   const transport::PeerNet& net() const { return *net_; }
   transport::PeerCaller& caller() { return *caller_; }
   membership::Operations& operations() { return operations_; }
-  PeerStatus& peer_status() const { return *peer_status_; }
+  lifecycle::PeerStatus& peer_status() const;
+  /// This node's counts, as last sent to the other members.
+  const ReportedConnectionCounts& connection_counts() const { return *connection_counts_; }
   PeerDiscovery& discovery() const { return *discovery_; }
   lifecycle::Lifecycle& lifecycle() const { return *lifecycle_; }
   lifecycle::Host& host() const { return *host_; }
@@ -100,7 +103,7 @@ class ClusterService final : public membership::OperationsEnv {
   std::unique_ptr<transport::PeerNet> net_;
   std::unique_ptr<transport::PeerCaller> caller_;
   std::unique_ptr<PeerDiscovery> discovery_;
-  std::unique_ptr<PeerStatus> peer_status_;
+  std::unique_ptr<ReportedConnectionCounts> connection_counts_;
   std::unique_ptr<QueueRecovery> queue_recovery_;
   transport::RefusalLog rounds_told_;             ///< for say_of_round()
   boost::asio::steady_timer timer_;

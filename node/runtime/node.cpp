@@ -15,7 +15,6 @@
 #include "node/runtime/data_owner.h"
 #include "node/runtime/foreign_data.h"
 #include "node/runtime/link_encryption.h"
-#include "node/runtime/peer_status.h"
 #include "node/runtime/rename_guard.h"
 #include "node/runtime/reset_guard.h"
 #include "node/runtime/service_notice.h"
@@ -334,17 +333,9 @@ void Node::launch(StartMode mode) {
     if (auto put = put_local_state(std::move(next)); !put) return app_started(put);
   }
   started_before_ = true;
-  AppIdentity identity;
+  AppIdentity identity = identity_from(state_);
   identity.protection = config::make_protection_settings(config_);
-  identity.self = raft::NodeId(membership::member_number(state_.node_id));
-  identity.cluster = membership::cluster_number(state_.cluster_id);
-  identity.incarnation = state_.incarnation;
-  identity.joins = !state_.alone();
-  identity.synced = state_.synced;
-  identity.taking_over = state_.taking_over;
-  identity.ram = state_.ram;
-  identity.witness = state_.witness;
-  identity.serves = mode == StartMode::serve && !state_.witness;
+  if (mode != StartMode::serve) identity.serves = false;
   identity.introduction = with_configured_level(*this, membership::introduction(
       state_, settings_.node_name, settings_.cluster.name, membership::founding_flags(release()), {}, {}));
   identity.disc_nodes = [this] { return membership::other_disc_nodes(state_); };

@@ -14,8 +14,8 @@
 #include "cluster/transport/sockets/encryption.h"
 #include "node/net/client_ports.h"
 #include "node/runtime/advertised_addresses.h"
+#include "node/runtime/connection_counts.h"
 #include "node/runtime/node.h"
-#include "node/runtime/peer_status.h"
 #include "node/runtime/recovery_progress.h"
 #include "node/runtime/version.h"
 
@@ -68,15 +68,12 @@ NodeBrief::Link link_to(const transport::PeerState& peer) {
 /// Fills the fields that need an open store.
 void describe_groups(App& app, const lifecycle::Member& member, NodeBrief& brief) {
   const membership::MemberTable& table = member.table();
-  brief.in_maintenance = member.is_resting();
-  brief.disc_stalls = member.replica().disc_stalls();
   brief.queues_can_lose.emplace(membership::led_queues(table))
       .add_on_one_disc(app.queue_groups().queues_on_one_disc());
   for (const auto& [zone, nodes] : placement::zones_of(table.catalogue().members()))
     brief.queues_surviving_zone.emplace_back(
         zone, static_cast<std::uint32_t>(membership::led_queues_surviving(table, nodes)));
   brief.copies_catching_up = copies_catching_up(app);
-  brief.hears = lifecycle::heard_members(member);
   brief.synced_batches = app.store().synced_batches();
 }
 
@@ -84,25 +81,17 @@ void describe_groups(App& app, const lifecycle::Member& member, NodeBrief& brief
 
 NodeBrief node_brief_of(Node& node) {
   ClusterService& cluster = node.cluster();
-  NodeBrief brief;
-  brief.node_id = membership::to_hex(node.local_state().node_id);
-  brief.running = node.app() != nullptr;
+  NodeBrief brief = cluster.lifecycle().brief();
   brief.version = {{"rabbitmq_name", "RabbitMQ"},
                    {"rabbitmq_version", std::string(compatible_version(node))},
                    {"erlang_version", std::string(kRuntime)},
                    {"warren_version", std::string(kVersion)}};
   brief.cpu_cores = static_cast<std::uint64_t>(sysconf(_SC_NPROCESSORS_ONLN));
-  brief.stops = node.app_stops();
   brief.alarms = known_alarms(node);
-  brief.lost_entries = cluster.lifecycle().lost_members().lost_here();
-  brief.limited_use = cluster.peer_status().connection_counts();
-  brief.is_cut = cluster.lifecycle().partition_watch().is_cut();
-  brief.is_fit_to_lead = cluster.lifecycle().partition_watch().is_fit_to_lead();
+  brief.limited_use = cluster.connection_counts().use();
   brief.started_ms = node.started_wall_ms();
   brief.listeners = own_listeners(node);
   brief.advertised = advertised_addresses(node);
-  brief.flags = cluster.flags();
-  // The app is consulted even while it stops, so that the node is not given its vote back then.
   App* const app = node.member_app();
   const MetadataGroup* const group = app == nullptr ? nullptr : app->group();
   if (group != nullptr) describe_groups(*app, *cluster.host().member(), brief);

@@ -9,7 +9,6 @@
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
 #include "node/runtime/peer_discovery.h"
-#include "node/runtime/peer_status.h"
 
 namespace warren::server {
 
@@ -82,23 +81,18 @@ class NodeHost final : public lifecycle::Host {
       return state.peer.id == peer && state.ended;
     });
   }
-  void tell_members(Millis limit, std::function<void()> done) override {
-    cluster_.peer_status().tell_members(limit, std::move(done));
+  void ask_members(const std::vector<std::string>& names, const std::string& method,
+                   const boost::json::object& args, Millis limit,
+                   std::function<void(const Answers&)> done) override {
+    cluster_.ask_members(names, method, args, limit,
+                         [done = std::move(done)](std::vector<transport::NodeAnswer> answers) {
+                           Answers results;
+                           for (auto& [name, answer] : answers)
+                             if (answer) results.emplace(name, std::move(answer->result));
+                           done(results);
+                         });
   }
-  void ask_briefs(const std::vector<std::string>& names, Millis limit,
-                  std::function<void(const BriefsByName&)> done) override {
-    cluster_.ask_members(
-        names, "node_brief", {}, limit,
-        [done = std::move(done)](const std::vector<transport::NodeAnswer>& answers) {
-          BriefsByName briefs;
-          for (const auto& [name, answer] : answers)
-            if (auto brief = brief_in(answer)) briefs.emplace(name, std::move(*brief));
-          done(briefs);
-        });
-  }
-  std::vector<std::uint64_t> members_that_lost_syncs() const override {
-    return cluster_.peer_status().synced_marks().lost();
-  }
+  membership::NodeBrief own_brief() const override { return node_brief_of(node_); }
 
  private:
   Node& node_;

@@ -16,7 +16,6 @@
 #include "node/app/maintenance.h"
 #include "node/control/rebalance/leader_moves.h"
 #include "node/runtime/cluster_service.h"
-#include "node/runtime/peer_status.h"
 
 namespace warren::server {
 

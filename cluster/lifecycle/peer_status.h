@@ -1,32 +1,31 @@
 #pragma once
-// The summaries (briefs, see node_brief.h) that the members exchange: this class keeps those of the
-// other members and sends this node's own.
+// The summaries (briefs, see membership/node_brief.h) that the members exchange: this class keeps
+// those of the other members and sends this node's own.
 
 #include <cstdint>
 #include <functional>
 #include <string>
 
 #include "base/clock.h"
+#include "cluster/lifecycle/host.h"
 #include "cluster/membership/briefs.h"
 #include "cluster/membership/synced_marks.h"
-#include "node/runtime/connection_counts.h"
 
-namespace warren::server {
+namespace warren::lifecycle {
 
-class ClusterService;
-class Node;
+class Lifecycle;
 
-/// Owner: the cluster service, on the loop's thread.
 class PeerStatus {
  public:
-  PeerStatus(Node& node, ClusterService& cluster) : node_(node), cluster_(cluster) {}
+  PeerStatus(Host& host, Lifecycle& lifecycle)
+      : host_(host), env_(host.env()), lifecycle_(lifecycle) {}
 
   void peer_up(std::uint64_t member) { briefs_.up(member); }
   void peer_down(std::uint64_t member) { briefs_.down(member); }
   void app_stopped() { briefs_.clear(); }
   /// Call on every tick. Asks the members whose briefs are due.
   void ask_briefs();
-  /// Call on every tick. Sends this node's brief when its disc, its connection counts or the
+  /// Call on every tick. Sends this node's brief when its disc or the
   /// members that lost entries changed.
   void tell_news();
   /// Sends this node's brief at once. `done` runs when the others have answered, within `limit`.
@@ -42,18 +41,16 @@ class PeerStatus {
   membership::Standing reported_standing(raft::NodeId node, raft::NodeId self) const;
   /// The amount of synced data that each member has reported while this process has run.
   const membership::SyncedMarks& synced_marks() const { return marks_; }
-  /// This node's own counts, as last sent. See connection_counts.h.
-  const membership::NodeBrief::LimitedUse& connection_counts() const { return told_use_.use(); }
 
  private:
   void keep_brief(std::uint64_t member, membership::NodeBrief brief);
 
-  Node& node_;
-  ClusterService& cluster_;
+  Host& host_;
+  membership::OperationsEnv& env_;
+  Lifecycle& lifecycle_;
   membership::Briefs briefs_;
   membership::SyncedMarks marks_;
-  ReportedConnectionCounts told_use_;
   bool told_disc_stalls_{false};
 };
 
-}  // namespace warren::server
+}  // namespace warren::lifecycle
