@@ -238,8 +238,7 @@ void Operations::join(const std::string& target, NodeType type, Done done) {
   if (target == env_.self_name())
     return done(make_error(Errc::invalid_argument,
                            "cannot_cluster_node_with_itself: cannot cluster node with itself: " + target));
-  // The first look-up of the name may be slow. The connection has its own, shorter limit.
-  env_.ask(target, "cluster_probe", {}, std::max(options_.probe_ms, options_.command_ms),
+  env_.ask(target, "cluster_probe", {}, std::max(options_.probe_ms, options_.command_ms),  // the look-up may be slow
            [this, target, type, done = std::move(done)](Result<json::value> answer) {
              if (!answer) return done(unreachable(target, answer.error()));
              auto view = view_from_json(*answer);

@@ -1,8 +1,6 @@
 #include "node/runtime/node.h"
 
-#include "base/net/address_book.h"
 #include "cluster/lifecycle/lifecycle.h"
-#include "cluster/transport/auth/cookie_rotation.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
@@ -14,6 +12,7 @@
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/data_owner.h"
 #include "node/runtime/foreign_data.h"
+#include "node/runtime/inter_node_port.h"
 #include "node/runtime/link_encryption.h"
 #include "node/runtime/rename_guard.h"
 #include "node/runtime/reset_guard.h"
@@ -56,13 +55,6 @@ std::uint64_t incarnation_behind(std::uint64_t last, const Clock& clock) {
   std::uint32_t chance = 0;
   random_bytes(reinterpret_cast<char*>(&chance), sizeof chance);
   return membership::next_incarnation(last, clock.wall_ms(), chance);
-}
-
-std::vector<std::string> other_member_names(const membership::LocalState& state) {
-  std::vector<std::string> names;
-  for (const auto& member : state.members)
-    if (member.node_id != state.node_id) names.push_back(member.name);
-  return names;
 }
 
 }  // namespace
@@ -144,29 +136,15 @@ Result<void> Node::prepare() {
     log_->warning(LogArea::general, "RabbitMQ's data was moved to {}; {} is loaded instead", succession->moved_to,
                   settings_.definitions.back());
 
-  transport::CookieSearch search;
-  if (settings_.cookie) search.environment = *settings_.cookie;
-  search.files = {settings_.cookie_file};
-  search.create = true;
-  auto cookie = transport::find_cookie(search);
-  if (!cookie) return cookie.error();
-  cookie_ = std::move(*cookie);
-  if (!cookie_.warning.empty()) log_->warning(LogArea::general, "{}", cookie_.warning);
-  const auto accepted = transport::cookies_at_start(cookie_, config_.env().previous_cookie);
-  if (!accepted) return accepted.error();
+  auto port_options = load_port_options(config_.env(), settings_, *log_);
+  if (!port_options) return port_options.error();
+  transport::ControlServerOptions& options = *port_options;
+  cookie_ = options.cookies.front();
 
   if (auto set_up = set_up_link_encryption(config_.env(), *log_); !set_up) return set_up;
   if (auto same = check_host_not_renamed(config_.env(), !settings_.definitions.empty(), *log_); !same) return same;
   if (auto loaded = load_identity(); !loaded) return loaded;
-  net::AddressBook::of_process()->keep_in({settings_.data_dir + "/addresses", settings_.node_name});
   control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);
-  transport::ControlServerOptions options;
-  if (!settings_.cluster.dist_address.empty()) options.address = settings_.cluster.dist_address;
-  options.port = settings_.cluster.dist_port;
-  options.limits.clock_skew_ms = settings_.cluster.clock_skew_max_ms;
-  options.cookies = *accepted;
-  options.addresses = net::AddressBook::of_process();
-  options.connect_timeout_ms = settings_.cluster.connect_timeout_ms;
   options.identity = identity_;
   cluster_ = std::make_unique<ClusterService>(*this);
   cluster_->open(identity_, options.cookies);
@@ -182,13 +160,7 @@ Result<void> Node::prepare() {
   if (!port) return port.error();
   cluster_->net().start(*port);  // from now on peers are dialled
 
-  transport::NodeEntry entry;
-  entry.name = settings_.node_name;
-  entry.port = *port;
-  entry.address = settings_.cluster.dist_address;
-  entry.amqp_port = settings_.listeners.empty() ? std::uint16_t{0} : settings_.listeners.front().port;
-  entry.pid = getpid();
-  entry.cookie_file = cookie_.file;
+  const transport::NodeEntry entry = registry_entry(settings_, *port, cookie_);
   auto registered = transport::NodeRegistration::publish(entry, transport::registry_directories());
   if (!registered) {
     if (registered.error().code == Errc::already_exists) return registered.error();
