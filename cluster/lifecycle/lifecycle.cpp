@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cluster/membership/voter_choice.h"
+#include "cluster/replica/health/health_monitor.h"
 
 namespace warren::lifecycle {
 
@@ -193,7 +194,7 @@ membership::NodeBrief Lifecycle::brief() const {
   if (host_.member() == nullptr) return brief;
   const Member& member = *host_.member();
   brief.in_maintenance = member.is_resting();
-  brief.disc_stalls = member.replica().disc_stalls();
+  brief.disc_stalls = member.replica().health().disc_stalls();
   brief.hears = heard_members(member);
   return brief;
 }

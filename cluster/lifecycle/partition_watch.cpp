@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/replica/health/health_monitor.h"
+
 namespace warren::lifecycle {
 
 namespace {
@@ -22,7 +24,7 @@ std::set<std::string> heard_members(const Member& app) {
 void PartitionWatch::tick() {
   const Millis now = host_.now();
   if (!host_.serves()) return;
-  if (host_.member()->replica().disc_stalls()) unfit_until_ = now + kStallCounts;
+  if (host_.member()->replica().health().disc_stalls()) unfit_until_ = now + kStallCounts;
   if (asking_ || now < look_at_) return;
   look_at_ = now + kEvery;
   auto others = heard_members(*host_.member());

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "cluster/lifecycle/lifecycle.h"
+#include "cluster/replica/health/health_monitor.h"
 
 namespace warren::lifecycle {
 
@@ -74,7 +75,7 @@ membership::Standing PeerStatus::reported_standing(raft::NodeId node, raft::Node
 void PeerStatus::tell_news() {
   constexpr Millis kPatience = 1'000;
   Member* app = host_.member();
-  const bool stalls = app != nullptr && app->replica().disc_stalls();
+  const bool stalls = app != nullptr && app->replica().health().disc_stalls();
   const bool lost = briefs_.set_lost_here(lifecycle_.lost_members().lost_here());
   if (std::exchange(told_disc_stalls_, stalls) == stalls && !lost) return;
   tell_members(kPatience, [] {});

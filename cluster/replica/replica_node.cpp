@@ -365,7 +365,7 @@ void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string>
   }
   if (context_.guard != nullptr && !context_.guard->admits(peer, head.incarnation)) return;
   // The committer would make the loop wait for the disc. The leaders send the entries again.
-  if (committer_.is_nearly_full() && disc_stalls()) std::erase_if(frame->messages, brings_queue_data);
+  if (committer_.is_nearly_full() && health_->disc_stalls()) std::erase_if(frame->messages, brings_queue_data);
   for (GroupMessage& m : frame->messages) {
     Group* group = find(m.group);
     if (!group) {

@@ -146,8 +146,6 @@ class ReplicaNode {
   const PeerTable& peers() const { return peers_; }
   Pacer& pacer() { return *pacer_; }
   HealthMonitor& health() const { return *health_; }
-  /// The disc has kept a sync waiting for so long that leaderships may soon be handed over.
-  bool disc_stalls() const { return committer_.stalled_ms() >= options_.stall_transfer_ms / 2; }
   /// What the groups add up to, as of the last turn.
   const SharedGroups& shared() const { return shared_; }
   /// Members that lost entries, as the groups led here found out.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/metadata/walk.h"
+#include "cluster/replica/health/health_monitor.h"
 #include "node/app/app.h"
 #include "node/app/maintenance.h"
 #include "node/net/loop.h"
@@ -30,8 +31,7 @@ bool LeaderBalancer::is_calm() const {
 /// Whether a node has a slow disc. Such a node would hand back the leaderships that it gets.
 bool LeaderBalancer::has_slow_disc() const {
   return std::ranges::any_of(app_.broker().catalogue().members(), [this](const auto& member) {
-    return app_.group()->replica().peers().disc_ms(raft::NodeId(member.first)) >=
-           app_.settings().storage.fsync_transfer_ms;
+    return app_.group()->replica().health().has_stalled(raft::NodeId(member.first));
   });
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/replica/health/health_monitor.h"
 #include "node/app/app_identity.h"
 #include "node/app/metadata_group.h"
 #include "node/broker/broker.h"
@@ -58,13 +59,15 @@ membership::Standing Maintenance::reported_standing(raft::NodeId node) const {
 }
 
 /// Hands over the leaderships again if this node was re-elected or another drained node handed them
-/// back. The interval grows each time, because every transfer interrupts changes.
+/// back. The interval grows each time, because every transfer interrupts changes. From the second
+/// attempt on, a drained node resigns where a transfer fails.
 void Maintenance::hand_over() {
   const Millis now = links_.clock.steady_ms();
   const broker::DeadLetters& letters = links_.broker.queues().dead_letters();
   if (now < hand_over_at_ || (letters.holds_back() && letters.under_way_of_movable() != 0)) return;
+  const bool insists = drain_ && hand_over_gap_ != 0;
   const bool moved = drain_ || !links_.broker.options().node_alarm_scope
-                         ? links_.queue_groups.hand_leaders_over()
+                         ? links_.queue_groups.hand_leaders_over({}, insists)
                          : links_.queue_groups.hand_leaders_over(
                                [this](raft::NodeId node) { return !has_node_alarm(node); });
   if (!moved) return;
@@ -101,6 +104,11 @@ bool Maintenance::somebody_has_room() const {
 void Maintenance::tick() {
   if (stopping_) return;
   const bool full = links_.disc_is_short() || has_node_alarm(links_.identity.self);
+  // The monitor judges slow and broken links itself, and must not get its own verdict back.
+  membership::Standing own = links_.group.standings().of(links_.identity.self);
+  own.set(membership::Reason::slow, false).set(membership::Reason::cut, false);
+  links_.group.replica().health().set_available(own.can(membership::Ability::lead) && !full &&
+                                                !links_.identity.witness);
   if (!drain_ && !full) hand_over_at_ = hand_over_gap_ = 0;
   if (drain_ || (full && somebody_has_room())) hand_over();
   if (!drain_) return;

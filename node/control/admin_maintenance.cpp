@@ -59,7 +59,7 @@ void await_handed_over(const AdminCall& call, DrainProgress progress) {
       "{} queues still have their leader or a needed vote on this node. Before you stop it, type: "
       "rabbitmq-upgrade await_online_quorum_plus_one",
       left);
-  call.sink->done(json::object{{"warnings", json::array{text}}});
+  call.sink->fail(Errc::unavailable, text);
 }
 
 void drain(AdminCall& call) {
