@@ -11,6 +11,8 @@ struct Freshness {
   bool is_worth_waiting{false};
   /// The node has heard of a committed change that it has not applied.
   bool knows_newer{false};
+
+  bool operator==(const Freshness&) const = default;
 };
 
 }  // namespace warren::metadata

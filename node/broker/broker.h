@@ -284,6 +284,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell) override;
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.due_ms(queue, message); }
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.key_of(queue, message); }
+  metadata::Freshness freshness() const override { return env_.freshness(); }
   bool holds_queues() const override { return alarms_.has_holds(); }
   void fed_held_queue(metadata::QueueUid source, metadata::QueueUid target) override;
   void size_changed(metadata::QueueUid uid) override;

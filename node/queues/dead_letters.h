@@ -60,6 +60,11 @@ class DeadLetters {
   std::size_t under_way() const { return under_way_ + answers_.size(); }
   std::size_t under_way_of_movable() const { return of_movable_ + answers_.size(); }
 
+  /// As QueueHost::awaits_metadata.
+  bool awaits_metadata(const metadata::QueueDef& source, const std::string* exchange);
+  /// Passes those queues to take_waiting() when the node's lease has changed. Call once per turn.
+  void follow_freshness();
+
   /// Registers a queue that has more dead letters and must wait until take_waiting() returns it.
   void wait(metadata::QueueUid queue) { waiting_.insert(queue); }
   bool anybody_waits() const { return !waiting_.empty(); }
@@ -114,6 +119,8 @@ class DeadLetters {
   std::vector<Answer> answers_;
   std::map<metadata::QueueUid, Millis> told_;
   std::set<metadata::QueueUid> waiting_;
+  std::set<metadata::QueueUid> awaiting_metadata_;
+  std::pair<metadata::Freshness, bool> awaited_in_;  // with lacks_majority(), when the first began
   /// Source and target queue of dead letters that wait because the target is held.
   std::set<std::pair<metadata::QueueUid, metadata::QueueUid>> held_;
   std::set<metadata::QueueUid> released_;  // sources that retry after the next answers

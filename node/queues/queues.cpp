@@ -228,6 +228,7 @@ bool Queues::holds_back(QueueEndpoint& queue) {
 }
 
 void Queues::release_departures() {
+  dead_letters_.follow_freshness();
   if (!dead_letters_.anybody_waits() || dead_letters_.holds_back() ||
       waiting_bytes() > links_.options.flow_bytes / 2 || unsent_.bytes > share_bytes() / 2)
     return;

@@ -134,6 +134,9 @@ class Queues final : public QueueHost,
   }
   bool takes_dead_letters(QueueEndpoint& queue) override;
   bool holds_back(QueueEndpoint& queue) override;
+  bool awaits_metadata(QueueEndpoint& queue, const std::string* exchange) override {
+    return dead_letters_.awaits_metadata(queue.def(), exchange);
+  }
   bool holds_queues() const override { return links_.owner.holds_queues(); }
   void dead_letter_kept(QueueEndpoint& queue, const Delivery& message,
                         DeathReason reason) override {

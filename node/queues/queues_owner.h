@@ -7,6 +7,7 @@
 
 #include "base/block.h"
 #include "base/clock.h"
+#include "cluster/metadata/freshness.h"
 #include "cluster/metadata/site.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
@@ -35,6 +36,9 @@ class QueuesOwner {
   /// Routes a dead letter or a due delayed message. With `tell`, any obstacle is logged.
   virtual Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason,
                            bool tell) = 0;
+  /// As in BrokerEnv.
+  virtual metadata::Freshness freshness() const { return {}; }
+  virtual bool lacks_majority() const { return false; }
   /// As QueueHost::due_ms and key_of.
   virtual Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const = 0;
   virtual MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const = 0;

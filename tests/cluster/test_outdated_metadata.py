@@ -74,3 +74,25 @@ def test_a_message_waits_for_the_bindings_that_were_made_during_a_short_cut(bed)
     until(lambda: len(bed.running("n3")) == 3, "n3 is back")
     publisher.expect("RECEIPT")
     eq([bed.drain("n1", queue) for queue in ("old", "new")], [["m"], ["m"]])
+
+
+@case(weight=10, oracle=False)
+def test_dead_letters_wait_for_the_bindings_that_were_made_during_a_cut(bed):
+    admin, local = declare_queues(bed), bed.channel("n3", confirm=True)
+    strategies = {"default": {}, "kept": {"x-queue-type": "quorum", "x-overflow": "reject-publish",
+                                          "x-dead-letter-strategy": "at-least-once"}}
+    tags = []
+    for name, more in strategies.items():
+        local.queue_declare(name, durable=True,
+                            arguments={"x-replicas": 1, "x-dead-letter-exchange": "amq.topic", **more})
+        local.basic_publish("", name, name, PERSISTENT)
+        tags.append(local.basic_get(name)[0].delivery_tag)
+    bed.cut("n3")
+    admin.queue_bind("new", "amq.topic", "#")
+    for tag in tags:
+        local.basic_reject(tag, requeue=False)
+    for name in strategies:  # The confirm shows that the queue has handled the rejection.
+        local.basic_publish("", name, "later", PERSISTENT)
+    bed.heal()
+    until(lambda: admin.queue_declare("new", passive=True).method.message_count == 2, "the dead letters arrive")
+    eq([sorted(bed.drain("n1", queue)) for queue in ("old", "new")], [["default", "kept"]] * 2)

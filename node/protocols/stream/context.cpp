@@ -111,6 +111,12 @@ std::size_t Context::held_bytes() const {
   return sum;
 }
 
+/// As with the default exchange, a node that is cut off goes on serving the streams that it
+/// reaches.
+bool Context::doubts_streams() const {
+  return !broker().env().freshness().is_current && !broker().env().lacks_majority();
+}
+
 bool Context::exists(const broker::QueueEndpoint& stream) const {
   return broker().catalogue().find_queue(stream.def().uid) != nullptr;
 }

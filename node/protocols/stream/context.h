@@ -67,6 +67,8 @@ class Context {
                    broker::Attempt attempt = {});
   /// False once the stream has been deleted, also if a new one has its name.
   bool exists(const broker::QueueEndpoint& stream) const;
+  /// Whether a stream may have been deleted, or created again, without this node's knowledge.
+  bool doubts_streams() const;
   /// False only if the permission has been refused, and not while a backend is being asked.
   bool still_permits(access::Permission permission, const broker::QueueEndpoint& stream) const;
 

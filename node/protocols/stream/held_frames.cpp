@@ -23,16 +23,22 @@ bool passes_held_frames(std::string_view frame) {
 bool HeldFrames::begins_to_wait(std::string_view frame) {
   constexpr std::size_t kPublisherAt = 4;  // behind the key and the version
   const broker::Alarms& alarms = context_.broker().alarms();
-  if (!alarms.has_holds() || frame.size() <= kPublisherAt || !stream_wire::is_publish(frame))
-    return false;
+  if (frame.size() <= kPublisherAt || !stream_wire::is_publish(frame)) return false;
+  const auto again = [this](broker::Attempt) {
+    waits_ = false;
+    if (!begins_to_wait(frames_.front().bytes)) context_.session.touch();
+  };
+  if (context_.doubts_streams() && context_.broker().env().freshness().is_worth_waiting) {
+    waits_ = true;
+    context_.caller.catch_up({.awaits_lease = true}, again);
+    return true;
+  }
+  if (!alarms.has_holds()) return false;
   const metadata::QueueUid stream =
       publishers_.stream_of(static_cast<std::uint8_t>(frame[kPublisherAt]));
   if (!alarms.holds().is_held(stream)) return false;
   waits_ = true;
-  broker::wait_for_hold(context_.caller, stream, [this](broker::Attempt) {
-    waits_ = false;
-    if (!begins_to_wait(frames_.front().bytes)) context_.session.touch();
-  });
+  broker::wait_for_hold(context_.caller, stream, again);
   return true;
 }
 

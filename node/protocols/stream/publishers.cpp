@@ -81,15 +81,20 @@ Result<void> Publishers::publish(std::string_view frame, Millis arrived_ms) {
   const auto found = publishers_.find(frame_.publisher);
   const bool known = found != publishers_.end();
   const bool named = named_ids_[frame_.publisher];
-  const bool open = known && context_.exists(*found->second.handle->link().queue);
-  lost_some_ = lost_some_ || (known && !open);
+  const bool exists = known && context_.exists(*found->second.handle->link().queue);
+  lost_some_ = lost_some_ || (known && !exists);
+  // HeldFrames has let the frame wait for as long as that was of use.
+  const bool open = exists && (!context_.doubts_streams() ||
+                               context_.broker().env().freshness().is_worth_waiting);
   broker::SizeCounts& sizes = context_.caller.protocol_counts().sizes;
   std::vector<std::uint64_t> too_large, not_open;
   entries_.clear();
   for (const stream_wire::Entry& entry : frame_.entries) {
     const std::size_t size = entry.bytes.size() - sizeof(std::uint32_t);
     if (!open && named) {
-      close_unanswered("a named publisher has sent a message, but it or its stream does not exist");
+      close_unanswered(
+          exists ? "this node may lack the latest metadata, so it confirms no message"
+                 : "a named publisher has sent a message, but it or its stream does not exist");
       break;
     }
     if (!open) {
@@ -113,7 +118,8 @@ Result<void> Publishers::publish(std::string_view frame, Millis arrived_ms) {
   if (!entries_.empty()) store(found->second, arrived_ms);
   if (known) found->second.errored += static_cast<std::int64_t>(too_large.size() + not_open.size());
   refuse(frame_.publisher, Code::precondition_failed, too_large);
-  refuse(frame_.publisher, Code::publisher_does_not_exist, not_open);
+  refuse(frame_.publisher, exists ? Code::stream_not_available : Code::publisher_does_not_exist,
+         not_open);
   if (frame_.entries.capacity() > kIdsPerAnswer) {
     frame_ = {};
     std::vector<PublishedEntry>().swap(entries_);

@@ -267,7 +267,11 @@ void StreamAdmin::list_partitions(broker::Attempt attempt) {
   auto bindings = partitions_of(context_, command.name);
   if (command.key == Key::route)
     std::erase_if(bindings, [&](const auto& each) { return each.routing_key != command.text; });
-  FrameWriter frame = context_.response(known ? Code::ok : Code::stream_does_not_exist);
+  const bool is_outdated = attempt.in_vain && context_.doubts_streams();
+  if (is_outdated) bindings.clear();
+  FrameWriter frame = context_.response(is_outdated ? Code::stream_not_available
+                                        : known     ? Code::ok
+                                                    : Code::stream_does_not_exist);
   frame.u32(bindings.size());
   for (const auto& binding : bindings) frame.text(binding.destination);
   context_.respond(frame);

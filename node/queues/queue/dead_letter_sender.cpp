@@ -13,9 +13,21 @@ void DeadLetterSender::count_death(DeathReason reason) {
   ++deaths[reason];
 }
 
+bool DeadLetterSender::awaits_metadata() const {
+  const auto& exchange = state_.settings->dead_letter_exchange;
+  const std::string* name = state_.settings->delays ? &state_.queue.def().name
+                            : exchange              ? &*exchange
+                                                    : nullptr;
+  if (!state_.host.awaits_metadata(state_.queue, name)) return false;
+  state_.waits = true;
+  return true;
+}
+
 void DeadLetterSender::bury(const Held& held, DeathReason reason) {
   const Position p = held.position;
-  if (!state_.settings->dead_letter_exchange && !at_least_once()) {
+  // A policy that this node lacks may give the queue a dead-letter exchange.
+  if (!state_.settings->dead_letter_exchange && !at_least_once() &&
+      (unsent() >= kMostUnderWay || !awaits_metadata())) {
     count_death(reason);
     return state_.take_out(held);
   }
@@ -34,7 +46,7 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason) {
 /// The run of a message whose dead letter may be sent now, with the side cursor on it; else
 /// null.
 const Run* DeadLetterSender::open_to_send(const Held& held) {
-  if (under_way() >= kMostUnderWay ||
+  if (under_way() >= kMostUnderWay || awaits_metadata() ||
       (state_.leads && held.logged && state_.host.holds_back(state_.queue)))
     return nullptr;
   const Run* run = state_.ledger.open(state_.side, held.position);
@@ -124,7 +136,8 @@ void DeadLetterSender::refill_from_backlog() {
 /// Sends at-least-once dead letters, oldest first, with a limited number in flight. A refused
 /// message makes room for others.
 void DeadLetterSender::send_window() {
-  if (!letters_->unsent.empty() && state_.host.holds_back(state_.queue)) return;
+  if (!letters_->unsent.empty() && (state_.host.holds_back(state_.queue) || awaits_metadata()))
+    return;
   std::uint32_t waiting = 0;  // for their bodies
   for (auto at = letters_->unsent.begin();
        at != letters_->unsent.end() && letters_->asked + waiting < kKeptWindow;) {

@@ -36,6 +36,10 @@ class DeadLetterSender {
            (under_way() + unsent() < kMostUnderWay && state_.host.takes_dead_letters(state_.queue));
   }
   bool at_least_once() const { return state_.settings->dead_letter_at_least_once; }
+  /// As QueueHost::awaits_metadata.
+  bool awaits_metadata() const;
+  /// Whether dead letters may be waiting for the disc or for the metadata.
+  bool is_held_up() const { return state_.waits && state_.settings->dead_letter_exchange; }
   /// Sends the dead letters that wait. Requires: count() != 0.
   void pump();
   /// Gives a kept message to the host, which answers with on_answer().

@@ -58,12 +58,13 @@ void DelaySchedule::pump() {
   state_.wants_pump |= steps >= kStepsPerPump;
 }
 
-/// Returns false if the body is not in memory, or if this node's leadership is in doubt or about to
-/// move.
+/// Returns false if the body is not in memory, if this node's bindings or leadership are in doubt,
+/// or if the leadership is about to move.
 bool DelaySchedule::send_due(Position p) {
   const bool again = sender_.lists(p);  // a queue had refused it
   const Run* run = reader_.open(p);
-  if (run == nullptr || !state_.ledger.may_leave(*run) || state_.host.holds_back(state_.queue))
+  if (run == nullptr || !state_.ledger.may_leave(*run) || state_.host.holds_back(state_.queue) ||
+      sender_.awaits_metadata())
     return false;
   const BlockRef block = run->block;
   const MessageView m(block->data() + run->base + state_.side.offset);

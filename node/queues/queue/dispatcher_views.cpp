@@ -88,7 +88,7 @@ void Dispatcher::end_if_unused() {
 bool Dispatcher::life_is_over() const {
   if (!consumers_.empty() || expects_consumers() || state_.settings->passive) return false;
   if (state_.auto_delete && state_.had_consumer) return !state_.settings->inert;
-  return state_.settings->expires_ms &&
+  return state_.settings->expires_ms && !dead_letters_.is_held_up() &&
          state_.host.steady_ms() >= last_used_ + *state_.settings->expires_ms;
 }
 

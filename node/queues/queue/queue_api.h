@@ -376,6 +376,9 @@ class QueueHost {
   virtual bool holds_queues() const { return false; }
   /// The node is about to hand the queue over or to stop: messages that the queue keeps for others stay. A pump comes when that ends.
   virtual bool holds_back(QueueEndpoint&) { return false; }
+  /// The node may lack bindings or policies that apply to a message which leaves the queue for `exchange`, so the message
+  /// stays. `exchange` is null if the message would be dropped. A pump comes when that ends.
+  virtual bool awaits_metadata(QueueEndpoint&, const std::string* /*exchange*/) { return false; }
   /// The same as dead_letter for a queue that keeps the message until all that it was routed to have it: answered,
   /// never inside this call, by Queue::on_dead_letter.
   virtual void dead_letter_kept(QueueEndpoint&, const Delivery&, DeathReason) {}
