@@ -172,6 +172,7 @@ void Cluster::start(Machine& m) {
     world_.trace("m{} refuses to start: {}", m.slot, loaded.error().text);
     return replace(m);
   }
+  m.disc.begin_serving(post);
   if (m.damaged) {
     checker_.fail("damage-is-refused", fmt::format("n{} opened a damaged disc as if nothing was wrong", m.id.value));
   }
@@ -275,6 +276,7 @@ void Cluster::take_turns(Machine& m) {
   for (int i = 0; i < 100 && m.up() && m.turn_due; ++i) {
     m.turn_due = false;
     if (m.metadata) m.metadata->before_turn();
+    const Disc::OnLoop on_loop(m.disc);
     m.replica->turn();
     if (m.metadata) m.metadata->end_of_turn();
   }

@@ -17,6 +17,34 @@ void Disc::submit(storage::WriteBatch batch, storage::Durability durability, Don
   kick();
 }
 
+void Disc::begin_serving(std::function<void(std::function<void()>)> post) {
+  post_ = std::move(post);
+  set_reader(this);
+}
+
+/// The rows may change before a job reads them, and again before its result arrives.
+void Disc::submit(std::function<void()> work, std::function<void()> done) {
+  const auto delay = [this] {
+    Micros us = read_chance_.between(10, 200);
+    if (read_chance_.chance(1, 100)) us += read_chance_.between(2'000, 50'000);
+    return us + read_chance_.between(0, read_ms() * 1000);
+  };
+  const auto post_after = [this, post = post_](Micros us, std::function<void()> what) {
+    world_.after(us, [run = std::function<void()>(std::bind_front(post, std::move(what)))] { run(); });
+  };
+  post_after(delay(), [this, delay, post_after, work = std::move(work), done = std::move(done)] {
+    const OnLoop other_thread(*this, false);
+    work();
+    post_after(delay(), done);
+  });
+}
+
+/// The checkers read the groups' records at any time.
+void Disc::check_read(storage::Keyspace space) const {
+  if (is_on_loop_ && reader() != nullptr && space != storage::Keyspace::hard_state)
+    throw Violation{"loop-never-reads", "a serving node has read its disc on the event loop"};
+}
+
 std::int64_t Disc::stalled_ms() const {
   return inflight_.empty() ? 0 : (world_.now() - inflight_since_) / 1000;
 }

@@ -4,6 +4,7 @@
 // forgets what was queued behind it.
 
 #include "storage/api/committer.h"
+#include "storage/api/reader.h"
 #include "tests/simulation/medium.h"
 #include "tests/simulation/world.h"
 
@@ -15,8 +16,21 @@
 
 namespace warren::simulation {
 
-class Disc final : public storage::Store, public storage::Committer, public storage::Scrub {
+class Disc final : public storage::Store, public storage::Committer, public storage::Scrub, private storage::Reader {
  public:
+  /// While this object lives, the node's event loop runs, and must read no entry or checkpoint.
+  class OnLoop {
+   public:
+    explicit OnLoop(Disc& disc, bool is_on = true) : disc_(disc), was_(std::exchange(disc.is_on_loop_, is_on)) {}
+    ~OnLoop() { disc_.is_on_loop_ = was_; }
+    OnLoop(const OnLoop&) = delete;
+    OnLoop& operator=(const OnLoop&) = delete;
+
+   private:
+    Disc& disc_;
+    const bool was_;
+  };
+
   Disc(World& world, StoreKind kind);
 
   // Store
@@ -24,14 +38,18 @@ class Disc final : public storage::Store, public storage::Committer, public stor
     return medium_->apply(batch, durability);
   }
   Result<std::optional<std::string>> get(storage::Keyspace space, std::string_view key) const override {
+    check_read(space);
     auto got = medium_->get(space, key);
     if (!got && got.error().code == Errc::corruption && on_broken) on_broken(got.error());
     return got;
   }
   Result<std::unique_ptr<storage::Iterator>> scan(storage::Keyspace space, std::string_view from,
                                                   std::string_view to) const override {
+    check_read(space);
     return medium_->scan(space, from, to);
   }
+  bool is_lost(storage::Keyspace space, std::string_view key) const override { return !medium_->get(space, key); }
+  std::int64_t read_ms() const override { return world_.now() < slow_.until ? slow_.each / 1000 : 0; }
   void set_floor(storage::GroupUid uid, storage::Floor floor) override {
     if (floor.checkpoint >= floors_[uid].checkpoint) floors_[uid] = floor;
     medium_->set_floor(uid, std::move(floor));
@@ -59,7 +77,12 @@ class Disc final : public storage::Store, public storage::Committer, public stor
   std::function<void(const Error&)> on_broken;
 
   /// Before the first use and after every crash.
-  Result<void> open() { return medium_->open(); }
+  Result<void> open() {
+    set_reader(nullptr);
+    return medium_->open();
+  }
+  /// From now on reads take time, and their results come through `post`.
+  void begin_serving(std::function<void(std::function<void()>)> post);
 
   // Faults
   /// The process died: the sync in flight may or may not have reached the disc.
@@ -67,7 +90,7 @@ class Disc final : public storage::Store, public storage::Committer, public stor
   /// No room for `length`: writes fail, also after a restart.
   void fill(Micros length) { full_until_ = world_.now() + length; }
   void stall(Micros extra) { stall_until_ = std::max(stall_until_, world_.now() + extra); }
-  /// Each sync takes about `each`, for ten seconds.
+  /// Each sync and each read takes about `each`, for ten seconds.
   void slow_down(Micros each) { slow_ = {each, world_.now() + 10'000'000}; }
   void fail_next() { fail_next_ = true; }
   /// The next write gets there whole, but its sync says that it failed.
@@ -99,6 +122,9 @@ class Disc final : public storage::Store, public storage::Committer, public stor
   };
   /// All of them as one, as group commit writes them.
   static storage::WriteBatch grouped(std::vector<Pending>& all);
+  void submit(std::function<void()> work, std::function<void()> done) override;
+  bool row_done(std::size_t) override { return !read_chance_.chance(1, 32); }
+  void check_read(storage::Keyspace space) const;
   void kick();
   void finish_at(Micros when);
   void finish();
@@ -120,6 +146,9 @@ class Disc final : public storage::Store, public storage::Committer, public stor
   std::uint64_t sync_{0};  ///< the one in flight; an event of another is out of date
   std::uint64_t scrubs_{0};
   storage::StoreStats stats_;
+  Prng read_chance_{world_.prng};
+  std::function<void(std::function<void()>)> post_;
+  bool is_on_loop_{false};
 };
 
 }  // namespace warren::simulation

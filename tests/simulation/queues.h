@@ -228,6 +228,7 @@ class Queues {
       host.backlog.emplace_back(std::move(what));
       return;
     }
+    const Disc::OnLoop on_loop(host.disc, !host.repair);
     what();
     host.after_step();
   }

@@ -257,6 +257,7 @@ void Queues::take_over(Host& host, QueueUid uid, raft::LogEnd end) {
 
 /// The last of the agreed records that this copy has, with all before it; UINT64_MAX = it has all.
 std::uint64_t Queues::kept_by(Host& host, QueueUid uid) {
+  const Disc::OnLoop checker(host.disc, false);
   const raft::Core& core = *host.replica->core(uid);
   const std::uint64_t last = core.log().last_index();
   const std::uint64_t missing =

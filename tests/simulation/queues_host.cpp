@@ -159,7 +159,9 @@ Result<void> Queues::Host::open() {
   for (heard = 0; heard < all.list_.size(); ++heard)
     for (const auto& command : all.list_[heard]->commands)
       if (!broker->commit(command, false)) break;
-  return bring_up();
+  auto brought_up = bring_up();
+  disc.begin_serving(post);
+  return brought_up;
 }
 
 /// As App::copy_plan; where no node is lost for good, without those that are away.
@@ -247,6 +249,7 @@ void Queues::Host::failed(const Error& why) {
 void Queues::Host::after_step() {
   for (int i = 0; i < 100 && turn_due; ++i) {
     turn_due = false;
+    const Disc::OnLoop on_loop(disc, !repair);  // A damaged copy is mended on the loop.
     broker->end_turn();
     groups->before_turn();
     replica->turn();

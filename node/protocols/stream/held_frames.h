@@ -1,6 +1,6 @@
 #pragma once
-// The frames of a connection that wait behind a Publish frame for a held stream. The frames that
-// keep consumers going pass them.
+// The frames of a connection that wait behind a Publish frame for a held stream, or for the
+// metadata lease. The frames that keep consumers going pass them.
 
 #include <cstddef>
 #include <deque>

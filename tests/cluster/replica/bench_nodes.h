@@ -83,10 +83,12 @@ class StepCommitter final : public storage::Committer {
     done({});
   }
   std::int64_t stalled_ms() const override { return stalled; }
+  bool is_nearly_full() const override { return nearly_full; }
   void stop() override {}
 
   std::uint64_t fail_at{0};
   std::int64_t stalled{0};
+  bool nearly_full{false};
   bool record{false};
   bool holds{false};  ///< the disc stands still, and then the power goes
   std::vector<storage::WriteBatch> batches;

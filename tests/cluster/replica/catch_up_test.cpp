@@ -67,6 +67,25 @@ TEST_F(CatchUpTest, AGroupThatWasRemovedHereCanBeJoinedAgain) {
   EXPECT_EQ(nodes.machine(2, 7).items.size(), 10u);
 }
 
+TEST_F(CatchUpTest, AFollowerTakesNoEntriesWhileItsStalledCommitterIsNearlyFull) {
+  Nodes nodes(2);
+  nodes.found(7, 1);
+  nodes.run(3'000);
+  ASSERT_TRUE(nodes.replica(2).join(7, std::make_unique<ListMachine>()));
+  set_members(nodes, {NodeId(1)}, {NodeId(2)});
+  const auto items_after_proposal = [&](bool nearly_full, Millis stalled) {
+    nodes.at(2).committer->nearly_full = nearly_full;
+    nodes.at(2).committer->stalled = stalled;
+    propose(nodes, 1, 4);
+    nodes.run(3'000);
+    return nodes.machine(2, 7).items.size();
+  };
+  EXPECT_EQ(items_after_proposal(true, 0), 1u);
+  EXPECT_EQ(items_after_proposal(false, 300), 2u);
+  EXPECT_EQ(items_after_proposal(true, 300), 2u);
+  EXPECT_EQ(items_after_proposal(false, 0), 4u);
+}
+
 /// A member's disc may still be at the first piece of a snapshot when its sender has restarted and sends another:
 /// what is said of the one must not count for the other.
 TEST_F(CatchUpTest, SnapshotsOfTwoLivesHaveDifferentNumbers) {

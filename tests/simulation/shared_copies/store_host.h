@@ -34,7 +34,10 @@ inline std::string quick_digest(std::string_view bytes) {
   return digest;
 }
 
-class StoreHost final : public replica::Transport, storage::Committer, broker::CopyOwner {
+class StoreHost final : public replica::Transport,
+                        storage::Committer,
+                        storage::Reader,
+                        broker::CopyOwner {
  public:
   using Send = std::function<void(raft::NodeId to, std::string frame)>;
 
@@ -69,6 +72,7 @@ class StoreHost final : public replica::Transport, storage::Committer, broker::C
     repair = std::make_unique<queue_logs::QueueRepair>(
         queue_logs::QueueRepair::Links{*node, *copies, clock_, logger_, [] {}});
     require(node->load([this](storage::GroupUid uid) { return machine(uid); }));
+    store_->set_reader(this);
   }
 
   /// `random` decides how much is left of the writes that were not synced.
@@ -79,6 +83,7 @@ class StoreHost final : public replica::Transport, storage::Committer, broker::C
     bodies_.reset();
     node.reset();
     unwritten_.clear();
+    reads_.clear();
     files_->die();
     store_.reset();
     env_.reset();
@@ -97,6 +102,8 @@ class StoreHost final : public replica::Transport, storage::Committer, broker::C
     for (auto& [batch, done] : pending) group.append(std::move(batch));
     if (!pending.empty()) require(store_->write(group, storage::Durability::synced));
     for (auto& [batch, done] : pending) done({});
+    while (!reads_.empty())
+      for (const auto& step : std::exchange(reads_, {})) step();
     node->turn();
     replica::LogBudget::of(*node).enforce();
     bodies_->tick();
@@ -143,6 +150,12 @@ class StoreHost final : public replica::Transport, storage::Committer, broker::C
   std::unique_ptr<queue_logs::QueueRepair> repair;
 
  private:
+  void submit(std::function<void()> work, std::function<void()> done) override {
+    reads_.push_back(std::move(work));
+    reads_.push_back(std::move(done));
+  }
+  bool row_done(std::size_t) override { return true; }
+  std::int64_t read_ms() const override { return 0; }
   static void require(const Result<void>& result) {
     if (!result) throw Violation{"store-works", result.error().text};
   }
@@ -174,6 +187,7 @@ class StoreHost final : public replica::Transport, storage::Committer, broker::C
   std::unique_ptr<storage::Store> store_;
   std::unique_ptr<replica::BodyExchange> bodies_;
   std::vector<std::pair<storage::WriteBatch, Done>> unwritten_;  ///< a loss of power loses them
+  std::vector<std::function<void()>> reads_;                     ///< run in the next turn
 };
 
 }  // namespace warren::shared_copies

@@ -67,6 +67,9 @@ void ClusterNode::start() {
     return (uid & replica::kLocalUid) != 0 || broker->catalogue().find_queue(uid) != nullptr;
   }));
   disc_.floors_loaded();
+  disc_.begin_serving([this, was = life](std::function<void()> work) {
+    if (was == life) after(5, std::move(work));
+  });
   broker->on_members([this] { groups->members_changed(); });
   link = std::make_unique<LinkEnv>(*this);
   run([this] { tick(0); });

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "cluster/replica/reads/entry_loader.h"
 #include "node/queues/contents/follow_job.h"
 
 namespace warren::simulation::sites {
@@ -67,7 +68,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
     node_life_ = node_->life;
     until_ = caller_.site.world.now() + 3'000'000;
     if (method_ == "follow_stream")
-      follow_.emplace(node_->contents(), uid, broker::decode_follow_request(bytes).value());
+      follow_.emplace(host(), uid, broker::decode_follow_request(bytes).value());
     else if (method_ == "load_contents")
       begin_load(*def, item, bytes);
     else
@@ -84,7 +85,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
     request.max_bytes = number_in(item, "max_bytes");
     if (Prng& prng = caller_.site.world.prng; prng.below(100) < caller_.site.short_slice_percent)
       request.max_bytes = 1 + prng.below(prng.chance(1, 2) ? 500 : 50);
-    read_.emplace(node_->contents(), def, request);
+    read_.emplace(host(), def, request);
   }
 
   void begin_load(const metadata::QueueDef& def, const json::object& item, std::string_view bytes) {
@@ -92,7 +93,13 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
     broker::LoadRequest request{number_in(item, "source"), mirrors_, std::nullopt};
     if (!bytes.empty()) request.slice = broker::decode_slice(bytes).value();
     caller_.site.bytes_loaded += bytes.size();
-    load_.emplace(node_->contents(), def, std::move(request));
+    load_.emplace(host(), def, std::move(request));
+  }
+
+  broker::ContentsHost host() {
+    broker::ContentsHost parts = node_->contents();
+    parts.loader = &loader_.emplace(replica::EntryLoader::Mode::ahead);
+    return parts;
   }
 
   void step_soon() {
@@ -109,6 +116,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
     Result<ContentsStep> stepped = ContentsStep::more;
     node_->run([&] {
       stepped = follow_ ? follow_->step(true) : load_ ? load_->step() : read_->step();
+      if (!loader_->load([] {})) loader_->release_used();
     });
     if (!stepped) return end_item(stepped.error());
     if (*stepped != ContentsStep::done) return step_soon();
@@ -157,6 +165,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
   std::uint64_t node_life_{0};
   Micros until_{0};
   bool mirrors_{false};
+  std::optional<replica::EntryLoader> loader_;
   std::optional<broker::ReadJob> read_;
   std::optional<broker::LoadJob> load_;
   std::optional<broker::FollowJob> follow_;
