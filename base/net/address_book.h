@@ -59,7 +59,7 @@ class AddressBook : public std::enable_shared_from_this<AddressBook> {
 
   void note_reached(const std::string& peer, const Endpoint& at);
   /// An authenticated peer has connected from this address, and listens on this port. The address
-  /// may be that of a proxy, so it is not written to the file.
+  /// may be that of a proxy, so it reaches the file only through note_reached().
   void note_caller(const std::string& peer, const Endpoint& from);
   void forget(const std::string& peer);
 

@@ -47,18 +47,27 @@ DoctorCheck verdict_on_link(const CookieState& own, const MemberCookies& member)
             ": cookie: the link would not survive a restart, because the cookie files of the two "
             "hosts differ; 'rabbitmqctl rotate_cookie' shows the cookies of each node"};
   }
+  if (own.phase == member.state->phase && own.phase != CookieState::Phase::none &&
+      (own.used != member.state->used || own.also_accepted != member.state->also_accepted)) {
+    return {"link", "warning",
+            member.name +
+                ": cookie: the two nodes are changing to different cookies; "
+                "'rabbitmqctl rotate_cookie' shows those of each node"};
+  }
   return {"link", "ok", member.name + ": a new connection works in both directions"};
 }
 
+/// Blocks for the files of the cookies.
 void check_link(const std::shared_ptr<Workers>& workers, const DoctorOptions& options,
                 const std::function<void(CheckLines)>& done) {
-  run_doctor(workers, options, [workers, options, done](const CheckLines& checks) {
+  const CookieState own = cookie_state(options.cookies);
+  run_doctor(workers, options, [workers, options, own, done](const CheckLines& checks) {
     CheckLines lines = problems_of_link(options.other, checks);
     if (std::ranges::any_of(lines, [](const DoctorCheck& line) { return line.status == "failed"; }))
       return done(std::move(lines));
     ask_for_cookies(workers, options, options.other,
-                    [lines, done, cookies = options.cookies](const MemberCookies& member) mutable {
-                      lines.push_back(verdict_on_link(cookie_state(cookies), member));
+                    [lines, done, own](const MemberCookies& member) mutable {
+                      lines.push_back(verdict_on_link(own, member));
                       done(lines);
                     });
   });
@@ -83,7 +92,9 @@ void survey_links(const std::shared_ptr<Workers>& workers, const DoctorOptions& 
     DoctorOptions pair = options;
     pair.other = members[index - 1];
     pair.checks_self = false;
-    check_link(workers, pair, put);
+    if (!workers->run([workers, pair, put] { check_link(workers, pair, put); }))
+      put(CheckLines{
+          {"link", "failed", pair.other + ": too many checks are under way; try again"}});
   };
   gather_results<CheckLines>(1 + members.size(), check,
                              [done](const std::vector<CheckLines>& parts) {

@@ -23,11 +23,12 @@ void RotationService::call(const boost::json::object& args, const std::shared_pt
   const bool is_forced = flag_arg(args, "force");
   if (step.empty() && is_forced)
     return sink->fail(Errc::invalid_argument, "--force needs a step: stage, commit or retire");
-  if (step.empty()) return take_step(step, false, {}, *sink);
-  survey([self = shared_from_this(), step, is_forced,
-          sink](const std::vector<MemberCookies>& members) {
-    self->take_step(step, is_forced, members, *sink);
-  });
+  const auto take = [self = shared_from_this(), step, is_forced,
+                     sink](const std::vector<MemberCookies>& members) {
+    if (!self->workers_.run([=] { self->take_step(step, is_forced, members, *sink); }))
+      sink->fail(Errc::exhausted, "too many calls wait for the cookie's files");
+  };
+  step.empty() ? take({}) : survey(take);
 }
 
 void RotationService::take_step(const std::string& step, bool is_forced,

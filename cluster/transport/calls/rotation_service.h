@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/net/resolver.h"
 #include "cluster/transport/auth/cookie_state.h"
 #include "cluster/transport/auth/session_table.h"
 #include "cluster/transport/calls/control_api.h"
@@ -38,6 +39,7 @@ class RotationService : public std::enable_shared_from_this<RotationService> {
   SessionTable& sessions_;
   Logger& log_;
   const OnCookies on_cookies_;
+  net::Workers workers_{1, 64};  ///< A slow disc must not hold the threads of gRPC.
   std::mutex lock_;
   bool is_closed_{false};
 };
