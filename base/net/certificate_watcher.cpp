@@ -31,19 +31,34 @@ std::string CertificateWatcher::file_times() const {
 }
 
 void CertificateWatcher::wait() {
-  timer_.expires_after(std::chrono::seconds(10));
+  timer_.expires_after(std::chrono::milliseconds(reading_.valid() ? 50 : 10'000));
   timer_.async_wait([weak = weak_from_this()](boost::system::error_code) {
     const auto self = weak.lock();
     if (!self) return;
-    self->check();
+    std::future<Files>& reading = self->reading_;
+    // Without a free thread, the files are read here after all.
+    if (!reading.valid())
+      reading = std::async(std::launch::async | std::launch::deferred,
+                           &CertificateWatcher::read_files, self.get(), self->times_);
+    else if (reading.wait_for(std::chrono::seconds(0)) != std::future_status::timeout)
+      self->take(reading.get());
     self->wait();
   });
 }
 
+void CertificateWatcher::check() { take(read_files(times_)); }
+
+CertificateWatcher::Files CertificateWatcher::read_files(const std::string& known_times) const {
+  Files files{file_times()};
+  if (files.times != known_times) files.context = TlsContext::make(options_);
+  return files;
+}
+
 /// Only some of the files may have been replaced so far, so the next change is tried again.
-void CertificateWatcher::check() {
-  if (const std::string now = file_times(); std::exchange(times_, now) == now) return;
-  auto context = TlsContext::make(options_);
+void CertificateWatcher::take(Files files) {
+  if (!files.context) return;
+  times_ = std::move(files.times);
+  auto& context = *files.context;
   if (!context)
     return log_.warning(LogArea::general,
                         "the certificate's files have changed and cannot be used: {}",

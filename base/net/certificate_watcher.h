@@ -4,7 +4,9 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <future>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/log.h"
@@ -21,12 +23,20 @@ class CertificateWatcher : public std::enable_shared_from_this<CertificateWatche
                                                            TlsOptions options, Logger& log);
 
   const TlsContext& context() const { return *context_; }
-  /// Files that have changed and cannot be used leave the context as it is.
+  /// Files that have changed and cannot be used leave the context as it is. This call waits for
+  /// the disc, whereas the periodic check runs on another thread.
   void check();
 
  private:
+  struct Files {
+    std::string times;
+    std::optional<Result<std::shared_ptr<TlsContext>>> context{};  ///< only if the times are new
+  };
+
   CertificateWatcher(boost::asio::io_context& io, TlsOptions options, Logger& log);
   std::string file_times() const;
+  Files read_files(const std::string& known_times) const;
+  void take(Files files);
   void wait();
 
   const TlsOptions options_;
@@ -34,6 +44,7 @@ class CertificateWatcher : public std::enable_shared_from_this<CertificateWatche
   boost::asio::steady_timer timer_;
   std::string times_;  // at the last check
   std::shared_ptr<TlsContext> context_;
+  std::future<Files> reading_;  // destroyed first, because its thread uses the options
 };
 
 }  // namespace warren::net
