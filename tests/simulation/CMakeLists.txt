@@ -7,7 +7,7 @@ file(GLOB protocol_sources CONFIGURE_DEPENDS protocols/*.cpp)
 list(FILTER protocol_sources EXCLUDE REGEX "_test.cpp$")
 large_units(protocol_units protocols SOURCES ${protocol_sources})
 add_library(warren_simulation STATIC ${together} ${protocol_units})
-target_link_libraries(warren_simulation PUBLIC warren_replica warren_membership warren_metadata warren_storage_disc warren_contents warren_broker
+target_link_libraries(warren_simulation PUBLIC warren_lifecycle warren_replica warren_membership warren_metadata warren_storage_disc warren_contents warren_broker
                       warren_mqtt warren_stream_protocol warren_amqp10)
 
 file(GLOB mutant_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cluster/raft/*.cpp
@@ -15,7 +15,8 @@ file(GLOB mutant_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cluster/raft/*.cp
      ${CMAKE_SOURCE_DIR}/cluster/replica/stamps/*.cpp ${CMAKE_SOURCE_DIR}/cluster/replica/health/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/replica/reads/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/metadata/*.cpp
-     ${CMAKE_SOURCE_DIR}/cluster/membership/*.cpp)
+     ${CMAKE_SOURCE_DIR}/cluster/membership/*.cpp
+     ${CMAKE_SOURCE_DIR}/cluster/lifecycle/member_changes.cpp ${CMAKE_SOURCE_DIR}/cluster/lifecycle/roster.cpp)
 list(FILTER simulation_sources EXCLUDE REGEX "/queue[^/]*$")  # a broker over the shipped core
 large_units(together mutants SOURCES ${simulation_sources})
 large_units(mutant_units mutant_cores SOURCES ${mutant_sources})

@@ -3,8 +3,8 @@
 // through the shipped cluster/membership, each with the catalogue's group as shipped, put together as
 // a real node does. One truth and one checker for every cluster that comes into being.
 
+#include "cluster/lifecycle/member_changes.h"
 #include "cluster/membership/duties.h"
-#include "cluster/membership/leader_search.h"
 #include "cluster/membership/operations.h"
 #include "tests/simulation/checker.h"
 #include "tests/simulation/cluster.h"
@@ -66,14 +66,10 @@ class Members {
     NodeId number() const { return NodeId(membership::member_number(file.node_id)); }
     const raft::Core* core() const;
     bool leads() const { return core() && core()->effective(); }
-    std::vector<metadata::MemberDef> members() const;
-    membership::Counted counted() const;
+    std::vector<metadata::MemberDef> members() const { return roster ? roster->members() : file.members; }
     bool knows(const Host& other) const { return peers.contains(other.file.node_id); }
 
     // as a real node answers and acts
-    membership::NodeView view() const;
-    void admit(const membership::JoinRequest& request, Answer answer);
-    void dismiss(const std::string& node_id, std::function<void(Result<void>)> done);
     void answer(const std::string& method, const boost::json::object& args, Answer answer);
 
     // membership::OperationsEnv
@@ -99,7 +95,9 @@ class Members {
     SimClock clock;
     membership::LocalState file;
     std::unique_ptr<membership::Operations> operations;
-    std::unique_ptr<membership::LeaderSearch> search;
+    std::unique_ptr<lifecycle::Host> shell;
+    std::unique_ptr<lifecycle::Roster> roster;
+    std::unique_ptr<lifecycle::MemberChanges> changes;
     std::uint64_t life{0}, app_life{0};
     bool started_before{false};
     bool forcing{false};  ///< the operator said: without a word to anybody
@@ -108,11 +106,11 @@ class Members {
     std::unique_ptr<replica::Transport> transport;
     std::unique_ptr<MetadataNode> metadata;
     std::unique_ptr<replica::ReplicaNode> replica;
+    std::unique_ptr<membership::MemberTable> table;
     std::set<std::string> peers;  ///< node ids that are dialled
     bool running{false};          ///< serves clients
     bool turn_due{false};
     bool failed{false};           ///< its replica has stopped itself
-    bool lingering{false};        ///< as ClusterService
     bool told_of_members{false};  ///< from the end of the start on
     Micros starting_since{0};
     std::vector<std::function<void(Result<void>)>> waiters;
@@ -122,15 +120,14 @@ class Members {
     Micros busy_since{0};
 
    private:
+    class Shell;
+
     void before_app(std::function<void(Result<void>)> done);
     Result<void> launch(Mode mode);
     Result<void> open_group();
     void booted(Mode mode, const Result<void>& result);
     void app_started(const Result<void>& result);
     void end_app();
-    void members_changed();
-    void reconcile();
-    void await_removed(NodeId node, Micros until, std::function<void(Result<void>)> done);
     void await_vote(Micros until, std::function<void()> done);
     void set_peers(const std::vector<metadata::MemberDef>& list);
     bool dies_here(const char* where);

@@ -1,8 +1,9 @@
 // One host: its process, its app, and the hands it lends to cluster/membership, as a real node has them.
 #include "cluster/membership/duties.h"
-#include "cluster/membership/reconcile.h"
 #include "tests/simulation/members.h"
+#include "tests/simulation/whole_nodes/partial_node.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace warren::simulation {
@@ -42,6 +43,42 @@ class Members::Wire final : public replica::Transport {
   Host& host_;
 };
 
+/// The host as the shipped Roster and MemberChanges see it.
+class Members::Host::Shell final : public PartialNode {
+ public:
+  explicit Shell(Members::Host& host) : PartialNode(host.clock), host_(host) { options_.metadata_timeout_ms = kCommandMs; }
+
+ private:
+  void after(Millis delay, std::function<void()> work) override { host_.after(delay, std::move(work)); }
+  void want_turn() override { host_.turn_due = true; }
+  Logger& log() const override { return logger(); }
+  membership::OperationsEnv& env() const override { return host_; }
+  membership::Operations& operations() const override { return *host_.operations; }
+  lifecycle::Member* member() const override { return host_.table ? PartialNode::member() : nullptr; }
+  bool serves() const override { return host_.running; }
+  void set_peers(const std::vector<metadata::MemberDef>& members) override { host_.set_peers(members); }
+  replica::ReplicaNode& replica() const override { return *host_.replica; }
+  const membership::MemberTable& table() const override { return *host_.table; }
+
+  std::vector<metadata::Command> introduction() const override {
+    return membership::introduction(host_.file, host_.name, "", membership::founding_flags(release()), catalogue(),
+                                    Member::counted());
+  }
+  void apply_all(std::vector<metadata::Command> commands, Completion done) override {
+    host_.metadata->apply(commands, [done = std::move(done)](const std::vector<Result<void>>& results) {
+      const auto failed = std::ranges::find_if(results, [](const Result<void>& result) { return !result; });
+      done(failed == results.end() ? Result<void>() : *failed);
+    });
+  }
+  Result<void> change_config(const raft::Config& target) override {
+    if (auto begun = replica().change_config(kGroup, host_.core()->term(), target); !begun) return begun.error();
+    host_.say(fmt::format("changes its group to {} voters, {} learners", target.voters.size(), target.learners.size()));
+    return {};
+  }
+
+  Members::Host& host_;
+};
+
 Members::Host::Host(Members& all, int slot, StoreKind store)
     : all(all), slot(slot), name(fmt::format("rabbit@h{}", slot)), disc(all.world_, store), clock(all.world_) {
   file.node_id = all.fresh_id();
@@ -56,7 +93,9 @@ void Members::Host::boot_process() {
   if (auto opened = disc.open(); !opened) throw Violation{"no-silent-shrink", opened.error().text};
   ++file.incarnation;
   operations = std::make_unique<membership::Operations>(*this, operations_options());
-  search = std::make_unique<membership::LeaderSearch>(*operations);
+  shell = std::make_unique<Shell>(*this);
+  roster = std::make_unique<lifecycle::Roster>(*shell);
+  changes = std::make_unique<lifecycle::MemberChanges>(*shell, *roster);
   all.world_.trace("{} starts its process", name);
   start_app(Mode::serve, [](const Result<void>&) {});
 }
@@ -67,7 +106,9 @@ void Members::Host::kill(const char* why) {
   ++life;
   waiters.clear();
   end_app();
-  search.reset();
+  changes.reset();
+  roster.reset();
+  shell.reset();
   operations.reset();
   busy = false;
 }
@@ -202,6 +243,11 @@ Result<void> Members::Host::launch(Mode mode) {
   replica = std::make_unique<replica::ReplicaNode>(options, disc, disc, *transport, clock, logger(), post,
                                                    [this] { turn_due = true; }, fatal);
   metadata->attach(*replica);
+  table = std::make_unique<membership::MemberTable>(membership::MemberTable::Links{
+      number(), clock, *replica, [this]() -> const metadata::Catalogue& { return metadata->catalogue(); },
+      [this](NodeId node) {
+        return membership::Standing().set(membership::Reason::unlinked, node != number() && !all.connected(*this, node));
+      }});
   if (auto opened = open_group(); !opened) return opened;
   universe->checker.observe(number(), kGroup, *core(), true);
   const auto& list = metadata->catalogue().members();
@@ -235,16 +281,14 @@ void Members::Host::booted(Mode mode, const Result<void>& result) {
     metadata->serve(list);
     running = true;
   }
-  for (auto& command : membership::introduction(file, name, "", membership::founding_flags(release()),
-                                                metadata->catalogue(), counted())) {
-    metadata->apply({std::move(command)}, [](const auto&) {});
-  }
+  roster->introduce();
   told_of_members = true;
-  members_changed();
+  roster->members_changed();
+  roster->app_started();
   await_vote(all.world_.now() + 10'000'000, [this] { app_started({}); });
 }
 
-/// As ClusterService: the group counts on this node, or a while has passed.
+/// As Lifecycle::await_vote: the group counts on this node, or a while has passed.
 void Members::Host::await_vote(Micros until, std::function<void()> done) {
   const bool counted = core() && core()->config().is_voter(number()) && !core()->config_pending();
   if (counted || file.ram || all.world_.now() >= until) return done();
@@ -276,13 +320,14 @@ void Members::Host::stop_app(std::function<void()> done) {
 void Members::Host::end_app() {
   ++app_life;
   if (metadata) metadata->stop();
+  table.reset();
   replica.reset();
   metadata.reset();
   universe = nullptr;
-  running = told_of_members = lingering = false;
+  running = told_of_members = false;
   starting_since = 0;
   peers.clear();
-  if (search) search->reset();
+  if (roster) roster->app_stopped();
   disc.crash();
 }
 
@@ -290,59 +335,19 @@ void Members::Host::end_app() {
 
 const raft::Core* Members::Host::core() const { return replica ? replica->core(kGroup) : nullptr; }
 
-std::vector<metadata::MemberDef> Members::Host::members() const {
-  if (metadata && !metadata->catalogue().members().empty()) return membership::listed(metadata->catalogue());
-  return file.members;
-}
-
 void Members::Host::set_peers(const std::vector<metadata::MemberDef>& list) {
   peers.clear();
   for (const auto& member : list)
     if (member.node_id != file.node_id) peers.insert(member.node_id);
 }
 
-membership::Counted Members::Host::counted() const {
-  if (!core()) return {};
-  return {core()->config(), core()->config_pending()};
-}
-
-void Members::Host::members_changed() {
-  if (!metadata || metadata->catalogue().members().empty()) return;
-  const auto kept = membership::kept_in_touch(file.members, metadata->catalogue(), counted());
-  set_peers(search->beside(kept));
-  lingering = kept.size() > metadata->catalogue().members().size();
-  if (auto now = membership::remembered(file, metadata->catalogue(), counted())) (void)put_state(std::move(*now));
-}
-
 void Members::Host::tick() {
   if (!replica) return;
   replica->tick();
   metadata->tick();
-  reconcile();
-  if (lingering) members_changed();
-  if (core() && !file.alone()) {
-    const NodeId leader = core()->leader();
-    const Millis now = clock.steady_ms();
-    const std::uint64_t heard = membership::heard_leader(leader, number(), replica->peers().heard_ms(leader), now);
-    search->tick(now, heard, metadata->catalogue(), [this] {
-      if (told_of_members) return members_changed();
-      set_peers(search->beside(membership::known_at_start(file.members, metadata->catalogue())));
-    });
-  }
+  if (told_of_members) changes->reconcile();
+  roster->tick();
   turn_due = true;
-}
-
-void Members::Host::reconcile() {
-  if (!leads() || starting_since != 0) return;
-  const auto seen = [this](NodeId node) {
-    return membership::Reachability{all.connected(*this, node), membership::caught_up(*core(), node)};
-  };
-  const auto step = membership::next_step(metadata->catalogue().members(), core()->config(), number(), seen);
-  if (!step) return;
-  if (replica->change_config(kGroup, core()->term(), *step)) {
-    all.world_.trace("{} changes its group to {} voters, {} learners", name, step->voters.size(),
-                     step->learners.size());
-  }
 }
 
 void Members::Host::after_step() {
@@ -354,78 +359,24 @@ void Members::Host::after_step() {
   }
   if (!replica || failed || !core()) return;
   all.look(*this);
-  if (metadata->take_members_changed() && told_of_members) members_changed();
+  if (metadata->take_members_changed() && told_of_members) roster->members_changed();
 }
 
 // ---- what others ask ---------------------------------------------------------------------------------------
 
-membership::NodeView Members::Host::view() const {
-  membership::NodeView view;
-  view.name = name;
-  view.node_id = file.node_id;
-  view.cluster_id = file.cluster_id;
-  view.cluster_name = file.cluster_name;
-  view.ram = file.ram;
-  view.app_running = running;
-  view.led = running && core() && core()->leader() != raft::kNoNode;
-  view.joining = starting_since != 0 && !file.founded();
-  const bool known = metadata && !metadata->catalogue().members().empty();
-  view.flags = membership::flag_view(release(), name, known ? metadata->catalogue().cluster().flags : file.flags);
-  view.members = known ? membership::kept_in_touch(file.members, metadata->catalogue(), counted()) : file.members;
-  return view;
-}
-
-void Members::Host::admit(const membership::JoinRequest& request, Answer answer) {
-  const metadata::PutMember put = membership::entry_of(request);
-  if (auto may = membership::may_dismiss(metadata->catalogue(), counted(), put.replaces); !may) {
-    return answer(may.error());
-  }
-  if (request.lost) {
-    if (auto may = membership::may_replace_lost(metadata->catalogue(), put.replaces); !may) return answer(may.error());
-  }
-  metadata->apply({put}, [this, replaces = put.replaces, was = app_life, answer](const auto& results) {
-    if (!results.front()) return answer(results.front().error());
-    if (was != app_life) return;
-    const auto reply = [this, answer](const Result<void>& removed) {
-      if (!removed) return answer(removed.error());
-      answer(json::value(membership::to_json(membership::Admission{file.cluster_id, file.cluster_name, members()})));
-    };
-    if (replaces == 0) return reply({});
-    await_removed(NodeId(replaces), all.world_.now() + kCommandMs * 1000, reply);
-  });
-}
-
-void Members::Host::dismiss(const std::string& node_id, std::function<void(Result<void>)> done) {
-  const std::uint64_t id = membership::member_number(node_id);
-  if (auto may = membership::may_dismiss(metadata->catalogue(), counted(), id); !may) return done(may);
-  metadata->apply({metadata::RemoveMember{id}}, [this, id, was = app_life, done](const auto& results) {
-    const Result<void>& result = results.front();
-    if (!result && (result.error().code != Errc::not_found || !counted().config.is_member(NodeId(id)))) {
-      return done(result);
-    }
-    if (was == app_life) await_removed(NodeId(id), all.world_.now() + kCommandMs * 1000, done);
-  });
-}
-
-void Members::Host::await_removed(NodeId node, Micros until, std::function<void(Result<void>)> done) {
-  if (!core()) return done(make_error(Errc::unavailable, "the broker on this node stops"));
-  if (!core()->config().is_member(node) && !core()->config_pending()) return done({});
-  if (all.world_.now() >= until) return done(make_error(Errc::timeout, "the metadata group still counts it"));
-  after(50, [this, node, until, was = app_life, done = std::move(done)] {
-    if (was == app_life) await_removed(node, until, done);
-  });
-}
-
 void Members::Host::answer(const std::string& method, const json::object& args, Answer answer) {
-  if (method == "cluster_probe") return answer(json::value(membership::to_json(view())));
+  if (method == "cluster_probe") return answer(json::value(membership::to_json(roster->view(starting_since != 0))));
   if (!running) return answer(make_error(Errc::unavailable, "app_not_running: the broker on this node is stopped"));
   if (method == "member_join") {
     auto request = membership::join_request_from_json(args);
     if (!request) return answer(request.error());
-    return admit(*request, std::move(answer));
+    return changes->admit(*request, [answer = std::move(answer)](const Result<membership::Admission>& admission) {
+      if (!admission) return answer(admission.error());
+      answer(json::value(membership::to_json(*admission)));
+    });
   }
   const auto id = membership::from_hex(std::string(args.at("node_id").as_string()));
-  dismiss(*id, [answer = std::move(answer)](const Result<void>& left) {
+  changes->dismiss(*id, [answer = std::move(answer)](const Result<void>& left) {
     if (!left) return answer(left.error());
     answer(json::value(json::object{}));
   });

@@ -68,7 +68,7 @@ void Members::poll_links() {
 /// A member calls one that does not list it.
 void Members::knock(const Host& from, Host& at) {
   const bool same = from.up() && at.up() && from.file.founded() && from.file.cluster_id == at.file.cluster_id;
-  if (same && from.knows(at) && !at.knows(from)) at.search->heard_from(from.name);
+  if (same && from.knows(at) && !at.knows(from)) at.roster->heard_from(from.name);
 }
 
 void Members::fall(Link& link, Host& a, Host& b) {

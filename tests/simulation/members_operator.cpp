@@ -143,7 +143,7 @@ void Members::forget(Host& at, Host& target) {
       const auto view = answer ? membership::view_from_json(*answer) : Result<membership::NodeView>(answer.error());
       const auto member = membership::may_forget(at.members(), at.name, name, view && view->app_running);
       if (!member || !at.running) return (void)++refused_;
-      at.dismiss(member->node_id, [this](const Result<void>& removed) { ++(removed ? forgotten_ : refused_); });
+      at.changes->dismiss(member->node_id, [this](const Result<void>& removed) { ++(removed ? forgotten_ : refused_); });
     });
   };
   if (!target.replica) return go();

@@ -47,6 +47,7 @@ class Queues {
 
  private:
   class Host;
+  class Decisions;  // queues_stops.h
   /// A channel with confirms and, most of the time, a consumer. Ends with its node's process.
   class Client final : public broker::Publisher, public broker::ConsumerSink {
    public:
@@ -170,6 +171,7 @@ class Queues {
     bool gone{false};       ///< for good
     bool forgotten{false};  ///< and the others know it
     std::set<NodeId> resting;  ///< who is about to stop, as it heard; itself, too
+    std::shared_ptr<Decisions> stopping;  ///< of the last planned stop
     std::set<QueueUid> served;  ///< had a leader when it began to stop
     std::deque<std::function<void()>> backlog;
     bool turn_due{false};
@@ -274,8 +276,6 @@ class Queues {
   void stop_as_planned(Host& host, Micros away);
   void ask_whether_it_rests(Host& at, Host& other);
   void say_that_it_rests(Host& host);
-  void await_next_leaders(Host& host, Micros away, Micros until);
-  void await_handed_over(Host& host, Micros away, Micros until);
   void end_as_planned(Host& host, Micros away, std::size_t left);
   bool somebody_stays(const Host& host, QueueUid uid) const;
 

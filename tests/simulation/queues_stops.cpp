@@ -1,22 +1,47 @@
 // Planned stops: a node notifies the others, hands over its leaderships and votes, and exits. The
 // remaining nodes must continue without losing anything.
 
+#include "tests/simulation/queues_stops.h"
+
 #include "tests/simulation/queue_witness.h"
-#include "tests/simulation/queues.h"
 
 namespace warren::simulation {
 
 namespace {
 
-constexpr Micros kLook = 20'000;  ///< as ClusterService has them
-constexpr Micros kHandOver = 5'000'000;
-constexpr Micros kTellAgain = 500'000;
 constexpr Micros kGoesOn = 5'000'000;   ///< the others have found a leader by then
 constexpr Micros kSettled = 4'000'000;  ///< a node that runs this long has all its votes
 
 }  // namespace
 
-/// What `at` hears of `other` when it asks: as ClusterService::keep_brief.
+Queues::Decisions::Decisions(Queues::Host& host)
+    : PartialNode(host.clock),
+      host_(host),
+      table_({host.id,
+              host.clock,
+              *host.replica,
+              [&host]() -> const metadata::Catalogue& { return host.broker->catalogue(); },
+              {}}) {}
+
+void Queues::Decisions::after(Millis delay, std::function<void()> work) {
+  host_.all.world_.after(delay * 1000, [&host = host_, life = host_.life, work = std::move(work)] {
+    if (life == host.life) host.all.on(host, work);
+  });
+}
+
+void Queues::Decisions::rest() {
+  host_.resting.insert(host_.id);
+  host_.broker->queues().dead_letters().hold_back_all();
+  host_.groups->members_changed();
+}
+
+void Queues::Decisions::tell_members(Millis, std::function<void()> done) {
+  Queues& all = host_.all;
+  all.say_that_it_rests(host_);
+  after(2 * all.network_.distance_us / 1000 + all.world_.prng.between(5, 60), std::move(done));
+}
+
+/// What `at` hears of `other` when it asks: as PeerStatus::keep_brief.
 void Queues::ask_whether_it_rests(Host& at, Host& other) {
   const Micros way = network_.distance_us + world_.prng.between(300, 20'000);
   world_.after(way, [this, &at, &other, way, life = at.life, id = other.id] {
@@ -40,7 +65,6 @@ void Queues::say_that_it_rests(Host& host) {
     }
 }
 
-/// As ClusterService::hand_over.
 void Queues::stop_as_planned(Host& host, Micros away) {
   if (!host.awake() || host.resting.contains(host.id) || calm_) return;
   world_.trace("n{} is to stop", host.id.value);
@@ -48,33 +72,16 @@ void Queues::stop_as_planned(Host& host, Micros away) {
   host.served.clear();
   for (const QueueUid uid : {QueueUid{7}, QueueUid{9}})
     if (leader_of(uid) != nullptr) host.served.insert(uid);
-  host.resting.insert(host.id);
-  on(host, [&host] { host.groups->members_changed(); });
-  say_that_it_rests(host);
-  const Micros heard = 2 * network_.distance_us + world_.prng.between(5'000, 60'000);
-  world_.after(heard, [this, &host, away, life = host.life, until = world_.now() + kHandOver] {
-    if (life == host.life) await_next_leaders(host, away, until);
+  host.stopping = std::make_shared<Decisions>(host);
+  lifecycle::VoteHandOver& hand_over = host.stopping->vote_hand_over();
+  hand_over.set_app_started(true);
+  hand_over.start([this, &host, &hand_over, away] {
+    // The process cannot end inside its own step.
+    world_.after(0, [this, &host, away, life = host.life, left = hand_over.votes_to_give()] {
+      if (life == host.life) end_as_planned(host, away, left);
+    });
   });
-}
-
-void Queues::await_next_leaders(Host& host, Micros away, Micros until) {
-  bool leads = false;
-  on(host, [&] { leads = host.groups->hand_leaders_over(); });
-  if (!leads || world_.now() >= until)
-    return await_handed_over(host, away, world_.now() + kHandOver);
-  world_.after(kLook, [this, &host, away, until, life = host.life] {
-    if (life == host.life) await_next_leaders(host, away, until);
-  });
-}
-
-void Queues::await_handed_over(Host& host, Micros away, Micros until) {
-  const std::size_t left = host.groups->votes_to_give();
-  if (left == 0 || world_.now() >= until) return end_as_planned(host, away, left);
-  const Micros rest = until - world_.now();
-  if (rest / kTellAgain != (rest + kLook) / kTellAgain) say_that_it_rests(host);
-  world_.after(kLook, [this, &host, away, until, life = host.life] {
-    if (life == host.life) await_handed_over(host, away, until);
-  });
+  host.after_step();
 }
 
 /// Another node has a copy, and does not stop: the queue is to go on there.

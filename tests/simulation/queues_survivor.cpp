@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "node/queues/logs/lone_survivor.h"
-#include "tests/simulation/queues.h"
+#include "cluster/lifecycle/two_node_failover.h"
+#include "tests/simulation/queues_stops.h"
 
 namespace warren::simulation {
 
@@ -47,16 +47,11 @@ void Queues::lose_one_of_two(Host& lost, Micros alone) {
   });
 }
 
-/// As ClusterService::go_on_without.
 void Queues::go_on_alone(Host& survivor, NodeId lost) {
-  for (const QueueUid uid : survivor.replica->groups()) {
-    const raft::Core& core = *survivor.replica->core(uid);
-    if (!core.config().is_voter(lost) || !core.config().is_voter(survivor.id)) continue;
-    const auto* def = survivor.broker->catalogue().find_queue(uid);
-    if (def != nullptr && queue_logs::may_have_lost_its_vote(*def, core)) continue;
-    if (!survivor.replica->go_on_alone(uid)) continue;
+  Decisions decisions(survivor);
+  for (const QueueUid uid : lifecycle::lead_queues_alone(decisions, lost, nullptr).led) {
     world_.trace("n{} goes on alone with q{}", survivor.id.value, uid);
-    went_on_at_[uid] = core.log().last_index();
+    went_on_at_[uid] = survivor.replica->core(uid)->log().last_index();
   }
   survivor.turn_due = true;
 }
