@@ -90,8 +90,8 @@ class Disc final : public storage::Store, public storage::Committer, public stor
   /// No room for `length`: writes fail, also after a restart.
   void fill(Micros length) { full_until_ = world_.now() + length; }
   void stall(Micros extra) { stall_until_ = std::max(stall_until_, world_.now() + extra); }
-  /// Each sync and each read takes about `each`, for ten seconds.
-  void slow_down(Micros each) { slow_ = {each, world_.now() + 10'000'000}; }
+  /// Each sync and each read takes about `each`, for `length`.
+  void slow_down(Micros each, Micros length = 10'000'000) { slow_ = {each, world_.now() + length}; }
   void fail_next() { fail_next_ = true; }
   /// The next write gets there whole, but its sync says that it failed.
   void fail_sync() { fail_sync_ = true; }

@@ -34,6 +34,10 @@ void Lanes::poll() {
     Pair& pair = *each;
     const int a = pair.slots[0];
     const int b = pair.slots[1];
+    if (events_.accept_each_other && !events_.accept_each_other(a, b)) {
+      if (pair.standing) fall(pair);
+      continue;
+    }
     const bool cut = network_.cut(a, b) || network_.cut(b, a);
     if (!pair.standing) {
       if (!cut && events_.awake(a) && events_.awake(b) && world_.prng.chance(1, 4)) establish(pair);

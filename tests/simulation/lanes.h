@@ -21,6 +21,7 @@ class Lanes {
     std::function<raft::NodeId(int)> id;
     std::function<void(int at, raft::NodeId peer)> up, down;
     std::function<void(int at, raft::NodeId from, const std::string& frame)> frame;
+    std::function<bool(int, int)> accept_each_other{};  ///< empty: all machines do
   };
 
   Lanes(World& world, Network& network, int machines, Events events);

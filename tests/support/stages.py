@@ -19,7 +19,8 @@ SHARE_S = 30
 SEEDED = {"standby_simulation_test": "*", "migration_simulation_test": "*", "shared_copies_test": "*Seeded*",
           "cluster_metadata_test": "*.random_*", "cluster_membership_test": "ForcedStartTest.*",
           "app_test": "RecoveryTest.RandomCrashes*", "broker_queue_test": "*AgreesWithTheDumbOne*",
-          "broker_group_test": "GroupModel/*/0", "bit_flips_test": "BitFlipRuns.NoMessageIsLost*"}
+          "broker_group_test": "GroupModel/*/0", "bit_flips_test": "BitFlipRuns.NoMessageIsLost*",
+          "node_simulation_test": "*"}
 # These cluster tests take every protocol through failovers, and judge neither time nor memory.
 FAILOVERS = ("kill_9_of_(each_node|all_at_once|a_ram_node)|links_on_surviving_nodes|drill_with_mqtt_clients|"
              "a_session_is_resumed_after_the_death|receipted_messages_survive|has_entries_ids_and_offsets|"

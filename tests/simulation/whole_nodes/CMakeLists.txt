@@ -1,0 +1,8 @@
+file(GLOB whole_node_sources CONFIGURE_DEPENDS *.cpp)
+list(FILTER whole_node_sources EXCLUDE REGEX "_test.cpp$")
+large_units(whole_node_units whole_nodes SOURCES ${whole_node_sources})
+add_library(warren_whole_nodes STATIC ${whole_node_units})
+target_compile_options(warren_whole_nodes PRIVATE ${WARREN_TEST_OPTIONS})
+target_link_libraries(warren_whole_nodes PUBLIC warren_simulation warren_app warren_lifecycle PRIVATE GTest::gmock)
+warren_use_headers(broker_test warren_whole_nodes)
+warren_test(node_simulation_test WITH_BROKER DEPS warren_whole_nodes)

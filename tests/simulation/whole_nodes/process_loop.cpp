@@ -1,0 +1,43 @@
+#include "tests/simulation/whole_nodes/process_loop.h"
+
+#include <utility>
+
+namespace warren::simulation::whole_nodes {
+
+void Processor::run(std::function<void()> work) {
+  const Micros into_period = world_.now() % kPeriod;
+  if (backlog_.empty() && into_period < quota_) return work();
+  backlog_.push_back(std::move(work));
+  if (backlog_.size() > 1) return;
+  world_.after(kPeriod - into_period, [this] {
+    for (const auto& waiting : std::exchange(backlog_, {})) waiting();
+  });
+}
+
+void ProcessLoop::after(Millis delay, std::function<void()> work) {
+  constexpr Micros kDispatch = 10;  // Time passes also for work that posts itself again.
+  auto while_alive = [life = life(), work = std::move(work)] {
+    if (!life.expired()) work();
+  };
+  world_.after(delay * 1000 + kDispatch,
+               [&processor = processor_, task = std::move(while_alive)]() mutable {
+                 processor.run(std::move(task));
+               });
+}
+
+void ProcessLoop::want_turn() {
+  if (std::exchange(wants_turn_, true)) return;
+  defer([this] {
+    wants_turn_ = false;
+    turn_();
+  });
+}
+
+void ProcessLoop::every(Millis period, const std::function<void()>& work) {
+  after(period, [this, period, work] {
+    every(period, work);
+    work();
+  });
+}
+
+}  // namespace warren::simulation::whole_nodes

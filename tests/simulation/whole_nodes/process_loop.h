@@ -1,0 +1,56 @@
+#pragma once
+// The processor of a simulated machine, and the event loops that run on it.
+
+#include <deque>
+#include <functional>
+#include <memory>
+
+#include "base/scheduler.h"
+#include "tests/simulation/world.h"
+
+namespace warren::simulation::whole_nodes {
+
+class Processor {
+ public:
+  explicit Processor(World& world) : world_(world) {}
+
+  /// Runs `work` at once, or in order of arrival when the processor is next available.
+  void run(std::function<void()> work);
+  /// The processor runs only for the first `quota` of each 100 ms, like a throttled container.
+  void throttle(Micros quota) { quota_ = quota; }
+  void heal() { quota_ = kPeriod; }
+
+ private:
+  static constexpr Micros kPeriod = 100'000;
+
+  World& world_;
+  Micros quota_{kPeriod};
+  std::deque<std::function<void()>> backlog_;
+};
+
+/// Work that is still pending when the loop is destroyed never runs.
+class ProcessLoop final : public Scheduler {
+ public:
+  ProcessLoop(World& world, Processor& processor, std::function<void()> turn)
+      : world_(world), processor_(processor), clock_(world), turn_(std::move(turn)) {}
+
+  Millis steady_ms() const override { return clock_.steady_ms(); }
+  Millis wall_ms() const override { return clock_.wall_ms(); }
+  const Clock& exact_clock() const override { return clock_; }
+  void defer(std::function<void()> work) override { after(0, std::move(work)); }
+  void after(Millis delay, std::function<void()> work) override;
+  void want_turn() override;
+  void every(Millis period, const std::function<void()>& work);
+  /// Expires with this loop.
+  std::weak_ptr<const void> life() const { return life_; }
+
+ private:
+  World& world_;
+  Processor& processor_;
+  SimClock clock_;
+  std::function<void()> turn_;
+  bool wants_turn_{false};
+  std::shared_ptr<const void> life_{std::make_shared<char>()};
+};
+
+}  // namespace warren::simulation::whole_nodes

@@ -1,0 +1,103 @@
+#pragma once
+// The machines of one run, and the network between them.
+
+#include <boost/json.hpp>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "cluster/lifecycle/host.h"
+#include "node/config/settings.h"
+#include "tests/simulation/disc.h"
+#include "tests/simulation/lanes.h"
+#include "tests/simulation/network.h"
+#include "tests/simulation/whole_nodes/client.h"
+#include "tests/simulation/whole_nodes/process_loop.h"
+
+namespace warren::simulation::whole_nodes {
+
+class App;
+class Process;
+class Site;
+
+enum class Lane : char { consensus, metadata, queues };
+
+/// The disc and the state file outlive the process. The log goes to the world's trace.
+struct Machine final : Logger {
+  Machine(Site& site, int slot);
+  ~Machine() override;
+
+  /// Does nothing if the process runs.
+  void start();
+  /// `silent`: the machine loses power, so its peers see no closed connection.
+  void kill(bool silent = false);
+  /// Kills the process, and deletes the store and the state file.
+  void lose_volume();
+  /// Null unless the app has started.
+  App* app() const;
+  raft::NodeId id() const { return raft::NodeId(membership::member_number(state_file.node_id)); }
+
+  bool enabled(LogLevel level, LogArea area) const override;
+  void write(LogLevel level, LogArea area, std::string_view line) override;
+
+  Site& site;
+  const int slot;
+  const std::string name;
+  membership::NodeType type;
+  std::string zone;
+  Processor processor;
+  Disc disc;
+  membership::LocalState state_file;
+  bool has_power{true};
+  std::unique_ptr<Process> process;
+};
+
+using Machines = std::vector<Machine*>;
+
+class Site {
+ public:
+  Site(World& world, int size);
+  ~Site();
+
+  /// All machines, or those that `filter` accepts.
+  Machines machines(const std::function<bool(const Machine&)>& filter = {}) const;
+  Machine& machine(int slot) const { return *machines_.at(static_cast<std::size_t>(slot)); }
+  /// Null if no machine has that identity now.
+  Machine* find(raft::NodeId id) const;
+  std::string new_id();
+  bool is_cut(const Machine& a, const Machine& b) const;
+
+  void send(const Machine& from, raft::NodeId to, Lane lane, std::string frame);
+  void close_streams(const Machine& of, bool silent) { lanes_.stopped(of.slot, silent); }
+  /// A control call. `answer` runs once, unless the calling process ends first.
+  void call(Machine& from, const std::string& to, std::string method, boost::json::object args,
+            Millis deadline, membership::OperationsEnv::Answer answer);
+
+  /// Runs the world until `is_done` holds. Returns false if `limit` passes first.
+  bool run_until(Millis limit, const std::function<bool()>& is_done);
+  void run_for(Millis length) { world.run(world.now() + length * 1000); }
+  /// Ends all faults of the network, the discs and the processors.
+  void heal();
+
+  World& world;
+  Network network;
+  History history;
+  /// A process reads these three when it starts.
+  config::Settings settings;
+  lifecycle::Options lifecycle_options;
+  membership::OperationsOptions operations_options;
+
+ private:
+  Lanes::Events lane_events();
+  bool accepts(const Machine& caller, const Machine& callee) const;
+  /// Runs `work` in the machine's process, if it has one.
+  void enter(int slot, std::function<void(Process&)> work) const;
+
+  Lanes lanes_;
+  std::vector<std::unique_ptr<Machine>> machines_;
+  std::uint64_t ids_{0};
+};
+
+}  // namespace warren::simulation::whole_nodes
