@@ -54,19 +54,19 @@ void AbsenceWatch::tick() {
 /// Without a majority the deletion would wait, and the node might be back by the time it is
 /// applied. A command without effect is therefore committed first.
 void AbsenceWatch::drop_queues_of(std::uint64_t member) {
-  Member* const app = host_.member();
   const auto again_if_failed = [this, alive = std::weak_ptr<char>(alive_),
                                 member](const Result<void>& result) {
     if (alive.expired() || result) return;
     if (const auto found = absent_.find(member); found != absent_.end())
       found->second.drop_proposed = false;
   };
-  app->apply(metadata::DeleteQueues{}, [this, alive = std::weak_ptr<char>(alive_), member, app,
-                                        again_if_failed](const Result<void>& majority) {
-    if (alive.expired() || !majority) return again_if_failed(majority);
-    if (absent_.contains(member) && host_.member() == app)
-      app->apply(metadata::DropTransient{member}, again_if_failed);
-  });
+  host_.member()->apply(metadata::DeleteQueues{},
+                        [this, alive = std::weak_ptr<char>(alive_), member,
+                         again_if_failed](const Result<void>& majority) {
+                          if (alive.expired() || !majority) return again_if_failed(majority);
+                          if (absent_.contains(member) && host_.member() != nullptr)
+                            host_.member()->apply(metadata::DropTransient{member}, again_if_failed);
+                        });
 }
 
 }  // namespace warren::lifecycle

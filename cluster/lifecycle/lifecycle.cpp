@@ -77,7 +77,7 @@ bool Lifecycle::still_starts(std::uint64_t start) const {
   return !started_ && start == starts_ && host_.member() != nullptr;
 }
 
-/// Everybody this node knew may have gone or come back as another while it was away.
+/// All members that this node knew may have left or been replaced while it was away.
 void Lifecycle::search_while_starting(std::uint64_t start) {
   if (!still_starts(start)) return;
   constexpr Millis kRoundMs = 1'000;
@@ -106,15 +106,14 @@ void Lifecycle::ask_for_later_runs(std::uint64_t start) {
           if (known > kMost || known <= env_.state().incarnation) return;
           env_.warn(name +
                     " knows a later run of this node: an older copy of its data was restored, and "
-                    "its clock "
-                    "is earlier than it was then. It starts again as a new run");
+                    "its clock is earlier than it was then. It starts again as a new run");
           host_.outrun(known);
         });
 }
 
 void Lifecycle::app_started() {
   roster_.introduce();
-  // Asked for while this node waited, and not needed: it must not come true at some later start.
+  // A forced start that was not needed must not take effect at a later start.
   if (env_.state().force_boot && !env_.state().taking_over) {
     membership::LocalState state = env_.state();
     state.force_boot = false;
@@ -205,8 +204,7 @@ membership::NodeView Lifecycle::view(bool is_booting) const {
   return view;
 }
 
-/// A process that was put back is as it was some time ago: the members have numbers of its run that
-/// it would use again.
+/// A process that was restored from a snapshot would use sequence numbers a second time.
 void Lifecycle::begin_new_run(bool was_put_back) {
   if (host_.app_stops()) return;
   if (still_starts(starts_)) return host_.outrun(env_.state().incarnation);
@@ -214,8 +212,7 @@ void Lifecycle::begin_new_run(bool was_put_back) {
   if (was_put_back)
     env_.warn(
         "this node was put back to an earlier moment, as by a snapshot of its machine; it stops "
-        "its "
-        "broker and starts it again");
+        "its broker and starts it again");
   host_.stop_app([this] { start_broker_again(host_); });
 }
 

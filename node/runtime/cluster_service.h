@@ -82,14 +82,15 @@ class ClusterService final : public membership::OperationsEnv {
   void ask(const std::string& node, std::string method, boost::json::object args, Millis deadline,
            Answer answer) override;
   void after(Millis delay, std::function<void()> then) override;
-  void start_quietly(std::function<void(Result<void>)> done) override;
-  void stop_quietly(std::function<void()> done) override;
-  std::vector<std::string> queues_with_messages() const override;
   void say(const std::string& text) override;
   void say_of_round(const std::string& text) override;
   void warn(const std::string& text) override;
 
  private:
+  void start_quietly(std::function<void(Result<void>)> done) override;
+  void stop_quietly(std::function<void()> done) override;
+  std::vector<std::string> queues_with_messages() const override;
+
   void tell_replica();
   void end_copy(raft::NodeId refused_by, const std::string& why);
   void await_copies(Millis left, std::function<void(Result<void>)> done);
