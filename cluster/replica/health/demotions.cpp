@@ -15,7 +15,7 @@ constexpr int kMostDoublings = 7;
 constexpr Millis kRelapseWithinMs = 3'600'000;
 /// The period after a demotion in which the same symptom on another node is put down to the load.
 constexpr Millis kFollowsFromMs = 2'000, kFollowsUntilMs = 10'000;
-constexpr Millis kToleranceMs = 300'000;
+constexpr Millis kToleranceMs = 300'000, kToleratedGrowth = 4;
 
 Symptom resource_of(Symptom symptom) {
   return symptom == Symptom::link ? Symptom::network : symptom;
@@ -90,8 +90,9 @@ void Demotions::note(Finding symptom, Millis now) {
   episode.seen_at = now;
   if (episode.may_demote) return;
   episode.began_at = now;
-  if (Millis& until = tolerated_until_[resource_of(symptom.symptom)]; now < until) {
-    until = now + kToleranceMs;
+  if (Tolerance& tolerance = tolerances_[resource_of(symptom.symptom)];
+      now < tolerance.until && symptom.measured_ms < tolerance.delay_ms) {
+    tolerance.until = now + kToleranceMs;
   } else {
     episode.may_demote = quiet_ms_ != 0;
   }
@@ -105,8 +106,9 @@ void Demotions::check_whether_moves_help(const ClusterVitals& cluster, Millis no
     if (!finding.is_demoted || age < kFollowsFromMs || age > kFollowsUntilMs) continue;
     ClusterVitals others = cluster;
     std::erase_if(others.nodes, [this](const auto& entry) { return is_demoted(entry.first); });
-    if (2 * worst_delay(others, finding.symptom) >= finding.measured_ms)
-      tolerated_until_[resource_of(finding.symptom)] = now + kToleranceMs;
+    if (const Millis worst = worst_delay(others, finding.symptom); 2 * worst >= finding.measured_ms)
+      tolerances_[resource_of(finding.symptom)] = {
+          now + kToleranceMs, kToleratedGrowth * std::max(worst, finding.measured_ms)};
   }
 }
 

@@ -36,6 +36,11 @@ class Demotions {
     int episodes{0};
     Millis ended_at{0};
   };
+  /// A symptom that has followed the leaders to another node demotes no node within these limits.
+  struct Tolerance {
+    Millis until{0};
+    Millis delay_ms{0};
+  };
 
   void note(Finding symptom, Millis now);
   raft::NodeId suspect_end_of(const Finding& link) const;
@@ -46,8 +51,7 @@ class Demotions {
   const Millis quiet_ms_;
   std::map<Subject, Episode> episodes_;
   std::map<Subject, History> histories_;
-  /// Until then the symptom demotes no node, because it has followed the leaders to another node.
-  std::map<Symptom, Millis> tolerated_until_;
+  std::map<Symptom, Tolerance> tolerances_;
 };
 
 }  // namespace warren::replica

@@ -120,7 +120,7 @@ TEST(DemotionTest, OnlyAMinorityIsDemotedAndAPresentSymptomGoesFirst) {
   EXPECT_EQ(cluster.demoted(), Slots{1});
 }
 
-TEST(DemotionTest, ASymptomThatFollowsTheLeaderMovesItOnce) {
+TEST(DemotionTest, ASymptomThatFollowsTheLeaderMovesItOnceUnlessItGrows) {
   LimpingCluster cluster(3);
   const raft::Term term = cluster.node(0).core(kQueue)->term();
   for (int step = 0; step < 6'000; ++step) {
@@ -129,6 +129,10 @@ TEST(DemotionTest, ASymptomThatFollowsTheLeaderMovesItOnce) {
     cluster.run(100);
   }
   EXPECT_EQ(cluster.node(0).core(kQueue)->term(), term + 1);
+  const int sick = cluster.leader();
+  cluster.faults(sick).read_ms = 1'000;
+  cluster.run(5'000);
+  EXPECT_EQ(cluster.demoted(), Slots{sick});
 }
 
 TEST(DemotionTest, ABusyNodeADistantNodeAndOneOutageAreNoFindings) {
