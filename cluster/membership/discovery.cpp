@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <set>
 
+#include "cluster/raft/quorum.h"
+
 namespace warren::membership {
 
 namespace {
@@ -37,7 +39,7 @@ DiscoveryStep step_of_founder(const std::vector<PeerAnswer>& answers, DiscoveryF
             with_answers("waits for the cluster that it has seen among its peers (if that cluster is gone for good, "
                          "type 'rabbitmqctl stop_app' and 'rabbitmqctl force_reset' here)", answers)};
   const std::size_t listed = answers.size() + 1;
-  if (2 * silent.size() < listed || facts.is_wait_over)
+  if (raft::is_majority(listed - silent.size(), listed) || facts.is_wait_over)
     return {Kind::found, {},
             fmt::format("founds the cluster without an answer from {}. It keeps asking, and stops serving if it "
                         "finds an older cluster there", fmt::join(silent, ", "))};

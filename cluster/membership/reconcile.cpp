@@ -1,6 +1,7 @@
 #include "cluster/membership/reconcile.h"
 
 #include "cluster/raft/mutant.h"
+#include "cluster/raft/quorum.h"
 
 #include <vector>
 
@@ -33,7 +34,7 @@ std::optional<raft::Config> let_go(const raft::Config& current, raft::NodeId lea
     else if (voter != self)
       resting = voter;
   }
-  const bool needed = staying != 0 && 2 * staying <= current.voters.size() - 1;
+  const bool needed = staying != 0 && !raft::is_majority(staying, current.voters.size() - 1);
   const raft::NodeId goes = needed && resting != raft::kNoNode ? resting : leaving;
   if (would_stop(current.voters, goes, self, look)) return std::nullopt;
   return raft::make_config(without(current.voters, goes), goes == leaving ? current.learners : with(current.learners, goes));

@@ -1,6 +1,7 @@
 #include "cluster/membership/rules.h"
 
 #include "cluster/membership/witness_role.h"
+#include "cluster/raft/quorum.h"
 
 #include <fmt/format.h>
 
@@ -100,7 +101,7 @@ Result<metadata::MemberDef> may_forget(const std::vector<metadata::MemberDef>& m
 }
 
 CanLose can_lose(std::size_t voters, std::size_t running, std::size_t waiting) {
-  const std::size_t majority = voters / 2 + 1;
+  const std::size_t majority = raft::majority_of(voters);
   const auto nodes = [](std::size_t n) { return fmt::format("{} disc node{}", n, n == 1 ? "" : "s"); };
   if (voters == 2 && running == 1 && waiting == 0)
     return {0, 0, "no majority: 1 of 2 disc nodes runs, 2 needed; changes fail until the other is back"};

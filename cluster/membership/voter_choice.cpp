@@ -9,6 +9,7 @@
 
 #include "cluster/membership/reconcile.h"
 #include "cluster/metadata/zones.h"
+#include "cluster/raft/quorum.h"
 
 namespace warren::membership {
 
@@ -33,7 +34,7 @@ std::vector<raft::NodeId> spread_votes(const VoterCandidates& candidates) {
   std::ranges::stable_sort(seats, {}, &Seat::in_zone);
   const std::size_t most = std::min(seats.size(), kMostMetadataVoters);
   std::size_t count = most;
-  while (count > 0 && 2 * seats[count - 1].in_zone >= count) --count;
+  while (count > 0 && seats[count - 1].in_zone + raft::majority_of(count) > count) --count;
   if (count == 0) count = most;
   std::vector<raft::NodeId> voters;
   voters.reserve(count);
@@ -97,11 +98,8 @@ std::optional<raft::Config> next_metadata_step(
   if (step || !std::ranges::all_of(chosen, [&](raft::NodeId id) { return current.is_voter(id); }))
     return step;
 
-  const Look with_self = [&](raft::NodeId node) {
-    return node == self ? Reachability{.connected = true} : look(node);
-  };
   for (const raft::NodeId node : current.voters) {
-    if (node == self || is_chosen(node) || !goes_on_without(current, node, with_self)) continue;
+    if (node == self || is_chosen(node) || !goes_on_without(current, node, look)) continue;
     // Within the limit, hand_over_step() alone decides about the vote of a node that stops.
     if (look(node).rests && current.voters.size() <= kMostMetadataVoters) continue;
     std::vector<raft::NodeId> voters = current.voters, learners = current.learners;

@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "cluster/raft/quorum.h"
+
 namespace warren::queue_logs {
 
 namespace {
@@ -126,7 +128,7 @@ std::vector<std::uint64_t> first_copies(const metadata::QueueDef& def, const Cop
     here += free.front().away ? 0 : 1;
   }
   // Absent nodes have handed over their votes. They get their replicas from the group later.
-  if (cluster_goes_on && 2 * here <= copies.size()) copies.resize(here);
+  if (cluster_goes_on && !raft::is_majority(here, copies.size())) copies.resize(here);
   // The same applies to a second replica that is only a learner (see has_one_vote).
   if (def.type != metadata::QueueType::quorum && copies.size() == 2) copies.pop_back();
   return copies;

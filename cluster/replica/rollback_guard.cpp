@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/raft/quorum.h"
 #include "cluster/replica/pacer.h"
 #include "cluster/replica/replica_node.h"
 
@@ -357,7 +358,7 @@ void RollbackGuard::update_permits() {
   const auto agree = std::ranges::count_if(disc_nodes_, [this](raft::NodeId node) {
     return has_greeted(node) && peers_.at(node).verdict == MarkVerdict::sound;
   });
-  if (2 * (agree + 1) > std::ssize(disc_nodes_) + 1 && links_.has_leader())
+  if (raft::is_majority(agree + 1, disc_nodes_.size() + 1) && links_.has_leader())
     note_run(history_.had_majority_in);
 }
 
@@ -436,7 +437,8 @@ void RollbackGuard::compare_logs() {
           absent);
     }
     // A node that ran while this one was restored has followed the metadata up to then.
-    if (is_compared_ || !has_fresh_mark || 2 * (plan.peers.size() + 1) <= disc_nodes_.size() + 1)
+    if (is_compared_ || !has_fresh_mark ||
+        !raft::is_majority(plan.peers.size() + 1, disc_nodes_.size() + 1))
       return;
     plan.after = kMetadataGroup - 1;
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "cluster/raft/quorum.h"
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/quotas/quotas.h"
@@ -39,7 +40,7 @@ std::optional<Hold> PublishHolds::alarm_hold_of(const metadata::QueueDef& queue)
   };
   if (!def->moves()) count(def->home == 0 ? self : def->home);
   for (const std::uint64_t member : def->replicas) count(member);
-  return 2 * able > def->replicas.size() ? std::nullopt : hold;
+  return raft::is_majority(able, def->replicas.size()) ? std::nullopt : hold;
 }
 
 bool PublishHolds::is_held(metadata::QueueUid queue) const {

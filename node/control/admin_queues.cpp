@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/metadata/walk.h"
+#include "cluster/raft/quorum.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/publish_holds.h"
 #include "node/broker/routing/mqtt_bindings.h"
@@ -182,7 +183,7 @@ json::object down_row(Node& node, const metadata::QueueDef& def, const std::stri
   if (!def.moves()) return row;
   // As in RabbitMQ, only a quorum queue can be in `minority`. An unserved classic queue is `down`.
   const bool quorum = def.type == metadata::QueueType::quorum;
-  if (quorum && !online.empty() && online.size() <= def.replicas.size() / 2)
+  if (quorum && !online.empty() && !raft::is_majority(online.size(), def.replicas.size()))
     row["state"] = "minority";
   if (is_damaged_here(node, def)) row["state"] = "damaged";
   row["members"] = std::move(members);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/raft/quorum.h"
 #include "node/queues/queues.h"
 #include "node/queues/stream/stream_queue.h"
 
@@ -211,7 +212,7 @@ bool Queues::is_overdue(metadata::QueueUid uid, Millis since) const {
   const auto running = std::ranges::count_if(def->replicas, [&](std::uint64_t id) {
     return id == links_.self || std::ranges::count(members, id) != 0;
   });
-  const std::size_t more = 2 * running > std::ssize(def->replicas)
+  const std::size_t more = raft::is_majority(running, def->replicas.size())
                                ? std::min(groups_.size() * kMsPerQueue, kMostMoreMs)
                                : 0;
   return now - leaderless_.patient_from(*def, since, now) >= patience + static_cast<Millis>(more);

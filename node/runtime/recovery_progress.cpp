@@ -6,6 +6,7 @@
 #include <string>
 
 #include "cluster/metadata/witness.h"
+#include "cluster/raft/quorum.h"
 #include "cluster/replica/pacer.h"
 #include "node/app/app.h"
 #include "node/queues/logs/group_members.h"
@@ -24,7 +25,9 @@ bool expects_leader(broker::Broker& broker, metadata::QueueUid uid) {
   // One of two copies is enough if it has the only vote, or with a witness.
   const bool half_is_enough = queue_logs::has_one_vote(*def, broker.catalogue()) ||
                               metadata::has_witness(broker.catalogue().members());
-  return 2 * running + (half_is_enough ? 1 : 0) > std::ssize(def->replicas);
+  const std::size_t copies = def->replicas.size();
+  return half_is_enough ? !raft::is_majority(std::ssize(def->replicas) - running, copies)
+                        : raft::is_majority(running, copies);
 }
 
 }  // namespace

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/raft/quorum.h"
+
 namespace warren::broker {
 
 bool LeaderlessQueues::note_served(Millis pause, Millis now) {
@@ -38,7 +40,7 @@ Millis LeaderlessQueues::patient_from(const metadata::QueueDef& def, Millis sinc
     if (runs || id == self_) ++running;
   }
   // One of two copies is enough if it has the only vote, or with a witness.
-  return 2 * running < def.replicas.size() ? since : from;
+  return raft::is_majority(def.replicas.size() - running, def.replicas.size()) ? since : from;
 }
 
 void LeaderlessQueues::log_progress(Logger& log, std::size_t queues, Millis now) {

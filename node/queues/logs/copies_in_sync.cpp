@@ -4,6 +4,7 @@
 #include <array>
 
 #include "cluster/membership/duties.h"
+#include "cluster/raft/quorum.h"
 
 namespace warren::queue_logs {
 
@@ -28,7 +29,7 @@ raft::Index match_of(const raft::Core& leader, raft::NodeId node) {
 }  // namespace
 
 std::size_t discs_of_majority(const raft::Config& config) {
-  return std::max(config.voters.size(), config.outgoing.size()) / 2 + 1;
+  return raft::majority_of(std::max(config.voters.size(), config.outgoing.size()));
 }
 
 raft::Index index_on_discs(const raft::Core& leader, std::size_t discs) {

@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "cluster/raft/mutant.h"
+#include "cluster/raft/quorum.h"
 #include "node/queues/queue/log_codec.h"
 #include "node/queues/stream/stream_codec.h"
 
@@ -38,7 +39,7 @@ CopyVerdict judge_copy(const std::vector<StateDigest>& own,
     }
     if (compared == 0) continue;
     for (const auto& [value, count] : votes) {
-      if (2 * count <= copies) continue;
+      if (!raft::is_majority(count, copies)) continue;
       if (value != mine.value && !WARREN_MUTANT(67)) return CopyVerdict::outvoted;
       return verdict == CopyVerdict::undecided ? verdict : CopyVerdict::agrees;
     }
