@@ -117,13 +117,14 @@ Result<void> check_removal(const MemberTable& table, const raft::Config& config,
   std::vector<std::string> away;
   for (const raft::NodeId voter : after.voters)
     if (!standings.can(voter, ability)) away.push_back(table.name(voter));
+  const std::string uncounted = uncounted_suffix(table, standings, after.voters);
   return make_error(
       Errc::unavailable,
       fmt::format(
-          "no_majority_left: without {} {} would have no majority, as {} does not answer{}. "
-          "Start that first; or, if it never comes back: rabbitmqctl forget_cluster_node",
+          "no_majority_left: without {} {} would have no majority, as {} {} that first; "
+          "or, if it never comes back: rabbitmqctl forget_cluster_node",
           table.name(leaving), whose, fmt::join(away, ", "),
-          uncounted_suffix(table, standings, after.voters)));
+          uncounted.empty() ? "does not answer. Start" : "cannot vote" + uncounted + ". Repair"));
 }
 
 }  // namespace
@@ -133,12 +134,16 @@ CanLose metadata_can_lose(const MemberTable& table, const Standings& standings) 
   for (const auto& [id, member] : table.catalogue().members())
     if (!member.ram) members.push_back(member);
   std::ranges::sort(members, {}, &metadata::MemberDef::name);
-  const Survival now = survival(table.metadata_config(), standings, Ability::secure_metadata);
+  const raft::Config config = table.metadata_config();
+  Survival now = survival(config, standings, Ability::secure_metadata);
+  // A majority on which no promise can rest is still a majority, and needs no forced start.
+  if (survival(config, standings, Ability::vote_on_metadata).survives())
+    now.able = std::max(now.able, now.needed);
   CanLose out =
       can_lose(now.voters, now.able, members.size() - std::min(members.size(), now.voters));
   if (!metadata::has_witness(table.catalogue().members())) return out;
   return with_witness(std::move(out), members, [&](const metadata::MemberDef& member) {
-    return standings.can(member.id, Ability::run);
+    return standings.can(member.id, Ability::write);
   });
 }
 
@@ -158,14 +163,19 @@ std::size_t led_queues_surviving(const MemberTable& table, const std::vector<raf
   return sum;
 }
 
+std::optional<Reason> why_uncounted(Standing standing) {
+  if (!standing.can(Ability::answer) || standing.has(Reason::ram)) return std::nullopt;
+  const auto for_metadata = standing.why_not(Ability::secure_metadata);
+  const auto for_queues = standing.why_not(Ability::secure_queues);
+  if (for_metadata && for_queues) return std::min(for_metadata, for_queues);
+  return for_metadata ? for_metadata : for_queues;
+}
+
 std::vector<std::string> uncounted_members(const MemberTable& table, const Standings& standings,
                                            const std::vector<raft::NodeId>& among) {
   std::vector<std::string> clauses;
   for (const raft::NodeId node : among) {
-    const Standing standing = standings.of(node);
-    if (!standing.can(Ability::answer) || standing.has(Reason::ram)) continue;
-    auto reason = standing.why_not(Ability::secure_metadata);
-    if (!reason) reason = standing.why_not(Ability::secure_queues);
+    const auto reason = why_uncounted(standings.of(node));
     if (!reason) continue;
     clauses.push_back(
         fmt::format("{} {}, and counts as down{}", table.name(node), reason_text(*reason),

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,8 @@ CanLose metadata_can_lose(const MemberTable& table, const Standings& standings);
 QueueLosses led_queues(const MemberTable& table);
 /// The number of queues led by this node that survive the failure of all these nodes.
 std::size_t led_queues_surviving(const MemberTable& table, const std::vector<raft::NodeId>& nodes);
+/// The reason why a voter that answers cannot be counted on; nothing for any other member.
+std::optional<Reason> why_uncounted(Standing standing);
 /// A clause for each of these members that runs but cannot be counted on, with its reason.
 std::vector<std::string> uncounted_members(const MemberTable& table, const Standings& standings,
                                            const std::vector<raft::NodeId>& among);

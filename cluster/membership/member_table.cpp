@@ -1,20 +1,65 @@
 #include "cluster/membership/member_table.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "cluster/membership/majority.h"
 #include "cluster/membership/witness_status.h"
 #include "cluster/metadata/catalogue.h"
-#include "cluster/raft/quorum.h"
 #include "cluster/replica/health/health_monitor.h"
 #include "cluster/replica/replica_node.h"
 #include "cluster/replica/rollback_guard.h"
 
 namespace warren::membership {
+
+namespace {
+
+/// On shared storage all discs miss the deadline together. The cluster then still works, slowly, so
+/// its nodes keep their votes and their clients unless the wait becomes very long.
+std::vector<raft::NodeId> hung_nodes(const MemberTable& table, std::vector<replica::Finding> late) {
+  constexpr Millis kHopelessMs = 10'000;
+  std::erase_if(late, [](const replica::Finding& finding) { return !finding.is_hung; });
+  // During an upgrade there are no health frames, but heartbeats tell of a peer's longest sync.
+  if (!table.catalogue().has_flag("node_health"))
+    for (const auto& [id, member] : table.catalogue().members())
+      if (const Millis ms = table.replica().peers().disc_ms(raft::NodeId(id)); ms >= kHopelessMs)
+        late.push_back({.node = raft::NodeId(id), .measured_ms = ms});
+  if (late.empty()) return {};
+  const Standings stalled([&](raft::NodeId voter) {
+    return Standing().set(Reason::hung_disc,
+                          table.replica().health().has_stalled(voter) ||
+                              std::ranges::count(late, voter, &replica::Finding::node) != 0);
+  });
+  const Survival quick = survival(table.metadata_config(), stalled, Ability::write);
+  const bool is_shared = quick.voters - quick.able >= quick.needed;
+  std::vector<raft::NodeId> hung;
+  for (const replica::Finding& finding : late)
+    if (!is_shared || finding.measured_ms >= kHopelessMs) hung.push_back(finding.node);
+  return hung;
+}
+
+/// Chooses members without which no broken link remains. `cut` lists, in ascending order, the
+/// members that miss another one. Both ends of a link say so, and so one of them may stay. A
+/// node at the end of a slow link chooses itself, so that either end may be restarted.
+std::vector<raft::NodeId> broken_link_ends(raft::NodeId self, std::vector<raft::NodeId> cut,
+                                           const std::vector<replica::Finding>& findings) {
+  constexpr Millis kBrokenMs = 2'000;
+  if (!cut.empty()) cut.erase(cut.begin());
+  for (const replica::Finding& finding : findings) {
+    const bool is_network =
+        finding.symptom == replica::Symptom::link || finding.symptom == replica::Symptom::network;
+    if (is_network && finding.quiet_ms == 0 && finding.measured_ms >= kBrokenMs)
+      cut.push_back(finding.node == self || finding.peer == self
+                        ? self
+                        : std::max(finding.node, finding.peer));
+  }
+  return cut;
+}
+
+}  // namespace
 
 Standing observed_standing(const replica::ReplicaNode& replica, raft::NodeId self,
                            raft::NodeId node, Standing standing) {
@@ -37,10 +82,16 @@ MemberTable::MemberTable(Links links)
                            [this](raft::NodeId one) { return observe(one); });
       }) {}
 
+Standing MemberTable::facts_of(raft::NodeId node) const {
+  return observed_standing(replica(), self(), node,
+                           links_.reported ? links_.reported(node) : Standing());
+}
+
 Standing MemberTable::observe(raft::NodeId node) const {
-  Standing standing = observed_standing(replica(), self(), node,
-                                        links_.reported ? links_.reported(node) : Standing());
-  standing.set(Reason::hung_disc, std::ranges::count(hung_nodes(), node) != 0);
+  if (links_.clock.steady_ms() >= compare_at_) compare_members();
+  Standing standing = facts_of(node);
+  standing.set(Reason::hung_disc, std::ranges::count(hung_, node) != 0);
+  standing.set(Reason::broken_link, std::ranges::count(link_ends_, node) != 0);
   standing.set(Reason::slow, replica().health().is_demoted(node));
   return standing.set(
       Reason::long_absent,
@@ -48,23 +99,21 @@ Standing MemberTable::observe(raft::NodeId node) const {
           replica().peers().silent_for(node, links_.replace_after_ms, links_.clock.steady_ms()));
 }
 
-/// On shared storage all discs miss the deadline together. The cluster then still works, slowly, so
-/// its nodes keep their votes and their clients unless the wait becomes very long.
-const std::vector<raft::NodeId>& MemberTable::hung_nodes() const {
-  constexpr Millis kHopelessMs = 10'000;
-  const Millis now = links_.clock.steady_ms();
-  if (std::exchange(hung_at_, now) == now) return hung_;
-  hung_.clear();
-  std::vector<replica::Finding> late = replica().health().findings();
-  std::erase_if(late, [](const replica::Finding& finding) { return !finding.is_hung; });
-  if (late.empty()) return hung_;
-  const bool is_shared = raft::has_quorum(metadata_config(), [&](raft::NodeId voter) {
-    return replica().health().has_stalled(voter) ||
-           std::ranges::count(late, voter, &replica::Finding::node) != 0;
+void MemberTable::compare_members() const {
+  constexpr Millis kEveryMs = 20;
+  compare_at_ = links_.clock.steady_ms() + kEveryMs;
+  std::vector<replica::Finding> findings = replica().health().findings();
+  hung_ = hung_nodes(*this, findings);
+  // A link to a member that is down costs nothing more.
+  std::erase_if(findings, [this](const replica::Finding& finding) {
+    return replica().peers().suspected(finding.node) || replica().peers().suspected(finding.peer);
   });
-  for (const replica::Finding& finding : late)
-    if (!is_shared || finding.measured_ms >= kHopelessMs) hung_.push_back(finding.node);
-  return hung_;
+  std::vector<raft::NodeId> cut;
+  for (const auto& [id, member] : catalogue().members())
+    if (const Standing facts = facts_of(raft::NodeId(id));
+        facts.has(Reason::cut) && facts.can(Ability::run) && !member.ram)
+      cut.emplace_back(id);
+  link_ends_ = broken_link_ends(self(), std::move(cut), findings);
 }
 
 raft::Config MemberTable::metadata_config() const {
@@ -77,25 +126,12 @@ std::string MemberTable::name(raft::NodeId node) const {
   return member != nullptr ? member->name : "a former node";
 }
 
-std::string MemberTable::evidence(raft::NodeId node, Reason reason) const {
-  if (reason != Reason::hung_disc && reason != Reason::slow) return {};
-  std::vector<std::string> clauses;
-  for (const replica::Finding& finding : replica().health().findings()) {
-    if (finding.node != node && finding.peer != node) continue;
-    if (finding.symptom != replica::Symptom::link)
-      clauses.push_back(replica::evidence(finding));
-    else if (reason == Reason::slow)
-      clauses.push_back(fmt::format("on its link to {}, {}",
-                                    name(finding.node == node ? finding.peer : finding.node),
-                                    replica::evidence(finding)));
-  }
-  return fmt::format("{}", fmt::join(clauses, "; "));
-}
-
 std::string MemberTable::describe(raft::NodeId node, Reason reason) const {
-  const std::string measured = evidence(node, reason);
-  return fmt::format("{} {}{}", name(node), reason_text(reason),
-                     measured.empty() ? "" : " (" + measured + ")");
+  std::string text = fmt::format("{} {}", name(node), reason_text(reason));
+  if (reason == Reason::hung_disc)
+    for (const replica::Finding& finding : replica().health().findings())
+      if (finding.node == node && finding.is_hung) text += " (" + replica::evidence(finding) + ")";
+  return text;
 }
 
 }  // namespace warren::membership

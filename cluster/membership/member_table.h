@@ -47,20 +47,19 @@ class MemberTable {
   /// The membership of the metadata group; empty while this node has no such group.
   raft::Config metadata_config() const;
   std::string name(raft::NodeId node) const;
-  /// The health monitor's measurements behind the reason; empty for a reason that has none.
-  std::string evidence(raft::NodeId node, Reason reason) const;
-  /// A clause with the member's name, the reason and its evidence.
+  /// A clause with the member's name and the reason, and with the evidence for a hung disc.
   std::string describe(raft::NodeId node, Reason reason) const;
 
  private:
   Standing observe(raft::NodeId node) const;
-  const std::vector<raft::NodeId>& hung_nodes() const;
+  Standing facts_of(raft::NodeId node) const;
+  void compare_members() const;
 
   const Links links_;
   const Standings standings_;
-  /// Finding these visits all peers, so the result is kept for a millisecond.
-  mutable std::vector<raft::NodeId> hung_;
-  mutable Millis hung_at_{-1};
+  /// These result from a comparison of all members, which is repeated at most every 20 ms.
+  mutable std::vector<raft::NodeId> hung_, link_ends_;
+  mutable Millis compare_at_{0};
 };
 
 }  // namespace warren::membership

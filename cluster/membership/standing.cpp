@@ -45,6 +45,8 @@ constexpr auto kStandingRules = [] {
        "does not vote until the other nodes have checked its data"},
       {Reason::abstains_on_queues, kQueues, "abstains_on_queues",
        "does not vote for queues until the other nodes have checked its data"},
+      // Both ends vote under a leader that reaches them, but they are no majority by themselves.
+      {Reason::broken_link, kPromises, "broken_link", "is at one end of a broken link"},
       {Reason::stopping, kRest, "stopping", "is stopping"},
       {Reason::maintenance, kRest, "maintenance", "is in maintenance mode"},
       {Reason::slow, abilities(lead), "slow", "is much slower than its peers"},
@@ -93,6 +95,11 @@ std::optional<Reason> Standing::why_not(Ability ability) const {
 std::optional<Reason> Standing::main_reason() const {
   return most_serious(reasons_ &
                       ~(bit(Reason::spare_witness) | bit(Reason::witness) | bit(Reason::ram)));
+}
+
+std::string_view Standing::name() const {
+  const auto reason = main_reason();
+  return reason ? reason_name(*reason) : "good";
 }
 
 std::string_view reason_name(Reason reason) {

@@ -26,6 +26,7 @@ enum class Reason : std::uint8_t {
   lost_entries,          ///< it lost acknowledged entries, and has not rejoined yet
   abstains_on_metadata,  ///< see replica::RollbackGuard
   abstains_on_queues,
+  broken_link,  ///< it stands for a link that carries nothing; only one of the two ends does
   stopping,
   maintenance,
   slow,           ///< its disc, its processor or one of its links is far behind its peers'
@@ -70,6 +71,8 @@ class Standing {
   std::optional<Reason> why_not(Ability ability) const;
   /// The most serious reason that is not merely the member's role.
   std::optional<Reason> main_reason() const;
+  /// The name of main_reason(), or "good".
+  std::string_view name() const;
 
   bool operator==(const Standing&) const = default;
 
@@ -85,7 +88,7 @@ std::string_view reason_name(Reason reason);
 std::string_view reason_text(Reason reason);
 
 /// The standings of all members, as one node sees them. A row is read from its source on each
-/// request, so it is never stale. Without a source, every member is in good standing.
+/// request. Without a source, every member is in good standing.
 class Standings {
  public:
   using Source = std::function<Standing(raft::NodeId)>;

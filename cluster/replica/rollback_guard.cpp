@@ -437,9 +437,8 @@ void RollbackGuard::compare_logs() {
           absent);
     }
     // A node that ran while this one was restored has followed the metadata up to then.
-    if (is_compared_ || !has_fresh_mark ||
-        !raft::is_majority(plan.peers.size() + 1, disc_nodes_.size() + 1))
-      return;
+    const bool has_majority = raft::is_majority(plan.peers.size() + 1, disc_nodes_.size() + 1);
+    if (is_compared_ || !has_fresh_mark || !has_majority) return;
     plan.after = kMetadataGroup - 1;
   }
   comparison_ = std::make_unique<LogComparison>(

@@ -60,6 +60,16 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} federation links do not run: rabbitmqctl federation_status says which and why"}
+      - alert: NodeDoesNotCount
+        expr: max by (member, reason) (warren_member_uncounted) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.member }} runs, but does not count for fault tolerance: {{ $labels.reason }}"}
+      - alert: NodeOrLinkSlow
+        expr: max by (member, peer, symptom) (warren_sick_delay_seconds) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.member }} is delayed by {{ $value | humanizeDuration }}: {{ $labels.symptom }}{{ if $labels.peer }} to {{ $labels.peer }}{{ end }}"}
       - alert: QueuesOnOneDisc
         expr: sum(warren_queues_on_one_disc) > 0
         for: 5m

@@ -2,6 +2,7 @@
 
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/fault_tolerance.h"
+#include "cluster/membership/impairments.h"
 #include "cluster/membership/majority.h"
 #include "cluster/membership/witness_status.h"
 #include "node/control/admin.h"
@@ -178,6 +179,7 @@ class StatusReport {
     out["feature_flags"] = feature_flags(node_, flags_);
     out["can_lose"] = can_lose(app->group()->table(), zones_.standings(*app));
     zones_.put(*app, out);
+    if (auto impaired = membership::impairments_json(app->group()->table()); !impaired.empty()) out["impaired"] = std::move(impaired);
     if (auto recovery = recovery_json(pending_elections(node_.app()->broker()), catching_up_); !recovery.empty())
       out["recovery"] = std::move(recovery);
     return out;
@@ -187,7 +189,7 @@ class StatusReport {
   json::object can_lose(const membership::MemberTable& table, const membership::Standings& standings) const {
     const raft::Config config = table.metadata_config();
     auto metadata = membership::metadata_can_lose(table, standings);
-    if (!membership::survival(config, standings, membership::Ability::secure_metadata).survives())
+    if (!membership::survival(config, standings, membership::Ability::vote_on_metadata).survives())
       metadata.text += "; " + membership::way_out(lifecycle::situation_of(node_.cluster().host()));
     const auto queues = queues_.least(table.catalogue().queue_shares().durable(), metadata.nodes);
     std::string text = metadata.text + queues.text;

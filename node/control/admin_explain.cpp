@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cluster/lifecycle/lifecycle.h"
+#include "cluster/membership/impairments.h"
 #include "cluster/metadata/witness.h"
 #include "cluster/placement/zone_losses.h"
 #include "node/app/app.h"
@@ -63,8 +64,7 @@ std::string copies_text(std::size_t count) {
 }
 
 bool is_away(const AdminCall& call, std::uint64_t id) {
-  const MetadataGroup& group = *call.app->group();
-  return raft::NodeId(id) != group.self() && group.suspected(raft::NodeId(id));
+  return !call.app->group()->standings().can(id, membership::Ability::run);
 }
 
 /// The absent replicas, each with the length of its absence.
@@ -79,6 +79,17 @@ std::vector<std::string> missing_copies(const AdminCall& call, const QueueDef& d
                               member == nullptr ? "a former node" : member->name,
                               (silent + 500) / 1000));
   }
+  return out;
+}
+
+/// The sick nodes that hold replicas of the queue, and the sick links between those.
+std::vector<membership::Impairment> impaired_copies(const AdminCall& call, metadata::QueueUid uid) {
+  const QueueDef* def = call.broker().catalogue().find_queue(uid);
+  auto out = membership::impairments(call.app->group()->table());
+  std::erase_if(out, [def](const membership::Impairment& one) {
+    return def == nullptr || !def->has_copy(one.node.value) ||
+           (one.peer != raft::kNoNode && !def->has_copy(one.peer.value));
+  });
   return out;
 }
 
@@ -101,6 +112,7 @@ void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::
                         std::vector<std::string> reasons = {}) {
   for (auto& damage : damage_reasons(call, def)) reasons.push_back(std::move(damage));
   for (auto& missing : missing_copies(call, def)) reasons.push_back(std::move(missing));
+  for (auto& one : impaired_copies(call, def.uid)) reasons.push_back(std::move(one.text));
   if (core != nullptr)
     for (auto& why : why_no_leader(call, def, *core)) reasons.push_back(std::move(why));
   if (const auto copy = call.app->queue_groups().members().without_leader(def.uid);
@@ -168,11 +180,17 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
     if (auto damage = damage_reasons(call, *def); !damage.empty()) why.reasons = std::move(damage);
   const DiscNotes discs = disc_notes(call, queue.def().uid);
   if (!discs.refusal.empty()) why.reasons.insert(why.reasons.begin(), discs.refusal);
+  std::string notes;
+  bool is_sound = why.reasons.empty() && discs.warning.empty();
+  for (const auto& one : impaired_copies(call, queue.def().uid)) {
+    notes += "\n" + one.text;
+    is_sound = is_sound && one.reason == membership::Reason::slow;
+  }
   std::string text = fmt::format(
       "queue '{}' in vhost '{}': {} ready, {} unacknowledged, {} consumers{}{}", queue.def().name,
       queue.def().vhost, stats.ready, stats.unacked, stats.consumers, copies,
-      why.reasons.empty() && discs.warning.empty() ? "; no problem found" : discs.warning);
-  answer(call.sink, std::move(text), why.reasons, why.ruled_out);
+      is_sound ? "; no problem found" : discs.warning);
+  answer(call.sink, std::move(text), why.reasons, why.ruled_out, notes);
 }
 
 void explain_queue(AdminCall& call) {
@@ -253,7 +271,8 @@ void explain_stop_here(const AdminCall& call, std::string critical) {
   for (const auto& [uid, queue] : call.broker().queues().served()) {
     const auto* def = catalogue.find_queue(uid);  // the served queue's may have stale replicas
     const auto runs_elsewhere = [&](std::uint64_t id) {
-      return id != call.app->group()->self().value && !is_away(call, id);
+      return id != call.app->group()->self().value &&
+             call.app->group()->standings().can(id, membership::Ability::vote_on_queues);
     };
     if (def == nullptr || std::ranges::any_of(def->replicas, runs_elsewhere)) continue;
     Lone& lone = def->replicas.size() > 1 ? last : def->durable && !def->exclusive ? kept : deleted;

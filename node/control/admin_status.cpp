@@ -121,7 +121,11 @@ void alarms(AdminCall& call) {
   json::array local;
   for (const auto& alarm : all)
     if (alarm.at("node").as_string() == call.node.settings().node_name) local.push_back(alarm);
-  call.sink->done(json::object{{"alarms", std::move(all)}, {"local", std::move(local)}});
+  json::object out{{"alarms", std::move(all)}, {"local", std::move(local)}};
+  if (const MetadataGroup* group = call.app != nullptr ? call.app->group() : nullptr)
+    if (const auto reason = group->standings().of(group->self()).why_not(membership::Ability::write))
+      out["fault"] = group->table().describe(group->self(), *reason);
+  call.sink->done(std::move(out));
 }
 
 void message(AdminCall& call, std::string text) { call.sink->done(json::object{{"message", std::move(text)}}); }

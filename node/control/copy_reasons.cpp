@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cluster/membership/majority.h"
 #include "node/queues/logs/confirm_discs.h"
 
 namespace warren::server {
@@ -25,8 +26,8 @@ std::vector<std::string> why_no_leader(const AdminCall& call, const metadata::Qu
   const MetadataGroup& group = *call.app->group();
   const raft::Config& config = core.config();
   const auto runs = [&](raft::NodeId node) {
-    return node == group.self() ||
-           (call.broker().catalogue().find_member(node.value) != nullptr && !group.suspected(node));
+    const membership::Standing standing = group.standings().of(node);
+    return standing.can(membership::Ability::run) && !standing.has(membership::Reason::removed);
   };
   const auto name_of = [&](raft::NodeId node) {
     const std::string name = call.app->member_name(node.value);
@@ -43,7 +44,10 @@ std::vector<std::string> why_no_leader(const AdminCall& call, const metadata::Qu
                         name_of(group.self()), name_of(node)));
     return out;
   }
-  if (config.voters.empty() || raft::has_quorum(config, runs)) return out;
+  if (config.voters.empty() ||
+      membership::survival(config, group.standings(), membership::Ability::vote_on_queues)
+          .survives())
+    return out;
   std::vector<std::string> voters, without_vote;
   for (const raft::NodeId node : config.voters) voters.push_back(name_of(node));
   for (const std::uint64_t id : def.replicas)

@@ -148,6 +148,9 @@ int run_node_health_check(Context& context, const Invocation& invocation) {
   if (outcome.exit != kExitOk) return outcome.exit;
   std::string lines;
   for (const json::value& alarm : array_at(object_of(outcome), "local")) lines += "\n" + alarm_line(alarm);
+  const json::object answer = object_of(outcome);
+  if (const auto* fault = answer.if_contains("fault"); fault != nullptr && fault->is_string())
+    lines += "\n" + std::string(fault->get_string());
   if (!lines.empty()) {
     context.world.err << fmt::format("Error:\nhealth check of node {} failed:{}\n", context.node, lines);
     return kExitSoftware;

@@ -311,6 +311,9 @@ std::string cluster_status_text(const json::value& status, bool bold) {
     return string_of(a) < string_of(b);
   });
   sections.add("Running Nodes", each(running));
+  std::string impaired;
+  for (const json::value& one : list_at(status, "impaired")) impaired += text_at(one, "text") + "\n";
+  if (!impaired.empty()) sections.add("Impaired Nodes and Links", impaired);
   if (const json::array zones = zones_in(status); !zones.empty())
     sections.add("Zones", zone_lines(zones));
   if (const json::array voters = list_at(status, "metadata_voters"); !voters.empty())

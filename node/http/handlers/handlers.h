@@ -56,6 +56,7 @@ void check_elected_leaders(const CallRef&);
 void check_passes(const CallRef&);
 void check_failed(const CallRef&, std::string_view reason);
 void check_alarms(const CallRef&);
+void check_own_node(const CallRef&);
 void check_local_alarms(const CallRef&);
 void check_quorum_critical(const CallRef&);
 void check_mirror_sync_critical(const CallRef&);

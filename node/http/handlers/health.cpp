@@ -51,7 +51,19 @@ void check_by(const CallRef& call, const char* method) {
   });
 }
 
+/// Fails the check if this node lacks the ability. Some checks need no login, so the answer names no node.
+bool fails_without(const CallRef& call, membership::Ability ability) {
+  const auto& group = *call->app().group();
+  const auto reason = group.standings().of(group.self()).why_not(ability);
+  if (reason) failed(call, "this node " + std::string(reason_text(*reason)), {});
+  return reason.has_value();
+}
+
 }  // namespace
+
+void check_own_node(const CallRef& call) {
+  if (!fails_without(call, membership::Ability::write)) check_alarms(call);
+}
 
 void check_alarms(const CallRef& call) {
   check_alarms_of(call, [](const std::string&) { return true; });
@@ -71,6 +83,7 @@ void check_mirror_sync_critical(const CallRef& call) {
 }
 
 void check_alive(const CallRef& call) {
+  if (fails_without(call, membership::Ability::write)) return;
   if (!call->app().group()->outvoted() && !call->app().ports().paused()) return check_passes(call);
   failed(call, "this node does not reach a majority of the disc nodes", {});
 }
@@ -78,14 +91,13 @@ void check_alive(const CallRef& call) {
 void check_in_service(const CallRef& call) {
   if (const auto& site = call->broker().catalogue().cluster().site; site.passive())
     return failed(call, "this cluster is not the primary", {{"role", metadata::site_role_name(site.role)}});
-  if (call->app().maintenance().draining())
-    return failed(call, "this node is in maintenance mode", {});
+  if (fails_without(call, membership::Ability::stay) || fails_without(call, membership::Ability::write)) return;
   call->app().ports().paused() ? check_alive(call) : check_passes(call);
 }
 
 void check_ready(const CallRef& call) {
-  const bool passive = call->broker().catalogue().cluster().site.passive();
-  passive || call->app().maintenance().draining() ? check_in_service(call) : check_alive(call);
+  if (call->broker().catalogue().cluster().site.passive()) return check_in_service(call);
+  if (!fails_without(call, membership::Ability::serve_clients)) check_alive(call);
 }
 
 void check_port_listener(const CallRef& call) {

@@ -174,6 +174,8 @@ void check_node(const CallRef& call) {
     const auto* row = row_of(rows, call->at("node"));
     if (row == nullptr) return call->not_found();
     const auto* running = row->if_contains("running");
+    if (const auto* standing = row->if_contains("standing"); standing != nullptr && *standing == "hung_disc")
+      return check_failed(call, "the node " + call->at("node") + " has a disc that hangs");
     if (running != nullptr && *running == json::value(true)) return check_alarms(call);
     check_failed(call, "the node " + call->at("node") + " does not run");
   });

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/membership/impairments.h"
 #include "node/control/admin_values.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
@@ -28,6 +29,7 @@ class ProblemSummary : public std::enable_shared_from_this<ProblemSummary> {
     scope["vhosts"] = server::strings_json(call_->vhosts());
     ask({"list_queue_problems", scope}, &ProblemSummary::take_queue);
     ask({"list_quotas", {}}, &ProblemSummary::take_quota);
+    if (call_->has_tag(Tag::monitoring)) add_impairments();
     // A standby runs neither shovels nor links, by design.
     if (call_->has_tag(Tag::monitoring) && !call_->broker().catalogue().cluster().site.passive()) {
       ask({"list_shovels", {}}, &ProblemSummary::take_shovel);
@@ -91,6 +93,21 @@ class ProblemSummary : public std::enable_shared_from_this<ProblemSummary> {
            std::string_view reason) {
     if (call_->parameters.contains("vhost") ? vhost != call_->at("vhost") : !call_->sees(vhost))
       return;
+    record(kind, vhost, name, reason);
+  }
+
+  /// A node or a link concerns every virtual host.
+  void add_impairments() {
+    const membership::MemberTable& table = call_->app().group()->table();
+    for (const membership::Impairment& one : membership::impairments(table)) {
+      const char* slow = one.peer == raft::kNoNode ? "node_slow" : "link_slow";
+      record(one.reason == membership::Reason::slow ? slow : "node_not_counted", "",
+             table.name(one.node), one.text);
+    }
+  }
+
+  void record(const std::string& kind, std::string_view vhost, std::string_view name,
+              std::string_view reason) {
     Kind& found = kinds_[kind];
     ++found.count;
     if (found.examples.size() < kExamplesMax)

@@ -46,7 +46,7 @@ const std::vector<Route>& all_routes() {
       {"PUT", "/nodes/:node/revive", kAdmin, revive_node},
 
       {"GET", "/aliveness-test/:vhost", kAny, check_alive},
-      {"GET", "/healthchecks/node", kAny, check_alarms},
+      {"GET", "/healthchecks/node", kAny, check_own_node},
       {"GET", "/healthchecks/node/:node", kAny, check_node},
       {"GET", "/health/checks/alarms", kAny, check_alarms},
       {"GET", "/health/checks/local-alarms", kAny, check_local_alarms},

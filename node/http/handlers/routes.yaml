@@ -46,6 +46,7 @@ handlers:
   Health checks:
     check_alive: {summary: Checks that the node can serve a virtual host, returns: Health}
     check_node: {summary: Checks a node by its name, returns: Health}
+    check_own_node: {summary: Checks that the disc of this node works and that no node has an alarm, returns: Health}
     check_alarms: {summary: Checks that no node has an alarm, returns: Health}
     check_local_alarms: {summary: Checks that this node has no alarm, returns: Health}
     check_port_listener: {summary: Checks that this node listens on a port, returns: Health}

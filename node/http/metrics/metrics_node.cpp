@@ -14,6 +14,7 @@
 #include "node/http/metrics/metrics_mqtt.h"
 #include "node/http/metrics/metrics_quotas.h"
 #include "node/http/metrics/metrics_sites.h"
+#include "node/http/metrics/metrics_standings.h"
 #include "node/http/metrics/metrics_threads.h"
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/version.h"
@@ -460,6 +461,7 @@ void put_own(MetricsText& text, server::Node& node) {
   }
   put_fair_shares(text, node.app()->broker());
   put_damage(text, node);
+  put_standings(text, node.app()->group()->table());
   put_last_backup(text, node);
   put_standby(text, node);
   put_mqtt_state(text, node.app()->broker());

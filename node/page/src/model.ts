@@ -47,6 +47,7 @@ export interface Node {
   zone?: string;
   running: boolean;
   being_drained?: boolean;
+  standing?: string;
   mem_used?: number;
   mem_limit?: number;
   mem_alarm?: boolean;

@@ -11,6 +11,9 @@ export interface Problem {
 
 /** For each kind: its page, the text for one object, and the text for several. The worst comes first. */
 const KINDS: Record<string, [page: string, one: string, several: string]> = {
+  node_not_counted: ["nodes", "", "nodes do not count for fault tolerance"],
+  node_slow: ["nodes", "", "nodes are slow"],
+  link_slow: ["nodes", "", "links are slow"],
   too_few_discs: ["queues", "% has too few copies", "queues refuse messages for lack of copies"],
   dead_letters_dropped: ["queues", "% loses its dead letters", "queues lose their dead letters"],
   dead_letters_kept: [
@@ -40,7 +43,8 @@ const KINDS: Record<string, [page: string, one: string, several: string]> = {
 /** More objects of one kind than this share a line, so that they do not hide the other kinds. */
 const NAMED = 3;
 
-const titleOf = (one: Problem["examples"][number]) => `${visible(one.name)} (${visible(one.vhost)})`;
+const titleOf = (one: Problem["examples"][number]) =>
+  visible(one.name) + (one.vhost && ` (${visible(one.vhost)})`);
 
 function findingsOf({ kind, count: all, examples }: Problem): Finding[] {
   const [page, one, several] = KINDS[kind] ?? ["queues", `%: ${kind}`, `times ${kind}`];
@@ -52,6 +56,13 @@ function findingsOf({ kind, count: all, examples }: Problem): Finding[] {
         text: `${count(all)} ${several}, such as ${examples.slice(0, NAMED).map(titleOf).join(", ")}`,
       },
     ];
+  // The reason of a node or link is a whole sentence.
+  if (page === "nodes")
+    return examples.map(({ name, reason }) => ({
+      text: visible(reason),
+      to: [page, name],
+      action: "open node",
+    }));
   return examples.map((example) => ({
     ...(page === "queues" ? { to: [page, example.vhost, example.name], action: "open queue" } : list),
     text: one.replace("%", () => titleOf(example)) + (example.reason && `: ${visible(example.reason)}`),

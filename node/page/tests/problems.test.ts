@@ -24,3 +24,12 @@ test("a kind that only a newer node knows is still shown", () => {
     "a (/): novel: why",
   );
 });
+
+test("a sick node comes first, with its evidence and a link to the node", () => {
+  const reason = "rabbit@c is slow (syncs take 300 ms)";
+  const [first] = problemFindings([
+    { kind: "queue_full", count: 1, examples: examples("a") },
+    { kind: "node_slow", count: 1, examples: [{ vhost: "", name: "rabbit@c", reason }] },
+  ]);
+  assert.deepEqual([first?.text, first?.to], [reason, ["nodes", "rabbit@c"]]);
+});

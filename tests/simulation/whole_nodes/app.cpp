@@ -223,7 +223,7 @@ void App::random(std::span<char> into) {
 
 Millis App::dead_for_ms(std::uint64_t member) const {
   const raft::NodeId node(member);
-  if (!group_->suspected(node)) return 0;
+  if (!group_->replica().peers().suspected(node)) return 0;
   return std::max<Millis>(1, group_->replica().peers().silence_ms(node, steady_ms()));
 }
 

@@ -8,7 +8,10 @@ import type { Column } from "../parts/table";
 export function NodeState(props: { node: Node }) {
   const { node } = props;
   if (!node.running) return <State tone="bad">no answer</State>;
+  if (node.standing === "hung_disc") return <State tone="bad">disc hangs</State>;
   if (node.being_drained) return <State tone="warn">in maintenance</State>;
+  if (node.standing && node.standing !== "good")
+    return <State tone="warn">{node.standing.replaceAll("_", " ")}</State>;
   return <State tone="good">running</State>;
 }
 
