@@ -96,7 +96,8 @@ class App final : public broker::BrokerEnv {
   bool may_be_behind() const override { return group_->may_be_behind(); }
   Millis dead_for_ms(std::uint64_t member) const override {
     const raft::NodeId node(member);
-    return group_->suspected(node) ? std::max<Millis>(1, group_->replica().peers().silence_ms(node, loop_.steady_ms())) : 0;
+    const auto& peers = group_->replica().peers();
+    return peers.suspected(node) ? std::max<Millis>(1, peers.silence_ms(node, loop_.steady_ms())) : 0;
   }
   std::uint64_t used_elsewhere(std::string_view kind, std::string_view name) const override {
     return identity_.used_elsewhere ? identity_.used_elsewhere(kind, name) : 0;

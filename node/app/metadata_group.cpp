@@ -126,7 +126,6 @@ std::unique_ptr<metadata::Machine> MetadataGroup::make_machine() {
   hooks.skipped_to = [this](std::uint64_t sequence) { proposer_.on_skipped_to(sequence); };
   hooks.leadership = [this](const replica::Leadership& now) {
     proposer_.on_leadership(now);
-    if (leadership_) leadership_(now);
   };
   hooks.unreadable = links_.on_failure;
   auto machine = std::make_unique<metadata::Machine>(links_.owner, options_.self, options_.incarnation,

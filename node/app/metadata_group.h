@@ -101,15 +101,12 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   raft::Config config() const;
   /// Errors: conflict (not the leader, a change is under way), as raft::Core::change_config.
   Result<void> change_config(const raft::Config& target);
-  bool suspected(raft::NodeId peer) const override { return replica_->peers().suspected(peer); }
   const membership::MemberTable& table() const { return *table_; }
   const membership::Standings& standings() const { return table_->standings(); }
   /// Whether the member is worth asking: right after a start no peer is suspected yet.
   bool answers(raft::NodeId node) const { return standings().can(node, membership::Ability::answer); }
   /// The highest of that member that this node has heard, or finds in the log; 0 = none.
   std::uint64_t incarnation_of(raft::NodeId member) const;
-  /// Called behind each change of leader, term or effectiveness.
-  void on_leadership(std::function<void(const replica::Leadership&)> hook) { leadership_ = std::move(hook); }
   /// Members' names, for texts; "" = unknown.
   void names(std::function<std::string(raft::NodeId)> name_of) { name_of_ = std::move(name_of); }
   DataRepair& repair() const { return *repair_; }
@@ -137,6 +134,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   // ---- metadata::ProposerLink, FenceLink
   void append(raft::Term term, std::string batch, std::function<void(const Error&)> failed) override;
   void send(raft::NodeId to, std::string frame) override;
+  bool suspected(raft::NodeId peer) const override { return replica_->peers().suspected(peer); }
   void want_flush() override { links_.loop.want_turn(); }
   metadata::QueueUid next_uid() const override { return links_.owner.catalogue().next_uid(); }
   std::optional<std::uint64_t> applied_sequence(std::uint64_t origin,
@@ -157,7 +155,6 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   std::unique_ptr<DataRepair> repair_;
   std::unique_ptr<replica::RollbackGuard> guard_;
   metadata::Machine* machine_{nullptr};
-  std::function<void(const replica::Leadership&)> leadership_;
   std::function<std::string(raft::NodeId)> name_of_;
   std::function<void(const std::string&)> progress_;
   Millis progress_at_{0};

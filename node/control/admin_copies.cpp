@@ -65,13 +65,14 @@ json::object copy_row(const AdminCall& call, const metadata::QueueDef& def, std:
   const bool filling =
       core != nullptr && group.answers(node) && queue_logs::lacks_membership(*core, node);
   const bool voter = core == nullptr || (core->config().is_voter(node) && !filling);
-  json::object row{{"Node Name", member == nullptr ? "" : member->name},
-                   {"Raft State", id == call.broker().queues().leader_of(def.uid) ? "leader"
-                                  : !self && group.suspected(node)                ? "noproc"
-                                  : self && core != nullptr ? raft::role_name(core->role())
-                                                            : "follower"},
-                   {"Membership", voter ? "voter" : "promotable"},
-                   {"Machine Version", 1}};
+  json::object row{
+      {"Node Name", member == nullptr ? "" : member->name},
+      {"Raft State", id == call.broker().queues().leader_of(def.uid)                   ? "leader"
+                     : !self && !group.standings().can(node, membership::Ability::run) ? "noproc"
+                     : self && core != nullptr ? raft::role_name(core->role())
+                                               : "follower"},
+      {"Membership", voter ? "voter" : "promotable"},
+      {"Machine Version", 1}};
   if (core != nullptr) row["Term"] = core->term();
   if (self && core != nullptr) {
     row["Last Log Index"] = core->log().last_index();

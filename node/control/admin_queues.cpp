@@ -165,7 +165,8 @@ json::object down_row(Node& node, const metadata::QueueDef& def, const std::stri
     const raft::NodeId peer(id);
     const auto* member = catalogue.find_member(id);
     const bool asked_in_vain = member != nullptr && member->name == home;
-    if (peer == app.group()->self() || (!asked_in_vain && !app.group()->suspected(peer)))
+    if (peer == app.group()->self() ||
+        (!asked_in_vain && app.group()->standings().can(peer, membership::Ability::run)))
       return true;
     const Millis ms = app.group()->replica().peers().silence_ms(peer, node.loop().steady_ms());
     silent = silent < 0 ? ms : std::min(silent, ms);

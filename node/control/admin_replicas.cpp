@@ -315,7 +315,7 @@ bool has_leader(const AdminCall& call, const QueueDef& def) {
   const MetadataGroup& group = *call.app->group();
   const raft::Core* core = def.has_copy(group.self().value) ? group.replica().core(def.uid) : nullptr;
   const raft::NodeId leader = core != nullptr ? core->leader() : raft::NodeId(call.broker().queues().leader_of(def.uid));
-  return leader != raft::kNoNode && (leader == group.self() || !group.suspected(leader));
+  return leader != raft::kNoNode && (leader == group.self() || group.standings().can(leader, membership::Ability::run));
 }
 
 void without_leader(AdminCall& call) {
@@ -345,7 +345,7 @@ void metadata_status(AdminCall& call) {
     const bool self = id == group.self();
     json::object row{{"Node Name", member == nullptr ? call.node.settings().node_name : member->name},
                      {"Raft State", self ? raft::role_name(core->role())
-                                         : id == group.leader() ? "leader" : group.suspected(id) ? "noproc" : "follower"},
+                                         : id == group.leader() ? "leader" : !group.standings().can(id, membership::Ability::run) ? "noproc" : "follower"},
                      {"Membership", config.is_voter(id) ? "voter" : "non_voter"}, {"Machine Version", 1}};
     if (self) {
       row["Last Log Index"] = core->log().last_index();

@@ -265,7 +265,7 @@ class ExchangeCountMerger final : public RowMerger {
     const auto* group = call_.app->group();
     return std::ranges::any_of(call_.broker().catalogue().members(), [&](const auto& member) {
       const raft::NodeId id(member.first);
-      return id != group->self() && group->suspected(id);
+      return id != group->self() && !group->standings().can(id, membership::Ability::run);
     });
   }
 

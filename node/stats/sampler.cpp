@@ -181,7 +181,7 @@ bool Sampler::look_at_states() {
   const auto& members = broker.catalogue().members();
   if (group == nullptr || std::none_of(members.begin(), members.end(), [&](const auto& member) {
         return raft::NodeId(member.first) != group->self() &&
-               group->suspected(raft::NodeId(member.first));
+               !group->standings().can(raft::NodeId(member.first), membership::Ability::run);
       })) {
     std::uint64_t queues = 0;  // no queue is down, and the broker lists the leaderless ones
     for (const auto& [name, vhost] : broker.catalogue().vhosts()) queues += vhost.queues.size();
@@ -195,7 +195,7 @@ bool Sampler::look_at_states() {
         if (def.moves() && there == 0)
           ++next_totals_.without_majority;
         else if (there != 0 && group != nullptr && raft::NodeId(there) != group->self() &&
-                 group->suspected(raft::NodeId(there)))
+                 !group->standings().can(raft::NodeId(there), membership::Ability::run))
           ++next_totals_.down;
         else
           ++next_totals_.running;

@@ -11,7 +11,9 @@ constexpr Millis kLeaderElectionMs = 5000, kLeaderLookMs = 100;
 
 const metadata::MemberDef* other_metadata_leader(const AdminCall& call) {
   const MetadataGroup& group = *call.app->group();
-  if (group.leader() == group.self() || group.suspected(group.leader())) return nullptr;
+  if (group.leader() == group.self() ||
+      !group.standings().can(group.leader(), membership::Ability::run))
+    return nullptr;
   return call.broker().catalogue().find_member(group.leader().value);
 }
 
