@@ -71,7 +71,8 @@ def test_the_node_between_the_ends_of_a_cut_link_is_critical(bed):
 def test_restart_drain_and_stop_do_not_rely_on_an_abstaining_node(bed):
     """n1 returns with old data, and abstains on queues until it has compared its logs with those of n5."""
     for host, zone in zip(bed, "abbcc"):
-        host.configure(f"node_tags.zone = {zone}\n")
+        with open(host.etc / "rabbitmq.conf", "a") as conf:
+            conf.write(f"node_tags.zone = {zone}\n")
         bed.start(host.name)
         if host.name != "n1":
             bed.join(host.name, "n1")
