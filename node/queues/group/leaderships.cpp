@@ -27,7 +27,6 @@ void Leaderships::on_attach(pipe::MemberId member, metadata::QueueUid uid, std::
     return host_.tell_serves(member, uid, term);
   }
   led.awaited.erase(member);
-  if (led.queue) void_disputed(uid, {~Position{0}, 0}, attachment.holdings);
   led.attached[member] = std::move(attachment);
   led.served ? admit_attached(uid, led) : serve_if_ready(uid);
 }
@@ -56,7 +55,6 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
 }
 
 void Leaderships::void_disputed(metadata::QueueUid uid, Range now, std::vector<Holding>& holdings) {
-  constexpr Position kLostLead = Position{1} << 30;
   if (now.first < now.end) {
     Range& all = disputed_.try_emplace(uid, now).first->second;
     all = {std::min(all.first, now.first), std::max(all.end, now.end)};

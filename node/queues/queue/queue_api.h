@@ -30,6 +30,8 @@ namespace warren::broker {
 /// Position of a message in its queue: ascending in order of arrival, never reused in one
 /// incarnation of the queue.
 using Position = std::uint64_t;
+/// A copy that goes on alone skips this many positions, which the lost copy may have used.
+inline constexpr Position kLostLead = Position{1} << 30;
 
 /// Under whom deliveries are held until settled: one per consumer, one per channel for basic.get.
 /// Unique in the node's life.

@@ -116,6 +116,8 @@ void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
     if (is_held_as(holding, kReturned) || taken.contains(p) ||
         !state.ledger.recorded().live.contains(p))
       continue;
+    // Before such a gap, a lost copy may have had another message at this position.
+    if (state.ledger.next() - p >= kLostLead) continue;
     const auto at = state.ready.next_from(p);
     if (!at || at->first != p || !at->returned || at->behind) continue;
     taken.insert(p, p + 1);

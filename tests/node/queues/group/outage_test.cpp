@@ -455,6 +455,24 @@ TEST_F(OutageTest, MessagesForATransientQueueWhoseProcessHasEndedAreCounted) {
   EXPECT_TRUE(client_.receive().empty());
 }
 
+TEST_F(OutageTest, ALateAcknowledgementFromALostCopyIsIgnoredByEveryLaterLeader) {
+  declare();
+  elect(1);
+  consume(client_, "q", "worker");
+  publish(client_, "q", "disputed");
+  run();
+  cut_off();
+  queue_.disputed = 1;
+  for (const MemberId leader : {2, 3}) {
+    elect(leader);
+    run();
+    queue_.disputed = ~Position{0};
+  }
+  ack(client_, 1);
+  heal();
+  EXPECT_EQ(bodies(client_.receive()), (Texts{"disputed", "disputed"}));
+}
+
 TEST_F(OutageTest, ARefusedCommitReturnsItsDeliveries) {
   begin_with_full_queue();
   commit_work();
