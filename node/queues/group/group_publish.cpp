@@ -111,7 +111,7 @@ bool GroupQueue::is_ready_for_requests() {
     if (turn_ != QueueTurn::admitted) leave_line();
     send_unsent();
   }
-  return serving_;
+  return serving_ && !outbox_.is_replaying;
 }
 
 // ---- pacing -------------------------------------------------------------------------------------
