@@ -106,7 +106,7 @@ int server_main(const std::vector<std::string>& args) {
 
 int run_tools(char** argv) {
   std::error_code error;
-  const std::string program = std::filesystem::read_symlink("/proc/self/exe", error).string() + "-ctl";
+  const std::string program = std::filesystem::read_symlink("/proc/self/exe", error).replace_filename("warren-ctl");
   execv(program.c_str(), argv);
   std::fprintf(stderr, "Error: %s: %s\n", program.c_str(), std::strerror(errno));
   return 69;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "base/regular_file.h"
@@ -110,6 +111,8 @@ void Transfer::set_tls() {
     set(CURLOPT_CAINFO, tls.ca_file.c_str());
     set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));  // the system's are no longer trusted
     set(CURLOPT_CA_CACHE_TIMEOUT, 0L);                       // a renewed file counts at once
+  } else if (const char* bundle = std::getenv("SSL_CERT_FILE"); bundle != nullptr && *bundle != 0) {
+    set(CURLOPT_CAINFO, bundle);  // OpenSSL reads this variable by itself, but libcurl does not.
   }
   set_text(CURLOPT_SSLCERT, tls.cert_file);
   set_text(CURLOPT_SSLKEY, tls.key_file);
