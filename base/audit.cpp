@@ -1,5 +1,7 @@
 #include "base/audit.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "base/text.h"
@@ -27,7 +29,7 @@ bool is_audit_word(std::string_view value) {
 void append_audit_field(std::string& out, std::string_view key, std::string_view value) {
   out.append(" ").append(key).append("=");
   if (value.size() > kAuditValueMaxBytes)
-    append_json_string(out, std::string(value.substr(0, kAuditValueMaxBytes)) + "...");
+    append_json_string(out, fmt::format("{}...", value.substr(0, kAuditValueMaxBytes)));
   else if (is_audit_word(value))
     out += value;
   else
