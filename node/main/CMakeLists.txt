@@ -7,6 +7,9 @@ endif()
 if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(warren PRIVATE PkgConfig::JEMALLOC)
 endif()
+if(MOLD)
+  target_link_options(warren PRIVATE -Wl,--gc-sections -Wl,--icf=safe)
+endif()
 add_custom_command(TARGET warren POST_BUILD
   COMMAND ${CMAKE_COMMAND} -E create_symlink warren ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/rabbitmq-server)
 
