@@ -6,6 +6,7 @@
 
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 
@@ -32,6 +33,7 @@ rocksdb::ColumnFamilyOptions small_family(const std::shared_ptr<rocksdb::Cache>&
   out.write_buffer_size = write_buffer;
   out.max_write_buffer_number = 4;
   out.target_file_size_base = 32 * kMiB;
+  out.level_compaction_dynamic_level_bytes = false;  // The default has changed in RocksDB 8.4.
   out.compression = rocksdb::kNoCompression;
   out.table_factory = table_format(cache, 8 * 1024);
   // A stopped write is a stopped node (and 7.8 can forget to schedule the compaction that would
@@ -106,6 +108,10 @@ rocksdb::DBOptions database_options(const DiscOptions& options, bool fresh) {
   out.max_bgerror_resume_count = 0;  // any background error ends the node
   out.atomic_flush = false;
   out.manual_wal_flush = false;
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 805
+  // A file whose damaged block was emptied has fewer rows than its properties say.
+  out.compaction_verify_record_count = false;
+#endif
 
   // One writer: no write groups, no second queue, nothing to yield to.
   out.allow_concurrent_memtable_write = false;
