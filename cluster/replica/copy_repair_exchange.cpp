@@ -340,7 +340,8 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy,
       old != former_.all().end() && (old->second.last == 0 || covers(logs.front(), old->second)))
     discard_log(former_.release(uid, turn.batch), turn);
   if (!former_.keep(uid, logs.front(), former, turn.batch)) discard_log(former.log_uid, turn);
-  if (survivor_end && logs.front().last > survivor_end->index) former_.preserve(uid, turn.batch);
+  if (survivor_end && copy.closed->survey.certain_end() > *survivor_end)
+    former_.preserve(uid, turn.batch);
   discard_log(former.staging_uid, turn);
   GroupRecord& record = copy.closed->record;
   record.log_uid = copy.log_uid = node_.new_uid(uid, turn.batch);

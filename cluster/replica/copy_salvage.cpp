@@ -23,9 +23,14 @@ Result<SalvagePlan> plan_salvage(std::span<const CopyRemains> copies) {
     return make_error(Errc::corruption,
                       "no copy has a readable list of the queue's messages. Delete the queue, or "
                       "restore it from a backup");
-  const raft::Index last = std::ranges::max_element(copies, {}, &CopyRemains::promised)->promised;
-  return SalvagePlan{static_cast<std::size_t>(best - copies.begin()),
-                     last - std::min(last, best->end.index)};
+  SalvagePlan plan{static_cast<std::size_t>(best - copies.begin()), 0};
+  for (const CopyRemains& copy : copies) {
+    // A shorter log of a later term has at least one entry that the survivor lacks.
+    const raft::Index least = copy.end > best->end ? 1 : 0;
+    plan.lost_tail =
+        std::max({plan.lost_tail, least, copy.promised - std::min(copy.promised, best->end.index)});
+  }
+  return plan;
 }
 
 CopyRemains CopySalvage::remains(storage::GroupUid uid) const {

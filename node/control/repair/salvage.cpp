@@ -188,7 +188,10 @@ class QueueSalvage : public std::enable_shared_from_this<QueueSalvage> {
     step["survivor_index"] = copies_[plan_.survivor].end.index;
     ask(nodes_[at], std::move(step), kLongestStepMs,
         [this, turn, at](const Result<json::object>& answer) {
-          if (answer) return carry_out(turn + 1);
+          // A running survivor may be elected early, and the other copies then follow it.
+          const bool follows = !answer && answer.error().code == Errc::conflict && turn > 1 &&
+                               at != plan_.survivor && !copies_[plan_.survivor].is_closed;
+          if (answer || follows) return carry_out(turn + 1);
           call_.sink->fail(answer.error().code,
                            fmt::format("{}: {}. Type the same command with --dry-run again",
                                        nodes_[at], answer.error().text));

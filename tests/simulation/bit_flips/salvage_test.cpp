@@ -71,6 +71,12 @@ TEST_F(Salvage, ALaggingCopySurvivesWhenTheNewerOnesHaveNoCheckpoint) {
   EXPECT_EQ(cluster.messages().size(), 11U);
 }
 
+TEST(SalvagePlans, AShorterLogOfALaterTermCountsAsALoss) {
+  const std::vector<replica::CopyRemains> copies{{{5, 90}, 90, {}, false, true},
+                                                 {{4, 100}, 100, {}}};
+  EXPECT_EQ(replica::plan_salvage(copies).value().lost_tail, 1U);
+}
+
 TEST_F(Salvage, NoCopyIsGivenUpWhileARepairCanSucceed) {
   EXPECT_EQ(replica::plan_salvage(survey()).error().code, Errc::not_found);
   const int hit = follower();
