@@ -42,7 +42,7 @@ class Finish final : public Command {
   }
 
   void tick() override {
-    // The old broker lists a closed connection for up to five seconds.
+    constexpr Millis kFreshListWithinMs = 30'000;
     constexpr Millis kPatienceMs = 7000, kCheckWithinMs = 120'000, kCheckEveryMs = 200;
     Context& context = migration_.context();
     const Millis waited = context.env.steady_ms() - since_;
@@ -55,6 +55,8 @@ class Finish final : public Command {
       record.forced = force_;
       stores_ = true;
       commit_all(context.env, {put_record(record)}, then([this] { end(json::object()); }));
+    } else if (lists_former_clients() && waited < kFreshListWithinMs) {
+      if (waited >= kListedForMs) migration_.survey_soon();
     } else if (waited > kPatienceMs && !report.obstacles.empty()) {
       end(make_error(Errc::conflict, "the migration goes on, because something is left:" +
                                          report.obstacles.lines()));
@@ -65,6 +67,15 @@ class Finish final : public Command {
   }
 
  private:
+  /// The old broker lists a closed connection for up to this long.
+  static constexpr Millis kListedForMs = 5000;
+
+  /// Whether the known clients may all have left before the command was given.
+  bool lists_former_clients() const {
+    const EstateRef& estate = migration_.context().estate;
+    return estate && !estate->clients.empty() && estate->asked_at < since_ + kListedForMs;
+  }
+
   Migration& migration_;
   const bool force_;
   const Millis since_;
