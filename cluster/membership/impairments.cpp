@@ -23,8 +23,7 @@ std::string slowness_text(const MemberTable& table, const replica::Finding& find
     subject =
         fmt::format("The link between {} and {}", std::min(subject, peer), std::max(subject, peer));
   }
-  const char* consequence =
-      is_link ? "; both nodes give their leaderships away" : "; it gives its leaderships away";
+  const char* consequence = is_link ? "; both nodes are demoted" : "; it is demoted";
   return fmt::format("{} {} slow ({}){}", subject, finding.quiet_ms == 0 ? "is" : "was",
                      replica::evidence(finding), finding.is_demoted ? consequence : "");
 }

@@ -101,7 +101,7 @@ def test_drain_fails_if_no_other_node_takes_the_leaderships(bed):
     bed.join("n2", "n1")
     bed.await_votes("n1", "n2")
     bed.channel("n1").queue_declare("q", durable=True)
-    bed.await_copies("n1")
+    bed.ctl("n1", "await_online_synchronized_mirror", tool="rabbitmq-upgrade")
     with limping.slow_disc(bed["n2"], sync_ms=limping.HUNG_MS):
         said = bed.ctl("n1", "drain", "--timeout", "4", tool="rabbitmq-upgrade", code=69).text
     check("still have their leader" in said, said)

@@ -86,6 +86,8 @@ void Demotions::note(Finding symptom, Millis now) {
   Episode& episode = at->second;
   if (!is_new && episode.seen_at == now) return;  // A more likely cause has been noted.
   symptom.is_demoted = episode.finding.is_demoted;
+  if (symptom.symptom != episode.finding.symptom) episode.worst_ms = 0;
+  episode.worst_ms = std::max(episode.worst_ms, symptom.measured_ms);
   episode.finding = symptom;
   episode.seen_at = now;
   if (episode.may_demote) return;
@@ -122,6 +124,7 @@ void Demotions::end_quiet_episodes(Millis now) {
     const Millis quiet = now - episode.seen_at - kSymptomGapMs;
     if (quiet < period) {
       episode.finding.quiet_ms = quiet < 0 ? 0 : period - quiet;
+      if (quiet >= 0) episode.finding.measured_ms = episode.worst_ms;
       ++at;
       continue;
     }

@@ -29,7 +29,8 @@ class Demotions {
   struct Episode {
     Finding finding;
     Millis began_at{0};
-    Millis seen_at{0};  ///< when the symptom was last present
+    Millis seen_at{0};   ///< when the symptom was last present
+    Millis worst_ms{0};  ///< the evidence during the quiet period
     bool may_demote{false};
   };
   struct History {

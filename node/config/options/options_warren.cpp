@@ -220,7 +220,7 @@ const std::vector<OptionSpec>& warren_options() {
               "`infinity`: only `rabbitmq-queues rebalance` moves leaders, and nothing moves copies."},
       {.key = "warren.demotion_period",
        .type = duration,
-       .default_text = "30000",
+       .default_text = "45000",
        .max = 86400000,
        .unit = "ms",
        .doc = "How long a node that was demoted for being slow must be healthy before it may lead again. The period "

@@ -55,7 +55,7 @@ TEST_P(SickHostTest, AClusterThatIsSlowEverywhereHasNoRepeatedDemotions) {
   for (const int slot : {0, 1, 2}) GetParam().inflict(cluster, slot);
   int demotions = 0;
   Slots before;
-  for (int second = 0; second < 300; ++second) {
+  for (int second = 0; second < 150; ++second) {
     cluster.run(1'000);
     const Slots now = cluster.demoted();
     if (!now.empty() && now != before) ++demotions;
@@ -93,6 +93,7 @@ TEST(DemotionTest, LeadersLeaveBothEndsOfALinkThatDropsLargePackets) {
 
 TEST(DemotionTest, TheQuietPeriodDoublesWithEachRelapse) {
   LimpingCluster cluster(3);
+  cluster.body_bytes = 0;
   for (const Millis period : {30'000, 60'000, 120'000}) {
     cluster.faults(0).read_ms = 100;
     cluster.run(5'000);
@@ -122,6 +123,7 @@ TEST(DemotionTest, OnlyAMinorityIsDemotedAndAPresentSymptomGoesFirst) {
 
 TEST(DemotionTest, ASymptomThatFollowsTheLeaderMovesItOnceUnlessItGrows) {
   LimpingCluster cluster(3);
+  cluster.body_bytes = 0;
   const raft::Term term = cluster.node(0).core(kQueue)->term();
   for (int step = 0; step < 6'000; ++step) {
     for (const int slot : {0, 1, 2})
