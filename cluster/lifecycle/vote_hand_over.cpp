@@ -28,10 +28,20 @@ std::size_t VoteHandOver::groups_to_hand_over() const {
            !standing.has(membership::Reason::outdated) &&
            !standing.has(membership::Reason::removed);
   };
+  const raft::Config metadata = app.counted().config;
   std::size_t left = 0;
-  for (const auto& [config, groups] : app.replica().shared().memberships())
-    if (std::ranges::any_of(config.members(), stays))
-      left += membership::has_to_give(config, false, app.self(), look) ? groups.groups : groups.led;
+  for (const auto& [config, groups] : app.replica().shared().memberships()) {
+    if (std::ranges::none_of(config.members(), stays)) continue;
+    // A node that abstains on queues may still vote on the metadata, so that is judged by itself.
+    std::size_t votes = 0, queues = groups.groups;
+    if (config == metadata && queues != 0) {
+      --queues;
+      const auto seen = membership::look_at(app.standings(), membership::GroupKind::metadata);
+      if (membership::has_to_give(config, false, app.self(), seen)) ++votes;
+    }
+    if (membership::has_to_give(config, false, app.self(), look)) votes += queues;
+    left += std::max<std::size_t>(votes, groups.led);
+  }
   return left;
 }
 
