@@ -190,8 +190,8 @@ TEST_F(CopyAuditTest, AFollowerThatDropsOneRemovalIsOutvotedAndRebuilt) {
     ASSERT_EQ(verdict(node), node == follower ? CopyVerdict::outvoted : CopyVerdict::agrees);
 
   const raft::NodeId outvoted(static_cast<std::uint64_t>(follower));
-  GroupMembers members({nodes.replica(leader), owner, core().self(),
-                        [](raft::NodeId) { return true; }, [](raft::NodeId) { return false; },
+  const membership::Standings all_good;
+  GroupMembers members({nodes.replica(leader), owner, core().self(), all_good,
                         [](const metadata::QueueDef&) {
                           return CopyPlan{3, {}};
                         },

@@ -49,8 +49,7 @@ class GroupMembersTest : public ::testing::Test {
 
   GroupMembers members(int node) {
     return GroupMembers(
-        {nodes.replica(node), owner, NodeId(static_cast<std::uint64_t>(node)),
-         [](NodeId) { return true; }, [this](NodeId asked) { return resting == asked.value; },
+        {nodes.replica(node), owner, NodeId(static_cast<std::uint64_t>(node)), standings,
          [this](const metadata::QueueDef& def) {
            return CopyPlan{copies == 0 ? def.copies : copies, places};
          },
@@ -95,6 +94,9 @@ class GroupMembersTest : public ::testing::Test {
   std::uint32_t copies{0};  ///< wanted; 0 = as many as the queue was declared with
   std::vector<CopyPlace> places;
   std::uint64_t resting{0};  ///< this node is about to stop
+  const membership::Standings standings{[this](NodeId node) {
+    return membership::Standing().set(membership::Reason::stopping, resting == node.value);
+  }};
 };
 
 TEST_F(GroupMembersTest, ACopyThatWasLateGetsItsVoteWhenItHasCaughtUp) {
