@@ -368,7 +368,7 @@ TEST_F(OutageTest, WaitingMessagesAreSentInSlicesThatNothingOvertakes) {
   Texts sent;
   for (int n = 0; n < 3'000; ++n) publish(client_, "q", sent.emplace_back(std::to_string(n)));
   elect(1);
-  turn(node(1));
+  broker(1).end_turn();
   EXPECT_GT(stats().ready, 0U);
   EXPECT_LT(stats().ready, 1'000U);
   publish(client_, "q", sent.emplace_back("later"));
