@@ -137,7 +137,7 @@ Result<void> App::bring_up() {
   machine_.disc.floors_loaded();
   machine_.disc.begin_serving(std::bind_front(&ProcessLoop::defer, &loop_));
   loop_.every(500, [this] { tick(); });
-  loop_.every(100, [this] {
+  loop_.every(200, [this] {
     if (client_) client_->publish();
     want_turn();
   });

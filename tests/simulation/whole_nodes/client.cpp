@@ -21,7 +21,7 @@ void Client::publish() {
 
 void Client::publish_to(std::string_view name, broker::QueueEndpoint& queue) {
   constexpr std::string_view kNoProperties("\0\0", 2);
-  constexpr std::uint32_t kBodyBytes = 2'000;  // more than one packet
+  constexpr std::uint32_t kBodyBytes = 4'000;  // more than one packet
   const std::uint64_t number = ++history_.published;
   const broker::PublishBatchRef batch(new broker::PublishBatch(this));
   batch->block = Block::make(broker::record_bytes(0, 1, kNoProperties.size(), kBodyBytes));

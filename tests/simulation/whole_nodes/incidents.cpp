@@ -86,8 +86,14 @@ bool Incidents::lose_what_is_called_safe(Ailment ailment, Promise promise) {
   const Machine& peer = *all[1];
   afflict(sick, peer, ailment);
   site_.run_for(kNoticeMs + site_.world.prng.between(0, 2'000));
-  const bool is_lost = lose_if_promised(
-      shuffled(site_.machines([](const Machine& each) { return each.app() != nullptr; })), promise);
+  Machines candidates =
+      shuffled(site_.machines([](const Machine& each) { return each.app() != nullptr; }));
+  // A link that drops large packets looks healthy while it carries none. The nodes can therefore
+  // vouch only for the loss of one of its ends.
+  if (ailment == Ailment::mtu_hole)
+    std::stable_partition(candidates.begin(), candidates.end(),
+                          [&](const Machine* each) { return each == &sick; });
+  const bool is_lost = lose_if_promised(std::move(candidates), promise);
   // The promise is to the clients of healthy nodes. Both ends of a sick link count as sick, unless
   // no other node remains.
   const auto is_healthy = [&](const Machine& each) {
