@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "cluster/membership/majority.h"
 #include "cluster/membership/votes.h"
 
 namespace warren::lifecycle {
@@ -15,6 +17,45 @@ constexpr Millis kHandOver = 5'000;  // the longest that a stop waits for the ot
 constexpr Millis kHandOverLook = 20;
 constexpr Millis kDeadLetters = 1'000;
 constexpr Millis kHear = 1'000;  // the longest wait for the others' first answers
+
+/// Whether the other members of a group would be a majority, were it not for a broken link between
+/// them. Learners count too, because moving the votes to one end does not serve the other.
+bool bridges_broken_link(const Member& app, const raft::Config& config) {
+  using membership::Reason;
+  if (!config.is_member(app.self())) return false;
+  std::vector<raft::NodeId> members, failed{app.self()};
+  std::size_t cut = 0;
+  for (const raft::NodeId node : config.members()) {
+    const membership::Standing standing = app.standings().of(node);
+    if (standing.has(Reason::ram)) continue;
+    members.push_back(node);
+    cut += standing.has(Reason::cut) ? 1 : 0;
+  }
+  const raft::Config all = raft::make_config(members);
+  const auto survives = [&] {
+    return membership::survival(all, app.standings(), membership::Ability::answer, failed)
+        .survives();
+  };
+  if (!survives()) return false;
+  for (const raft::NodeId node : members) {
+    const membership::Standing standing = app.standings().of(node);
+    const bool other_end_is_outside = standing.has(Reason::cut) && cut == 1;
+    if (standing.has(Reason::broken_link) && !other_end_is_outside) failed.push_back(node);
+  }
+  return !survives();
+}
+
+std::size_t bridged_groups(const Member& app) {
+  // A leader at one end drops the other end from its group when it takes this node's vote. The
+  // list of members still shows that the cluster would fall apart.
+  raft::Config cluster;
+  for (const auto& [id, member] : app.catalogue().members()) cluster.voters.emplace_back(id);
+  const bool bridges_cluster = bridges_broken_link(app, cluster);
+  std::size_t count = 0;
+  for (const auto& [config, groups] : app.replica().shared().memberships())
+    if (bridges_cluster || bridges_broken_link(app, config)) count += groups.groups;
+  return count;
+}
 
 }  // namespace
 
@@ -42,7 +83,7 @@ std::size_t VoteHandOver::groups_to_hand_over() const {
     if (membership::has_to_give(config, false, app.self(), look)) votes += queues;
     left += std::max<std::size_t>(votes, groups.led);
   }
-  return left;
+  return std::max(left, bridged_groups(app));
 }
 
 std::size_t VoteHandOver::votes_to_give() const {
@@ -51,8 +92,9 @@ std::size_t VoteHandOver::votes_to_give() const {
   const raft::NodeId self = app->self();
   const membership::Counted now = host_.counted();
   const auto seen = membership::look_at(app->standings(), membership::GroupKind::metadata);
-  return (membership::has_to_give(now.config, now.changing, self, seen) ? 1 : 0) +
-         app->queue_votes_to_give();
+  const std::size_t of_metadata =
+      membership::has_to_give(now.config, now.changing, self, seen) ? 1 : 0;
+  return std::max(of_metadata + app->queue_votes_to_give(), bridged_groups(*app));
 }
 
 /// The other nodes are told in the same way as for maintenance, and their leaders then remove this

@@ -63,7 +63,9 @@ def test_the_node_between_the_ends_of_a_cut_link_is_critical(bed):
     bed.cut("n1", "n2")
     await_tolerance(bed, "n3", 0, 0)
     shows(refusal_to_restart(bed, "n3"), "broken link")
+    shows(bed.shell("n3", "rabbitmq-upgrade drain -t 4", code=69), "a needed vote on this node")
     bed.heal()
+    bed.ctl("n3", "revive", tool="rabbitmq-upgrade")
     await_tolerance(bed, "n3", 1, 1)
 
 

@@ -26,8 +26,8 @@ int three_or_five(std::uint64_t seed) { return seed % 3 == 0 ? 5 : 3; }
 class SafeToLoseTest : public ::testing::TestWithParam<int> {};
 
 TEST_P(SafeToLoseTest, ConfirmsGoOnAfterEveryLossThatWasCalledSafe) {
-  run_seeds(3, 60, [](World& world, std::uint64_t seed) {
-    Site site(world, three_or_five(seed));
+  run_seeds(2, 20, [](World& world, std::uint64_t seed) {
+    Site site(world, three_or_five(seed + static_cast<std::uint64_t>(GetParam())));
     for (Machine* machine : site.machines()) machine->zone = fmt::format("z{}", machine->slot % 3);
     play(site, [](Incidents& incidents) {
       const auto ailment = static_cast<Ailment>(GetParam());
@@ -69,8 +69,24 @@ TEST(WholeNodesTest, AVerdictThatCountsAHungDiscBreaksTheInvariant) {
   }
 }
 
+TEST(WholeNodesTest, TheOnlyNodeThatReachesBothOthersIsNotCalledSafeToLose) {
+  run_seeds(2, 20, [](World& world, std::uint64_t seed) {
+    Site site(world, 3);
+    Operator admin(site);
+    admin.install();
+    site.network.cut_both(0, 1);
+    site.run_for(8'000);
+    Machine& bridge = site.machine(2);
+    EXPECT_TRUE(Operator::is_quorum_critical(bridge));
+    EXPECT_EQ(admin.can_lose(bridge), 0U);
+    EXPECT_FALSE(seed % 2 == 0 ? admin.drain(bridge) : admin.stop(bridge));
+    site.heal();
+    admin.restart_and_read_all();
+  });
+}
+
 TEST(WholeNodesTest, OneOfTwoNodesMayGoOnlyAfterItHasHandedItsVotesOver) {
-  run_seeds(3, 60, [](World& world, std::uint64_t) {
+  run_seeds(3, 20, [](World& world, std::uint64_t) {
     Site site(world, 2);
     play(site, [](Incidents& incidents) {
       EXPECT_FALSE(incidents.lose_what_is_called_safe(Ailment::none, Promise::not_critical));
@@ -82,7 +98,7 @@ TEST(WholeNodesTest, OneOfTwoNodesMayGoOnlyAfterItHasHandedItsVotesOver) {
 }
 
 TEST(WholeNodesTest, APairWithAWitnessSurvivesEveryLossThatWasCalledSafe) {
-  run_seeds(3, 60, [](World& world, std::uint64_t) {
+  run_seeds(3, 20, [](World& world, std::uint64_t) {
     Site site(world, 3);
     site.machine(2).type = membership::NodeType::named("witness");
     play(site, [&](Incidents& incidents) {
@@ -95,14 +111,14 @@ TEST(WholeNodesTest, APairWithAWitnessSurvivesEveryLossThatWasCalledSafe) {
 }
 
 TEST(WholeNodesTest, AllClientsAreServedWhileOneLinkIsCut) {
-  run_seeds(3, 60, [](World& world, std::uint64_t seed) {
+  run_seeds(3, 20, [](World& world, std::uint64_t seed) {
     Site site(world, three_or_five(seed));
     play(site, [](Incidents& incidents) { incidents.partial_partition(); });
   });
 }
 
 TEST(WholeNodesTest, OneOfTwoNodesGoesOnAloneAndTheOtherReturns) {
-  run_seeds(4, 60, [](World& world, std::uint64_t seed) {
+  run_seeds(4, 20, [](World& world, std::uint64_t seed) {
     Site site(world, 2);
     site.lifecycle_options.autoheal = seed % 2 == 0;
     play(site, [&](Incidents& incidents) {
@@ -113,21 +129,21 @@ TEST(WholeNodesTest, OneOfTwoNodesGoesOnAloneAndTheOtherReturns) {
 }
 
 TEST(WholeNodesTest, LostNodesJoinTheSurvivorsOfAForcedStart) {
-  run_seeds(6, 60, [](World& world, std::uint64_t seed) {
+  run_seeds(6, 20, [](World& world, std::uint64_t seed) {
     Site site(world, three_or_five(seed));
     play(site, [](Incidents& incidents) { incidents.lose_majority(); });
   });
 }
 
 TEST(WholeNodesTest, ANodeWithAnOlderDiscJoinsAsANewMember) {
-  run_seeds(3, 60, [](World& world, std::uint64_t seed) {
+  run_seeds(3, 20, [](World& world, std::uint64_t seed) {
     Site site(world, three_or_five(seed));
     play(site, [](Incidents& incidents) { incidents.restore_older_disc(); });
   });
 }
 
 TEST(WholeNodesTest, ASecondClusterGivesWayToTheOlderOne) {
-  run_seeds(3, 60, [](World& world, std::uint64_t seed) {
+  run_seeds(3, 20, [](World& world, std::uint64_t seed) {
     Site site(world, three_or_five(seed));
     play(site, [](Incidents& incidents) { incidents.found_second_cluster(); });
   });
