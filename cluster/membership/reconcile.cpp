@@ -61,7 +61,7 @@ std::optional<raft::Config> next_step(const std::map<std::uint64_t, metadata::Me
   if (auto step = hand_over_step(current, self, look)) return step;
   for (const auto node : current.learners) {
     const Reachability now = look(node);
-    if ((!member(node)->ram || WARREN_MUTANT(47)) && now.connected && now.caught_up && !now.rests)
+    if (now.connected && (member(node)->ram ? WARREN_MUTANT(47) : now.caught_up && !now.rests))
       return raft::make_config(with(current.voters, node), without(current.learners, node));
   }
   for (const auto& [id, def] : members) {
