@@ -12,6 +12,46 @@
 
 namespace warren::broker {
 
+namespace {
+
+/// One turn replays this many bytes of an outage. Each batch counts with a fixed cost too.
+constexpr std::size_t kReplaySliceBytes = 512 << 10, kReplayBatchCost = 2 << 10;
+
+/// Returns the other records. Only dead letters can be too large here, because a channel refuses
+/// large messages earlier.
+std::vector<RecordRef> reject_oversized(const metadata::QueueDef& queue, PublishBatch& batch,
+                                        std::span<const RecordRef> records) {
+  // A delayed message was accepted before its MessageSource was added, hence the allowance.
+  constexpr std::size_t kMost = kCopiedRecordMax + sizeof(MessageSource);
+  std::vector<RecordRef> taken(records.begin(), records.end());
+  if (batch.block->size() <= kMost || queue.type == metadata::QueueType::classic) return taken;
+  std::erase_if(taken, [&batch](const RecordRef& record) {
+    const bool large = MessageView(batch.block->data() + record.offset).record_size() > kMost;
+    if (large) batch.reject(record.number);
+    return large;
+  });
+  return taken;
+}
+
+/// A large body is not paced, because it would cross the network once for each turn.
+bool is_bulk(const PublishBatch& batch) {
+  constexpr std::size_t kLargestPaced = 1 << 20;
+  return batch.pending() > WaitingQueues::kWindow && batch.block->size() <= kLargestPaced;
+}
+
+/// The batch that goes to one leader. It shares the block of the client's batch.
+PublishBatchRef numbered_copy(const PublishBatch& original, Publisher& sender, const Origin& node,
+                              std::uint64_t sequence) {
+  PublishBatchRef batch(new PublishBatch(&sender));
+  batch->block = original.block;
+  batch->count = original.count;
+  batch->is_unconfirmed = original.is_unconfirmed;
+  batch->origin = {node.member, node.incarnation, sequence};
+  return batch;
+}
+
+}  // namespace
+
 std::int64_t GroupQueue::bytes_of(const Sending& sending) const {
   if (!sending.batch || sending.is_parked) return 0;
   return static_cast<std::int64_t>(sending.batch->block->size());
@@ -30,22 +70,9 @@ void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records
   const bool is_down = given_up_ && refuses();
   if (is_down && batch.watcher == nullptr)
     return batch.reject(records, def_->uid, RefusalReason::outage);
-  std::vector<RecordRef> taken(records.begin(), records.end());
-  // Only dead letters can be too large here, because a channel refuses large messages earlier. A
-  // delayed message was accepted before its MessageSource was added, hence the allowance.
-  constexpr std::size_t kMost = kCopiedRecordMax + sizeof(MessageSource);
-  if (batch.block->size() > kMost && def_->type != metadata::QueueType::classic) [[unlikely]] {
-    std::erase_if(taken, [&](const RecordRef& record) {
-      const bool large = MessageView(batch.block->data() + record.offset).record_size() > kMost;
-      if (large) batch.reject(record.number);
-      return large;
-    });
-    if (taken.empty()) return;
-  }
-  // A large body is not paced, because it would cross the network once for each turn.
-  constexpr std::size_t kLargestPaced = 1 << 20;
-  const bool bulk =
-      batch.pending() > WaitingQueues::kWindow && batch.block->size() <= kLargestPaced;
+  std::vector<RecordRef> taken = reject_oversized(*def_, batch, records);
+  if (taken.empty()) return;
+  const bool bulk = is_bulk(batch);
   const bool is_next = serving_ && !sending_again_ && !bulk && !has_unsent();
   batch.expect();
   outbox_.all.push_back(
@@ -64,12 +91,8 @@ void GroupQueue::send(Sending& sending) {
   if (!serving_) return;
   if (sending.sequence != awaited_) host_.go_on_at(leader_, def_->uid, term_, sending.sequence);
   awaited_ = sending.sequence + 1;
-  PublishBatchRef batch(new PublishBatch(static_cast<Publisher*>(this)));
-  batch->block = sending.batch->block;
-  batch->count = sending.batch->count;
-  batch->is_unconfirmed = sending.batch->is_unconfirmed;
-  batch->origin = host_.origin();
-  batch->origin.sequence = sending.sequence;
+  const PublishBatchRef batch =
+      numbered_copy(*sending.batch, *this, host_.origin(), sending.sequence);
   sending.sent = batch;
   batch->expect();
   way_.queue->publish(*batch, sending.records);
@@ -84,7 +107,6 @@ void GroupQueue::send_unsent() {
   auto first = outbox_.all.end();
   while (first != outbox_.all.begin() && !std::prev(first)->sent) --first;
   std::uint64_t next = first == outbox_.all.end() ? next_sequence_ : first->sequence;
-  constexpr std::size_t kSliceBytes = 512 << 10, kBatchCost = 2 << 10;
   std::size_t replayed = 0;
   outbox_.is_replaying = false;
   while (epoch == epoch_) {
@@ -92,13 +114,13 @@ void GroupQueue::send_unsent() {
     if (sending == nullptr) break;
     next = sending->sequence + 1;
     if (!sending->batch || sending->sent) continue;
-    if (replayed >= kSliceBytes) {
+    if (replayed >= kReplaySliceBytes) {
       outbox_.is_replaying = true;
       host_.want_tick_soon(def_->uid);
       break;
     }
     // Newer publishes do not count, so that a fast publisher cannot keep the replay from ending.
-    if (sending->is_parked) replayed += kBatchCost + sending->batch->block->size();
+    if (sending->is_parked) replayed += kReplayBatchCost + sending->batch->block->size();
     host_.waiting_for_leader(-bytes_of(*sending));
     sending->batch->withdrawn ? answer(*sending, {}) : send(*sending);
   }

@@ -41,6 +41,13 @@ bool needs_answer_of_leader(const metadata::QueueDef& def, const ConsumerSpec& s
   return offset == nullptr || offset->as_string().value_or("first") != "first";
 }
 
+/// The positions of a stream stay with its messages, so the next leader goes on at `stream_next`, unless that is 0.
+ConsumerSpec resumed_spec(ConsumerSpec spec, bool again, Position stream_next) {
+  spec.again = again;
+  if (stream_next != 0) spec.arguments.set("x-stream-offset", FieldValue(static_cast<std::int64_t>(stream_next - 1)));
+  return spec;
+}
+
 Held held_by_client(const Delivery& delivery) {
   Held held{};
   held.position = delivery.position;
@@ -367,11 +374,7 @@ void GroupQueue::attach_consumer(HolderId holder, Relay& relay) {
     return forget_consumer(holder, relay)->cancelled();
   }
   relay.told_active = false;
-  ConsumerSpec spec = *relay.spec;
-  spec.again = !relay.asked;
-  // Positions of a stream stay with its messages: the next leader goes on where this reader is.
-  if (is_stream() && relay.next != 0)
-    spec.arguments.set("x-stream-offset", FieldValue(static_cast<std::int64_t>(relay.next - 1)));
+  ConsumerSpec spec = resumed_spec(*relay.spec, !relay.asked, is_stream() ? relay.next : 0);
   way_.queue->subscribe(std::move(spec), relay, [this, holder, epoch = epoch_](QueueError error) {
     const auto found = relays_.find(holder);
     if (epoch != epoch_ || found == relays_.end() || !found->second->spec) return;  // the last: it has left meanwhile
@@ -408,8 +411,7 @@ void GroupQueue::resume(HolderId holder) {
 }
 
 void GroupQueue::get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) {
-  GetResult nothing;
-  nothing.error = deleted_ ? QueueError::gone : QueueError::home_down;
+  const GetResult nothing{std::nullopt, 0, deleted_ ? QueueError::gone : QueueError::home_down};
   if (deleted_) return done(nothing);
   const auto again = [this, holder, no_ack, done] { get(holder, no_ack, done); };
   const auto give_up = [done, nothing] { done(nothing); };
@@ -469,8 +471,7 @@ void GroupQueue::release(HolderId holder) {
 void GroupQueue::on_deleted() {
   if (std::exchange(deleted_, true)) return;
   for (const Sending& sending : outbox_.all)
-    if (sending.batch)
-      for (const RecordRef& record : sending.records) sending.batch->reject(record.number, def_->uid);
+    if (sending.batch) sending.batch->reject(sending.records, def_->uid, RefusalReason::unavailable);
   leave_way();
   leave_line();
   const auto outbox = std::exchange(outbox_, {}).all;
