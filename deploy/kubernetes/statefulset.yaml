@@ -116,7 +116,7 @@ spec:
             periodSeconds: 30
             timeoutSeconds: 15
             failureThreshold: 5
-          # The port is closed while the node starts, is in maintenance, or is cut off from the majority.
+          # The port is closed while the node starts, is in maintenance, has a hung disc, or is cut off from the majority.
           readinessProbe:
             tcpSocket:
               port: amqp

@@ -175,7 +175,8 @@ void App::tick() {
     for (auto& session : all) session->tick();
     bridges_->tick();
     check_resources();
-    ports_->follow_majority(group_->outvoted());
+    ports_->follow_majority(group_->outvoted(),
+                            !group_->standings().can(identity_.self, membership::Ability::write));
     follow_flags(*ports_, *broker_);
     broker_->queues().relieve_memory();
     broker_->tick();

@@ -318,7 +318,7 @@ void resume_listeners(AdminCall& call) {
   if (auto resumed = call.app->ports().open(); !resumed)
     return call.sink->fail(resumed.error().code, resumed.error().text);
   if (!call.app->ports().paused()) return done(call);
-  call.sink->done(json::object{{"warnings", json::array{"The node is in a minority: it listens when it reaches a majority again."}}});
+  call.sink->done(json::object{{"warnings", json::array{"The node is in a minority, or its disc hangs: it listens when that has ended."}}});
 }
 
 /// Those of `all` that are not among `others`.

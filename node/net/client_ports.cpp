@@ -38,19 +38,25 @@ void ClientPorts::stop_listening() {
   listeners_.clear();
 }
 
-void ClientPorts::follow_majority(bool outvoted) {
-  const bool pause = outvoted && settings_.cluster.minority_stops_listening;
+void ClientPorts::follow_majority(bool outvoted, bool disc_hangs) {
+  const bool pause = (outvoted || disc_hangs) && settings_.cluster.minority_stops_listening;
   const bool changed = std::exchange(paused_, pause) != pause;
-  if (changed && pause && settings_.cluster.partition_handling == "pause_minority") {
+  const bool enters_minority = !std::exchange(outvoted_, pause && outvoted) && outvoted_;
+  if (enters_minority && settings_.cluster.partition_handling == "pause_minority") {
     log_.warning(LogArea::cluster,
                  "this node is in a minority and pauses (pause_minority): it closes client "
                  "connections, and takes none until it reaches a majority again");
     stop_listening();
     send_away("Node is in a minority");
-  } else if (changed && pause) {
+  } else if (enters_minority) {
     log_.warning(LogArea::cluster,
                  "this pod is in a minority: it keeps its clients, but takes no new ones until it "
                  "reaches a majority again");
+    stop_listening();
+  } else if (changed && pause) {
+    log_.warning(LogArea::cluster,
+                 "this node's disc hangs: it keeps its clients, but takes no new ones until the "
+                 "disc works again");
     stop_listening();
   }
   if (changed && !pause) log_.warning(LogArea::cluster, "this node's pause has ended");

@@ -40,8 +40,9 @@ class ClientPorts {
   void send_away(const std::string& reason, std::size_t may_stay = 0);
   /// Call periodically. With `cluster_partition_handling = pause_minority`, a node in the minority
   /// closes its client connections and accepts no new ones, so that the clients move to the
-  /// majority. A pod without that setting only stops listening, so that it is not ready.
-  void follow_majority(bool outvoted);
+  /// majority. A pod without that setting only stops listening, so that it is not ready. Either
+  /// kind of node also stops listening while its disc hangs, and keeps its clients.
+  void follow_majority(bool outvoted, bool disc_hangs);
   /// Returns the protocol for an upgrade to WebSocket at this path of the management port.
   /// Errors: not_found; unavailable: the node takes no clients.
   Result<std::shared_ptr<const ClientProtocol>> protocol_at(std::string_view path) const;
@@ -69,6 +70,7 @@ class ClientPorts {
   std::vector<std::unique_ptr<Listener>> listeners_;
   bool opened_{false};
   bool paused_{false};
+  bool outvoted_{false};
   bool failed_{false};  ///< listening failed after a pause, and this was logged
 };
 

@@ -1,5 +1,7 @@
 """A node that answers but protects no data is named, and no verdict, stop or drain relies on it."""
 
+import socket
+
 from harness import case, check, eq, limping, shows, until
 from test_http import ask, get
 from test_lost_entries import QUORUM, publish, said_by, snapshot_of
@@ -23,7 +25,12 @@ def stop_without_waiting_in_vain(bed, name):
     check("did not take over in time" not in said_by(bed[name]), bed[name].tail())
 
 
-@case(start=False, weight=15, oracle=False)
+def listens(host):
+    with host.network(), socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", 5672)) == 0
+
+
+@case(start=False, weight=15, oracle=False, conf="cluster_partition_handling = pause_minority\n")
 def test_a_node_with_a_hung_disc_is_named_and_does_not_count(bed):
     for host in bed:
         host.start(env={**bed.slow_disc(), **PLUGINS})
@@ -33,6 +40,7 @@ def test_a_node_with_a_hung_disc_is_named_and_does_not_count(bed):
     await_tolerance(bed, "n1", 1, 1)
     sick = bed["n3"].node
     evidence = rf"{sick} has a disc that hangs \(a sync has waited for \d+ ms\)"
+    client = bed.connect("n3")
     with limping.slow_disc(bed["n3"], sync_ms=limping.HUNG_MS):
         await_tolerance(bed, "n1", 0, 0)
         shows(bed.shell("n1", "rabbitmqctl cluster_status"), evidence)
@@ -46,6 +54,8 @@ def test_a_node_with_a_hung_disc_is_named_and_does_not_count(bed):
                      "aliveness-test/%2F", "healthchecks/node"):
             get(bed, "n3", path, code=503)
             get(bed, "n1", path)
+        until(lambda: not listens(bed["n3"]), "n3 closes its port")
+        check(client.channel().is_open, "n3 keeps its clients")
         shows(refusal_to_restart(bed, "n2"), f"{sick} has a disc that hangs")
         stop_without_waiting_in_vain(bed, "n2")
         publish(bed.channel("n1", confirm=True), range(3))
