@@ -64,6 +64,23 @@ def test_publishers_and_subscribers_of_each_protocol_outlast_a_lost_majority(bed
     eq(outage_metric(bed, "dropped_messages_total"), 0)
 
 
+@case(oracle=False, weight=12)
+def test_stomp_messages_without_receipts_pass_a_node_without_a_lease(bed):
+    enable_plugins(bed)
+    channel, client = bed.channel("n1"), stomp(bed, "n1")
+    channel.queue_declare("local")
+    channel.queue_bind("local", "amq.topic", "#")
+    bed.cut("n1")
+    until(lambda: len(bed.running("n2")) == 2, "n1 counts as down")
+    bed.channel("n2").exchange_declare("news")  # The answer comes when the lease of n1 has ended.
+    for count in (1, 2, 3):
+        client.send("SEND", {"destination": "/topic/key", "persistent": "true"}, "m")
+        until(lambda n=count: channel.queue_declare("local", passive=True).method.message_count == n,
+              "it arrives")
+    client.send("DISCONNECT", {"receipt": "r"})
+    client.error("Message refused", closes=True)
+
+
 @case(2, oracle=False)
 def test_a_queue_that_lacks_discs_stores_messages_without_confirms(bed):
     enable_plugins(bed)
@@ -73,7 +90,8 @@ def test_a_queue_that_lacks_discs_stores_messages_without_confirms(bed):
         channel, client = bed.channel("n1"), stomp(bed, "n1")
 
         def await_count(count):
-            until(lambda: channel.queue_declare(node, passive=True).method.message_count == count, "it is stored")
+            until(lambda: channel.queue_declare(node, passive=True).method.message_count == count,
+                  "it is stored")
         channel.basic_publish("", node, "1", PERSISTENT)
         await_count(1)
         for count in (2, 3):

@@ -473,6 +473,24 @@ TEST_F(OutageTest, ALateAcknowledgementFromALostCopyIsIgnoredByEveryLaterLeader)
   EXPECT_EQ(bodies(client_.receive()), (Texts{"disputed", "disputed"}));
 }
 
+TEST_F(OutageTest, ASubscriptionToTheEndOfAStreamIsAnsweredWhenTheLeaderIsBack) {
+  declare({}, metadata::QueueType::stream);
+  elect(2);
+  publish(client_, "q", "earlier");
+  run();
+  ask(client_, amqp::BasicQos{0, 10, false});
+  cut_off();
+  outlast_patience();
+  client_.send(1, consumer_of("q"));
+  outlast_patience();
+  EXPECT_TRUE(client_.receive().empty());
+  heal();
+  EXPECT_EQ(client_.receive().at(0).id(), amqp::BasicConsumeOk::kId);
+  publish(client_, "q", "later");
+  run();
+  EXPECT_EQ(bodies(client_.receive()), Texts{"later"});
+}
+
 TEST_F(OutageTest, ARefusedCommitReturnsItsDeliveries) {
   begin_with_full_queue();
   commit_work();
