@@ -31,6 +31,13 @@ unsigned heartbeats_until_probe(const Options& options, Millis disc_ms) {
 /// The heir syncs the last entries and then its vote, each perhaps behind another sync.
 Millis syncs_of_heir(Millis disc_ms_before, Millis disc_ms_now) { return 4 * std::min(disc_ms_before, disc_ms_now); }
 
+/// The heir has every entry, and only the leader's disc keeps them from being committed.
+bool waits_for_own_disc(const Core& leader, NodeId heir) {
+  const Progress* progress = leader.progress(heir);
+  const Index last = leader.log().last_index();
+  return progress != nullptr && progress->match() == last && std::max(leader.commit_index(), leader.durable_index()) < last;
+}
+
 }  // namespace
 
 bool Core::effective() const {
@@ -217,8 +224,8 @@ bool Core::hears_majority() const {
 }
 
 void Core::tick_leader() {
-  if (const NodeId heir = lead().transferee;
-      heir != kNoNode && now_ >= lead().transfer_until + syncs_of_heir(lead().heir_disc_ms, liveness_->disc_ms(heir))) {
+  if (const NodeId heir = lead().transferee; heir != kNoNode && (lead().resigns || !waits_for_own_disc(*this, heir)) &&
+      now_ >= lead().transfer_until + syncs_of_heir(lead().heir_disc_ms, liveness_->disc_ms(heir))) {
     lead().transferee = kNoNode;
     if (lead().resigns) {
       send(heir, TimeoutNow{});
