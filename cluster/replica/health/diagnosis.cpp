@@ -133,7 +133,8 @@ std::vector<Finding> diagnose(const ClusterVitals& cluster) {
   std::vector<Finding> found;
   for (const HostRule& rule : kHostRules) diagnose_hosts(cluster, rule, found);
   diagnose_links(cluster, found);
-  std::ranges::stable_partition(found, [](const auto& f) { return f.symptom != Symptom::link; });
+  std::stable_partition(found.begin(), found.end(),
+                        [](const auto& f) { return f.symptom != Symptom::link; });
   return found;
 }
 

@@ -22,6 +22,7 @@ constexpr std::uint64_t kExchangesPerMetadataProbe = 5;
 /// A report grows with the cluster, so each further group of this many peers makes reports rarer.
 constexpr std::size_t kReportsPerExchange = 16;
 constexpr Millis kReportValidMs = 3'000, kHalfHeardMs = 1'300;
+constexpr Millis kLargeResultValidMs = 15'000;
 constexpr Millis kFirstOrderGapMs = 1'000, kLastOrderGapMs = 16'000;
 
 std::string subject_of(const Finding& finding, const HealthOptions& options) {
@@ -48,6 +49,11 @@ void log_changes(const std::vector<Finding>& before, const std::vector<Finding>&
   for (const Finding& finding : before)
     if (find(after, finding) == after.end())
       log.info(LogArea::cluster, "slow {} cleared {}", noun(finding), subject_of(finding, options));
+}
+
+bool covers_link(const Finding& finding, raft::NodeId one, raft::NodeId other) {
+  if (finding.symptom == Symptom::network) return finding.node == one || finding.node == other;
+  return finding.node == std::min(one, other) && finding.peer == std::max(one, other);
 }
 
 }  // namespace
@@ -80,6 +86,7 @@ struct HealthMonitor::State {
   Demotions demotions;
   std::uint64_t exchanges{0};
   Millis exchange_at{0};
+  Millis spare_link_at{0};  ///< when large probes were last allowed
   Millis order_at{0}, order_gap{0};
 };
 
@@ -233,9 +240,26 @@ void HealthMonitor::judge(Millis now) {
 void HealthMonitor::exchange(Millis now) {
   const std::size_t report_every = 1 + state_->peers.size() / kReportsPerExchange;
   std::uint64_t turn = ++state_->exchanges;
+  const std::vector<Finding> known = findings();
+  const auto& links = state_->own.links;
+  // A large probe may stall its link, so it is sent only while the cluster can do without the link.
+  const bool has_spare_link =
+      state_->own.has_disc && links.size() > 1 &&
+      std::ranges::all_of(links, [](const auto& link) { return link.second.is_up; }) &&
+      std::ranges::none_of(known, &Finding::is_hung);
+  if (has_spare_link) state_->spare_link_at = now;
   for (auto& [node, peer] : state_->peers) {
     HealthFrame frame{HealthFrame::Kind::probe, links_.cluster, node, now};
-    links_.send(node, encode_health_frame(frame), Route::queues);
+    std::string probe = encode_health_frame(frame);
+    const bool is_suspect = std::ranges::any_of(known, [&](const Finding& finding) {
+      return covers_link(finding, links_.node.self, frame.to);
+    });
+    if (has_spare_link && peer.vitals.has_disc) {
+      probe.append(peer.link.large_probes().take_padding(is_suspect, now), '\0');
+    } else if (now - state_->spare_link_at > kLargeResultValidMs) {
+      peer.link.large_probes() = {};
+    }
+    links_.send(node, std::move(probe), Route::queues);
     peer.link.on_probe_sent(frame.path, now);
     const Route route = ++turn % kExchangesPerMetadataProbe == 0 ? Route::metadata : Route::ahead;
     if (route == Route::metadata) {

@@ -28,6 +28,7 @@ void LinkMeter::on_probe_sent(ProbePath path, Millis now) {
 
 void LinkMeter::on_echo(ProbePath path, Millis sent_ms, Millis now) {
   if (sent_ms > now) return;
+  if (path == ProbePath::queues) large_.on_echo(sent_ms, now);
   const auto answered = std::erase_if(unanswered_[static_cast<std::size_t>(path)],
                                       [sent_ms](Millis at) { return at <= sent_ms; });
   if (answered == 0 || path != ProbePath::queues) return;
@@ -48,7 +49,10 @@ void LinkMeter::tick(bool is_up, Millis now) {
   Millis delay = std::max(round_trips_.front(), wait_ms(ProbePath::queues, now));
   if (const Millis wait = wait_ms(ProbePath::metadata, now); wait >= kMetadataStallMs)
     delay = std::max(delay, wait);
-  delays_.note(delay - std::min(std::ranges::min(round_trips_), kLongestDistanceMs), now);
+  const Millis distance = std::min(std::ranges::min(round_trips_), kLongestDistanceMs);
+  // TCP needs several round trips for a large probe on a connection that was idle.
+  const Millis large = is_up ? large_.round_trip_ms() - 4 * distance : 0;
+  delays_.note(std::max(delay - distance, large), now);
   if (const Millis counted = now - counting_since_; counted >= 1'000) {
     if (std::exchange(received_, 0) >= kBusyBytesPerMs * static_cast<std::size_t>(counted))
       busy_until_ = now + kBusyForMs;

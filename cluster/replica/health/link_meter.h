@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/replica/health/delay_window.h"
+#include "cluster/replica/health/large_probes.h"
 #include "cluster/replica/health/vitals.h"
 
 namespace warren::replica {
@@ -22,6 +23,7 @@ class LinkMeter {
   void on_bytes_received(std::size_t bytes) { received_ += bytes; }
   /// Call every 20 ms.
   void tick(bool is_up, Millis now);
+  LargeProbes& large_probes() { return large_; }
   LinkVitals vitals() const;
 
  private:
@@ -30,6 +32,7 @@ class LinkMeter {
 
   std::array<std::vector<Millis>, 2> unanswered_;  ///< when the probes of each path were sent
   std::array<Millis, 4> round_trips_{};            ///< the newest first
+  LargeProbes large_;
   DelayWindow delays_;
   bool is_up_{false};
   Millis changed_at_{0};   ///< when `is_up_` last changed

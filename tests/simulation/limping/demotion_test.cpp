@@ -91,6 +91,38 @@ TEST(DemotionTest, LeadersLeaveBothEndsOfALinkThatDropsLargePackets) {
   EXPECT_EQ(findings[0].symptom, Symptom::link);
 }
 
+TEST(DemotionTest, AFaultOfAnIdleLinkIsReportedUntilItIsRepaired) {
+  for (const bool is_starved : {false, true}) {
+    SCOPED_TRACE(is_starved);
+    LimpingCluster cluster(3);
+    if (is_starved) {
+      cluster.limps().starve(0, 125'000);
+      cluster.run(7'000);
+    } else {
+      cluster.limps().drop_large(0, 1, 1'500);
+    }
+    cluster.body_bytes = 0;
+    cluster.run(25'000);
+    for (int step = 0; step < 20; ++step) {
+      cluster.run(4'000);
+      const auto findings = cluster.node(2).health().findings();
+      ASSERT_EQ(findings.size(), 1U);
+      EXPECT_EQ(findings[0].quiet_ms, 0);
+    }
+    cluster.heal();
+    cluster.run(75'000);
+    EXPECT_TRUE(cluster.node(2).health().findings().empty());
+  }
+}
+
+TEST(DemotionTest, ATransferWaitsForTheLeadersDiscIfACutMakesItNecessary) {
+  LimpingCluster cluster(3);
+  cluster.cut(0, 1);
+  cluster.faults(0).sync_ms = 1'200;
+  cluster.run(6'000);
+  EXPECT_EQ(cluster.leader(), 2);
+}
+
 TEST(DemotionTest, TheQuietPeriodDoublesWithEachRelapse) {
   LimpingCluster cluster(3);
   cluster.body_bytes = 0;

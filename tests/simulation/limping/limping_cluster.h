@@ -52,6 +52,9 @@ class LimpingCluster {
     for (Network* each : {&queues_, &metadata_})
       each->isolate(slot, static_cast<int>(hosts_.size()), ms * 1000);
   }
+  void cut(int one, int other) {
+    for (Network* each : {&queues_, &metadata_}) each->cut_both(one, other);
+  }
   void heal() {
     queues_.heal();
     for (Host& host : hosts_) {
