@@ -11,6 +11,8 @@ namespace {
 
 /// A symptom has ended when it has been absent for this long.
 constexpr Millis kSymptomGapMs = 1'000;
+/// The fault of a node often shows on one of its links first.
+constexpr Millis kLinkSettlesMs = 1'000;
 constexpr int kMostDoublings = 7;
 constexpr Millis kRelapseWithinMs = 3'600'000;
 /// The period after a demotion in which the same symptom on another node is put down to the load.
@@ -153,6 +155,7 @@ void Demotions::choose(const ClusterVitals& cluster) {
       finding.is_demoted = ++demoted + raft::majority_of(cluster.size) <= cluster.size;
       continue;
     }
+    if (episode->seen_at - episode->began_at < kLinkSettlesMs) continue;
     // A link matters only if the clients of each end may need leaders on the other.
     finding.is_demoted = demoted == 0 && is_available_in(cluster, finding.node) &&
                          is_available_in(cluster, finding.peer) &&
