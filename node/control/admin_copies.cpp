@@ -279,7 +279,11 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
   if (!heir.can(membership::Ability::run) || !heir.can(membership::Ability::stay))
     return call.sink->fail(Errc::unavailable,
                            fmt::format("node {} is down or in maintenance", node));
-  // An operator may overrule a mere judgement, but a node without a vote cannot be elected.
+  if (heir.has(membership::Reason::slow))
+    return call.sink->fail(Errc::unavailable,
+                           fmt::format("node {} is demoted for being slow, and would give the lead "
+                                       "away again; rabbitmqctl cluster_status shows why",
+                                       node));
   if (const auto reason = heir.why_not(membership::Ability::vote_on_queues))
     return call.sink->fail(Errc::unavailable, "node " + call.app->group()->table().describe(
                                                             raft::NodeId(to->id), *reason));

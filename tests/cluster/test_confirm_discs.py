@@ -161,7 +161,7 @@ def begin_to_replace_n3(bed, queue):
           "n3 has its votes", 60)
 
 
-@case(weight=40, oracle=False)
+@case(weight=40, oracle=False, conf="warren.demotion_period = 0\n")
 def test_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
     begin_to_replace_n3(bed, "quorum")
     bed.ctl("n2", "stop_app")
@@ -173,7 +173,8 @@ def test_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
     until(lambda: bed.rows("n1", "list_queues", "messages") == [{"messages": 200}], "nothing is lost", 90)
 
 
-@case(weight=25, oracle=False, table={kind: kind for kind in ("classic", "stream")})
+@case(weight=25, oracle=False, table={kind: kind for kind in ("classic", "stream")},
+      conf="warren.demotion_period = 0\n")
 def test_the_survivor_finishes_the_new_copy(bed, queue):
     begin_to_replace_n3(bed, queue)
     bed["n1"].kill()

@@ -105,7 +105,8 @@ def test_a_node_may_be_switched_off_when_drain_has_answered(bed):
 @case(2, weight=25, oracle=False)
 def test_drain_says_what_the_node_still_leads(bed):
     leave_behind(bed, "n2", ("n1", "n2"))
-    until(lambda: "Warning:" in bed.ctl("n1", "drain", "-t", "2", **UPGRADE).stderr, "a warning")
+    until(lambda: fails(bed, "n1", "drain", "-t", "2", saying="still have their leader", **UPGRADE),
+          "drain fails")
     until(lambda: fails(bed, "n1", "await_online_quorum_plus_one", "-t", "2", saying="queue 'q'", **UPGRADE),
           "the node is still needed")
     bed.rate(0)
@@ -114,7 +115,7 @@ def test_drain_says_what_the_node_still_leads(bed):
     eq(len(bed.drain("n2", "q")), BACKLOG)
 
 
-@case(weight=25, oracle=False)
+@case(weight=25, oracle=False, conf="warren.demotion_period = 0\n")
 def test_transfer_leadership_says_whether_the_leader_moved(bed):
     leave_behind(bed, "n3", ALL)
     bed.ctl("n2", "transfer_leadership", "q", bed["n3"].node, "-t", "2", code=69, **QUEUES)

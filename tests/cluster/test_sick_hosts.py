@@ -68,6 +68,8 @@ def test_a_sick_host_loses_its_leaderships(bed, fault):
         until(lambda: any(f"node={bed['n3'].node} demoted=true" in line for line in findings(bed["n1"])),
               "n1 names the sick host")
         until_led_by(bed, "n1", "n2")
+        said = bed.ctl("n1", "transfer_leadership", "q", bed["n3"].node, tool="rabbitmq-queues", code=69).text
+        check("is demoted" in said or "is down" in said, said)
         publisher.wait_more(20)
     finish(bed, publisher)
 
