@@ -23,7 +23,14 @@ void check_limits(const ObjectName& name, QueueKind kind, const QueueLimits& sou
 void check_short_lived_queues(const Estate& estate, Findings& findings) {
   std::size_t count = 0;
   for (const auto& [name, queue] : estate.queues) {
-    if (queue.kind != QueueKind::ordinary || !queue.limits.has_short_ttl()) continue;
+    if (queue.kind != QueueKind::ordinary) continue;
+    if (queue.auto_delete || (queue.has_exclusive_consumer && !queue.limits.has_short_ttl()))
+      findings.differences.add(
+          fmt::format("{} is polled because it {}, so a message with an expiration below a few "
+                      "seconds can expire unless its publishers and consumers change over together",
+                      describe("queue", name),
+                      queue.auto_delete ? "is auto-delete" : "has an exclusive consumer"));
+    if (!queue.limits.has_short_ttl()) continue;
     if (!queue.consumers.empty()) ++count;
     if (queue.auto_delete && queue.limits.expires_between_gets() &&
         (!queue.consumers.empty() || !queue.limits.has_dead_letter_exchange))

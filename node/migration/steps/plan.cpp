@@ -181,7 +181,6 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
                        Findings findings) {
   check_definitions(estate, target, findings);
   check_limits_here(estate, target, findings);
-  check_short_lived_queues(estate, findings);
   check_plugins(estate, target.capacity, findings);
   check_temporary_queues(estate, findings);
   check_mqtt(estate, record, findings);
@@ -233,6 +232,7 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
                                     {"bytes", queue.bytes},
                                     {"consumers", queue.consumers.size()}});
   }
+  check_short_lived_queues(estate, findings);
   const std::uint64_t needed = bytes + messages * kBytesBesideBody;
   if (needed > target.capacity.free_bytes)
     findings.blockers.add(

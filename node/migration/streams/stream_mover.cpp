@@ -80,7 +80,8 @@ void StreamMover::follow_estate() {
   std::erase_if(streams_, [this](const auto& one) {
     return !one.second.is_on_old && one.second.progress.uid == 0 && !lanes_.contains(one.first);
   });
-  limit_spent_ids();
+  SpentIdBudget budget;
+  for (auto& [name, stream] : streams_) budget.charge(stream.progress, lanes_.contains(name));
   if (streams_.empty() || lists_ != 0 || !context_.old.offers("stream")) return;
   list_clients("stream/consumers?columns=queue,properties", &TrackedNames::readers);
   list_clients("stream/publishers?columns=queue,reference", &TrackedNames::publishers);
@@ -113,16 +114,10 @@ void StreamMover::list_clients(const char* path, NamedNumbers TrackedNames::*kin
 }
 
 /// A stream whose spent ids are forgotten only waits for one more echo, as after a failover.
-void StreamMover::limit_spent_ids() {
-  constexpr std::size_t kSpentIdsMax = 20'000;
-  std::size_t kept = 0;
-  for (auto& [name, stream] : streams_) {
-    NamedNumbers& ids = stream.progress.spent_ids;
-    if (kept + ids.size() > kSpentIdsMax &&
-        (stream.progress.outgoing == 0 || !lanes_.contains(name)))
-      ids.clear();
-    kept += ids.size();
-  }
+void SpentIdBudget::charge(StreamProgress& stream, bool has_lane) {
+  const bool is_sending = has_lane && stream.outgoing != 0;
+  if (kept + stream.spent_ids.size() > kIdsMax && !is_sending) stream.spent_ids.clear();
+  kept += stream.spent_ids.size();
 }
 
 /// Streams take a quarter of the connections that the limit of a virtual host leaves.

@@ -8,6 +8,15 @@
 
 namespace warren::migration {
 
+/// One pass over all streams, in which those beyond the budget lose their spent ids.
+struct SpentIdBudget {
+  static constexpr std::size_t kIdsMax = 20'000;
+
+  void charge(StreamProgress& stream, bool has_lane);
+
+  std::size_t kept{0};
+};
+
 class StreamMover final : public Part {
  public:
   explicit StreamMover(Context& context) : context_(context) {}
@@ -27,7 +36,6 @@ class StreamMover final : public Part {
   void follow_estate();
   void add_streams_here();
   void list_clients(const char* path, NamedNumbers TrackedNames::*kind);
-  void limit_spent_ids();
   bool has_free_connection(const std::string& vhost) const;
   void open_lanes();
   void report_stream(const ObjectName& name, const Stream& stream, Report& report) const;

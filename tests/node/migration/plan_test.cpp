@@ -137,5 +137,15 @@ TEST_F(PlanTest, EachRightThatBothBrokersCouldGrantIsNamed) {
               ElementsAre(HasSubstr("'leader'"), HasSubstr("'one'"), HasSubstr("'single'")));
 }
 
+TEST_F(PlanTest, APolledQueueIsNamedBecauseAShortExpirationCanPassThere) {
+  estate_.plugins = {"rabbitmq_shovel"};
+  estate_.queues[{"/", "brief"}].auto_delete = true;
+  estate_.queues[{"/", "one"}].has_exclusive_consumer = true;
+  estate_.queues[{"/", "shared"}].consumers = {"worker"};
+  EXPECT_THAT(planned("differences"),
+              ElementsAre(HasSubstr("polled because it is auto-delete"),
+                          HasSubstr("polled because it has an exclusive consumer")));
+}
+
 }  // namespace
 }  // namespace warren::migration

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include <deque>
+
 #include "tests/node/migration/scripted_env.h"
 
 namespace warren::migration {
@@ -59,6 +61,25 @@ TEST_F(ManyQueuesTest, ANewMessageInAQueueThatWasNotListedIsAnObstacle) {
   EXPECT_THAT(next_checked_report().obstacles.lines(), ::testing::HasSubstr("'q2999'"));
   env_.lengths.clear();
   EXPECT_TRUE(next_checked_report().is_clear());
+}
+
+TEST_F(ManyQueuesTest, ANodesLimitOfChannelsLowersTheCapacityUntilACommandIsRepeated) {
+  LaneBudgets budgets;
+  LaneLinks links(context_, "/", budgets);
+  const auto first = links.link(LaneLinks::consume_on_old);
+  env_.serve();
+  std::deque<LaneChannel> channels;
+  for (int n = 0; n < 100; ++n) channels.emplace_back(first, LaneChannel::Events{});
+  first->fail("NOT_ALLOWED - number of channels opened on node 'a' has reached the maximum");
+  for (int tick = 0; tick < 2; ++tick) {
+    env_.clock.advance(1000);
+    links.tick();
+  }
+  const auto second = links.link(LaneLinks::consume_on_old);
+  env_.serve();
+  EXPECT_EQ(second->capacity(), 24U);
+  links.retry();
+  EXPECT_GT(second->capacity(), 100U);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/migration/streams/stream_mover.h"
 #include "node/queues/stream/entry_pack.h"
 
 namespace warren::migration {
@@ -122,6 +123,19 @@ TEST(StreamMergeTest, TheSpentIdsOfFormerPublishersDoNotPileUp) {
   StreamMerge merge = merge_of({{"twice", 6}}, spent);
   EXPECT_EQ(ids_of(merge.offer_again()), (Ids{{"r.again", 1}}));
   EXPECT_EQ(spent, (NamedNumbers{{"twice", 20}}));
+}
+
+TEST(SpentIdBudgetTest, BeyondTheBudgetOnlyAStreamThatIsSendingKeepsItsIds) {
+  SpentIdBudget budget{SpentIdBudget::kIdsMax - 1};
+  const auto keeps = [&budget](std::uint64_t outgoing, bool has_lane) {
+    StreamProgress stream{.outgoing = outgoing, .spent_ids = {{"publisher", 5}}};
+    budget.charge(stream, has_lane);
+    return !stream.spent_ids.empty();
+  };
+  EXPECT_TRUE(keeps(0, false));
+  EXPECT_FALSE(keeps(0, true));
+  EXPECT_FALSE(keeps(1, false));
+  EXPECT_TRUE(keeps(1, true));
 }
 
 }  // namespace

@@ -106,6 +106,8 @@ void LeaderEnv::http(outbound::HttpRequest request, outbound::HttpDone done) {
     const ClusterNode& server = old_node(split_uri(request.url)->host);
     if (!server.up()) return done(make_error(Errc::unavailable, "the connection was refused"));
     const outbound::HttpResponse response = serve_api(old_, server, request);
+    if (request.method == migration::HttpMethod::get && old_.list_delay != 0)
+      return node_.after(old_.list_delay, lifetime_.guard([=] { done(response); }));
     if (request.method == migration::HttpMethod::get) return soon([=] { done(response); });
     if (loses_answer()) return done(lost_answer());
     constexpr Micros kAppliedEverywhere = 40'000;

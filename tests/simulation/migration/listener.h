@@ -30,6 +30,7 @@ class Listener {
   Site& site;
   std::string version{"3.10.8"};  ///< of RabbitMQ, as the HTTP API names it
   bool offers_streams{true};      ///< whether the HTTP API names the port of the stream protocol
+  Micros list_delay{0};           ///< the time that the HTTP API takes for each list
 
  private:
   class Socket;

@@ -114,5 +114,16 @@ TEST_F(SharedLanes, AQueueWaitsForTheLockOfALaneOfThePreviousVersion) {
   EXPECT_THAT(status(), Not(HasSubstr("earlier connection")));
 }
 
+TEST_F(GradualMigration, FinishReadsASlowBrokersClientsAgainBeforeItRefuses) {
+  declare(old_, "jobs");
+  run("start_gradual");
+  ScriptedClient& client = connect(old_);
+  old_.list_delay = 400'000;
+  pass_seconds(8);
+  // The first list after the command still has the client, and the next is due in half a minute.
+  world_.after(4'500'000, [&client] { client.use(nullptr); });
+  EXPECT_EQ(attempt("finish"), "{}");
+}
+
 }  // namespace
 }  // namespace warren::simulation::sites
