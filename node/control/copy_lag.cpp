@@ -115,6 +115,7 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
   struct Open {
     storage::GroupUid uid;
     raft::Index wanted;
+    raft::NodeId behind{};  ///< the replica that was awaited at the last look
   };
 
   const raft::Core* led(storage::GroupUid uid) const {
@@ -146,13 +147,21 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
   }
 
   /// True when the group has to be looked at again.
-  bool stays_open(const Open& open) {
+  bool stays_open(Open& open) {
     const raft::Core* core = led(open.uid);
-    if (core == nullptr) --lag_.led;
-    const auto copy = core == nullptr ? std::nullopt : awaited(open, *core);
+    if (core == nullptr) {
+      --lag_.led;
+      // The next leader may have answered before it took over, so the last finding stands.
+      if (question_.need != Need::other_copy &&
+          call_.app->group()->replica().core(open.uid) != nullptr)
+        lag_.add({0, 1, open.uid, open.behind});
+      return false;
+    }
+    const auto copy = awaited(open, *core);
     const bool runs = copy && call_.app->group()->answers(*copy) &&
                       call_.app->group()->standings().can(*copy, membership::Ability::write);
     if (!copy || (question_.only_running && !runs)) return false;
+    open.behind = *copy;
     if (runs && call_.node.loop().steady_ms() < until_) return true;
     lag_.add({0, 1, open.uid, *copy});
     return false;
@@ -163,7 +172,7 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
     if (core == nullptr) return;
     ++lag_.led;
     // A new leader does not know yet how much is committed.
-    const Open open{uid, core->effective() ? core->commit_index() : core->log().last_index()};
+    Open open{uid, core->effective() ? core->commit_index() : core->log().last_index()};
     if (stays_open(open)) open_.push_back(open);
   }
 
