@@ -28,9 +28,9 @@ void Lifecycle::before_app(Completion done) {
     if (auto wiped = env_.wipe_data(); !wiped) return done(wiped);
     if (auto put = env_.put_state(std::move(clean)); !put) return done(put);
   }
-  host_.form([this, done = std::move(done)](Result<std::string> formed) {
+  host_.form([this, done = std::move(done)](const Result<std::string>& formed) {
     if (!formed) return done(formed.error());
-    last_resort_.before_start([this, done](Result<std::string> recovered) {
+    last_resort_.before_start([this, done](const Result<std::string>& recovered) {
       if (!recovered) return done(recovered.error());
       constexpr int kAttempts = 4;
       check_then_dial(done, kAttempts);
@@ -42,24 +42,26 @@ void Lifecycle::before_app(Completion done) {
 void Lifecycle::check_then_dial(Completion done, int attempts) {
   if (env_.state().taking_over) host_.set_peers(env_.state().members);
   if (env_.state().alone() || env_.state().taking_over) return done({});
-  operations_.check_membership([this, done = std::move(done), attempts](Result<std::string> known) {
-    const bool removed = !known && known.error().code == Errc::conflict;
-    // The node that refuses may have been too slow for the forced start's own question.
-    if (removed && env_.state().force_boot && attempts > 1)
-      return last_resort_.before_start(
-          [this, done, attempts](const Result<std::string>& recovered) {
-            if (!recovered) return done(recovered.error());
-            check_then_dial(done, attempts - 1);
+  operations_.check_membership(
+      [this, done = std::move(done), attempts](const Result<std::string>& known) {
+        const bool removed = !known && known.error().code == Errc::conflict;
+        // The node that refuses may have been too slow for the forced start's own question.
+        if (removed && env_.state().force_boot && attempts > 1)
+          return last_resort_.before_start(
+              [this, done, attempts](const Result<std::string>& recovered) {
+                if (!recovered) return done(recovered.error());
+                check_then_dial(done, attempts - 1);
+              });
+        if (removed)
+          return rejoin_.after_refusal(known.error(), [this, done](const Result<void>& joined) {
+            if (joined) host_.set_peers(env_.state().members);
+            done(joined);
           });
-    if (removed)
-      return rejoin_.after_refusal(known.error(), [this, done](const Result<void>& joined) {
-        if (joined) host_.set_peers(env_.state().members);
-        done(joined);
+        if (!known)
+          env_.say("starts without confirmation of its membership: " + known.error().text);
+        host_.set_peers(env_.state().members);
+        done({});
       });
-    if (!known) env_.say("starts without confirmation of its membership: " + known.error().text);
-    host_.set_peers(env_.state().members);
-    done({});
-  });
 }
 
 void Lifecycle::rebuild(const Error& damage, const Completion& done) {

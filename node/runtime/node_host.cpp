@@ -84,13 +84,14 @@ class NodeHost final : public lifecycle::Host {
   void ask_members(const std::vector<std::string>& names, const std::string& method,
                    const boost::json::object& args, Millis limit,
                    std::function<void(const Answers&)> done) override {
-    cluster_.ask_members(names, method, args, limit,
-                         [done = std::move(done)](std::vector<transport::NodeAnswer> answers) {
-                           Answers results;
-                           for (auto& [name, answer] : answers)
-                             if (answer) results.emplace(name, std::move(answer->result));
-                           done(results);
-                         });
+    cluster_.ask_members(
+        names, method, args, limit,
+        [done = std::move(done)](const std::vector<transport::NodeAnswer>& answers) {
+          Answers results;
+          for (const auto& [name, answer] : answers)
+            if (answer) results.emplace(name, answer->result);
+          done(results);
+        });
   }
   membership::NodeBrief own_brief() const override { return node_brief_of(node_); }
 
