@@ -306,10 +306,10 @@ def test_a_leader_whose_disc_stands_still_hands_over(bed):
     slow = bed["n1"].folder / "run" / "slow-sync"
     slow.write_text("3000")
     channel.basic_publish("", "q", b"after")
-    slow.unlink()
 
     def causes():
         rows = [row for name in ("n2", "n3") for row in bed.rows(name, "failover_history")]
         return {row["cause"] for row in rows if row["name"] == "q"}
     until(lambda: causes() == {"stalled"}, "the cause", last=causes)
+    slow.unlink()
     eq(bed.drain("n3", "q"), ["before", "after"])
