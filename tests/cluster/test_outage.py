@@ -4,8 +4,9 @@ import signal
 
 import pika
 
-from harness import case, eq, shows, until
-from test_amqp10_failover import amqp10, durable
+from harness import case, closes, eq, shows, until
+from test_amqp10_failover import amqp10, durable, message
+from test_mqtt_failover import PLUGIN, Device, text
 from test_stomp_failover import stomp
 from traffic import PERSISTENT
 
@@ -44,6 +45,9 @@ def test_publishers_and_subscribers_of_each_protocol_outlast_a_lost_majority(bed
     told.error("Message refused", closes=True)
     unsure = amqp10(bed, "n1")
     unsure.attach(True, "/queues/unknown", wait=False)
+    shows(unsure.expect("close").error.description, "no_majority")
+    unsure = amqp10(bed, "n1")
+    unsure.transfer(unsure.sender(None), message(b"m", properties={"to": "/exchanges/unknown"}), settled=True)
     shows(unsure.expect("close").error.description, "no_majority")
 
     channel, receiver, subscriber, got = bed.channel("n1"), amqp10(bed, "n1"), stomp(bed, "n1"), []
@@ -101,6 +105,27 @@ def test_a_queue_that_lacks_discs_stores_messages_without_confirms(bed):
         eq(client.error("Message refused", closes=True)["receipt-id"], "covers both")
         eq(bed.drain("n1", node), ["1", "2", "3"])
     eq(outage_metric(bed, "dropped_messages_total"), 0)
+
+
+@case(oracle=False, weight=8)
+def test_a_commit_that_loses_a_required_disc_closes_the_connection(bed):
+    bed.ctl("n1", "set_policy", "three", ".*", '{"min-confirm-discs": 3}')
+    channel = bed.channel("n1")
+    channel.queue_declare("q", durable=True)
+    bed.await_copies("n1")
+    channel.tx_select()
+    channel.basic_publish("", "q", "m", PERSISTENT)
+    bed["n3"].pause()
+    with closes(541, "partial tx completion"):
+        channel.tx_commit()
+
+
+@case(oracle=False, weight=15, env=PLUGIN)
+def test_an_mqtt_subscription_that_an_outage_prevents_closes_the_connection(bed):
+    device = Device(bed, "n1", "worker", clean=True)
+    bed.cut("n1")
+    device.send(0x82, b"\0\1" + text("$share/workers/jobs") + b"\1")
+    eq(device.input.read(1), b"", "the answer to the SUBSCRIBE")
 
 
 @case(oracle=False, weight=10)

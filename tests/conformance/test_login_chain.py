@@ -391,6 +391,22 @@ def test_a_grant_outlasts_a_new_channel_while_the_backend_fails(env):
 
 
 @case(**NEW)
+def test_a_failing_backend_closes_amqp10_and_mqtt_connections_as_unavailable(env):
+    site = Site(env, "passing", protocols=True)
+    publisher = amqp10_wire.connect(env).start(**ANN)
+    handle = publisher.sender("/exchanges/amq.topic/key")
+    filters = {name: site.client(mqtt_wire, "mqtt") for name in ("news", "$share/readers/news")}
+    for number, subscriber in enumerate(filters.values()):
+        eq(subscriber.connect(f"reader{number}", **ANN).reason, 0)
+    site.service.answer = lambda _: (500, "")
+    publisher.transfer(handle, amqp10_wire.message(b"m"))
+    eq(publisher.expect("close").error.condition, "amqp:connection:forced")
+    for name, subscriber in filters.items():
+        subscriber.write(subscriber.subscribe_packet({name: 1}))
+        eq(subscriber.expect(mqtt_wire.DISCONNECT).reason, 136)
+
+
+@case(**NEW)
 def test_only_lists_ask_about_all_vhosts_and_several_at_once(env):
     site = Site(env, "manyvhosts")
     names = [f"v{number:02}" for number in range(40)]

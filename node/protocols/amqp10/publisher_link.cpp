@@ -155,6 +155,9 @@ void PublisherLink::publish(std::string_view payload, DeliveryId id, broker::Att
   if (!begun) [[unlikely]] {
     if (caller().may_retry(begun.error(), attempt))
       return caller().retry(begun.error(), attempt, publish_later(payload, id, owner));
+    if (const Error error = final_error(caller(), begun.error(), attempt);
+        error.code == Errc::unavailable)
+      return fail(error);
     return routed ? refuse_message(begun.error()) : refuse_route(begun.error(), id);
   }
   untested_ = false;

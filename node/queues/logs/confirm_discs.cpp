@@ -176,7 +176,7 @@ void ConfirmDiscs::take_answered(QueueUid uid, Led& led,
         break;
       using broker::RefusalReason;
       const RefusalReason reason =
-          at->batch->is_unconfirmed ? RefusalReason::unconfirmable : RefusalReason::unavailable;
+          at->batch->is_unconfirmed ? RefusalReason::unconfirmable : RefusalReason::outage;
       for (const std::uint32_t number : at->records) at->batch->reject(number, uid, reason);
     }
     done.push_back(std::move(at->batch));
