@@ -10,6 +10,7 @@
 #include "cluster/membership/witness_status.h"
 #include "cluster/metadata/catalogue.h"
 #include "cluster/replica/health/health_monitor.h"
+#include "cluster/replica/health/link_stalls.h"
 #include "cluster/replica/replica_node.h"
 #include "cluster/replica/rollback_guard.h"
 
@@ -46,12 +47,11 @@ std::vector<raft::NodeId> hung_nodes(const MemberTable& table, std::vector<repli
 /// node at the end of a slow link chooses itself, so that either end may be restarted.
 std::vector<raft::NodeId> broken_link_ends(raft::NodeId self, std::vector<raft::NodeId> cut,
                                            const std::vector<replica::Finding>& findings) {
-  constexpr Millis kBrokenMs = 2'000;
   if (!cut.empty()) cut.erase(cut.begin());
   for (const replica::Finding& finding : findings) {
     const bool is_network =
         finding.symptom == replica::Symptom::link || finding.symptom == replica::Symptom::network;
-    if (is_network && finding.quiet_ms == 0 && finding.measured_ms >= kBrokenMs)
+    if (is_network && finding.quiet_ms == 0 && finding.measured_ms >= replica::LinkStalls::kStallMs)
       cut.push_back(finding.node == self || finding.peer == self
                         ? self
                         : std::max(finding.node, finding.peer));

@@ -106,13 +106,19 @@ std::map<raft::NodeId, int> count_troubled_links(const ClusterVitals& cluster, M
   return counts;
 }
 
-/// A slow link is blamed on the end that has more trouble with its other links.
-void diagnose_links(const ClusterVitals& cluster, std::vector<Finding>& out) {
+std::map<std::pair<raft::NodeId, raft::NodeId>, Millis> slow_links(const ClusterVitals& cluster,
+                                                                   Millis limit_ms) {
   std::map<std::pair<raft::NodeId, raft::NodeId>, Millis> slow;
   for (const auto& [node, vitals] : cluster.nodes)
     for (const auto& [peer, link] : vitals->links)
-      if (link.delay.sustained_ms >= kLinkFloorMs && !is_explained_by_load(cluster, node, peer))
+      if (link.delay.sustained_ms >= limit_ms && !is_explained_by_load(cluster, node, peer))
         slow[std::minmax(node, peer)] = link_between(cluster, node, peer).delay.sustained_ms;
+  return slow;
+}
+
+/// A slow link is blamed on the end that has more trouble with its other links.
+void diagnose_links(const ClusterVitals& cluster, std::vector<Finding>& out) {
+  const auto slow = slow_links(cluster, kLinkFloorMs);
   const auto usual = slow.empty() ? std::nullopt : usual_link_delay(cluster);
   if (!usual) return;
   auto troubled = count_troubled_links(cluster, *usual);
@@ -135,6 +141,25 @@ std::vector<Finding> diagnose(const ClusterVitals& cluster) {
   diagnose_links(cluster, found);
   std::stable_partition(found.begin(), found.end(),
                         [](const auto& f) { return f.symptom != Symptom::link; });
+  return found;
+}
+
+std::vector<Finding> find_stalls(const ClusterVitals& cluster, Millis limit_ms) {
+  const auto slow = slow_links(cluster, limit_ms);
+  if (slow.empty()) return {};
+  std::map<raft::NodeId, int> counts;
+  for (const auto& [ends, ms] : slow)
+    for (const raft::NodeId end : {ends.first, ends.second}) ++counts[end];
+  const Millis usual = usual_link_delay(cluster).value_or(0);
+  std::vector<Finding> found;
+  for (const auto& [ends, ms] : slow) {
+    const int first = counts[ends.first], second = counts[ends.second];
+    if (first == second) {
+      found.push_back({ends.first, ends.second, Symptom::link, ms, usual});
+    } else {
+      found.push_back({first > second ? ends.first : ends.second, {}, Symptom::network, ms, usual});
+    }
+  }
   return found;
 }
 

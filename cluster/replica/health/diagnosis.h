@@ -20,6 +20,10 @@ struct ClusterVitals {
 /// come after nodes, and have the lower id in Finding::node.
 std::vector<Finding> diagnose(const ClusterVitals& cluster);
 
+/// The links whose sustained delay reaches `limit_ms` without a load that explains it, however slow
+/// the other links are. An end that has more such links than the other end is blamed.
+std::vector<Finding> find_stalls(const ClusterVitals& cluster, Millis limit_ms);
+
 /// The highest sustained delay of the symptom's kind on or between these nodes.
 Millis worst_delay(const ClusterVitals& cluster, Symptom symptom);
 

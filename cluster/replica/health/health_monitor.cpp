@@ -10,6 +10,7 @@
 #include "cluster/replica/health/demotions.h"
 #include "cluster/replica/health/health_frame.h"
 #include "cluster/replica/health/host_meter.h"
+#include "cluster/replica/health/link_stalls.h"
 #include "cluster/replica/health/sync_times.h"
 #include "storage/api/committer.h"
 
@@ -78,12 +79,18 @@ struct HealthMonitor::State {
     return &found->second.vitals;
   }
 
+  void forget(raft::NodeId node) {
+    demotions.forget(node);
+    stalls.forget(node);
+  }
+
   SyncTimes syncs;
   HostMeter host;
   Vitals own;
   bool is_available{true};
   std::map<raft::NodeId, Peer> peers;
   Demotions demotions;
+  LinkStalls stalls;
   std::uint64_t exchanges{0};
   Millis exchange_at{0};
   Millis spare_link_at{0};  ///< when large probes were last allowed
@@ -97,6 +104,7 @@ HealthMonitor::~HealthMonitor() = default;
 
 std::vector<Finding> HealthMonitor::findings() const {
   std::vector<Finding> all = state_->demotions.findings();
+  state_->stalls.add_to(all);
   const auto add_hung = [&all](raft::NodeId node, Millis ms) {
     auto known = std::ranges::find_if(
         all, [node](const Finding& f) { return f.node == node && f.symptom != Symptom::link; });
@@ -194,7 +202,7 @@ void HealthMonitor::follow_peers(Millis now) {
     const auto found = std::ranges::lower_bound(peers, entry.first, {}, &PeerState::node);
     const bool is_gone = found == peers.end() || found->node != entry.first ||
                          found->incarnation != entry.second.incarnation;
-    if (is_gone) state_->demotions.forget(entry.first);
+    if (is_gone) state_->forget(entry.first);
     return is_gone;
   });
   for (const PeerState& each : peers) {
@@ -204,7 +212,7 @@ void HealthMonitor::follow_peers(Millis now) {
     peer.link.tick(each.is_heard || now < peer.half_heard_until, now);
   }
   if (!peers.empty()) return;
-  state_->demotions.forget(links_.node.self);
+  state_->forget(links_.node.self);
   state_->own = {};
 }
 
@@ -233,6 +241,7 @@ void HealthMonitor::judge(Millis now) {
   }
   const std::vector<Finding> before = state_->demotions.findings();
   state_->demotions.update(cluster, now);
+  state_->stalls.update(cluster, now);
   own.is_demoted = state_->demotions.is_demoted(links_.node.self);
   log_changes(before, state_->demotions.findings(), links_.options, links_.log);
 }

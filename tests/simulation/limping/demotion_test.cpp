@@ -1,8 +1,10 @@
 // The faults that cost a node its leaderships, and the situations that must not.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <ostream>
 
+#include "cluster/replica/health/link_stalls.h"
 #include "tests/simulation/limping/limping_cluster.h"
 
 namespace warren::simulation {
@@ -112,6 +114,22 @@ TEST(DemotionTest, AFaultOfAnIdleLinkIsReportedUntilItIsRepaired) {
     cluster.heal();
     cluster.run(75'000);
     EXPECT_TRUE(cluster.node(2).health().findings().empty());
+  }
+}
+
+TEST(DemotionTest, AStallingNetworkIsFoundWhileAnotherNodeStillLooksSlow) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE(seed);
+    LimpingCluster cluster(3, seed);
+    cluster.limps().lose(2, 200);
+    cluster.run(15'000);
+    cluster.heal();
+    cluster.limps().lose(0, 200);
+    cluster.run(8'000);
+    EXPECT_TRUE(std::ranges::any_of(cluster.node(1).health().findings(), [&](const auto& found) {
+      return (found.node == cluster.id(0) || found.peer == cluster.id(0)) && found.quiet_ms == 0 &&
+             found.measured_ms >= replica::LinkStalls::kStallMs;
+    }));
   }
 }
 
