@@ -60,8 +60,7 @@ bool Operations::runs_here(const PeerAnswer& answer) const {
 }
 
 bool Operations::lists_us(const std::vector<metadata::MemberDef>& members) const {
-  return std::any_of(members.begin(), members.end(),
-                     [&](const auto& member) { return member.node_id == env_.state().node_id; });
+  return std::ranges::count(members, env_.state().node_id, &metadata::MemberDef::node_id) != 0;
 }
 
 void Operations::probe(const std::vector<std::string>& nodes, std::function<void(Views)> done) {
@@ -123,11 +122,7 @@ Result<void> Operations::begin_join(const std::string& cluster_id) {
 /// Who let us in may belong to another cluster than when it was asked first: then our id is spent.
 Result<void> Operations::check_admission(const Admission& admission) {
   if (admission.cluster_id == env_.state().joining_cluster) {
-    const auto& list = admission.members;
-    const bool listed = std::any_of(list.begin(), list.end(), [&](const auto& member) {
-      return member.node_id == env_.state().joining_as;
-    });
-    if (listed) return {};
+    if (std::ranges::count(admission.members, env_.state().joining_as, &metadata::MemberDef::node_id) != 0) return {};
     return make_error(Errc::conflict, "this node was removed from the cluster again before the join was complete; try "
                                       "again");
   }
@@ -351,8 +346,9 @@ void Operations::update_nodes(const std::string& seed, Done done) {
 }
 
 void Operations::form(const std::vector<std::string>& configured, NodeType type, Done done) {
-  if (auto may = may_form_as(type, env_.self_name(), configured); !may && !env_.state().founded()) return done(may.error());
-  form(PeerSource{[configured](const PeerSource::Found& found) { found(configured); }}, type, std::move(done));
+  std::vector<std::string> names = configured;
+  std::ranges::sort(names);
+  form(PeerSource{[names](const PeerSource::Found& found) { found(names); }}, type, std::move(done));
 }
 
 void Operations::form(PeerSource source, NodeType type, Done done) {
@@ -381,13 +377,17 @@ void Operations::form_again(const std::shared_ptr<FirstStart>& start, const std:
 
 void Operations::form_step(const std::shared_ptr<FirstStart>& start, const std::vector<std::string>& names, const Views& answers) {
   using Kind = DiscoveryStep::Kind;
+  if (auto may = may_form_as(start->type, env_.self_name(), names); !may && !start->source.grows) return start->done(may.error());
   if (auto split = split_clusters(answers)) return start->done(make_error(Errc::conflict, *split));
   for (const PeerAnswer& answer : answers)  // The state file records the cluster, whose nodes may fall silent.
     if (answer.view && !answer.view->cluster_id.empty() && env_.state().joining_cluster.empty())
       if (auto noted = begin_join(answer.view->cluster_id); !noted) return start->done(noted.error());
   const DiscoveryFacts facts{!start->source.grows || complete(names, env_.self_name(), start->source.size_hint),
                              !env_.state().joining_cluster.empty(), start->is_wait_over};
-  const auto step = next_discovery_step(names, env_.self_name(), !start->type.holds_copies(), answers, facts);
+  // A source names the founder first. Nodes that sort before it are asked, but must not found a cluster.
+  std::vector<std::string> candidates = names;
+  std::erase_if(candidates, [&names](const std::string& name) { return name < names.front(); });
+  const auto step = next_discovery_step(candidates, env_.self_name(), !start->type.holds_copies(), answers, facts);
   env_.say_of_round("peer discovery: this node " + step.text);
   if (step.kind == Kind::found) {
     const auto put = env_.put_state(as_founder(env_.state(), env_.self_name(), env_.new_id(), options_.wall_ms(), answers));

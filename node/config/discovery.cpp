@@ -89,15 +89,17 @@ Result<std::vector<std::string>> pods_of_set(const Config& config) {
   const std::int64_t first = config.get_int("cluster_formation.k8s.ordinal_start");
   const std::string founder = seed.empty() ? fmt::format("{}{}{}", pod.stem, first, pod.domain)
                                            : complete_seed(seed, self, pod.domain);
-  std::set<std::string> names{founder};
+  std::set<std::string> others;
   if (!pod.stem.empty()) {
     constexpr const char* kSize = "cluster_formation.target_cluster_size_hint";
     const std::int64_t count = config.has_value(kSize) ? config.get_int(kSize) : kAsked;
     for (std::int64_t number = first; number < first + count; ++number)
-      names.insert(fmt::format("{}{}{}", pod.stem, number, pod.domain));
+      others.insert(fmt::format("{}{}{}", pod.stem, number, pod.domain));
   }
-  names.erase(names.begin(), names.find(founder));
-  return std::vector<std::string>(names.begin(), names.end());
+  others.erase(founder);
+  std::vector<std::string> names{founder};
+  names.insert(names.end(), others.begin(), others.end());
+  return names;
 }
 
 KubernetesSettings kubernetes_settings(const Config& config) {

@@ -17,9 +17,8 @@ namespace warren::config {
 std::string_view known_discovery(std::string_view name);
 
 /// Lists the pods of a Kubernetes StatefulSet by their ordinals: `rabbit@broker-0`,
-/// `rabbit@broker-1` and so on. As with peers that are configured by name, the founder of the
-/// cluster sorts first and all other nodes join it. A pod that would sort before the founder is
-/// omitted, so the founder does not ask that pod if it ever returns without its data.
+/// `rabbit@broker-1` and so on. The list begins with the founder of the cluster, whose name need
+/// not sort first.
 /// Errors: invalid_argument when this node's name has no number and no
 /// cluster_formation.k8s.seed_node is given.
 Result<std::vector<std::string>> pods_of_set(const Config& config);

@@ -97,6 +97,11 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   events.on_refused = [this](raft::NodeId peer, const Error& why) {
     if (why.code == Errc::already_exists) end_copy(peer, why.text);
     if (why.code == Errc::conflict && why.text.find(transport::kPutBack) != std::string::npos) lifecycle_->begin_new_run(true);
+    if (why.code != Errc::conflict) return;
+    // A node that has founded a cluster under a member's name may know no peers. It asks whoever has asked it.
+    for (const metadata::MemberDef& member : state().members)
+      if (member.id == peer.value)
+        ask(member.name, "cluster_probe", {}, node_.settings().cluster.connect_timeout_ms, [](const Result<json::value>&) {});
   };
   net_ = std::make_unique<transport::PeerNet>(std::move(options), std::move(events), post, kSystemClock,
                                               node_.log());

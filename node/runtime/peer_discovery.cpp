@@ -52,13 +52,16 @@ void PeerDiscovery::form(membership::Done done) {
     return node_.cluster().lifecycle().older_cluster_watch().before_start(formed);
   if (settings.discovery == "dns" || settings.discovery == "k8s")
     return operations_.form(dns_peers(), type, formed);
-  operations_.form(settings.peers, type, formed);
+  if (!settings.in_kubernetes) return operations_.form(settings.peers, type, formed);
+  // The order of the pods is kept, because it names the founder.
+  const auto pods = [this](const membership::PeerSource::Found& found) { discover(found); };
+  operations_.form(membership::PeerSource{pods}, type, formed);
 }
 
 /// A node that is given no peers is meant to run alone after a reset.
 void PeerDiscovery::on_asked_by(const std::string& name) {
   const auto& settings = node_.settings().cluster;
-  if (settings.discovery != "classic_config" ||
+  if (settings.discovery != "classic_config" || settings.in_kubernetes ||
       !membership::peers_to_ask(settings.peers, env_.self_name()).empty())
     node_.cluster().lifecycle().older_cluster_watch().on_asked_by(name);
 }

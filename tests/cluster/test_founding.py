@@ -40,6 +40,32 @@ def test_the_first_pod_of_the_manifests_waits_for_its_peers_on_a_new_volume(bed)
     eq(until(lambda: bed.drain("w-0", "orders"), "the message"), ["before"])
 
 
+@case(names=PODS, conf=SHIPPED + QUICK + "cluster_formation.k8s.seed_node = rabbit@w-2\n",
+      joined=False, weight=8, oracle=False)
+def test_a_seed_node_on_a_new_volume_asks_the_pods_that_sort_before_it(bed):
+    check("this node founds the cluster" in bed["w-2"].tail(10**6), "another pod is the founder")
+    bed.await_votes(*PODS)
+    publish(bed, "w-1", "before")
+    for name in PODS:
+        bed.await_copies(name)
+    bed.power_off("w-2")
+    shutil.rmtree(bed["w-2"].lib / "mnesia")
+    bed.start("w-2")
+    bed.until_running(PODS, PODS)
+    eq(until(lambda: bed.drain("w-2", "orders"), "the message"), ["before"])
+
+
+@case(names=PODS, conf=ONE_BY_ONE + "cluster_formation.target_cluster_size_hint = 1\n",
+      joined=False, weight=8, oracle=False)
+def test_a_founder_that_knows_no_peers_stops_when_the_running_cluster_dials_it(bed):
+    bed.await_votes(*PODS)
+    bed.power_off("w-0")
+    shutil.rmtree(bed["w-0"].lib / "mnesia")
+    bed.start("w-0", wait=False)
+    until(lambda: "second cluster" in bed["w-0"].tail(10**6) and not bed["w-0"].answers(), "w-0 stops")
+    publish(bed, "w-1", "after")
+
+
 @case(names=PODS, conf=ONE_BY_ONE, joined=False, start=False, weight=12, oracle=False)
 def test_all_members_of_a_second_cluster_stop_until_the_operator_gives_the_older_one_up(bed):
     for name in PODS:

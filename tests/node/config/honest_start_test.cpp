@@ -47,7 +47,7 @@ TEST_F(HonestStartTest, PeerDiscoveryByAnyOfItsNames) {
   EXPECT_EQ(discovery("k8s\ncluster_formation.discovery_retry_limit = 3").discovery_retry_limit, 3);
 }
 
-/// The first pod by name founds the cluster, and it is the same pod in every node's list.
+/// The first pod of the list founds the cluster, and it is the same pod in every node's list.
 TEST_F(HonestStartTest, PodsAreKnownByTheirNumbers) {
   const auto peers = [&](const std::string& self, const std::string& more) {
     env["RABBITMQ_NODENAME"] = self;
@@ -61,11 +61,13 @@ TEST_F(HonestStartTest, PodsAreKnownByTheirNumbers) {
                   "cluster_formation.target_cluster_size_hint = 1\n"),
             Names{"rabbit@w-0.w.ns.svc.cluster.local"});
   for (const char* self : {"rabbit@w-9", "rabbit@w-10", "rabbit@w-11"})
-    EXPECT_EQ(peers(self, "cluster_formation.k8s.ordinal_start = 9\n").front(), "rabbit@w-9")
+    EXPECT_EQ(peers(self, "cluster_formation.k8s.ordinal_start = 9\n"),
+              (Names{"rabbit@w-9", "rabbit@w-10", "rabbit@w-11"}))
         << self;
   const std::string seed = "cluster_formation.k8s.seed_node = ";
   EXPECT_EQ(peers("rabbit@a.b.c", seed + "x\n"), Names{"rabbit@x.b.c"});
-  EXPECT_EQ(peers("rabbit@w-1", seed + "rabbit@w-1\n"), (Names{"rabbit@w-1", "rabbit@w-2"}));
+  EXPECT_EQ(peers("rabbit@w-1", seed + "rabbit@w-1\n"),
+            (Names{"rabbit@w-1", "rabbit@w-0", "rabbit@w-2"}));
   for (const char* self :
        {"rabbit@host", "rabbit@web7f9c", "rabbit@10.0.0.1", "rabbit@-1", "rabbit@w-"}) {
     env["RABBITMQ_NODENAME"] = self;
