@@ -189,6 +189,26 @@ def test_a_full_queue_of_the_old_broker_costs_no_returning_message(bed):
     eq(sorted(consumer.numbers), list(range(100)))
 
 
+def test_a_backlog_keeps_its_order_on_the_way_into_a_queue_that_refuses_publishes(bed):
+    limits = {"count": ({}, {"max-length": 100}), "bytes": ({}, {"max-length-bytes": 10_000}),
+              "quorum": (QUORUM, {"max-length": 100})}
+    with (channel := bed.old.channel()).connection:
+        for name, (arguments, _) in limits.items():
+            channel.queue_declare(name, durable=True, arguments=arguments)
+    bed.migrate("start")
+    bed.migrate("finish")
+    with (channel := bed.new.channel()).connection:
+        for name, (_, limit) in limits.items():
+            fill(channel, name, range(1000), size=100)
+            definition = {**limit, "overflow": "reject-publish"}
+            bed.old.api("PUT", "policies/%2F/" + name, {"pattern": name, "definition": definition})
+    until(lambda: all(row.get("policy") for row in bed.old.api("GET", "queues")), "the policies")
+    consumers = {name: Consumer(bed, bed.old, name) for name in limits}
+    bed.migrate("back", login=True)
+    until(lambda: all(len(each.numbers) >= 1000 for each in consumers.values()), "all messages")
+    eq([name for name, each in consumers.items() if each.numbers != list(range(1000))], [])
+
+
 def go_back_to_a_queue_that_makes_dead_letters(bed, limit):
     """Each broker has four messages of one byte, and the old one has room for only one more."""
     channel = bed.old.channel()

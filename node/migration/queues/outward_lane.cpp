@@ -68,7 +68,7 @@ void OutwardLane::advance() {
   if (unadmitted_ != 0 && tally_.bound.admit(Side::here, unadmitted_)) unadmitted_ = 0;
   while (waiting_.size() > unadmitted_ && old_->can_call()) {
     if (retry_at_ != 0 && (!unconfirmed_.empty() || context_.env.steady_ms() < retry_at_)) break;
-    if (room_ == 0 && dead_lettering_limit()) {
+    if (must_ask_for_room()) {
       ask_for_room();
       break;
     }
@@ -77,18 +77,31 @@ void OutwardLane::advance() {
   }
 }
 
-std::optional<std::uint64_t> OutwardLane::dead_lettering_limit() const {
+std::optional<OutwardLane::RefusingLimit> OutwardLane::refusing_limit() const {
   const auto found = context_.estate->queues.find(options_.queue);
   if (found == context_.estate->queues.end()) return std::nullopt;
-  const json::object &arguments = found->second.arguments, &policy = found->second.policy;
-  if (found->second.type != "classic" ||
-      (text_in(arguments, "x-overflow") != "reject-publish-dlx" &&
-       text_in(policy, "overflow") != "reject-publish-dlx"))
-    return std::nullopt;
+  const OldQueue& queue = found->second;
+  const auto has_overflow = [&queue](std::string_view mode) {
+    return text_in(queue.arguments, "x-overflow") == mode ||
+           text_in(queue.policy, "overflow") == mode;
+  };
+  const bool makes_dead_letters = queue.type == "classic" && has_overflow("reject-publish-dlx");
+  if (!makes_dead_letters && !has_overflow("reject-publish")) return std::nullopt;
   const auto limit_in = [](const json::object& settings, std::string_view key) {
     return settings.contains(key) ? number_in(settings, key) : UINT64_MAX;
   };
-  return std::min(limit_in(arguments, "x-max-length"), limit_in(policy, "max-length"));
+  return RefusingLimit{
+      std::min(limit_in(queue.arguments, "x-max-length"), limit_in(queue.policy, "max-length")),
+      std::min(limit_in(queue.arguments, "x-max-length-bytes"),
+               limit_in(queue.policy, "max-length-bytes")),
+      queue.messages == 0 ? 0 : queue.bytes / queue.messages, makes_dead_letters};
+}
+
+/// Messages that go one at a time cannot overtake a refused one.
+bool OutwardLane::must_ask_for_room() const {
+  if (room_ != 0) return false;
+  const auto limit = refusing_limit();
+  return limit && (limit->makes_dead_letters || retry_at_ == 0);
 }
 
 void OutwardLane::ask_for_room() {
@@ -96,13 +109,28 @@ void OutwardLane::ask_for_room() {
   amqp::QueueDeclare look;
   look.queue = options_.queue.name;
   look.passive = true;
-  old_->call<amqp::QueueDeclareOk>(look, [this](const amqp::QueueDeclareOk& queue) {
-    const std::uint64_t limit = dead_lettering_limit().value_or(UINT64_MAX);
-    room_ = limit - std::min<std::uint64_t>(limit, queue.message_count);
-    if (room_ != 0) return;
+  old_->call<amqp::QueueDeclareOk>(
+      look, [this](const amqp::QueueDeclareOk& queue) { note_length(queue.message_count); });
+}
+
+/// The old broker does not reveal the present size of a queue. The lane therefore uses half of the
+/// room that it estimates below a limit of bytes.
+void OutwardLane::note_length(std::uint64_t length) {
+  const RefusingLimit limit = refusing_limit().value_or(RefusingLimit());
+  if (limit.makes_dead_letters && length >= limit.messages) {
     ask_at_ = context_.env.steady_ms() + kRefusedRetryMs;
     error_ = "the queue of the old broker is full";
-  });
+    return;
+  }
+  const auto room_below = [length](std::uint64_t most) { return most - std::min(most, length); };
+  const std::uint64_t message_bytes =
+      1 + std::max<std::uint64_t>(limit.average_bytes, bytes_ / waiting_.size());
+  room_ = std::min(room_below(limit.messages), room_below(limit.bytes / message_bytes) / 2);
+  if (room_ != 0) return;
+  // A quorum queue accepts one more message, and then refuses others until it is well below its
+  // limit.
+  room_ = 1;
+  retry_at_ = std::max(retry_at_, context_.env.steady_ms());
 }
 
 void OutwardLane::declare_exchange(const std::string& name) {
@@ -134,7 +162,8 @@ void OutwardLane::publish_first() {
 /// its delivery limit. A refusal that makes a dead letter is a duplicate, so its pauses grow.
 void OutwardLane::on_confirm(std::uint64_t number, bool multiple, bool accepted) {
   constexpr unsigned kDoublingsMax = 8;
-  const bool makes_dead_letters = !accepted && dead_lettering_limit();
+  const bool makes_dead_letters =
+      !accepted && refusing_limit().value_or(RefusingLimit()).makes_dead_letters;
   auto at = multiple ? unconfirmed_.begin() : unconfirmed_.lower_bound(number);
   for (; at != unconfirmed_.end() && at->first <= number; at = unconfirmed_.erase(at)) {
     Message& message = at->second;

@@ -24,15 +24,24 @@ class OutwardLane final : public Lane {
     std::size_t bytes() const { return properties.size() + body->size(); }
   };
 
+  /// The length at which the old queue refuses messages.
+  struct RefusingLimit {
+    std::uint64_t messages{UINT64_MAX}, bytes{UINT64_MAX};
+    std::uint64_t average_bytes{0};  ///< of the messages in that queue
+    bool makes_dead_letters{false};
+  };
+
   void on_locked() override;
   void on_message(const shovel::Incoming& message) override;
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override;
   void advance() override;
   std::size_t held_bytes() const override { return bytes_; }
 
-  /// The old queue's limit of messages if it makes dead letters of those that it refuses.
-  std::optional<std::uint64_t> dead_lettering_limit() const;
+  std::optional<RefusingLimit> refusing_limit() const;
+  bool must_ask_for_room() const;
   void ask_for_room();
+  /// Requires: a message is waiting.
+  void note_length(std::uint64_t length);
   void declare_exchange(const std::string& name);
   void publish_first();
 
@@ -43,10 +52,10 @@ class OutwardLane final : public Lane {
   std::uint32_t unadmitted_{
       0};  ///< the last ones of `waiting_`, which the tally does not cover yet
   std::size_t bytes_{0};
-  /// Set once the queue has refused a message. They then go one at a time, to keep their order.
+  /// Set once the queue has been full. Messages then go one at a time, to keep their order.
   Millis retry_at_{0};
   unsigned dead_copies_{0};  ///< attempts in a row that have made dead letters
-  std::uint64_t room_{0};    ///< below dead_lettering_limit()
+  std::uint64_t room_{0};    ///< below refusing_limit()
   Millis ask_at_{0};
 };
 
