@@ -106,4 +106,5 @@ def fresh(_build):
 
 # The stage `suites` is the ordinary run with its long tests, and belongs to runner.py.
 JOBS = {"asan": asan, "tsan": tsan, "fuzz": fuzz, "seeds": seeds, "applications": applications,
-        "fresh": fresh, "upgrade": on_clusters("upgrade"), "soak": on_clusters("soak")}
+        "fresh": fresh, "upgrade": on_clusters("upgrade"), "soak": on_clusters("soak"),
+        "memory": on_clusters("memory")}
