@@ -16,7 +16,7 @@ namespace warren {
 
 /// A reference-counted run of bytes. Written by one owner until shared, immutable afterwards.
 /// Thread safety: the count is atomic, so blocks may be released on any thread.
-class Block {
+class alignas(8) Block {
  public:
   /// `front`: bytes for put_in_front().
   static boost::intrusive_ptr<Block> make(std::size_t capacity, std::uint16_t front = 0) {
@@ -56,6 +56,8 @@ class Block {
     return static_cast<const char*>(std::memcpy(data() - head.size(), head.data(), head.size()));
   }
   bool shared() const { return refs_.load(std::memory_order_acquire) > 1; }
+  /// Whether a PinnedBlock refers to it.
+  bool is_pinned() const { return pins_.load(std::memory_order_relaxed) != 0; }
 
   friend void intrusive_ptr_add_ref(Block* block) {
     block->refs_.fetch_add(1, std::memory_order_relaxed);
@@ -68,9 +70,12 @@ class Block {
   }
 
  private:
+  friend class PinnedBlock;
+
   Block(std::uint32_t capacity, std::uint16_t front) : capacity_(capacity), front_(front), free_front_(front) {}
 
   std::atomic<std::uint32_t> refs_{0};
+  std::atomic<std::uint32_t> pins_{0};
   std::uint32_t size_{0};
   std::uint32_t capacity_;
   std::uint16_t front_, free_front_;

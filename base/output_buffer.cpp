@@ -20,8 +20,8 @@ constexpr std::size_t kKeptPieces = 8;
 
 void OutputBuffer::begin_piece(std::size_t n) {
   if (!tail_ || tail_->room() < n)
-    tail_ = Block::make(std::max(n, size_ == 0 ? kSmallChunk : kLargeChunk));
-  pieces_.push_back(Piece{tail_, tail_->data() + tail_->size(), 0});
+    tail_ = Block::make(std::max(n, size_ == 0 || is_memory_short() ? kSmallChunk : kLargeChunk));
+  pieces_.push_back(Piece{{tail_, account_.get()}, tail_->data() + tail_->size(), 0});
 }
 
 void OutputBuffer::append(std::string_view bytes) {
@@ -29,7 +29,9 @@ void OutputBuffer::append(std::string_view bytes) {
 }
 
 void OutputBuffer::append_shared(const BlockRef& keep, std::string_view bytes) {
-  pieces_.push_back(Piece{keep, bytes.data(), bytes.size()});
+  if (keep && PinnedBlock::is_wasteful(*keep, bytes.size(), account_.get())) [[unlikely]]
+    return append(bytes);
+  pieces_.push_back(Piece{{keep, account_.get()}, bytes.data(), bytes.size()});
   size_ += bytes.size();
 }
 
@@ -51,7 +53,7 @@ void OutputBuffer::consume(std::size_t n) {
     front.at += part;
     front.size -= part;
     n -= part;
-    if (front.size == 0) pieces_[first_++].block.reset();
+    if (front.size == 0) pieces_[first_++].block = {};
   }
   if (size_ == 0) return clear();
   if (first_ < kKeptPieces || first_ < pieces_.size() / 2) return;
@@ -61,11 +63,13 @@ void OutputBuffer::consume(std::size_t n) {
 
 void OutputBuffer::move_to(OutputBuffer& to, std::size_t n) {
   WARREN_ASSERT(n <= size_);
+  to.count_in(account_);
+  count_in(to.account_);
   if (n == size_ && to.empty()) return std::swap(*this, to);
   for (std::size_t left = n, i = first_; left > 0; ++i) {
     const std::string_view part(pieces_[i].at, std::min(left, pieces_[i].size));
     // A small piece would keep a whole chunk alive.
-    part.size() < kShareFrom ? to.append(part) : to.append_shared(pieces_[i].block, part);
+    part.size() < kShareFrom ? to.append(part) : to.append_shared(pieces_[i].block.ref(), part);
     left -= part.size();
   }
   consume(n);

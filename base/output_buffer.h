@@ -3,11 +3,13 @@
 // reference. A protocol fills it, and the socket empties it with scatter-gather writes.
 
 #include <cstddef>
+#include <memory>
 #include <span>
 #include <string_view>
 #include <vector>
 
 #include "base/block.h"
+#include "base/memory/pinned_block.h"
 
 namespace warren {
 
@@ -19,7 +21,7 @@ class OutputBuffer {
 
   /// Room for exactly `n` bytes, in one piece, which the caller fills at once.
   char* reserve(std::size_t n) {
-    if (!tail_ || tail_->room() < n || pieces_.empty() || pieces_.back().block != tail_)
+    if (!tail_ || tail_->room() < n || pieces_.empty() || pieces_.back().block.ref() != tail_)
         [[unlikely]]
       begin_piece(n);
     pieces_.back().size += n;
@@ -41,15 +43,25 @@ class OutputBuffer {
   void move_to(OutputBuffer& to, std::size_t n);
   void clear();
 
+  /// The blocks of further output count in `account`, also after move_to().
+  /// Requires: the buffer has no other account.
+  void count_in(const std::shared_ptr<MemoryAccount>& account) {
+    if (!account_) account_ = account;
+  }
+  /// May be null.
+  const std::shared_ptr<MemoryAccount>& account() const { return account_; }
+  bool is_memory_short() const { return account_ && account_->is_short(); }
+
  private:
   struct Piece {
-    BlockRef block;
+    PinnedBlock block;
     const char* at;
     std::size_t size;
   };
 
   void begin_piece(std::size_t n);
 
+  std::shared_ptr<MemoryAccount> account_;  // outlives the pieces
   std::vector<Piece> pieces_;
   std::size_t first_{0};  // of the pieces that are not sent; those before it hold nothing
   BlockRef tail_;  // chunk that may still grow; the last piece when that piece points into it

@@ -61,10 +61,18 @@ bool accept_some(int listening_fd, const std::function<bool(int fd)>& take) {
   return true;
 }
 
-std::uint32_t ms_since_last_data(int fd) {
+namespace {
+
+tcp_info tcp_info_of(int fd) {
   tcp_info info{};
   socklen_t size = sizeof info;
-  return ::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_last_data_recv : 0;
+  return ::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info : tcp_info{};
 }
+
+}  // namespace
+
+std::uint32_t ms_since_last_data(int fd) { return tcp_info_of(fd).tcpi_last_data_recv; }
+
+std::uint32_t ms_since_last_send(int fd) { return tcp_info_of(fd).tcpi_last_data_sent; }
 
 }  // namespace warren::net

@@ -29,5 +29,7 @@ inline constexpr int kAcceptRestMs = 200;
 
 /// The time since the kernel last received data on a connected socket, or 0 if it does not say.
 std::uint32_t ms_since_last_data(int fd);
+/// The time since the kernel last sent data, which it does only while the peer reads. 0 if unknown.
+std::uint32_t ms_since_last_send(int fd);
 
 }  // namespace warren::net

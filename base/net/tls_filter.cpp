@@ -104,6 +104,9 @@ Result<std::size_t> TlsFilter::read(std::string_view& ciphertext, std::span<char
 void TlsFilter::encrypt(OutputBuffer& output, std::size_t most) {
   std::array<char, kRecordMax> record;
   std::array<std::string_view, 32> pieces;
+  if (output.is_memory_short()) most = std::min(most, kRecordMax);
+  const std::size_t plain_bytes = std::min(most, output.size());
+  outgoing().reserve(outgoing().size() + plain_bytes + plain_bytes / 256 + 64);
   while (!output.empty() && most > 0) {
     const std::size_t count = output.gather(pieces);
     std::string_view next = pieces[0];
@@ -120,6 +123,18 @@ void TlsFilter::encrypt(OutputBuffer& output, std::size_t most) {
     output.consume(next.size());
     most -= std::min(most, next.size());
   }
+  has_more_output_ = !output.empty();
+  if (!account_) account_ = output.account();
+  if (account_) charge_.set(*account_, outgoing().empty() ? 0 : outgoing().capacity());
+}
+
+void TlsFilter::note_sent(std::size_t bytes) {
+  constexpr std::size_t kKeptMax = 1024;
+  outgoing().erase(0, bytes);
+  if (!outgoing().empty() || !account_) return;
+  charge_.clear();
+  if (outgoing().capacity() > kKeptMax && (!has_more_output_ || account_->is_short()))
+    std::string().swap(outgoing());
 }
 
 bool TlsFilter::encrypt(std::string_view plain) {

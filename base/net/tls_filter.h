@@ -44,6 +44,8 @@ class TlsFilter {
   bool encrypt(Rope& message);
   /// Ciphertext to be sent (also of the handshake); the caller removes what it sent.
   std::string& outgoing() { return pipe_.outgoing; }
+  /// Removes sent bytes from outgoing(). An idle connection keeps no large buffer.
+  void note_sent(std::size_t bytes);
   bool established() const { return established_; }
   /// Returns a secret that only the two ends of this connection can derive; "" after a failure.
   std::string export_key(std::string_view label, std::size_t size) const;
@@ -54,6 +56,9 @@ class TlsFilter {
   TlsSession ssl_;
   std::optional<Error> failure_;  // came behind bytes that read() had to give first
   bool established_{false};
+  bool has_more_output_{false};             // the last encrypt() has left some
+  std::shared_ptr<MemoryAccount> account_;  // that of the output
+  MemoryCharge charge_;                     // for outgoing()
 };
 
 }  // namespace warren::net

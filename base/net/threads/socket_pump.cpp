@@ -216,7 +216,7 @@ Result<std::size_t> SocketPump::flush() {
     const auto sent = send(std::span(pieces).first(tls_ ? 1 : output.gather(pieces)));
     if (!sent) return sent.error();
     if (tls_)
-      tls_->outgoing().erase(0, *sent);
+      tls_->note_sent(*sent);
     else
       output.consume(*sent);
     total += *sent;

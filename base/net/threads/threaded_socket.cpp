@@ -111,6 +111,11 @@ bool ThreadedSocket::is_flushed() const {
   return pump_->exchange.output.is_flushed();
 }
 
+std::size_t ThreadedSocket::unsent_bytes() const {
+  const std::lock_guard guard(pump_->exchange.lock);
+  return pump_->exchange.output.queued + pump_->exchange.output.writing;
+}
+
 Result<> ThreadedSocket::check_output() const {
   const std::lock_guard guard(pump_->exchange.lock);
   if (const auto& failure = pump_->exchange.output.failure) return *failure;

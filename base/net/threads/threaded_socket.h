@@ -60,6 +60,8 @@ class ThreadedSocket {
   std::vector<WriteReport> take_reports();
   /// Whether the kernel has accepted all output.
   bool is_flushed() const;
+  /// The output that the thread has taken, counted by whole batches until they are sent.
+  std::size_t unsent_bytes() const;
   /// Errors: io: an earlier write has failed.
   Result<> check_output() const;
   /// Calls `then` once, in a later handler, when more output has been sent, when none is left, or

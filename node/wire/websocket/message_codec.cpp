@@ -48,9 +48,10 @@ Result<> MessageCodec::decode(std::string_view bytes, std::vector<InputChunk>& c
 }
 
 OutputBuffer& MessageCodec::encode(OutputBuffer& plain, bool is_cut) {
-  if (plain.empty() || out_.size() >= kFrameBytes / 2) return out_;
+  out_.count_in(plain.account());
+  if (plain.empty() || out_.size() >= frame_bytes() / 2) return out_;
   if (options_.message_size == nullptr)
-    frames_.write(plain, std::min(plain.size(), kFrameBytes));
+    frames_.write(plain, std::min(plain.size(), frame_bytes()));
   else if (message_left_ != 0)
     write_fragment(plain, false, is_cut);
   else
@@ -84,7 +85,7 @@ void MessageCodec::write_messages(OutputBuffer& from, bool is_cut) {
 
 void MessageCodec::write_fragment(OutputBuffer& from, bool first, bool is_cut) {
   if (!is_cut) message_left_ = std::min(message_left_, from.size());
-  const std::size_t size = std::min({message_left_, kFrameBytes, from.size()});
+  const std::size_t size = std::min({message_left_, frame_bytes(), from.size()});
   message_left_ -= size;
   frames_.write(from, size, first, message_left_ == 0);
 }

@@ -40,6 +40,10 @@ class MessageCodec final : public StreamCodec {
   OutputBuffer& output() { return out_; }
 
  private:
+  /// A frame is a copy, so it is small while memory is short.
+  std::size_t frame_bytes() const {
+    return out_.is_memory_short() ? kFrameBytes / 16 : kFrameBytes;
+  }
   void write_messages(OutputBuffer& from, bool is_cut);
   void write_fragment(OutputBuffer& from, bool first, bool is_cut);
 
