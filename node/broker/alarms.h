@@ -28,6 +28,7 @@ class Alarms {
   void apply_scope();
   /// Whether an alarm blocks all publishers of this node.
   bool any() const { return memory_ || disk_; }
+  bool blocks_for_disc() const { return disk_; }
   bool is_set(const std::string& node, const std::string& resource) const {
     return active_.contains({node, resource});
   }

@@ -8,6 +8,7 @@
 #include "node/broker/attribution.h"
 #include "node/broker/object_limits.h"
 #include "node/broker/fairness/fair_admission.h"
+#include "node/broker/memory/client_rooms.h"
 #include "node/broker/owners/local_owners.h"
 #include "node/broker/quotas/quotas.h"
 #include "node/broker/publish_holds.h"
@@ -24,7 +25,7 @@ Broker::Broker(BrokerEnv& env, BrokerOptions options)
       options_(std::move(options)),
       access_(catalogue_, options_.access),
       policies_(env.log()),
-      queues_({*this, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory}) {}
+      queues_({*this, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory, memory()}) {}
 
 void Broker::change_options(BrokerOptions now) {
   options_ = std::move(now);
@@ -259,6 +260,7 @@ void Broker::end_turn() {
   // A backlog and a fast consumer could keep this going: others get their turn in between.
   constexpr int kRounds = 16;
   queues_.begin_pumps();
+  clients_.rooms().grant();
   if (pipes_due_) pipes_.pump();
   clients_.review_users();
   alarms_.holds().reconcile();
@@ -272,6 +274,7 @@ void Broker::end_turn() {
     if (queues_.wants_pump()) continue;
     clients_.flush_touched();
   }
+  pipes_due_ |= clients_.rooms().deliveries().end_turn();
   if (std::exchange(pipes_due_, false)) pipes_.flush();
   check_flow();
   if (queues_.take_leader_found()) flow_.release_publishers();
@@ -282,6 +285,7 @@ void Broker::tick() {
   queues_.tick();
   flow_.fairness().tick();
   flow_.release_publishers();
+  clients_.rooms().tick();
   holding_.declare_missing_queues();
   clients_.quotas().on_time();
   alarms_.holds().tick();
@@ -298,7 +302,8 @@ void Broker::on_time(Millis now) {
 
 Millis Broker::next_timer() const {
   Millis next = 0;
-  for (const Millis due : {queues_.next_timer(), queue_deleter_.due(), clients_.quotas().due(), flow_.fairness().next_timer()})
+  for (const Millis due : {queues_.next_timer(), queue_deleter_.due(), clients_.quotas().due(), flow_.fairness().next_timer(),
+                           clients_.rooms().next_timer()})
     if (due != 0 && (next == 0 || due < next)) next = due;
   return next;
 }

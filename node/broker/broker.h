@@ -4,6 +4,7 @@
 
 #include "base/audit.h"
 #include "base/log.h"
+#include "base/memory/node_memory.h"
 #include "cluster/metadata/freshness.h"
 #include "cluster/metadata/owner.h"
 #include "cluster/metadata/walk.h"
@@ -127,6 +128,9 @@ struct VhostRuntime : std::enable_shared_from_this<VhostRuntime> {
   std::shared_ptr<ExchangeCounts> exchange_counts(std::string_view name);
 };
 
+/// Exchanges of type x-delayed-message can be declared: all members know what that means.
+inline bool delays_messages(const metadata::Catalogue& catalogue) { return catalogue.has_flag("delayed_messages"); }
+
 bool binding_exists(const metadata::Catalogue& catalogue, const metadata::BindingDef& def);
 
 /// Owner: one thread. Sessions and queues call in; nothing here blocks.
@@ -155,9 +159,9 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition, QueueDeleter::Done done);
   QueueDeleter& queue_deleter() { return queue_deleter_; }
   /// Told when the cluster's nodes or its name changed.
-  void on_members(std::function<void()> hook) { members_hook_ = std::move(hook); }
+  void on_members(std::function<void()> hook) { hooks_.members = std::move(hook); }
   /// The hook is called after each effect of a change of the catalogue, and must not change the catalogue itself.
-  void on_effect(std::function<void(const metadata::Effect&)> hook) { effect_hook_ = std::move(hook); }
+  void on_effect(std::function<void(const metadata::Effect&)> hook) { hooks_.effect = std::move(hook); }
   /// Start-up: until bring_up(), commands and catalogues are taken without effects.
   void begin_boot() { booting_ = true; }
   /// Makes everything that the catalogue holds; the env recovers the logs of queues.
@@ -185,8 +189,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   /// change of policies.
   AppliedPolicies policies_for(const metadata::QueueDef& def) const;
   AppliedPolicies policies_for(const metadata::ExchangeDef& def) const;
-  /// Exchanges of type x-delayed-message can be declared: all members know what that means.
-  bool delays_messages() const { return catalogue_.has_flag("delayed_messages"); }
   /// How long a consumer of this queue may keep a delivery: what the queue or its policy says, else what the
   /// node does; 0 = for ever. Stays right until policy_epoch() changes.
   Millis consumer_timeout(const metadata::QueueDef& def) const;
@@ -209,6 +211,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   const ClientTable& clients() const { return clients_; }
   const std::map<std::uint64_t, Client*>& sessions() const { return clients_.all(); }
   FlowControl& flow() { return flow_; }
+  NodeMemory& memory() { return memory_; }
+  const NodeMemory& memory() const { return memory_; }
 
   /// Queues and channels of other nodes; its inputs come from the owner.
   pipe::Pipes& pipes() { return pipes_; }
@@ -273,6 +277,9 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   metadata::SiteRole site_role() const override { return catalogue_.cluster().site.role; }
   void reachable_changed() override { ++epoch_; }
   void window_opened() override;
+  MemoryAccount* delivery_account() override { return &memory_.account(MemoryUse::deliveries); }
+  MemoryAccount* absence_account() const override { return &memory_.account(MemoryUse::absent_nodes); }
+  pipe::DeliveryLimits delivery_limits() const override;
   std::string name_of(pipe::MemberId member) override;
   Millis pipe_now() const override { return env_.steady_ms(); }
   Millis pipe_wall_ms() const override { return env_.wall_ms(); }
@@ -321,6 +328,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   bool apply_policies(PolicyChange& change, std::size_t most);
   std::optional<std::string> alternate_for(const metadata::ExchangeDef& def) const;
 
+  NodeMemory memory_;
   BrokerEnv& env_;
   BrokerOptions options_;
   metadata::Catalogue catalogue_;
@@ -334,8 +342,10 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Queues queues_;
   ClientTable clients_{*this};
   FlowControl flow_{*this};
-  std::function<void()> members_hook_;
-  std::function<void(const metadata::Effect&)> effect_hook_;
+  struct Hooks {
+    std::function<void()> members;
+    std::function<void(const metadata::Effect&)> effect;
+  } hooks_;
   HolderId next_holder_{1};
   std::uint64_t epoch_{1};
   std::uint64_t policy_epoch_{1};

@@ -50,7 +50,7 @@ void Broker::replace(metadata::Catalogue next) {
 
 void Broker::bring_up() {
   booting_ = false;
-  delays_known_ = delays_messages();
+  delays_known_ = delays_messages(catalogue_);
   carry_out(catalogue_.everything(), false);  // what stood before is no event
   ask_own();
 }
@@ -58,7 +58,7 @@ void Broker::bring_up() {
 void Broker::carry_out(const std::vector<metadata::Effect>& effects, bool tell) {
   for (const auto& effect : effects) {
     std::visit([this](const auto& e) { on(e); }, effect);
-    if (effect_hook_) effect_hook_(effect);
+    if (hooks_.effect) hooks_.effect(effect);
     if (tell) events_.of_effect(effect, true);
   }
 }
@@ -198,13 +198,13 @@ void Broker::on(const metadata::ParametersChanged&) {}
 
 void Broker::on(const metadata::MembersChanged&) {
   if (!catalogue_.cluster().name.empty()) options_.cluster_name = catalogue_.cluster().name;
-  if (members_hook_) members_hook_();
+  if (hooks_.members) hooks_.members();
   holding_.queues_may_be_missing();  // more feature flags may be on
   const std::uint64_t revision = catalogue_.cluster().site.revision;  // queues become passive, or active
   for (const auto& [name, listed] : catalogue_.vhosts())
     if (VhostRuntime* runtime = vhost(name); runtime != nullptr && std::exchange(runtime->site_revision, revision) != revision)
       on(metadata::PoliciesChanged{name});
-  if (delays_known_ || !delays_messages()) return;
+  if (delays_known_ || !delays_messages(catalogue_)) return;
   delays_known_ = true;
   for (const auto& [name, vhost] : catalogue_.vhosts()) on(metadata::PoliciesChanged{name});
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/broker/broker.h"
+#include "node/broker/memory/client_rooms.h"
 #include "node/broker/quotas/quotas.h"
 
 namespace warren::broker {
@@ -44,6 +45,14 @@ void Broker::deliver_reply(std::string_view token, MessageView message, const Bl
 
 bool Broker::on_usage(pipe::MemberId member, std::string_view report) {
   return clients_.quotas().usage().receive(member, report);
+}
+
+pipe::DeliveryLimits Broker::delivery_limits() const {
+  constexpr std::uint64_t kLinkLeast = 2 << 20;
+  const std::uint64_t link = memory_share(MemoryUse::deliveries, memory_.budget()) / 8;
+  const DeliveryRoom& room = clients_.rooms().deliveries();
+  return {link >= pipe::PipeOptions().link_window ? 0 : std::max(link, kLinkLeast),
+          room.is_restricted() ? room.allowance() : 0};
 }
 
 void Broker::window_opened() {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/broker/broker.h"
+#include "node/broker/memory/object_costs.h"
 
 namespace warren::broker {
 
@@ -38,6 +39,14 @@ const char* Client::state_name() const {
   if (now.gate == PublishGate::alarm || hold.waits != 0) return "blocked";
   if (now.gate == PublishGate::flow) return "flow";
   return broker_.alarms().any() ? "blocking" : "running";
+}
+
+std::uint64_t memory_bytes_of(const Client& client) {
+  std::uint64_t unacknowledged = 0;
+  client.each_channel([&](const ChannelInfo& channel) { unacknowledged += channel.unacked; });
+  const ClientMemory& memory = client.memory;
+  return memory.objects.bytes() + memory.unread_input.bytes() + memory.body.received +
+         memory.transactions.bytes + client.unsent_bytes() + unacknowledged * kUnacknowledgedCost;
 }
 
 std::string Client::user_provided_name() const {

@@ -12,7 +12,9 @@
 #include "base/clock.h"
 #include "base/field_table.h"
 #include "node/access/access.h"
+#include "node/broker/memory/client_memory.h"
 #include "node/broker/message_counts.h"
+#include "node/broker/wait_reason.h"
 
 namespace warren::broker {
 
@@ -73,6 +75,7 @@ enum class CloseReason : std::uint8_t {
   user_deleted,
   vhost_deleted,
   credentials_expired,
+  out_of_memory,  ///< it holds memory that other clients need
 };
 
 /// A connection at one moment. A protocol leaves 0 where it has no such thing.
@@ -83,6 +86,12 @@ struct ClientInfo {
   std::size_t output_bytes{0};  ///< not sent yet
   std::uint16_t heartbeat_s{0}, channel_max{0};
   std::uint32_t frame_max{0};
+};
+
+/// Shows which side is to blame if a connection makes no progress.
+struct ClientActivity {
+  bool has_read_lately{false};  ///< the kernel has sent data to the client in the last moments
+  bool is_input_paused{false};  ///< the node does not read from the client
 };
 
 /// A channel at one moment.
@@ -100,11 +109,13 @@ struct ChannelInfo {
 /// The state that FlowControl keeps for each client.
 struct FlowState {
   bool waits_for_turn{false};
-  std::uint64_t published_in{0};          ///< the last turn in which it published
-  std::uint64_t waits_for_member{0};      ///< must answer some of its publishes first
-  metadata::QueueUid waits_for_queue{0};  ///< needs its leader or its copies first
-  std::uint64_t admitted_in{0};           ///< the turn in which it may fill another batch
-  std::shared_ptr<PublisherShare> share;  ///< null until a batch has been charged to it
+  WaitReason last_reason{WaitReason::none};  ///< of the current wait, or of the last one
+  Millis waits_since{0};                     ///< steady time; 0 = the last attempt was admitted
+  std::uint64_t published_in{0};             ///< the last turn in which it published
+  std::uint64_t waits_for_member{0};         ///< must answer some of its publishes first
+  metadata::QueueUid waits_for_queue{0};     ///< needs its leader or its copies first
+  std::uint64_t admitted_in{0};              ///< the turn in which it may fill another batch
+  std::shared_ptr<PublisherShare> share;     ///< null until a batch has been charged to it
 };
 
 /// The state that HeldPublishers keeps for each client.
@@ -133,6 +144,14 @@ class Client {
   /// The user's permissions have changed.
   virtual void recheck() = 0;
   virtual void close(CloseReason reason, std::string text) = 0;
+  /// Closes the socket at once, and discards the unsent output.
+  virtual void abort(const std::string& /*why*/) {}
+  /// The consumers and gets that have waited for memory may ask again.
+  virtual void resume_deliveries() {}
+  /// The output that has not reached the kernel.
+  virtual std::size_t unsent_bytes() const { return 0; }
+  /// May need a system call.
+  virtual ClientActivity activity() const { return {}; }
   virtual ClientInfo info() const = 0;
   /// The properties that the client has announced.
   virtual const FieldTable& properties() const = 0;
@@ -166,6 +185,7 @@ class Client {
   bool touched{false};  ///< ClientTable will flush it at the end of this turn
   FlowState flow;
   HoldState hold;
+  ClientMemory memory;
   std::uint64_t owner_stamp{0};  ///< from the OwnerClock; 0 = the connection has no client id
 
  protected:
@@ -186,5 +206,8 @@ class Client {
   const Millis connected_at_;
   SessionTraffic traffic_;
 };
+
+/// The memory that a connection holds. A body that connections share counts for each.
+std::uint64_t memory_bytes_of(const Client& client);
 
 }  // namespace warren::broker

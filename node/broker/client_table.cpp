@@ -8,6 +8,8 @@
 
 #include "node/broker/broker.h"
 #include "node/broker/definitions/admission.h"
+#include "node/broker/memory/client_rooms.h"
+#include "node/broker/memory/object_costs.h"
 #include "node/broker/owners/local_owners.h"
 #include "node/broker/quotas/quotas.h"
 
@@ -15,6 +17,7 @@ namespace warren::broker {
 
 ClientTable::ClientTable(Broker& broker)
     : broker_(broker),
+      rooms_(std::make_unique<ClientRooms>(broker)),
       quotas_(std::make_unique<Quotas>(broker)),
       owners_(std::make_unique<LocalOwners>(broker)) {}
 
@@ -28,7 +31,11 @@ std::uint64_t ClientTable::add(Client& client) {
 }
 
 void ClientTable::remove(std::uint64_t id) {
-  if (const auto removed = clients_.extract(id)) quotas_->forget(*removed.mapped());
+  if (const auto removed = clients_.extract(id)) {
+    quotas_->forget(*removed.mapped());
+    rooms_->bodies().forget(*removed.mapped());
+  }
+  rooms_->deliveries().forget(id);
   broker_.alarms().bodies().forget(id);
   broker_.flow().end_body(id);
   ++broker_.totals.connections_closed;
@@ -59,7 +66,9 @@ Result<void> ClientTable::admit_connection(const VhostRuntime& vhost,
   return broker_.access().check_user_connections(user, open);
 }
 
-Result<void> ClientTable::admit_channel(const std::string& user) const {
+Result<void> ClientTable::admit_channel(const Client& opener) const {
+  if (auto room = check_object_room(opener, "channel", kChannelCost); !room) return room;
+  const std::string& user = opener.user();
   const BrokerOptions& options = broker_.options();
   if (options.channel_max_per_node != 0 && channel_count_ >= options.channel_max_per_node)
     return make_error(Errc::exhausted,
@@ -74,13 +83,15 @@ Result<void> ClientTable::admit_channel(const std::string& user) const {
   return broker_.access().check_user_channels(user, open);
 }
 
-void ClientTable::channel_opened(const Client& client, std::uint16_t number) {
+void ClientTable::channel_opened(Client& client, std::uint16_t number) {
+  count_objects(client, kChannelCost);
   ++channel_count_;
   ++broker_.totals.channels_created;
   broker_.events().channel(client, number, true);
 }
 
-void ClientTable::channel_closed(const Client& client, std::uint16_t number) {
+void ClientTable::channel_closed(Client& client, std::uint16_t number) {
+  count_objects(client, -kChannelCost);
   --channel_count_;
   ++broker_.totals.channels_closed;
   broker_.events().channel(client, number, false);

@@ -17,6 +17,7 @@
 
 namespace warren::broker {
 
+class ClientRooms;
 class Quotas;
 struct LocalOwners;
 struct VhostRuntime;
@@ -36,12 +37,14 @@ class ClientTable {
 
   /// Checks the limits of the node, the virtual host and the user. Errors: exhausted.
   Result<void> admit_connection(const VhostRuntime& vhost, const std::string& user) const;
-  Result<void> admit_channel(const std::string& user) const;
-  void channel_opened(const Client& client, std::uint16_t number);
-  void channel_closed(const Client& client, std::uint16_t number);
+  Result<void> admit_channel(const Client& opener) const;
+  void channel_opened(Client& client, std::uint16_t number);
+  void channel_closed(Client& client, std::uint16_t number);
   std::uint64_t channel_count() const { return channel_count_; }
   /// The limits of publish rates, and the exchange of usage with the other nodes.
   Quotas& quotas() const { return *quotas_; }
+  /// The shares of the memory budget for which clients wait.
+  ClientRooms& rooms() const { return *rooms_; }
   /// The agreement with the other nodes on client ids and node-local queues.
   LocalOwners& owners() const { return *owners_; }
 
@@ -85,6 +88,7 @@ class ClientTable {
   void note_touched(Client& client);
 
   Broker& broker_;
+  const std::unique_ptr<ClientRooms> rooms_;
   const std::unique_ptr<Quotas> quotas_;
   const std::unique_ptr<LocalOwners> owners_;
   std::map<std::uint64_t, Client*> clients_;

@@ -1,8 +1,8 @@
 #pragma once
-// Decides which publishers must pause, and tells them when they may go on. There are four reasons:
-// the client has used its fair share, the node has too much data in flight to discs and other
-// nodes, a queue that this client publishes to is slow, or the current turn has used up its budget
-// of bytes or of copies. The limits in bytes shrink as the node nears its memory watermark.
+// Keeps the brakes that protect the way to the discs, and tells publishers when they may go on: the
+// fair shares, the bytes in flight to discs and other nodes, slow queues, and the budget of a turn.
+// The limits in bytes shrink as the node nears its memory watermark. PublishAdmission in
+// node/clients combines these brakes with the others.
 
 #include <cstdint>
 #include <deque>
@@ -31,25 +31,28 @@ class FlowControl {
 
   FairAdmission& fairness() const { return *fairness_; }
 
-  /// Whether the client may publish one more message. If not, Client::gate_changed follows.
-  bool admits(Client& client) { return is_within_rate(client) && admits_begun_message(client); }
-  /// Like admits(), but the rate limits are not asked. A message that waited for them a second time
-  /// would keep its body in memory for as long as the messages of others are paid off.
-  bool admits_begun_message(Client& client) {
-    if (closed_ || (is_held(client.flow) && still_waits(client.flow))) return false;
-    return admits_part(client) && (client.flow.admitted_in == turn_ || has_share(client));
+  // After each refusal of the next five methods, Client::gate_changed follows.
+  /// Whether the node has room for more bytes on their way to discs and other nodes.
+  bool is_open() const { return !closed_; }
+  /// Whether the queues that the client has published to, and their nodes, keep up with it.
+  bool queues_keep_up(const Client& client) const {
+    return !is_held(client.flow) || !still_waits(client.flow);
   }
-  /// Like admits(), but only the rate limits of the client's user and virtual host are checked.
+  bool is_within_share(Client& client) {
+    return client.flow.admitted_in == turn_ || has_share(client);
+  }
+  /// Checks the rate limits of the client's user and virtual host.
   bool is_within_rate(const Client& client) { return !limits_rates_ || quotas_admit(client); }
-  /// Whether any user or virtual host has a limit of its publish rate.
-  bool limits_rates() const { return limits_rates_; }
-  void set_limits_rates(bool any) { limits_rates_ = any; }
-  /// Like admits(), but for a further part of a message. Only the turn's budget is checked.
+  /// Whether the budget of the turn has room for a message, a part of one, or a costly command.
   bool admits_part(Client& client) {
     if (turn_has_room()) return true;
     defer(client);
     return false;
   }
+
+  /// Whether any user or virtual host has a limit of its publish rate.
+  bool limits_rates() const { return limits_rates_; }
+  void set_limits_rates(bool any) { limits_rates_ = any; }
   /// Whether the node has memory for a body of which `missing` bytes are still to come. `received`
   /// is the total of bytes received from the client. If not, Client::gate_changed follows.
   bool admits_body(const Client& client, std::uint64_t missing, std::uint64_t received,

@@ -39,8 +39,8 @@ QueueSettings obeyed_settings(const Broker& broker, const metadata::QueueDef& de
   }
   settings.deduplicates = settings.deduplicates && catalogue.has_flag("message_deduplication");
   // An older member could read neither the time of a retry nor the mark of a dead letter.
-  if (!broker.delays_messages()) settings.retry.reset();
-  settings.marks_dead = settings.dead_letter_exchange && broker.delays_messages();
+  if (!delays_messages(broker.catalogue())) settings.retry.reset();
+  settings.marks_dead = settings.dead_letter_exchange && delays_messages(broker.catalogue());
   if (metadata::is_inert(def, catalogue)) settings = inert_settings(std::move(settings));
   return catalogue.cluster().site.passive() ? passive_settings(std::move(settings)) : settings;
 }

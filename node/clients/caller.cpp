@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/broker/attribution.h"
+#include "node/broker/memory/object_costs.h"
 #include "node/broker/publish_holds.h"
 #include "node/broker/quotas/quotas.h"
 
@@ -31,7 +32,7 @@ Caller::Caller(Broker& broker, VhostRuntime& vhost, const access::Identity& who,
 Caller::~Caller() {
   // A caller without a connection has neither, and may outlive the broker.
   if (publishes_) --protocol_.publishers;
-  if (consumers_ != 0) protocol_.consumers -= consumers_;
+  if (consumers_ != 0) note_consumers(0);
 }
 
 void Caller::charge_rate(std::uint64_t messages, std::uint64_t bytes) const {
@@ -44,6 +45,8 @@ void Caller::note_publisher() {
 }
 
 void Caller::note_consumers(std::size_t count) {
+  if (connection_ != nullptr)
+    count_objects(*connection_, kConsumerCost * (static_cast<std::int64_t>(count) - consumers_));
   protocol_.consumers += count;
   protocol_.consumers -= std::exchange(consumers_, static_cast<std::uint32_t>(count));
 }

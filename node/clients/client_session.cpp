@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/broker/memory/client_rooms.h"
+#include "node/broker/memory/object_costs.h"
+
 namespace warren::broker {
 
 ClientSession::ClientSession(Broker& broker, SessionDriver& driver, PeerInfo peer,
@@ -12,6 +15,11 @@ ClientSession::ClientSession(Broker& broker, SessionDriver& driver, PeerInfo pee
     : Client(broker, std::move(peer), protocol),
       driver_(driver),
       timers_(broker.steady_ms(), login_ms) {}
+
+void ClientSession::set_output(OutputBuffer& output) {
+  output_ = &output;
+  output.count_in(broker().memory().shared_account(MemoryUse::deliveries));
+}
 
 void ClientSession::note_first_byte() {
   heard_ = true;
@@ -85,6 +93,9 @@ void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
   }
   if (auto room = broker().clients().admit_connection(*runtime, user()); !room)
     return done(std::move(room));
+  const std::int64_t cost = kConnectionCost + (peer().tls ? kTlsCost : 0);
+  if (auto room = check_object_room(*this, "connection", cost); !room) return done(std::move(room));
+  count_objects(*this, cost);
   vhost_name_ = vhost;
   entered_ = true;
   ++runtime->connections;
@@ -132,13 +143,43 @@ std::size_t ClientSession::output_limit(const Broker& broker, bool trusted) {
   return trusted ? std::max(kLeast, 2 * broker.options().output_bytes) : kBeforeLogin;
 }
 
+/// While memory is short, a client that leaves its answers and returns unread is stopped early.
+std::size_t ClientSession::output_max() const {
+  constexpr std::size_t kAnswersLeast = 8 << 10;
+  const DeliveryRoom& room = broker().clients().rooms().deliveries();
+  if (room.is_restricted() && !has_consumed_ && trusted())
+    return std::max(kAnswersLeast, room.allowance());
+  return output_limit(broker(), trusted());
+}
+
+std::size_t ClientSession::short_output_window() const {
+  return std::min(broker().options().output_bytes,
+                  broker().clients().rooms().deliveries().allowance());
+}
+
+bool ClientSession::has_memory_for(std::size_t bytes, const Block* block) {
+  return broker().clients().rooms().deliveries().admits(*this, bytes, block);
+}
+
+ClientActivity ClientSession::activity() const {
+  constexpr Millis kLatelyMs = 1'500;
+  return {driver_.has_sent_within(kLatelyMs), paused()};
+}
+
+void ClientSession::abort(const std::string& why) {
+  disconnected(why);
+  output_->clear();
+  touch();
+  driver_.abort();
+}
+
 void ClientSession::on_sent(Millis now) {
   timers_.sent(now, timer_state(false));
   on_output_drained();
 }
 
 void ClientSession::on_output_drained() {
-  if (!starving_ || output_bytes() > broker().options().output_bytes / 2) return;
+  if (!starving_ || output_bytes() > output_window() / 2) return;
   starving_ = false;
   resume_deliveries();
 }
@@ -155,6 +196,7 @@ void ClientSession::notify_driver() {
 
 bool ClientSession::end(LogLevel level, const std::string& why, std::function<void()> gone) {
   if (std::exchange(over_, true)) return true;
+  admission_.close();
   bool waits = false;
   if (entered_) {
     waits = broker().clients().delete_exclusive_queues(

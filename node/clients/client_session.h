@@ -10,6 +10,7 @@
 #include "node/broker/broker.h"
 #include "node/clients/connection_timers.h"
 #include "node/clients/protocol.h"
+#include "node/clients/publish_admission.h"
 
 namespace warren::broker {
 
@@ -26,13 +27,23 @@ class ClientSession : public Client, public Protocol {
   void touch() { broker().clients().touch(*this); }
   std::size_t output_bytes() const { return output_->size(); }
   /// Whether the output buffer has room for more deliveries.
-  bool output_open() const { return output_bytes() < broker().options().output_bytes; }
+  bool output_open() const { return output_bytes() < output_window(); }
+  /// Whether the node has memory for a delivery to this client. If not, resume_deliveries()
+  /// follows.
+  bool has_memory_for(std::size_t bytes, const Block* block);
+  /// Records that deliveries may fill the output, behind which the client must still be read.
+  void note_consumer() { has_consumed_ = true; }
+  PublishAdmission& admission() { return admission_; }
+  const PublishAdmission& admission() const { return admission_; }
   /// Records that a consumer has found the output buffer full.
   void starve() { starving_ = true; }
   /// Resumes such consumers if half of the output has been sent.
   void on_output_drained();
 
-  std::size_t output_max() const final { return output_limit(broker(), trusted()); }
+  std::size_t output_max() const final;
+  std::size_t unsent_bytes() const override { return output_bytes() + driver_.unsent_bytes(); }
+  ClientActivity activity() const final;
+  void abort(const std::string& why) final;
   void on_sent(Millis now) final;
   /// Opens the gate. The next attempt to read finds out whether it must be closed again.
   void gate_changed() override;
@@ -50,15 +61,13 @@ class ClientSession : public Client, public Protocol {
 
   /// The socket is not read while more bytes than this are unsent.
   static std::size_t output_limit(const Broker& broker, bool trusted);
-  /// Called when consumers had found the output full, and it has room again.
-  virtual void resume_deliveries() = 0;
   /// Asks the driver to read and to write, as far as the connection's state allows.
   void notify_driver();
   /// To be called once with each tick.
   Due check_timers() { return timers_.tick(broker().steady_ms(), timer_state(paused()), driver_); }
 
   /// To be called by the constructor of the derived class.
-  void set_output(const OutputBuffer& output) { output_ = &output; }
+  void set_output(OutputBuffer& output);
   void set_client_id(std::string id) { client_id_ = std::move(id); }
   /// Logs the new connection. This waits for the first byte, so that port probes do not fill the
   /// log.
@@ -79,11 +88,10 @@ class ClientSession : public Client, public Protocol {
   /// To be called with each tick. It also lets a remote backend be asked again after a refusal.
   void close_if_expired();
 
-  /// Call before each message. If the gate is closed, Client::gate_changed or alarm_changed is
-  /// called when that changes.
-  PublishGate gate() {
-    if (broker().alarms().any()) return PublishGate::alarm;
-    return broker().flow().admits(*this) ? PublishGate::open : PublishGate::flow;
+  /// Takes an answer of admission(). Returns false if reading must stop.
+  bool passes(WaitReason reason) {
+    gate_ = gate_of(reason);
+    return reason == WaitReason::none;
   }
 
   /// Ends the connection, whose channels must be closed already. Returns false if exclusive queues
@@ -96,6 +104,11 @@ class ClientSession : public Client, public Protocol {
   PublishGate gate_{PublishGate::open};
 
  private:
+  /// The unsent bytes above which the consumers get nothing.
+  std::size_t output_window() const {
+    return deliveries_.is_short() ? short_output_window() : broker().options().output_bytes;
+  }
+  std::size_t short_output_window() const;
   ConnectionTimers::State timer_state(bool held) const {
     return {held, output_bytes(), output_max()};
   }
@@ -103,11 +116,14 @@ class ClientSession : public Client, public Protocol {
   Result<void> take_secret(Result<access::Identity> next);
   Result<void> take_login(const std::string& claimed, Result<access::Identity> who);
 
-  const OutputBuffer* output_{nullptr};
+  OutputBuffer* output_{nullptr};
+  const MemoryAccount& deliveries_{broker().memory().account(MemoryUse::deliveries)};
+  PublishAdmission admission_{*this};
   std::string client_id_;
   bool heard_{false};
   bool entered_{false};  // has entered a virtual host
   bool starving_{false};
+  bool has_consumed_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

@@ -27,6 +27,19 @@ bool is_shared(const Broker& broker, std::size_t bytes) {
   return bytes >= kSharedFrom && broker.catalogue().has_flag("shared_bodies");
 }
 
+/// A batch becomes one log entry, which stays on disc as long as any of its messages. Messages of
+/// different priorities leave at different times, so they share a batch only if they are small.
+bool needs_own_entry(const PublishBatch& batch, std::uint32_t last_offset, std::size_t bytes,
+                     std::uint8_t priority) {
+  constexpr std::size_t kLargeBytes = 2048;
+  const Block& block = *batch.block;
+  if (batch.count == 0 || (bytes < kLargeBytes && block.size() < batch.count * kLargeBytes))
+    return false;
+  return MessageView(block.data()).priority() != priority ||
+         (last_offset < block.size() &&
+          MessageView(block.data() + last_offset).priority() != priority);
+}
+
 }  // namespace
 
 MessageWriter::MessageWriter(Caller& caller, BatchPublisher& publisher)
@@ -117,6 +130,7 @@ Result<void> MessageWriter::open_record(std::string_view props) {
     flush();
     batch_ = open_batch(Block::make(now, kEntryFront));
   } else if (!batch_ || batch_->block->room() < need ||
+             needs_own_entry(*batch_, open_.offset, need, checked_.scan().priority) ||
              (dirty_.size() >= kManyQueues && batch_->count >= kManyQueues &&
               caller_.broker().flow().fairness().is_contested())) {
     new_batch(need);
@@ -365,6 +379,9 @@ void MessageWriter::flush_batch() {
   // The socket has already counted the bytes of this read. Large records and those of a transaction
   // were read in earlier turns, so they are counted here.
   FlowControl& flow = caller_.broker().flow();
+  if (ClientSession* client = caller_.connection())
+    client->memory.transactions.has_published_in_alarm =
+        !batch->in_tx && caller_.broker().alarms().any();
   if (used > kBlockMax || batch->in_tx || caller_.connection() == nullptr) flow.count_bytes(used);
   if (const std::size_t each = used / batch->count;
       logged > batch->count && !is_shared(caller_.broker(), each)) {

@@ -26,6 +26,12 @@ class SessionDriver {
   virtual void want_read() = 0;
   /// The number of bytes that have arrived, and that the driver has not read yet.
   virtual std::size_t unread_bytes() const { return 0; }
+  /// The output that the driver has taken, and that has not reached the kernel.
+  virtual std::size_t unsent_bytes() const { return 0; }
+  /// Whether the kernel has sent data within this time, which it does only while the peer reads.
+  virtual bool has_sent_within(Millis) const { return false; }
+  /// Closes the socket without sending the rest of the output. Requires: the protocol has finished.
+  virtual void abort() {}
 };
 
 /// Owner: its driver. The methods are called per read, write or tick, never per message.

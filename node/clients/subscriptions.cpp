@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "node/broker/memory/client_rooms.h"
+#include "node/broker/memory/object_costs.h"
 #include "node/broker/policies/consumer_arguments.h"
 #include "node/queues/stream/stream_start.h"
 
@@ -16,9 +18,17 @@ std::uint64_t Subscription::room() const {
 
 bool Subscription::can_take() const {
   ClientSession& connection = *owner_->caller_.connection();
-  if (connection.output_open() && !owner_->holds_back_ && room() != 0) return true;
+  if (connection.output_open() && !owner_->holds_back_ && !awaits_memory_ && room() != 0 &&
+      (no_ack_ || owner_->has_unacked_room()))
+    return true;
   starved_ = true;
   connection.starve();
+  return false;
+}
+
+bool Subscription::has_memory_for(std::size_t bytes, const Block* block) {
+  if (owner_->caller_.connection()->has_memory_for(bytes, block)) return true;
+  starved_ = awaits_memory_ = true;
   return false;
 }
 
@@ -26,6 +36,7 @@ void Subscription::cancelled() { owner_->end_by_server(*this); }
 
 Subscriptions::Subscriptions(Caller& caller, bool fails_at_every_level)
     : caller_(caller),
+      unacked_room_(caller.broker().memory().account(MemoryUse::unacknowledged)),
       prefetch_(caller.broker().options().default_prefetch),
       get_holder_(caller.broker().next_holder()),
       fails_at_every_level_(fails_at_every_level) {}
@@ -35,6 +46,7 @@ void Subscriptions::release() {
   for (auto& consumer : retired_) consumer->queue_->release(consumer->holder_);
   for (auto& [uid, got] : got_from_) got.queue->release(get_holder_);
   unacked_.clear();
+  waiting_get_ = nullptr;
   timed_out_ = 0;
 }
 
@@ -78,7 +90,7 @@ void Subscriptions::hold_back(bool hold) {
 }
 
 void Subscriptions::resume(Subscription& consumer) {
-  consumer.starved_ = false;
+  consumer.starved_ = consumer.awaits_memory_ = false;
   consumer.queue_->resume(consumer.holder_);
 }
 
@@ -105,6 +117,7 @@ void Subscriptions::resume_consumers() {
   // A cancelled consumer still receives its deliveries in flight, and is released only then.
   for (auto& consumer : retired_)
     if (consumer->leaving_) resumed(*consumer);
+  if (waiting_get_) std::exchange(waiting_get_, nullptr)();
 }
 
 // ---- consumers ----------------------------------------------------------------------------------
@@ -138,6 +151,8 @@ Result<void> Subscriptions::check_consumer(const metadata::QueueDef& def,
       most != 0 && consumers_.size() >= most)
     return make_error(Errc::exhausted,
                       fmt::format("reached maximum ({}) of consumers per channel", most));
+  if (auto room = check_object_room(*caller_.connection(), "consumer", kConsumerCost); !room)
+    return room;
   const FieldValue* priority = spec.arguments.find("x-priority");
   if (priority == nullptr) return {};
   const auto value = priority->as_int();
@@ -167,7 +182,8 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
                                                     ": expected a positive integer");
     sink->timeout_.set_own(timeout->as_int().value_or(0));
   }
-  const ClientSession& connection = *caller_.connection();
+  ClientSession& connection = *caller_.connection();
+  connection.note_consumer();
   spec.holder = caller_.broker().next_holder();
   spec.prefetch = spec.no_ack ? 0 : prefetch_;
   spec.channel_name = connection.channel_name(caller_.number());
@@ -261,10 +277,27 @@ Result<void> Subscriptions::get(std::string_view queue_name, bool no_ack,
   if (queue->def().type == metadata::QueueType::stream)
     return make_error(Errc::unsupported,
                       "basic.get on a stream: " + caller_.where("queue", queue_name));
+  if (!no_ack && !has_unacked_room())
+    return make_error(Errc::exhausted,
+                      fmt::format("the node has no memory for more than {} unacknowledged "
+                                  "deliveries on this channel",
+                                  unacked_.size() - settled_inside_));
+  ask_queue(queue, no_ack, std::move(done));
+  return {};
+}
+
+/// The size of the message is known only when it comes. If the node has no memory for it then, it
+/// goes back, and the get is repeated later. For that, the queue must not have removed it.
+void Subscriptions::ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool no_ack,
+                              std::function<void(const Result<Got>&)> done) {
+  constexpr long kUncheckedGetsMax = 8;
+  const DeliveryRoom& room = caller_.broker().clients().rooms().deliveries();
+  const bool may_go_back = !no_ack || room.is_short() || room.open_gets() > kUncheckedGetsMax;
   remember_got_from(queue);  // also with no-ack, as release() must end a waiting get
   queue->get(
-      get_holder_, no_ack,
-      [this, alive = caller_.alive(), no_ack, queue, done = std::move(done)](const GetResult& got) {
+      get_holder_, !may_go_back,
+      [this, alive = caller_.alive(), no_ack, may_go_back, queue, open = room.note_get(),
+       done = std::move(done)](const GetResult& got) {
         if (alive.expired()) return;
         const metadata::QueueDef& def = queue->def();
         if (got.error == QueueError::unsupported)
@@ -278,11 +311,17 @@ Result<void> Subscriptions::get(std::string_view queue_name, bool no_ack,
           caller_.count_delivery(def.type, &MessageCounts::get_empty);
           return done(Got{});
         }
+        const std::span<const Position> position(&got.delivery->position, 1);
+        if (may_go_back && !caller_.connection()->has_memory_for(
+                               got.delivery->message.record_size(), got.delivery->block->get())) {
+          waiting_get_ = [this, queue, no_ack, done] { ask_queue(queue, no_ack, done); };
+          return queue->settle(get_holder_, position, Settle::unseen);
+        }
+        if (no_ack && may_go_back) queue->settle(get_holder_, position, Settle::ack);
         caller_.count_delivery(def.type, no_ack ? &MessageCounts::get_no_ack : &MessageCounts::get);
         const std::uint64_t tag = note(*queue, get_holder_, *got.delivery, no_ack, false);
         done(Got{&*got.delivery, tag, got.remaining, def.type, def.level});
       });
-  return {};
 }
 
 }  // namespace warren::broker

@@ -16,6 +16,7 @@
 
 #include "node/clients/caller.h"
 #include "node/clients/consumer_timeout.h"
+#include "node/clients/unacked_room.h"
 
 namespace warren::broker {
 
@@ -32,6 +33,7 @@ inline bool follows_4_3(const Broker& broker) {
 class Subscription : public ConsumerSink {
  public:
   bool can_take() const final;
+  bool has_memory_for(std::size_t bytes, const Block* block) final;
   std::uint64_t room() const final;
   void cancelled() final;
 
@@ -76,6 +78,7 @@ class Subscription : public ConsumerSink {
   bool shared_limit_{false};     // counts against the shared prefetch
   bool leaving_{false};          // the queue may still deliver, so this object must stay
   mutable bool starved_{false};  // has refused a delivery, and must be resumed
+  bool awaits_memory_{false};    // takes nothing until it is resumed
   std::uint32_t timed_out_{0};   // deliveries that have gone back, and are not settled yet
   ConsumerTimeout timeout_;
 };
@@ -211,6 +214,9 @@ class Subscriptions final {
     if (shared_prefetch_ == 0) return ConsumerSink::kNoLimit;
     return shared_prefetch_ - std::min(shared_prefetch_, shared_unacked_);
   }
+  void ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool no_ack,
+                 std::function<void(const Result<Got>&)> done);
+  bool has_unacked_room() { return unacked_room_.admits(unacked_.size() - settled_inside_); }
   Result<void> check_consumer(const metadata::QueueDef& def, ConsumerSpec& spec) const;
   Result<void> check_stream_consumer(const metadata::QueueDef& def, const ConsumerSpec& spec) const;
   void end_by_server(Subscription& consumer);
@@ -242,9 +248,11 @@ class Subscriptions final {
   std::vector<std::unique_ptr<Subscription>> retired_;  // ended; kept for deliveries not settled
   std::size_t retired_look_{64};                        // look through retired_ at this size
   std::deque<Unacked> unacked_;
-  std::string resumed_first_;      // tag of the consumer that was resumed first the last time
-  std::size_t settled_inside_{0};  // tombstones in unacked_
-  std::size_t timed_out_{0};       // entries of unacked_ with that mark
+  UnackedRoom unacked_room_;
+  std::function<void()> waiting_get_;  // asks again when the connection has memory
+  std::string resumed_first_;          // tag of the consumer that was resumed first the last time
+  std::size_t settled_inside_{0};      // tombstones in unacked_
+  std::size_t timed_out_{0};           // entries of unacked_ with that mark
   std::uint64_t next_tag_{1};
   std::uint32_t prefetch_;
   std::uint32_t shared_prefetch_{0}, shared_unacked_{0};

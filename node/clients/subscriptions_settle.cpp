@@ -178,6 +178,7 @@ void Subscriptions::trim_unacked() {
     std::erase_if(unacked_, [](const Unacked& u) { return u.queue == nullptr; });
     settled_inside_ = 0;
   }
+  if (unacked_room_.review(unacked_.size() - settled_inside_)) resume_consumers();
 }
 
 void Subscriptions::retire(std::unique_ptr<Subscription> consumer) {

@@ -63,6 +63,7 @@ Subscriptions::OverdueByHolder Subscriptions::find_overdue(Millis now) {
 
 std::optional<Millis> Subscriptions::timed_out(Millis now, TimeoutAnswer answer) {
   if (caller_.closed() || unacked_.empty()) return std::nullopt;
+  if (unacked_room_.review(unacked_.size() - settled_inside_)) resume_consumers();
   const OverdueByHolder all = find_overdue(now);
   if (all.empty()) return std::nullopt;
   if (!follows_4_3(caller_.broker())) return all.begin()->second.limit;

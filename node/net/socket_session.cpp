@@ -10,6 +10,8 @@
 #include <cstring>
 
 #include "base/net/listening_socket.h"
+#include "node/broker/memory/client_rooms.h"
+#include "node/net/peer_addresses.h"
 
 namespace warren::server {
 
@@ -31,35 +33,7 @@ SocketSession::SocketSession(SocketShared& shared, Socket socket, std::unique_pt
       awaits_proxy_(protocol_->proxy_protocol.value_or(shared.proxy_protocol)) {}
 
 broker::PeerInfo SocketSession::peer_info() const {
-  broker::PeerInfo info;
-  boost::system::error_code ec;
-  const auto name = [](const boost::asio::ip::tcp::endpoint& e) {
-    auto address = e.address();
-    if (address.is_v6() && address.to_v6().is_v4_mapped())
-      return boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, address.to_v6()).to_string();
-    return address.to_string();
-  };
-  const auto is_loopback = [](const std::string& host) { return host == "::1" || host.starts_with("127."); };
-  const auto remote = socket_.remote_endpoint(ec);
-  if (!ec) {
-    info.peer_host = name(remote);
-    info.loopback = is_loopback(info.peer_host);
-    info.peer_port = remote.port();
-  }
-  const auto local = socket_.local_endpoint(ec);
-  if (!ec) {
-    info.host = name(local);
-    info.port = local.port();
-  }
-  if (proxy_ && proxy_->kind == ProxyHeader::Kind::known) {
-    info.peer_host = proxy_->source;
-    info.peer_port = proxy_->source_port;
-    info.host = proxy_->destination;
-    info.port = proxy_->destination_port;
-  }
-  // Anybody can send a header: one from another host makes nobody local. Whose address the proxy does not know may
-  // be anywhere.
-  info.loopback = info.loopback && is_loopback(info.peer_host) && (!proxy_ || proxy_->kind != ProxyHeader::Kind::unknown);
+  broker::PeerInfo info = peer_addresses(socket_, proxy_);
   if (tls_) {
     const TlsFacts facts = connection_facts(*tls_);
     info.tls = true;
@@ -168,7 +142,7 @@ void SocketSession::on_readable() {
   if (needed > shared_.buffer.size()) shared_.buffer.resize(needed), buffer = shared_.buffer.data();
   std::memcpy(buffer, kept_.data(), kept);
   const bool trusted = session_ && session_->trusted();
-  const std::size_t most = trusted ? read_size_.get(shared_.read_max) : std::min(kReadUntrustedMax, shared_.read_max);
+  const std::size_t most = trusted ? read_size_.get(read_max()) : std::min(kReadUntrustedMax, shared_.read_max);
   const ssize_t n = ::recv(socket_.native_handle(), buffer + kept, most, MSG_DONTWAIT);
   if (n <= 0) return end_input(n);
   if (!opened_counted_) shared_.strangers.heard(this, shared_.loop.steady_ms());
@@ -184,7 +158,7 @@ void SocketSession::on_readable() {
   } else {
     got += kept;
   }
-  const bool full = trusted && static_cast<std::size_t>(n) == most;
+  const bool full = trusted && static_cast<std::size_t>(n) == read_size_.get(shared_.read_max);
   const auto began = full ? ReadSize::Clock::now() : ReadSize::Clock::time_point();
   bool open;
   if (tls_) {
@@ -214,6 +188,21 @@ void SocketSession::count_read(std::size_t bytes) {
   traffic.recv_oct += bytes;
   ++traffic.recv_cnt;
   shared_.broker.flow().count_bytes(bytes);
+}
+
+/// A body whose memory is promised is read in large parts, however many clients there are.
+std::size_t SocketSession::read_max() {
+  std::size_t most = shared_.broker.clients().rooms().read_limit();
+  if (const broker::Client* known = client(); known != nullptr && known->memory.body.is_promised) {
+    const auto& body = known->memory.body;
+    most = std::max<std::size_t>(most, body.charge.bytes() - std::min(body.charge.bytes(), body.received));
+  }
+  return std::min(most, shared_.read_max);
+}
+
+void SocketSession::count_kept() {
+  if (broker::Client* known = client())
+    known->memory.unread_input.set(shared_.broker.memory().account(MemoryUse::unread_input), kept_.size());
 }
 
 broker::Protocol::BodyWindow SocketSession::body_window() {
@@ -274,6 +263,7 @@ bool SocketSession::feed(std::string_view bytes) {
   } else {
     kept_.assign(bytes.substr(done));
   }
+  count_kept();
   output_pause_ = output_full();
   if (client() != nullptr && (session_->finished() || !session_->output().empty()))
     shared_.broker.clients().touch(session_->client());
@@ -377,6 +367,17 @@ std::size_t SocketSession::unread_bytes() const {
   return socket_.available(closed);
 }
 
+std::size_t SocketSession::unsent_bytes() const {
+  if (closed_) return 0;
+  return threaded_ ? threaded_->unsent_bytes() : tls_ ? tls_->outgoing().size() : 0;
+}
+
+bool SocketSession::has_sent_within(Millis time) const {
+  if (closed_) return false;
+  const int descriptor = threaded_ ? threaded_->descriptor() : const_cast<Socket&>(socket_).native_handle();
+  return net::ms_since_last_send(descriptor) < time;
+}
+
 void SocketSession::want_write() {
   if (closed_ || writing_) return;
   write_some();
@@ -415,7 +416,7 @@ void SocketSession::write_some() {
     }
     const auto sent = static_cast<std::size_t>(n);
     if (tls_)
-      tls_->outgoing().erase(0, sent);
+      tls_->note_sent(sent);
     else
       output->consume(sent);
     note_sent(sent);

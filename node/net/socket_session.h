@@ -73,6 +73,9 @@ class SocketSession final : public broker::SessionDriver,
   void want_write() override;
   void want_read() override;
   std::size_t unread_bytes() const override;
+  std::size_t unsent_bytes() const override;
+  bool has_sent_within(Millis time) const override;
+  void abort() override { close(); }
   /// Null until the PROXY header and the TLS handshake are done.
   broker::Protocol* session() { return session_.get(); }
   /// Twice a second.
@@ -92,6 +95,8 @@ class SocketSession final : public broker::SessionDriver,
   void end_input(ssize_t result);
   void end_connection(const std::string& why);
   void count_read(std::size_t bytes);
+  std::size_t read_max();
+  void count_kept();
   bool feed_tls(std::string_view ciphertext);
   void hand_over(std::string_view ciphertext);
   bool take_plain(const Result<void>& decrypted, const std::string& plain);

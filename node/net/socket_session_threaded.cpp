@@ -20,7 +20,7 @@ void SocketSession::move_to_io_thread() {
 
 /// The callbacks need no reference to the session, because close() drops them.
 void SocketSession::wait_for_thread_input() {
-  threaded_->when_readable(read_size_.get(shared_.read_max), [this] {
+  threaded_->when_readable(read_size_.get(read_max()), [this] {
     reading_ = false;
     on_readable();
   });
@@ -63,6 +63,7 @@ bool SocketSession::feed_chunk(const InputChunk& chunk) {
   count_read(bytes.size());
   if (kept_.empty()) return feed(bytes);
   kept_.append(bytes);
+  count_kept();
   return session_->paused() || output_pause_ || feed(std::exchange(kept_, {}));
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/access/limit_names.h"
+
 namespace warren::broker {
 
 namespace {
@@ -71,6 +73,24 @@ void RateLimits::charge(const RatedPublisher& publisher, std::uint64_t count, st
       activate(*limited, now);
       limited->quota.charge(publisher.id, count, size, now);
     }
+}
+
+std::string RateLimits::describe(const RatedPublisher& publisher) const {
+  std::string text;
+  for (const LimitScope scope : kLimitScopes) {
+    const bool of_user = scope == LimitScope::user;
+    const auto& limited = limited_[static_cast<std::size_t>(scope)];
+    const auto found = limited.find(of_user ? publisher.user : publisher.vhost);
+    if (found == limited.end()) continue;
+    const auto add = [&](const SharedRate& rate, std::string_view key) {
+      if (!rate.is_limited() || rate.is_full()) return;
+      text.append(text.empty() ? "" : " or ").append(key);
+      text.append(of_user ? " of user '" : " of vhost '").append(found->first).append("'");
+    };
+    add(found->second.quota.messages, access::kMaxPublishRate);
+    add(found->second.quota.bytes, access::kMaxPublishByteRate);
+  }
+  return text;
 }
 
 void RateLimits::forget(const RatedPublisher& publisher) {

@@ -53,6 +53,8 @@ class RateLimits {
 
   /// The rate of the whole cluster in the last second.
   double rate_of(LimitScope scope, std::string_view name, RateUnit unit) const;
+  /// Names the limits of this publisher that are in full use, or returns "".
+  std::string describe(const RatedPublisher& publisher) const;
   /// The publishers in the whole cluster that wait for these limits.
   std::uint64_t waiting_at(LimitScope scope, std::string_view name) const;
 

@@ -17,7 +17,18 @@ void ChannelTransaction::on_select() {
   channel_.reply(amqp::TxSelectOk{});
 }
 
+void ChannelTransaction::keep(KeptPublish message) {
+  constexpr std::size_t kAllocationsCost = 64;
+  const std::size_t bytes = sizeof message + kAllocationsCost + message.block->capacity() +
+                            message.queues.size() * sizeof(metadata::QueueUid);
+  if (const auto room = charge_.add(bytes); !room)
+    return channel_.error(ReplyCode::precondition_failed, room.error().text,
+                          amqp::BasicPublish::kId);
+  publishes_.push_back(std::move(message));
+}
+
 void ChannelTransaction::on_rollback() {
+  charge_.release(charge_.bytes());
   publishes_.clear();
   deliveries_.forget_kept();
   channel_.reply(amqp::TxRollbackOk{});
@@ -26,6 +37,7 @@ void ChannelTransaction::on_rollback() {
 /// Applies the deferred publishes, and the settlements when every queue has stored those. A failed
 /// commit therefore returns its deliveries to their queues.
 void ChannelTransaction::on_commit() {
+  charge_.release(charge_.bytes());
   failure_ = Failure::none;
   stage_ = Stage::publishing;
   done_ = [this, resume = channel_.suspend()] {
@@ -91,6 +103,8 @@ void ChannelTransaction::settled(const PublishBatch& batch) {
 /// messages are stored by now, and otherwise return to their queues with the channel.
 void ChannelTransaction::abandon() {
   while (stage_ == Stage::publishing && !publishes_.empty()) publish_(publishes_);
+  publishes_.clear();
+  charge_.release(charge_.bytes());
   const bool is_stored =
       failure_ == Failure::none &&
       std::ranges::all_of(batches_, [](const auto& batch) { return batch->settled(); });

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "node/broker/memory/transaction_room.h"
 #include "node/clients/message_writer.h"
 #include "node/clients/subscriptions.h"
 #include "node/protocols/amqp091/channel_calls.h"
@@ -20,13 +21,17 @@ class ChannelTransaction {
   using Publish = std::function<void(KeptPublishes&)>;
 
   ChannelTransaction(ChannelCalls& channel, Subscriptions& deliveries, Publish publish)
-      : channel_(channel), deliveries_(deliveries), publish_(std::move(publish)) {}
+      : channel_(channel),
+        deliveries_(deliveries),
+        publish_(std::move(publish)),
+        charge_(channel.session()) {}
 
   bool on() const { return on_; }
   void on_select();
   void on_commit();
   void on_rollback();
-  void keep(KeptPublish message) { publishes_.push_back(std::move(message)); }
+  /// Closes the channel if the node has no memory for the message.
+  void keep(KeptPublish message);
   std::size_t publishes() const { return publishes_.size(); }
 
   // ---- during a commit
@@ -53,6 +58,7 @@ class ChannelTransaction {
   ChannelCalls& channel_;
   Subscriptions& deliveries_;
   const Publish publish_;
+  TransactionCharge charge_;
   bool on_{false};
   KeptPublishes publishes_;
   std::uint32_t waiting_{0};              // outstanding answers for the current commit

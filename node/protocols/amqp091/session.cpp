@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "node/broker/memory/client_rooms.h"
 #include "node/protocols/amqp091/channel.h"
 
 namespace warren::broker {
@@ -169,47 +170,72 @@ std::optional<AmqpError> Session::update_secret(std::string_view secret) {
 
 std::optional<AmqpError> Session::open_channel(std::uint16_t number,
                                                std::unique_ptr<amqp::ChannelHandler>& handler) {
-  if (auto room = broker().clients().admit_channel(user()); !room)
+  if (auto room = broker().clients().admit_channel(*this); !room)
     return AmqpError{ReplyCode::not_allowed, room.error().text};
   handler = std::make_unique<Channel>(*this, number);
   return std::nullopt;
 }
 
+// ---- input --------------------------------------------------------------------------------------
+
+std::size_t Session::on_bytes(std::string_view bytes, Millis now) {
+  timers_.heard(now);
+  const std::size_t taken = connection_.on_bytes(bytes, broker().env().running_ms());
+  note_partial_messages();
+  return taken;
+}
+
+void Session::note_partial_messages() {
+  if (!admission().has_body()) return;
+  const amqp::HalfReceived half = connection_.half_received();
+  half.messages == 0 ? admission().end_body() : admission().note_partial(half.bytes);
+}
+
+bool Session::paused() const {
+  constexpr std::size_t kReadsInInboxes = 4;
+  return connection_.paused(kReadsInInboxes * broker().clients().rooms().read_limit()) ||
+         (hold.stops_reading && connection_.state() == amqp::ConnectionState::running);
+}
+
+amqp::PublishGate Session::tell_of(WaitReason reason) {
+  if (reason == WaitReason::alarm) {
+    connection_.alarm_changed(true, broker().alarms().reason());
+    told_of_wait_ = false;
+  } else if (told_of_wait_ && reason == WaitReason::none) [[unlikely]] {
+    told_of_wait_ = false;
+    if (hold.waits == 0) connection_.alarm_changed(false, {});
+  }
+  return static_cast<amqp::PublishGate>(gate_of(reason));
+}
+
+/// Some libraries refuse to publish on a blocked connection, so a short wait is not announced.
+void Session::tell_of_long_wait() {
+  constexpr Millis kLongWaitMs = 5'000;
+  if (connection_.gate() != amqp::PublishGate::flow || flow.waits_since == 0 ||
+      broker().steady_ms() - flow.waits_since < kLongWaitMs || connection_.blocked_told())
+    return;
+  constexpr std::size_t kReasonMax = 255;
+  connection_.alarm_changed(true, wait_text(*this).substr(0, kReasonMax));
+  told_of_wait_ = true;
+}
+
 amqp::PublishGate Session::publish_gate() {
   // The connection has paused at connection.update-secret, which an alarm does not hold up.
   if (waits_ || answer_) return waits_ ? amqp::PublishGate::flow : amqp::PublishGate::open;
-  const PublishGate now = gate();
-  if (now == PublishGate::alarm) connection_.alarm_changed(true, broker().alarms().reason());
-  return static_cast<amqp::PublishGate>(now);
+  return tell_of(admission().message());
 }
 
 /// During an alarm, reading stops even in the middle of a large message. Otherwise many such
 /// messages would fill the memory that the alarm protects.
 amqp::PublishGate Session::body_gate() {
-  auto& alarms = broker().alarms();
   if (peer_gone_) return amqp::PublishGate::open;
-  if (!alarms.any()) {
-    FlowControl& flow = broker().flow();
-    const bool open =
-        flow.admits_body(*this, connection_.half_received().least_left, traffic().recv_oct,
-                         InAlarm::stops) &&
-        flow.admits_part(*this);
-    return open ? amqp::PublishGate::open : amqp::PublishGate::flow;
-  }
-  if (alarms.is_set(broker().options().node_name, "memory") &&
-      alarms.bodies().may_send(id(), partial_of(connection_), traffic().recv_oct))
-    return amqp::PublishGate::open;
-  connection_.alarm_changed(true, alarms.reason());
-  return amqp::PublishGate::alarm;
+  const amqp::HalfReceived half = connection_.half_received();
+  admission().note_partial(half.bytes);
+  return tell_of(admission().body({half.bytes, half.left}, BodyInAlarm::stops, half.least_left));
 }
 
-/// Queues receive a large message all at once, so several such messages must not be completed in
-/// the same turn.
 amqp::PublishGate Session::last_bytes_gate() {
-  const bool open =
-      broker().alarms().any() || peer_gone_ || broker().flow().admits_begun_message(*this);
-  if (open) broker().flow().end_body(id());
-  return open ? amqp::PublishGate::open : amqp::PublishGate::flow;
+  return peer_gone_ ? amqp::PublishGate::open : tell_of(admission().last_bytes());
 }
 
 Protocol::BodyWindow Session::body_window() {
@@ -269,6 +295,7 @@ void Session::flush() {
     if (channel != nullptr) channel->flush_confirms();
   }
   touched_channels_.clear();
+  note_partial_messages();
   // A channel that has closed or stopped waiting may have unblocked the input.
   notify_driver();
 }
@@ -300,7 +327,7 @@ void Session::gate_changed() {
 void Session::alarm_changed() {
   const bool active = broker().alarms().any();
   // Only connections that have tried to publish are notified of an alarm.
-  if (!active && hold.waits == 0) connection_.alarm_changed(false, {});
+  if (!active && hold.waits == 0 && !told_of_wait_) connection_.alarm_changed(false, {});
   gate_changed();
 }
 
@@ -327,6 +354,7 @@ void Session::tick() {
   connection_.on_tick(broker().env().running_ms());
   if (connection_.state() < amqp::ConnectionState::closing) act_on_timers();
   mind_turn();
+  tell_of_long_wait();
   close_if_expired();
   if (connection_.state() == amqp::ConnectionState::running) {
     std::vector<Channel*> channels;

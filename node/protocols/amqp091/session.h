@@ -36,15 +36,9 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
   std::optional<ChannelInfo> channel(std::uint16_t number) const override;
 
   // ---- Protocol ----
-  std::size_t on_bytes(std::string_view bytes, Millis now) override {
-    timers_.heard(now);
-    return connection_.on_bytes(bytes, broker().env().running_ms());
-  }
+  std::size_t on_bytes(std::string_view bytes, Millis now) override;
   OutputBuffer& output() override { return connection_.output(); }
-  bool paused() const override {
-    return connection_.paused() ||
-           (hold.stops_reading && connection_.state() == amqp::ConnectionState::running);
-  }
+  bool paused() const override;
   bool finished() const override { return connection_.finished(); }
   bool trusted() const override { return connection_.trusted(); }
   void tick() override;
@@ -78,11 +72,15 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
   access::SaslContext sasl_context() const;
   std::optional<Result<void>> answer_of(const std::function<void(Done)>& ask);
   void mind_turn();
+  void note_partial_messages();
+  amqp::PublishGate tell_of(WaitReason reason);
+  void tell_of_long_wait();
 
   amqp::Connection connection_;
   bool waits_{false};                   // waits for the answer to a handshake step
   std::optional<Result<void>> answer_;  // kept until the step's frame is processed again
   bool peer_gone_{false};
+  bool told_of_wait_{false};  // connection.blocked was sent for a long wait
   std::uint64_t received_before_{0};  // bytes received up to the last tick during an alarm
   std::vector<std::uint16_t> touched_channels_;
 };

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "node/broker/held_publishers.h"
 #include "node/protocols/amqp10/faults.h"
 #include "node/protocols/amqp10/handshake.h"
 #include "node/protocols/amqp10/link.h"
@@ -95,6 +96,7 @@ std::size_t Connection::take_frame(std::string_view bytes) {
     fail(make_fault(condition::kFramingError, frame.error().text));
     return bytes.size();
   }
+  if (frame->size == 0 && state_ == State::running) admits_partial(bytes.size());
   if (frame->body.empty()) return frame->size;
   if ((frame->type == FrameType::sasl) != (state_ == State::sasl)) {
     fail({condition::kFramingError, "unexpected frame type"});
@@ -147,11 +149,10 @@ bool Connection::dispatch(std::uint16_t channel, const Performative& performativ
     found->second->on_end();
     sessions_.erase(found);
   } else if (const auto* transfer = std::get_if<Transfer>(&performative)) {
-    if (!admits_transfer(*found->second, transfer->handle)) return false;
+    if (!admits_transfer(*found->second, *transfer)) return false;
     found->second->on_transfer(*transfer);
   } else if (std::holds_alternative<Attach>(performative)) {
-    if (!broker().flow().admits_part(*this)) gate_ = PublishGate::flow;
-    if (gate_ != PublishGate::open) return false;
+    if (!passes(admission().command())) return false;
     broker().flow().count_bytes(kSetupCostBytes);
     found->second->on_attach(body);
     if (attach_bytes > kAttachBytesMax)
@@ -160,43 +161,36 @@ bool Connection::dispatch(std::uint16_t channel, const Performative& performativ
   } else {
     found->second->on_frame(performative);
   }
+  if (partial_bytes == 0) admission().end_body();
   return true;
 }
 
 /// During an alarm the sessions close their windows, and the transfers that were allowed before are
 /// still taken. The connection is therefore still read, and its receivers can empty the queues.
-bool Connection::admits_transfer(const Session& session, std::uint32_t handle) {
-  const auto continues_message = [&] {
-    const auto link = session.links().find(handle);
+bool Connection::admits_transfer(const Session& session, const Transfer& transfer) {
+  const auto is_begun = [&] {
+    const auto link = session.links().find(transfer.handle);
     return link != session.links().end() && link->second->is_in_delivery();
   };
-  if (broker().flow().limits_rates() && !broker().alarms().any() && continues_message())
-    gate_ = broker().flow().admits_begun_message(*this) ? PublishGate::open : PublishGate::flow;
-  else
-    gate_ = gate();
-  if (gate_ == PublishGate::alarm && session.expects_transfers())
-    gate_ = broker().flow().admits_part(*this) ? PublishGate::open : PublishGate::flow;
-  // The size of a message is not announced, so a large one counts as the largest that is allowed.
-  if (partial_bytes > broker::LargeBodyAdmission::kLargeBytes && gate_ == PublishGate::open)
-      [[unlikely]] {
-    const std::uint64_t most = std::min(options_.message_max, broker().options().max_message_size);
-    broker::FlowControl& flow = broker().flow();
-    const auto admitted = [&] {
-      return flow.admits_body(*this, most - std::min(most, partial_bytes), traffic().recv_oct);
-    };
-    // Nothing is admitted during an alarm, so waiting would stop the receivers until it ends. The
-    // closed windows limit a message that has no admission. A connection without receivers keeps
-    // its place, because its transfers would only prolong the alarm.
-    const auto receives = [](const auto& one) { return one.second->info().consumers != 0; };
-    if (!broker().alarms().any()) {
-      if (!admitted()) gate_ = PublishGate::flow;
-    } else if (flow.waits_for_admission(*this) && std::ranges::none_of(sessions_, receives)) {
-      gate_ = PublishGate::flow;
-    } else if (!flow.has_admitted_body(*this) || !admitted()) {
-      flow.end_body(id());
-    }
-  }
-  return gate_ == PublishGate::open;
+  const bool is_granted = session.expects_transfers() || !broker().alarms().any();
+  if (!passes(is_granted ? admission().granted_message(partial_bytes != 0 && is_begun())
+                         : admission().message()))
+    return false;
+  return !transfer.more || transfer.aborted || admits_partial(transfer.payload.size());
+}
+
+/// Asks for the memory of the incomplete messages, with `more` bytes. Their size is not announced,
+/// so a large one counts as the largest that is allowed. A connection without receivers that waits
+/// when an alarm begins keeps waiting, because its transfers would only prolong the alarm.
+bool Connection::admits_partial(std::size_t more) {
+  const std::uint64_t most = std::min(options_.message_max, broker().options().max_message_size);
+  const std::uint64_t received = partial_bytes + more;
+  const broker::PartialBody body{received, most - std::min(most, received), false};
+  const bool reads_on =
+      broker().alarms().any() && (!admission().waits_with_body() || broker::is_consuming(*this));
+  return passes(admission().body(
+      body, reads_on ? broker::BodyInAlarm::reads_on : broker::BodyInAlarm::completes,
+      body.missing));
 }
 
 // ---- the handshake ------------------------------------------------------------------------------
@@ -280,7 +274,7 @@ void Connection::on_begin(std::uint16_t channel, const Begin& begin) {
                              channel_max_)});
   if (sessions_.contains(channel) || begin.remote_channel)
     return fail({condition::kIllegalState, fmt::format("unexpected begin on channel {}", channel)});
-  if (const auto room = broker().clients().admit_channel(user()); !room)
+  if (const auto room = broker().clients().admit_channel(*this); !room)
     return fail(fault_of(room.error()));
   sessions_.emplace(channel, std::make_unique<Session>(*this, channel, begin));
 }
@@ -289,6 +283,12 @@ void Connection::on_begin(std::uint16_t channel, const Begin& begin) {
 
 void Connection::resume_deliveries() {
   for (const auto& [channel, session] : sessions_) session->output_drained();
+}
+
+std::size_t Connection::unsent_bytes() const {
+  std::size_t bytes = ClientSession::unsent_bytes();
+  for (const auto& [channel, session] : sessions_) bytes += session->deliveries().backlog_bytes();
+  return bytes;
 }
 
 void Connection::flush() {

@@ -52,6 +52,7 @@ class Connection final : public broker::ClientSession {
   // ---- Client ----
   void flush() override;
   void alarm_changed() override;
+  std::size_t unsent_bytes() const override;
   void recheck() override;
   void close(broker::CloseReason reason, std::string text) override;
   broker::ClientInfo info() const override;
@@ -93,7 +94,8 @@ class Connection final : public broker::ClientSession {
   void refuse_open(const Error& error);
   /// Returns false if the frame has to be offered again.
   bool dispatch(std::uint16_t channel, const Performative& performative, std::string_view body);
-  bool admits_transfer(const Session& session, std::uint32_t handle);
+  bool admits_transfer(const Session& session, const Transfer& transfer);
+  bool admits_partial(std::size_t more);
   void on_begin(std::uint16_t channel, const Begin& begin);
   /// Ends the sessions, and sends close when the exclusive queues are gone.
   void shut(Fault fault, LogLevel level, const std::string& why);

@@ -49,9 +49,15 @@ void Deliveries::send(std::uint32_t handle, std::uint64_t tag, bool settled, boo
                 payload.block);
     if (acknowledge) note_sent(tag);
   } else {
-    backlog_.push_back({handle, tag, settled, acknowledge, std::string(payload.front), payload.body,
+    backlog_.push_back({handle,
+                        tag,
+                        settled,
+                        acknowledge,
+                        std::string(payload.front),
+                        payload.body,
                         std::string(payload.back),
-                        payload.block == nullptr ? BlockRef() : *payload.block});
+                        {payload.block == nullptr ? BlockRef() : *payload.block,
+                         connection_.output().account().get()}});
     write_backlog();
   }
   if (blocked()) subscriptions_.hold_back(true);
@@ -97,11 +103,18 @@ void Deliveries::write_backlog() {
       next.sent += piece.size();
     }
     const bool more = next.sent < next.front.size() + next.body.size() + next.back.size();
-    write_frame(next.handle, next.tag, next.settled, more, pieces, &next.block);
+    write_frame(next.handle, next.tag, next.settled, more, pieces, &next.block.ref());
     if (more) continue;
     if (next.acknowledge) note_sent(next.tag);
     backlog_.pop_front();
   }
+}
+
+std::size_t Deliveries::backlog_bytes() const {
+  std::size_t bytes = 0;
+  for (const Unsent& one : backlog_)
+    bytes += one.front.size() + one.body.size() + one.back.size() - one.sent;
+  return bytes;
 }
 
 void Deliveries::forget(std::uint32_t handle) {

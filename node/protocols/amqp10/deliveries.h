@@ -63,6 +63,8 @@ class Deliveries final {
   std::uint32_t window() const { return window_; }
   std::uint32_t next_outgoing_id() const { return next_outgoing_id_; }
   std::uint32_t next_delivery_id() const { return static_cast<std::uint32_t>(last_tag_); }
+  /// The bytes of the messages that wait for room in the window or in the output.
+  std::size_t backlog_bytes() const;
 
  private:
   using Pieces = std::array<std::string_view, 3>;
@@ -73,7 +75,7 @@ class Deliveries final {
     std::string front;
     std::string_view body;
     std::string back;
-    BlockRef block;
+    PinnedBlock block;
     std::size_t sent{0};
   };
 

@@ -109,10 +109,11 @@ void IncomingLink::leave(const Then& then) {
 std::string IncomingLink::drop_parts() {
   Connection& connection = session().connection();
   connection.partial_bytes -= parts_.size();
-  broker::FlowControl& flow = connection.broker().flow();
-  if (!parts_.empty() && connection.partial_bytes <= broker::LargeBodyAdmission::kLargeBytes &&
-      flow.has_admitted_body(connection))
-    flow.end_body(connection.id());
+  if (!parts_.empty()) {
+    connection.admission().end_body();
+    if (connection.partial_bytes != 0)
+      connection.admission().note_partial(connection.partial_bytes);
+  }
   return std::exchange(parts_, {});
 }
 

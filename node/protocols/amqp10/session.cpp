@@ -16,11 +16,9 @@ namespace {
 constexpr std::uint32_t kIncomingWindow = 400;
 constexpr std::uint32_t kOutgoingWindow = UINT32_MAX;
 
-/// A large message that has been admitted may be completed, because it cannot leave the memory
-/// before.
+/// A message that has been admitted may be completed, because it cannot leave the memory before.
 bool alarm_closes_window(const Connection& connection) {
-  broker::Broker& broker = connection.broker();
-  return broker.alarms().any() && !broker.flow().has_admitted_body(connection);
+  return connection.broker().alarms().any() && !connection.admission().has_admitted_body();
 }
 
 }  // namespace

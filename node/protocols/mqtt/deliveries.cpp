@@ -155,7 +155,7 @@ void MqttDeliveries::deliver(const Consumer& consumer, const Delivery& delivery)
   if (!needs_claim && (waiting_.empty() || !source.acknowledged) &&
       send(delivery.message, section, delivery.block, grant, origin))
     return;
-  waiting_.push_back({*delivery.block, delivery.message, std::move(grant), origin,
+  waiting_.push_back({pin(*delivery.block), delivery.message, std::move(grant), origin,
                       needs_claim ? Waiting::Needs::claim : Waiting::Needs::room});
 }
 
@@ -298,8 +298,8 @@ void MqttDeliveries::send_waiting() {
       settle(next.origin);
       continue;
     }
-    if (next.needs == Waiting::Needs::claim ||
-        !send(next.message, decoder_.decode(next.message), &next.block, next.grant, next.origin))
+    if (next.needs == Waiting::Needs::claim || !send(next.message, decoder_.decode(next.message),
+                                                     &next.block.ref(), next.grant, next.origin))
       return;
   }
 }
@@ -361,10 +361,14 @@ void MqttDeliveries::claim(Waiting& shared) {
   });
 }
 
+PinnedBlock MqttDeliveries::pin(const BlockRef& block) const {
+  return {block, &context_.broker().memory().account(MemoryUse::deliveries)};
+}
+
 MqttDeliveries::Waiting& MqttDeliveries::add_waiting(const mqtt_state::KeptDelivery& delivery) {
   Grant grant{delivery.qos, delivery.retain};
   if (delivery.subscription_id != 0) grant.subscription_ids.push_back(delivery.subscription_id);
-  waiting_.push_back({delivery.record, MessageView(delivery.record->data()), std::move(grant),
+  waiting_.push_back({pin(delivery.record), MessageView(delivery.record->data()), std::move(grant),
                       Origin{.kept_id = delivery.packet_id}});
   return waiting_.back();
 }

@@ -79,7 +79,7 @@ class MqttDeliveries {
   /// A delivery for which the client has no room yet, or which needs a commit first.
   struct Waiting {
     enum class Needs : std::uint8_t { room, claim, commit, nothing_more };
-    BlockRef block;
+    PinnedBlock block;
     MessageView message;
     Grant grant;
     Origin origin;
@@ -97,6 +97,7 @@ class MqttDeliveries {
   void send_waiting();
   void claim_waiting();
   void claim(Waiting& shared);
+  PinnedBlock pin(const BlockRef& block) const;
   Waiting& add_waiting(const mqtt_state::KeptDelivery& delivery);
   void send_some_retained();
   std::size_t window() const;

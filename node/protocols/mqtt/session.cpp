@@ -60,7 +60,7 @@ std::size_t MqttSession::on_bytes(std::string_view bytes, Millis now) {
     }
     mqtt::FixedHeader header;
     if (!read_header(rest, header)) break;
-    if (header.type == PacketType::publish && (gate_ = gate()) != PublishGate::open) break;
+    if (header.type == PacketType::publish && !passes(admission().message())) break;
     if (header.packet_size() > rest.size()) {
       if (!may_gather(header, rest.substr(header.header_size))) break;
       gathered_header_ = header;
@@ -109,21 +109,21 @@ bool MqttSession::may_gather(const mqtt::FixedHeader& header, std::string_view b
 /// The buffer grows with the bytes that arrive, because the announced size cannot be trusted.
 std::size_t MqttSession::gather(std::string_view bytes) {
   const std::size_t missing = gathered_header_.body_size - gathered_.size();
-  if (gathered_header_.type == PacketType::publish && missing > bytes.size() &&
-      !broker().flow().admits_body(*this, missing, traffic().recv_oct)) {
-    gate_ = PublishGate::flow;
+  const bool is_message = gathered_header_.type == PacketType::publish;
+  if (missing > bytes.size() && trusted() &&
+      !passes(admission().body({gathered_.size(), missing, true, is_message})))
     return 0;
-  }
   const std::string_view part = bytes.substr(0, missing);
   reserve_gathered(gathered_, part.size(), gathered_header_.body_size);
   gathered_.append(part);
+  admission().note_partial(gathered_.size());
   take_gathered();
   return part.size();
 }
 
 void MqttSession::take_gathered() {
   if (gathered_header_.header_size == 0 || gathered_.size() < gathered_header_.body_size) return;
-  broker().flow().end_body(id());
+  admission().end_body();
   if (!take_packet(gathered_header_, gathered_)) return;
   gathered_header_ = {};
   std::string().swap(gathered_);
@@ -257,6 +257,8 @@ void MqttSession::disconnected(const std::string& why) {
 void MqttSession::close(CloseReason reason, std::string text) {
   if (reason == CloseReason::node_unavailable)
     return fail(Reason::server_shutting_down, text, LogLevel::warning, Ending::node_leaves);
+  if (reason == CloseReason::out_of_memory)
+    return fail(Reason::quota_exceeded, text, LogLevel::warning);
   fail(reason == CloseReason::credentials_expired ? Reason::maximum_connect_time
                                                   : Reason::administrative_action,
        text, LogLevel::warning);
@@ -291,7 +293,6 @@ void MqttSession::finish(LogLevel level, const std::string& why, Ending ending) 
     context_->caller.close();
     if (subscriber_) subscriber_->close();
   }
-  broker().flow().end_body(id());
   end(level, why, [] {});
   touch();
 }

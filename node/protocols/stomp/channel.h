@@ -16,7 +16,8 @@ struct Channel {
         queues(connection, caller),
         consumers(connection, caller, queues),
         receipts(connection, caller),
-        sender(connection, caller, queues, consumers, receipts) {}
+        sender(connection, caller, queues, consumers, receipts),
+        transactions(session) {}
 
   broker::ChannelInfo info() const {
     broker::ChannelInfo info;

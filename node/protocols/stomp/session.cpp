@@ -107,9 +107,7 @@ bool Session::read_frame(std::string_view& bytes) {
   Result<bool> read = reader_.in_body() ? Result<bool>(true) : reader_.read_head(bytes, frame_);
   if (read && *read) {
     if (channel_ && frame_.command == "SEND" && !admits_send()) return false;
-    if (large_)
-      broker::reserve_gathered(frame_.stored_body, bytes.size(),
-                               frame_.stored_body.size() + reader_.missing(frame_));
+    if (channel_ && !reader_.ends_within(bytes, frame_) && !admits_body(bytes.size())) return false;
     read = reader_.read_body(bytes, frame_);
   }
   if (!read) {
@@ -120,11 +118,11 @@ bool Session::read_frame(std::string_view& bytes) {
   }
   if (!*read) return false;
   admitted_ = false;
-  if (std::exchange(large_, false)) broker().flow().end_body(id());
+  admission().end_body();
   return true;
 }
 
-/// A SEND passes the gate once. A large body also waits until the node has memory for it.
+/// A SEND passes the gate once.
 bool Session::admits_send() {
   if (!admitted_ && broker().alarms().has_holds()) {
     held_ = channel_->sender.waits_before_body([this] {
@@ -133,14 +131,18 @@ bool Session::admits_send() {
     });
     if (held_) return false;
   }
-  if (!admitted_) gate_ = gate();
-  admitted_ = gate_ == PublishGate::open;
-  if (!admitted_) return false;
-  const std::size_t missing = reader_.missing(frame_);
-  large_ = large_ || missing > broker::LargeBodyAdmission::kLargeBytes;
-  if (large_ && !broker().flow().admits_body(*this, missing, traffic().recv_oct))
-    gate_ = PublishGate::flow;
-  return gate_ == PublishGate::open;
+  admitted_ = admitted_ || passes(admission().message());
+  return admitted_;
+}
+
+/// Asks for the memory of a body that the `arrived` bytes do not complete.
+bool Session::admits_body(std::size_t arrived) {
+  const std::size_t received = frame_.stored_body.size(), missing = reader_.missing(frame_);
+  if (!passes(admission().body({received + arrived, missing - std::min(missing, arrived),
+                                reader_.is_size_known(), frame_.command == "SEND"})))
+    return false;
+  broker::reserve_gathered(frame_.stored_body, arrived, received + missing);
+  return true;
 }
 
 /// `committed` says that the frame comes from a transaction that is being applied.
@@ -203,7 +205,7 @@ void Session::refuse(const Refusal& refusal) {
   broker().log().debug(LogArea::connection, "STOMP connection {}: {}", name(), log_text(refusal));
   to_client().append(error);
   broker().flow().count_bytes(kFrameCostBytes);
-  if (!broker().flow().admits_part(*this)) gate_ = PublishGate::flow;
+  if (gate_ == PublishGate::open) passes(admission().command());
   end_frame();
 }
 
@@ -235,14 +237,16 @@ void Session::end_transaction() {
 /// An ACK or NACK waits until the earlier messages are stored. If one is refused, the connection
 /// ends, and the deliveries return to their queues.
 bool Session::may_apply(const Frame& committed) {
-  if (committed.command == "SEND") return broker().flow().is_within_rate(*this);
-  return committed.command == "COMMIT" || channel_->receipts.unconfirmed() == 0;
+  if (committed.command == "SEND")
+    return admission().buffered_message() == broker::WaitReason::none;
+  return (committed.command == "COMMIT" || channel_->receipts.unconfirmed() == 0) &&
+         admission().command() == broker::WaitReason::none;
 }
 
 /// A large transaction takes several turns. No alarm stops it, because its messages are in memory.
 void Session::apply_committed() {
   while (state_ == State::running && !busy_ && !committed_.empty() &&
-         may_apply(committed_.front()) && broker().flow().admits_part(*this)) {
+         may_apply(committed_.front())) {
     frame_ = std::move(committed_.front());
     committed_.pop_front();
     broker().flow().count_bytes(frame_.body().size() + kFrameCostBytes);
@@ -284,7 +288,7 @@ void Session::refuse_connect(const std::string& detail) {
 }
 
 void Session::open(const ConnectRequest& request, bool implicit) {
-  if (const auto room = broker().clients().admit_channel(user()); !room)
+  if (const auto room = broker().clients().admit_channel(*this); !room)
     return refuse({"Bad CONNECT", room.error().text, true});
   state_ = State::running;
   heart_beats_ = request.heart_beats;

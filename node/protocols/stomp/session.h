@@ -65,6 +65,7 @@ class Session final : public broker::ClientSession, private Connection {
   void resume_deliveries() override;
   bool read_frame(std::string_view& bytes);
   bool admits_send();
+  bool admits_body(std::size_t arrived);
   void dispatch(bool committed);
   void end_frame();
   void end_transaction();
@@ -87,7 +88,6 @@ class Session final : public broker::ClientSession, private Connection {
   bool busy_{false};      // frame_ has not ended yet
   bool admitted_{false};  // the SEND that is being read has passed the gate
   bool held_{false};      // that SEND goes to a held queue, so its body is not read
-  bool large_{false};     // that SEND has asked for memory for its body
   int refused_logins_{0};
   HeartBeats heart_beats_;
   std::string session_id_;

@@ -14,6 +14,8 @@ Refusal unknown_transaction(const std::string& name) {
   return {"Bad transaction", fmt::format("Invalid transaction identifier: {}\n", in_quotes(name))};
 }
 
+Refusal no_memory(const Error& error) { return {"Transaction too large", error.text, true}; }
+
 }  // namespace
 
 std::optional<Refusal> Transactions::begin(const Frame& frame) {
@@ -25,8 +27,8 @@ std::optional<Refusal> Transactions::begin(const Frame& frame) {
   if (open_.size() == kOpenMax)
     return Refusal{"Too many transactions",
                    fmt::format("At most {} transactions may be open.", kOpenMax), true};
+  if (const auto room = charge_.add(name->size()); !room) return no_memory(room.error());
   open_[*name].bytes = name->size();
-  bytes_ += name->size();
   return std::nullopt;
 }
 
@@ -35,17 +37,17 @@ std::optional<Refusal> Transactions::keep(const Frame& frame) {
   if (name == nullptr) return missing_transaction(frame);
   const auto found = open_.find(*name);
   if (found == open_.end()) return unknown_transaction(*name);
-  if (bytes_ > kBytesMax)
+  if (charge_.bytes() > kBytesMax)
     return Refusal{"Transaction too large",
                    fmt::format("The open transactions hold more than {} bytes.", kBytesMax), true};
   std::size_t bytes = sizeof frame + frame.body().size();
   for (const auto& header : frame.headers)
     bytes += sizeof header + header.first.size() + header.second.size();
+  if (const auto room = charge_.add(bytes); !room) return no_memory(room.error());
   Open& open = found->second;
   open.frames.emplace_back(frame).own_body();
   open.sends += frame.command == "SEND" ? 1 : 0;
   open.bytes += bytes;
-  bytes_ += bytes;
   return std::nullopt;
 }
 
@@ -54,14 +56,14 @@ std::optional<Refusal> Transactions::end(const Frame& frame, std::list<Frame>& f
   if (name == nullptr) return missing_transaction(frame);
   auto entry = open_.extract(*name);
   if (entry.empty()) return unknown_transaction(*name);
-  bytes_ -= entry.mapped().bytes;
+  charge_.release(entry.mapped().bytes);
   frames.splice(frames.end(), entry.mapped().frames);
   return std::nullopt;
 }
 
 void Transactions::clear() {
   open_.clear();
-  bytes_ = 0;
+  charge_.release(charge_.bytes());
 }
 
 std::size_t Transactions::count(bool sends) const {

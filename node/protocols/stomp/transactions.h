@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "node/broker/memory/transaction_room.h"
 #include "node/protocols/stomp/refusal.h"
 #include "node/wire/stomp/frame.h"
 
@@ -19,6 +20,8 @@ class Transactions {
   static constexpr std::size_t kOpenMax = 128;
   /// The limit for the frames of all open transactions together. One frame may be larger.
   static constexpr std::size_t kBytesMax = 32 << 20;
+
+  explicit Transactions(broker::Client& client) : charge_(client) {}
 
   std::optional<Refusal> begin(const Frame& frame);
   std::optional<Refusal> keep(const Frame& frame);
@@ -37,7 +40,7 @@ class Transactions {
   };
 
   std::map<std::string, Open> open_;
-  std::size_t bytes_{0};
+  broker::TransactionCharge charge_;
 };
 
 }  // namespace warren::stomp

@@ -88,6 +88,10 @@ void Consumers::start_reading(Subscription& subscription) {
   };
   events.chunk = [this, &subscription](const ReadChunk& chunk) { deliver(subscription, chunk); };
   events.ended = [this, &subscription] { started(subscription, broker::QueueError::gone); };
+  events.has_memory_for = [this](std::size_t bytes, const Block* block) {
+    return context_.session.has_memory_for(bytes, block);
+  };
+  context_.session.note_consumer();
   subscription.reader = std::make_unique<ChunkReader>(
       link_to(context_.broker(), subscription.stream), subscription.options,
       subscription.kept_credit, std::move(events));

@@ -131,10 +131,17 @@ bool Session::read_frame(std::string_view& bytes) {
   }
   const std::size_t missing = size - partial_.size();
   const std::size_t taken = std::min(missing, bytes.size());
-  if (state_ == State::running) partial_.reserve(size);
+  if (state_ == State::running && taken < missing) {
+    const bool is_message = stream_wire::is_publish(
+        (partial_.empty() ? bytes : std::string_view(partial_)).substr(kSizeBytes));
+    if (!passes(admission().body({partial_.size() + taken, missing - taken, true, is_message})))
+      return false;
+    partial_.reserve(size);
+  }
   partial_.append(bytes.substr(0, taken));
   bytes.remove_prefix(taken);
   if (taken < missing) return false;
+  admission().end_body();
   const std::string frame = std::exchange(partial_, {});
   on_frame(std::string_view(frame).substr(kSizeBytes));
   return true;
@@ -143,12 +150,11 @@ bool Session::read_frame(std::string_view& bytes) {
 /// Each part of a large Publish frame passes the gate as a frame would.
 bool Session::read_part(std::string_view& bytes) {
   if (bytes.empty()) return false;
-  if (splitter_->is_between_parts() && state_ == State::running) gate_ = gate();
-  if (gate_ != PublishGate::open && state_ == State::running) return false;
-  large_ = large_ || splitter_->missing() > broker::LargeBodyAdmission::kLargeBytes;
-  if (large_ && !broker().flow().admits_body(*this, splitter_->missing(), traffic().recv_oct)) {
-    gate_ = PublishGate::flow;
-    return false;
+  if (state_ == State::running) {
+    if (splitter_->is_between_parts() && !passes(admission().message())) return false;
+    if (splitter_->missing() > bytes.size() &&
+        !passes(admission().body({splitter_->buffered(), splitter_->missing()})))
+      return false;
   }
   const auto part = splitter_->read(bytes);
   if (!part) {
@@ -157,7 +163,7 @@ bool Session::read_part(std::string_view& bytes) {
     return false;
   }
   if (part->empty()) return true;
-  if (std::exchange(large_, false)) broker().flow().end_body(id());
+  admission().end_body();
   if (splitter_->is_done()) splitter_.reset();
   on_frame(*part);
   return true;
@@ -176,14 +182,10 @@ bool Session::admits(std::string_view head) {
                  fmt::format("a frame of {} bytes is larger than the limit of {}", size, most));
     return false;
   }
-  if (publish && state_ == State::running)
-    gate_ = gate();
-  else if (state_ == State::running &&
-           waits_for_disc(head.substr(kSizeBytes, size), broker().alarms()))
-    gate_ = PublishGate::alarm;
-  else if (!broker().flow().admits_part(*this))
-    gate_ = PublishGate::flow;
-  return gate_ == PublishGate::open;
+  if (state_ != State::running) return passes(admission().command());
+  if (publish) return passes(admission().message());
+  return passes(
+      admission().stored_command(waits_for_disc(head.substr(kSizeBytes, size), broker().alarms())));
 }
 
 void Session::on_frame(std::string_view frame) {
@@ -397,7 +399,6 @@ void Session::shut(LogLevel level, const std::string& why) {
     parts_->context.caller.close();
     parts_->consumers.stop();
   }
-  if (std::exchange(large_, false)) broker().flow().end_body(id());
   end(level, why, [] {});
   touch();
 }

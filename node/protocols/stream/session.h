@@ -69,7 +69,6 @@ class Session final : public broker::ClientSession {
   State state_{State::connected};
   std::string partial_;  // the beginning of a frame that has passed the gate, with its size
   std::unique_ptr<stream_wire::PublishSplitter> splitter_;  // instead, for a large Publish frame
-  bool large_{false};                                       // its next part has asked for memory
   InputAge input_age_;
   Millis arrived_ms_{0};    // of the frame that is being read
   bool left_bytes_{false};  // the driver keeps bytes that on_bytes() has not consumed

@@ -74,6 +74,9 @@ class WebSocket final : public FramedProtocol, private SessionDriver {
   std::size_t unread_bytes() const override {
     return unsent_frames() > output_max() / 2 ? 0 : driver_.unread_bytes();
   }
+  std::size_t unsent_bytes() const override { return unsent_frames() + driver_.unsent_bytes(); }
+  bool has_sent_within(Millis time) const override { return driver_.has_sent_within(time); }
+  void abort() override { driver_.abort(); }
 
   std::size_t upgrade(std::string_view bytes, Millis now);
   void refuse(int status, std::string_view reason);

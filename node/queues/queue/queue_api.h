@@ -55,6 +55,8 @@ struct Delivery {
 class ConsumerSink {
  public:
   static constexpr std::uint64_t kNoLimit = ~std::uint64_t{0};
+  /// A smaller record is delivered without asking has_memory_for().
+  static constexpr std::size_t kSmallBytes = 2 << 10;
 
   virtual ~ConsumerSink() = default;
   /// False while the connection's output is full or the channel's shared prefetch is used up; the
@@ -62,6 +64,10 @@ class ConsumerSink {
   virtual bool can_take() const = 0;
   /// How many messages more the channel's shared prefetch lets it take.
   virtual std::uint64_t room() const { return kNoLimit; }
+  /// Whether the client's node has memory for the next record, which lies in `block` unless that is
+  /// null. If not, can_take() is false until the sink calls QueueEndpoint::resume. Requires:
+  /// can_take().
+  virtual bool has_memory_for(std::size_t /*bytes*/, const Block* /*block*/) { return true; }
   /// Takes one message. Requires: can_take(). Must not call back into the queue.
   virtual void deliver(const Delivery& delivery) = 0;
   /// The queue cancelled the consumer (deleted, home node lost); the holder is gone already.

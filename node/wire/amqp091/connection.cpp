@@ -298,6 +298,7 @@ HalfReceived Connection::half_received() const {
     const std::uint64_t left = s->expect == Expect::body ? s->body_left : 0;
     half.least_left = half.messages == 0 ? left : std::min(half.least_left, left);
     if (s->expect == Expect::body) half.bytes += s->body_size - left;
+    half.left += left;
     ++half.messages;
   }
   return half;

@@ -8,6 +8,7 @@
 #include "node/wire/amqp091/constants.h"
 #include "node/wire/amqp091/output.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -105,6 +106,7 @@ struct HalfReceived {
   std::uint64_t messages{0};
   std::uint64_t bytes{0};
   std::uint64_t least_left{0};  ///< of the one that lacks least
+  std::uint64_t left{0};        ///< of all
 };
 
 enum class ConnectionState : std::uint8_t {
@@ -146,8 +148,9 @@ class Connection {
   bool trusted() const { return trusted_; }
   /// Reading must stop: a channel's inbox is full, the publish gate is shut, or the client closes
   /// while channels still have something to do.
-  bool paused() const {
-    return gate_ != PublishGate::open || inbox_bytes_ > (close_waits_ ? 0 : limits_.inbox_bytes);
+  /// `inbox_max` lowers the limit of the inboxes.
+  bool paused(std::size_t inbox_max = SIZE_MAX) const {
+    return gate_ != PublishGate::open || inbox_bytes_ > (close_waits_ ? 0 : std::min(inbox_max, limits_.inbox_bytes));
   }
   /// The driver writes what is left and closes the socket.
   bool finished() const { return state_ == ConnectionState::closed; }

@@ -35,6 +35,11 @@ class FrameReader {
   /// The bytes of the body that are still to come. Without content-length, a body that has grown
   /// large is taken to reach the limit. Requires: in_body().
   std::size_t missing(const Frame& frame) const;
+  bool is_size_known() const { return length_.has_value(); }
+  /// Whether `bytes` hold the rest of the body. Requires: in_body().
+  bool ends_within(std::string_view bytes, const Frame& frame) const {
+    return length_ ? missing(frame) <= bytes.size() : bytes.find('\0') != std::string_view::npos;
+  }
 
  private:
   enum class Step : std::uint8_t { command, headers, body };

@@ -26,6 +26,8 @@ class PublishSplitter {
   Result<std::string> read(std::string_view& bytes);
   /// The number of bytes that must arrive before there can be another part.
   std::size_t missing() const;
+  /// The bytes that wait for the next part.
+  std::size_t buffered() const { return buffer_.size(); }
   /// Whether the last call of read() has returned a part.
   bool is_between_parts() const { return between_parts_; }
   bool is_done() const { return unread_ == 0; }

@@ -97,6 +97,10 @@ class ChunkReader::State final : public broker::ConsumerSink,
   }
 
   bool can_take() const override { return has_room() && early_.empty(); }
+  bool has_memory_for(std::size_t bytes, const Block* block) override {
+    paused = events_.has_memory_for && !events_.has_memory_for(bytes, block);
+    return !paused;
+  }
   void deliver(const broker::Delivery& delivery) override {
     auto chunk = chunk_of(delivery);
     if (!chunk) {  // The reader must not go on with a gap.

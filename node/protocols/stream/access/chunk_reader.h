@@ -49,6 +49,8 @@ class ChunkReader {
     std::function<void(const ReadChunk&)> chunk;
     /// The stream is deleted. This callback and `subscribed` may destroy the reader.
     std::function<void()> ended;
+    /// As ConsumerSink::has_memory_for. A refusal pauses the reader. It may be empty.
+    std::function<bool(std::size_t, const Block*)> has_memory_for{};
   };
 
   /// No event comes inside the constructor, or after the destructor.

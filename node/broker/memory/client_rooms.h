@@ -1,0 +1,36 @@
+#pragma once
+// The parts of the memory budget for which clients wait, and their place in the broker's turn.
+
+#include <cstddef>
+
+#include "node/broker/memory/body_room.h"
+#include "node/broker/memory/delivery_room.h"
+
+namespace warren::broker {
+
+/// Owner: the broker's ClientTable.
+class ClientRooms {
+ public:
+  explicit ClientRooms(Broker& broker) : broker_(broker), bodies_(broker), deliveries_(broker) {}
+
+  BodyRoom& bodies() { return bodies_; }
+  DeliveryRoom& deliveries() { return deliveries_; }
+  /// The most that the node reads from a connection at once. A client that must wait keeps that
+  /// much in memory, so the size shrinks as the connections grow in number.
+  std::size_t read_limit() const;
+
+  /// Lets waiting clients go on. Call it before the queues deliver.
+  void grant();
+  void tick();
+  /// I/O threads free memory without waking the loop, so waiting consumers need a timer. 0 = none.
+  Millis next_timer() const;
+  /// Whether this node has a memory alarm that would end if its clients gave up what they hold.
+  bool sustains_alarm() const;
+
+ private:
+  Broker& broker_;
+  BodyRoom bodies_;
+  DeliveryRoom deliveries_;
+};
+
+}  // namespace warren::broker

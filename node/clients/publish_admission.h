@@ -1,0 +1,106 @@
+#pragma once
+// Decides whether a connection may send more, for every protocol. It asks each brake of the node in
+// turn, and records the reason for a wait.
+
+#include <cstdint>
+
+#include "node/broker/broker.h"
+#include "node/broker/memory/body_room.h"
+
+namespace warren::broker {
+
+/// What a protocol does with a body that is under way when an alarm begins.
+enum class BodyInAlarm : std::uint8_t {
+  stops,      ///< it stops reading, and tells the client
+  completes,  ///< it reads an admitted body to its end
+  reads_on,   ///< it must read on, because its consumers share the connection
+};
+
+/// Each question returns WaitReason::none if the client may go on. Otherwise Client::gate_changed
+/// or Client::alarm_changed is called when it should ask again. A held queue is known only after
+/// routing, so MessageWriter reports it. Owner: its ClientSession.
+class PublishAdmission {
+ public:
+  explicit PublishAdmission(Client& client) : client_(client) {}
+
+  /// Ask before each message.
+  WaitReason message() {
+    if (client_.broker().alarms().any() && !passes_alarm()) [[unlikely]]
+      return note(WaitReason::alarm);
+    if (!flow().is_within_rate(client_)) [[unlikely]]
+      return note(WaitReason::rate_quota);
+    return begun_message();
+  }
+  /// Ask before the rest of a message that was admitted. It does not wait for a rate quota again,
+  /// because its body would stay in memory meanwhile.
+  WaitReason begun_message() {
+    FlowControl& brakes = flow();
+    if (!brakes.is_open()) return note(WaitReason::in_flight);
+    if (!brakes.queues_keep_up(client_)) [[unlikely]]
+      return note(client_.flow.waits_for_queue != 0 ? WaitReason::queue_behind
+                                                    : WaitReason::node_behind);
+    if (!brakes.admits_part(client_)) return note(WaitReason::turn);
+    return note(brakes.is_within_share(client_) ? WaitReason::none : WaitReason::fair_share);
+  }
+  /// Ask before a message that the protocol has allowed in advance, and must take in an alarm.
+  WaitReason granted_message(bool is_begun);
+  /// Ask before a message that is in memory already, such as one of a committed transaction.
+  WaitReason buffered_message();
+  /// Ask before a command that costs the node as much as a message.
+  WaitReason command() {
+    return note(flow().admits_part(client_) ? WaitReason::none : WaitReason::turn);
+  }
+  /// Ask before a command that writes to the disc.
+  WaitReason stored_command(bool is_disc_short) {
+    return is_disc_short ? note(WaitReason::alarm) : command();
+  }
+
+  /// Ask before bytes that do not complete a body. `least_missing` is what the most complete body
+  /// of the connection lacks.
+  WaitReason body(const PartialBody& body, BodyInAlarm in_alarm, std::uint64_t least_missing);
+  WaitReason body(const PartialBody& partial) {
+    return body(partial, BodyInAlarm::completes, partial.missing);
+  }
+  /// Ask before the last bytes of a large body. No alarm stops them, because a complete message can
+  /// leave memory. Queues get such a message at once, so each turn completes only a few.
+  WaitReason last_bytes();
+  /// Call when the incomplete input has changed. Fewer bytes mean that a body has ended.
+  void note_partial(std::uint64_t received);
+  /// Call when the connection has no incomplete message any more.
+  void end_body() {
+    if (has_body_) forget_body();
+  }
+  bool has_body() const { return has_body_; }
+  /// Whether an alarm must leave the client the means to complete its body.
+  bool has_admitted_body() const;
+  /// Whether the client has a place among those whose bodies wait for memory.
+  bool waits_with_body() const;
+  /// Call when the connection ends.
+  void close();
+
+ private:
+  FlowControl& flow() const { return client_.broker().flow(); }
+  WaitReason note(WaitReason reason) {
+    if (reason == WaitReason::none) [[likely]]
+      client_.flow.waits_since = 0;
+    else
+      note_wait(reason);
+    return reason;
+  }
+  void note_wait(WaitReason reason);
+  bool passes_alarm() const;
+  WaitReason stopped_body(const PartialBody& body, std::uint64_t least_missing);
+  WaitReason unstoppable_body(const PartialBody& body);
+  void forget_body();
+
+  Client& client_;
+  bool has_body_{false};
+  bool began_before_alarm_{false};
+};
+
+constexpr PublishGate gate_of(WaitReason reason) {
+  if (reason == WaitReason::none) return PublishGate::open;
+  return reason == WaitReason::alarm ? PublishGate::alarm : PublishGate::flow;
+}
+
+}  // namespace warren::broker
