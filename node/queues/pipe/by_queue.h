@@ -36,6 +36,7 @@ class ByQueue {
   using iterator = typename std::map<std::uint64_t, T>::iterator;
 
   iterator find(std::uint64_t id) { return all_.find(id); }
+  iterator begin() { return all_.begin(); }
   iterator end() { return all_.end(); }
   T& at(std::uint64_t id) { return all_.at(id); }
   /// Returns the value of this id. A value that is there already stays as it is.

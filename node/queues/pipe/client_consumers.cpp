@@ -12,6 +12,14 @@ namespace {
 constexpr std::size_t kPositionsTogether = 1 << 16;
 static_assert(kPositionsTogether <= kPositionsMax);
 
+/// The deliveries that the sink's shared prefetch allows behind the `buffered` ones.
+std::uint64_t room_behind(const ConsumerSink& sink, bool no_ack, std::uint64_t buffered) {
+  const std::uint64_t room = sink.room();
+  if (room == 0) (void)sink.can_take();  // refused, it resumes when there is room
+  if (room == ConsumerSink::kNoLimit || (no_ack && room != 0)) return ConsumerSink::kNoLimit;
+  return room - std::min(room, buffered);
+}
+
 }  // namespace
 
 void ClientSide::subscribe(const metadata::QueueDef& queue, ConsumerSpec spec, ConsumerSink& sink,
@@ -75,6 +83,7 @@ void ClientSide::finish_leaving(HolderId holder) {
 void ClientSide::resume(HolderId holder) {
   const auto found = consumers_.find(holder);
   if (found == consumers_.end()) return;
+  if (found->second.buffered.empty()) permits_.grant(found->second.permit, holder, *found->second.sink);
   if (found->second.buffered.empty()) return allow(found->second, holder, found->second.sink->room() == 0);
   resumed_.push_back(holder);
   host_.want_pipe_turn();
@@ -86,11 +95,12 @@ void ClientSide::pump() {
     const auto found = consumers_.find(holder);
     if (found == consumers_.end()) continue;
     Consumer& consumer = found->second;
-    while (!consumer.buffered.empty() && takes(consumer)) {
+    while (!consumer.buffered.empty() && consumer.takes()) {
       const Buffered next = std::move(consumer.buffered.front());
       consumer.buffered.pop_front();
-      take(consumer, holder, next);
+      take(consumer, next.delivery(holder));
     }
+    if (consumer.buffered.empty()) permits_.grant(consumer.permit, holder, *consumer.sink);
     look_for_room(consumer, holder);
     finish_leaving(holder);
   }
@@ -99,14 +109,11 @@ void ClientSide::pump() {
 
 /// The queue no longer has what it delivers without acknowledgements: it goes to the client, also when the channel's shared
 /// prefetch was used up meanwhile.
-bool ClientSide::takes(const Consumer& consumer) {
-  return consumer.sink->can_take() || (consumer.no_ack && consumer.sink->room() == 0);
-}
+bool ClientSide::Consumer::takes() const { return sink->can_take() || (no_ack && sink->room() == 0); }
 
 /// Before the way to the queue ends: what it delivered without acknowledgements is nowhere else.
-void ClientSide::take_rest(Consumer& consumer, HolderId holder) {
-  for (; consumer.no_ack && !consumer.buffered.empty(); consumer.buffered.pop_front())
-    consumer.sink->deliver(consumer.buffered.front().delivery(holder));
+void ClientSide::Consumer::take_rest(HolderId holder) {
+  for (; no_ack && !buffered.empty(); buffered.pop_front()) sink->deliver(buffered.front().delivery(holder));
 }
 
 /// Other consumers of the channel may have used its shared prefetch up. An acknowledgement mostly makes room soon; until
@@ -159,29 +166,45 @@ Delivery ClientSide::Buffered::delivery(HolderId holder) const {
   d.holder = holder;
   d.position = position;
   d.message = MessageView(record);
-  d.block = &block;
+  d.block = &block.ref();
   d.redelivered = redelivered;
   d.delivery_count = delivery_count;
   d.failed_count = failed_count;
   return d;
 }
 
-void ClientSide::take(Consumer& consumer, HolderId holder, const Buffered& b) {
-  const Delivery d = b.delivery(holder);
+void ClientSide::take(Consumer& consumer, const Delivery& d) {
   consumer.sink->deliver(d);
-  owe(consumer, holder, d.message.record_size());
-  allow(consumer, holder, false);
+  owe(consumer, d.holder, d.message.record_size());
+  allow(consumer, d.holder, false);
+}
+
+ClientSide::Buffered ClientSide::Buffered::of(const Delivery& d, MemoryAccount* account) {
+  const bool copies = PinnedBlock::is_wasteful(**d.block, d.message.record_size(), account);
+  BlockRef block = copies ? Block::copy_of(d.message.record()) : *d.block;
+  const char* const record = copies ? block->data() : d.message.raw();
+  return {d.position, d.delivery_count, d.failed_count, d.redelivered, {std::move(block), account}, record};
+}
+
+/// The credit that is owed may be more than a smaller window, so it is paid at once.
+void ClientSide::tell_delivery_limits() {
+  if (!reachable_ || !permits_.tell_limits()) return;
+  for (auto& [holder, consumer] : consumers_)
+    if (consumer.owed != 0) pay_credit(consumer, holder);
+}
+
+bool ClientSide::on_wants(In& in) {
+  const auto found = consumers_.find(in.num());
+  const std::uint64_t bytes = in.num(UINT32_MAX);
+  if (!in.ok() || found == consumers_.end()) return in.ok();
+  found->second.permit = {bytes, {}};
+  resume(found->first);
+  return true;
 }
 
 void ClientSide::allow(Consumer& consumer, HolderId holder, bool exactly) {
-  std::uint64_t room = consumer.sink->room();
-  if (room == 0) (void)consumer.sink->can_take();  // refused, it resumes when there is room
-  if (consumer.no_ack && room != 0) room = ConsumerSink::kNoLimit;  // its deliveries take none of it
-  std::uint64_t deliveries = room;
-  if (room != ConsumerSink::kNoLimit) {
-    room -= std::min<std::uint64_t>(room, consumer.buffered.size());
-    deliveries = consumer.came + room;
-  }
+  const std::uint64_t room = room_behind(*consumer.sink, consumer.no_ack, consumer.buffered.size());
+  const std::uint64_t deliveries = room == ConsumerSink::kNoLimit ? room : consumer.came + room;
   if (deliveries == consumer.allowed || !reachable_ || !link_.second()) return;
   exactly |= consumer.no_ack;
   if (!exactly && (deliveries < consumer.allowed || consumer.allowed - consumer.came > room / 2)) return;
@@ -193,7 +216,10 @@ void ClientSide::allow(Consumer& consumer, HolderId holder, bool exactly) {
 
 void ClientSide::owe(Consumer& consumer, HolderId holder, std::size_t record_bytes) {
   consumer.owed += record_bytes + kDeliveryCost;
-  if (consumer.owed < options_.consumer_window / 4) return;
+  if (consumer.owed >= permits_.window(options_.consumer_window) / 4) pay_credit(consumer, holder);
+}
+
+void ClientSide::pay_credit(Consumer& consumer, HolderId holder) {
   Out out = op(Op::credit);
   out.num(consumer.uid);
   out.num(holder);
@@ -202,20 +228,21 @@ void ClientSide::owe(Consumer& consumer, HolderId holder, std::size_t record_byt
 
 bool ClientSide::on_deliver(In& in, const BlockRef& block) {
   const HolderId holder = in.num();
-  const Delivery d = take_delivery(in, block);
+  Delivery d = take_delivery(in, block);
+  d.holder = holder;
   if (!in.ok()) return false;
   const auto found = consumers_.find(holder);
   if (found == consumers_.end()) return true;  // released; the home node takes it back
   Consumer& consumer = found->second;
   ++consumer.came;
-  Buffered b{d.position, d.delivery_count, d.failed_count, d.redelivered, block, d.message.raw()};
+  consumer.permit.charge.clear();
   // Also while it leaves: what came before the cancel is its own, as in a queue of this node.
-  if (consumer.buffered.empty() && takes(consumer))
-    take(consumer, holder, b);
+  if (consumer.buffered.empty() && consumer.takes())
+    take(consumer, d);
   else if (consumer.stage == Stage::leaving && !consumer.no_ack)
     settle(consumer.uid, holder, {&d.position, 1}, Settle::unseen);
   else
-    consumer.buffered.push_back(std::move(b));
+    consumer.buffered.push_back(Buffered::of(d, host_.delivery_account()));
   look_for_room(consumer, holder);
   return true;
 }

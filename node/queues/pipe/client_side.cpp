@@ -240,7 +240,7 @@ void ClientSide::cancel_consumers(const std::vector<HolderId>& holders) {
   for (const HolderId holder : holders) {
     const auto found = consumers_.find(holder);
     if (found == consumers_.end() || found->second.stage == Stage::asked) continue;  // it hears it as the answer
-    take_rest(found->second, holder);
+    found->second.take_rest(holder);
     const Consumer gone = std::move(found->second);
     consumers_.erase(found);
     gone.stage == Stage::leaving ? gone.left() : gone.sink->cancelled();
@@ -282,7 +282,7 @@ void ClientSide::leave(metadata::QueueUid uid) {
   std::set<HolderId> holders;
   for (const HolderId holder : consumers_.ids_of(uid)) {
     Consumer& consumer = consumers_.at(holder);
-    take_rest(consumer, holder);
+    consumer.take_rest(holder);
     if (consumer.stage == Stage::leaving) left.push_back(std::move(consumer.left));
     holders.insert(holder);
     consumers_.erase(holder);
@@ -357,6 +357,7 @@ void ClientSide::lose_part(Unanswered& entry, Part& part, Loss loss) {
 }
 
 void ClientSide::on_loss(Loss loss) {
+  permits_.on_loss();
   last_whole_ = false;
   const bool was_reachable = reachable_;  // Otherwise every unanswered publish already waits for the peer.
   if (loss == Loss::node_down) set_reachable(false);
@@ -395,6 +396,7 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
       return true;
     }
     case Op::deliver: return on_deliver(in, block);
+    case Op::wants: return on_wants(in);
     case Op::answer: {
       const std::uint64_t id = in.num();
       const std::uint64_t code = in.num();
@@ -425,7 +427,7 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
       if (!in.ok()) return false;
       const auto found = consumers_.find(holder);
       if (found == consumers_.end()) return true;
-      take_rest(found->second, found->first);
+      found->second.take_rest(found->first);
       const Consumer gone = std::move(found->second);
       consumers_.erase(found);
       if (gone.stage == Stage::leaving)

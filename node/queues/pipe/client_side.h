@@ -4,6 +4,7 @@
 
 #include "node/queues/pipe/backlog.h"
 #include "node/queues/pipe/by_queue.h"
+#include "node/queues/pipe/delivery_permits.h"
 #include "node/queues/pipe/host.h"
 #include "node/queues/pipe/link.h"
 #include "node/queues/pipe/unanswered_blocks.h"
@@ -63,9 +64,10 @@ class ClientSide {
   bool on_op(Op op, In& in, const BlockRef& block);
   void on_open();
   void on_loss(Loss loss);
+  /// Tells the peer how much it may deliver, if that has changed.
+  void tell_delivery_limits();
   /// Gives buffered deliveries to sinks that can take again.
   void pump();
-  bool wants_pump() const { return !resumed_.empty(); }
   /// The publishes that wait for a node that was given up are counted by their watcher instead.
   std::size_t unanswered_bytes() const { return reachable_ ? unanswered_.bytes() : 0; }
   void check_invariants() const;
@@ -77,8 +79,9 @@ class ClientSide {
     Position position;
     std::uint32_t delivery_count, failed_count;
     bool redelivered;
-    BlockRef block;
+    PinnedBlock block;
     const char* record;
+    static Buffered of(const Delivery& delivery, MemoryAccount* account);
     Delivery delivery(HolderId holder) const;
   };
   enum class Stage : std::uint8_t { asked, attached, leaving };
@@ -93,7 +96,10 @@ class ClientSide {
     bool stream{false};              ///< it never delivers the same again by itself
     Millis crowded_since{0};         ///< the channel's shared prefetch leaves no room for what is buffered; 0 = it does
     std::function<void()> left;      ///< of unsubscribe
+    DeliveryPermits::Permit permit;
     bool left_at_home{false};        ///< no more deliveries are on their way
+    bool takes() const;
+    void take_rest(HolderId holder);
   };
   struct Request {
     metadata::QueueUid uid;
@@ -118,9 +124,9 @@ class ClientSide {
   bool on_refused(In& in);
   bool on_lost(In& in);
   bool on_deliver(In& in, const BlockRef& block);
-  void take(Consumer& consumer, HolderId holder, const Buffered& d);
-  static bool takes(const Consumer& consumer);
-  static void take_rest(Consumer& consumer, HolderId holder);
+  bool on_wants(In& in);
+  void pay_credit(Consumer& consumer, HolderId holder);
+  void take(Consumer& consumer, const Delivery& delivery);
   void give_back(Consumer& consumer, HolderId holder);
   void look_for_room(Consumer& consumer, HolderId holder);
   void give_back_late();
@@ -150,6 +156,7 @@ class ClientSide {
   ByQueue<Consumer> consumers_;
   std::vector<HolderId> resumed_;
   std::set<HolderId> crowded_;
+  DeliveryPermits permits_{link_, host_};
 };
 
 }  // namespace warren::broker::pipe

@@ -1,15 +1,37 @@
 // A consumer on the peer, as a queue of this node sees it.
 
+#include <algorithm>
+#include <utility>
+
 #include "node/queues/pipe/home_side.h"
 
 namespace warren::broker::pipe {
 
 bool HomeConsumer::can_take() const {
-  return used_ < room_ && delivered_ < allowed_ && side_.link_has_room(holder_);
+  const std::size_t window = side_.allowance() == 0 ? room_ : std::min(room_, side_.allowance());
+  return used_ < window && delivered_ < allowed_ && !awaits_permit_ && side_.link_has_room(holder_);
+}
+
+bool HomeConsumer::has_memory_for(std::size_t bytes, const Block*) {
+  if (side_.allowance() == 0 || bytes <= std::max(side_.allowance(), permit_)) return true;
+  awaits_permit_ = true;
+  permit_ = 0;
+  side_.write_wants(holder_, bytes);
+  return false;
+}
+
+void HomeConsumer::permit(std::size_t bytes) {
+  permit_ = bytes;
+  awaits_permit_ = is_permit_old_ = false;
+}
+
+bool HomeConsumer::drop_unused_permit() {
+  return std::exchange(is_permit_old_, true) && std::exchange(permit_, 0) != 0;
 }
 
 void HomeConsumer::deliver(const Delivery& delivery) {
   ++delivered_;
+  permit_ = 0;
   used_ += delivery.message.record_size() + kDeliveryCost;
   side_.write_delivery(holder_, delivery);
 }
@@ -19,5 +41,60 @@ void HomeConsumer::cancelled() { side_.write_cancelled(holder_); }  // the end o
 void HomeConsumer::activated() { side_.write_active(holder_, true); }
 
 void HomeConsumer::deactivated() { side_.write_active(holder_, false); }
+
+// ---- the memory of the peer
+// ---------------------------------------------------------------------------
+
+void HomeSide::resume(HolderId holder, const HomeConsumer& consumer) {
+  if (auto queue = host_.local_queues().local_queue(consumer.uid())) queue->resume(mapped(holder));
+}
+
+void HomeSide::write_wants(HolderId holder, std::size_t bytes) {
+  Out out = op(Op::wants);
+  out.num(holder);
+  out.num(bytes);
+}
+
+bool HomeSide::on_permit(In& in) {
+  HolderId holder = 0;
+  if (!take_holder(in, holder)) return false;
+  const std::uint64_t bytes = in.num();
+  const auto found = consumers_.find(holder);
+  if (!in.ok() || found == consumers_.end()) return in.ok();
+  found->second->permit(bytes);
+  peer_memory_.permitted.insert(holder);
+  resume(holder, *found->second);
+  return true;
+}
+
+bool HomeSide::on_delivery_limits(In& in) {
+  const DeliveryLimits limits{in.num(), in.num()};
+  if (!in.ok()) return false;
+  const std::uint64_t before = std::exchange(peer_memory_.limits, limits).allowance;
+  review_limits();
+  if (before == 0 || (limits.allowance != 0 && limits.allowance <= before)) return true;
+  for (const auto& [holder, consumer] : consumers_) {
+    if (limits.allowance == 0) consumer->permit(0);
+    resume(holder, *consumer);
+  }
+  return true;
+}
+
+void HomeSide::review_limits() {
+  peer_memory_.link_window = options_.link_window;
+  for (const std::uint64_t bytes :
+       {peer_memory_.limits.link_bytes, host_.delivery_limits().link_bytes})
+    if (bytes != 0)
+      peer_memory_.link_window = std::min<std::size_t>(peer_memory_.link_window, bytes);
+}
+
+void HomeSide::drop_unused_permits() {
+  std::erase_if(peer_memory_.permitted, [this](HolderId holder) {
+    const auto found = consumers_.find(holder);
+    if (found == consumers_.end()) return true;
+    if (found->second->drop_unused_permit()) write_wants(holder, 0);
+    return !found->second->has_permit();
+  });
+}
 
 }  // namespace warren::broker::pipe

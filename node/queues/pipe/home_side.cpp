@@ -63,11 +63,11 @@ void HomeSide::with_queue(metadata::QueueUid uid, std::size_t bytes, Work work, 
   auto queue = host_.local_queues().local_queue(uid);
   if (queue && waiting == parked_.end() && !awaits_promotion) return work(queue);
   if (!queue && host_.local_queues().led_elsewhere(uid)) return work(nullptr);  // the peer will hear from its leader
-  if ((!queue && has_ended(uid, nullptr)) || parked_bytes_ + bytes > options_.parked_bytes) return work(nullptr);
+  if ((!queue && has_ended(uid, nullptr)) || !parked_bytes_.has_room_for(bytes)) return work(nullptr);
   awaits_promotion = awaits_promotion && queue;
   const Millis patience = awaits_promotion ? options_.promotion_ms : options_.parked_ms;
   parked_[uid].push_back({std::move(work), host_.pipe_now() + patience, bytes, awaits_promotion});
-  parked_bytes_ += bytes;
+  parked_bytes_.add(bytes);
 }
 
 void HomeSide::in_session(metadata::QueueUid uid, Work work) {
@@ -83,12 +83,14 @@ void HomeSide::queue_appeared(metadata::QueueUid uid) {
   parked_.erase(found);
   const auto queue = host_.local_queues().local_queue(uid);
   for (Parked& parked : all) {
-    parked_bytes_ -= parked.bytes;
+    parked_bytes_.subtract(parked.bytes);
     parked.work(queue);
   }
 }
 
 void HomeSide::tick(Millis now) {
+  review_limits();
+  drop_unused_permits();
   std::vector<metadata::QueueUid> late;
   for (const auto& [uid, all] : parked_)
     if (!all.empty() &&
@@ -184,10 +186,9 @@ void HomeSide::settled(std::uint64_t id, PublishBatch& batch) {
 
 void HomeSide::end_turn() {
   if (announcing_ && link_.open() && link_.is_confirmed(announcing_->frame)) announce_some();
-  if (!starved_.empty() && link_.retained_bytes() < options_.link_window / 2)
+  if (!starved_.empty() && link_.retained_bytes() < peer_memory_.link_window / 2)
     for (const HolderId holder : std::exchange(starved_, {}))
-      if (const auto found = consumers_.find(holder); found != consumers_.end())
-        if (auto queue = host_.local_queues().local_queue(found->second->uid())) queue->resume(mapped(holder));
+      if (const auto found = consumers_.find(holder); found != consumers_.end()) resume(holder, *found->second);
   if (answers_.empty() || !link_.open()) return;
   if (!lost_.empty()) {
     const auto lost = std::partition(answers_.begin(), answers_.end(), [this](auto id) { return !lost_.contains(id); });
@@ -235,7 +236,7 @@ bool HomeSide::take_holder(In& in, HolderId& holder) const {
 }
 
 bool HomeSide::link_has_room(HolderId holder) {
-  if (link_.retained_bytes() < options_.link_window) return true;
+  if (link_.retained_bytes() < peer_memory_.link_window) return true;
   starved_.insert(holder);
   return false;
 }
@@ -406,6 +407,8 @@ bool HomeSide::on_op(Op op, In& in) {
   switch (op) {
     case Op::subscribe: return on_subscribe(in);
     case Op::get: return on_get(in);
+    case Op::permit: return on_permit(in);
+    case Op::delivery_limits: return on_delivery_limits(in);
     case Op::settle:
     case Op::settle_with: return on_settle(in, op == Op::settle_with);
     case Op::ask: return on_ask(in);
@@ -445,7 +448,7 @@ bool HomeSide::on_op(Op op, In& in) {
       const auto found = consumers_.find(holder);
       if (!in.ok() || found == consumers_.end()) return in.ok();
       found->second->allow(deliveries);
-      if (auto queue = host_.local_queues().local_queue(found->second->uid())) queue->resume(mapped(holder));
+      resume(holder, *found->second);
       return true;
     }
     case Op::release: {
@@ -491,6 +494,7 @@ void HomeSide::on_loss(Loss) {
     if (auto queue = host_.local_queues().local_queue(uid)) queue->release_range(base_, base_ + (HolderId{1} << kHolderBits));
   consumers_.clear();
   starved_.clear();
+  peer_memory_.limits = {};
 }
 
 }  // namespace warren::broker::pipe

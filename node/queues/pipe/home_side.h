@@ -5,6 +5,7 @@
 #include "node/queues/pipe/ended_queues.h"
 #include "node/queues/pipe/host.h"
 #include "node/queues/pipe/link.h"
+#include "node/queues/pipe/parked_bytes.h"
 #include "node/queues/pipe/refusal_log.h"
 
 #include <deque>
@@ -27,6 +28,7 @@ class HomeConsumer final : public ConsumerSink {
       : side_(side), uid_(uid), holder_(holder), request_(request), room_(window) {}
   bool can_take() const override;
   std::uint64_t room() const override { return allowed_ - std::min(allowed_, delivered_); }
+  bool has_memory_for(std::size_t bytes, const Block* block) override;
   void deliver(const Delivery& delivery) override;
   void cancelled() override;
   void activated() override;
@@ -38,6 +40,11 @@ class HomeConsumer final : public ConsumerSink {
   /// The client took that much.
   void credit(std::size_t bytes) { used_ -= std::min(used_, bytes); }
   void allow(std::uint64_t deliveries) { allowed_ = deliveries; }
+  /// The client's node has memory for a message of this size. 0 only ends the wait for a permit.
+  void permit(std::size_t bytes);
+  /// Call periodically. Returns true if a permit has lapsed, because no message has used it since the last call.
+  bool drop_unused_permit();
+  bool has_permit() const { return permit_ != 0; }
 
  private:
   HomeSide& side_;
@@ -47,6 +54,8 @@ class HomeConsumer final : public ConsumerSink {
   std::size_t room_, used_{0};
   std::uint64_t delivered_{0}, allowed_{kNoLimit};
   Position begin_{0};
+  std::size_t permit_{0};
+  bool awaits_permit_{false}, is_permit_old_{false};
 };
 
 /// What one channel of the peer published in one turn, on its way into queues of this node.
@@ -104,6 +113,9 @@ class HomeSide {
   /// False while too much is on its way to the peer; the consumer is resumed when it is not.
   bool link_has_room(HolderId holder);
   void write_delivery(HolderId holder, const Delivery& delivery);
+  /// The window of each consumer while the peer is short of memory; otherwise 0.
+  std::size_t allowance() const { return peer_memory_.limits.allowance; }
+  void write_wants(HolderId holder, std::size_t bytes);
   void write_cancelled(HolderId holder);
   void write_active(HolderId holder, bool active);
   void settled(std::uint64_t id, PublishBatch& batch);
@@ -135,6 +147,11 @@ class HomeSide {
   /// Whether the uid names a subscription of this node that is gone or about to go. `queue` is null if there is none.
   bool has_ended(metadata::QueueUid uid, const ServedQueue* queue) const;
   bool on_subscribe(In& in);
+  bool on_permit(In& in);
+  bool on_delivery_limits(In& in);
+  void resume(HolderId holder, const HomeConsumer& consumer);
+  void review_limits();
+  void drop_unused_permits();
   bool on_get(In& in);
   bool on_settle(In& in, bool with_headers);
   bool on_ask(In& in);
@@ -158,6 +175,11 @@ class HomeSide {
   HolderId base_{0};
   std::map<HolderId, std::unique_ptr<HomeConsumer>> consumers_;
   std::set<metadata::QueueUid> used_;
+  struct PeerMemory {
+    DeliveryLimits limits;
+    std::size_t link_window;  ///< the least that the two nodes allow
+    std::set<HolderId> permitted;
+  } peer_memory_{{}, options_.link_window, {}};
   std::set<HolderId> starved_;  ///< found no room in the link
   struct Announcing {
     metadata::QueueUid told{0};  ///< the peer has been told of the queues led here up to this one
@@ -185,7 +207,7 @@ class HomeSide {
   BlockRef records_apart_;  ///< of the block that begins the message, if the link has received them so
 
   std::map<metadata::QueueUid, std::deque<Parked>> parked_;
-  std::size_t parked_bytes_{0};
+  ParkedBytes parked_bytes_{host_, options_.parked_bytes};
   RefusalLog refusal_log_;
 };
 

@@ -2,6 +2,7 @@
 // What the pipes of a node need from its broker. Owner: the broker's thread.
 
 #include "base/log.h"
+#include "base/memory/pinned_block.h"
 #include "node/queues/pipe/link.h"
 #include "node/queues/queue/served_queue.h"
 #include "node/queues/queue/queue_api.h"
@@ -57,6 +58,13 @@ class LocalQueues {
   virtual void on_session_lost(MemberId) {}
 };
 
+/// How much a node may be sent for its consumers. 0 means that only PipeOptions sets a limit.
+struct DeliveryLimits {
+  std::uint64_t link_bytes{0};  ///< on their way from one node
+  std::uint64_t allowance{0};   ///< the window of each consumer; a larger message needs a permit
+  bool operator==(const DeliveryLimits&) const = default;
+};
+
 class PipeHost {
  public:
   virtual ~PipeHost() = default;
@@ -87,6 +95,12 @@ class PipeHost {
   virtual void end_queue(metadata::QueueUid, DeleteIf, std::function<void(const QueueDeletion&)> done) {
     done({QueueError::unsupported, {}, 0});
   }
+
+  /// Counts the deliveries that wait on this node for their consumers. May be null.
+  virtual MemoryAccount* delivery_account() { return nullptr; }
+  /// Counts what is kept for absent nodes, and for queues that are not known yet. May be null.
+  virtual MemoryAccount* absence_account() const { return nullptr; }
+  virtual DeliveryLimits delivery_limits() const { return {}; }
 
   /// The queue of this node takes no more messages, because its deletion is decided.
   virtual bool is_ending(metadata::QueueUid) const { return false; }

@@ -123,6 +123,7 @@ struct Pipes::Peer final : LinkUser {
       case Op::refused:
       case Op::answer:
       case Op::deliver:
+      case Op::wants:
       case Op::lost:
       case Op::leads:
       case Op::serves:
@@ -306,6 +307,7 @@ void Pipes::tick() {
       p->client.tell(Op::own_wanted, "", {});
     }
     p->tell_memory_room();
+    p->client.tell_delivery_limits();
     p->replay_some();
     p->home.tick(now);
     p->client.pump();
@@ -447,7 +449,7 @@ std::uint64_t Pipes::least_memory_room() const {
 void Pipes::pump() {
   for (auto& [id, p] : peers_) {
     p->replay_some();
-    if (p->client.wants_pump()) p->client.pump();
+    p->client.pump();
   }
 }
 
@@ -455,6 +457,7 @@ void Pipes::flush() {
   const Millis now = host_.pipe_now();
   for (auto& [id, p] : peers_) {
     p->home.end_turn();
+    p->client.tell_delivery_limits();
     p->link.flush(now);
   }
 }

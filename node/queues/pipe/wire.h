@@ -125,6 +125,7 @@ enum class Op : std::uint8_t {
   settle_with = 16, ///< as settle, then the headers to add; needs the feature flag compat_level
   attach_counted = 17,  ///< version 5: as attach_active, then the counts of each holding
   publish_unconfirmed = 18,  ///< version 6: as publish_next, for a client that has asked for no confirm
+  permit = 19,      ///< version 6: holder, bytes: its next delivery may have this size
   // both ways
   reply = 20,       ///< token, record: a direct reply
   reply_known = 21, ///< request, token
@@ -133,6 +134,7 @@ enum class Op : std::uint8_t {
   own_wanted = 24,  ///< 0, "": all of those again
   memory = 25,      ///< version 4: 0, a number as text: the sender's bytes below its watermark
   usage = 26,       ///< 0, a report of the sender's use of limits; needs the feature flag quotas
+  delivery_limits = 27,  ///< version 6: the sender's DeliveryLimits: link_bytes, allowance
   // from the home node to the client's node
   answered = 30,    ///< n, n x (id, rejected numbers)
   answer = 31,      ///< request, error, value
@@ -144,6 +146,7 @@ enum class Op : std::uint8_t {
   active = 37,      ///< version 2: holder: it is the queue's single active consumer
   inactive = 38,    ///< holder: it is no longer that consumer; only for queues from level 4.2 on
   refused = 39,     ///< version 5: id, n, n x (number, uid, reason); before the answer to that block
+  wants = 40,       ///< version 6: holder, bytes: its next delivery needs a permit; 0 gives an unused permit back
 };
 
 /// Whether the operation hands the records of the preceding block to a queue.
