@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <fstream>
-#include <string>
 #include <thread>
 
 #include "base/net/threads/io_threads.h"
+#include "node/net/control_groups.h"
 
 namespace warren::server {
 
@@ -29,20 +29,9 @@ std::optional<std::size_t> quota_of_group(const std::filesystem::path& group) {
 
 std::optional<std::size_t> cgroup_cores(const std::filesystem::path& root) {
   std::optional<std::size_t> lowest;
-  std::ifstream groups(root / "proc/self/cgroup");
-  std::string number, controllers, path;
-  while (std::getline(groups, number, ':') && std::getline(groups, controllers, ':') &&
-         std::getline(groups, path)) {
-    const bool is_version_1 = !controllers.empty();
-    if (is_version_1 && ("," + controllers + ",").find(",cpu,") == std::string::npos) continue;
-    const auto mount = root / (is_version_1 ? "sys/fs/cgroup/cpu" : "sys/fs/cgroup");
-    // In a container, the mount point itself may be the process's group.
-    for (auto group = std::filesystem::path(path).relative_path();; group = group.parent_path()) {
-      if (const auto quota = quota_of_group(mount / group))
-        lowest = std::min(*quota, lowest.value_or(*quota));
-      if (group.empty()) break;
-    }
-  }
+  for (const std::filesystem::path& group : control_groups(root, "cpu"))
+    if (const auto quota = quota_of_group(group))
+      lowest = std::min(*quota, lowest.value_or(*quota));
   return lowest;
 }
 
