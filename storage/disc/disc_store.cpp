@@ -17,7 +17,6 @@ constexpr std::string_view kRetiredRow = "retired.";
 constexpr std::string_view kClosedRow = "closed";
 constexpr std::size_t kBatchOverhead = 256;
 constexpr std::size_t kOpOverhead = 96;  // with the key, the user and the reference of a body
-constexpr std::size_t kKeptBatchBytes = 16u << 20;
 
 rocksdb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view view(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
@@ -28,6 +27,9 @@ std::string retired_key(GroupUid uid) {
   store_be(key.data() + kRetiredRow.size(), uid);
   return key;
 }
+
+/// The largest batch whose memory is kept for the next write: 16 MiB on a node with much memory.
+std::size_t kept_batch_bytes(const OpenDatabase& open) { return 4 * open.db->GetOptions(open.own()).write_buffer_size; }
 
 /// Damage to the write-ahead log costs the whole store, and damage to a table file does not.
 rocksdb::Status empty_write_ahead_log(OpenDatabase& open) {
@@ -136,7 +138,7 @@ class DiscIterator final : public Iterator {
 DiscStore::DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
                      std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret)
     : open_(std::move(open)), lost_(open_->lost), copies_(open_->copies), scrub_(open_->scrub),
-      stall_watch_(open_->stall_watch), path_(std::move(path)),
+      stall_watch_(open_->stall_watch), buffer_limit_(open_->buffer_limit), path_(std::move(path)),
       log_(log), number_(last_number), synced_through_(last_number), check_(last_check), secret_(secret.encode()) {}
 
 DiscStore::~DiscStore() { close(); }
@@ -147,6 +149,25 @@ void share_bodies(Store& store) {
 
 void order_bodies_by_arrival(Store& store) {
   if (auto* disc = dynamic_cast<DiscStore*>(&store)) disc->order_bodies_by_arrival();
+}
+
+void limit_memory(Store& store, const StoreMemoryLimits& limits) {
+  if (auto* disc = dynamic_cast<DiscStore*>(&store)) disc->limit_memory(limits);
+}
+
+std::uint64_t memory_of(const Store& store) {
+  const auto* disc = dynamic_cast<const DiscStore*>(&store);
+  return disc == nullptr ? 0 : disc->memory_bytes();
+}
+
+void DiscStore::limit_memory(const StoreMemoryLimits& limits) {
+  buffer_limit_->set(limits.write_buffers, limits.flush_above);
+  if (auto open = usable()) (*open)->cache->SetCapacity(limits.cache);
+}
+
+std::uint64_t DiscStore::memory_bytes() const {
+  const auto open = usable();
+  return open ? buffer_limit_->used() + (*open)->cache->GetUsage() : 0;
 }
 
 Scrub* scrub_of(Store& store) {
@@ -166,7 +187,7 @@ Result<std::shared_ptr<OpenDatabase>> DiscStore::usable() const {
 }
 
 void DiscStore::begin_batch(std::size_t bytes) {
-  if (batch_capacity_ > kKeptBatchBytes || bytes > batch_capacity_) {
+  if (bytes > batch_capacity_) {
     batch_ = rocksdb::WriteBatch(bytes);
     batch_capacity_ = bytes;
   }
@@ -182,6 +203,8 @@ Result<void> DiscStore::commit_batch(OpenDatabase& open, Durability durability) 
     open.health.report("write", rocksdb::Status::NoSpace("the disc is full"));
     return make_error(Errc::io, "the disc is full");
   }
+  open.make_room_in_buffers();
+  buffer_limit_->note_written(batch_.GetDataSize(), batch_.Count());
   rocksdb::WriteOptions how;
   how.sync = durability == Durability::synced;
   open.log_files->announce(number_ + 1);
@@ -236,6 +259,7 @@ Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
   PieceWriter pieces(**open, [this, &open](auto... row) { return write_piece(**open, row...); });
   for (BatchEncoder::Body* body : encoder.large_bodies())
     if (auto written = pieces.write(*body); !written) return written;
+  const std::size_t kept_capacity = batch_capacity_;
   begin_batch(encoder.bytes() + batch.ops().size() * kOpOverhead + kBatchOverhead);
   encoder.write_to(batch_, (*open)->families, (*open)->bodies.handle(), (*open)->next_body());
   add_retired();
@@ -244,6 +268,10 @@ Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
   const bool replaces = (*open)->lost->replaced_by(batch);
   // After a loss of power an older version of the row would pass for the new one.
   auto written = commit_batch(**open, replaces ? Durability::synced : durability);
+  if (batch_capacity_ > kept_capacity && batch_capacity_ > kept_batch_bytes(**open)) {
+    batch_ = rocksdb::WriteBatch();
+    batch_capacity_ = 0;
+  }
   if (written && replaces) (*open)->lost->note_replaced(batch);
   if (written) scrub_->note_written(batch);
   return written;

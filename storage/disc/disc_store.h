@@ -22,6 +22,8 @@ struct DiscOptions {
   std::string path;
   /// Log bytes gathered in memory before they are sealed; two sealed ones are flushed together.
   std::size_t log_write_buffer_bytes{64u << 20};
+  /// The write buffers of the other keyspaces. The sizes of the log's table files follow it too.
+  std::size_t small_write_buffer_bytes{4u << 20};
   /// All write-ahead files together; bounds the replay after a crash.
   std::uint64_t wal_bytes_max{256u << 20};
   /// Write-ahead files kept to be written over again: a sync then costs a third less. A store that is written to lets go of
@@ -67,6 +69,19 @@ void share_bodies(Store& store);
 /// From now on, the long tails of log entries are stored in their order of arrival, in table files that are not compacted.
 /// The conditions of share_bodies() apply.
 void order_bodies_by_arrival(Store& store);
+
+struct StoreMemoryLimits {
+  /// Above this size of all write buffers together, a write waits for the flushes, but only briefly.
+  std::uint64_t write_buffers{UINT64_MAX};
+  /// Above this size, all write buffers are flushed although they are not full.
+  std::uint64_t flush_above{UINT64_MAX};
+  std::uint64_t cache{0};
+};
+/// Does nothing unless it is an open disc store. Any thread may call.
+void limit_memory(Store& store, const StoreMemoryLimits& limits);
+
+/// The bytes in the write buffers and the cache; 0 unless it is an open disc store. It does not block.
+std::uint64_t memory_of(const Store& store);
 
 /// Null unless it is a disc store. Lives as long as the store, also after `close`.
 Scrub* scrub_of(Store& store);

@@ -43,7 +43,7 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   void floors_loaded() override;
   void on_floors_wanted(std::function<void()> ask) override;
   void floors_current() override;
-  bool is_behind() const override { return stall_watch_->is_behind(); }
+  bool is_behind() const override { return stall_watch_->is_behind() || buffer_limit_->is_nearly_full(); }
   StoreStats stats() const override;
   std::uint64_t synced_batches() const override { return synced_through_.load(std::memory_order_relaxed); }
   void close() override;
@@ -55,6 +55,8 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   void share_bodies() { share_bodies_ = true; }
   void order_bodies_by_arrival() { orders_bodies_ = true; }
   Scrub& scrub() { return *scrub_; }
+  void limit_memory(const StoreMemoryLimits& limits);
+  std::uint64_t memory_bytes() const;
   /// Reads the retired groups back; forgets those of which no row is left. Called once, on open.
   Result<void> load_retired();
   /// For tests: writes what is in memory to tables, through the filter.
@@ -83,6 +85,7 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   const std::shared_ptr<SafetyCopies> copies_;  // and to these
   const std::shared_ptr<TableScrub> scrub_;
   const std::shared_ptr<const StallWatch> stall_watch_;
+  const std::shared_ptr<BufferLimit> buffer_limit_;
   const std::string path_;
   Logger& log_;
 

@@ -96,9 +96,10 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   open->watch = std::make_shared<Watch>(open->health, [&opened = *open](const rocksdb::Status& status) {
     return opened.copies->restore_table_of(status) || opened.scrub->confine_later(status);
   });
-  const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes, 2);
+  const auto cache = open->cache = rocksdb::NewLRUCache(options.block_cache_bytes, 2);
   auto database = database_options(options, *state != DirectoryState::made);
   database.wal_filter = &open->chain;
+  database.write_buffer_manager = open->buffer_limit->counter();
   database.listeners.push_back(open->watch);
   database.listeners.push_back(open->copies);
   database.listeners.push_back(open->stall_watch);
@@ -143,7 +144,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   }
   open->reclaimer = std::make_unique<Reclaimer>(
       Reclaimer::Links{*db, open->families, open->bodies, *open->floors, *open->log_files, options.path, open->room,
-                       *open->watch, log},
+                       *open->watch, log, *open->body_users},
       Reclaimer::Times{options.reclaim_interval, options.idle_interval, options.floors_wait});
   open->scrub->run(*db, [&database = *open] {
     if (database.floors->is_loaded()) (void)flush(*database.db, database.bodies.with(database.families));  // a failure breaks the store

@@ -73,6 +73,17 @@ Result<std::optional<std::string>> OpenDatabase::resolve(std::string_view key,
   return std::optional<std::string>(std::move(whole));
 }
 
+void OpenDatabase::make_room_in_buffers() {
+  // A flush begins a new write-ahead file, which must not wait for space on the writer's thread.
+  if (!buffer_limit->needs_room() || (room && room->is_short()) || !floors->is_loaded()) return;
+  buffer_limit->make_room(*db, bodies.with(families), [this] {
+    // Further writes and fresh floors would both need this thread, so the flush need not wait.
+    flush_delay->end_delay();
+    floors->current();
+    return !health.broken();
+  });
+}
+
 Result<void> OpenDatabase::create_body_family() {
   if (room && room->is_short()) return {};
   const auto status = bodies.create(*db);

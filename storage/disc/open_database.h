@@ -16,6 +16,7 @@
 #include "storage/disc/floor_table.h"
 #include "storage/disc/log_files.h"
 #include "storage/disc/lost_ranges.h"
+#include "storage/disc/pacing/buffer_limit.h"
 #include "storage/disc/pacing/flush_delay.h"
 #include "storage/disc/pacing/stall_watch.h"
 #include "storage/disc/reclaimer.h"
@@ -57,6 +58,8 @@ struct OpenDatabase {
   std::shared_ptr<LogFiles> log_files;
   std::shared_ptr<FlushDelay> flush_delay;
   const std::shared_ptr<StallWatch> stall_watch = std::make_shared<StallWatch>();
+  const std::shared_ptr<BufferLimit> buffer_limit = std::make_shared<BufferLimit>();
+  std::shared_ptr<rocksdb::Cache> cache;
   std::unique_ptr<rocksdb::Env> env;
   std::unique_ptr<rocksdb::DB> db;
   std::unique_ptr<Reclaimer> reclaimer;
@@ -77,6 +80,8 @@ struct OpenDatabase {
   }
   /// Does nothing on a full disc, where RocksDB would wait for room on behalf of all its threads.
   Result<void> create_body_family();
+  /// The writer calls it before a write, to keep the write buffers within their limit.
+  void make_room_in_buffers();
   /// As read_row(), but a row of a table file is not copied. Returns false if the key is absent.
   Result<bool> pin_row(Keyspace space, std::string_view key, rocksdb::PinnableSlice& row);
   /// A row as it is stored. Errors: as Store::get.

@@ -46,16 +46,17 @@ rocksdb::ColumnFamilyOptions small_family(const std::shared_ptr<rocksdb::Cache>&
 }
 
 /// A group's record, whose key is one letter and its uid, is written again with each of its appends.
-rocksdb::ColumnFamilyOptions hard_state_family(const std::shared_ptr<rocksdb::Cache>& cache) {
-  auto out = small_family(cache, 4 * kMiB);
+rocksdb::ColumnFamilyOptions hard_state_family(const std::shared_ptr<rocksdb::Cache>& cache,
+                                               std::size_t write_buffer) {
+  auto out = small_family(cache, write_buffer);
   out.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(9));
   return out;
 }
 
 /// The rows about named bodies are the only numerous ones, while the node's copies are being filled.
 rocksdb::ColumnFamilyOptions own_family(std::shared_ptr<rocksdb::CompactionFilterFactory> filter,
-                                        const std::shared_ptr<rocksdb::Cache>& cache) {
-  auto out = small_family(cache, 4 * kMiB);
+                                        const std::shared_ptr<rocksdb::Cache>& cache, std::size_t write_buffer) {
+  auto out = small_family(cache, write_buffer);
   out.compaction_filter_factory = std::move(filter);
   out.periodic_compaction_seconds = 24 * 3600;
   return out;
@@ -74,8 +75,9 @@ rocksdb::ColumnFamilyOptions log_family(const DiscOptions& options,
   // Large blocks have huge pages (node/main/allocator.cpp). With small ones, new pages were half of what
   // a durable message of 1 KiB costs.
   out.arena_block_size = std::min(options.log_write_buffer_bytes / 2, 8 * kMiB);
-  out.target_file_size_base = 64 * kMiB;
-  out.max_bytes_for_level_base = 512 * kMiB;
+  // A compaction keeps the index of its table in memory. 64 and 512 MiB on a node with much memory.
+  out.target_file_size_base = 16 * options.small_write_buffer_bytes;
+  out.max_bytes_for_level_base = 128 * options.small_write_buffer_bytes;
   out.level0_file_num_compaction_trigger = 8;
   // From the first level on: the disc takes fewer bytes, and what it takes is what a stream waits for.
   out.compression_per_level = {rocksdb::kLZ4Compression, rocksdb::kLZ4Compression};
@@ -141,12 +143,13 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const DiscOptions& options, std::shared_ptr<LogFilterFactory> log_filter,
     std::shared_ptr<CensusFactory> census, const std::shared_ptr<rocksdb::Cache>& cache,
     std::shared_ptr<rocksdb::CompactionFilterFactory> own_filter) {
+  const std::size_t small = options.small_write_buffer_bytes;
   return {
-      {"hs", hard_state_family(cache)},
+      {"hs", hard_state_family(cache, small)},
       {"log", log_family(options, std::move(log_filter), std::move(census), cache)},
-      {"qs", small_family(cache, 8 * kMiB)},
-      {"meta", small_family(cache, 4 * kMiB)},
-      {rocksdb::kDefaultColumnFamilyName, own_family(std::move(own_filter), cache)},
+      {"qs", small_family(cache, 2 * small)},
+      {"meta", small_family(cache, small)},
+      {rocksdb::kDefaultColumnFamilyName, own_family(std::move(own_filter), cache, small)},
   };
 }
 
