@@ -27,8 +27,12 @@ bool Backlog::keep(Entry entry) {
   const bool shares_block = !kept_.empty() && kept_.back().block == entry.block;
   const std::size_t bytes = kEntryBytes + entry.part.records.size() * sizeof(RecordRef) +
                             (shares_block ? 0 : entry.block->capacity());
+  MemoryAccount* const account = host_.absence_account();
   if (kept_bytes_ + bytes > bytes_max_) return false;
+  // What is being replayed must leave room for the publishes behind it.
+  if (account != nullptr && bytes > account->room() + replay_bytes_) return false;
   kept_bytes_ += bytes;
+  count_memory();
   kept_queues_.insert(entry.part.uid);
   kept_.push_back(std::move(entry));
   return true;
@@ -37,7 +41,13 @@ bool Backlog::keep(Entry entry) {
 std::deque<Backlog::Entry> Backlog::take_kept() {
   kept_queues_.clear();
   kept_bytes_ = 0;
+  count_memory();
   return std::exchange(kept_, {});
+}
+
+void Backlog::count_memory() {
+  if (MemoryAccount* account = host_.absence_account())
+    charge_.set(*account, kept_bytes_ + replay_bytes_);
 }
 
 void Backlog::add(Entry entry) {
@@ -78,6 +88,7 @@ void Backlog::on_queue_deleted(metadata::QueueUid uid) {
 }
 
 void Backlog::clear_entries() {
+  replay_bytes_ = 0;
   (void)take_kept();
   replay_.clear();
   queues_with_entries_.clear();
@@ -116,7 +127,10 @@ std::vector<Backlog::Entry> Backlog::take_slice() {
   std::vector<Entry> slice;
   BlockRef block;
   for (std::size_t entries = 0, bytes = 0;; ++entries) {
-    if (replay_.empty()) replay_ = take_kept();
+    if (replay_.empty()) {
+      replay_bytes_ = kept_bytes_;
+      replay_ = take_kept();
+    }
     if (replay_.empty()) {
       clear_entries();
       return slice;

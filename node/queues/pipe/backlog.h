@@ -61,6 +61,7 @@ class Backlog {
   bool keep(Entry entry);
   std::deque<Entry> take_kept();
   void clear_entries();
+  void count_memory();
 
   const PipeHost& host_;
   const std::size_t bytes_max_;
@@ -69,6 +70,8 @@ class Backlog {
   std::deque<Entry> sent_;
   std::deque<Entry> kept_;
   std::size_t kept_bytes_{0};
+  MemoryCharge charge_;  ///< of `kept_`, and of `replay_` until that is sent
+  std::size_t replay_bytes_{0};
   std::set<metadata::QueueUid> kept_queues_;  ///< `kept_` is freed when the last of them is deleted
   std::deque<Entry> replay_;                  ///< older than those in `kept_`
   std::set<metadata::QueueUid> queues_with_entries_, queues_with_sent_, gaps_;

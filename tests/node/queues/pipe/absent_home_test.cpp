@@ -179,6 +179,21 @@ TEST_F(AbsentHomeTest, OnlyASubscriptionThatOverflowsTheBacklogEnds) {
   EXPECT_EQ(ready_on(2, "exclusive"), 1U) << "the dropped messages have made room";
 }
 
+TEST_F(AbsentHomeTest, TheBacklogStaysWithinItsShareOfTheMemory) {
+  MemoryAccount& account = broker(1).memory().account(MemoryUse::absent_nodes);
+  account.set_share(100'000);
+  lose_node_2();
+  send("exclusive", "", std::string(60'000, 'b'));
+  send("auto-delete", "", std::string(60'000, 'b'));
+  EXPECT_EQ(confirms(), (Confirms{1, 2}));
+  EXPECT_GT(account.used(), 60'000U);
+  EXPECT_LE(account.used(), account.share());
+  regain_node_2();
+  EXPECT_EQ(ready_on(2, "exclusive"), 1U);
+  EXPECT_FALSE(exists_on(2, "auto-delete"));
+  EXPECT_EQ(account.used(), 0U);
+}
+
 TEST_F(AbsentHomeTest, AGapIsToldAgainIfItsNoticeIsLost) {
   lose_node_2();
   overflow(reply_queue_);
