@@ -156,6 +156,7 @@ class ReplicaNode {
   friend class CopyRepair;
   friend class LogBudget;
   friend class LogComparison;
+  friend class ReplicaMemory;
   friend class RollbackGuard;
 
   Result<void> add(storage::GroupUid uid, const GroupRecord& record,

@@ -6,8 +6,6 @@
 #include <chrono>
 
 #include "base/bytes.h"
-#include "base/free_pages.h"
-#include "node/app/app_options.h"
 #include "node/app/data_repair.h"
 #include "node/app/initial_definitions.h"
 #include "node/app/leader_balancer.h"
@@ -44,7 +42,9 @@ App::App(Loop& loop, const config::Settings& settings, AppIdentity identity, Log
       on_failure_([this](const Error& why) { store_failed(why); }),
       stop_node_(std::move(on_failure)),
       leader_balancer_(std::make_unique<LeaderBalancer>(*this, loop)),
-      monitor_(settings.alarms, settings.data_dir),
+      resources_{{settings.alarms, settings.data_dir},
+                 MemoryKeeper({loop, log, settings, identity_, resources_.monitor}),
+                 {}},
       ticker_(loop.io()),
       timer_(loop.io()),
       lazy_timer_(loop.io()) {}
@@ -72,7 +72,7 @@ void follow_flags(ClientPorts& ports, const broker::Broker& broker) {
 
 }  // namespace
 
-void App::settings_changed() { broker_->change_options(broker_options(settings_, identity_)); }
+void App::settings_changed() { resources_.memory.resize(memory_parts()); }
 
 void App::apply_plugins(const std::vector<std::string>& enabled) {
   const auto plugins = config::with_dependencies({enabled.begin(), enabled.end()});
@@ -112,8 +112,9 @@ void App::publish_log_line(LogLevel level, std::string line) {
 
 void App::turn() {
   if (down_) return;
-  if (broker_->flow().memory_may_be_short() && !monitor_.memory_alarm()) monitor_.doubt_memory();
-  if (monitor_.is_due(loop_.steady_ms())) check_resources();
+  if (broker_->flow().memory_may_be_short() && !resources_.monitor.memory_alarm())
+    resources_.monitor.doubt_memory();
+  if (resources_.monitor.is_due(loop_.steady_ms())) check_resources();
   broker_->end_turn();
   queue_groups_->before_turn();
   group_->turn();
@@ -174,6 +175,8 @@ void App::tick() {
     for (auto& [key, session] : sockets_->sessions) all.push_back(session);
     for (auto& session : all) session->tick();
     bridges_->tick();
+    resources_.waits.tick(*broker_);
+    resources_.memory.tick(memory_parts());
     check_resources();
     ports_->follow_majority(group_->outvoted(),
                             !group_->standings().can(identity_.self, membership::Ability::write));
@@ -204,17 +207,19 @@ void App::write_checkpoints() {
 }
 
 void App::check_resources() {
-  monitor_.check(loop_.steady_ms());
+  ResourceMonitor& monitor = resources_.monitor;
+  monitor.check(loop_.steady_ms());
+  resources_.memory.follow_monitor(memory_parts());
   if (storage::Room* room = storage_.room()) {
-    monitor_.set_disk_full(room->is_short());
-    room->keep_free(monitor_.disk_limit());
-    if (group_) group_->repair().log_budget().set_room(monitor_.disk_room());
+    monitor.set_disk_full(room->is_short());
+    room->keep_free(monitor.disk_limit());
+    if (group_) group_->repair().log_budget().set_room(monitor.disk_room());
   }
-  const std::uint64_t used = monitor_.memory_used(), limit = monitor_.memory_limit();
+  const std::uint64_t used = monitor.memory_counted(), limit = monitor.memory_limit();
   broker_->flow().set_memory_room(used < limit ? limit - used : 0);
   // The queues of a RAM node take nothing of its disc.
   broker_->alarms().holds().set_headroom(
-      identity_.ram ? broker::Headroom() : monitor_.disk_headroom(), monitor_.memory_headroom());
+      identity_.ram ? broker::Headroom() : monitor.disk_headroom(), monitor.memory_headroom());
   broker_->alarms().bodies().look(used > limit ? used - limit : 0,
                                   broker_->options().max_message_size);
   const auto report = [this](const char* resource, bool active) {
@@ -230,14 +235,8 @@ void App::check_resources() {
                    settings_.node_name);
     return true;
   };
-  // The write buffers take up to four times their size while large bodies are written.
-  const auto write_buffers = 4 * static_cast<std::uint64_t>(settings_.storage.write_buffer);
-  const bool is_short = used + write_buffers > limit;
-  storage_.set_memory_short(is_short);
-  if (monitor_.memory_alarm() || (is_short && broker_->flow().has_waiting_body()))
-    loop_.background().run([] { return return_free_pages(), [] {}; });
-  const bool memory = report("memory", monitor_.memory_alarm());
-  const bool disk = report("disk", monitor_.disk_alarm());
+  const bool memory = report("memory", monitor.memory_alarm());
+  const bool disk = report("disk", monitor.disk_alarm());
   if (memory || disk) broker_->alarms_changed();
 }
 

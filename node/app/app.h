@@ -11,7 +11,9 @@
 #include "node/app/app_identity.h"
 #include "node/app/app_store.h"
 #include "node/app/maintenance.h"
+#include "node/app/memory_keeper.h"
 #include "node/app/metadata_group.h"
+#include "node/app/recent_waits.h"
 #include "node/app/resource_monitor.h"
 
 #include <boost/asio/steady_timer.hpp>
@@ -80,7 +82,11 @@ class App final : public broker::BrokerEnv {
   Maintenance& maintenance() const { return *maintenance_; }
   /// Expires with this app: for work that goes on between turns.
   std::weak_ptr<const void> life() const { return life_; }
-  ResourceMonitor& monitor() { return monitor_; }
+  ResourceMonitor& monitor() { return resources_.monitor; }
+  const MemoryKeeper& memory() const { return resources_.memory; }
+  /// Brings the accounts of broker().memory() up to date.
+  void measure_memory() { resources_.memory.measure(memory_parts()); }
+  const RecentWaits& waits() const { return resources_.waits; }
   Bridges& bridges() { return *bridges_; }
   /// Reads what is due and raises or clears the alarms.
   void check_resources();
@@ -94,6 +100,14 @@ class App final : public broker::BrokerEnv {
   void propose(std::vector<metadata::Command> commands,
                std::function<void(std::vector<Result<void>>)> done) override;
   bool may_be_behind() const override { return group_->may_be_behind(); }
+  void catch_up(std::function<void(bool)> done) override { group_->catch_up(std::move(done)); }
+  broker::QueueStores& stores() override;
+  std::string member_name(std::uint64_t member) const override;
+  void want_turn() override { loop_.want_turn(); }
+  void in_slices(std::string_view cause, std::function<bool()> step) override;
+  Logger& log() override { return log_; }
+
+ private:
   Millis dead_for_ms(std::uint64_t member) const override {
     const raft::NodeId node(member);
     const auto& peers = group_->replica().peers();
@@ -105,19 +119,12 @@ class App final : public broker::BrokerEnv {
   bool disc_stalls(std::uint64_t member) const override {
     return identity_.disc_stalls && identity_.disc_stalls(member);
   }
-  void catch_up(std::function<void(bool)> done) override { group_->catch_up(std::move(done)); }
-  broker::QueueStores& stores() override;
-  std::string member_name(std::uint64_t member) const override;
-  void want_turn() override { loop_.want_turn(); }
-  void in_slices(std::string_view cause, std::function<bool()> step) override;
-  Logger& log() override { return log_; }
-
- private:
   Millis running_ms() const override { return loop_.running_ms(); }
   bool lacks_majority() const override { return group_->without_majority_ms() > 0; }
   metadata::Freshness freshness() const override { return group_->gate().freshness(); }
   void await_freshness(std::function<void()> again) override { group_->gate().await(std::move(again)); }
   std::int64_t steady_us() const override;
+  MemoryKeeper::Parts memory_parts() { return {*broker_, storage_, group_.get()}; }
   Result<void> open_group();
   void greet_peers();
   void await_greetings(Millis until);
@@ -161,7 +168,11 @@ class App final : public broker::BrokerEnv {
   std::unique_ptr<Bridges> bridges_;
   std::unique_ptr<ClientPorts> ports_;
   std::unique_ptr<InitialDefinitions> definitions_;  // only while the app starts
-  ResourceMonitor monitor_;
+  struct {
+    ResourceMonitor monitor;
+    MemoryKeeper memory;
+    RecentWaits waits;
+  } resources_;
   boost::asio::steady_timer ticker_;
   boost::asio::steady_timer timer_;
   boost::asio::steady_timer lazy_timer_;

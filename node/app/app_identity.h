@@ -3,11 +3,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/memory/memory_account.h"
 #include "cluster/membership/local_state.h"
 #include "cluster/membership/standing.h"
 #include "cluster/metadata/catalogue.h"
@@ -19,6 +21,13 @@ class Transport;
 }
 
 namespace warren::server {
+
+/// The bytes that the runtime holds outside the app.
+struct RuntimeMemory {
+  std::uint64_t log_lines{0};
+  std::uint64_t unsent_entries{0};   ///< Raft's traffic to other nodes
+  std::uint64_t unsent_messages{0};  ///< the traffic of the pipes
+};
 
 /// The identity of this node, and its connections to the other nodes.
 struct AppIdentity {
@@ -60,6 +69,9 @@ struct AppIdentity {
   std::function<std::pair<std::string, std::uint16_t>(std::uint64_t member,
                                                       std::string_view listener)>
       advertised_by;
+  std::function<RuntimeMemory()> runtime_memory;  ///< may be empty
+  /// The runtime's account of listings, which gets its share from the app. It may be null.
+  std::shared_ptr<MemoryAccount> listings;
 };
 
 /// The facts that come from the state file.

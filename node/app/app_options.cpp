@@ -20,13 +20,13 @@ std::uint64_t positive_or_none(std::int64_t value) {
 
 }  // namespace
 
-broker::BrokerOptions broker_options(const config::Settings& settings,
-                                     const AppIdentity& identity) {
+broker::BrokerOptions broker_options(const config::Settings& settings, const AppIdentity& identity,
+                                     const config::MemorySizes& sizes) {
   broker::BrokerOptions options;
   options.self = identity.self.value;
   options.node_name = settings.node_name;
   options.cluster_name = settings.cluster.name.empty() ? settings.node_name : settings.cluster.name;
-  options.max_message_size = static_cast<std::uint64_t>(settings.queues.max_message_size);
+  options.max_message_size = sizes.max_message_size;
   options.hold_runaway_queues = settings.alarms.hold_runaway_queues;
   options.node_alarm_scope = settings.alarms.node_scope;
   options.stamp_time = settings.queues.stamp_time;
@@ -68,12 +68,12 @@ broker::BrokerOptions broker_options(const config::Settings& settings,
     options.access.restrictions.default_policies.emplace_back(
         policy.vhost_pattern,
         metadata::PolicyDef{"", policy.name, policy.queue_pattern, policy.apply_to, policy.definition, 0, true});
-  options.queue.flow_bytes = static_cast<std::uint64_t>(settings.storage.journal_bytes);
+  options.queue.flow_bytes = sizes.journal_bytes;
   options.queue.holders_wait_ms = settings.queues.consumer_grace_ms;
-  options.queue.share_bytes = static_cast<std::uint64_t>(settings.queues.uncommitted_bytes);
-  options.queue.resident_bytes_max = static_cast<std::size_t>(settings.queues.queue_memory);
-  options.queues_memory = static_cast<std::size_t>(settings.queues.queues_memory);
-  options.queue.checkpoint_bytes = static_cast<std::size_t>(settings.storage.write_buffer) * 3 / 4;
+  options.queue.share_bytes = sizes.uncommitted_bytes;
+  options.queue.resident_bytes_max = sizes.queue_memory;
+  options.queues_memory = sizes.queues_memory;
+  options.queue.checkpoint_bytes = sizes.write_buffer * 3 / 4;
   return options;
 }
 

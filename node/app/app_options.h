@@ -6,13 +6,15 @@
 
 #include "node/app/app_identity.h"
 #include "node/broker/broker.h"
+#include "node/config/memory_sizes.h"
 #include "node/config/settings.h"
 
 namespace warren::server {
 
 struct CertLogin;
 
-broker::BrokerOptions broker_options(const config::Settings& settings, const AppIdentity& identity);
+broker::BrokerOptions broker_options(const config::Settings& settings, const AppIdentity& identity,
+                                     const config::MemorySizes& sizes);
 CertLogin cert_login(const config::Settings& settings);
 /// The commands that make the default virtual host and user.
 Result<std::vector<metadata::Command>> default_objects(const config::Settings& settings,

@@ -64,15 +64,17 @@ Result<void> take_over_groups(storage::Store& store, raft::NodeId self, bool alo
 void App::start(std::function<void(Result<void>)> done) {
   start_done_ = std::move(done);
   loop_.refresh();
-  broker::BrokerOptions options = broker_options(settings_, identity_);
+  broker::BrokerOptions options = broker_options(settings_, identity_, resources_.memory.sizes());
   if (auto made = add_login_backends(identity_.protection, loop_, log_, options.access.logins);
       !made)
     return started(made);
   AppStore::Links links{
       loop_, log_, [this](const Error& why) { loop_.post([this, why] { store_failed(why); }); },
       [this](metadata::QueueUid uid) { return broker_->queues().queue(uid); },
-      [this] { return monitor_.disk_alarm(); }};
-  if (auto opened = storage_.open(settings_, identity_.ram, std::move(links)); !opened)
+      [this] { return resources_.monitor.disk_alarm(); }};
+  if (auto opened =
+          storage_.open(settings_, resources_.memory.sizes(), identity_.ram, std::move(links));
+      !opened)
     return started(opened);
   journal_ = std::make_unique<queue_logs::Journal>(loop_.turns(), store(), storage_.committer(),
                                                    on_failure_);
@@ -88,6 +90,10 @@ void App::start(std::function<void(Result<void>)> done) {
   stores_ = std::make_unique<queue_logs::StoredQueues>(store(), *journal_, queue_groups_.get(),
                                                        storage_.pages());
   broker_ = std::make_unique<broker::Broker>(*this, std::move(options));
+  resources_.memory.resize(memory_parts());
+  log_.info(LogArea::general, "memory is budgeted: limit={} watermark={} max_message_size={}",
+            resources_.monitor.memory_total(), resources_.monitor.memory_limit(),
+            resources_.memory.sizes().max_message_size);
   broker_->begin_boot();
   const auto freshness_for_logins = [this] {
     metadata::Freshness now = freshness();
@@ -185,6 +191,7 @@ Result<void> App::open_group() {
   options.timeout_ms = settings_.cluster.metadata_timeout_ms;
   options.cluster_settings = settings_.cluster;
   options.storage_settings = settings_.storage;
+  options.sizes = resources_.memory.sizes();
   random({reinterpret_cast<char*>(&options.seed), sizeof options.seed});
   group_ = std::make_unique<MetadataGroup>(
       std::move(options),
@@ -307,7 +314,7 @@ Result<void> App::bring_up() {
   if (!retired) return retired;
   store().floors_loaded();
   storage_.begin_serving();
-  monitor_.use_reader(store().reader(), [this] { check_resources(); });
+  resources_.monitor.use_reader(store().reader(), [this] { check_resources(); });
   return {};
 }
 

@@ -6,6 +6,7 @@
 
 #include "cluster/replica/transport.h"
 #include "node/app/page_area.h"
+#include "node/config/memory_sizes.h"
 #include "node/config/settings.h"
 #include "node/net/loop.h"
 #include "storage/disc/disc_store.h"
@@ -19,7 +20,8 @@ namespace warren::server {
 AppStore::AppStore() = default;
 AppStore::~AppStore() = default;
 
-Result<void> AppStore::open(const config::Settings& settings, bool ram, Links links) {
+Result<void> AppStore::open(const config::Settings& settings, const config::MemorySizes& sizes,
+                            bool ram, Links links) {
   std::error_code ec;
   std::filesystem::create_directories(settings.data_dir, ec);
   if (ram) {
@@ -30,8 +32,9 @@ Result<void> AppStore::open(const config::Settings& settings, bool ram, Links li
     room_ = std::make_shared<storage::Room>(options.path,
                                             storage::default_reserve(settings.data_dir), links.log);
     options.room = room_;
-    options.log_write_buffer_bytes = static_cast<std::size_t>(settings.storage.write_buffer);
-    options.block_cache_bytes = static_cast<std::size_t>(settings.storage.block_cache);
+    options.log_write_buffer_bytes = sizes.write_buffer;
+    options.small_write_buffer_bytes = sizes.small_write_buffer;
+    options.block_cache_bytes = sizes.block_cache;
     options.scrub_interval = std::chrono::milliseconds(settings.storage.scrub_interval_ms);
     options.memory_short = memory_short_;
     options.vital_group = replica::kMetadataGroup;
@@ -52,10 +55,20 @@ Result<void> AppStore::open(const config::Settings& settings, bool ram, Links li
       });
     });
   }
-  committer_ =
-      std::make_unique<storage::ThreadCommitter>(*store_, storage::CommitterOptions{}, links.log);
+  storage::CommitterOptions writes;
+  writes.max_write_bytes = sizes.store_write;
+  committer_ = std::make_unique<storage::ThreadCommitter>(*store_, writes, links.log);
+  limit_memory(sizes, false);
   return {};
 }
+
+void AppStore::limit_memory(const config::MemorySizes& sizes, bool in_alarm) {
+  // Each family has one block of a buffer at least, so a lower limit would only make small files.
+  const std::uint64_t flush_above = in_alarm ? 2 * sizes.write_buffer : sizes.all_write_buffers;
+  storage::limit_memory(*store_, {sizes.all_write_buffers, flush_above, sizes.block_cache});
+}
+
+std::uint64_t AppStore::memory_bytes() const { return storage::memory_of(*store_); }
 
 void AppStore::begin_serving() { store_->set_reader(reader_.get()); }
 

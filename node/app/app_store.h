@@ -3,6 +3,7 @@
 // read it, the reserve of disc space, and the area for paged-out messages.
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <memory>
 
@@ -15,8 +16,9 @@ class Queue;
 class QueuePages;
 }  // namespace warren::broker
 namespace warren::config {
+struct MemorySizes;
 struct Settings;
-}
+}  // namespace warren::config
 namespace warren::storage {
 class Committer;
 class Room;
@@ -46,7 +48,8 @@ class AppStore {
   ~AppStore();
 
   /// With `ram`, everything stays in memory. Errors: those of the store and of the page area.
-  Result<void> open(const config::Settings& settings, bool ram, Links links);
+  Result<void> open(const config::Settings& settings, const config::MemorySizes& sizes, bool ram,
+                    Links links);
   /// From now on, the event loop leaves the reads of a disc to other threads.
   void begin_serving();
   /// Stops the reader and the committer. A write that waits for disc space gives up.
@@ -55,6 +58,10 @@ class AppStore {
 
   /// See storage::DiscOptions::memory_short.
   void set_memory_short(bool is_short) { *memory_short_ = is_short; }
+  /// In an alarm, the store gives back what it can spare.
+  void limit_memory(const config::MemorySizes& sizes, bool in_alarm);
+  /// The memory of the write buffers and the cache.
+  std::uint64_t memory_bytes() const;
 
   storage::Store& store() const { return *store_; }
   storage::Committer& committer() const { return *committer_; }

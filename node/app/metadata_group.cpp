@@ -3,6 +3,7 @@
 #include "cluster/membership/majority.h"
 #include "cluster/metadata/leases.h"
 #include "cluster/replica/pacer.h"
+#include "cluster/replica/replica_memory.h"
 #include "node/app/data_repair.h"
 #include "node/queues/logs/copy_audit.h"
 
@@ -23,6 +24,15 @@ metadata::ProposerOptions proposer_options(const GroupOptions& options) {
   out.incarnation = options.incarnation;
   out.timeout_ms = options.timeout_ms;
   return out;
+}
+
+void apply_sizes(const config::MemorySizes& sizes, replica::ReplicaOptions& options) {
+  options.max_unsent_bytes = sizes.peer_window;
+  options.raft.inflight.bytes = sizes.append_window;
+  options.group.all_caches_bytes = sizes.log_caches;
+  options.group.unsynced_bytes = sizes.unsynced_entries;
+  options.group.pinned_bytes = sizes.snapshot_rows;
+  options.group.transfer_bytes = sizes.snapshot_chunks;
 }
 
 replica::ReplicaOptions replica_options(const GroupOptions& options, const metadata::CatalogueOwner& owner) {
@@ -51,6 +61,7 @@ replica::ReplicaOptions replica_options(const GroupOptions& options, const metad
   out.max_unsent_bytes = static_cast<std::size_t>(from.peer_window);
   out.group.chunk_bytes = static_cast<std::size_t>(from.snapshot_chunk);
   out.group.rebuild_bytes_per_s = static_cast<std::uint64_t>(from.rebuild_rate);
+  if (options.sizes) apply_sizes(*options.sizes, out);
   return out;
 }
 
@@ -103,6 +114,12 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
 }
 
 MetadataGroup::~MetadataGroup() { stop(); }
+
+void resize_groups(replica::ReplicaNode& groups, const config::MemorySizes& sizes) {
+  replica::ReplicaOptions options;
+  apply_sizes(sizes, options);
+  replica::ReplicaMemory(groups).resize(options);
+}
 
 std::unique_ptr<metadata::Leases> MetadataGroup::make_leases() {
   const auto holders = [this] {

@@ -9,10 +9,12 @@
 #include "cluster/metadata/proposer.h"
 #include "cluster/replica/replica_node.h"
 #include "cluster/replica/rollback_guard.h"
+#include "node/config/memory_sizes.h"
 #include "node/config/settings.h"
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace warren::server {
@@ -36,7 +38,11 @@ struct GroupOptions {
   Millis timeout_ms{30'000};
   config::ClusterSettings cluster_settings;
   config::StorageSettings storage_settings;
+  std::optional<config::MemorySizes> sizes;  ///< nothing: those of a node with much memory
 };
+
+/// Call when the node's memory limit has changed.
+void resize_groups(replica::ReplicaNode& groups, const config::MemorySizes& sizes);
 
 /// Owner: the loop's thread. Order: construct, open(), then found() or join() unless has_group(), boot().
 class MetadataGroup final : private metadata::ProposerLink, private metadata::FenceLink {

@@ -1,5 +1,7 @@
 #include "node/app/resource_monitor.h"
 
+#include "node/net/control_groups.h"
+
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -8,21 +10,10 @@
 
 namespace warren::server {
 
-namespace {
-
-std::uint64_t physical_memory() {
-  const auto pages = static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES));
-  std::uint64_t total = pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-  // A container's limit counts as the machine's memory.
-  for (const char* path : {"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"}) {
-    std::ifstream in(path);
-    std::uint64_t limit = 0;
-    if (in >> limit && limit > 0) total = std::min(total, limit);
-  }
-  return total;
+config::MemoryLimits read_memory_limits(const config::AlarmSettings& settings) {
+  const std::uint64_t limit = settings.memory_total ? static_cast<std::uint64_t>(*settings.memory_total) : usable_memory();
+  return {limit, config::memory_watermark(settings, limit)};
 }
-
-}  // namespace
 
 std::uint64_t default_disk_limit(std::uint64_t disc_bytes) {
   constexpr std::uint64_t kMiB = 1u << 20;
@@ -34,15 +25,16 @@ std::uint64_t default_disk_limit(std::uint64_t disc_bytes) {
 ResourceMonitor::ResourceMonitor(const config::AlarmSettings& settings, std::string data_dir)
     : settings_(settings),
       data_dir_(std::move(data_dir)),
-      memory_total_(settings.memory_total ? static_cast<std::uint64_t>(*settings.memory_total)
-                                          : physical_memory()) {
+      memory_total_(read_memory_limits(settings).limit) {
   struct statvfs fs {};
   if (statvfs(data_dir_.c_str(), &fs) == 0) disk_total_ = std::uint64_t{fs.f_blocks} * fs.f_frsize;
 }
 
-std::uint64_t ResourceMonitor::memory_limit() const {
-  if (settings_.memory_absolute) return static_cast<std::uint64_t>(*settings_.memory_absolute);
-  return static_cast<std::uint64_t>(settings_.memory_relative * static_cast<double>(memory_total_));
+std::uint64_t ResourceMonitor::memory_limit() const { return config::memory_watermark(settings_, memory_total_); }
+
+std::uint64_t ResourceMonitor::memory_counted() const {
+  const bool is_default = !settings_.memory_absolute && settings_.memory_relative == config::AlarmSettings().memory_relative;
+  return is_default ? memory_used_ - std::min(memory_used_, memory_of_files_) : memory_used_;
 }
 
 std::uint64_t ResourceMonitor::disk_limit() const {
@@ -59,8 +51,9 @@ broker::Headroom ResourceMonitor::disk_headroom() const {
 /// No queue is the cause of an alarm at a watermark of 0.
 broker::Headroom ResourceMonitor::memory_headroom() const {
   const std::uint64_t limit = memory_limit();
-  if (memory_used_ <= limit) return {limit - memory_used_, 0};
-  return {0, limit == 0 ? UINT64_MAX : memory_used_ - limit};
+  const std::uint64_t used = memory_counted();
+  if (used <= limit) return {limit - used, 0};
+  return {0, limit == 0 ? UINT64_MAX : used - limit};
 }
 
 void ResourceMonitor::set_memory_limit(std::optional<double> relative,
@@ -99,9 +92,12 @@ Millis next_look(std::uint64_t from, std::uint64_t to, Millis at_most) {
 void ResourceMonitor::check(Millis now) {
   if (now >= memory_due_) {
     std::ifstream in("/proc/self/statm");
-    std::uint64_t pages = 0, resident = 0;
-    if (in >> pages >> resident) memory_used_ = resident * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-    memory_due_ = now + next_look(memory_used_, memory_limit(), settings_.memory_interval_ms);
+    const auto page = static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+    if (std::uint64_t pages = 0, resident = 0, of_files = 0; in >> pages >> resident >> of_files) {
+      memory_used_ = resident * page;
+      memory_of_files_ = of_files * page;
+    }
+    memory_due_ = now + next_look(memory_counted(), memory_limit(), settings_.memory_interval_ms);
   }
   // A node that starts on a full disc must know it before its first client comes.
   if (now >= disk_due_ && !free_space_.is_started())

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "node/broker/runaway_detector.h"
+#include "node/config/memory_sizes.h"
 #include "node/config/settings.h"
 #include "storage/api/reader.h"
 
@@ -17,6 +18,9 @@ namespace warren::server {
 /// Free space that is left alone unless somebody sets a limit, on a disc of so many bytes: 2 GiB or 2 % of it, a quarter
 /// on small discs, and what the store needs to write its buffers and to begin a log file.
 std::uint64_t default_disk_limit(std::uint64_t disc_bytes);
+
+/// Reads the memory limit of this process, unless the settings override it. It may block.
+config::MemoryLimits read_memory_limits(const config::AlarmSettings& settings);
 
 /// Owner: the loop's thread.
 class ResourceMonitor {
@@ -37,10 +41,15 @@ class ResourceMonitor {
   /// The next check reads the memory, whenever it did last.
   void doubt_memory() { memory_due_ = 0; }
 
-  bool memory_alarm() const { return memory_used_ > memory_limit(); }
+  bool memory_alarm() const { return memory_counted() > memory_limit(); }
   bool disk_alarm() const { return disk_full_ || (disk_free_ < disk_limit() && disk_known_); }
   std::uint64_t memory_used() const { return memory_used_; }
+  /// The memory that is compared with the watermark. The default watermark leaves out the mapped program files, which
+  /// the kernel can drop, and which would take half of it on a small node.
+  std::uint64_t memory_counted() const;
   std::uint64_t memory_total() const { return memory_total_; }
+  /// The limit of the machine or the control group has changed.
+  void set_memory_total(std::uint64_t bytes) { memory_total_ = bytes, memory_due_ = 0; }
   std::uint64_t memory_limit() const;
   std::uint64_t disk_free() const { return disk_free_; }
   std::uint64_t disk_limit() const;
@@ -59,7 +68,7 @@ class ResourceMonitor {
   config::AlarmSettings settings_;
   std::string data_dir_;
   std::uint64_t memory_total_{0};
-  std::uint64_t memory_used_{0};
+  std::uint64_t memory_used_{0}, memory_of_files_{0};
   std::uint64_t disk_free_{0};
   std::uint64_t disk_total_{0};
   bool disk_full_{false};

@@ -397,6 +397,9 @@ Settings make_settings(const Config& c) {
   out.alarms = alarms(c);
   out.queues = queues(c);
   out.storage = storage(c);
+  out.given_sizes = {c.is_given("warren.journal_bytes"),     c.is_given("warren.store_write_buffer"),
+                     c.is_given("warren.store_block_cache"), c.is_given("warren.queue_memory"),
+                     c.is_given("warren.queues_memory"),     c.is_given("warren.peer_window")};
   out.cluster = cluster(c);
   out.logs = logs(c);
   out.http = http(c);

@@ -180,6 +180,12 @@ struct HttpSettings {
   bool metrics_per_object{false};
 };
 
+/// Which sizes the operator has set. The others follow from the memory limit (memory_sizes.h).
+struct GivenSizes {
+  bool journal_bytes{false}, write_buffer{false}, block_cache{false};
+  bool queue_memory{false}, queues_memory{false}, peer_window{false};
+};
+
 struct Settings {
   std::string node_name;
   std::string data_dir, pid_file, cookie_file, enabled_plugins_file, feature_flags_file, motd_file;
@@ -197,6 +203,7 @@ struct Settings {
   AlarmSettings alarms;
   QueueSettings queues;
   StorageSettings storage;
+  GivenSizes given_sizes;
   ClusterSettings cluster;
   LogSettings logs;
   HttpSettings http;

@@ -78,6 +78,9 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   options.cookies = cookies;
   options.addresses = net::AddressBook::of_process();
   options.dial_deadline_ms = node_.settings().cluster.connect_timeout_ms;
+  const auto sizes = config::memory_sizes(node_.settings(), read_memory_limits(node_.settings().alarms));
+  options.unsent_max_bytes = sizes.peer_unsent;
+  options.untaken_max_bytes = sizes.peer_untaken;
   options.silence_ms = kSilence;
   options.clock_skew_ms = node_.settings().cluster.clock_skew_max_ms;
   options.loop = {&node_.loop().io(), enter};

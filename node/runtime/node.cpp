@@ -57,6 +57,15 @@ std::uint64_t incarnation_behind(std::uint64_t last, const Clock& clock) {
   return membership::next_incarnation(last, clock.wall_ms(), chance);
 }
 
+RuntimeMemory runtime_memory(const config::LogSink& log, const transport::PeerNet& net) {
+  RuntimeMemory memory{.log_lines = log.memory_bytes()};
+  for (const transport::PeerState& peer : net.states()) {
+    memory.unsent_entries += peer.unsent_bytes[static_cast<std::size_t>(transport::Lane::consensus)];
+    memory.unsent_messages += peer.unsent_bytes[static_cast<std::size_t>(transport::Lane::queues)];
+  }
+  return memory;
+}
+
 }  // namespace
 
 Node::Node(config::Config config, CallHandler call_handler, RoleCheck confirm_role)
@@ -122,7 +131,8 @@ Result<void> Node::prepare() {
   storage::make_room_to_start(settings_.data_dir + "/store");
   if (!settings_.logs.path.empty())
     fs::create_directories(fs::path(settings_.logs.path).parent_path(), ec);
-  auto log = config::LogSink::open(settings_.logs, settings_.node_name);
+  const auto sizes = config::memory_sizes(settings_, read_memory_limits(settings_.alarms));
+  auto log = config::LogSink::open(settings_.logs, settings_.node_name, sizes.log_queue_lines);
   if (!log) return log.error();
   log_ = std::move(*log);
   log_->flush_on_abort();
@@ -146,6 +156,7 @@ Result<void> Node::prepare() {
   if (auto loaded = load_identity(); !loaded) return loaded;
   control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);
   options.identity = identity_;
+  options.answers = control_.listings.account;
   cluster_ = std::make_unique<ClusterService>(*this);
   cluster_->open(identity_, options.cookies);
   options.modules = {cluster_->net().module()};
@@ -322,6 +333,8 @@ void Node::launch(StartMode mode) {
     for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->peer_status().recent_brief(other), kind, name);
     return sum;
   };
+  identity.runtime_memory = [this] { return runtime_memory(*log_, cluster_->net()); };
+  identity.listings = control_.listings.account;
   identity.confirm_role = std::bind_front(control_.confirm_role, std::ref(*this));
   identity.advertised_by = advertised_by_members(cluster_->peer_status());
   identity.queues = &cluster_->net().lane(transport::Lane::queues);

@@ -10,6 +10,7 @@
 #include "node/config/config.h"
 #include "node/config/logging/log_sink.h"
 #include "node/runtime/cluster_service.h"
+#include "node/runtime/listing_memory.h"
 #include "node/runtime/state_writer.h"
 
 #include <boost/asio/signal_set.hpp>
@@ -55,6 +56,7 @@ class Node final : public transport::Handler {
   const config::Settings& settings() const { return settings_; }
   config::LogSink& log() { return *log_; }
   Loop& loop() { return loop_; }
+  ListingMemory& listings() { return control_.listings; }
   const transport::Cookie& cookie() const { return cookie_; }
   /// Changes one setting of `rabbit` until the node stops; see config::with_env. Requires: the app runs.
   Result<void> set_env(const std::string& key, const std::string& value);
@@ -138,6 +140,7 @@ class Node final : public transport::Handler {
     CallHandler handler;
     RoleCheck confirm_role;
     std::unique_ptr<transport::ControlServer> server;
+    ListingMemory listings{};
   } control_;
   transport::NodeRegistration registration_;
   std::unique_ptr<CopyComparison> copy_comparison_;

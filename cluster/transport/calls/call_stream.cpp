@@ -18,10 +18,15 @@ bool CallState::add_row(std::string row) {
     const std::lock_guard guard(lock_);
     if (answered_ || cancelled_) return false;
     row_bytes_ += row.size();
+    const bool has_room = charge_.add(row.size());
     rows_.push_back(std::move(row));
     if (row_bytes_ > backlog_max_) {
       set_error(Errc::exhausted,
                 "the answer grew faster than it was read; ask for fewer columns or objects");
+    } else if (!has_room) {
+      set_error(Errc::exhausted, std::string(kNoRoomForAnswer));
+      rows_.clear();
+      charge_.set(row_bytes_ = 0);
     }
     step = next_step();
   }
@@ -36,6 +41,7 @@ void CallState::finish(std::string result) {
     if (answered_ || cancelled_) return;
     answered_ = true;
     result_ = std::move(result);
+    charge_.add(result_.size());
     step = next_step();
   }
   run(step);
@@ -116,6 +122,7 @@ CallState::Step CallState::next_step() {
     message_.add_rows(std::move(rows_.front()));
     rows_.pop_front();
   }
+  charge_.subtract(bytes);
   if (answered_ && rows_.empty()) {
     if (error_) {
       message_.mutable_error()->set_code(static_cast<std::uint32_t>(error_->code));

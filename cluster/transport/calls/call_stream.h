@@ -13,6 +13,7 @@
 #include <set>
 #include <string>
 
+#include "base/memory/answer_charge.h"
 #include "cluster/transport/auth/call_seal.h"
 #include "cluster/transport/calls/control_api.h"
 #include "proto/control.pb.h"
@@ -29,12 +30,13 @@ class CallState {
  public:
   /// `seal` encrypts the answer; null: it is plain.
   CallState(PeerIdentity peer, Millis deadline_ms, std::size_t backlog_max, std::string node_name,
-            std::shared_ptr<CallSeal> seal)
+            std::shared_ptr<CallSeal> seal, AnswerCharge charge = {})
       : peer(std::move(peer)),
         deadline_ms(deadline_ms),
         backlog_max_(backlog_max),
         node_name_(std::move(node_name)),
-        seal_(std::move(seal)) {}
+        seal_(std::move(seal)),
+        charge_(std::move(charge)) {}
 
   bool add_row(std::string row);
   void finish(std::string result);
@@ -62,6 +64,7 @@ class CallState {
   const std::size_t backlog_max_;
   const std::string node_name_;
   const std::shared_ptr<CallSeal> seal_;
+  AnswerCharge charge_;  // of the rows and the result
   std::deque<std::string> rows_;
   std::size_t row_bytes_{0};
   std::string result_;

@@ -160,7 +160,7 @@ class ControlService final : public control::v1::Control::CallbackService {
     }
     auto state = std::make_shared<CallState>(
         *peer, request->deadline_ms(), options_.call_backlog_max_bytes, sessions_.self().node_name,
-        std::move(*seal));
+        std::move(*seal), AnswerCharge(options_.answers));
     auto* reactor = new CallReactor(state, calls_);
     Actor caller;
     if (peer->role == "ctl") caller = {kCliUser, peer_address(context->peer()), "cli", peer->node_name};

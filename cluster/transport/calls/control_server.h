@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/memory/memory_account.h"
 #include "base/result.h"
 #include "cluster/transport/calls/control_api.h"
 #include "cluster/transport/auth/cookie.h"
@@ -50,6 +51,7 @@ struct ControlServerOptions {
   std::size_t calls_max{64};                  ///< control calls at once; beyond it: exhausted
   std::size_t call_backlog_max_bytes{
       64u << 20};  ///< rows of one call not yet sent; beyond it the call fails
+  std::shared_ptr<MemoryAccount> answers;  ///< counts those rows for all calls; may be null
   std::vector<std::shared_ptr<RpcModule>> modules;
   /// The accepted cookies changed (`rotate_cookie`): tell PeerNet and PeerCaller. Called on a thread
   /// of the server's; post.

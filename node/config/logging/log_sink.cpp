@@ -67,9 +67,11 @@ constexpr const char* kRotationName = "(rotation)";
 class Destination : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
  public:
   spdlog::details::thread_pool* queue{nullptr};
+  std::size_t queue_length{0};
   std::atomic<std::uint64_t> queued{0};
   std::atomic<std::uint64_t> finished{0};  ///< entries that were handled or dropped
   std::atomic<std::uint64_t> failed{0};    ///< lines that could not be written
+  std::atomic<std::uint64_t> refused{0};   ///< long lines that found no room in the queue
 
  protected:
   virtual void put(const spdlog::details::log_msg& msg) = 0;
@@ -77,7 +79,7 @@ class Destination : public spdlog::sinks::base_sink<spdlog::details::null_mutex>
  private:
   void sink_it_(const spdlog::details::log_msg& msg) final {
     const std::uint64_t dropped = queue->overrun_counter();
-    if (dropped > reported_) report_gap(dropped, msg.time);
+    if (dropped + refused > reported_) report_gap(dropped, msg.time);
     put(msg);
     finished = ++handled_ + dropped;
   }
@@ -86,11 +88,12 @@ class Destination : public spdlog::sinks::base_sink<spdlog::details::null_mutex>
   /// A destination that stays too slow gets one report for each queue's worth of lines.
   void report_gap(std::uint64_t dropped, spdlog::log_clock::time_point at) {
     if (handled_ < next_report_ && handled_ + dropped + 1 < queued) return;
+    dropped += refused;
     const std::string text = fmt::format(
         "{} log lines were dropped, because this log was blocked or too slow", dropped - reported_);
     put({at, {}, log_area_name(LogArea::general), to_spdlog(LogLevel::warning), text});
     reported_ = dropped;
-    next_report_ = handled_ + kLogQueueLength;
+    next_report_ = handled_ + queue_length;
   }
 
   std::uint64_t handled_{0}, reported_{0}, next_report_{0};
@@ -192,12 +195,12 @@ class SyslogSink final : public Destination {
 /// A destination with its queue and its thread.
 class QueuedOutput {
  public:
-  QueuedOutput(std::shared_ptr<Destination> destination, LogLevel level)
+  QueuedOutput(std::shared_ptr<Destination> destination, LogLevel level, std::size_t length)
       : destination_(std::move(destination)) {
     constexpr std::size_t kPlainTexts = 16;
     levels.fill(level);
-    pool_ = std::make_shared<spdlog::details::thread_pool>(
-        level == LogLevel::none ? kPlainTexts : kLogQueueLength, 1);
+    destination_->queue_length = level == LogLevel::none ? kPlainTexts : length;
+    pool_ = std::make_shared<spdlog::details::thread_pool>(destination_->queue_length, 1);
     destination_->queue = pool_.get();
     for (std::size_t i = 0; i < loggers_.size(); ++i) {
       const char* name = i == kPlainText  ? kPlainTextName
@@ -216,6 +219,14 @@ class QueuedOutput {
 
   /// `kind` is the number of an area, kPlainText or kRotation.
   void add(std::size_t kind, std::string_view text, LogLevel level = LogLevel::info) {
+    if (destination_->finished >= destination_->queued) long_bytes_ = 0;
+    if (kind < kAreas && text.size() > kShortLineBytes) {
+      if (long_bytes_ > destination_->queue_length * kShortLineBytes && is_far_behind()) {
+        ++destination_->refused;
+        return;
+      }
+      long_bytes_ += text.size();
+    }
     ++destination_->queued;
     loggers_[kind]->log(to_spdlog(level), spdlog::string_view_t{text.data(), text.size()});
   }
@@ -225,11 +236,22 @@ class QueuedOutput {
     while (destination_->finished < wanted && std::chrono::steady_clock::now() < deadline)
       std::this_thread::sleep_for(std::chrono::milliseconds{1});
   }
-  std::uint64_t lost() const { return pool_->overrun_counter() + destination_->failed; }
+  std::uint64_t lost() const {
+    return pool_->overrun_counter() + destination_->failed + destination_->refused;
+  }
+  std::uint64_t memory_bytes() const {
+    return destination_->queue_length * sizeof(spdlog::details::async_msg) +
+           (is_far_behind() ? long_bytes_.load() : 0);
+  }
 
   std::array<LogLevel, kAreas> levels{};  ///< the lowest that it takes from each area
 
  private:
+  static constexpr std::size_t kShortLineBytes = 1024, kFewLines = 16;
+
+  bool is_far_behind() const { return destination_->finished + kFewLines < destination_->queued; }
+
+  std::atomic<std::uint64_t> long_bytes_{0};  // of long lines since the queue was last empty
   std::shared_ptr<Destination> destination_;
   std::shared_ptr<spdlog::details::thread_pool> pool_;
   std::array<std::shared_ptr<spdlog::async_logger>, kRotation + 1> loggers_;
@@ -281,6 +303,7 @@ Result<std::shared_ptr<FileSink>> open_file_sink(const LogSettings& settings,
 struct LogSink::Parts {
   LogSettings settings;
   std::string node;
+  std::size_t queue_length{0};
   std::array<std::atomic<int>, kAreas> levels{};
   std::list<QueuedOutput> outputs;
   std::vector<std::pair<QueuedOutput*, std::shared_ptr<FileSink>>> files;
@@ -294,7 +317,7 @@ struct LogSink::Parts {
 
   QueuedOutput* add_output(std::shared_ptr<Destination> destination, LogLevel level) {
     lowest_output = std::min(lowest_output, static_cast<int>(level));
-    return &outputs.emplace_back(std::move(destination), level);
+    return &outputs.emplace_back(std::move(destination), level, queue_length);
   }
 
   QueuedOutput* add_console(int descriptor) {
@@ -311,7 +334,7 @@ struct LogSink::Parts {
   void add_audit_file(const std::shared_ptr<FileSink>& file) {
     constexpr auto kAudit = static_cast<std::size_t>(LogArea::audit);
     if (!files.empty()) files.front().first->levels[kAudit] = LogLevel::none;
-    QueuedOutput& output = outputs.emplace_back(file, LogLevel::debug);
+    QueuedOutput& output = outputs.emplace_back(file, LogLevel::debug, queue_length);
     output.levels.fill(LogLevel::none);
     output.levels[kAudit] = LogLevel::debug;
     files.emplace_back(&output, file);
@@ -326,8 +349,10 @@ LogSink::~LogSink() {
   if (log_of_abort == this) log_of_abort = nullptr;
 }
 
-Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std::string node_name) {
+Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std::string node_name,
+                                               std::size_t queue_length) {
   auto parts = std::make_unique<Parts>();
+  parts->queue_length = queue_length;
   parts->settings = settings;
   parts->node = std::move(node_name);
   for (std::size_t i = 0; i < kAreas; ++i) {
@@ -451,6 +476,12 @@ std::uint64_t LogSink::lost() const {
   std::uint64_t lines = 0;
   for (const QueuedOutput& output : parts_->outputs) lines += output.lost();
   return lines;
+}
+
+std::uint64_t LogSink::memory_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const QueuedOutput& output : parts_->outputs) bytes += output.memory_bytes();
+  return bytes;
 }
 
 std::vector<std::string> LogSink::places() const { return parts_->places; }

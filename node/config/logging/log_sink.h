@@ -17,7 +17,8 @@
 
 namespace warren::config {
 
-/// The log lines that may wait for one destination; beyond, the oldest are dropped and counted.
+/// The log lines that may wait for one destination on a node with much memory; beyond, the oldest
+/// are dropped and counted.
 inline constexpr std::size_t kLogQueueLength = 8192;
 
 class LogSink final : public Logger {
@@ -28,7 +29,8 @@ class LogSink final : public Logger {
   using ExchangeHook = std::function<void(LogLevel, LogArea, std::string)>;
 
   /// Errors: io when the log file cannot be opened, invalid_argument for a bad rotation date.
-  static Result<std::unique_ptr<LogSink>> open(const LogSettings& settings, std::string node_name);
+  static Result<std::unique_ptr<LogSink>> open(const LogSettings& settings, std::string node_name,
+                                               std::size_t queue_length = kLogQueueLength);
   ~LogSink() override;
 
   bool enabled(LogLevel level, LogArea area) const override;
@@ -57,6 +59,8 @@ class LogSink final : public Logger {
 
   /// Lines that were dropped or could not be written.
   std::uint64_t lost() const;
+  /// The memory of the queues and of the lines in them.
+  std::uint64_t memory_bytes() const;
 
   /// Where lines go, for `status`: paths, `<stdout>`, `<syslog>`, `<exchange>`.
   std::vector<std::string> places() const;

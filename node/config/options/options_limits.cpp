@@ -14,7 +14,7 @@ const std::vector<OptionSpec>& limit_options() {
        .max = 536870912,
        .unit = "bytes",
        .needs_restart = false,
-       .doc = "Largest message body; larger ones close the channel."},
+       .doc = "Largest message body; larger ones close the channel. The default is at most an eighth of the node's memory."},
       {.key = "consumer_max_per_channel",
        .type = integer,
        .default_text = "infinity",

@@ -105,6 +105,20 @@ TEST_F(LogSinkTest, ABlockedFileDropsAndReportsItsOldestLinesAndHoldsNoOtherFile
   EXPECT_EQ(reported, lost);
 }
 
+TEST_F(LogSinkTest, LongLinesForABlockedFileAreBoundedInBytes) {
+  settings.path = (folder / "fifo").string();
+  ASSERT_EQ(::mkfifo(settings.path.c_str(), 0600), 0);
+  const int unread = ::open(settings.path.c_str(), O_RDONLY | O_NONBLOCK);
+  auto sink = *LogSink::open(settings, "rabbit@a", 1'024);
+  for (int i = 0; i < 1'000; ++i) sink->info(LogArea::general, "{:50000} in a flood", i);
+  EXPECT_GT(sink->lost(), 900U);
+  EXPECT_LT(sink->memory_bytes(), 2U << 20);
+  std::ifstream in{settings.path};
+  sink.reset();
+  for (std::string line; std::getline(in, line);) continue;
+  ::close(unread);
+}
+
 TEST_F(LogSinkTest, AnAbortWritesTheQueuedLines) {
   const auto log_and_abort = [this] {
     auto sink = opened();
