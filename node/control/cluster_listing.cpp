@@ -1,8 +1,11 @@
 #include "node/control/cluster_listing.h"
 
+#include <algorithm>
 #include <deque>
 
 #include "base/assert.h"
+#include "base/json_memory.h"
+#include "base/memory/answer_charge.h"
 
 namespace warren::server {
 
@@ -10,15 +13,27 @@ namespace json = boost::json;
 
 namespace {
 
+/// A listing of an unknown size leaves room for a few more.
+std::uint64_t expected_bytes(const ListingMemory& memory, const std::string& method) {
+  constexpr std::uint64_t kUnknownMax = 64 << 20;
+  const auto known = memory.gathered_bytes.find(method);
+  return known != memory.gathered_bytes.end() ? known->second
+                                              : std::min(kUnknownMax, memory.account->share() / 4);
+}
+
 /// This node's rows go to the merger as they come, and those of the other members follow in
 /// slices. All members are asked at once, so silent members cost the caller one time limit in all.
 class ClusterListing final : public transport::CallSink,
                              public std::enable_shared_from_this<ClusterListing> {
  public:
   ClusterListing(const AdminCall& call, std::string method, MakeMerger merge)
-      : call_(call), method_(std::move(method)), merger_(merge(call)) {}
+      : call_(call),
+        method_(std::move(method)),
+        merger_(merge(call)),
+        charge_(call.node.listings().account) {}
 
   void begin() {
+    charge_.set(expected_bytes(call_.node.listings(), method_));
     MemberQuestion to_all{call_.node.cluster().other_names(), method_, call_.args};
     to_all.args["local_only"] = true;
     for (const MemberQuestion& question : merger_->questions(std::move(to_all))) ask(question);
@@ -45,16 +60,29 @@ class ClusterListing final : public transport::CallSink,
 
   void part_ended() {
     if (--open_parts_ > 0 || closed() || !call_.goes_on() || ask_older_releases()) return;
+    count_answers();
     for (const auto& one : answers_)
       if (!one.answer) silent_.emplace_back(one.node_name);
     call_.node.loop().background_tasks().add(method_, [self = shared_from_this()] {
       if (self->closed() || !self->call_.goes_on()) return false;
       if (self->step()) return true;
+      self->charge_.set(0);
       json::object result;
       if (!self->silent_.empty()) result["silent_members"] = std::move(self->silent_);
       self->call_.sink->done(result);
       return false;
     });
+  }
+
+  /// The rows of one listing are alike. A list of one virtual host must not hide that of all.
+  void count_answers() {
+    std::uint64_t bytes = 0;
+    for (const auto& one : answers_)
+      if (one.answer && !one.answer->rows.empty())
+        bytes += one.answer->rows.size() * memory_of(one.answer->rows.front());
+    charge_.set(bytes);
+    std::uint64_t& recent = call_.node.listings().gathered_bytes[method_];
+    recent = std::max(bytes, recent / 4 * 3);
   }
 
   /// Returns true when members that do not know the method are being asked in another way.
@@ -97,9 +125,14 @@ class ClusterListing final : public transport::CallSink,
   std::deque<transport::NodeAnswer> answers_;
   std::size_t next_row_{0};  ///< in the first of `answers_`
   json::array silent_;
+  AnswerCharge charge_;  ///< of `answers_`
 };
 
 }  // namespace
+
+bool has_room_to_gather(Node& node, const std::string& method) {
+  return AnswerCharge(node.listings().account).set(expected_bytes(node.listings(), method));
+}
 
 std::shared_ptr<transport::CallSink> begin_cluster_listing(const AdminCall& call,
                                                            const std::string& method,

@@ -14,6 +14,10 @@
 
 namespace warren::server {
 
+/// Whether the node has the memory to gather the rows of the other members now. A listing that is
+/// alone always has.
+bool has_room_to_gather(Node& node, const std::string& method);
+
 /// A call to some of the other members.
 struct MemberQuestion {
   std::vector<std::string> members;

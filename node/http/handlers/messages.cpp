@@ -199,10 +199,14 @@ struct Taking : std::enable_shared_from_this<Taking> {
   bool base64{false};
   broker::Settle how{broker::Settle::requeue};
   json::array messages;
+  std::optional<AnswerCharge> charge;
 
   void next() {
     const auto own = held.lock();
-    if (!own || left == 0 || bytes >= kGetBytesMax || call->answered()) return finish();
+    // The messages are in memory as values and as text.
+    const MemoryAccount& memory = *call->node.listings().account;
+    const bool has_room = charge->set(3 * bytes) && (bytes == 0 || 3 * bytes < memory.share());
+    if (!own || left == 0 || bytes >= kGetBytesMax || !has_room || call->answered()) return finish();
     --left;
     const auto got = [self = shared_from_this()](const Result<broker::Subscriptions::Got>& one) {
       if (!one && one.error().code == Errc::not_found) self->lost();
@@ -301,6 +305,7 @@ void get_messages(const CallRef& call) {
   call->broker().clients().keep(held);
   taking->held = held;
   taking->call = call;
+  taking->charge.emplace(call->node.listings().account);
   taking->uid = queue->def().uid;
   taking->left = *count < 0 ? kGetMax : std::min(*count, kGetMax);  // scripts ask for all with -1
   taking->next();

@@ -129,6 +129,8 @@ std::string ListQuery::frame(std::uint64_t total, std::uint64_t filtered) const 
 
 namespace {
 
+constexpr std::size_t kKeptRowBytes = 256;  // its place in the ranking
+
 ListQuery ordered(ListQuery query, Listing::Order order) {
   if (order != Listing::Order::newest_first || !query.sort.empty()) return query;
   query.sort = {"time"};
@@ -138,18 +140,28 @@ ListQuery ordered(ListQuery query, Listing::Order order) {
 
 }  // namespace
 
-Listing::Listing(ListQuery query, Order order)
-    : query_(ordered(std::move(query), order)), order_(order) {}
+Listing::Listing(ListQuery query, Order order, AnswerCharge charge)
+    : query_(ordered(std::move(query), order)), order_(order), charge_(std::move(charge)) {}
 
 void Listing::add(json::object row) {
   ++total_;
   const std::string_view name = text_of(row, "name");
-  if (!query_.names.wants(name)) return;
+  if (is_refused_ || !query_.names.wants(name)) return;
   ++filtered_;
   SortKey key = query_.sort.empty() ? SortKey{} : sort_key(find_path(row, query_.sort));
   server::Place place;
   if (order_ == Order::by_name) place = {std::string(text_of(row, "vhost")), std::string(name)};
-  rows_.add(std::move(key), std::move(place), std::move(row));
+  if (!rows_->takes(key, place.vhost, place.name)) return;
+  std::string text;
+  append_json(text, choose(std::move(row), query_.columns));
+  text.shrink_to_fit();
+  const std::size_t bytes = kKeptRowBytes + text.size(), before = rows_->size();
+  rows_->add(std::move(key), std::move(place), std::move(text));
+  // A row that replaces another is of about the same size.
+  is_refused_ = rows_->size() > before && !charge_.add(bytes);
+  if (!is_refused_) return;
+  rows_.reset();
+  charge_.set(0);
 }
 
 Next Listing::next(std::string& out) {
@@ -158,13 +170,14 @@ Next Listing::next(std::string& out) {
     out += query_.frame(total_, filtered_);
     return Next::more;
   }
-  if (rows_.empty()) {
+  if (!rows_ || rows_->empty()) {
     out += query_.frame_end();
     return Next::end;
   }
-  json::object row = rows_.take().row;
+  const std::string row = rows_->take().row;
+  charge_.subtract(kKeptRowBytes + row.size());
   if (passed_ > query_.rows_before()) out.push_back(',');
-  if (passed_++ >= query_.rows_before()) append_json(out, choose(std::move(row), query_.columns));
+  if (passed_++ >= query_.rows_before()) out += row;
   return Next::more;
 }
 

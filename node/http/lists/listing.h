@@ -3,6 +3,7 @@
 // rows arriving one by one. Each call does little work, so a list of any length does not block the
 // event loop. Pure.
 
+#include "base/memory/answer_charge.h"
 #include "base/result.h"
 #include "node/http/protocol/message.h"
 #include "node/stats/name_filter.h"
@@ -57,9 +58,11 @@ class Listing {
   /// The order of rows with equal sort keys. Without a sort column, newest_first orders by `time`.
   enum class Order : std::uint8_t { as_given, by_name, newest_first };
 
-  Listing(ListQuery query, Order order);
+  Listing(ListQuery query, Order order, AnswerCharge charge = {});
 
   void add(boost::json::object row);
+  /// Whether the listing has found no room for its rows, and has dropped them.
+  bool is_refused() const { return is_refused_; }
   /// Once all rows are there: why the page cannot be shown, "" when it can.
   std::string beyond_end() const { return query_.beyond_end(filtered_); }
   /// Appends the next part of the answer.
@@ -68,8 +71,11 @@ class Listing {
  private:
   ListQuery query_;
   Order order_;
-  server::Ranking<boost::json::object> rows_{query_.rows_needed(),
-                                             query_.reverse && !query_.sort.empty()};
+  /// Each row is kept as its text, which is a fraction of the size of its objects.
+  std::optional<server::Ranking<std::string>> rows_{std::in_place, query_.rows_needed(),
+                                                    query_.reverse && !query_.sort.empty()};
+  AnswerCharge charge_;
+  bool is_refused_{false};
   std::uint64_t total_{0}, filtered_{0};
   std::size_t passed_{0};  ///< rows taken out by next()
   bool begun_{false};

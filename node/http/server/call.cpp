@@ -13,6 +13,7 @@
 #include "node/control/audited_call.h"
 #include "node/http/protocol/sites.h"
 #include "node/http/server/collector.h"
+#include "node/http/server/gathered_rows.h"
 #include "node/http/server/login.h"
 #include "node/http/server/page.h"
 #include "node/http/server/refusals.h"
@@ -74,12 +75,15 @@ void Call::ok(json::object value) {
 /// Null after a 400.
 std::shared_ptr<Listing> Call::listing(Listing::Order order) {
   auto query = ListQuery::read(request);
-  if (query) return std::make_shared<Listing>(std::move(*query), order);
+  if (query)
+    return std::make_shared<Listing>(std::move(*query), order,
+                                     AnswerCharge(node.listings().account));
   fail(query.error());
   return nullptr;
 }
 
 void Call::respond(std::shared_ptr<Listing> listing) {
+  if (listing->is_refused()) return fail(503, "unavailable", kNoRoomForAnswer);
   if (const std::string why = listing->beyond_end(); !why.empty())
     return fail(400, "page_out_of_range", why);
   Response response;
@@ -100,7 +104,7 @@ void Call::list(std::function<bool(Listing&)> step, Listing::Order order) {
   auto all = listing(order);
   if (!all) return;
   work("http list", [self = shared_from_this(), all, step = std::move(step)] {
-    if (step(*all)) return true;
+    if (step(*all) && !all->is_refused()) return true;
     self->respond(all);
     return false;
   });
@@ -170,10 +174,10 @@ void Call::each(const Question& question, std::function<void(const json::object&
 }
 
 void Call::gather(const Question& question, Then then) {
-  auto rows = std::make_shared<json::array>();
-  each(
-      question, [rows](const json::object& row) { rows->push_back(row); },
-      [rows, then = std::move(then)] { then(std::move(*rows)); });
+  auto rows = std::make_shared<GatheredRows>(node.listings().account);
+  each(question, std::bind_front(&GatheredRows::add, rows), [this, rows, then = std::move(then)] {
+    rows->is_refused() ? fail(503, "unavailable", kNoRoomForAnswer) : then(rows->take());
+  });
 }
 
 void Call::gather(const Question& one, const Question& other,

@@ -44,7 +44,6 @@ Connection::Connection(std::shared_ptr<Service> service, Socket socket)
 }
 
 Connection::~Connection() {
-  reserve(0);
   service_->connections.erase(this);
   service_->places.leave(this);
 }
@@ -227,7 +226,7 @@ bool Connection::admit_body(std::size_t bytes) {
     });
     if (std::exchange(*login, Login::awaited) == Login::asked || !trusted_) return false;
   }
-  if (reserve(bytes)) return true;
+  if (memory_.reserve_body(bytes, body_max())) return true;
   refuse(error_response(503, "unavailable", "too many large requests are under way; try again"));
   return false;
 }
@@ -265,25 +264,6 @@ bool Connection::on_header() {
   static constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
   send(std::string(kContinue), [this] { parse(); });
   return false;
-}
-
-/// Reserves memory for a large body until the answer is sent. Returns false if other requests are
-/// using it.
-bool Connection::reserve(std::size_t bytes) {
-  Service& service = *service_;
-  service.bodies -= std::exchange(reserved_, 0);
-  if (service.bodies == 0) service.bodies_refused = false;
-  if (bytes > 0 && service.bodies + bytes > std::max(kBodiesMax, body_max())) {
-    if (!std::exchange(service.bodies_refused, true))
-      service.node.log().warning(
-          LogArea::general,
-          "HTTP: large requests are refused (503) while others have {} bytes under way",
-          service.bodies);
-    return false;
-  }
-  reserved_ = bytes;
-  service.bodies += bytes;
-  return true;
 }
 
 Request Connection::described() const {
@@ -356,7 +336,12 @@ void Connection::upgrade(const Request& request) {
 void Connection::write(Response response) {
   if (!socket_.is_open()) return;
   serving_ = false;
-  reserve(0);
+  memory_.release_body();
+  // The answer to a change cannot be taken back, and the files of the page are no listings.
+  if (asked_.method == "GET" && !response.lasting &&
+      !memory_.count_answer(response.body.size(), false))
+    response = error_response(503, "unavailable", kNoRoomForAnswer);
+  asked_.gzip = asked_.gzip && memory_.may_compress();
   keep_alive_ = keep_alive_ && !last_;
   const auto& settings = service_->node.settings().http;
   for (auto& header : cors_headers(asked_, settings.cors_origins, settings.cors_max_age_s))
@@ -463,6 +448,7 @@ void Connection::send(std::string bytes, std::function<void()> then) {
 void Connection::transmit(std::string bytes, std::function<void()> then) {
   sending_ = std::move(bytes);
   sent_ = 0;
+  memory_.count_answer(sending_.size(), gzip_ != nullptr);
   send_some(std::move(then));
 }
 
@@ -476,6 +462,7 @@ void Connection::send_some(std::function<void()> then) {
         self->sent_ += put;
         if (self->sent_ < self->sending_.size()) return self->send_some(then);
         std::string().swap(self->sending_);
+        self->memory_.count_answer(0, self->gzip_ != nullptr);
         self->service_->node.loop().refresh();
         self->service_->places.heard(self.get(), self->service_->node.loop().steady_ms());
         then();

@@ -17,6 +17,7 @@
 #include "base/shares.h"
 #include "node/http/protocol/gzip.h"
 #include "node/http/protocol/message.h"
+#include "node/http/server/connection_memory.h"
 #include "node/net/handshakes.h"
 #include "node/net/tls.h"
 #include "node/runtime/node.h"
@@ -79,7 +80,6 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   bool admit_body(std::size_t bytes);
   void resume_body(const Result<void>& login);
   std::size_t body_max() const;
-  bool reserve(std::size_t bytes);
   Request described() const;
   void run();
   void upgrade(const Request& request);
@@ -105,8 +105,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::string sending_;  ///< what the socket takes now
   std::size_t sent_{0};
   decltype(Response::more) more_;
-  Request asked_;            ///< the parts of the request that the answer depends on
-  std::size_t reserved_{0};  ///< of the service's `bodies`
+  Request asked_;  ///< the parts of the request that the answer depends on
+  ConnectionMemory memory_{*service_};
   std::string peer_host_;
   bool loopback_{false};
   bool header_seen_{false};

@@ -80,6 +80,25 @@ std::string shaped(std::map<std::string, std::string> query) {
   return out;
 }
 
+TEST(Listing, OfManyLongOnesAtOnceSomeAreRefusedAndOneIsAnswered) {
+  const auto account = std::make_shared<MemoryAccount>();
+  account->set_share(1 << 20);
+  std::vector<Listing> listings;
+  for (int i = 0; i < 10; ++i)
+    listings.emplace_back(*ListQuery::read(Request()), Listing::Order::by_name, AnswerCharge(account));
+  for (int row = 0; row < 2'000; ++row)
+    for (Listing& listing : listings) {
+      listing.add({{"name", std::to_string(row)}, {"filler", std::string(1'000, 'x')}});
+      ASSERT_LT(account->used(), 3U << 20);
+    }
+  EXPECT_EQ(std::ranges::count(listings, false, &Listing::is_refused), 1);
+  std::string out;
+  for (Listing& listing : listings)
+    while (!listing.is_refused() && listing.next(out) == Next::more) continue;
+  EXPECT_EQ(boost::json::parse(out).as_array().size(), 2'000U);
+  EXPECT_EQ(account->used(), 0U);
+}
+
 TEST(Listing, ChoosesColumnsAlsoInnerOnes) {
   EXPECT_EQ(shaped({{"columns", "name,inner.deep"}, {"name", "q2"}}), R"([{"name":"q2","inner":{"deep":2}}])");
 }
