@@ -4,6 +4,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <utility>
 
+#include "base/memory/answer_charge.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_damage.h"
 #include "node/control/admin_mqtt_state.h"
@@ -16,6 +17,7 @@
 #include "node/control/rebalance/admin_rebalance.h"
 #include "node/control/federation/admin_federation.h"
 #include "node/control/migration/admin_migration.h"
+#include "node/control/resources/publisher_waits.h"
 #include "node/control/standby/admin_standby.h"
 #include "node/control/views/queue_problems.h"
 #include "node/control/views/stream_positions.h"
@@ -94,6 +96,7 @@ const AdminTable& admin_methods() {
     add_recovery_methods(all);
     add_damage_methods(all);
     add_explain_methods(all);
+    add_wait_methods(all);
     add_thread_methods(all);
     add_message_methods(all);
     add_contents_methods(all);
@@ -137,7 +140,7 @@ bool is_cluster_wide(const AdminMethod& method, const AdminCall& call) {
 
 /// Requires: `method` is in admin_methods(), and so outlives the call.
 void carry_out(Node& node, const std::string& name, const AdminMethod& method, json::object args,
-               const std::shared_ptr<transport::CallSink>& sink, bool caught_up) {
+               const std::shared_ptr<transport::CallSink>& sink, bool caught_up, Millis waited_ms = 0) {
   AdminCall call{node, node.app(), std::move(args), sink};
   if (needs_app(method) && call.app == nullptr)
     return sink->fail(Errc::unavailable, "app_not_running: the broker on this node is stopped");
@@ -151,6 +154,13 @@ void carry_out(Node& node, const std::string& name, const AdminMethod& method, j
     auto kept = std::make_shared<json::object>(std::move(call.args));
     return call.app->catch_up([&node, name, &method, kept, sink](bool) {
       carry_out(node, name, method, std::move(*kept), sink, true);
+    });
+  }
+  if (is_cluster_wide(method, call) && !has_room_to_gather(node, name)) {
+    constexpr Millis kRetryMs = 20, kPatienceMs = 10'000;
+    if (waited_ms >= kPatienceMs) return sink->fail(Errc::unavailable, std::string(kNoRoomForAnswer));
+    return later(node, sink, kRetryMs, [&node, name, &method, args = std::move(call.args), sink, waited_ms] {
+      carry_out(node, name, method, args, sink, true, waited_ms + kRetryMs);
     });
   }
   if (is_cluster_wide(method, call)) call.sink = begin_cluster_listing(call, name, method.merge);

@@ -21,6 +21,7 @@
 #include "node/control/copy_reasons.h"
 #include "node/control/layout_notes.h"
 #include "node/control/queue_facts.h"
+#include "node/control/resources/publisher_waits.h"
 #include "node/control/zone_report.h"
 #include "node/message/message.h"
 #include "node/message/properties.h"
@@ -173,9 +174,11 @@ void explain_there(AdminCall& call, const std::string& node, metadata::QueueUid 
 
 /// Explains a queue that this node serves.
 void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
-                  const std::string& copies) {
+                  const std::string& copies, std::vector<WaitFacts> waits) {
   const auto stats = queue.stats();
-  QueueReasons why = why_slow(facts_of(call, queue));
+  QueueFacts facts = facts_of(call, queue);
+  facts.waits = std::move(waits);
+  QueueReasons why = why_slow(facts);
   if (const auto* def = call.broker().catalogue().find_queue(queue.def().uid))
     if (auto damage = damage_reasons(call, *def); !damage.empty()) why.reasons = std::move(damage);
   const DiscNotes discs = disc_notes(call, queue.def().uid);
@@ -226,8 +229,13 @@ void explain_queue(AdminCall& call) {
                          copies_text(def.replicas.size()));
     for (const auto& missing : missing_copies(call, def)) copies += ", " + missing;
   }
-  if (const auto here = call.broker().queues().served(def.uid))
-    return explain_here(call, *here, copies);
+  if (call.broker().queues().served(def.uid))
+    return gather_waits(call, [uid = def.uid, copies](const AdminCall& call, auto waits) {
+      if (const auto here = call.broker().queues().served(uid))
+        return explain_here(call, *here, copies, std::move(waits));
+      AdminCall again = call;  // The queue has moved or ended meanwhile.
+      explain_queue(again);
+    });
   if (home != nullptr && queue->reachable() && !asked)
     return explain_there(call, home->name, def.uid);
   answer(call.sink, fmt::format("queue '{}' in vhost '{}' cannot be asked", def.name, def.vhost),
@@ -316,11 +324,12 @@ void explain_stop(AdminCall& call) {
 void explain(AdminCall& call) {
   const std::string kind = call.text("kind");
   if (kind == "queue") return explain_queue(call);
+  if (kind == "connection") return explain_connection(call);
   if (kind == "route") return explain_route(call);
   if (kind == "stop") return explain_stop(call);
   if (kind == "zone") return explain_zone(call);
   call.sink->fail(Errc::invalid_argument,
-                  fmt::format("unknown subject '{}': expected queue, route, stop or zone", kind));
+                  fmt::format("unknown subject '{}': expected queue, connection, route, stop or zone", kind));
 }
 
 // ---- peek ---------------------------------------------------------------------------------------

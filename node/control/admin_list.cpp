@@ -11,6 +11,7 @@
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
+#include "node/control/resources/publisher_waits.h"
 #include "node/control/row_mergers.h"
 #include "node/stats/sampler.h"
 
@@ -101,6 +102,8 @@ void show_connection(const AdminCall& call, const broker::Client& session, bool 
       for (auto& [name, value] : broker::table_to_json(table))
         if (!row.contains(name)) row[name] = std::move(value);
   }
+  row["memory"] = memory_bytes_of(session);
+  add_wait_columns(call, session, row);
   const Rates rates(call);
   rates.put(row, TrafficColumns::stats,
             std::array{static_cast<std::int64_t>(traffic.recv_oct),

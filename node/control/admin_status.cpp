@@ -1,13 +1,13 @@
 // What a node says of itself: status, cluster_status, environment, alarms, listeners, logs, checks.
 
 #include "base/regular_file.h"
-#include "cluster/metadata/walk.h"
 #include "cluster/transport/sockets/renewal_status.h"
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/app/maintenance.h"
 #include "node/config/formats/values.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/resources/memory_report.h"
 #include "node/net/client_ports.h"
 #include "node/net/tls.h"
 #include "node/runtime/cluster_service.h"
@@ -34,19 +34,6 @@ json::object totals(const AdminCall& call) {
   for (const auto& [id, session] : call.broker().sessions()) connections += session->vhost_name().empty() ? 0 : 1;
   return {{"connection_count", connections}, {"queue_count", call.broker().queues().served().size()},
           {"virtual_host_count", call.broker().catalogue().vhosts().size()}};
-}
-
-/// What the queues need, and all else. `then` answers the call.
-void add_up_memory(const AdminCall& call, const char* cause, std::function<void(const AdminCall&, json::object)> then) {
-  call.in_slices(cause, [then = std::move(then), walk = metadata::Walk<metadata::QueueUid>(),
-                         queues = std::uint64_t{0}](const AdminCall& call) mutable {
-    const auto add = [&](const auto&, const auto& queue) { queues += queue->stats().memory_bytes; };
-    if (walk.some(call.broker().queues().served(), 64, add)) return true;
-    const std::uint64_t rss = call.app->monitor().memory_used();
-    then(call, {{"queue_procs", queues}, {"other_system", rss > queues ? rss - queues : 0},
-                {"total", json::object{{"rss", rss}, {"allocated", rss}, {"erlang", rss}}}, {"strategy", "rss"}});
-    return false;
-  });
 }
 
 void status(AdminCall& call) {
@@ -86,8 +73,14 @@ void status(AdminCall& call) {
     out["disk_free"] = monitor.disk_free();
   }
   if (call.app == nullptr) return call.sink->done(out);
-  add_up_memory(call, "status", [out = std::move(out)](const AdminCall& call, json::object memory) mutable {
+  report_memory(call, "status", [before = std::move(out)](const AdminCall& call, json::object report) {
+    json::object out = before, memory = std::move(report.at("memory").as_object());
+    const json::value& rss = report.at("total");
+    memory["total"] = json::object{{"rss", rss}, {"allocated", rss}, {"erlang", rss}};
+    memory["strategy"] = "rss";
     out["memory"] = std::move(memory);
+    out["memory_limit"] = report.at("limit");
+    out["largest_clients"] = std::move(report.at("largest_clients"));
     out["totals"] = totals(call);
     call.sink->done(out);
   });
@@ -267,11 +260,7 @@ void log_tail(AdminCall& call) {
 }
 
 void memory_breakdown(AdminCall& call) {
-  add_up_memory(call, "memory_breakdown", [](const AdminCall& call, json::object parts) {
-    parts.erase("total");
-    parts.erase("strategy");
-    call.sink->done(json::object{{"memory", std::move(parts)}, {"total", call.app->monitor().memory_used()}});
-  });
+  report_memory(call, "memory_breakdown", [](const AdminCall& call, const json::object& report) { call.sink->done(report); });
 }
 
 void cookie_hash(AdminCall& call) {

@@ -98,7 +98,6 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
   out.behind = copies_behind(call, queue.def());
   if (!call.node.sampler) return out;  // rates need the sampler
   const NodeTotals& totals = call.node.sampler->totals();
-  out.held_up = totals.blocked_by_flow;
   out.confirm_s = totals.commit_s;
   out.sync_s = totals.sync_s;
   if (const Track* track = call.node.sampler->queues().track(queue.def().uid)) {

@@ -87,11 +87,13 @@ void blocked(const QueueFacts& facts, std::vector<std::string>& out) {
   if (!facts.hold.empty()) out.push_back("its publishers are held back: " + facts.hold);
   if (!facts.limit.empty())
     out.push_back(fmt::format("it is full ({}) and refuses messages", facts.limit));
-  if (facts.held_up > 0)
-    out.push_back(fmt::format(
-        "{} publishing connections wait: more is on its way to discs and other nodes than these "
-        "take (flow control)",
-        facts.held_up));
+  for (const WaitFacts& wait : facts.waits)
+    out.push_back(fmt::format("{} in its virtual host {} on {}: {} ({}{})",
+                              wait.count == 1
+                                  ? "1 publishing connection"
+                                  : fmt::format("{} publishing connections", wait.count),
+                              wait.count == 1 ? "waits" : "wait", wait.node, wait.text,
+                              wait.count == 1 ? "" : "such as ", wait.example));
 }
 
 /// Assesses the confirm latency, which is the time until a majority of the replicas has the message

@@ -22,12 +22,20 @@ struct ConsumerFacts {
   std::uint64_t unread_bytes{0};  ///< bytes that the client has not read yet
 };
 
+/// The publishing connections of one node that wait for the same reason.
+struct WaitFacts {
+  std::string node;
+  std::string text;  ///< the reason in words
+  std::uint64_t count{0};
+  std::string example;  ///< one of the connections, with its user
+};
+
 struct QueueFacts {
   std::string state{"running"};
-  std::string alarm;         ///< why publishers to all queues are blocked; "" = they are not
-  std::string hold;          ///< why this queue's publishers are held back, and who they are
-  std::uint64_t held_up{0};  ///< publishing connections that wait for discs and other nodes
-  std::string limit;         ///< the length limit that makes the queue reject messages; "" = none
+  std::string alarm;             ///< why publishers to all queues are blocked; "" = they are not
+  std::string hold;              ///< why this queue's publishers are held back, and who they are
+  std::vector<WaitFacts> waits;  ///< of the publishers in the queue's virtual host
+  std::string limit;  ///< the length limit that makes the queue reject messages; "" = none
   std::uint64_t ready{0}, dead_letters{0};
   std::string dead_letter_exchange;
   bool single_active{false};

@@ -137,8 +137,8 @@ const Command kTable[] = {
     {.name = "explain",
      .scopes = kBoth,
      .group = Group::observe,
-     .summary = "Explains why messages wait (queue <name>), where a message goes (route <exchange> <key>) and if a "
-                "node or a zone may stop (stop <node>, stop --zone <zone>)",
+     .summary = "Explains why messages wait (queue <name>), why a publisher waits (connection <name>), where a message "
+                "goes (route <exchange> <key>) and if a node or a zone may stop (stop <node>, stop --zone <zone>)",
      .arguments = "kind subject*",
      .options = "zone=str",
      .flags = kApp | kVhost | kCheck,

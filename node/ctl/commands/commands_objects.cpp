@@ -87,7 +87,7 @@ const Command kTable[] = {
          "frame_max=number channel_max=number client_properties=table recv_oct=number "
          "recv_cnt=number "
          "send_oct=number send_cnt=number send_pend=number connected_at=number user_provided_name "
-         "container_id node=atom",
+         "container_id node=atom memory=number wait_reason wait_text",
      .default_columns = "user peer_host peer_port state"},
     {.name = "list_amqp10_connections",
      .scopes = kBoth,

@@ -199,11 +199,11 @@ int run_explain(Context& context, const Invocation& invocation) {
   const std::string zone = invocation.text("zone");
   if (!zone.empty()) subject.emplace_back(zone);
   const std::size_t wanted = kind == "route" ? 2 : 1;
-  if ((kind != "queue" && kind != "stop" && kind != "route") || subject.size() != wanted ||
+  if ((kind != "queue" && kind != "connection" && kind != "stop" && kind != "route") || subject.size() != wanted ||
       (!zone.empty() && kind != "stop")) {
     return usage_error(context, invocation,
                        "Error (argument validation): explain queue <queue> | stop <node> | route "
-                       "<exchange> <routing key> | stop --zone <zone>");
+                       "<exchange> <routing key> | stop --zone <zone> | connection <name>");
   }
   json::object args = call_args(invocation);
   args["subject"] = subject[0];

@@ -44,6 +44,37 @@ double total_of(const json::value& memory) {
   return static_cast<double>(number_at(*total, strategy.empty() ? "rss" : strategy));
 }
 
+/// A heading and a line for each object of the array at `key`; empty if there is none.
+template <class Line>
+std::string section(const json::value& report, std::string_view key, std::string_view heading,
+                    const Line& line) {
+  const json::value* rows = find_at(report, key);
+  if (rows == nullptr || !rows->is_array() || rows->get_array().empty()) return {};
+  std::string out = fmt::format("\n{}:\n\n", heading);
+  for (const json::value& row : rows->get_array()) out += " * " + line(row) + "\n";
+  return out;
+}
+
+std::string client_lines(const json::value& report, std::string_view unit) {
+  return section(report, "largest_clients", "Largest clients", [unit](const json::value& row) {
+    const std::string given = text_at(row, "user_provided_name");
+    return fmt::format("{}: user '{}' on {}{}", size_text(number_at(row, "memory"), unit),
+                       text_at(row, "user"), text_at(row, "name"),
+                       given.empty() ? "" : " (" + given + ")");
+  });
+}
+
+std::string budget_lines(const json::value& report, std::string_view unit) {
+  const std::string heading = fmt::format("Shares of the budget of {} (the memory limit is {})",
+                                          size_text(number_at(report, "budget"), unit),
+                                          size_text(number_at(report, "limit"), unit));
+  return section(report, "uses", heading, [unit](const json::value& row) {
+    return fmt::format("{} uses {} of {}", text_at(row, "name"),
+                       size_text(number_at(row, "used"), unit),
+                       size_text(number_at(row, "share"), unit));
+  });
+}
+
 std::string stars(const json::value& status, std::string_view key) {
   std::string out;
   const json::value* items = find_at(status, key);
@@ -122,7 +153,9 @@ void put_memory(Page& page, const json::value& status, std::string_view unit) {
   page.fact("Calculation strategy", "vm_memory_calculation_strategy");
   if (page.has("vm_memory_high_watermark_limit"))
     page.line("Memory high watermark setting", watermark_text(status, unit));
-  page.text("\n" + memory_lines(*memory, unit, true));
+  if (page.has("memory_limit"))
+    page.line("Memory limit", size_text(number_at(status, "memory_limit"), unit));
+  page.text("\n" + memory_lines(*memory, unit, true) + client_lines(status, unit));
 }
 
 void put_resources(Page& page, const json::value& status, std::string_view unit) {
@@ -246,6 +279,9 @@ int run_memory_breakdown(Context& context, const Invocation& invocation) {
   json::object whole = memory->get_object();
   if (const json::value* total = find_at(outcome.result, "total")) whole["total"] = *total;
   context.world.out << memory_lines(whole, unit, false);
+  // Scripts read the parts from the quiet output, one on each line.
+  if (!invocation.globals.quiet && !invocation.globals.silent)
+    context.world.out << budget_lines(outcome.result, unit) << client_lines(outcome.result, unit);
   return kExitOk;
 }
 

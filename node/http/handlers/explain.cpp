@@ -13,6 +13,10 @@ void explain_queue(const CallRef& call) {
       json::object{{"kind", "queue"}, {"vhost", call->at("vhost")}, {"subject", call->at("name")}});
 }
 
+void explain_connection(const CallRef& call) {
+  call->pass_on("explain", json::object{{"kind", "connection"}, {"subject", call->at("name")}});
+}
+
 void explain_stop(const CallRef& call) {
   call->pass_on("explain", json::object{{"kind", "stop"}, {"subject", call->at("node")}});
 }

@@ -70,6 +70,7 @@ void check_protocol_listener(const CallRef&);
 void list_queues(const CallRef&);
 
 // explain.cpp
+void explain_connection(const CallRef&);
 void explain_queue(const CallRef&);
 void explain_route(const CallRef&);
 void explain_stop(const CallRef&);

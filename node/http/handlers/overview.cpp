@@ -213,19 +213,19 @@ constexpr std::array kMemoryParts{"connection_readers",
                                   "allocated_unused",
                                   "reserved_unallocated"};
 
-/// `then` gets the parts of the memory of the path's node, or "not_available".
-void with_memory(const CallRef& call, std::function<void(json::value)> then) {
+/// `then` gets the parts of the memory of the path's node, or "not_available", and the node's report.
+void with_memory(const CallRef& call, std::function<void(json::value, const json::object&)> then) {
   call->ask(call->at("node"), "memory_breakdown",
             [then = std::move(then)](const Result<json::value>& answer) {
               const auto* parts = answer ? answer->if_object() : nullptr;
               const auto* memory = parts == nullptr ? nullptr : parts->if_contains("memory");
-              if (memory == nullptr || !memory->is_object()) return then("not_available");
+              if (memory == nullptr || !memory->is_object()) return then("not_available", {});
               json::object out = memory->get_object();
               for (const char* part : kMemoryParts) out.emplace(part, 0);
               out["strategy"] = "rss";
               const std::uint64_t total = number_at(*parts, "total");
               out["total"] = json::object{{"rss", total}, {"allocated", total}, {"erlang", total}};
-              then(std::move(out));
+              then(std::move(out), *parts);
             });
 }
 
@@ -245,14 +245,16 @@ json::value relative(const json::value& memory) {
 
 void node_memory(const CallRef& call) {
   if (!is_member(call, call->at("node"))) return call->not_found();
-  with_memory(call, [call](json::value memory) {
-    call->ok(json::object{{"memory", std::move(memory)}});
+  with_memory(call, [call](json::value memory, json::object report) {
+    report["memory"] = std::move(memory);
+    report.erase("total");
+    call->ok(std::move(report));
   });
 }
 
 void node_memory_relative(const CallRef& call) {
   if (!is_member(call, call->at("node"))) return call->not_found();
-  with_memory(call, [call](const json::value& memory) {
+  with_memory(call, [call](const json::value& memory, const json::object&) {
     call->ok(json::object{{"memory", relative(memory)}});
   });
 }
@@ -263,7 +265,7 @@ void get_node(const CallRef& call) {
     const auto* row = row_of(nodes, call->at("node"));
     if (row == nullptr) return call->not_found();
     if (!call->request.flag("memory")) return call->ok(*row);
-    with_memory(call, [call, row = *row](json::value memory) mutable {
+    with_memory(call, [call, row = *row](json::value memory, const json::object&) mutable {
       row["memory"] = std::move(memory);
       call->ok(std::move(row));
     });

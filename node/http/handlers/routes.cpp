@@ -67,6 +67,7 @@ const std::vector<Route>& all_routes() {
       {"GET", "/health/checks/quorum-queues-without-elected-leaders/vhost/:vhost/pattern/:pattern", kAny, check_elected_leaders},
       {"GET", "/health/checks/certificate-expiration/:within/:unit", kAny, check_certificates},
 
+      {"GET", "/explain/connection/:name", kMonitors, explain_connection},
       {"GET", "/explain/queue/:vhost/:name", kAny, explain_queue},
       {"GET", "/explain/route/:vhost/:name", kAny, explain_route},
       {"GET", "/explain/stop/:node", kMonitors, explain_stop},

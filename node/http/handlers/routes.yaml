@@ -125,6 +125,7 @@ handlers:
     delete_user_connections: {summary: Closes all connections of a user, query: [X-Reason]}
     connection_channels: {summary: Lists the channels of a connection, returns: list, query: [rates]}
     connection_sessions: {summary: Lists the sessions of an AMQP 1.0 connection, returns: list}
+    explain_connection: {summary: Explains why the publishes of a connection wait, returns: Explanation}
     list_channels: {summary: Lists channels, returns: list, query: [rates]}
     get_channel: {summary: Shows a channel, query: [rates]}
     list_consumers: {summary: Lists consumers, returns: list}

@@ -14,4 +14,20 @@ void put_fair_shares(MetricsText& text, broker::Broker& broker) {
            broker.env().stores().is_behind() ? 1 : 0);
 }
 
+void put_memory_budget(MetricsText& text, const broker::Broker& broker) {
+  const NodeMemory& memory = broker.memory();
+  text.one("warren_memory_budget_bytes", Metric::gauge, "The memory of which each use has a share",
+           static_cast<double>(memory.budget()));
+  const auto put = [&](const char* name, const char* help, auto figure) {
+    text.family(name, Metric::gauge, help);
+    for (std::size_t index = 0; index < kMemoryUses; ++index) {
+      const auto use = static_cast<MemoryUse>(index);
+      text.series(labels({{"use", name_of(use)}}),
+                  static_cast<double>((memory.account(use).*figure)()));
+    }
+  };
+  put("warren_memory_used_bytes", "The memory that a use holds", &MemoryAccount::used);
+  put("warren_memory_share_bytes", "The memory that a use may hold", &MemoryAccount::share);
+}
+
 }  // namespace warren::http

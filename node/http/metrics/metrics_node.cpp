@@ -460,6 +460,9 @@ void put_own(MetricsText& text, server::Node& node) {
     text.durations(labels({{"store", "data"}}), *syncs);
   }
   put_fair_shares(text, node.app()->broker());
+  text.one("warren_memory_limit_bytes", gauge, "The memory of the machine or the control group",
+           number(node.app()->monitor().memory_total()));
+  put_memory_budget(text, node.app()->broker());
   put_damage(text, node);
   put_standings(text, node.app()->group()->table());
   put_last_backup(text, node);

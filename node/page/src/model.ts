@@ -184,6 +184,9 @@ export interface Connection {
   timeout?: number;
   client_properties?: Record<string, unknown>;
   blocked_by?: string;
+  /** Why its publishes wait, or have waited in the last seconds. */
+  wait_text?: string | null;
+  memory?: number;
   container_id?: string;
 }
 

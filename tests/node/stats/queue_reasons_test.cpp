@@ -38,12 +38,14 @@ TEST(QueueReasons, WhatBlocksPublishersComesFirst) {
   auto facts = waiting({});
   facts.alarm = "low on memory";
   facts.limit = "max-length 40";
-  facts.held_up = 3;
-  EXPECT_THAT(why_slow(facts).reasons,
-              ElementsAre("publishers to all queues are blocked: low on memory",
-                          "it is full (max-length 40) and refuses messages",
-                          HasSubstr("3 publishing connections wait"),
-                          "40 messages wait and nobody consumes"));
+  facts.waits = {{"rabbit@a", "over the quota", 3, "user 'etl' on a:1 -> b:2"}};
+  EXPECT_THAT(
+      why_slow(facts).reasons,
+      ElementsAre("publishers to all queues are blocked: low on memory",
+                  "it is full (max-length 40) and refuses messages",
+                  "3 publishing connections in its virtual host wait on rabbit@a: over the quota "
+                  "(such as user 'etl' on a:1 -> b:2)",
+                  "40 messages wait and nobody consumes"));
 }
 
 TEST(QueueReasons, NamesTheLastConsumerAndHowItEnded) {

@@ -66,6 +66,8 @@ export function ConnectionPage({ names: [name = ""] }: PageProps) {
               </State>,
             ],
             ["Blocked by", one.blocked_by || "nothing"],
+            ["Why its publishes wait", one.wait_text ? visible(one.wait_text) : "they do not"],
+            ["Memory", bytes(one.memory)],
             ["User", one.user],
             ["Virtual host", one.vhost],
             ["Node", one.node ? <Link to={["nodes", one.node]}>{one.node}</Link> : NONE],

@@ -20,6 +20,11 @@ export function clientOf(one: Connection): string {
   return one.user_provided_name || (typeof id === "string" && id ? id : one.name);
 }
 
+function cause(one: Connection): string {
+  if (one.blocked_by) return ` by ${one.blocked_by}`;
+  return one.wait_text ? `: ${visible(one.wait_text)}` : "";
+}
+
 const columns: Column<Connection>[] = [
   {
     id: "client",
@@ -55,7 +60,7 @@ const columns: Column<Connection>[] = [
     cell: (one) => (
       <State tone={connectionTone(one.state)}>
         {one.state ?? "unknown"}
-        {one.blocked_by ? ` by ${one.blocked_by}` : ""}
+        {cause(one)}
       </State>
     ),
     by: (one) => one.state,
@@ -152,7 +157,7 @@ const groupColumns = (by: string): Column<Group>[] => [
 
 const MOST = 500;
 const COLUMNS =
-  "name,protocol,client_properties.client_id,user_provided_name,user,vhost,peer_host,peer_port,state,blocked_by,channels,node,recv_oct_details.rate,send_oct_details.rate";
+  "name,protocol,client_properties.client_id,user_provided_name,user,vhost,peer_host,peer_port,state,blocked_by,wait_text,channels,node,recv_oct_details.rate,send_oct_details.rate";
 
 export const closeConnections = (chosen: Connection[], done: () => void) =>
   confirm({

@@ -15,6 +15,7 @@ import { may } from "../session";
 import { shell } from "../shell";
 import type { Tolerance } from "../verdict";
 import { NodeState, nodeColumns } from "./node_columns";
+import { NodeMemory } from "./node_memory";
 import type { PageProps } from "./props";
 
 /** Shows every node's view, because the two sides of a partition each see the other as down. */
@@ -114,10 +115,6 @@ export function Nodes() {
   );
 }
 
-interface Memory {
-  memory: Record<string, number | Record<string, number>> | string;
-}
-
 /** Previews the effect of stopping this node. */
 function Stop(props: { name: string }) {
   const stop = useLive<Explanation>(`/explain/stop${path(props.name)}`, 5000);
@@ -171,8 +168,6 @@ function Maintenance(props: { node: Node; done: () => void }) {
 export function NodePage({ names: [name = ""] }: PageProps) {
   const address = `/nodes${path(name)}`;
   const node = useLive<Node>(address, 1000);
-  const memory = useLive<Memory>(`${address}/memory`, 5000);
-  const parts = typeof memory.data?.memory === "object" ? Object.entries(memory.data.memory) : [];
   const one = node.data;
   const gauge = (label: string, used?: number, of?: number, more = {}) => (
     <Gauge key={label} label={label} used={used} of={of} {...more} />
@@ -201,12 +196,7 @@ export function NodePage({ names: [name = ""] }: PageProps) {
       )}
       {one?.running && <Stop name={name} />}
       {one?.running && may("administrator") && <Maintenance node={one} done={node.again} />}
-      <h2>Memory</h2>
-      <Facts
-        of={parts.flatMap(([part, size]) =>
-          typeof size === "number" && size > 0 ? [[part.replaceAll("_", " "), bytes(size)]] : [],
-        )}
-      />
+      <NodeMemory address={address} />
       {one?.running && (
         <Fold title="Log">
           <Log node={name} />

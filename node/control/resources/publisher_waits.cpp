@@ -1,0 +1,188 @@
+#include "node/control/resources/publisher_waits.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "cluster/metadata/walk.h"
+#include "node/control/admin_values.h"
+
+namespace warren::server {
+
+namespace {
+
+namespace json = boost::json;
+using WaitRows = std::vector<json::object>;
+
+std::string text_of_wait(const json::object& row, std::string_view column) {
+  const json::value* value = row.if_contains(column);
+  return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
+}
+
+std::uint64_t number_of_wait(const json::object& row, std::string_view column) {
+  const json::value* value = row.if_contains(column);
+  if (value != nullptr && value->is_uint64()) return value->get_uint64();
+  const bool is_number = value != nullptr && value->is_int64() && value->get_int64() > 0;
+  return is_number ? static_cast<std::uint64_t>(value->get_int64()) : 0;
+}
+
+/// Gathers the rows of the method `publisher_waits` on this node.
+class WaitSurvey {
+ public:
+  explicit WaitSurvey(const AdminCall& call)
+      : connection_(call.text("connection")), vhost_(call.vhost()) {}
+
+  /// Returns false when all clients have been seen.
+  bool step(const AdminCall& call) {
+    constexpr std::size_t kClientsPerStep = 64;
+    return walk_.some(call.broker().sessions(), kClientsPerStep,
+                      [&](std::uint64_t, const broker::Client* client) { add(call, *client); });
+  }
+  WaitRows take() {
+    WaitRows rows;
+    for (auto& [key, row] : rows_) rows.push_back(std::move(row));
+    return rows;
+  }
+
+ private:
+  void add(const AdminCall& call, const broker::Client& client) {
+    constexpr std::size_t kRowsMax = 20;
+    const bool is_named = !connection_.empty();
+    if (is_named ? client.name() != connection_ && client.user_provided_name() != connection_
+                 : client.vhost_name() != vhost_)
+      return;
+    const auto wait = call.app->waits().of(client);
+    if (!wait && !is_named) return;
+    const std::string& key = is_named ? client.name() : wait->text;
+    if (const auto known = rows_.find(key); known != rows_.end()) {
+      known->second["count"] = number_of_wait(known->second, "count") + 1;
+    } else if (rows_.size() < kRowsMax) {
+      rows_[key] = {{"node", call.node.settings().node_name},
+                    {"name", client.name()},
+                    {"user", client.user()},
+                    {"vhost", client.vhost_name()},
+                    {"state", client.state_name()},
+                    {"memory", memory_bytes_of(client)},
+                    {"wait_reason", wait ? wait->reason : ""},
+                    {"wait_text", wait ? wait->text : ""},
+                    {"count", 1}};
+    }
+  }
+
+  const std::string connection_, vhost_;
+  metadata::Walk<std::uint64_t> walk_;
+  std::map<std::string, json::object> rows_;
+};
+
+void survey_waits(const AdminCall& call, std::function<void(const AdminCall&, WaitRows)> then) {
+  const auto survey = std::make_shared<WaitSurvey>(call);
+  call.node.loop().background_tasks().add("publisher_waits",
+                                          [call, survey, then = std::move(then)] {
+                                            if (call.sink->closed() || !call.goes_on())
+                                              return false;
+                                            if (survey->step(call)) return true;
+                                            then(call, survey->take());
+                                            return false;
+                                          });
+}
+
+/// `silent` names the nodes whose rows are missing.
+using AllWaits = std::function<void(const AdminCall&, WaitRows, std::vector<std::string> silent)>;
+
+void survey_all_waits(const AdminCall& call, AllWaits then) {
+  survey_waits(call, [then = std::move(then)](const AdminCall& call, WaitRows rows) {
+    const std::vector<std::string> others = call.node.cluster().other_names();
+    if (others.empty()) return then(call, std::move(rows), {});
+    // Another node may have passed the question on, and waits only for the whole time limit.
+    const Millis limit = call.within(call.node.settings().cluster.status_timeout_ms / 2);
+    call.node.cluster().ask_members(
+        others, "publisher_waits",
+        {{"vhost", call.vhost()}, {"connection", call.text("connection")}}, limit,
+        [call, then, rows = std::move(rows)](std::vector<transport::NodeAnswer> answers) mutable {
+          std::vector<std::string> silent;
+          for (transport::NodeAnswer& one : answers) {
+            if (one.answer)
+              std::ranges::move(one.answer->rows, std::back_inserter(rows));
+            else
+              silent.push_back(one.node_name);
+          }
+          if (call.goes_on()) then(call, std::move(rows), std::move(silent));
+        });
+  });
+}
+
+void publisher_waits(AdminCall& call) {
+  survey_waits(call, [](const AdminCall& call, const WaitRows& rows) {
+    for (const json::object& row : rows) call.sink->row(row);
+    call.sink->done(json::object{});
+  });
+}
+
+void answer_for_connections(const AdminCall& call, const WaitRows& rows,
+                            const std::vector<std::string>& silent) {
+  if (rows.empty())
+    return call.sink->fail(
+        silent.empty() ? Errc::not_found : Errc::unavailable,
+        fmt::format("no connection '{}'{}", call.text("subject"),
+                    silent.empty() ? "" : "; " + silent.front() + " cannot be asked"));
+  std::string text;
+  std::vector<std::string> reasons;
+  for (const json::object& row : rows) {
+    text +=
+        fmt::format("{}connection '{}' of user '{}' in vhost '{}' on {}: {}, holds {} KiB",
+                    text.empty() ? "" : "\n", text_of_wait(row, "name"), text_of_wait(row, "user"),
+                    text_of_wait(row, "vhost"), text_of_wait(row, "node"),
+                    text_of_wait(row, "state"), number_of_wait(row, "memory") / 1024);
+    if (text_of_wait(row, "wait_reason").empty()) {
+      text += "; no problem found";
+      continue;
+    }
+    reasons.push_back("its publishes wait: " + text_of_wait(row, "wait_text"));
+    text += "\n- " + reasons.back();
+  }
+  call.sink->done(
+      json::object{{"ok", reasons.empty()}, {"text", text}, {"reasons", strings_json(reasons)}});
+}
+
+}  // namespace
+
+void add_wait_columns(const AdminCall& call, const broker::Client& client, json::object& row) {
+  const auto wait = call.app->waits().of(client);
+  row["wait_reason"] = wait ? wait->reason : "";
+  row["wait_text"] = wait ? wait->text : "";
+}
+
+void gather_waits(const AdminCall& call,
+                  std::function<void(const AdminCall&, std::vector<WaitFacts>)> then) {
+  survey_all_waits(call, [then = std::move(then)](const AdminCall& call, const WaitRows& rows,
+                                                  const std::vector<std::string>&) {
+    std::vector<WaitFacts> waits;
+    for (const json::object& row : rows) {
+      // A queue reports its own hold, and the alarms, with more details.
+      const std::string reason = text_of_wait(row, "wait_reason");
+      if (reason == broker::name_of(broker::WaitReason::alarm) ||
+          reason == broker::name_of(broker::WaitReason::held_queue))
+        continue;
+      waits.push_back(
+          {text_of_wait(row, "node"), text_of_wait(row, "wait_text"), number_of_wait(row, "count"),
+           fmt::format("user '{}' on {}", text_of_wait(row, "user"), text_of_wait(row, "name"))});
+    }
+    then(call, std::move(waits));
+  });
+}
+
+void explain_connection(AdminCall& call) {
+  if (call.text("subject").empty())
+    return call.sink->fail(Errc::invalid_argument, "the name of the connection is empty");
+  call.args["connection"] = call.text("subject");
+  survey_all_waits(call, answer_for_connections);
+}
+
+void add_wait_methods(AdminTable& table) {
+  table["publisher_waits"] = reading(Needs::app, publisher_waits);
+}
+
+}  // namespace warren::server
