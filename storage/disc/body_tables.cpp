@@ -1,6 +1,7 @@
 #include "storage/disc/body_tables.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -37,6 +38,9 @@ BodyTables::Table BodyTables::read_table(rocksdb::DB& db, rocksdb::ColumnFamilyH
     if (!path.ends_with(file.name) || keepers == collected.end()) continue;
     table.keepers = decode_census(keepers->second).value_or(std::vector<GroupRows>());
     table.has_exact_keepers = collected.contains(kExactKeepersProperty);
+    const auto sample = collected.find(kByteSampleProperty);
+    table.lacks_sample = sample == collected.end();
+    if (!table.lacks_sample) table.sample = decode_byte_sample(sample->second);
   }
   for (const GroupRows& keeper : table.keepers) table.file.bytes += keeper.bytes;
   table.file.earlier_live_bytes = table.file.bytes;
@@ -57,6 +61,31 @@ void BodyTables::refresh(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family) {
     }
 }
 
+bool BodyTables::sample_old_files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
+                                  const BodyUsers& users, const FloorSnapshot& floors) {
+  int files_left = 4;
+  for (auto& [number, table] : tables_) {
+    // The census is exact for keepers of a single entry, which all large bodies have.
+    const auto is_range = [](const GroupRows& keeper) { return keeper.first != keeper.last; };
+    if (!table.lacks_sample || std::ranges::none_of(table.keepers, is_range)) continue;
+    if (files_left-- == 0) return true;
+    table.lacks_sample = false;
+    const std::string end = log_key(kBodyGroup, table.file.last + 1);
+    const rocksdb::Slice bound(end);
+    rocksdb::ReadOptions read;
+    read.total_order_seek = true;
+    read.fill_cache = false;
+    read.iterate_upper_bound = &bound;
+    const std::unique_ptr<rocksdb::Iterator> rows(db.NewIterator(read, &family));
+    ByteSampler sampler;
+    for (rows->Seek(log_key(kBodyGroup, table.file.first)); rows->Valid(); rows->Next())
+      if (const auto body = decode_body(rows->key().ToStringView(), rows->value().ToStringView()))
+        sampler.add(users.keeper(*body, floors).value_or(body->user(0)), rows->value().size());
+    if (rows->status().ok()) table.sample = sampler.sample();
+  }
+  return false;
+}
+
 ReclaimPlan BodyTables::plan(const FloorSnapshot& floors, const IsGone& is_gone,
                              ReclaimRound round) {
   std::map<GroupUid, bool> gone;
@@ -71,6 +100,8 @@ ReclaimPlan BodyTables::plan(const FloorSnapshot& floors, const IsGone& is_gone,
   for (auto& [number, table] : tables_) {
     table.file.live_bytes = 0;
     for (const GroupRows& keeper : table.keepers) table.file.live_bytes += live_bytes(keeper);
+    table.file.live_bytes =
+        std::min(table.file.live_bytes, sampled_live_bytes(table.sample, table.file.bytes, floors));
     files.push_back(table.file);
     if (round != ReclaimRound::cheap) table.file.earlier_live_bytes = table.file.live_bytes;
   }

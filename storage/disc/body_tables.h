@@ -10,6 +10,7 @@
 #include <map>
 #include <vector>
 
+#include "storage/disc/bodies/byte_sample.h"
 #include "storage/disc/bodies/reclaim_plan.h"
 #include "storage/disc/table_census.h"
 
@@ -23,6 +24,10 @@ class BodyTables {
   /// Lists the files of the family. Call it before the floors are taken, so that they are newer
   /// than every file.
   void refresh(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family);
+  /// Reads a few of the files that earlier releases wrote without a sample, and samples them.
+  /// Returns true if more of them remain.
+  bool sample_old_files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
+                        const BodyUsers& users, const FloorSnapshot& floors);
   ReclaimPlan plan(const FloorSnapshot& floors, const IsGone& is_gone, ReclaimRound round);
 
  private:
@@ -30,6 +35,8 @@ class BodyTables {
     BodyFile file;
     bool has_exact_keepers{false};
     std::vector<GroupRows> keepers;  // empty if the census could not be read
+    ByteSample sample;
+    bool lacks_sample{false};
   };
 
   static Table read_table(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,

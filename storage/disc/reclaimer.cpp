@@ -92,12 +92,15 @@ void Reclaimer::learn_files() {
   if (!db_.GetPropertiesOfAllTables(&family_, &tables).ok()) return;
   std::map<std::string, std::vector<GroupRows>> fresh;
   keepers_.clear();
+  samples_.clear();
   for (const auto& [path, table] : tables) {
     const std::string name = "/" + std::filesystem::path(path).filename().string();
     const auto& properties = table->user_collected_properties;
     const auto at = properties.find(kCensusProperty);
     if (at == properties.end()) continue;
     if (auto groups = decode_census(at->second)) fresh.emplace(name, std::move(*groups));
+    if (const auto sample = properties.find(kByteSampleProperty); sample != properties.end())
+      samples_.emplace(name, decode_byte_sample(sample->second));
     const auto kept = properties.find(kKeepersProperty);
     if (kept == properties.end()) continue;
     if (auto keepers = decode_census(kept->second)) keepers_.emplace(name, std::move(*keepers));
@@ -135,7 +138,8 @@ std::vector<Reclaimer::File> Reclaimer::mostly_dead(bool& busy) {
       if (at == census_.end()) continue;
       std::uint64_t bytes = 0;
       for (const auto& rows : at->second) bytes += rows.bytes;
-      const std::uint64_t dead = dead_bytes(at->second, floors) + dead_body_bytes(file.name, floors);
+      const std::uint64_t dead = std::max(dead_bytes(at->second, floors) + dead_body_bytes(file.name, floors),
+                                          bytes - sampled_live_bytes(samples_[file.name], bytes, floors));
       if (dead * 2 <= bytes) continue;
       busy = busy || file.being_compacted;
       if (!file.being_compacted) out.push_back({file.smallestkey, file.largestkey, bytes - std::min(bytes, dead)});
@@ -212,7 +216,10 @@ std::size_t Reclaimer::reclaim_bodies(ReclaimRound round) {
     const std::unique_ptr<rocksdb::Iterator> log(db_.NewIterator(read, &family_));
     return !has_rows(*log, uid) && log->status().ok();
   };
-  const ReclaimPlan plan = body_tables_.plan(floors_.snapshot(), is_gone, round);
+  const FloorSnapshot floors = floors_.snapshot();
+  if (round != ReclaimRound::cheap && body_tables_.sample_old_files(db_, *family, links_.body_users, floors))
+    seen_changes_ = 0;
+  const ReclaimPlan plan = body_tables_.plan(floors, is_gone, round);
   // The files that these steps leave may be small enough to be merged.
   if (plan.has_deferred || !plan.steps.empty()) seen_changes_ = 0;
   std::size_t done = 0;

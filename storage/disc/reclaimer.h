@@ -46,6 +46,7 @@ class Reclaimer {
     std::shared_ptr<Room> room;  ///< may be null
     Watch& watch;
     Logger& log;
+    const BodyUsers& body_users;
   };
   struct Times {
     std::chrono::milliseconds round, idle, floors_wait;
@@ -95,6 +96,7 @@ class Reclaimer {
   std::mutex work_mutex_;  // one round at a time
   std::map<std::string, std::vector<GroupRows>> census_;  // by file name; under work_mutex_
   std::map<std::string, std::vector<GroupRows>> keepers_;  // the same for shared bodies
+  std::map<std::string, ByteSample> samples_;              // the same
   BodyTables body_tables_;                                // under work_mutex_
   std::uint64_t table_bytes_seen_{0};  // under work_mutex_: all that had been flushed when bodies were last reclaimed
   std::uint64_t seen_changes_{0};                         // under work_mutex_

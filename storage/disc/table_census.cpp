@@ -39,6 +39,8 @@ class Census final : public rocksdb::TablePropertiesCollector {
     const auto index = load_be<std::uint64_t>(key.data() + 8);
     if (const auto body = decode_body(key.ToStringView(), value.ToStringView()))
       count_body(*body, key.size() + value.size());
+    else
+      sampler_.add({uid, index}, key.size() + value.size());
     if (const auto reference = decode_reference(value.ToStringView())) has_references_ |= reference->body >= kFirstArrival;
     if (groups_.empty() || groups_.back().uid != uid) groups_.push_back({uid, index, index, 0, 0});
     auto& group = groups_.back();
@@ -49,6 +51,7 @@ class Census final : public rocksdb::TablePropertiesCollector {
   }
   rocksdb::Status Finish(rocksdb::UserCollectedProperties* properties) override {
     (*properties)[kCensusProperty] = encode_census(sampled(groups_, kCensusGroupsMax));
+    (*properties)[kByteSampleProperty] = encode_byte_sample(sampler_.sample());
     if (has_references_) (*properties)[kReferencesProperty] = "1";
     std::vector<GroupRows> keepers;
     keepers.reserve(keepers_.size());
@@ -75,6 +78,7 @@ class Census final : public rocksdb::TablePropertiesCollector {
       if (!snapshot_) snapshot_ = floors_.snapshot();
       keeper = users_.keeper(body, *snapshot_).value_or(keeper);
     }
+    sampler_.add(keeper, bytes);
     // Any live entry in a keeper's range passes for one of its bodies, so a large body has a range of its own.
     constexpr std::uint64_t kListedBytesMin = 128 << 10;
     if (body.number >= kFirstArrival && bytes >= kListedBytesMin)
@@ -95,6 +99,7 @@ class Census final : public rocksdb::TablePropertiesCollector {
   bool has_sole_users_{true};
   std::map<GroupUid, GroupRows> keepers_;
   std::vector<GroupRows> large_;
+  ByteSampler sampler_;
   std::vector<GroupRows> groups_;
 };
 
@@ -156,6 +161,14 @@ std::uint64_t dead_bytes(const std::vector<GroupRows>& groups, const FloorSnapsh
                                       static_cast<double>(rows.bytes));
   }
   return sum;
+}
+
+std::uint64_t sampled_live_bytes(const ByteSample& sample, std::uint64_t bytes, const FloorSnapshot& floors) {
+  if (sample.empty()) return bytes;
+  const auto is_live = [&floors](BodyUser keeper) { return !judge(floors.find(keeper.uid), keeper.uid, keeper.index).dead; };
+  const auto live = static_cast<std::uint64_t>(std::ranges::count_if(sample, is_live));
+  const std::uint64_t margin = bytes / 16 + 1;
+  return std::min(bytes, bytes * live / sample.size() + margin);
 }
 
 rocksdb::TablePropertiesCollector* CensusFactory::CreateTablePropertiesCollector(Context) {

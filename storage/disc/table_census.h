@@ -3,6 +3,7 @@
 // to find the files that are mostly dead. Owner: the collector belongs to RocksDB, the rest to
 // Reclaimer.
 
+#include "storage/disc/bodies/byte_sample.h"
 #include "storage/disc/body_users.h"
 #include "storage/disc/floor_table.h"
 
@@ -48,6 +49,10 @@ std::optional<std::vector<GroupRows>> decode_census(std::string_view bytes);
 /// Estimates how many of the bytes are dead: rows are taken to be of equal size and, where the
 /// floor lies inside the range, evenly spread.
 std::uint64_t dead_bytes(const std::vector<GroupRows>& groups, const FloorSnapshot& floors);
+
+/// A cautious estimate of the live part of a file's `bytes`. It is never 0 for a file that has bytes, and is `bytes`
+/// for an empty sample.
+std::uint64_t sampled_live_bytes(const ByteSample& sample, std::uint64_t bytes, const FloorSnapshot& floors);
 
 class CensusFactory final : public rocksdb::TablePropertiesCollectorFactory {
  public:

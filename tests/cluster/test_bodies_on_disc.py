@@ -3,6 +3,8 @@
 import random
 import re
 
+import pika
+
 from harness import case, check, eq, shows, until
 from store_files import flip_bit, store_of
 from traffic import PERSISTENT
@@ -66,6 +68,35 @@ def test_a_shared_body_is_stored_once_and_goes_with_its_last_queue(bed):
     bed.start("n1")
     drains_whole(bed, last)
     until(lambda: table_bytes(bed["n1"]) < BYTES / 4, "the space comes back", 120, 0.5)
+
+
+@case(1, weight=40, oracle=False)
+def test_small_waiting_messages_keep_no_consumed_bodies_on_disc(bed):
+    """Bodies of 20 kB could share a log entry with their neighbours, and those of 100 kB a table file."""
+    channel = bed.channel("n1")
+    channel.queue_declare("work", durable=True, arguments={"x-max-priority": 5})
+    channel.tx_select()
+    large = [random.Random(number).randbytes(100_000 if number % 6 == 0 else 20_000) for number in range(300)]
+    for number, body in enumerate(large):
+        channel.basic_publish("", "work", body, pika.BasicProperties(delivery_mode=2, priority=5))
+        channel.basic_publish("", "work", str(number), pika.BasicProperties(delivery_mode=2, priority=0))
+    channel.tx_commit()
+    scrub(bed, "n1")
+    stored = table_bytes(bed["n1"])
+    check(stored > sum(map(len, large)), stored, "bytes are stored")
+    for body in large:
+        method, _, got = channel.basic_get("work")
+        check(got == body, "a large message is missing or changed")
+        channel.basic_ack(method.delivery_tag)
+    channel.tx_commit()
+    channel.connection.close()
+    bed["n1"].kill()
+    bed.start("n1")
+    until(lambda: table_bytes(bed["n1"]) < stored / 10, "the space comes back", 120, 0.5,
+          last=lambda: table_bytes(bed["n1"]))
+    bed["n1"].kill()
+    bed.start("n1")
+    eq(bed.drain("n1", "work"), [str(number) for number in range(len(large))])
 
 
 @case(weight=25, oracle=False, conf=CONF)

@@ -141,6 +141,91 @@ TEST_F(BodyTablesTest, SmallWaitingMessagesDoNotPinTheLargeOnesBetweenThem) {
   EXPECT_EQ(rows(*store_, Keyspace::log).size(), small.size());
 }
 
+/// Bodies that the census counts together, with a small message behind each.
+class SmallNeighboursTest : public BodyTablesTest {
+ protected:
+  void publish_pairs() {
+    for (int n = 0; n < 150; ++n) {
+      ++last_;
+      ASSERT_TRUE(store_->write(one_entry(1, last_, body(1, last_)), Durability::synced));
+      for (int small = 0; small < 2; ++small)
+        ASSERT_TRUE(
+            store_->write(one_entry(1, small_.emplace_back(++last_), "small"), Durability::synced));
+    }
+    ASSERT_TRUE(disc(*store_).flush_all());
+    reopen(path_);
+    ASSERT_GE(stored_bodies(), 150U);
+  }
+  /// Consumes the large messages but the first `kept`.
+  void consume_large(std::uint64_t kept) {
+    std::vector<std::uint64_t> live = small_;
+    for (std::uint64_t n = 0; n < kept; ++n) live.push_back(1 + 3 * n);
+    std::ranges::sort(live);
+    consume(1, 1, live);
+  }
+  void expect_waiting_messages(std::uint64_t large) {
+    for (const std::uint64_t index : small_) {
+      const auto row = store_->get(Keyspace::log, log_key(1, index));
+      EXPECT_TRUE(row && *row == "small") << index;
+    }
+    for (std::uint64_t n = 0; n < large; ++n) EXPECT_TRUE(is_whole(1, 1 + 3 * n)) << n;
+  }
+
+  std::vector<std::uint64_t> small_;
+};
+
+TEST_F(SmallNeighboursTest, ConsumedBodiesGoAndACrashAtAnyTimeKeepsTheOthers) {
+  order_bodies_by_arrival(*store_);
+  publish_pairs();
+  consume_large(3);
+  std::vector<std::string> crashes;
+  std::atomic<bool> is_done{false};
+  std::thread reclaimer([&] {
+    EXPECT_TRUE(reclaims_until([this] { return stored_bodies() == 3; }));
+    is_done = true;
+  });
+  while (!is_done && crashes.size() < 5) crashes.push_back(crash_copy(path_));
+  reclaimer.join();
+  crashes.push_back(crash_copy(path_));
+  for (const std::string& crash : crashes) {
+    reopen(crash);
+    consume_large(3);
+    EXPECT_TRUE(reclaims_until([this] { return stored_bodies() == 3; }));
+    expect_waiting_messages(3);
+  }
+}
+
+TEST_F(SmallNeighboursTest, ConsumedBodiesLeaveTheTablesOfTheLogToo) {
+  publish_pairs();
+  consume_large(3);
+  EXPECT_TRUE(reclaims_until([this] { return stored_bodies() == 3; }));
+  reopen(crash_copy(path_));
+  expect_waiting_messages(3);
+}
+
+TEST_F(SmallNeighboursTest, AFileThatIsMostlyLiveIsNotRewritten) {
+  order_bodies_by_arrival(*store_);
+  publish_pairs();
+  for (int round = 0; round < 3; ++round) {
+    consume_large(90);
+    EXPECT_EQ(disc(*store_).reclaim(), 0U);
+  }
+}
+
+TEST(ByteSampleTest, ARowIsPickedInProportionToItsSize) {
+  for (const std::uint64_t rows : {10U, 1'000U, 100'000U}) {
+    ByteSampler sampler;
+    for (std::uint64_t n = 0; n < rows; ++n) sampler.add({1, n}, n % 2 == 0 ? 9'000 : 1'000);
+    const ByteSample sample = decode_byte_sample(encode_byte_sample(sampler.sample()));
+    ASSERT_GE(sample.size(), 64U);
+    ASSERT_LT(sample.size(), 128U);
+    const auto large =
+        std::ranges::count_if(sample, [](BodyUser row) { return row.index % 2 == 0; });
+    EXPECT_NEAR(static_cast<double>(large) / static_cast<double>(sample.size()), 0.9, 0.09);
+  }
+  EXPECT_TRUE(decode_byte_sample("\1short").empty());
+}
+
 TEST_F(BodyTablesTest, FirstKeyOfALogIsFoundWithoutItsBodyAlsoInARescue) {
   order_bodies_by_arrival(*store_);
   ASSERT_TRUE(store_->write(one_entry(1, ++last_, body(1, 1)), Durability::synced));

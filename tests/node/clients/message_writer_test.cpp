@@ -9,7 +9,8 @@ namespace {
 
 struct CountingPublisher final : BatchPublisher {
   void on_dispatched(const PublishBatchRef&) override {}
-  void on_settled(PublishBatch& batch) override { settled += batch.count; }
+  void on_settled(PublishBatch& batch) override { settled += batch.count, ++batches; }
+  std::uint32_t batches{0};
   std::uint32_t settled{0};
 };
 
@@ -29,6 +30,28 @@ TEST_F(MessageWriterTest, RefusesKeysAbove255Bytes) {
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().text, "the routing key is longer than 255 bytes");
   EXPECT_FALSE(writer_.has_route());
+}
+
+TEST_F(MessageWriterTest, ALargeMessageSharesNoBatchWithAnotherPriority) {
+  declare(connect(), "q");
+  writer_.number_messages();
+  const auto batches_of =
+      [this](const std::vector<std::pair<std::size_t, std::uint8_t>>& messages) {
+        for (const auto& [size, priority] : messages) {
+          amqp::BasicProperties properties;
+          properties.priority = priority;
+          EXPECT_TRUE(writer_.route("", "q", IfUnroutable::drop));
+          EXPECT_TRUE(writer_.begin(amqp::encode_properties(properties), size));
+          writer_.append(std::string(size, 'b'));
+          writer_.finish();
+        }
+        writer_.flush();
+        sync();
+        return std::exchange(publisher_.batches, 0U);
+      };
+  EXPECT_EQ(batches_of({{10, 0}, {10, 5}, {10, 0}}), 1U);
+  EXPECT_EQ(batches_of({{20'000, 5}, {10, 0}, {20'000, 5}, {10, 0}}), 4U);
+  EXPECT_LE(batches_of({{20'000, 5}, {10, 5}, {20'000, 5}, {10, 5}}), 2U);
 }
 
 TEST_F(MessageWriterTest, NativeSectionNeedsItsFlagAndFollowsBodiesOfEverySize) {
