@@ -138,6 +138,7 @@ void Queues::want_timer(QueueEndpoint& queue, Millis at) {
 void Queues::begin_pumps() {
   pump_.insert(pump_.end(), pump_next_turn_.begin(), pump_next_turn_.end());
   pump_next_turn_.clear();
+  keep_bodies_within_budget();
   if (!deleted_.empty() && !deleted_.back()->forget_some()) deleted_.pop_back();
   if (!deleted_.empty()) links_.owner.want_turn();
 }
@@ -159,6 +160,7 @@ void Queues::pump() {
   pumping_.swap(pump_);
   for (const auto& queue : pumping_) {
     queue->pump();
+    keep_bodies_within_budget();
     links_.owner.size_changed(queue->def().uid);
   }
   pumping_.clear();
@@ -172,8 +174,28 @@ void Queues::on_time(Millis now) {
     }
 }
 
+void Queues::keep_bodies_within_budget() {
+  budget_.relieve();
+  links_.node_memory.account(MemoryUse::resident_bodies)
+      .set_used(budget_.used() + budget_.loading_bytes());
+}
+
+/// The limit shrinks in the same proportion as the share, when the node nears the end of its
+/// memory.
+void Queues::follow_memory_limit() {
+  constexpr std::uint64_t kParts = 64;
+  const NodeMemory& node = links_.node_memory;
+  const std::uint64_t part = memory_share(MemoryUse::resident_bodies, node.budget()) / kParts;
+  const std::uint64_t parts =
+      node.account(MemoryUse::resident_bodies).share() / std::max<std::uint64_t>(part, 1);
+  budget_.set_limit(parts >= kParts ? links_.memory : links_.memory / kParts * parts);
+  budget_.set_time(steady_ms());
+  keep_bodies_within_budget();
+}
+
 void Queues::relieve_memory() {
-  if (!budget_.over()) return;
+  // A queue that has given up bodies reports its new figures when it is trimmed.
+  if (!budget_.take_relieved() && !budget_.over()) return;
   for (const auto& [uid, queue] : served_) queue->trim();
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/memory/node_memory.h"
 #include "cluster/metadata/types.h"
 #include "node/queues/dead_letters.h"
 #include "node/queues/group/group_queue.h"
@@ -43,7 +44,8 @@ class Queues final : public QueueHost,
     pipe::Pipes& pipes;
     const QueueOptions& options;  ///< reread on each use
     std::uint64_t self;           ///< this member; 0 = alone, every queue is here
-    std::size_t memory;           ///< the memory budget for all queues' bodies
+    const std::size_t& memory;    ///< the limit for all queues' bodies; reread on each tick
+    NodeMemory& node_memory;
   };
   explicit Queues(const Links& links);
 
@@ -215,6 +217,8 @@ class Queues final : public QueueHost,
   void remember(const ServedQueue& former);
   void tell_lead_news();
   void shrink_idle();
+  void keep_bodies_within_budget();
+  void follow_memory_limit();
 
   /// The leadership changes since the last log line. They are summarised, because a node may take
   /// over thousands at once.

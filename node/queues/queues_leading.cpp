@@ -278,6 +278,7 @@ void Queues::tick() {
   leaderless_.log_progress(links_.log, groups_.size(), steady_ms());
   waiting_.tick(steady_ms());
   shrink_idle();
+  follow_memory_limit();
   budget_.recent().sweep();
   release_departures();
   constexpr std::size_t kAtOnce = 2'000;

@@ -3,7 +3,6 @@
 // stored. A source is made for one step of the work, and is not kept beyond the current turn.
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -11,6 +10,7 @@
 
 #include "base/result.h"
 #include "node/queues/queue/log_codec.h"
+#include "node/queues/queue/returns/return_table.h"
 
 namespace warren::broker {
 
@@ -39,7 +39,7 @@ struct StoredRun {
 
 class ContentsSource {
  public:
-  using Returned = std::map<Position, codec::Returns>;
+  using Returned = ReturnTable;
 
   virtual ~ContentsSource() = default;
   virtual ContentsSummary summary() = 0;

@@ -156,7 +156,7 @@ QueueLoader::Batch QueueLoader::gather(SliceWalk& walk, Position first) {
       break;
     while (returned != all_returned.end() && returned->position < walk.position()) ++returned;
     if (returned != all_returned.end() && returned->position == walk.position())
-      loaded.counts.emplace_back(here, returns_here(*returned, m));
+      loaded.counts.push_back({here, returns_here(*returned, m)});
     loaded.records.push_back({loaded.batch->count++, static_cast<std::uint32_t>(bytes)});
     bytes += m.record_size();
     loaded.source_next = walk.position() + 1;
@@ -214,8 +214,8 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
   state_.ready_bytes += scan.bodies.bytes;
   const Tally& kept = state_.all_kept ? scan.bodies : scan.persistent;
   state_.persistent.add(kept.count, kept.bytes);
-  for (const auto& [p, returns] : loaded.counts) {
-    ledger.failures_[p] = returns;  // the record holds them already
+  for (const auto& [p, returns, count] : loaded.counts) {
+    ledger.failures_.set({p, p + count}, returns);  // the record holds them already
     if (returns.until != 0)
       set_aside(p, returns, MessageView(block.data() + loaded.records[p - first].offset));
     else

@@ -34,8 +34,9 @@ MessageView ServedContents::open_first(Queue& queue, std::span<const Position> p
   Ledger& ledger = queue.ledger_;
   if (ledger.failed()) return {};
   Cursor cursor;
-  if (const Run* run = ledger.open(cursor, positions.front()))
-    return MessageView(run->block->data() + run->base + cursor.offset);
+  const Run* first = ledger.open(cursor, positions.front());
+  ledger.pager().set_spared(first == nullptr);
+  if (first != nullptr) return MessageView(first->block->data() + first->base + cursor.offset);
   std::uint64_t previous = ~std::uint64_t{0};
   std::size_t bytes = 0;
   for (const Position p : positions) {
@@ -127,6 +128,7 @@ Result<StoredRun> ServedContents::run_of(Position p, LogIndex) {
   Run& run = ledger.runs().at(id);
   if (!run.block && run.logged()) return logged_run(run.index, fetch_);
   if (ledger.failed()) return make_error(Errc::corruption, "a page of the queue cannot be read");
+  ledger.pager().set_spared(!run.block);
   if (!run.block) {
     request_pages(id);
     return make_error(Errc::unavailable, "a message is being read from disc");

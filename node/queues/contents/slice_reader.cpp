@@ -53,9 +53,11 @@ void SliceReader::describe_window(ContentsSource& source) {
   ContentsSlice::Positions& window = slice_.window;
   window = {std::min(request_.live_from, request_.from), request_.from};
   const ContentsSource::Returned& returned = source.returned();
-  auto beyond = returned.lower_bound(window.first);
-  for (std::size_t n = 0; n < kWindowRanges && beyond != returned.end(); ++n) ++beyond;
-  if (beyond != returned.end()) window.end = std::min(window.end, beyond->first);
+  std::uint64_t left = kWindowRanges;
+  auto beyond = returned.next_from(window.first);
+  for (; beyond && beyond->count <= left; beyond = returned.next_from(beyond->end()))
+    left -= beyond->count;
+  if (beyond) window.end = std::min(window.end, beyond->first + left);
   std::size_t ranges = 0;
   for (Range range = source.live_from(window.first); range.end != 0 && range.first < window.end;
        range = source.live_from(range.end)) {
@@ -74,10 +76,9 @@ void SliceReader::describe_window(ContentsSource& source) {
 }
 
 void SliceReader::add_returned(ContentsSource& source, Range range) {
-  const ContentsSource::Returned& returned = source.returned();
-  for (auto at = returned.lower_bound(range.first); at != returned.end() && at->first < range.end;
-       ++at)
-    slice_.returned.push_back(returned_for_slice(at->first, at->second));
+  for (const codec::ReturnedRun& run : source.returned().runs_in(range))
+    for (Position p = run.first; p < run.end(); ++p)
+      slice_.returned.push_back(returned_for_slice(p, run.returns));
 }
 
 Result<ContentsStep> SliceReader::step(ContentsSource& source) {

@@ -282,13 +282,14 @@ void GroupQueue::remember_settled(Position position, std::uint32_t body_bytes, H
   if (settled_.size() % kSettledAsk == 0) host_.want_tick_soon(def_->uid);  // this may be within a delivery
 }
 
-void GroupQueue::remember_return(const Held& held, Settle how, const PendingReturns::Headers& headers) {
+template <class Add>
+void GroupQueue::remember_returns(const Add& add) {
   if (is_stream() || deleted_) return;
   if (!asked_.returns) {
     asked_.returns = std::make_shared<PendingReturns>();
     host_.want_ticks(def_->uid);
   }
-  asked_.returns->add(held, how, headers, serving_);
+  add(*asked_.returns);
   const std::size_t before = std::exchange(asked_.returns_weight, asked_.returns->weight());
   if (before / kSettledAsk != asked_.returns_weight / kSettledAsk) host_.want_tick_soon(def_->uid);
 }
@@ -440,7 +441,7 @@ void GroupQueue::settle(HolderId holder, std::span<const Position> positions, Se
     if (!held) continue;
     asked_.in_doubt |= !serving_ || position < asked_.inherited_below;
     if (!is_plain)
-      remember_return(*held, how, kept_headers);
+      remember_returns([&](PendingReturns& returns) { returns.add(*held, how, kept_headers, serving_); });
     else if (how != Settle::unseen)
       remember_settled(position, held->body_bytes, how == Settle::ack ? 0 : kRejected);
     if (attached_ && !serving_) endings_.push_back({holder, position, how, std::string(headers)});
@@ -455,8 +456,8 @@ void GroupQueue::release(HolderId holder) {
   waiting_.erase(std::remove_if(waiting_.begin(), waiting_.end(), its), waiting_.end());
   forget_at_lost(holder);
   const Settle how = def_->level >= metadata::CompatLevel::v4_3 ? Settle::failed : Settle::requeue;
-  if (const auto found = relays_.find(holder); found != relays_.end())
-    found->second->held.each([&](const Held& held) { remember_return(held, how, nullptr); });
+  if (const auto found = relays_.find(holder); found != relays_.end() && !found->second->held.empty())
+    remember_returns([&](PendingReturns& returns) { returns.add_all(std::move(found->second->held), how, serving_); });
   const bool had = relays_.erase(holder) != 0;
   if (serving_)
     way_.queue->release(holder);

@@ -134,6 +134,9 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
     explicit Relay(GroupQueue& queue) : queue_(queue) {}
     bool can_take() const override { return queue_.remembers_more() && sink->can_take(); }
     std::uint64_t room() const override { return sink->room(); }
+    bool has_memory_for(std::size_t bytes, const Block* block) override {
+      return sink->has_memory_for(bytes, block);
+    }
     void deliver(const Delivery& delivery) override;
     void cancelled() override { queue_.lose_leader(); }
     void activated() override;
@@ -192,7 +195,9 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   bool remembers_more() const { return settled_.size() + asked_.settled.size() + asked_.returns_weight < kSettledMost; }
   /// What a client acknowledged, got without acknowledging, or rejected.
   void remember_settled(Position position, std::uint32_t body_bytes, HolderId holder = 0);
-  void remember_return(const Held& held, Settle how, const std::shared_ptr<const std::string>& headers);
+  /// Calls `add(PendingReturns&)`, unless the queue keeps no returns.
+  template <class Add>
+  void remember_returns(const Add& add);
   void reject_again();
   void ask_for_settled();
   void forget_asked();

@@ -12,8 +12,32 @@ void PendingReturns::add(const Held& held, Settle how, const Headers& headers, b
   count_weight(all_.size() - 1);
 }
 
+void PendingReturns::add_all(HeldRing held, Settle how, bool sent) {
+  weight_ += held.size() * (sizeof(Return) / sizeof(Holding));
+  released_.push_back({std::move(held), how, sent, all_.size()});
+}
+
+void PendingReturns::list_released() {
+  if (released_.empty()) return;
+  const std::vector<Return> single = std::exchange(all_, {});
+  std::size_t next = 0;
+  for (const Released& released : std::exchange(released_, {})) {
+    for (; next < released.behind; ++next) all_.push_back(single[next]);
+    released.held.each([&](const Held& held) {
+      all_.push_back(
+          {{0, held.position, held.body_bytes, held.counts}, released.how, released.sent, nullptr});
+    });
+  }
+  for (; next < single.size(); ++next) all_.push_back(single[next]);
+  unmark_asked();
+}
+
 void PendingReturns::count_weight(std::size_t from) {
-  if (from == 0) weight_ = 0;
+  if (from == 0) {
+    weight_ = 0;
+    for (const Released& released : released_)
+      weight_ += released.held.size() * (sizeof(Return) / sizeof(Holding));
+  }
   for (std::size_t i = from; i < all_.size(); ++i) {
     const Headers& headers = all_[i].headers;
     const bool is_first_user = headers && (i == 0 || all_[i - 1].headers != headers);
@@ -22,7 +46,11 @@ void PendingReturns::count_weight(std::size_t from) {
 }
 
 void PendingReturns::forget_asked() {
-  all_.erase(all_.begin(), all_.begin() + static_cast<std::ptrdiff_t>(std::exchange(asked_, 0)));
+  all_.erase(all_.begin(), all_.begin() + static_cast<std::ptrdiff_t>(asked_));
+  released_.erase(released_.begin(),
+                  released_.begin() + static_cast<std::ptrdiff_t>(released_asked_));
+  for (Released& released : released_) released.behind -= asked_;
+  unmark_asked();
   count_weight(0);
 }
 
@@ -43,6 +71,7 @@ void PendingReturns::keep_last_of_each() {
 }
 
 void PendingReturns::claim(bool takes_counts, std::vector<Holding>& holdings) {
+  list_released();
   keep_last_of_each();
   if (!takes_counts)
     std::erase_if(all_, [](const Return& one) { return one.sent && !is_rejection(one.how); });
@@ -56,6 +85,7 @@ void PendingReturns::claim(bool takes_counts, std::vector<Holding>& holdings) {
 
 void PendingReturns::settle_claimed(QueueEndpoint& leader) {
   for (Return& one : all_) one.sent = true;
+  for (Released& released : released_) released.sent = true;
   const std::vector<Return> all = all_;  // the calls may bring about more returns
   std::vector<Position> run;
   for (std::size_t i = 0; i < all.size(); ++i) {

@@ -22,7 +22,9 @@ class PendingReturns {
 
   /// `sent`: a leader has been told.
   void add(const Held& held, Settle how, const Headers& headers, bool sent);
-  bool empty() const { return all_.empty(); }
+  /// Adds all deliveries of a holder that has gone, in constant time.
+  void add_all(HeldRing held, Settle how, bool sent);
+  bool empty() const { return all_.empty() && released_.empty(); }
   /// The memory that they take, in units of one Holding.
   std::size_t weight() const { return weight_; }
 
@@ -33,9 +35,9 @@ class PendingReturns {
   void settle_claimed(QueueEndpoint& leader);
 
   /// The leader is asked to confirm all that has been added so far.
-  void mark_asked() { asked_ = all_.size(); }
+  void mark_asked() { asked_ = all_.size(), released_asked_ = released_.size(); }
   /// That leader is lost, and will not answer.
-  void unmark_asked() { asked_ = 0; }
+  void unmark_asked() { asked_ = released_asked_ = 0; }
   void forget_asked();
 
  private:
@@ -46,11 +48,20 @@ class PendingReturns {
     Headers headers;
   };
 
+  struct Released {
+    HeldRing held;
+    Settle how;
+    bool sent;
+    std::size_t behind;  ///< so many of all_ came earlier
+  };
+
+  void list_released();
   void keep_last_of_each();
   void count_weight(std::size_t from);
 
-  std::vector<Return> all_;  // in the order of the settlements
-  std::size_t asked_{0};
+  std::vector<Return> all_;         // in the order of the settlements
+  std::vector<Released> released_;  // listed in all_ only when a new leader needs them
+  std::size_t asked_{0}, released_asked_{0};
   std::size_t weight_{0};
 };
 

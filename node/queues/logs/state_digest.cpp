@@ -32,9 +32,10 @@ std::uint64_t digest_of(const broker::Recorded& queue) {
   broker::Range range = queue.live.next_from(0);
   for (int n = 0; n < kOldest && range.end != 0; ++n, range = queue.live.next_from(range.end))
     digest = digest_with(digest, {range.first, range.end});
-  auto failure = queue.failures.begin();
-  for (int n = 0; n < kOldest && failure != queue.failures.end(); ++n, ++failure)
-    digest = digest_with(digest, {failure->first, failure->second.count});
+  auto failure = queue.failures.next_from(0);
+  for (int n = 0; n < kOldest && failure;
+       ++n, failure = queue.failures.next_from(failure->first + 1))
+    digest = digest_with(digest, {failure->first, failure->returns.count});
   return digest;
 }
 

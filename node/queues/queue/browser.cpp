@@ -11,7 +11,7 @@ namespace warren::broker {
 Peeked Browser::peek(std::uint64_t n, const Show& show) {
   if (dispatcher_ == nullptr) return Peeked::none;
   dispatcher_->catch_up();
-  const ReadyIndex& ready = dispatcher_->ready();
+  const ReadyIndex& ready = dispatcher_->state().ready;
   Peeked peeked = Peeked::none;
   if (n != 0 && n <= std::min(dispatcher_->depth().ready, ready.count())) {
     const ReadyIndex::Head at = ready.nth(n);
@@ -24,14 +24,15 @@ Peeked Browser::peek(std::uint64_t n, const Show& show) {
 Peeked Browser::look(Position from, const Show& show) {
   if (dispatcher_ == nullptr) return Peeked::none;
   dispatcher_->catch_up();
-  const auto at = dispatcher_->ready().next_from(from);
+  const auto at = dispatcher_->state().ready.next_from(from);
   const Peeked looked = at ? dispatcher_->show(at->first, at->returned, show) : Peeked::none;
   after_();
   return looked;
 }
 
 std::optional<Position> Browser::next_ready(Position from) const {
-  const auto at = dispatcher_ == nullptr ? std::nullopt : dispatcher_->ready().next_from(from);
+  const auto at =
+      dispatcher_ == nullptr ? std::nullopt : dispatcher_->state().ready.next_from(from);
   return at ? std::optional(at->first) : std::nullopt;
 }
 

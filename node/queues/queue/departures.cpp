@@ -40,6 +40,11 @@ Departures::Step Departures::expire_heads() {
     while (!state_.ready.level_empty(level)) {
       if (state_.departed >= QueueState::kDeparturesPerPump) return Step::bound;
       const ReadyIndex::Head head = state_.ready.head_of(level);
+      auto& [known_head, known_expiry] = known_expiries_[level];
+      if (known_head == head.first && known_expiry > state_.now_wall) {
+        head_expiry_ = std::min(head_expiry_, known_expiry);
+        break;
+      }
       Cursor& cursor = state_.cursor_of(level);
       const Run* run = state_.ledger.open(cursor, head.first);
       state_.ledger.pager().read_ahead();
@@ -50,8 +55,9 @@ Departures::Step Departures::expire_heads() {
       }
       const MessageView m(run->block->data() + run->base + cursor.offset);
       if (!expired(m, head.first)) {
-        if (const Millis at = expiry(m); at > state_.now_wall)
-          head_expiry_ = std::min(head_expiry_, at);
+        const Millis at = expiry(m);
+        if (at > state_.now_wall) head_expiry_ = std::min(head_expiry_, at);
+        if (at != static_cast<Millis>(m.timestamp_ms())) known_head = head.first, known_expiry = at;
         break;
       }
       if (!dead_letters_.has_room()) return Step::waits;

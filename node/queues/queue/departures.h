@@ -3,9 +3,12 @@
 // beyond a length limit. Owned by the queue's Dispatcher.
 
 #include <cstdint>
+#include <map>
 #include <span>
+#include <utility>
 #include <vector>
 
+#include "base/lazy_container.h"
 #include "node/queues/queue/consumers.h"
 #include "node/queues/queue/dead_letter_sender.h"
 #include "node/queues/queue/queue_state.h"
@@ -29,6 +32,8 @@ class Departures {
   Step expire_heads();
   /// Consumers have had their chance: the messages with a TTL of 0 that are here may expire.
   void end_grace() { fresh_from_ = state_.ledger.next(); }
+  /// The time to live may have changed.
+  void forget_expiries() { known_expiries_.clear(); }
   /// The steady time at which the next head expires, or kNeverDue.
   Millis next_expiry(Millis now) const;
 
@@ -60,6 +65,9 @@ class Departures {
   DeadLetterSender& dead_letters_;
   Position fresh_from_{1};  ///< lower positions arrived in earlier turns
   Millis head_expiry_{kNeverDue};
+  /// By level, the last head and its expiry. The bodies of all heads need not fit in memory at
+  /// once.
+  LazyContainer<std::map<unsigned, std::pair<Position, Millis>>> known_expiries_;
 };
 
 }  // namespace warren::broker

@@ -128,6 +128,9 @@ bool Dispatcher::deliver_stretch() {
       dead = true;
       break;
     }
+    if (m.record_size() >= ConsumerSink::kSmallBytes &&
+        !c->sink->has_memory_for(m.record_size(), run->block.get()))
+      continue;
     const std::size_t body = m.body_size();
     d.holder = c->spec.holder;
     d.position = p;
@@ -144,9 +147,7 @@ bool Dispatcher::deliver_stretch() {
       auto_bytes = 0;
       const Held held = state_.held_of(m, p, head.level, logged);
       c->holder->held.add(held);
-      unacked_.add(1, body);
-      if (logged) unacked_logged_.add(1, body);
-      if (held.persistent) persistent_unacked_.add(1, body);
+      unacked_.hold(held);
     }
     consumers_.served(*c);
     ++p;
@@ -179,6 +180,8 @@ bool Dispatcher::pump() {
   if (purged_) let_go_of_purged(state_.ledger.options().removals_per_turn);
   state_.now_wall = state_.host.wall_ms();
   state_.now_steady = state_.host.steady_ms();
+  returns_.pump();
+  state_.had_its_turn = !returns_.empty();
   if (state_.ledger.failed()) return serve_gets(), false;
   const bool all_read = enqueuer_.read_backlog(*this);
   if (state_.settings->passive) return state_.wants_pump;
@@ -204,7 +207,8 @@ bool Dispatcher::pump() {
         state_.retries.empty())
       state_.ledger.no_expiration();
   }
-  bound |= state_.departed >= QueueState::kDeparturesPerPump || purged_ != nullptr;
+  bound |=
+      state_.departed >= QueueState::kDeparturesPerPump || purged_ != nullptr || !returns_.empty();
   if (bound) state_.wants_pump = true;
   state_.had_its_turn = bound;
   return bound;
@@ -214,6 +218,7 @@ bool Dispatcher::pump() {
 /// limit must then not drop what that consumer would already have, and a message with a TTL of 0
 /// must not expire at the end of the turn.
 bool Dispatcher::deliver_ready() {
+  if (!returns_.empty()) return consumers_.any_listed();
   while (!state_.paused && !state_.ready.empty() && consumers_.next() != nullptr)
     if (!deliver_stretch()) return true;
   return false;
@@ -248,7 +253,7 @@ void Dispatcher::get(HolderId id, bool no_ack, std::function<void(const GetResul
 }
 
 void Dispatcher::serve_gets() {
-  while (!gets_.empty() && !state_.settings->passive) {
+  while (!gets_.empty() && !state_.settings->passive && returns_.empty()) {
     PendingGet get = std::move(gets_.front());
     gets_.pop_front();
     if (!try_get(get)) {
@@ -306,9 +311,7 @@ bool Dispatcher::try_get(PendingGet& get) {
 
 void Dispatcher::hold(HolderId id, const Held& held) {
   holder_of(id).held.add(held);
-  unacked_.add(1, held.body_bytes);
-  if (held.logged) unacked_logged_.add(1, held.body_bytes);
-  if (held.persistent) persistent_unacked_.add(1, held.body_bytes);
+  unacked_.hold(held);
 }
 
 Peeked Dispatcher::take(HolderId id, Position p,
@@ -318,7 +321,9 @@ Peeked Dispatcher::take(HolderId id, Position p,
   const auto at = state_.ledger.failed() ? std::nullopt : state_.ready.next_from(p);
   if (!at || at->first != p) return Peeked::none;
   Run* run = state_.ledger.open(state_.side, p);
-  if (run == nullptr || state_.window.open_at(state_, *run, *at) <= p) return Peeked::reading;
+  const bool waits = run == nullptr || state_.window.open_at(state_, *run, *at) <= p;
+  state_.ledger.pager().set_spared(waits);
+  if (waits) return Peeked::reading;
   const BlockRef block = run->block;
   const MessageView m(block->data() + run->base + state_.side.offset);
   const Held held = state_.held_of(m, p, at->level, run->logged());
@@ -333,45 +338,31 @@ Peeked Dispatcher::take(HolderId id, Position p,
 
 // ---- settling -----------------------------------------------------------------------------------
 
-void Dispatcher::let_go(const Held& held) {
-  unacked_.sub(1, held.body_bytes);
-  if (held.logged) unacked_logged_.sub(1, held.body_bytes);
-  if (held.persistent) persistent_unacked_.sub(1, held.body_bytes);
-}
-
-void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle how, std::string_view headers) {
+void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle how,
+                        std::string_view headers) {
   const auto it = holders_.find(id);
   if (it == holders_.end()) return;
   Holder& holder = it->second;
-  Returning back = how == Settle::ack ? Returning{} : departures_.returning(consumers_);
-  back.to_back = state_.settings->requeues_to_back && how != Settle::unseen;
+  if (how != Settle::ack) returns_.settle(holder.held, std::exchange(positions, {}), how, headers);
   Range acked;  // consecutive messages are removed together
   std::uint64_t acked_bytes = 0;
   bool acked_logged = false;
   for (const Position p : positions) {
     const std::optional<Held> held = holder.held.take(p);
     if (!held) continue;
-    let_go(*held);
-    if (how != Settle::ack) state_.note_settlement(p, how, headers);
-    if (how == Settle::ack) {
-      ++state_.counters().ack;
-      if (held->persistent) state_.persistent.sub(1, held->body_bytes);
-      if (acked.end != p || acked_logged != held->logged) {
-        state_.ledger.remove_range(acked.first, acked.end, acked_bytes);
-        acked.first = p;
-        acked_bytes = 0;
-        acked_logged = held->logged;
-      }
-      acked.end = p + 1;
-      acked_bytes += held->body_bytes;
-    } else if (!is_rejection(how)) {
-      give_back(back, *held, how, headers);
-    } else {
-      dead_letters_.bury(*held, DeathReason::rejected);
+    unacked_.let_go(*held);
+    ++state_.counters().ack;
+    if (held->persistent) state_.persistent.sub(1, held->body_bytes);
+    if (acked.end != p || acked_logged != held->logged) {
+      state_.ledger.remove_range(acked.first, acked.end, acked_bytes);
+      acked.first = p;
+      acked_bytes = 0;
+      acked_logged = held->logged;
     }
+    acked.end = p + 1;
+    acked_bytes += held->body_bytes;
   }
   state_.ledger.remove_range(acked.first, acked.end, acked_bytes);
-  departures_.drop_beyond_length(back);
   if (holder.consumer == nullptr) {
     if (holder.held.empty()) holders_.erase(it);
   } else {
@@ -381,21 +372,6 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
     state_.wants_pump = true;
 }
 
-void Dispatcher::give_back(Returning& together, const Held& held, Settle how, std::string_view headers) {
-  const Position p = held.position;
-  const auto [beyond_limit, until] = state_.count_return(p, how, headers);
-  if (beyond_limit) return dead_letters_.bury(held, DeathReason::delivery_limit);
-  state_.ready_bytes += held.body_bytes;
-  state_.wants_pump = true;
-  if (until != 0)
-    state_.retries.add(p, until, held.level);
-  else if (together.to_back)
-    state_.requeue_to_back(held);
-  else
-    state_.ready.put_back(held.level, p);
-  if (together.limited) together.messages.push_back(held);
-}
-
 void Dispatcher::release(HolderId id, Settle how) {
   consumers_.give_up(id, id + 1);
   if (leading_ && leading_->exclusive_expected == id) leading_->exclusive_expected = 0;
@@ -403,13 +379,7 @@ void Dispatcher::release(HolderId id, Settle how) {
   const auto it = holders_.find(id);
   if (it == holders_.end()) return;
   const auto consumer = consumers_.remove(id);
-  Returning back = departures_.returning(consumers_);
-  it->second.held.each([&](const Held& held) {
-    let_go(held);
-    state_.note_settlement(held.position, how, {});
-    give_back(back, held, how);
-  });
-  departures_.drop_beyond_length(back);
+  returns_.release(std::move(it->second.held), how);
   holders_.erase(it);
   holders_.rest();
   state_.wants_pump = true;
@@ -432,13 +402,14 @@ void Dispatcher::release_range(HolderId first, HolderId end) {
 
 std::uint64_t Dispatcher::purge() {
   catch_up();
+  returns_.finish_for_purge();
   state_.retries.wake_all(state_.ready);
   const std::uint64_t removed = state_.ready.count();
   state_.wants_pump = true;
   if (removed == 0) return 0;
-  Tally logged = unacked_logged_;
+  Tally logged = unacked_.logged;
   std::vector<Range> pieces;
-  state_.persistent = persistent_unacked_;
+  state_.persistent = unacked_.persistent;
   dead_letters_.positions_in(0, ~Position{0}, pieces);
   dead_letters_.add_to(logged, state_.persistent);
   for (const auto& [id, holder] : holders_)
@@ -482,11 +453,13 @@ void Dispatcher::close(QueueError why) {
   for (const auto& c : consumers_.all()) sinks.push_back(c->sink);
   while (!consumers_.empty()) consumers_.remove(consumers_.all().back()->spec.holder);
   holders_.clear();
+  returns_.clear();
   state_.ready.clear();
   state_.retries.clear();
   purged_.reset();
   auto gets = std::move(gets_);
   gets_.clear();
+  returns_.notify();
   for (ConsumerSink* sink : sinks) sink->cancelled();
   for (PendingGet& get : gets) {
     GetResult gone;

@@ -15,6 +15,7 @@
 #include "node/queues/queue/departures.h"
 #include "node/queues/queue/enqueuer.h"
 #include "node/queues/queue/queue_state.h"
+#include "node/queues/queue/returns/return_backlog.h"
 #include "node/queues/queue/take_over.h"
 
 namespace warren::broker {
@@ -23,8 +24,9 @@ namespace warren::broker {
 std::optional<std::uint64_t> timestamp_property(std::string_view props);
 
 /// Invariants: 1. every live message is in exactly one of: ready, waiting for a retry, held by one
-/// holder, dying; 2. the sums of ready, unacknowledged and persistent messages add up what these
-/// hold; 3. nothing is delivered whose delivery could be forgotten (DeliveryWindow).
+/// holder, in the ReturnBacklog, dying; 2. the sums of ready, unacknowledged and persistent
+/// messages add up what these hold; 3. nothing is delivered whose delivery could be forgotten
+/// (DeliveryWindow).
 class Dispatcher final : public LiveSource {
  public:
   Dispatcher(const metadata::QueueDef& def, const KeptSettings& settings, QueueHost& host,
@@ -90,9 +92,9 @@ class Dispatcher final : public LiveSource {
   }
   void on_dead_letter(Position p, bool accepted);
   DeadLetterSender& dead_letters() { return dead_letters_; }
+  ReturnBacklog& returns() { return returns_; }
 
   // ---- inspection
-  const ReadyIndex& ready() const { return state_.ready; }
   const std::map<HolderId, Holder>& holders() const { return holders_; }
   /// Shows a message without moving it. Requires: the message is live.
   Peeked show(Position p, bool returned, const std::function<void(const Delivery&)>& show);
@@ -113,7 +115,6 @@ class Dispatcher final : public LiveSource {
   friend class QueueLoader;  // node/queues/contents
 
   using Step = Departures::Step;
-  using Returning = Departures::Returning;
   struct PendingGet {
     HolderId holder;
     bool no_ack;
@@ -129,9 +130,7 @@ class Dispatcher final : public LiveSource {
   void serve_gets();
   Holder& holder_of(HolderId id);
   void drop_holder_if_idle(HolderId id);
-  void let_go(const Held& held);
   void release(HolderId holder, Settle how);
-  void give_back(Returning& together, const Held& held, Settle how, std::string_view headers = {});
   void consumer_left(const Consumer& consumer, bool cancelled);
   void expect_subscribers(const Subscribers& subscribers);
   bool expects_exclusive() const {
@@ -170,9 +169,8 @@ class Dispatcher final : public LiveSource {
   };
   std::unique_ptr<Leading> leading_;  ///< only for a replicated queue
 
-  Tally unacked_;
-  Tally unacked_logged_;
-  Tally persistent_unacked_;
+  Unacknowledged unacked_;
+  ReturnBacklog returns_{state_, departures_, dead_letters_, consumers_, unacked_};
   Millis last_used_;       ///< steady
   Millis expiry_told_{0};  ///< steady; when the queue was last reported unused
 };

@@ -39,6 +39,7 @@ void Dispatcher::on_timer() {
 
 void Dispatcher::settings_changed(bool new_lease) {
   if (new_lease) last_used_ = state_.host.steady_ms();
+  departures_.forget_expiries();
   state_.wants_pump = true;
   dead_letters_.retry_now();
 }
@@ -99,7 +100,7 @@ void Dispatcher::touched() {
 // ---- listings -----------------------------------------------------------------------------------
 
 QueueDepth Dispatcher::depth() const {
-  std::uint64_t ready = state_.ready.count() + state_.retries.size();
+  std::uint64_t ready = state_.ready.count() + state_.retries.size() + returns_.returning();
   // Messages over the limit are dropped at the end of this turn, so they are not counted now.
   if (state_.settings->overflow == Overflow::drop_head && state_.settings->max_length &&
       *state_.settings->max_length >= 0)
@@ -111,6 +112,7 @@ Peeked Dispatcher::show(Position p, bool returned,
                         const std::function<void(const Delivery&)>& show) {
   if (state_.ledger.failed()) return Peeked::none;
   const Run* run = state_.ledger.open(state_.side, p);
+  state_.ledger.pager().set_spared(run == nullptr);
   if (run == nullptr) return Peeked::reading;
   const BlockRef block = run->block;
   const MessageView message(block->data() + run->base + state_.side.offset);
@@ -130,7 +132,7 @@ void Dispatcher::fill(QueueStats& stats) {
   stats.ready_ram = std::min(stats.ready, ram);
   stats.unacked_ram = std::min(stats.unacked, ram - stats.ready_ram);
   stats.bytes_ram = state_.ledger.pager().resident_bytes();
-  stats.pinned_bytes = unacked_logged_.bytes;
+  stats.pinned_bytes = unacked_.logged.bytes;
   stats.consumers = consumers_.size();
   if (state_.counted) stats.counters = *state_.counted;
   if (state_.paused) stats.state = "paused";
@@ -152,7 +154,8 @@ void Dispatcher::fill(QueueStats& stats) {
     }
   }
   stats.memory_bytes = sizeof *this + state_.ready.memory_bytes() + state_.ledger.memory_bytes() +
-                       dead_letters_.memory_bytes() + state_.retries.memory_bytes();
+                       dead_letters_.memory_bytes() + state_.retries.memory_bytes() +
+                       returns_.memory_bytes();
   if (const DelaySchedule* delayed = enqueuer_.delayed())
     stats.memory_bytes += delayed->memory_bytes();
   for (const auto& [id, holder] : holders_)
@@ -226,6 +229,7 @@ void Dispatcher::live_in(Position first, Position end, std::vector<Range>& out) 
   state_.ready.each_in(first, end, [&](const Range& r) { out.push_back(r); });
   dead_letters_.positions_in(first, end, out);
   state_.retries.each_in(first, end, add);
+  returns_.each_in(first, end, [&](const Held& held) { add(held.position); });
   for (const auto& [id, holder] : holders_)
     holder.held.each_in(first, end, [&](const Held& held) { add(held.position); });
 }
@@ -240,17 +244,17 @@ void Dispatcher::check_invariants() const {
   };
   state_.ready.each([&](unsigned, const Range& r, bool) { add(r.first, r.end); });
   state_.retries.each_in(0, ~Position{0}, [&](Position p) { add(p, p + 1); });
-  Tally unacked, logged, kept;
+  Unacknowledged unacked;
+  const auto add_held = [&](const Held& held) {
+    add(held.position, held.position + 1);
+    unacked.hold(held);
+  };
+  returns_.each_in(0, ~Position{0}, add_held);
   for (const auto& [id, holder] : holders_) {
     holder.held.check_invariants();
     WARREN_ASSERT(holder.consumer != nullptr || !holder.held.empty());
     if (holder.consumer != nullptr) WARREN_ASSERT(holder.consumer->holder == &holder);
-    holder.held.each([&](const Held& held) {
-      add(held.position, held.position + 1);
-      unacked.add(1, held.body_bytes);
-      if (held.logged) logged.add(1, held.body_bytes);
-      if (held.persistent) kept.add(1, held.body_bytes);
-    });
+    holder.held.each(add_held);
   }
   dead_letters_.check_invariants();
   std::vector<Range> dying;
@@ -259,8 +263,8 @@ void Dispatcher::check_invariants() const {
   const auto same = [](const Tally& a, const Tally& b) {
     return a.count == b.count && a.bytes == b.bytes;
   };
-  WARREN_ASSERT(same(unacked, unacked_) && same(logged, unacked_logged_) &&
-                same(kept, persistent_unacked_));
+  WARREN_ASSERT(same(unacked, unacked_) && same(unacked.logged, unacked_.logged) &&
+                same(unacked.persistent, unacked_.persistent));
   WARREN_ASSERT(!state_.ready.empty() || !state_.retries.empty() || state_.ready_bytes == 0);
   const RunTable& runs = state_.ledger.runs();
   std::uint64_t total = 0;

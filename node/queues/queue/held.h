@@ -50,6 +50,11 @@ class HeldRing {
     }
     return take_slow(p);
   }
+  /// Requires: !empty().
+  Position lowest() const {
+    const Position late = late_.empty() ? ~Position{0} : late_.begin()->first;
+    return ring_.empty() || late < ring_.front().position ? late : Position{ring_.front().position};
+  }
   /// Calls `f(Held)` for each, ascending.
   template <class F>
   void each(F&& f) const {

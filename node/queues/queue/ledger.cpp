@@ -266,7 +266,7 @@ void Ledger::let_go(std::uint64_t run_id, Position first, std::uint64_t n) {
   if (logged && !copy_) touch_chunk(run.index);
   repeats_.gone(first, first + n);
   if (!failures_.empty()) [[unlikely]]
-    failures_.erase(failures_.lower_bound(first), failures_.lower_bound(first + n));
+    failures_.erase({first, first + n});
   pager_.removed(run, n, run.live == 0);
   if (run.live != 0) return;
   if (!copy_ || !logged) return runs_.drop(run_id);
@@ -300,16 +300,15 @@ bool Ledger::logged(Position p) const {
   return runs_.valid(id) && runs_.at(id).contains(p) && runs_.at(id).logged();
 }
 
-const codec::Returns& Ledger::failures(Position p) const {
-  if (const auto it = failures_.find(p); it != failures_.end()) return it->second;
-  const auto it = returned().find(p);
-  return it == returned().end() ? codec::kNeverReturned : it->second;
+codec::Returns Ledger::failures(Position p) const {
+  if (auto ours = failures_.find(p)) return std::move(*ours);
+  return returned().find(p).value_or(codec::Returns{});
 }
 
 void Ledger::set_failures(Position p, codec::Returns returns) {
   returns.keep_headers_of(failures(p), failures_.size() + (copy_ ? returned().size() : 0));
-  if (log_ != nullptr && logged(p)) counted_.emplace_back(p, returns);
-  failures_[p] = std::move(returns);
+  if (log_ != nullptr && logged(p)) counted_.set({p, p + 1}, returns);
+  failures_.set({p, p + 1}, returns);
 }
 
 // ---- end of turn --------------------------------------------------------------------------------
@@ -340,8 +339,7 @@ void Ledger::flush_removed() {
 
 void Ledger::flush_counted() {
   if (counted_.empty()) return;
-  std::stable_sort(counted_.begin(), counted_.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
-  std::string head = codec::encode_returned(counted_);
+  std::string head = codec::encode_returned(counted_.runs_in({0, ~Position{0}}));
   log_bytes_ += head.size();
   last_index_ = log_->append_lazy(std::move(head));
   counted_.clear();
@@ -431,7 +429,6 @@ bool Ledger::rest() {
   waiting_.shrink();
   marks_.shrink();
   if (removed_.empty()) free_memory(removed_);
-  failures_.rest();
   dirty_.rest();
   pager_.rest();
   if (!copy_) return false;
@@ -442,8 +439,9 @@ bool Ledger::rest() {
 
 std::size_t Ledger::memory_bytes() const {
   return sizeof *this + runs_.memory_bytes() + pager_.resident_bytes() +
-         removed_.capacity() * sizeof(Range) + failures_.size() * 64 + waiting_.memory_bytes() + marks_.memory_bytes() +
-         repeats_.memory_bytes() + (recorded_ ? recorded_->transfers.memory_bytes() : 0);
+         removed_.capacity() * sizeof(Range) + returned().memory_bytes() + waiting_.memory_bytes() +
+         marks_.memory_bytes() + repeats_.memory_bytes() +
+         (recorded_ ? recorded_->transfers.memory_bytes() : 0);
 }
 
 void Ledger::check_invariants() const {

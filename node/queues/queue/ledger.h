@@ -6,7 +6,6 @@
 
 #include <boost/container/deque.hpp>
 #include <functional>
-#include <map>
 #include <memory>
 #include <set>
 #include <span>
@@ -19,6 +18,7 @@
 #include "node/queues/queue/pager.h"
 #include "node/queues/queue/producers.h"
 #include "node/queues/queue/repeats.h"
+#include "node/queues/queue/returns/return_table.h"
 #include "node/queues/queue/run_table.h"
 #include "node/queues/queue/transfers.h"
 
@@ -79,7 +79,7 @@ struct Recorded {
   bool unfinished{false};
   Tally tally;  ///< of the live messages
   IntervalSet live;
-  LazyContainer<std::map<Position, codec::Returns>> failures;
+  ReturnTable failures;
   Producers producers;
   Transfers transfers;
   std::uint64_t hint{0};  ///< run of the last record read
@@ -174,14 +174,12 @@ class Ledger {
   bool logged(Position p) const;
 
   // ---- failed deliveries (only of queues that count them)
-  const codec::Returns& failures(Position p) const;
+  codec::Returns failures(Position p) const;
   /// Without `returns.headers`, the message keeps those that it has. It gets its first ones only
   /// while fewer than codec::kReturnedWithHeadersMax messages of the queue have come back.
   void set_failures(Position p, codec::Returns returns);
   /// The return counts of the live messages that have been requeued.
-  const std::map<Position, codec::Returns>& returned() const {
-    return copy_ ? recorded_->failures : failures_;
-  }
+  const ReturnTable& returned() const { return copy_ ? recorded_->failures : failures_; }
 
   // ---- end of turn
   /// The number of messages that are removed here but that a new leader would still have.
@@ -341,9 +339,9 @@ class Ledger {
 
   std::vector<Range> removed_;  ///< not yet in the log
   std::uint64_t removed_bytes_{0};
-  LazyContainer<std::map<Position, codec::Returns>> failures_;
+  ReturnTable failures_;
   Repeats repeats_;
-  codec::ReturnedMessages counted_;  ///< not yet in the log
+  ReturnTable counted_;  ///< not yet in the log
 
   Tally logged_;                        ///< live messages in logged runs
   std::unique_ptr<Recorded> recorded_;  ///< for an unreplicated queue, only during recovery

@@ -81,7 +81,8 @@ Result<void> Ledger::restore_chunk(std::string_view value) {
       run.extra->levels = std::move(e.levels);
       run.extra->transients = std::move(e.transients);
     }
-    r.failures.insert(e.counts.begin(), e.counts.end());
+    for (const codec::ReturnedRun& returned : e.counts)
+      r.failures.set(returned.range(), returned.returns);
     r.next = run.end();
     r.index = e.index;
     runs_.push(std::move(run));
@@ -113,14 +114,15 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
     case codec::Kind::returned: {
       auto returned = codec::decode_returned(record);
       if (!returned) return returned.error();
-      for (const auto& [position, count] : returned->counts)
-        if (r.live.contains(position)) {
-          r.failures[position] = count;
-          const std::uint64_t id = runs_.find(position, recorded_->hint);
-          if (runs_.valid(id)) touch_chunk(runs_.at(id).index);
-          if (const auto ours = failures_.find(position); ours != failures_.end() && ours->second == count)
-            failures_.erase(ours);
-        }
+      for (const codec::ReturnedRun& run : returned->counts)
+        r.live.each(run.first, run.end(), [&](Range piece) {
+          r.failures.set(piece, run.returns);
+          failures_.erase_equal(piece, run.returns);
+          for (auto id = runs_.find(piece.first, r.hint);
+               runs_.valid(id) && runs_.at(id).first < piece.end;
+               id = runs_.find(runs_.at(id).end(), id))
+            touch_chunk(runs_.at(id).index);
+        });
       return {};
     }
     case codec::Kind::watermark: {
@@ -193,7 +195,8 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   if (leveled || !extra.transients.empty())
     run.extra = std::make_unique<RunExtra>(std::move(extra));
   if (head->origin.sequence != 0) r.producers.replay(head->origin, head->refused);
-  for (const auto& [position, count] : head->counts) r.failures[position] = count;
+  for (const codec::ReturnedRun& returned : head->counts)
+    r.failures.set(returned.range(), returned.returns);
   r.live.insert(run.first, run.end());
   r.tally.add(head->count, body_bytes);
   r.next = run.end();
@@ -233,8 +236,7 @@ std::uint64_t Ledger::forget_recovered(Range piece, bool purged) {
   Recorded& r = recording();
   std::uint64_t looked_at = 0;
   r.tally.count -= piece.end - piece.first;
-  if (!r.failures.empty())
-    r.failures.erase(r.failures.lower_bound(piece.first), r.failures.lower_bound(piece.end));
+  if (!r.failures.empty()) r.failures.erase(piece);
   for (Position p = piece.first; p < piece.end; ++looked_at) {
     const std::uint64_t id = runs_.find(p, recorded_->hint);
     recorded_->hint = id;

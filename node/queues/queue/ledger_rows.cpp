@@ -26,9 +26,7 @@ codec::EntryRow Ledger::row_of(const Run& run, LiveSource* live) const {
     row.levels = run.extra->levels;
     row.transients = run.extra->transients;
   }
-  for (auto it = returned().lower_bound(run.first); it != returned().end() && it->first < run.end();
-       ++it)
-    row.counts.push_back(*it);
+  row.counts = returned().runs_in({run.first, run.end()});
   return row;
 }
 

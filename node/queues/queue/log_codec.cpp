@@ -101,11 +101,20 @@ Returns take_returns(ByteReader& in) {
 }
 
 void put_counts(std::string& out, const ReturnedMessages& counts, Position from) {
-  put(out, counts.size());
-  for (const auto& [position, count] : counts) {
-    put(out, position - from);
-    put_returns(out, count);
-    from = position;
+  std::uint64_t messages = 0;
+  for (const ReturnedRun& run : counts) messages += run.count;
+  put(out, messages);
+  for (const ReturnedRun& run : counts) {
+    put(out, run.first - from);
+    put_returns(out, run.returns);
+    from = run.end() - 1;
+    if (run.count == 1) continue;
+    // The others have equal bytes, so what is written is doubled until all are there.
+    const std::size_t begin = out.size();
+    put(out, 1);
+    put_returns(out, run.returns);
+    const std::size_t end = begin + (out.size() - begin) * (run.count - 1);
+    while (out.size() < end) out.append(out, begin, std::min(out.size() - begin, end - out.size()));
   }
 }
 
@@ -118,7 +127,11 @@ ReturnedMessages take_counts(ByteReader& in, Position from) {
     if (gap >= kPositionLimit) in.fail();
     from += gap;
     if (from >= kPositionLimit) in.fail();
-    out.emplace_back(from, take_returns(in));
+    Returns returns = take_returns(in);
+    if (gap == 1 && !out.empty() && out.back().returns == returns)
+      ++out.back().count;
+    else
+      out.push_back({from, std::move(returns)});
   }
   return out;
 }
@@ -215,7 +228,9 @@ Result<Enqueue> decode_enqueue(std::string_view record) {
     out.origin.sequence = take(in);
     out.refused = take(in);
     if (loaded) out.counts = take_counts(in, out.first);
-    if (out.origin.sequence == 0 || (!out.counts.empty() && out.counts.back().first >= out.first + count)) in.fail();
+    if (out.origin.sequence == 0 ||
+        (!out.counts.empty() && out.counts.back().end() > out.first + count))
+      in.fail();
   }
   if (!in.ok() || count == 0 || count > Run::kMaxCount || out.first == 0 ||
       out.first + count >= kPositionLimit || out.watermark >= kPositionLimit)
@@ -364,7 +379,7 @@ bool take_entry(ByteReader& in, LogIndex& index, Position& end, EntryRow& e) {
   }
   if (flags & kCounts) {
     e.counts = take_counts(in, e.first);
-    if (!e.counts.empty() && e.counts.back().first >= end) return false;
+    if (!e.counts.empty() && e.counts.back().end() > end) return false;
   }
   return in.ok();
 }

@@ -68,8 +68,18 @@ struct Returns {
   std::uint32_t dead_bytes() const { return static_cast<std::uint32_t>(until); }
   static constexpr Millis kDead = Millis{1} << 43, kBeyondLimit = Millis{1} << 32;
 };
-inline const Returns kNeverReturned{};
-using ReturnedMessages = std::vector<std::pair<Position, Returns>>;
+/// Neighbours with equal returns. The log lists each of them.
+struct ReturnedRun {
+  Position first{0};
+  Returns returns{};
+  std::uint64_t count{1};
+  Position end() const { return first + count; }
+  Range range() const { return {first, end()}; }
+  bool operator==(const ReturnedRun&) const = default;
+};
+/// Ascending. In a record, a run may begin with the last message of the one before, and then
+/// overrides it.
+using ReturnedMessages = std::vector<ReturnedRun>;
 /// Messages [first, first + count); their records follow the head back to back.
 struct Enqueue {
   Position first{0};

@@ -1,30 +1,12 @@
 #pragma once
-// Bounds of a queue, and the memory that the queues of one shard share. Owner: the shard.
+// Bounds of a queue. Owner: the shard.
 
 #include <cstddef>
 #include <cstdint>
 
-#include "node/message/recent_bodies.h"
+#include "node/queues/queue/memory/memory_budget.h"
 
 namespace warren::broker {
-
-/// Bodies in memory of all queues of a shard. Over the limit every queue keeps only its floor.
-class MemoryBudget {
- public:
-  explicit MemoryBudget(std::size_t limit_bytes = std::size_t{64} << 20) : limit_(limit_bytes) {}
-
-  void add(std::size_t bytes) { used_ += bytes; }
-  void sub(std::size_t bytes) { used_ -= bytes; }
-  std::size_t used() const { return used_; }
-  bool over() const { return used_ > limit_; }
-  /// Large messages that queues have read back from their logs.
-  RecentBodies& recent() { return recent_; }
-
- private:
-  std::size_t limit_;
-  std::size_t used_{0};
-  RecentBodies recent_;
-};
 
 struct QueueOptions {
   std::size_t resident_bytes_max{std::size_t{16} << 20};   ///< bodies a queue with consumers keeps
@@ -37,6 +19,7 @@ struct QueueOptions {
   std::uint64_t share_bytes{0};            ///< of those, for one member or without a leader; 0: an eighth; at most half
   std::int64_t holders_wait_ms{1'000};     ///< a new leader's, until nodes have said what their clients hold
   std::uint32_t removals_per_turn{8192};   ///< runs, or stretches of messages, that a purge lets go of in one turn
+  std::uint32_t returns_per_turn{2048};    ///< messages that are returned or rejected in one turn
 };
 
 }  // namespace warren::broker

@@ -1,5 +1,8 @@
 #include "node/queues/queue/pager.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "base/free_memory.h"
 #include "node/queues/queue/log_codec.h"
 
@@ -13,16 +16,27 @@ namespace {
 /// The allowance of each queue would otherwise add up to any amount.
 bool saves_memory(const QueueLog* log, const MemoryBudget& budget) {
   constexpr std::size_t kSpareBytes = 24 << 20;
-  return log != nullptr && budget.used() > kSpareBytes;
+  return log != nullptr && (budget.used() > kSpareBytes || budget.over());
 }
 
 }  // namespace
 
-void Pager::added(std::uint64_t run_id) {
-  Run& run = runs_.at(run_id);
+void Pager::count_in(const Run& run) {
   resident_bytes_ += run.bytes;
   resident_messages_ += run.live;
   budget_->add(run.bytes);
+  if (!is_listed() && (log_ != nullptr || pages_ != nullptr)) budget_->note_use(*this);
+}
+
+void Pager::count_out(const Run& run) {
+  resident_bytes_ -= run.bytes;
+  budget_->sub(run.bytes);
+  if (resident_bytes_ == 0) budget_->note_empty(*this);
+}
+
+void Pager::added(std::uint64_t run_id) {
+  sweep_.next = resident_bytes_ == 0 ? run_id : std::min(sweep_.next, run_id);
+  count_in(runs_.at(run_id));
   if (log_ == nullptr && pages_ == nullptr) return;
   const bool is_full = full() || (!active_ && saves_memory(log_, *budget_));
   if (boundary_ == kNone) {
@@ -39,12 +53,15 @@ void Pager::change_owner(QueueLog* log, const QueueOptions& options, MemoryBudge
   }
   reading_.clear();
   reading_bytes_ = 0;
+  leave_budget();
+  sweep_ = {};
   budget_->sub(resident_bytes_);
   budget.add(resident_bytes_);
   log_ = log;
   options_ = &options;
   budget_ = &budget;
   active_ = false;
+  if (log != nullptr && resident_bytes_ != 0) budget.note_use(*this);
   start_cold();
 }
 
@@ -64,25 +81,63 @@ void Pager::removed(Run& run, std::uint64_t n, bool last) {
   }
   if (!run.block) return;
   resident_messages_ -= n;
-  if (last) {
-    resident_bytes_ -= run.bytes;
-    budget_->sub(run.bytes);
-  }
+  if (last) count_out(run);
+}
+
+Run* Pager::resident_run(Position first) {
+  const std::uint64_t id = runs_.find(first, runs_.end_id());
+  return runs_.valid(id) && runs_.at(id).first == first && runs_.at(id).block ? &runs_.at(id)
+                                                                              : nullptr;
 }
 
 void Pager::keep(Run& run, BlockRef block) {
   paged_here_ += run.paged;
   run.block = std::move(block);
-  resident_bytes_ += run.bytes;
-  resident_messages_ += run.live;
-  budget_->add(run.bytes);
+  count_in(run);
+  std::vector<Position>& loaded = sweep_.loaded.own();
+  if (loaded.size() == loaded.capacity()) {
+    std::erase_if(loaded, [&](Position first) {
+      return first == run.first || resident_run(first) == nullptr;
+    });
+    std::ranges::sort(loaded);
+    loaded.erase(std::unique(loaded.begin(), loaded.end()), loaded.end());
+    loaded.reserve(2 * loaded.size() + 8);
+  }
+  loaded.push_back(run.first);
+}
+
+void Pager::end_turn() {
+  if (is_listed()) budget_->note_use(*this);
+  if (sweep_.unused_bytes == 0) return;
+  budget_->end_loading(*this, std::exchange(sweep_.unused_bytes, 0));
+  budget_->start_reads();
+}
+
+void Pager::give_up_bodies() {
+  if (sweep_.unused_bytes != 0) return;
+  const std::size_t before = resident_bytes_;
+  for (const Position first : std::exchange(sweep_.loaded, {}))
+    if (Run* run = resident_run(first)) evict(*run);
+  std::uint64_t& next = sweep_.next = std::max(sweep_.next, runs_.front_id());
+  for (std::uint64_t left = kCoolRuns; left > 0 && resident_bytes_ != 0 && next < runs_.end_id();
+       --left, ++next) {
+    Run& run = runs_.at(next);
+    if (run.live == 0 || !run.block) continue;
+    if (can_leave(run, sweep_.durable))
+      evict(run);
+    else if (run.logged() || (pages_ != nullptr && !page_one(next)))
+      break;
+  }
+  if (resident_bytes_ == before) return;
+  // Reading ahead begins again where the consumers are.
+  if (boundary_ == kNone) trimmed_ = next;
+  boundary_ = std::min(boundary_, std::clamp(sweep_.reader, runs_.front_id(), runs_.end_id()));
 }
 
 void Pager::evict(Run& run) {
   if (!run.block) return;
-  resident_bytes_ -= run.bytes;
+  count_out(run);
   resident_messages_ -= run.live;
-  budget_->sub(run.bytes);
   paged_here_ -= run.paged;
   run.block.reset();
   if (run.extra) {
@@ -93,6 +148,8 @@ void Pager::evict(Run& run) {
 
 void Pager::trim(LogIndex durable, std::uint64_t reader, Keep what) {
   if (log_ == nullptr && pages_ == nullptr) return;
+  sweep_.durable = durable;
+  sweep_.reader = reader;
   if (boundary_ != kNone) {
     trimmed_ = std::max({trimmed_, boundary_, runs_.front_id()});
     if (resident_bytes_ == 0) trimmed_ = std::max(trimmed_, runs_.end_id());
@@ -152,12 +209,13 @@ void Pager::page_written(PageId page, bool success) {
   if (!success) {
     paged_out_ = std::min(paged_out_, id);  // once more when there is room
     paged_behind_ = std::min(paged_behind_, id);
+    sweep_.next = std::min(sweep_.next, id);
     return pages_->release(page, written.bytes);
   }
   run->paged = 1;
   run->index = page;
   ++paged_here_;
-  if (boundary_ != kNone && id >= boundary_) evict(*run);
+  if (id >= boundary_ || id < sweep_.next) evict(*run);
 }
 
 void Pager::request(std::uint64_t run_id) {
@@ -166,10 +224,30 @@ void Pager::request(std::uint64_t run_id) {
   run.reading = 1;
   reading_.push_back({run.index, run.paged != 0, run_id, run.first, run.bytes});
   reading_bytes_ += run.bytes;
-  if (run.paged != 0)
-    pages_->read(queue_, run.index, run.bytes);
+  if (budget_->admit_read(*this, run.bytes)) start_waiting_read();
+}
+
+/// Forgets the reads whose runs have died while they waited.
+std::size_t Pager::waiting_read_bytes() {
+  for (;;) {
+    const auto it = std::ranges::find(reading_, false, &Reading::started);
+    if (it == reading_.end()) return 0;
+    const std::uint64_t id = runs_.find(it->first, it->run_id);
+    Run* const run = runs_.valid(id) && runs_.at(id).first == it->first ? &runs_.at(id) : nullptr;
+    if (run != nullptr && run->live != 0) return it->bytes;
+    if (run != nullptr) run->reading = 0;
+    reading_bytes_ -= it->bytes;
+    reading_.erase(it);
+  }
+}
+
+void Pager::start_waiting_read() {
+  Reading& reading = *std::ranges::find(reading_, false, &Reading::started);
+  reading.started = true;
+  if (reading.paged)
+    pages_->read(queue_, reading.index, reading.bytes);
   else
-    log_->read(run.index);
+    log_->read(reading.index);
 }
 
 void Pager::read_ahead() {
@@ -188,6 +266,7 @@ void Pager::read_ahead() {
     const Run& run = runs_.at(boundary_);
     if (run.live == 0 || run.block || run.reading) continue;
     if (reading_.size() >= options_->read_ahead_entries || reading_bytes_ >= at_once) return;
+    if (!budget_->may_read_ahead(resident_bytes_ + reading_bytes_, run.bytes)) return;
     request(boundary_);
   }
   boundary_ = kNone;  // everything is here or on its way
@@ -201,6 +280,7 @@ Run* Pager::take_reading(LogIndex index, bool paged) {
   if (it == reading_.end()) return nullptr;
   const std::uint64_t id = runs_.find(it->first, it->run_id);
   reading_bytes_ -= it->bytes;
+  if (it->started) sweep_.unused_bytes += it->bytes;
   reading_.erase(it);
   if (!runs_.valid(id)) return nullptr;
   Run& run = runs_.at(id);

@@ -21,12 +21,17 @@ namespace warren::broker {
 /// Invariants: 1. resident_bytes() adds up the bytes of the runs with a block; 2. a run is in
 /// reading_ or writing_ if and only if its bit says so; 3. what is neither durable nor in a page is
 /// never dropped; 4. a page is released once, when its run is dead or forgotten.
-class Pager {
+class Pager final : public BodyHolder {
  public:
   /// `log` and `pages` may be null: nothing is logged, nothing leaves memory unlogged.
   Pager(RunTable& runs, QueueLog* log, QueuePages* pages, metadata::QueueUid queue,
         const QueueOptions& options, MemoryBudget& budget)
-      : runs_(runs), log_(log), pages_(pages), queue_(queue), options_(&options), budget_(&budget) {}
+      : BodyHolder(budget),
+        runs_(runs),
+        log_(log),
+        pages_(pages),
+        queue_(queue),
+        options_(&options) {}
 
   /// The log, bounds and memory of whoever serves the queue from now on. Reads of the former one are not answered.
   void change_owner(QueueLog* log, const QueueOptions& options, MemoryBudget& budget);
@@ -53,7 +58,9 @@ class Pager {
   void cool(Run& run, LogIndex durable) {
     if (log_ != nullptr && can_leave(run, durable)) evict(run);
   }
-  /// Asks for one run now. Requires: it has no block.
+  /// The queue has had a turn with the bodies that were read.
+  void end_turn();
+  /// Asks for one run as soon as the budget has room for it. Requires: it has no block.
   void request(std::uint64_t run_id);
   /// Asks for the runs behind what is here, as far as the bounds allow.
   void read_ahead();
@@ -77,11 +84,16 @@ class Pager {
   }
 
   /// Where it stands in the runs, for RunTable::tidy.
-  std::array<std::uint64_t*, 5> marks() { return {&boundary_, &trimmed_, &behind_, &paged_out_, &paged_behind_}; }
+  std::array<std::uint64_t*, 7> marks() {
+    return {&boundary_,     &trimmed_,    &behind_,      &paged_out_,
+            &paged_behind_, &sweep_.next, &sweep_.reader};
+  }
   std::size_t resident_bytes() const { return resident_bytes_; }
   std::uint64_t resident_messages() const { return resident_messages_; }
-  void rest() { writing_.rest(); }
-  bool reading() const { return !reading_.empty(); }
+  void rest() {
+    writing_.rest();
+    if (resident_bytes_ == 0) sweep_.loaded.clear();
+  }
   void check_invariants() const;
 
  private:
@@ -92,6 +104,13 @@ class Pager {
     return resident_bytes_ > options_->resident_bytes_max ||
            (resident_bytes_ > options_->resident_bytes_min && (!active_ || budget_->over()));
   }
+  void give_up_bodies() override;
+  std::size_t waiting_read_bytes() override;
+  void start_waiting_read() override;
+  void count_in(const Run& run);
+  void count_out(const Run& run);
+  /// The run that begins at `first`, if it has a block.
+  Run* resident_run(Position first);
   void keep(Run& run, BlockRef block);
   void evict(Run& run);
   static bool can_leave(const Run& run, LogIndex durable) {
@@ -106,7 +125,6 @@ class Pager {
   QueuePages* pages_;
   const metadata::QueueUid queue_;
   const QueueOptions* options_;
-  MemoryBudget* budget_;
   bool active_{false};
   std::size_t resident_bytes_{0};
   std::uint64_t resident_messages_{0};
@@ -122,6 +140,7 @@ class Pager {
     std::uint64_t run_id;  ///< then; a hint
     Position first;
     std::size_t bytes;
+    bool started{false};  ///< else it waits for room in the budget
   };
   std::vector<Reading> reading_;  ///< asked of the log, not answered; few, answered mostly in order
   std::size_t reading_bytes_{0};
@@ -132,6 +151,15 @@ class Pager {
     std::uint32_t bytes;
   };
   LazyContainer<boost::container::deque<Writing>> writing_;
+  /// Lets give_up_bodies() find the bodies without a walk through the whole backlog.
+  struct Sweep {
+    std::uint64_t next{0};  ///< below it, only runs that were read back can leave
+    LazyContainer<std::vector<Position>> loaded;  ///< those runs; some may have left already
+    std::size_t unused_bytes{0};                  ///< read since the last turn
+    LogIndex durable{0};                          ///< as of the last trim, like `reader`
+    std::uint64_t reader{0};
+  };
+  Sweep sweep_;
 };
 
 }  // namespace warren::broker

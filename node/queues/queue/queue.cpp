@@ -155,6 +155,8 @@ void Queue::purge(std::function<void(Asked<std::uint64_t> removed)> done) {
 
 void Queue::ask_settled(std::function<void(Asked<bool>)> done) {
   if (over()) return done({true, why_deposed()});
+  if (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty())
+    return returns.when_empty([this, done = std::move(done)] { ask_settled(done); });
   when_durable([done = std::move(done)](QueueError error) { done({true, error}); });
 }
 
@@ -213,10 +215,13 @@ void Queue::pump() {
   dispatcher_.pump();
   if (over()) return;
   publish_held_up();
+  dispatcher_.returns().notify();
+  if (over()) return;
   dispatcher_.dead_letters().flush_refusals();
   // A new leader would publish again what this one has not logged as gone.
   if (settings_->delays && ledger_.has_pending()) ledger_.hurry();
   ledger_.end_turn(dispatcher_, dispatcher_.reader_run());
+  ledger_.pager().end_turn();
   const Millis at = settings_->passive ? 0 : dispatcher_.next_timer();
   if (at != 0 && (timer_at_ == 0 || at < timer_at_)) {
     timer_at_ = at;
@@ -246,15 +251,19 @@ void Queue::on_durable(LogIndex up_to) {
 void Queue::on_read(LogIndex index, BlockRef block, Result<void> result) {
   if (over()) return;
   ledger_.on_read(index, std::move(block), result);
-  dispatcher_.on_progress();
-  after();
+  after_read();
 }
 
 void Queue::on_page_read(PageId page, BlockRef block, Result<void> result) {
   if (over()) return;
   ledger_.on_page_read(page, std::move(block), result);
+  after_read();
+}
+
+void Queue::after_read() {
   dispatcher_.on_progress();
   after();
+  if (use_ != Use::wants_pump) ledger_.pager().end_turn();  // nobody waits for the body
 }
 
 void Queue::on_page_written(PageId page, bool success) {
@@ -323,6 +332,7 @@ void Queue::on_deleted() {
   if (over()) return;
   over_ = QueueError::gone;
   if (!ledger_.led()) {
+    ledger_.pager().leave_budget();
     publish_held_up();
     ledger_.answer_all();
     return dispatcher_.close();

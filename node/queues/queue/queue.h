@@ -118,6 +118,7 @@ class Queue final : public ServedQueue {
   void reclaim(std::span<const Holding> holdings) override;
   bool remembers_consumer() const override { return ledger_.marks().latest().had_consumer; }
   void after();
+  void after_read();
   void note_change();
   void start();
   void cut_off();

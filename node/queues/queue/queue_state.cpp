@@ -74,7 +74,7 @@ ReadyIndex QueueState::empty_index() const {
 void QueueState::note_settlement(Position p, Settle how, std::string_view headers) {
   const bool failed = how == Settle::failed || how == Settle::failed_reject;
   if (!(quorum || (tells_failures && counts_returns())) || (!failed && headers.empty())) return;
-  const codec::Returns& before = ledger.failures(p);
+  const codec::Returns before = ledger.failures(p);
   auto counts = ReturnCounts::decode(before.count);
   counts.failed += failed ? 1 : 0;
   ledger.set_failures(

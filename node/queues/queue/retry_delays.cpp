@@ -1,23 +1,33 @@
 #include "node/queues/queue/retry_delays.h"
 
+#include <iterator>
+
 namespace warren::broker {
 
 void RetryDelays::add(Position p, Millis until, unsigned level) {
   if (!waiting_) waiting_ = std::make_unique<Waiting>();
-  waiting_->index.push({until, p});
-  waiting_->messages[p] = {until, static_cast<std::uint8_t>(level)};
+  auto& [index, stretches, messages] = *waiting_;
+  ++messages;
+  const auto next = stretches.upper_bound(p);
+  if (next != stretches.begin()) {
+    Stretch& previous = std::prev(next)->second;
+    if (previous.end == p && previous.until == until && previous.level == level) {
+      ++previous.end;
+      return;
+    }
+  }
+  index.push({until, p});
+  stretches.emplace_hint(next, p, Stretch{p + 1, until, static_cast<std::uint8_t>(level)});
 }
 
 bool RetryDelays::wake(Millis now, ReadyIndex& ready) {
   constexpr std::uint32_t kWokenPerPump = 4096;
-  auto& [index, messages] = *waiting_;
+  auto& [index, stretches, messages] = *waiting_;
   for (std::uint32_t n = 0; !index.empty() && index.front().at <= now; ++n) {
     if (n == kWokenPerPump) return false;
-    const auto [at, p] = index.pop();
-    const auto found = messages.find(p);
-    if (found == messages.end() || found->second.until != at) continue;  // purged
-    ready.put_back(found->second.level, p);
-    messages.erase(found);
+    const auto due = stretches.extract(index.pop().position);
+    ready.put_back(due.mapped().level, Range{due.key(), due.mapped().end});
+    messages -= due.mapped().end - due.key();
   }
   if (index.empty()) waiting_.reset();
   return true;
@@ -25,14 +35,15 @@ bool RetryDelays::wake(Millis now, ReadyIndex& ready) {
 
 void RetryDelays::wake_all(ReadyIndex& ready) {
   if (!waiting_) return;
-  for (const auto& [position, message] : waiting_->messages)
-    ready.put_back(message.level, position);
+  for (const auto& [first, stretch] : waiting_->stretches)
+    ready.put_back(stretch.level, Range{first, stretch.end});
   waiting_.reset();
 }
 
 std::size_t RetryDelays::memory_bytes() const {
   if (!waiting_) return 0;
-  return sizeof(Waiting) + waiting_->index.memory_bytes() + size() * 8 * sizeof(void*);
+  return sizeof(Waiting) + waiting_->index.memory_bytes() +
+         waiting_->stretches.size() * 10 * sizeof(void*);
 }
 
 }  // namespace warren::broker

@@ -1,11 +1,11 @@
 #pragma once
 // Returned messages that wait for their next delivery. Owned by a queue's QueueState.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 
 #include "node/queues/queue/due_index.h"
 #include "node/queues/queue/ready_index.h"
@@ -16,7 +16,7 @@ namespace warren::broker {
 class RetryDelays {
  public:
   bool empty() const { return !waiting_; }
-  std::uint64_t size() const { return waiting_ ? waiting_->messages.size() : 0; }
+  std::uint64_t size() const { return waiting_ ? waiting_->messages : 0; }
   void add(Position p, Millis until, unsigned level);
   /// Makes a bounded number of due messages ready. Returns false when more are due.
   /// Requires: !empty().
@@ -30,19 +30,25 @@ class RetryDelays {
   template <class F>
   void each_in(Position first, Position end, const F& f) const {
     if (!waiting_) return;
-    const auto& all = waiting_->messages;
-    for (auto it = all.lower_bound(first); it != all.end() && it->first < end; ++it) f(it->first);
+    const auto& all = waiting_->stretches;
+    auto it = all.upper_bound(first);
+    if (it != all.begin()) --it;
+    for (; it != all.end() && it->first < end; ++it)
+      for (Position p = std::max(first, it->first); p < std::min(end, it->second.end); ++p) f(p);
   }
   std::size_t memory_bytes() const;
 
  private:
-  struct Message {
+  /// Neighbours with the same time and level.
+  struct Stretch {
+    Position end;
     Millis until;
     std::uint8_t level;
   };
   struct Waiting {
-    DueIndex index;
-    std::map<Position, Message> messages;
+    DueIndex index;  ///< has the first position of each stretch
+    std::map<Position, Stretch> stretches;
+    std::uint64_t messages{0};
   };
   std::unique_ptr<Waiting> waiting_;
 };

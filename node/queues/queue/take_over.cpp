@@ -1,6 +1,7 @@
 #include "node/queues/queue/take_over.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace warren::broker {
@@ -36,10 +37,27 @@ void make_ready(QueueState& state, Range range) {
   }
 }
 
-/// `place` has Returns::before and the message. Messages that were not logged may have been lost.
-void restore_at_back(QueueState& state, std::pair<Position, Position> place) {
-  const auto [before, p] = place;
+void note_at_back(RequeuedStretches& stretches, Position before, Position p) {
+  const auto next = stretches.lower_bound({before, p});
+  if (next != stretches.begin() && std::prev(next)->first.first == before &&
+      std::prev(next)->second == p)
+    ++std::prev(next)->second;
+  else
+    stretches.emplace_hint(next, std::pair(before, p), p + 1);
+}
+
+/// Restores the first of the messages. Messages that were not logged may have been lost.
+void restore_at_back(QueueState& state, RequeuedStretches& stretches) {
+  auto stretch = stretches.extract(stretches.begin());
+  const auto [before, p] = stretch.key();
   state.ready.put_behind(logged_level_of(state, p), p, std::min(before, state.ledger.next()));
+  if (++stretch.key().second < stretch.mapped()) stretches.insert(std::move(stretch));
+}
+
+/// Whether the messages are ready in the place that their positions give them. With strict
+/// priorities, a returned message stays ahead of those with a higher one.
+bool keep_their_places(const QueueState& state, const codec::Returns& returns) {
+  return returns.until <= state.host.wall_ms() && !state.ranked && returns.before == 0;
 }
 
 /// Resumes a dead letter that the former leader was keeping for its targets.
@@ -90,19 +108,22 @@ void restore_counts(QueueState& state, const Holding& holding) {
 void restore_messages(QueueState& state, const IntervalSet& live) {
   restore_sums(state);
   IntervalSet ready = live;
-  std::set<std::pair<Position, Position>> at_back;
-  for (const auto& [p, returns] : state.ledger.returned())
-    if (returns.until > state.host.wall_ms()) {
-      ready.erase(p, p + 1);
-      state.retries.add(p, returns.until, logged_level_of(state, p));
-    } else if (returns.before != 0 && live.contains(p)) {
-      ready.erase(p, p + 1);
-      at_back.emplace(returns.before, p);
-    } else if (state.ranked && live.contains(p)) {
-      ready.erase(p, p + 1);
-      state.ready.put_back(logged_level_of(state, p), p);
-    }
-  for (const auto& place : at_back) restore_at_back(state, place);
+  RequeuedStretches at_back;
+  const ReturnTable& returned = state.ledger.returned();
+  for (auto run = returned.next_from(0); run; run = returned.next_from(run->end())) {
+    const codec::Returns& returns = run->returns;
+    if (keep_their_places(state, returns)) continue;
+    ready.erase(run->first, run->end());
+    const bool waits = returns.until > state.host.wall_ms();
+    for (Position p = run->first; p < run->end(); ++p)
+      if (waits)
+        state.retries.add(p, returns.until, logged_level_of(state, p));
+      else if (returns.before != 0 && live.contains(p))
+        note_at_back(at_back, returns.before, p);
+      else if (live.contains(p))
+        state.ready.put_back(logged_level_of(state, p), p);
+  }
+  while (!at_back.empty()) restore_at_back(state, at_back);
   ready.each([&](const Range& range) { make_ready(state, range); });
 }
 
@@ -153,30 +174,30 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
   }
   if (!settled.empty()) holders.acknowledge(0, settled);
   for (; !returns_.empty() && steps < kStep; returns_.pop_back(), ++steps) {
-    const codec::Returns& logged = state.ledger.failures(returns_.back().position);
+    const codec::Returns logged = state.ledger.failures(returns_.back().position);
     if (logged.count <= returns_.back().counts && !logged.dead())
       hold_again(state, returns_.back(), holders);
   }
-  const auto& returned = state.ledger.returned();
-  for (auto at = returned.upper_bound(returned_); at != returned.end() && steps < kStep;
-       ++at, ++steps) {
-    const auto& [p, returns] = *at;
-    returned_ = p;
-    // With strict priorities, a returned message stays ahead of those with a higher one.
+  for (; steps < kStep; ++steps) {
+    const auto run = state.ledger.returned().next_from(returned_ + 1);
+    if (!run) break;
+    const Position p = run->first;
+    const codec::Returns& returns = run->returns;
+    const bool in_place = keep_their_places(state, returns);
+    returned_ = in_place ? run->end() - 1 : p;
+    if (in_place || not_ready_.contains(p)) continue;
     const bool due = returns.until <= state.host.wall_ms();
-    if ((due && !state.ranked && returns.before == 0) || not_ready_.contains(p)) continue;
     not_ready_.insert(p, p + 1);
     if (returns.dead())
       die_again(state, dead_letters, p, returns);
     else if (returns.before != 0)
-      at_back_.emplace(returns.before, p);
+      note_at_back(at_back_, returns.before, p);
     else if (due)
       state.ready.put_back(logged_level_of(state, p), p);
     else
       state.retries.add(p, returns.until, logged_level_of(state, p));
   }
-  for (; !at_back_.empty() && steps < kStep; ++steps)
-    restore_at_back(state, at_back_.extract(at_back_.begin()).value());
+  for (; !at_back_.empty() && steps < kStep; ++steps) restore_at_back(state, at_back_);
   for (; steps < kStep; ++steps) {
     Range piece = live.next_from(next_);
     if (state.top_level != 0 && piece.end - piece.first > kStep - steps)

@@ -4,7 +4,7 @@
 
 #include <cstddef>
 #include <functional>
-#include <set>
+#include <map>
 #include <span>
 #include <utility>
 #include <vector>
@@ -13,6 +13,10 @@
 #include "node/queues/queue/queue_state.h"
 
 namespace warren::broker {
+
+/// Messages that were requeued to the back: the end of each stretch, by its Returns::before and its
+/// first position.
+using RequeuedStretches = std::map<std::pair<Position, Position>, Position>;
 
 /// Makes the live messages of a recovered log ready, except those that still wait for a retry.
 void restore_messages(QueueState& state, const IntervalSet& live);
@@ -45,7 +49,7 @@ class TakeOver {
   std::vector<Holding> holdings_;
   Subscribers subscribers_;
   std::vector<Holding> returns_;  ///< those of kReturned, which yield to all other holdings
-  std::set<std::pair<Position, Position>> at_back_;  ///< Returns::before, and the message
+  RequeuedStretches at_back_;
   bool begun_{false};
   std::size_t looked_at_{0};  ///< of the holdings
   IntervalSet not_ready_;     ///< held, dying, or waiting for a retry

@@ -2,12 +2,29 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
+
+#include "node/queues/stream/stream_index.h"
+#include "node/queues/stream/stream_reader.h"
 
 namespace warren::broker {
 
+namespace {
+
+std::size_t capacity_of_distinct(std::vector<const Block*>& blocks) {
+  std::ranges::sort(blocks);
+  blocks.erase(std::unique(blocks.begin(), blocks.end()), blocks.end());
+  std::size_t bytes = 0;
+  for (const Block* block : blocks) bytes += block->capacity();
+  return bytes;
+}
+
+}  // namespace
+
 void ChunkCache::append(LogIndex entry, CachedChunk chunk) {
   new_bytes_ += chunk.block->capacity();
-  budget_.add(chunk.block->capacity());
+  budget_->add(chunk.block->capacity());
+  if (!is_listed()) budget_->note_use(*this);
   used_ = true;
   new_.emplace_back(entry, std::move(chunk));
   while (new_bytes_ > limit() && new_.size() > 1) drop_oldest_new();
@@ -16,27 +33,77 @@ void ChunkCache::append(LogIndex entry, CachedChunk chunk) {
 void ChunkCache::drop_oldest_new() {
   const std::size_t bytes = new_.front().second.block->capacity();
   new_bytes_ -= bytes;
-  budget_.sub(bytes);
+  budget_->sub(bytes);
   new_.pop_front();
+}
+
+void ChunkCache::drop_oldest_old() {
+  const auto oldest = old_.extract(old_order_.front());
+  old_bytes_ -= oldest.mapped().block->capacity();
+  budget_->sub(oldest.mapped().block->capacity());
+  old_order_.pop_front();
 }
 
 void ChunkCache::drop_new_through(LogIndex entry) {
   while (!new_.empty() && new_.front().first <= entry) drop_oldest_new();
 }
 
+void ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex durable) {
+  constexpr std::size_t kAheadBytes = 256 << 10;
+  constexpr std::size_t kAheadEntries = 32;
+  // The index knows only the mean size, and a single entry may be much larger.
+  constexpr std::size_t kLeastExpected = 16 << 10;
+  const std::size_t mean = std::max<std::size_t>(index.mean_entry_bytes(entry), 1);
+  const LogIndex needed = entry;
+  for (std::size_t n = std::clamp<std::size_t>(kAheadBytes / mean, 1, kAheadEntries);
+       n > 0 && entry != 0 && entry <= durable; --n, entry = index.following(entry)) {
+    const bool is_ahead = entry != needed;
+    // More than the cache keeps would be dropped before its readers come to it.
+    if (is_ahead && (requests_.bytes + mean > limit() / 2 ||
+                     !budget_->may_read_ahead(pinned_bytes_ + requests_.bytes, mean)))
+      return;
+    const std::size_t bytes = is_ahead ? mean : std::max(mean, kLeastExpected);
+    if (find(entry) != nullptr || !requests_.expected_bytes.emplace(entry, bytes).second) continue;
+    requests_.bytes += bytes;
+    if (budget_->admit_read(*this, bytes))
+      log_.read(entry);
+    else
+      requests_.waiting.push_back(entry);
+  }
+}
+
+std::size_t ChunkCache::waiting_read_bytes() {
+  for (auto& waiting = requests_.waiting; !waiting.empty(); waiting.pop_front())
+    if (const auto at = requests_.expected_bytes.find(waiting.front());
+        at != requests_.expected_bytes.end())
+      return at->second;
+  return 0;
+}
+
+void ChunkCache::start_waiting_read() {
+  log_.read(requests_.waiting.front());
+  requests_.waiting.pop_front();
+}
+
+bool ChunkCache::take_request(LogIndex entry) {
+  const auto request = requests_.expected_bytes.extract(entry);
+  if (request.empty()) return false;
+  requests_.bytes -= request.mapped();
+  budget_->end_loading(*this, request.mapped());
+  return true;
+}
+
 void ChunkCache::read(LogIndex entry, CachedChunk chunk) {
   const std::size_t bytes = chunk.block->capacity();
   if (!old_.emplace(entry, std::move(chunk)).second) return;
   old_order_.push_back(entry);
+  ++arrived_;
   old_bytes_ += bytes;
-  budget_.add(bytes);
+  unused_bytes_ += bytes;
+  budget_->add(bytes);
+  budget_->begin_loading(*this, bytes);
+  budget_->note_use(*this);
   used_ = true;
-  while (old_bytes_ > limit() && old_.size() > 1) {
-    const auto oldest = old_.extract(old_order_.front());
-    old_bytes_ -= oldest.mapped().block->capacity();
-    budget_.sub(oldest.mapped().block->capacity());
-    old_order_.pop_front();
-  }
 }
 
 const CachedChunk* ChunkCache::find(LogIndex entry) const {
@@ -49,12 +116,54 @@ const CachedChunk* ChunkCache::find(LogIndex entry) const {
   return at == old_.end() ? nullptr : &at->second;
 }
 
-void ChunkCache::clear() {
-  budget_.sub(memory_bytes());
+std::size_t ChunkCache::count_pinned() {
+  std::vector<const Block*> pinned, owed;
+  std::size_t bytes = 0;
+  for (const auto& [holder, reader] : readers_) {
+    if (reader.walk.at_end()) continue;
+    bytes += reader.walk.own_bytes();
+    const CachedChunk* cached = find(reader.through);
+    const Block* block = reader.walk.block();
+    if (cached == nullptr || cached->block.get() != block) pinned.push_back(block);
+    if (reader.is_owed_message()) owed.push_back(block);
+  }
+  bytes += capacity_of_distinct(pinned);
+  budget_->add(bytes);
+  budget_->sub(std::exchange(pinned_bytes_, bytes));
+  if (memory_bytes() == 0) budget_->note_empty(*this);
+  return capacity_of_distinct(owed);
+}
+
+void ChunkCache::end_turn() {
+  arrived_ = 0;
+  while (old_bytes_ > limit() && old_.size() > 1) drop_oldest_old();
+  const std::size_t still_unused = std::min(count_pinned(), unused_bytes_);
+  budget_->end_loading(*this, std::exchange(unused_bytes_, still_unused) - still_unused);
+  if (memory_bytes() != 0) budget_->note_use(*this);
+  budget_->start_reads();
+}
+
+void ChunkCache::trim() {
+  while (!new_.empty()) drop_oldest_new();
+  while (old_order_.size() > arrived_) drop_oldest_old();
+  count_pinned();
+}
+
+void ChunkCache::give_up_bodies() {
+  for (auto& [holder, reader] : readers_)
+    if (!reader.is_owed_message()) reader.let_go_of_chunk();
+  trim();
+}
+
+void ChunkCache::close() {
+  leave_budget();
+  budget_->sub(memory_bytes());
   new_.clear();
   old_.clear();
   old_order_.clear();
-  new_bytes_ = old_bytes_ = 0;
+  requests_.expected_bytes.clear();
+  requests_.waiting.clear();
+  new_bytes_ = old_bytes_ = pinned_bytes_ = unused_bytes_ = arrived_ = requests_.bytes = 0;
 }
 
 }  // namespace warren::broker

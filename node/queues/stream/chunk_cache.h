@@ -13,6 +13,9 @@
 
 namespace warren::broker {
 
+class StreamIndex;
+struct StreamReader;
+
 /// A chunk and its records, which start at offset `from` in `block`.
 struct CachedChunk {
   Position first{0};
@@ -23,19 +26,25 @@ struct CachedChunk {
   Position end() const { return first + count; }
 };
 
-/// Owner: a StreamQueue. Memory: at most `most` bytes of each kind, and an eighth of that while the
-/// node's queues are over their budget. The chunks count towards that budget.
-class ChunkCache {
+/// Owner: a StreamQueue. Memory: at most `most` bytes of each kind after a turn, and an eighth of
+/// that while the node's queues are over their budget. The chunks count towards that budget, as do
+/// those that only a waiting reader keeps.
+class ChunkCache final : public BodyHolder {
  public:
-  /// `budget` outlives the cache.
-  ChunkCache(std::size_t most, MemoryBudget& budget) : most_(most), budget_(budget) {}
-  ~ChunkCache() { clear(); }
-  ChunkCache(const ChunkCache&) = delete;
-  ChunkCache& operator=(const ChunkCache&) = delete;
+  using Readers = std::map<HolderId, StreamReader>;
+
+  /// All references outlive the cache.
+  ChunkCache(std::size_t most, MemoryBudget& budget, QueueLog& log, Readers& readers)
+      : BodyHolder(budget), most_(most), log_(log), readers_(readers) {}
+  ~ChunkCache() { close(); }
 
   /// Adds the stream's newest chunk.
   void append(LogIndex entry, CachedChunk chunk);
-  /// Adds a chunk that was read from the log.
+  /// Reads the entry from the log as soon as there is room, and reads ahead up to `durable`.
+  void request(LogIndex entry, const StreamIndex& index, LogIndex durable);
+  /// Ends a read. Returns false if the entry was not requested.
+  bool take_request(LogIndex entry);
+  /// Adds a chunk that was read from the log. It stays at least until end_turn().
   void read(LogIndex entry, CachedChunk chunk);
   /// Returns null if the chunk is not cached. The pointer is valid until the cache is next
   /// modified.
@@ -44,23 +53,47 @@ class ChunkCache {
   bool is_new(LogIndex entry) const { return !new_.empty() && new_.front().first <= entry; }
   /// Drops the new chunks up to `entry`, which every reader has passed.
   void drop_new_through(LogIndex entry);
-  void clear();
+  /// The readers have had a turn with the chunks that were read.
+  void end_turn();
+  /// Drops all chunks but those that wait for end_turn().
+  void trim();
+  /// Does the same, and takes their chunks from all readers that are not owed a message.
+  void give_up_bodies() override;
+  /// Drops all chunks and requests.
+  void close();
+  /// Whether some chunks that were read still keep other reads waiting.
+  bool awaits_turn() const { return unused_bytes_ != 0; }
   /// Marks the stream as in use. take_used() returns and clears the mark.
   void mark_used() { used_ = true; }
   bool take_used() { return std::exchange(used_, false); }
-  std::size_t memory_bytes() const { return new_bytes_ + old_bytes_; }
+  std::size_t memory_bytes() const { return new_bytes_ + old_bytes_ + pinned_bytes_; }
 
  private:
-  std::size_t limit() const { return budget_.over() ? most_ / 8 : most_; }
+  std::size_t waiting_read_bytes() override;
+  void start_waiting_read() override;
+  std::size_t limit() const { return budget_->over() ? most_ / 8 : most_; }
   void drop_oldest_new();
+  void drop_oldest_old();
+  /// Returns the bytes of the chunks that readers keep for a message that they are owed.
+  std::size_t count_pinned();
 
   std::size_t most_;
-  MemoryBudget& budget_;
+  QueueLog& log_;
+  Readers& readers_;
   bool used_{false};
   std::deque<std::pair<LogIndex, CachedChunk>> new_;
   std::map<LogIndex, CachedChunk> old_;
   std::deque<LogIndex> old_order_;  ///< in insertion order
+  std::size_t arrived_{0};          ///< the last ones of old_order_, which wait for end_turn()
   std::size_t new_bytes_{0}, old_bytes_{0};
+  std::size_t pinned_bytes_{0};  ///< that only readers keep
+  std::size_t unused_bytes_{0};  ///< read, and still counted as loading
+  struct Requests {
+    std::map<LogIndex, std::size_t> expected_bytes;
+    std::size_t bytes{0};
+    std::deque<LogIndex> waiting;  ///< for room
+  };
+  Requests requests_;
 };
 
 }  // namespace warren::broker

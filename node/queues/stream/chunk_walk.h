@@ -19,6 +19,11 @@ class ChunkWalk {
 
   bool at_end() const { return next_ == chunk_.end(); }
   Position next() const { return next_; }
+  const Block* block() const { return chunk_.block.get(); }
+  /// The memory that the walk keeps beside its chunk.
+  std::size_t own_bytes() const {
+    return (unpacking_ ? unpacking_->memory_bytes() : 0) + (made_ ? made_->capacity() : 0);
+  }
 
   /// These two fill in the message, block and position of `delivery`, which stay valid until the
   /// walk is changed again. They return whether the filter selects it. Requires: !at_end().

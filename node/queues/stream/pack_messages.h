@@ -33,6 +33,7 @@ class PackMessages {
   Message take();
   /// Returns the bytes that have been decompressed since the last call, also in vain.
   std::size_t take_inflated_bytes() { return std::exchange(inflated_bytes_, 0); }
+  std::size_t memory_bytes() const { return sizeof *this + inflated_.capacity(); }
 
  private:
   /// Returns false if the sub-entry cannot be unpacked.

@@ -52,6 +52,7 @@ Peeked StreamQueue::look(Position from, const std::function<void(const Delivery&
   for (LogIndex entry = index_->entry_for(from); entry != 0 && entry <= durable_;
        entry = index_->following(entry)) {
     const CachedChunk* chunk = cache_.find(entry);
+    cache_.set_spared(chunk == nullptr);
     if (chunk == nullptr) {
       ask_log(entry);
       return Peeked::reading;

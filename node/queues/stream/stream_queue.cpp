@@ -12,9 +12,7 @@ namespace {
 
 constexpr std::size_t kCacheBytes = 8 << 20;
 constexpr std::size_t kShareBytes = 64 << 10;  // for one reader before the next gets its turn
-constexpr std::size_t kAheadBytes = 256 << 10;
-constexpr std::size_t kAheadEntries = 32;
-constexpr std::size_t kMessageCost = 256;  // the minimum cost of a delivery
+constexpr std::size_t kMessageCost = 256;      // the minimum cost of a delivery
 // A node's clock may lag by a few milliseconds. The margin ensures that a reader that starts at a
 // time gets the messages published just after it.
 constexpr Millis kClockBehindMs = 10;
@@ -30,7 +28,7 @@ StreamQueue::StreamQueue(metadata::QueueDef def, const QueueSettings& settings, 
       log_(log),
       index_(std::move(index)),
       taken_{index_->producers(), index_->transfers()},
-      cache_(kCacheBytes, memory),
+      cache_(kCacheBytes, memory, log, readers_),
       next_(index_->next()),
       last_(index_->last_entry()),
       durable_(last_),
@@ -264,11 +262,11 @@ void StreamQueue::settle(HolderId holder, std::span<const Position> positions, S
 
 void StreamQueue::release_range(HolderId first, HolderId end) {
   readers_.erase(readers_.lower_bound(first), readers_.lower_bound(end));
-  if (readers_.empty()) cache_.clear();
+  if (readers_.empty()) cache_.trim();
   requests_.queries.release_range(first, end);
   requests_.groups.release_range(first, end);
   requests_.ends.release_range(first, end);
-  if (requests_.wait()) want_pump();
+  if (requests_.wait() || cache_.awaits_turn()) want_pump();
 }
 
 bool StreamQueue::take_over(std::vector<Holding> holdings, Subscribers) {
@@ -303,6 +301,7 @@ bool StreamQueue::open_next(Reader& reader) {
     reader.old = !cache_.is_new(entry);
     if (chunk == nullptr) {
       reader.entry = entry;
+      reader.missed_at = reader.wanted;
       ask_log(entry);
       return false;
     }
@@ -317,25 +316,26 @@ bool StreamQueue::open_next(Reader& reader) {
   }
 }
 
-/// Requests the entry from the log, and reads ahead.
-void StreamQueue::ask_log(LogIndex entry) {
-  const std::size_t mean = std::max<std::size_t>(index_->mean_entry_bytes(entry), 1);
-  for (std::size_t n = std::clamp<std::size_t>(kAheadBytes / mean, 1, kAheadEntries);
-       n > 0 && entry != 0 && entry <= durable_; --n, entry = index_->following(entry))
-    if (cache_.find(entry) == nullptr && asked_.insert(entry).second) log_.read(entry);
+/// A reader that has not had its turn keeps the chunk that was read for it.
+void StreamQueue::open_awaited_chunks(bool delivers) {
+  for (auto& [holder, reader] : readers_) {
+    if (!reader.is_owed_message()) continue;
+    if (!delivers || !wants(reader))
+      reader.missed_at = 0;
+    else if (reader.walk.at_end() && cache_.find(reader.entry) != nullptr)
+      open_next(reader);
+  }
 }
 
 void StreamQueue::on_read(LogIndex entry, BlockRef block, Result<void> result) {
   if (over() || (follower_ && follower_->on_read(entry, result ? block : BlockRef()))) return;
-  if (asked_.erase(entry) == 0) return;
+  if (!cache_.take_request(entry)) return;
   const auto chunk = result ? decode_for_reader(block->bytes()) : Result<Chunk>(result.error());
   // Retention may have dropped it meanwhile.
-  if (!chunk) {
-    failed_ |= entry >= index_->first_entry();
-    return want_pump();
-  }
-  cache_.read(entry, {chunk->first, chunk->count, chunk->ms, std::move(block),
-                      static_cast<std::uint32_t>(chunk->head_bytes)});
+  failed_ |= !chunk && entry >= index_->first_entry();
+  if (chunk)
+    cache_.read(entry, {chunk->first, chunk->count, chunk->ms, std::move(block),
+                        static_cast<std::uint32_t>(chunk->head_bytes)});
   want_pump();
 }
 
@@ -347,6 +347,14 @@ std::size_t StreamQueue::give_next(Reader& reader) {
   const bool chunks = reader.spec.stream_protocol;
   const bool selected = chunks ? reader.walk.take_chunk(reader.filter, delivery)
                                : reader.walk.take_message(reader.filter, def_.name, delivery);
+  if (const std::size_t size = delivery.message.record_size();
+      selected && size >= ConsumerSink::kSmallBytes &&
+      !reader.sink->has_memory_for(size, delivery.block->get())) {
+    reader.wanted = from;  // The chunk is opened again when the sink has memory.
+    reader.entry = reader.through;
+    reader.walk = {};
+    return 0;
+  }
   reader.wanted = reader.walk.next();
   if (!selected) return delivery.message.record_size();
   // A reader of chunks learns how far the newest committed chunk is beyond this one's end.
@@ -393,14 +401,16 @@ void StreamQueue::serve_requests() {
 
 void StreamQueue::pump() {
   pump_.wanted = false;
-  const bool delivers = !paused_ && !readers_.empty();
-  if (over() || (!delivers && !requests_.wait())) return;
-  if (!log_.surely_leads()) return;  // on_durable follows when leadership is certain
-  if (requests_.wait()) serve_requests();
-  if (delivers) serve_readers();
-  if (!requests_.ends.empty())
+  if (over()) return;
+  const bool has_readers = !paused_ && !readers_.empty();
+  const bool serves = (has_readers || requests_.wait()) && log_.surely_leads();  // see on_durable
+  if (serves && requests_.wait()) serve_requests();
+  if (serves && has_readers) serve_readers();
+  if (serves && !requests_.ends.empty())
     requests_.ends.answer(
         [this](HolderId holder, Position end) { return has_reached(readers_.at(holder), end); });
+  open_awaited_chunks(serves && has_readers);
+  cache_.end_turn();
 }
 
 void StreamQueue::serve_readers() {
@@ -452,29 +462,18 @@ void StreamQueue::on_timer() {
   want_timer();
 }
 
-void StreamQueue::trim() {
-  if (!over()) cache_.clear();
-}
-
-/// A reader that has stopped inside a chunk reads it again when it goes on.
 void StreamQueue::shrink_if_idle() {
   if (over() || cache_.take_used()) return;
-  cache_.clear();
+  cache_.give_up_bodies();
   waiting_.shrink();
-  for (auto& [holder, reader] : readers_) {
-    reader.held.shrink();
-    if (reader.walk.at_end()) continue;
-    reader.wanted = reader.walk.next();
-    reader.entry = reader.through;
-    reader.walk = {};
-  }
+  for (auto& [holder, reader] : readers_) reader.held.shrink();
 }
 
 // ---- the end ------------------------------------------------------------------------------------
 
 void StreamQueue::end(QueueError why) {
   over_ = why;
-  cache_.clear();
+  cache_.close();
   while (!waiting_.empty()) {
     const PublishBatchRef batch = std::move(waiting_.front().batch);
     waiting_.pop_front();

@@ -5,7 +5,6 @@
 
 #include <map>
 #include <memory>
-#include <set>
 #include <vector>
 
 #include "node/queues/queue/chunk_ring.h"
@@ -22,6 +21,7 @@
 #include "node/queues/stream/stream_follower.h"
 #include "node/queues/stream/stream_index.h"
 #include "node/queues/stream/stream_queries.h"
+#include "node/queues/stream/stream_reader.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
@@ -62,7 +62,7 @@ class StreamQueue final : public ServedQueue {
   void on_timer() override;
   void on_durable(LogIndex up_to) override;
   void on_read(LogIndex entry, BlockRef block, Result<void> result) override;
-  void trim() override;
+  void trim() override { cache_.trim(); }
   void apply_settings(QueueSettings settings) override;
   void close() override { closed_ = true; }
   void on_deleted() override;
@@ -79,18 +79,7 @@ class StreamQueue final : public ServedQueue {
   friend class StreamFollower;
   friend class StreamLoader;  // node/queues/contents
 
-  struct Reader {
-    ConsumerSpec spec;
-    ConsumerSink* sink{nullptr};  ///< null until the reader resubscribes after a leader change
-    StreamFilter filter;
-    HeldRing held;
-    Position wanted{1};   ///< the next message
-    Millis since{0};      ///< earlier messages are skipped
-    LogIndex entry{0};    ///< to be read next; 0 = the one after `through`
-    LogIndex through{0};  ///< the last entry that the reader opened
-    ChunkWalk walk;       ///< over that entry's chunk, while it has messages left
-    bool old{false};      ///< the chunk was read from disc
-  };
+  using Reader = StreamReader;
   /// The state that detects duplicate publishes.
   struct Taken {
     Producers producers;
@@ -126,7 +115,8 @@ class StreamQueue final : public ServedQueue {
   void answer_at(LogIndex entry, PublishBatch& batch, std::span<const RecordRef> records);
   void place(Reader& reader, const StreamStart& start);
   bool open_next(Reader& reader);
-  void ask_log(LogIndex entry);
+  void ask_log(LogIndex entry) { cache_.request(entry, *index_, durable_); }
+  void open_awaited_chunks(bool delivers);
   void serve_requests();
   void serve_readers();
   bool has_reached(const Reader& reader, Position end) const;
@@ -150,8 +140,8 @@ class StreamQueue final : public ServedQueue {
   QueueLog& log_;
   const std::shared_ptr<const StreamIndex> index_;
   Taken taken_;
-  ChunkCache cache_;
   std::map<HolderId, Reader> readers_;
+  ChunkCache cache_;
   Requests requests_;
   Pump pump_;
 
@@ -160,7 +150,6 @@ class StreamQueue final : public ServedQueue {
   Position cut_{0};  ///< the position of the last proposed cut
   LogIndex last_{0}, durable_{0};
   ChunkRing<Waiting, 4> waiting_;
-  std::set<LogIndex> asked_;  ///< outstanding reads from the log
 
   ReadBudget budget_;
   bool paused_{false}, closed_{false};

@@ -124,6 +124,18 @@ TEST_F(PendingReturnsTest, AClosedChannelIsCounted) {
   EXPECT_EQ(take(client_on(1)), Counts(1, 1));
 }
 
+TEST_F(PendingReturnsTest, AClosedChannelIsCountedBetweenOtherReturns) {
+  auto& client = begin();
+  client.send(1, amqp::BasicReject{1, true});
+  ASSERT_EQ(take_uncommitted(client), Counts(1, 1));
+  client.disconnect();
+  auto& next = client_on(3);
+  ASSERT_EQ(take_uncommitted(next), Counts(2, 2));
+  next.send(1, amqp::BasicNack{1, false, true});
+  fail_over();
+  EXPECT_EQ(take(next), Counts(3, 2));
+}
+
 TEST_F(PendingReturnsTest, TheMessageStillWaitsForItsRetry) {
   FieldTable arguments;
   arguments.set("x-delayed-retry-type", FieldValue("returned"));

@@ -297,6 +297,7 @@ class Model : public Publisher, public QueueHost {
   }
   void pump() {
     pump_wanted_ = false;
+    budget_.relieve();
     queue_->pump();
     removals_logged();
   }

@@ -1,0 +1,114 @@
+#include "node/queues/queue/returns/return_backlog.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::broker {
+
+std::uint64_t ReturnBacklog::allowance() const {
+  const std::uint64_t most = state_.ledger.options().returns_per_turn;
+  return most - std::min(most, done_in_turn_);
+}
+
+void ReturnBacklog::settle(HeldRing& from, std::span<const Position> positions, Settle how,
+                           std::string_view headers) {
+  const bool to_back = state_.settings->requeues_to_back && how != Settle::unseen;
+  const std::size_t now = empty() ? std::min<std::uint64_t>(positions.size(), allowance()) : 0;
+  Departures::Returning together = departures_.returning(consumers_);
+  together.to_back = to_back;
+  for (const Position p : positions.first(now))
+    if (const auto held = from.take(p)) carry_out(together, *held, how, headers);
+  departures_.drop_beyond_length(together);
+  if (now == positions.size()) return;
+
+  Settlement later{{}, how, to_back, std::string(headers)};
+  for (const Position p : positions.subspan(now))
+    if (const auto held = from.take(p)) {
+      later.held.add(*held);
+      later.order.push_back(p);
+    }
+  if (later.held.empty()) return;
+  std::ranges::reverse(later.order);
+  waiting_.push_back(std::move(later));
+  state_.wants_pump = true;
+}
+
+void ReturnBacklog::release(HeldRing held, Settle how) {
+  if (held.empty()) return;
+  waiting_.push_back({std::move(held), how});
+  go_on(allowance());
+}
+
+void ReturnBacklog::pump() {
+  done_in_turn_ = 0;
+  if (!empty()) go_on(allowance());
+}
+
+void ReturnBacklog::finish_for_purge() {
+  for (Settlement& settlement : waiting_) {
+    if (is_rejection(settlement.how)) continue;
+    settlement.how = Settle::unseen;
+    settlement.to_back = false;
+    settlement.headers.clear();
+  }
+  go_on(~std::uint64_t{0});
+}
+
+void ReturnBacklog::go_on(std::uint64_t most) {
+  while (!empty() && most > 0) {
+    Settlement& next = waiting_.front();
+    Departures::Returning together = departures_.returning(consumers_);
+    together.to_back = next.to_back;
+    for (; !next.held.empty() && most > 0; --most) {
+      const Position p = next.order.empty() ? next.held.lowest() : next.order.back();
+      if (!next.order.empty()) next.order.pop_back();
+      if (const auto held = next.held.take(p)) carry_out(together, *held, next.how, next.headers);
+    }
+    departures_.drop_beyond_length(together);
+    if (next.held.empty()) waiting_.pop_front();
+  }
+  waiting_.rest();
+  state_.wants_pump |= !empty();
+}
+
+void ReturnBacklog::carry_out(Departures::Returning& together, const Held& held, Settle how,
+                              std::string_view headers) {
+  const Position p = held.position;
+  ++done_in_turn_;
+  unacknowledged_.let_go(held);
+  state_.note_settlement(p, how, headers);
+  if (is_rejection(how)) return dead_letters_.bury(held, DeathReason::rejected);
+  const auto [beyond_limit, until] = state_.count_return(p, how, headers);
+  if (beyond_limit) return dead_letters_.bury(held, DeathReason::delivery_limit);
+  state_.ready_bytes += held.body_bytes;
+  state_.wants_pump = true;
+  if (until != 0)
+    state_.retries.add(p, until, held.level);
+  else if (together.to_back)
+    state_.requeue_to_back(held);
+  else
+    state_.ready.put_back(held.level, p);
+  if (together.limited) together.messages.push_back(held);
+}
+
+std::uint64_t ReturnBacklog::returning() const {
+  std::uint64_t count = 0;
+  for (const Settlement& settlement : waiting_)
+    if (!is_rejection(settlement.how)) count += settlement.held.size();
+  return count;
+}
+
+std::size_t ReturnBacklog::memory_bytes() const {
+  std::size_t bytes = 0;
+  for (const Settlement& settlement : waiting_)
+    bytes += sizeof settlement + settlement.held.memory_bytes() +
+             settlement.order.capacity() * sizeof(Position);
+  return bytes;
+}
+
+void ReturnBacklog::notify() {
+  if (observers_.empty() || !empty()) return;
+  for (const auto& then : std::exchange(observers_, {})) then();
+}
+
+}  // namespace warren::broker

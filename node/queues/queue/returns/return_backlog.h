@@ -1,0 +1,97 @@
+#pragma once
+// Carries out the returns and rejections of consumers, a bounded number in each turn. Owned by a
+// queue's Dispatcher.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/lazy_container.h"
+#include "node/queues/queue/departures.h"
+
+namespace warren::broker {
+
+/// The sums of a queue's unacknowledged messages.
+struct Unacknowledged : Tally {
+  Tally logged;
+  Tally persistent;
+
+  void hold(const Held& held) {
+    add(1, held.body_bytes);
+    if (held.logged) logged.add(1, held.body_bytes);
+    if (held.persistent) persistent.add(1, held.body_bytes);
+  }
+  void let_go(const Held& held) {
+    sub(1, held.body_bytes);
+    if (held.logged) logged.sub(1, held.body_bytes);
+    if (held.persistent) persistent.sub(1, held.body_bytes);
+  }
+};
+
+/// Settlements beyond QueueOptions::returns_per_turn wait here in their order, and count as
+/// unacknowledged. The queue must deliver nothing meanwhile, or later messages would overtake them.
+class ReturnBacklog {
+ public:
+  ReturnBacklog(QueueState& state, Departures& departures, DeadLetterSender& dead_letters,
+                const Consumers& consumers, Unacknowledged& unacknowledged)
+      : state_(state),
+        departures_(departures),
+        dead_letters_(dead_letters),
+        consumers_(consumers),
+        unacknowledged_(unacknowledged) {}
+
+  /// Takes the messages out of `from`. Requires: `how` is not Settle::ack.
+  void settle(HeldRing& from, std::span<const Position> positions, Settle how,
+              std::string_view headers);
+  /// Returns all messages of a holder that has gone.
+  void release(HeldRing held, Settle how);
+  /// Begins a turn, and goes on with the waiting settlements.
+  void pump();
+  /// Finishes all settlements at once, without counting the returns.
+  void finish_for_purge();
+  void clear() { waiting_.clear(); }
+
+  bool empty() const { return waiting_.empty(); }
+  /// The waiting messages that are not rejected.
+  std::uint64_t returning() const;
+  /// Calls `f(Held)` for the waiting messages in [first, end), in any order.
+  template <class F>
+  void each_in(Position first, Position end, const F& f) const {
+    for (const Settlement& settlement : waiting_) settlement.held.each_in(first, end, f);
+  }
+  std::size_t memory_bytes() const;
+
+  /// `then` is called by the first notify() at which no settlement waits.
+  void when_empty(std::function<void()> then) { observers_.push_back(std::move(then)); }
+  void notify();
+
+ private:
+  struct Settlement {
+    HeldRing held;
+    Settle how{Settle::requeue};
+    bool to_back{false};
+    std::string headers{};
+    std::vector<Position> order{};  ///< descending in time; empty if the positions give the order
+  };
+
+  void go_on(std::uint64_t most);
+  void carry_out(Departures::Returning& together, const Held& held, Settle how,
+                 std::string_view headers);
+  std::uint64_t allowance() const;
+
+  QueueState& state_;
+  Departures& departures_;
+  DeadLetterSender& dead_letters_;
+  const Consumers& consumers_;
+  Unacknowledged& unacknowledged_;
+  std::uint64_t done_in_turn_{0};
+  LazyContainer<std::list<Settlement>> waiting_;
+  LazyContainer<std::vector<std::function<void()>>> observers_;
+};
+
+}  // namespace warren::broker

@@ -1,0 +1,100 @@
+// The readers of a stream outnumber the chunks that fit in memory.
+#include <deque>
+
+#include "tests/node/queues/stream/stream_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+class ChunkCacheTest : public StreamTest {
+ protected:
+  static constexpr std::size_t kLimit = 4 << 20;
+  static constexpr int kChunks = 300, kPerChunk = 4;
+
+  ChunkCacheTest() { budget_.set_limit(kLimit); }
+  ~ChunkCacheTest() override { queue_.reset(); }
+
+  /// Each chunk of 100 kB gets a reader.
+  void spread_readers() {
+    for (int n = 0; n < kChunks; ++n) publish({kPerChunk, std::string(25'000, 'x')});
+    commit();
+    for (int n = 0; n < kChunks; ++n) add_reader(n * kPerChunk);
+  }
+  void add_reader(int offset) {
+    FakeSink& sink = sinks_.emplace_back();
+    sink.room = 1;
+    ASSERT_EQ(queue_->subscribe(spec(sinks_.size(), FieldValue(std::int64_t{offset})), sink),
+              QueueError::none);
+  }
+  void run_within_budget() {
+    for (int turn = 0; turn < 10'000; ++turn) {
+      host_.pumps_wanted = 0;
+      queue_->pump();
+      budget_.relieve();
+      for (const LogIndex entry : std::exchange(log_.reads, {})) {
+        queue_->on_read(entry, Block::copy_of(log_.records[entry - 1]), {});
+        ++reads_;
+      }
+      peak_ = std::max(peak_, budget_.used());
+      budget_.relieve();
+      if (std::exchange(host_.timer, 0) != 0) queue_->on_timer();
+      if (host_.pumps_wanted == 0 && log_.reads.empty()) return;
+    }
+    FAIL() << "the readers never come to rest";
+  }
+
+  std::deque<FakeSink> sinks_;
+  std::size_t peak_{0};
+  int reads_{0};
+};
+
+TEST_F(ChunkCacheTest, ReadersAtDifferentOffsetsAllGoOnWithinTheBound) {
+  spread_readers();
+  for (int round = 0; round < kPerChunk; ++round) {
+    run_within_budget();
+    Position expected = 1 + static_cast<Position>(round);
+    for (FakeSink& sink : sinks_) {
+      ASSERT_EQ(sink.positions(), std::vector{std::exchange(expected, expected + kPerChunk)});
+      sink.got.clear();
+      sink.room = 1;
+    }
+  }
+  EXPECT_LE(peak_, kLimit / 8 * 11);
+  EXPECT_LE(reads_, 2 * kChunks * kPerChunk) << "a chunk is read for a message, and not in vain";
+  EXPECT_EQ(budget_.loading_bytes(), 0U);
+}
+
+TEST_F(ChunkCacheTest, TheChunksOfWaitingReadersCountUntilTheyAreGivenUp) {
+  budget_.set_limit(1 << 30);
+  spread_readers();
+  run_within_budget();
+  EXPECT_GE(budget_.used(), kChunks * 100'000U);
+  budget_.set_limit(kLimit);
+  budget_.relieve();
+  EXPECT_EQ(budget_.used(), 0U);
+}
+
+TEST_F(ChunkCacheTest, ReadersOfAChunkAboveTheLimitShareOneRead) {
+  constexpr std::size_t kLarge = 5 << 20;
+  publish({std::string(kLarge, 'x')});
+  commit();
+  for (int n = 0; n < 8; ++n) add_reader(0);
+  run_within_budget();
+  for (const FakeSink& sink : sinks_) EXPECT_EQ(sink.got.size(), 1U);
+  EXPECT_EQ(reads_, 1);
+  EXPECT_LT(peak_, 2 * kLarge);
+}
+
+TEST_F(ChunkCacheTest, ADeposedStreamStartsNoWaitingRead) {
+  spread_readers();
+  queue_->pump();
+  ASSERT_LT(log_.reads.size(), 20U);
+  log_.reads.clear();
+  queue_->on_deposed();
+  budget_.relieve();
+  EXPECT_TRUE(log_.reads.empty());
+  EXPECT_EQ(budget_.loading_bytes(), 0U);
+}
+
+}  // namespace
+}  // namespace warren::broker::test
