@@ -5,12 +5,12 @@ import contextlib
 import os
 import random
 
-from crowd.clients import Client, Crowd
+from crowd.clients import LONG_PATIENCE_S, Client, Crowd
 from crowd.kinds import KB, KINDS, MB, QUORUM, Stock, upload
 from crowd.link import Ended
 from crowd.protocols import ALL, Amqp091, Stomp
 from crowd.watch import NODES, Watch
-from harness import PATIENCE_S, case, check, shows, until
+from harness import case, check, shows, until
 
 SEED = int(os.environ.get("WARREN_SEED") or random.randrange(1 << 32))
 CHOSEN = os.environ.get("WARREN_CROWD_KINDS", "").split() or list(KINDS)
@@ -25,6 +25,10 @@ def noted(crowd, what):
     """Prints the figures of a part of a test, also if it fails."""
     try:
         yield
+    except AssertionError:
+        for host in crowd.bed:
+            print(f"       {host.name}: {crowd.watch.breakdown(host.name)}")
+        raise
     finally:
         print(f"NOTE {what}: {crowd.watch.figures()}", flush=True)
         crowd.report()
@@ -51,6 +55,7 @@ def wave(crowd, names, times, seconds):
     with noted(crowd, "all kinds" if len(names) == len(KINDS) else " ".join(names)):
         for name in names:
             crowd.add(name, KINDS[name].clients * times)
+        crowd.run(lambda: not crowd.newcomers, "all clients have arrived", LONG_PATIENCE_S, seconds=1)
         crowd.run(lambda: True, "the wave ends", seconds=seconds)
         serve_light_clients(crowd, "beside the crowd")
         check(crowd.successes, "no client of the crowd has achieved anything")
@@ -63,7 +68,7 @@ def wave(crowd, names, times, seconds):
 @case(alone=True, weight=40, **NODES)
 def test_nodes_stay_within_their_limit_beside_a_mixed_crowd(bed):
     crowd = gather(bed, 256, random.Random(SEED).choice((0, 2)), bulk=0.2, patience=0.3)
-    wave(crowd, CHOSEN, 1, 15)
+    wave(crowd, CHOSEN, 1, 12)
 
 
 @case(stage="memory", table=MATRIX, alone=True, weight=900, **NODES)
@@ -117,7 +122,7 @@ def test_all_slow_uploads_complete_although_they_do_not_fit_together(bed):
         devices = [crowd.start(device(*pair)) for pair in ways * 30]
         crowd.run(lambda: all(task.done() for task in devices),
                   lambda: f"all uploads are confirmed: {sum(task.done() for task in devices)} are",
-                  3 * PATIENCE_S)
+                  LONG_PATIENCE_S)
 
 
 @case(2, alone=True, weight=10, **NODES)

@@ -7,6 +7,7 @@ import itertools
 import random
 import re
 import resource
+import socket
 import time
 
 from crowd.kinds import KINDS, MB
@@ -14,7 +15,8 @@ from crowd.link import Ended, Link
 from crowd.protocols import Amqp091
 from harness import PATIENCE_S
 
-FILL_PATIENCE_S = 5 * PATIENCE_S
+LONG_PATIENCE_S = 5 * PATIENCE_S
+LOGINS_AT_ONCE = 500  # More would make a turn of the loop so long that logins time out.
 
 
 class Client:
@@ -36,16 +38,19 @@ class Client:
         self.crowd.successes[self.name, type(self.protocol).__name__, self.link.way] += 1
 
     async def live(self, protocol, way, hosts):
+        self.crowd.newcomers.add(self)
         await asyncio.sleep(self.chance.uniform(0, self.stay_s(4)))
         for host in itertools.cycle(hosts):
             try:
                 async with self.crowd.connection(host, protocol, way) as self.protocol:
                     self.link = self.protocol.link
+                    self.crowd.newcomers.discard(self)
                     self.crowd.logins[self.name] += 1
                     # A client that gets nothing gives up in the end, as a real one does.
                     async with asyncio.timeout(90 * self.crowd.patience + 5):
                         await self.kind.visit(self)
             except (Ended, OSError) as why:
+                self.crowd.newcomers.discard(self)
                 words = re.sub(r"(?<![ \d])\d+|\d{4,}|[\d.]+(?= ?[KMG]i?B)", "N", str(why) or repr(why))
                 self.crowd.endings[f"{self.name}, {protocol.__name__}: {words[:170]}"] += 1
                 await asyncio.sleep(self.stay_s(8))
@@ -59,16 +64,25 @@ class Crowd:
         self.limit_mib, self.chance = watch.limit_mib, random.Random(seed)
         self.loop, self.tasks = asyncio.new_event_loop(), []
         self.logins, self.successes, self.endings = (collections.Counter() for _ in range(3))
+        self.gate, self.spare = asyncio.Semaphore(LOGINS_AT_ONCE), collections.defaultdict(list)
+        self.newcomers = set()  # the clients that have not yet tried to log in
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
         bed.on_end(self.leave)
         bed.on_end(self.loop.close)
 
+    def _socket(self, host):
+        """Entering a host's network is expensive, so sockets are made in batches."""
+        if not self.spare[host]:
+            with self.bed[host].network():
+                self.spare[host] = [socket.socket() for _ in range(100)]
+        return self.spare[host].pop()
+
     @contextlib.asynccontextmanager
     async def connection(self, host, protocol=Amqp091, way="tcp"):
-        with contextlib.closing(Link(self.bed[host], way)) as link:
+        with contextlib.closing(Link(self._socket(host), way)) as link:
             speaker = protocol(link)
-            async with asyncio.timeout(PATIENCE_S):
+            async with self.gate, asyncio.timeout(PATIENCE_S):
                 await link.connect(protocol.PORTS[way])
                 await speaker.open()
             yield speaker
@@ -81,13 +95,13 @@ class Crowd:
         """Lets the clients act for `seconds`, and then until done() is true. A client's error is raised."""
         begin = time.monotonic()
         while time.monotonic() < begin + seconds or not done():
+            if time.monotonic() > begin + seconds + timeout:
+                raise AssertionError(f"not within {timeout:.0f} s: {what() if callable(what) else what}")
             self.loop.run_until_complete(asyncio.sleep(0.1))
             self.watch.check()
             for task in self.tasks:
                 if task.done():
                     task.result()
-            if time.monotonic() > begin + seconds + timeout:
-                raise AssertionError(f"not within {timeout:.0f} s: {what() if callable(what) else what}")
 
     def complete(self, coroutine, what, timeout=PATIENCE_S):
         task = self.start(coroutine)
@@ -98,9 +112,10 @@ class Crowd:
         while [task for task in self.tasks if task.cancel()]:
             self.loop.run_until_complete(asyncio.wait(self.tasks, timeout=1))
         self.tasks.clear()
+        self.spare.clear()
 
     def provide(self, stock, leader):
-        self.complete(self._fill(stock, leader), f"the queues '{stock.key}' are filled", FILL_PATIENCE_S)
+        self.complete(self._fill(stock, leader), f"the queues '{stock.key}' are filled", LONG_PATIENCE_S)
 
     async def _fill(self, stock, leader):
         async with self.connection(leader) as amqp:

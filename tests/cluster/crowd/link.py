@@ -30,10 +30,8 @@ class Ended(Exception):
 class Link:
     """`way` is a key of transports.KEYS. Bytes that nobody takes stay in the socket."""
 
-    def __init__(self, host, way):
-        self.way, self.is_web, self.unread, self.skipped = way, False, bytearray(), 0
-        with host.network():
-            self.sock = socket.socket()
+    def __init__(self, sock, way):
+        self.sock, self.way, self.is_web, self.unread, self.skipped = sock, way, False, bytearray(), 0
         self.sock.setblocking(False)
         for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
             self.sock.setsockopt(socket.SOL_SOCKET, option, SOCKET_BUFFER)
@@ -45,7 +43,7 @@ class Link:
         self.sock.close()
 
     async def connect(self, port):
-        await asyncio.get_running_loop().sock_connect(self.sock, ("127.0.0.1", port))
+        await self._call(self.sock.connect, ("127.0.0.1", port), writes=True)
         if self.way in transports.SECURE:
             self.sock = _tls.wrap_socket(self.sock, do_handshake_on_connect=False)
             await self._call(self.sock.do_handshake)

@@ -99,6 +99,13 @@ class Watch:
         text = self.bed.ctl(self.bed.test.hosts[0], "-q", "alarms", tool="rabbitmq-diagnostics").text
         return [line for line in text.splitlines() if re.search("memory|disk", line, re.I)]
 
+    def breakdown(self, name):
+        """The uses of at least 2 MB, as the node reports them."""
+        text = self.bed.ctl(name, "-q", "memory_breakdown", "--unit", "mb", tool="rabbitmq-diagnostics",
+                            code=None).stdout
+        return ", ".join(f"{use} {mb} MB" for use, mb in re.findall(r"^(\w+): (\d+)", text, re.M)
+                         if int(mb) >= 2)
+
     def figures(self):
         """The peaks and the longest wait of a light client since the last call."""
         with self.lock:
