@@ -311,7 +311,9 @@ void MessageWriter::publish_kept(KeptPublishes& messages,
       batch_ = open_batch(std::move(kept.block));
       open_.offset = 0;
     } else {
-      if (!batch_ || batch_->block->room() < size) new_batch(size);
+      if (!batch_ || batch_->block->room() < size ||
+          needs_own_entry(*batch_, open_.offset, size, MessageView(kept.block->data()).priority()))
+        new_batch(size);
       open_.offset = static_cast<std::uint32_t>(batch_->block->size());
       std::memcpy(batch_->block->append(size), kept.block->data(), size);
     }
