@@ -1,6 +1,7 @@
 #include "base/free_pages.h"
 
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -42,15 +43,19 @@ void retain_free_pages_for(std::int64_t milliseconds) {
   // Setting the time returns all free pages at once.
   if (mallctl == nullptr || allocator_figure<ssize_t>("arenas.dirty_decay_ms") == milliseconds)
     return;
+  // A process that keeps pages only briefly has no room for a few free large buffers, nor for the
+  // unused ends of huge pages, which the allocator never returns.
+  constexpr std::int64_t kBriefMs = 4'000;
+  const bool is_brief = milliseconds < kBriefMs;
+  static std::atomic<bool> was_brief{false};
+  if (was_brief.exchange(is_brief) != is_brief)
+    ::prctl(PR_SET_THP_DISABLE, is_brief ? 1UL : 0UL, 0UL, 0UL, 0UL);
   ssize_t decay = milliseconds;
   mallctl("arenas.dirty_decay_ms", nullptr, nullptr, &decay, sizeof decay);
   const auto arenas = allocator_figure<unsigned>("arenas.narenas");
   for (unsigned arena = 0; arena < arenas; ++arena) {
     const std::string name = "arena." + std::to_string(arena) + ".dirty_decay_ms";
-    // The last arena has the large buffers. Where pages are kept only briefly, a few of those are
-    // too many.
-    constexpr std::int64_t kBriefMs = 4'000;
-    if (arena == arenas - 1 && milliseconds < kBriefMs) decay = 0;
+    if (is_brief && arena == arenas - 1) decay = 0;  // The last arena has the large buffers.
     mallctl(name.c_str(), nullptr, nullptr, &decay, sizeof decay);
   }
 }

@@ -47,11 +47,16 @@ def empty(channel, queue, count):
     channel.cancel()
 
 
-def check_parts_add_up(bed, host="n1"):
+def parts_add_up(bed, host):
     memory = report(bed, host)["memory"]
     total = memory["total"]["rss"]
     named = sum(size for name, size in memory.items() if isinstance(size, int) and name != "other_system")
-    check(0.8 * total <= named <= 1.2 * total, "the parts of", host, "do not add up:", memory)
+    return 0.8 * total <= named <= 1.2 * total
+
+
+def check_parts_add_up(bed, host="n1"):
+    """Memory that is being freed at this moment belongs to no part."""
+    until(lambda: parts_add_up(bed, host), f"the parts of {host} add up", last=lambda: report(bed, host))
 
 
 @case(1, start=False, oracle=False, weight=6)
@@ -106,6 +111,8 @@ def test_the_largest_message_takes_no_small_node_past_its_limit_and_leaves_no_al
     for host in bed.test.hosts:
         check(peak(bed, host) < 256 * MIB * 0.8, host, "peaks at", peak(bed, host))
     until(lambda: not any(node["mem_alarm"] for node in get(bed, "n1", "nodes")), "the alarms end")
+    for host in bed.test.hosts:
+        check_parts_add_up(bed, host)
     with closes(406, str(largest)):
         channel.basic_publish("", "q", body + b"x")
 
