@@ -110,7 +110,8 @@ TEST_F(LogSinkTest, LongLinesForABlockedFileAreBoundedInBytes) {
   ASSERT_EQ(::mkfifo(settings.path.c_str(), 0600), 0);
   const int unread = ::open(settings.path.c_str(), O_RDONLY | O_NONBLOCK);
   auto sink = *LogSink::open(settings, "rabbit@a", 1'024);
-  for (int i = 0; i < 1'000; ++i) sink->info(LogArea::general, "{:50000} in a flood", i);
+  const std::string long_line(50'000, 'x');
+  for (int i = 0; i < 1'000; ++i) sink->info(LogArea::general, "{}", long_line);
   EXPECT_GT(sink->lost(), 900U);
   EXPECT_LT(sink->memory_bytes(), 2U << 20);
   std::ifstream in{settings.path};
