@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import os
 import random
+import time
 
 from crowd.clients import LONG_PATIENCE_S, Client, Crowd
 from crowd.kinds import KB, KINDS, MB, QUORUM, Stock, upload
@@ -23,6 +24,7 @@ MATRIX = {f"{mib} MiB, {threads} I/O threads": (mib, threads)
 @contextlib.contextmanager
 def noted(crowd, what):
     """Prints the figures of a part of a test, also if it fails."""
+    begin = time.monotonic()
     try:
         yield
     except AssertionError:
@@ -30,7 +32,7 @@ def noted(crowd, what):
             print(f"       {host.name}: {crowd.watch.breakdown(host.name)}")
         raise
     finally:
-        print(f"NOTE {what}: {crowd.watch.figures()}", flush=True)
+        print(f"NOTE {what}, {time.monotonic() - begin:.0f} s: {crowd.watch.figures()}", flush=True)
         crowd.report()
 
 
@@ -59,8 +61,10 @@ def wave(crowd, names, times, seconds):
         crowd.run(lambda: True, "the wave ends", seconds=seconds)
         serve_light_clients(crowd, "beside the crowd")
         check(crowd.successes, "no client of the crowd has achieved anything")
+        idle_since = time.monotonic()
         until(lambda: watch.deaths or not watch.alarms(), "the alarms end while the clients are idle",
               pause=0.5, last=watch.alarms)
+        print(f"       no alarm after {time.monotonic() - idle_since:.0f} s of idleness")
         crowd.leave()
         serve_light_clients(crowd, "after the crowd has left")
 
@@ -125,7 +129,7 @@ def test_all_slow_uploads_complete_although_they_do_not_fit_together(bed):
                   LONG_PATIENCE_S)
 
 
-@case(2, alone=True, weight=10, **NODES)
+@case(2, alone=True, weight=35, **NODES)
 def test_a_healthy_consumer_is_served_beside_stalled_ones(bed):
     crowd, count = Crowd(bed, Watch(bed, 256, 0), SEED), 200
     crowd.provide(*KINDS["stream_readers"].stocks(1), "n1")
@@ -149,6 +153,7 @@ def test_a_healthy_consumer_is_served_beside_stalled_ones(bed):
         for protocol in KINDS["stream_readers"].protocols * 100:
             crowd.start(stalled(protocol))
         crowd.run(lambda: len(subscribed) == 400, "the stalled consumers have subscribed", seconds=3)
+    with noted(crowd, "the healthy consumer"):
         crowd.complete(healthy(), lambda: f"the healthy consumer gets {count} messages: {len(received)} came")
 
 

@@ -75,7 +75,7 @@ class Crowd:
         """Entering a host's network is expensive, so sockets are made in batches."""
         if not self.spare[host]:
             with self.bed[host].network():
-                self.spare[host] = [socket.socket() for _ in range(100)]
+                self.spare[host] = [socket.socket() for _ in range(25)]
         return self.spare[host].pop()
 
     @contextlib.asynccontextmanager
