@@ -221,7 +221,7 @@ class QueuedOutput {
   void add(std::size_t kind, std::string_view text, LogLevel level = LogLevel::info) {
     if (destination_->finished >= destination_->queued) long_bytes_ = 0;
     if (kind < kAreas && text.size() > kShortLineBytes) {
-      if (long_bytes_ > destination_->queue_length * kShortLineBytes && is_far_behind()) {
+      if (long_bytes_ > long_bytes_max() && is_far_behind()) {
         ++destination_->refused;
         return;
       }
@@ -241,7 +241,7 @@ class QueuedOutput {
   }
   std::uint64_t memory_bytes() const {
     return destination_->queue_length * sizeof(spdlog::details::async_msg) +
-           (is_far_behind() ? long_bytes_.load() : 0);
+           std::min<std::uint64_t>(is_far_behind() ? long_bytes_.load() : 0, long_bytes_max());
   }
 
   std::array<LogLevel, kAreas> levels{};  ///< the lowest that it takes from each area
@@ -250,6 +250,7 @@ class QueuedOutput {
   static constexpr std::size_t kShortLineBytes = 1024, kFewLines = 16;
 
   bool is_far_behind() const { return destination_->finished + kFewLines < destination_->queued; }
+  std::uint64_t long_bytes_max() const { return destination_->queue_length * kShortLineBytes; }
 
   std::atomic<std::uint64_t> long_bytes_{0};  // of long lines since the queue was last empty
   std::shared_ptr<Destination> destination_;
