@@ -102,7 +102,7 @@ class Client:
             values["name"] = "super-0"
         elif "/feature-flags/" in path:
             values["name"] = "quotas"
-        elif re.search(r"/(connections|channels)/.*{name}", path):
+        elif re.search(r"/(connections?|channels)/.*{name}", path):
             values["name"] = self.connect() + (" (1)" if path.startswith("/channels") else "")
         query = {item["name"]: values.get(item["name"], "x") for item in resolved(operation["parameters"])
                  if item["in"] == "query" and (item["required"] or item["name"] == "filter")}
