@@ -286,18 +286,28 @@ Result<void> Subscriptions::get(std::string_view queue_name, bool no_ack,
   return {};
 }
 
-/// The size of the message is known only when it comes. If the node has no memory for it then, it
-/// goes back, and the get is repeated later. For that, the queue must not have removed it.
+/// A get first waits for the memory of the message that it expects. If a larger one comes for which
+/// the node has no memory, it goes back, and the get is repeated. For that, the queue must not have
+/// removed it. A request without a connection limits its own answer.
 void Subscriptions::ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool no_ack,
                               std::function<void(const Result<Got>&)> done) {
-  constexpr long kUncheckedGetsMax = 8;
-  const DeliveryRoom& room = caller_.broker().clients().rooms().deliveries();
-  const bool may_go_back = !no_ack || room.is_short() || room.open_gets() > kUncheckedGetsMax;
+  DeliveryRoom& room = caller_.broker().clients().rooms().deliveries();
+  ClientSession* const client = caller_.connection();
+  const std::size_t expected = client == nullptr ? 0 : room.gets().expected_size(queue->def().uid);
+  if (expected != 0 && !client->has_memory_for(expected, nullptr)) {
+    waiting_get_ = [this, queue, no_ack, done = std::move(done)] {
+      ask_queue(queue, no_ack, done);
+    };
+    return;
+  }
+  const bool may_go_back =
+      !no_ack || (client != nullptr && (room.is_short() || room.gets().are_many()));
   remember_got_from(queue);  // also with no-ack, as release() must end a waiting get
   queue->get(
       get_holder_, !may_go_back,
-      [this, alive = caller_.alive(), no_ack, may_go_back, queue, open = room.note_get(),
-       done = std::move(done)](const GetResult& got) {
+      [this, alive = caller_.alive(), no_ack, may_go_back, queue, client, expected, &room,
+       ticket = room.gets().open(expected), done = std::move(done)](const GetResult& got) {
+        *ticket = {};
         if (alive.expired()) return;
         const metadata::QueueDef& def = queue->def();
         if (got.error == QueueError::unsupported)
@@ -307,13 +317,15 @@ void Subscriptions::ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool 
                                                    ". basic.get operations are not supported by "
                                                    "quorum queues with single active consumer"));
         if (got.error != QueueError::none) return done(caller_.error_of(got.error, def));
+        const std::size_t size = got.delivery ? got.delivery->message.record_size() : 0;
+        room.gets().note_size(def.uid, size);
         if (!got.delivery) {
           caller_.count_delivery(def.type, &MessageCounts::get_empty);
           return done(Got{});
         }
         const std::span<const Position> position(&got.delivery->position, 1);
-        if (may_go_back && !caller_.connection()->has_memory_for(
-                               got.delivery->message.record_size(), got.delivery->block->get())) {
+        if (may_go_back && client != nullptr && size > expected &&
+            !client->has_memory_for(size, got.delivery->block->get())) {
           waiting_get_ = [this, queue, no_ack, done] { ask_queue(queue, no_ack, done); };
           return queue->settle(get_holder_, position, Settle::unseen);
         }

@@ -193,10 +193,8 @@ void SocketSession::count_read(std::size_t bytes) {
 /// A body whose memory is promised is read in large parts, however many clients there are.
 std::size_t SocketSession::read_max() {
   std::size_t most = shared_.broker.clients().rooms().read_limit();
-  if (const broker::Client* known = client(); known != nullptr && known->memory.body.is_promised) {
-    const auto& body = known->memory.body;
-    most = std::max<std::size_t>(most, body.charge.bytes() - std::min(body.charge.bytes(), body.received));
-  }
+  if (const auto* body = client() != nullptr ? &client()->memory.body : nullptr; body != nullptr && body->is_promised)
+    most = std::max<std::size_t>(most, body->charge.bytes() - std::min(body->charge.bytes(), body->received));
   return std::min(most, shared_.read_max);
 }
 
@@ -373,9 +371,8 @@ std::size_t SocketSession::unsent_bytes() const {
 }
 
 bool SocketSession::has_sent_within(Millis time) const {
-  if (closed_) return false;
-  const int descriptor = threaded_ ? threaded_->descriptor() : const_cast<Socket&>(socket_).native_handle();
-  return net::ms_since_last_send(descriptor) < time;
+  const int descriptor = threaded_ && !closed_ ? threaded_->descriptor() : const_cast<Socket&>(socket_).native_handle();
+  return !closed_ && net::ms_since_last_send(descriptor) < time;
 }
 
 void SocketSession::want_write() {
@@ -454,9 +451,14 @@ void SocketSession::wait_writable() {
 void SocketSession::look_for_peer() {
   if (threaded_ && !reading_)
     if (const auto written = threaded_->check_output(); !written) return drop(written.error().text);
-  if (!session_->held_in_message()) return;
-  pollfd socket{threaded_ ? threaded_->descriptor() : socket_.native_handle(), POLLRDHUP, 0};
-  if (::poll(&socket, 1, 0) == 1 && !session_->peer_gone()) drop(kClosedByClient);
+  const bool is_held = session_->held_in_message();
+  const broker::Client* known = client();
+  if (!is_held && (known == nullptr || known->flow.waits_since == 0 ||
+                   known->flow.last_reason != broker::WaitReason::body_memory))
+    return;
+  // A body that waits for memory may be complete in the socket, so only a reset ends its wait.
+  pollfd socket{threaded_ ? threaded_->descriptor() : socket_.native_handle(), is_held ? short{POLLRDHUP} : short{0}, 0};
+  if (::poll(&socket, 1, 0) == 1 && !(is_held && session_->peer_gone())) drop(kClosedByClient);
 }
 
 void SocketSession::tick() {

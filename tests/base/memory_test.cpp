@@ -13,16 +13,16 @@ constexpr std::uint64_t kOneMiB = 1 << 20;
 
 TEST(NodeMemoryTest, AWatermarkThatBlocksAllPublishersLeavesABudget) {
   EXPECT_EQ(memory_budget(1024 * kOneMiB, 400 * kOneMiB), 400 * kOneMiB);
-  EXPECT_EQ(memory_budget(1024 * kOneMiB, 0), 64 * kOneMiB);
+  EXPECT_EQ(memory_budget(1000 * kOneMiB, 0), 400 * kOneMiB);
   EXPECT_EQ(memory_budget(1024 * kOneMiB, 900 * kOneMiB), 512 * kOneMiB);
 }
 
-TEST(NodeMemoryTest, SharesShrinkAsTheProcessNearsItsLimit) {
+TEST(NodeMemoryTest, SharesShrinkAsTheProcessNearsItsWatermark) {
   NodeMemory memory;
   memory.set_limits(1000 * kOneMiB, 400 * kOneMiB);
   const MemoryAccount& deliveries = memory.account(MemoryUse::deliveries);
   const std::uint64_t full = deliveries.share();
-  memory.set_measured(680 * kOneMiB);
+  memory.set_measured(320 * kOneMiB);
   EXPECT_EQ(deliveries.share(), 20 * kOneMiB);
   memory.set_measured(900 * kOneMiB);
   EXPECT_EQ(deliveries.share(), full / 8);

@@ -89,7 +89,9 @@ bool DeliveryRoom::review_client(Client& client, Millis now, bool is_first_revie
 void DeliveryRoom::review(bool ends_alarm) {
   if (!is_restricted_ && !ends_alarm) return;
   broker_.env().want_turn();
-  line_.promote();
+  // The trial lasts until the client is found slow. The unsigned difference may wrap around.
+  if (Client* trusted = broker_.clients().find(line_.promote()))
+    trusted->memory.output.slow_until = trusted->traffic().send_oct - MemoryLine::kTrialBytes;
   const Millis now = broker_.env().running_ms();
   const bool is_first_review = now - std::exchange(reviewed_ms_, now) > kReviewGapMs;
   std::vector<std::uint64_t> stalled;

@@ -4,12 +4,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <memory>
 #include <utility>
 
 #include "base/block.h"
 #include "node/broker/client.h"
 #include "node/broker/memory/memory_line.h"
+#include "node/broker/memory/open_gets.h"
 
 namespace warren::broker {
 
@@ -40,9 +40,7 @@ class DeliveryRoom {
   /// Call periodically. Closes stalled clients while others wait, or if `ends_alarm` is set.
   void review(bool ends_alarm);
 
-  /// A get counts as open while the result exists.
-  std::shared_ptr<const void> note_get() const { return open_gets_; }
-  long open_gets() const { return open_gets_.use_count() - 1; }
+  OpenGets& gets() { return gets_; }
 
  private:
   /// Returns true if the client has stalled.
@@ -52,7 +50,7 @@ class DeliveryRoom {
   MemoryAccount& account_;
   MemoryLine line_{account_};
   std::deque<std::pair<std::uint64_t, Millis>> grants_;  // clients, and when their grants expire
-  const std::shared_ptr<const void> open_gets_{std::make_shared<char>()};
+  OpenGets gets_{account_};
   bool is_restricted_{false};
   Millis short_ms_{0}, reviewed_ms_{0};
 };

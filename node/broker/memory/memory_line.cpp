@@ -2,12 +2,16 @@
 
 #include <algorithm>
 #include <bit>
+#include <tuple>
 
 namespace warren::broker {
 
 namespace {
 
 constexpr MemoryLine::Rank kPromotedRank = MemoryLine::kBegun / 2;
+/// Such a client has moved 8 MiB, which is more than the kernel's buffers take. It may have a large
+/// item beside that of a slow client.
+constexpr MemoryLine::Rank kProvenRank = 8;
 
 bool is_large_item(std::uint64_t bytes) { return bytes >= MemoryAccount::kLargeItem; }
 
@@ -22,7 +26,11 @@ bool MemoryLine::fits(std::uint64_t bytes, Rank rank) const {
   const std::uint64_t share = account_.share(), used = account_.used();
   const std::uint64_t limit = share / 2 + share / 2 / kBegun * rank;
   const std::uint64_t large = std::min(used, account_.used_by_large_items());
-  if (is_large_item(bytes)) return used + bytes <= limit || (large == 0 && used < share);
+  if (is_large_item(bytes)) {
+    const bool is_proven = rank >= kProvenRank && rank != kBegun;
+    const std::uint64_t beside = is_proven ? std::max(bytes, share) : 0;
+    return used + bytes <= limit || (large <= beside && used - large < share);
+  }
   // The last item may pass the limit, because a share can be smaller than an item.
   return used - large + std::min(large, share / 4) < limit;
 }
@@ -80,16 +88,25 @@ void MemoryLine::serve(std::uint64_t client) {
   prefers_newest_ = !prefers_newest_;
 }
 
-void MemoryLine::promote() {
-  std::vector<Waiter> chosen;
-  for (Rank rank = 0; rank < kPromotedRank && chosen.empty(); ++rank)
-    for (const Queue& queue : queues_.at(rank))
-      if (!queue.empty())
-        chosen.insert(chosen.end(), {queue.begin()->second, queue.rbegin()->second});
-  for (const Waiter& waiter : chosen) {
-    remove(waiter.client);
-    add(waiter, kPromotedRank);
-  }
+/// A crowd that stalls at once gets few trials, so it leaves their room to later clients.
+std::uint64_t MemoryLine::promote() {
+  std::optional<Waiter> oldest, newest;
+  std::uint64_t newest_ticket = promoted_through_;
+  for (Rank rank = 0; rank < rank_of(kTrialBytes); ++rank)
+    for (const Queue& queue : queues_.at(rank)) {
+      if (queue.empty()) continue;
+      if (!oldest && rank < kPromotedRank) oldest = queue.begin()->second;
+      if (queue.rbegin()->first > newest_ticket) std::tie(newest_ticket, newest) = *queue.rbegin();
+    }
+  const auto move_to = [this](const std::optional<Waiter>& waiter, Rank rank) {
+    if (!waiter) return;
+    remove(waiter->client);
+    add(*waiter, rank);
+  };
+  move_to(oldest, kPromotedRank);
+  move_to(newest, rank_of(kTrialBytes));
+  promoted_through_ = last_ticket_;
+  return newest ? newest->client : 0;
 }
 
 std::vector<MemoryLine::Waiter> MemoryLine::waiters(Rank rank) const {

@@ -23,6 +23,9 @@ class MemoryLine {
   /// For work that has begun, and frees its memory only when it is complete.
   static constexpr Rank kBegun = 10;
 
+  /// A new waiter is trusted as if it had moved this much.
+  static constexpr std::uint64_t kTrialBytes = 4 << 20;
+
   struct Waiter {
     std::uint64_t client{0};
     std::uint64_t bytes{0};
@@ -50,9 +53,10 @@ class MemoryLine {
   std::optional<Waiter> oldest() const;
   /// Removes a waiter that next() has returned.
   void serve(std::uint64_t client);
-  /// Raises the rank of the oldest and the newest waiter of the lowest rank, so that they can show
-  /// their speed. Call it periodically.
-  void promote();
+  /// Raises the rank of the oldest waiter of the lowest rank, and of the newest waiter if it has
+  /// come since the last call, so that they can show their speed. Returns the client of the newest,
+  /// or 0. Call it periodically.
+  std::uint64_t promote();
   std::vector<Waiter> waiters(Rank rank) const;
 
  private:
@@ -66,7 +70,7 @@ class MemoryLine {
   const MemoryAccount& account_;
   std::array<std::array<Queue, 2>, kBegun + 1> queues_;  // by rank, and by whether they are large
   std::map<std::uint64_t, Place> places_;                // by client
-  std::uint64_t last_ticket_{0};
+  std::uint64_t last_ticket_{0}, promoted_through_{0};
   std::uint64_t wanted_bytes_{0};
   bool prefers_newest_{false};
 };

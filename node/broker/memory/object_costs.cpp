@@ -20,6 +20,10 @@ Result<void> check_object_room(const Client& client, std::string_view kind, std:
                                 account.share() >> 20));
 }
 
+bool is_lack_of_memory(const Error& error) {
+  return error.code == Errc::exhausted && error.text.find("has no memory") != std::string::npos;
+}
+
 void count_objects(Client& client, std::int64_t cost) {
   MemoryCharge& objects = client.memory.objects;
   const std::int64_t total = static_cast<std::int64_t>(objects.bytes()) + cost;

@@ -21,6 +21,8 @@ inline constexpr std::uint64_t kUnacknowledgedCost = 160;
 /// part of the free room, so that those with many objects are refused before new ones are.
 /// Errors: exhausted.
 Result<void> check_object_room(const Client& client, std::string_view kind, std::int64_t cost);
+/// Whether the error is a refusal of check_object_room().
+bool is_lack_of_memory(const Error& error);
 /// Counts objects that the client has created, or has ended if `cost` is negative.
 void count_objects(Client& client, std::int64_t cost);
 

@@ -144,7 +144,7 @@ class LetterSending final : public LetterWork {
       // Only nodes with the feature flag of delayed messages can read a source.
       record = sent_back_record(
           one.message, *death, static_cast<std::uint64_t>(broker.wall_ms()),
-          delays_messages(broker.catalogue()) ? std::optional(source) : std::nullopt);
+          broker::delays_messages(broker.catalogue()) ? std::optional(source) : std::nullopt);
     });
     if (record) publish(*target, std::move(record));
     return taken != broker::Peeked::reading;

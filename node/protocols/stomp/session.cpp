@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "node/broker/memory/object_costs.h"
 #include "node/clients/gathered_body.h"
 
 namespace warren::stomp {
@@ -277,6 +278,8 @@ void Session::connect(bool implicit) {
              if (entered) return open(asked, implicit);
              broker().log().error(LogArea::connection, "STOMP connection {}: {}", name(),
                                   printable(entered.error().text));
+             if (broker::is_lack_of_memory(entered.error()))
+               return refuse_connect(entered.error().text);
              refuse_connect(fmt::format("Virtual host '{}' access denied", asked.vhost));
            });
          });

@@ -110,12 +110,13 @@ TEST_F(ClientMemoryTest, AStalledConsumerIsClosedOnlyWhileOthersWait) {
   pass_seconds(60);
   EXPECT_EQ(count_closed(consumers), 0U);
   fill("more", 40, kBody);
-  stalled_consumers("more", 20);
+  const auto later = stalled_consumers("more", 20);
   pass_seconds(25);
-  EXPECT_EQ(count_closed(consumers), 0U);
-  pass_seconds(10);
   EXPECT_EQ(count_closed(consumers), 2U);
   EXPECT_EQ(ready("heavy"), 4U);
+  EXPECT_EQ(count_closed(later), 0U);
+  pass_seconds(10);
+  EXPECT_GT(count_closed(later), 0U);
 }
 
 TEST_F(ClientMemoryTest, AGetWithoutAcknowledgementWaitsForMemoryAndLosesNothing) {
@@ -136,6 +137,21 @@ TEST_F(ClientMemoryTest, AGetWithoutAcknowledgementWaitsForMemoryAndLosesNothing
   pass_seconds(1);
   EXPECT_EQ(getter.receive().at(0).body.size(), kBody);
   EXPECT_EQ(ready("wanted") + unacked("wanted"), 0U);
+}
+
+TEST_F(ClientMemoryTest, GetsThatExpectALargeMessageWaitBeforeTheyFetchIt) {
+  fill("heavy", 30, kBody);
+  amqp::BasicGet get;
+  get.queue = "heavy";
+  for (int number = 0; number < 20; ++number) {
+    TestClient& getter = connect();
+    getter.stuck = true;
+    getter.send(1, get);
+    sync();
+  }
+  pass_seconds(5);
+  EXPECT_GT(ready("heavy"), 20U);
+  EXPECT_EQ(broker_->queue("/", "heavy")->stats().counters.get, unacked("heavy"));
 }
 
 TEST_F(ClientMemoryTest, AConsumerWithoutPrefetchLeavesRoomAndGoesOnAfterItsAcknowledgements) {
@@ -235,13 +251,13 @@ TEST_F(ClientMemoryTest, TheLargestTransactionMakesWayForASmallOne) {
 
 TEST_F(ClientMemoryTest, ATransactionThatSustainsTheAlarmReachesItsCommit) {
   declare(connect(), "q", false);
-  TestClient& client = transaction_of(20);
+  TestClient& client = transaction_of(5);
   TestClient& other = connect();
-  raise_memory_alarm(1 << 20);
+  raise_memory_alarm(100'000);
   publish(other, "q", "blocked");
   publish(client, "q", "last");
   EXPECT_EQ(call(client, 1, amqp::TxCommit{}).id(), amqp::TxCommitOk::kId);
-  EXPECT_EQ(ready("q"), 21U);
+  EXPECT_EQ(ready("q"), 6U);
   EXPECT_EQ(wait_reason_of(other.session()), WaitReason::alarm);
 }
 
@@ -282,6 +298,21 @@ TEST(MemoryLineTest, AClientThatHasMovedMoreFindsRoomBesideStalledOnes) {
   EXPECT_EQ(line.next().value().client, 1U);
 }
 
+TEST(MemoryLineTest, ACrowdThatWaitsLeavesTheRoomForTrialsToALaterClient) {
+  MemoryAccount account;
+  account.set_share(10 << 20);
+  MemoryLine line(account);
+  account.add(8 << 20);
+  for (std::uint64_t client = 1; client <= 100; ++client) line.add({client, 100'000}, 0);
+  EXPECT_EQ(line.promote(), 100U);
+  line.serve(line.next().value().client);
+  for (int tick = 0; tick < 20; ++tick) EXPECT_EQ(line.promote(), 0U);
+  EXPECT_FALSE(line.next());
+  line.add({200, 100'000}, 0);
+  EXPECT_EQ(line.promote(), 200U);
+  EXPECT_EQ(line.next().value().client, 200U);
+}
+
 TEST(MemoryLineTest, OneItemMayExceedTheShareWithoutStoppingSmallOnes) {
   MemoryAccount account;
   account.set_share(10 << 20);
@@ -290,6 +321,9 @@ TEST(MemoryLineTest, OneItemMayExceedTheShareWithoutStoppingSmallOnes) {
   const MemoryCharge large(account, 50 << 20);
   EXPECT_FALSE(line.admits({2, 50 << 20}, MemoryLine::kBegun));
   EXPECT_TRUE(line.admits({3, 100'000}, 0));
+  line.remove(2);
+  EXPECT_FALSE(line.admits({4, 50 << 20}, MemoryLine::rank_of(4 << 20)));
+  EXPECT_TRUE(line.admits({5, 50 << 20}, MemoryLine::rank_of(50 << 20)));
 }
 
 TEST(MemoryLineTest, TheOldestAndTheNewestWaiterTakeTurns) {
