@@ -64,8 +64,10 @@ std::optional<CopyState> state_of(queue_logs::CopyMachine& copy, bool stream) {
   recorded.live.each([&](const broker::Range& range) { state.live.push_back(range); });
   state.messages = recorded.tally.count;
   state.bytes = recorded.tally.bytes;
-  for (const auto& [position, returns] : recorded.failures)
-    if (returns.count != 0) state.failures.emplace_back(position, returns.count);
+  for (const broker::Range& range : state.live)
+    for (broker::Position position = range.first; position < range.end; ++position)
+      if (const auto returns = recorded.failures.find(position); returns && returns->count != 0)
+        state.failures.emplace_back(position, returns->count);
   return state;
 }
 
