@@ -11,7 +11,7 @@ constexpr std::uint8_t kEntryVersion = 1;
 constexpr std::size_t kWireEntryBytes = 8 + 1 + 4;
 
 /// A smaller body is copied in less time than it is shared.
-constexpr std::size_t kSharedBytes = 4096;
+constexpr std::size_t kSharedBytes = 2048;
 
 /// In the kind of an entry: its bytes are followed by the number of its tail in the frame's table.
 constexpr std::uint8_t kSharedTail = 0x80;

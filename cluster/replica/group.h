@@ -151,6 +151,7 @@ class Group final : public raft::LogSizes {
   bool want_checkpoint();
 
  private:
+  friend class CommittedEntries;
   friend class CopyRepair;
   friend class LogBudget;
 

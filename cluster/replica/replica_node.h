@@ -153,6 +153,7 @@ class ReplicaNode {
 
  private:
   friend class BodyExchange;
+  friend class CommittedEntries;
   friend class CopyRepair;
   friend class LogBudget;
   friend class LogComparison;
