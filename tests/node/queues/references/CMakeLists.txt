@@ -1,0 +1,1 @@
+warren_test(references_test DEPS warren_references)
