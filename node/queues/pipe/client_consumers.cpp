@@ -226,10 +226,9 @@ void ClientSide::pay_credit(Consumer& consumer, HolderId holder) {
   out.num(std::exchange(consumer.owed, 0));
 }
 
-bool ClientSide::on_deliver(In& in, const BlockRef& block) {
-  const HolderId holder = in.num();
-  Delivery d = take_delivery(in, block);
-  d.holder = holder;
+bool ClientSide::on_deliver(Op op, In& in, const BlockRef& block) {
+  const Delivery d = kept_records_.take_delivery(op, in, block);
+  const HolderId holder = d.holder;
   if (!in.ok()) return false;
   const auto found = consumers_.find(holder);
   if (found == consumers_.end()) return true;  // released; the home node takes it back

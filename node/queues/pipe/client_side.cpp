@@ -82,7 +82,7 @@ void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool w
     out.num(entry.id - unanswered_.all().front().id);
     if (!same) {
       out.num(entry.block->size());
-      link_.append(entry.block->bytes(), &entry.block);
+      link_.append_published(entry.block);
     }
     last_written_ = entry.id;
     last_cut_ = link_.cuts();
@@ -358,6 +358,7 @@ void ClientSide::lose_part(Unanswered& entry, Part& part, Loss loss) {
 
 void ClientSide::on_loss(Loss loss) {
   permits_.on_loss();
+  kept_records_ = {};
   last_whole_ = false;
   const bool was_reachable = reachable_;  // Otherwise every unanswered publish already waits for the peer.
   if (loss == Loss::node_down) set_reachable(false);
@@ -395,7 +396,8 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
       op == Op::leads ? host_.local_queues().on_leads(peer_, uid, term) : host_.local_queues().on_serves(peer_, uid, term);
       return true;
     }
-    case Op::deliver: return on_deliver(in, block);
+    case Op::deliver: case Op::deliver_kept: case Op::deliver_again: return on_deliver(op, in, block);
+    case Op::forget_kept: kept_records_ = {}; return true;
     case Op::wants: return on_wants(in);
     case Op::answer: {
       const std::uint64_t id = in.num();

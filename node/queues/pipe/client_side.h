@@ -7,6 +7,7 @@
 #include "node/queues/pipe/delivery_permits.h"
 #include "node/queues/pipe/host.h"
 #include "node/queues/pipe/link.h"
+#include "node/queues/pipe/shared_records.h"
 #include "node/queues/pipe/unanswered_blocks.h"
 
 #include <deque>
@@ -123,7 +124,7 @@ class ClientSide {
   bool on_answered(In& in);
   bool on_refused(In& in);
   bool on_lost(In& in);
-  bool on_deliver(In& in, const BlockRef& block);
+  bool on_deliver(Op op, In& in, const BlockRef& block);
   bool on_wants(In& in);
   void pay_credit(Consumer& consumer, HolderId holder);
   void take(Consumer& consumer, const Delivery& delivery);
@@ -157,6 +158,7 @@ class ClientSide {
   std::vector<HolderId> resumed_;
   std::set<HolderId> crowded_;
   DeliveryPermits permits_{link_, host_};
+  KeptRecords kept_records_;
 };
 
 }  // namespace warren::broker::pipe

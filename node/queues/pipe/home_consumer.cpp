@@ -33,7 +33,7 @@ void HomeConsumer::deliver(const Delivery& delivery) {
   ++delivered_;
   permit_ = 0;
   used_ += delivery.message.record_size() + kDeliveryCost;
-  side_.write_delivery(holder_, delivery);
+  side_.write_delivery(uid_, holder_, delivery);
 }
 
 void HomeConsumer::cancelled() { side_.write_cancelled(holder_); }  // the end of this object
@@ -47,6 +47,28 @@ void HomeConsumer::deactivated() { side_.write_active(holder_, false); }
 
 void HomeSide::resume(HolderId holder, const HomeConsumer& consumer) {
   if (auto queue = host_.local_queues().local_queue(consumer.uid())) queue->resume(mapped(holder));
+}
+
+void HomeSide::write_delivery(metadata::QueueUid uid, HolderId holder, const Delivery& delivery) {
+  SentRecords& sent = peer_memory_.records;
+  const bool is_shared = link_.may_reference(delivery.message.body_size()) &&
+                         delivery.block != nullptr && *delivery.block;
+  const auto number = is_shared ? sent.find(delivery) : std::nullopt;
+  if (!number && is_shared && sent.is_full()) forget_sent_records();
+  if (!number) link_.prepare(delivery.message.record_size());
+  Out out = op(number ? Op::deliver_again : is_shared ? Op::deliver_kept : Op::deliver);
+  out.num(holder);
+  put_delivery_head(out, delivery);
+  if (number) return out.num(*number);
+  link_.append_delivered(uid, delivery);
+  if (is_shared) sent.add(delivery);
+}
+
+/// The operation joins the last delivery's message, even if that is full.
+void HomeSide::forget_sent_records() {
+  if (peer_memory_.records.empty()) return;
+  peer_memory_.records = {};
+  Out(link_.out()).u8(static_cast<std::uint8_t>(Op::forget_kept));
 }
 
 void HomeSide::write_wants(HolderId holder, std::size_t bytes) {

@@ -39,7 +39,8 @@ Out HomeSide::op(Op op) {
   return out;
 }
 
-void HomeSide::answer(std::uint64_t request, QueueError error, std::string_view value, const Delivery* with) {
+void HomeSide::answer(std::uint64_t request, QueueError error, std::string_view value, const Delivery* with,
+                      metadata::QueueUid uid) {
   const std::string_view record = with != nullptr ? with->message.record() : std::string_view();
   link_.prepare(record.size());
   Out out = op(Op::answer);
@@ -47,7 +48,7 @@ void HomeSide::answer(std::uint64_t request, QueueError error, std::string_view 
   out.num(static_cast<std::uint64_t>(error));
   out.num(value.size() + record.size());
   out.raw(value);
-  if (with != nullptr) link_.append(record, with->block);
+  if (with != nullptr) link_.append_delivered(uid, *with);
 }
 
 // ---- queues that may not be known yet -----------------------------------------------------------------
@@ -185,6 +186,7 @@ void HomeSide::settled(std::uint64_t id, PublishBatch& batch) {
 }
 
 void HomeSide::end_turn() {
+  forget_sent_records();
   if (announcing_ && link_.open() && link_.is_confirmed(announcing_->frame)) announce_some();
   if (!starved_.empty() && link_.retained_bytes() < peer_memory_.link_window / 2)
     for (const HolderId holder : std::exchange(starved_, {}))
@@ -241,14 +243,6 @@ bool HomeSide::link_has_room(HolderId holder) {
   return false;
 }
 
-void HomeSide::write_delivery(HolderId holder, const Delivery& delivery) {
-  link_.prepare(delivery.message.record_size());
-  Out out = op(Op::deliver);
-  out.num(holder);
-  put_delivery_head(out, delivery);
-  link_.append(delivery.message.record(), delivery.block);
-}
-
 void HomeSide::write_cancelled(HolderId holder) {
   Out out = op(Op::cancelled);
   out.num(holder);
@@ -302,14 +296,14 @@ bool HomeSide::on_get(In& in) {
   in_session(uid, [this, request, uid, holder, no_ack](const std::shared_ptr<ServedQueue>& queue) {
     if (!queue) return answer(request, missing(uid));
     used_.insert(uid);
-    queue->get(mapped(holder), no_ack, [this, request, session = session_](const GetResult& got) {
+    queue->get(mapped(holder), no_ack, [this, request, uid, session = session_](const GetResult& got) {
       if (session != session_) return;
       std::string value;
       Out out(value);
       out.num(got.remaining);
       out.u8(got.delivery ? 1 : 0);
       if (got.delivery) put_delivery_head(out, *got.delivery);
-      answer(request, got.error, value, got.delivery ? &*got.delivery : nullptr);
+      answer(request, got.error, value, got.delivery ? &*got.delivery : nullptr, uid);
     });
   });
   return true;
@@ -495,6 +489,7 @@ void HomeSide::on_loss(Loss) {
   consumers_.clear();
   starved_.clear();
   peer_memory_.limits = {};
+  peer_memory_.records = {};
 }
 
 }  // namespace warren::broker::pipe

@@ -7,6 +7,7 @@
 #include "node/queues/pipe/link.h"
 #include "node/queues/pipe/parked_bytes.h"
 #include "node/queues/pipe/refusal_log.h"
+#include "node/queues/pipe/shared_records.h"
 
 #include <deque>
 #include <functional>
@@ -112,7 +113,7 @@ class HomeSide {
   // ---- for HomeConsumer and HomeBatch
   /// False while too much is on its way to the peer; the consumer is resumed when it is not.
   bool link_has_room(HolderId holder);
-  void write_delivery(HolderId holder, const Delivery& delivery);
+  void write_delivery(metadata::QueueUid uid, HolderId holder, const Delivery& delivery);
   /// The window of each consumer while the peer is short of memory; otherwise 0.
   std::size_t allowance() const { return peer_memory_.limits.allowance; }
   void write_wants(HolderId holder, std::size_t bytes);
@@ -157,7 +158,9 @@ class HomeSide {
   bool on_ask(In& in);
   void answer_depth(std::uint64_t request, metadata::QueueUid uid);
   void end_queue(std::uint64_t request, metadata::QueueUid uid, Question question);
-  void answer(std::uint64_t request, QueueError error, std::string_view value = {}, const Delivery* with = nullptr);
+  void answer(std::uint64_t request, QueueError error, std::string_view value = {}, const Delivery* with = nullptr,
+              metadata::QueueUid uid = 0);
+  void forget_sent_records();
   void forget_publisher();
   void announce_some();
   void tell_reasons();
@@ -179,7 +182,8 @@ class HomeSide {
     DeliveryLimits limits;
     std::size_t link_window;  ///< the least that the two nodes allow
     std::set<HolderId> permitted;
-  } peer_memory_{{}, options_.link_window, {}};
+    SentRecords records;
+  } peer_memory_{{}, options_.link_window, {}, {}};
   std::set<HolderId> starved_;  ///< found no room in the link
   struct Announcing {
     metadata::QueueUid told{0};  ///< the peer has been told of the queues led here up to this one

@@ -10,7 +10,9 @@ namespace {
 constexpr unsigned kForgetAfter = 8;  // hellos without agreement
 /// A frame that has begun to go cannot be overtaken. So they are short while others wait.
 constexpr std::size_t kCrowdedBytes = 64U << 10;
-constexpr std::size_t kSharedPayloadBytes = 4096;  // a smaller one is copied in less time
+constexpr std::size_t kWholeBytesMax = references::kBodyBytesMax + (256 << 10);
+/// A delivery is copied if it would keep a block in memory that is this many times larger.
+constexpr std::size_t kPinnedFactorMax = 64;
 
 std::uint8_t version_of(const Frame& hello) {
   return !hello.second ? 1 : !hello.third ? 2 : !hello.fourth ? 3 : !hello.fifth ? 4 : !hello.sixth ? 5 : 6;
@@ -18,39 +20,41 @@ std::uint8_t version_of(const Frame& hello) {
 
 }  // namespace
 
-/// The last byte is copied, so that pending_ is empty only between two messages.
-void Link::append(std::string_view bytes, const BlockRef* block) {
-  if (block != nullptr && *block && bytes.size() >= MessageAssembly::kLargeBytes) {
-    const std::string_view shared = bytes.substr(0, bytes.size() - 1);
-    keep_pending(true);
-    keep(shared, std::make_shared<const BlockRef>(*block), true);
-    bytes.remove_prefix(shared.size());
-  }
-  pending_.append(bytes);
+void Link::append_published(const BlockRef& block) {
+  const std::string_view records = block->bytes();
+  bool stays_whole = false;
+  if (records.size() >= references::kBodyBytesMin && records.size() <= kWholeBytesMax)
+    for (std::size_t at = 0; !stays_whole && at < records.size();) {
+      const MessageView message(records.data() + at);
+      stays_whole = may_reference(message.body_size());
+      at += message.record_size();
+    }
+  if (stays_whole || records.size() >= MessageAssembly::kLargeBytes)
+    pending_.add({records, block, stays_whole});
+  else
+    pending_.text().append(records);
+}
+
+void Link::append_delivered(metadata::QueueUid queue, const Delivery& delivery) {
+  const std::string_view record = delivery.message.record();
+  pending_.count_delivered(record.size());
+  const bool stays_whole = may_reference(delivery.message.body_size()) && record.size() <= kWholeBytesMax;
+  if (!stays_whole && record.size() < MessageAssembly::kLargeBytes) return void(pending_.text().append(record));
+  const bool shares =
+      delivery.block != nullptr && *delivery.block && (*delivery.block)->capacity() / kPinnedFactorMax <= record.size();
+  BlockRef block = shares ? *delivery.block : Block::copy_of(record);
+  const std::string_view bytes = shares ? record : block->bytes();
+  pending_.add({bytes, std::move(block), stays_whole, true, {queue, delivery.log_entry, delivery.log_offset}});
 }
 
 void Link::cut() {
   if (pending_.empty()) return;
   ++cuts_;
-  keep_pending(false);
-}
-
-void Link::keep_pending(bool more) {
-  const auto message = std::make_shared<const std::string>(std::exchange(pending_, {}));
-  keep(*message, message, more);
-}
-
-/// Divides the bytes into frames. `more`: the message goes on behind them.
-void Link::keep(std::string_view bytes, const std::shared_ptr<const void>& owner, bool more) {
   std::size_t most = options_.frame_bytes + options_.frame_bytes / 4;
-  if (bytes.size() > kCrowdedBytes && transport_ != nullptr && transport_->unsent_bytes(peer_) > kCrowdedBytes)
+  if (pending_.size() > kCrowdedBytes && transport_ != nullptr && transport_->unsent_bytes(peer_) > kCrowdedBytes)
     most = std::min(most, kCrowdedBytes);
-  while (!bytes.empty()) {
-    const std::size_t n = std::min(bytes.size(), most);
-    outbox_.push_back({owner, bytes.substr(0, n), more || bytes.size() > n});
-    retained_ += n;
-    bytes.remove_prefix(n);
-  }
+  retained_ += pending_.size();
+  pending_.take_frames(most, outbox_);
 }
 
 void Link::flush(Millis now) {
@@ -68,17 +72,15 @@ void Link::send_some() {
   if (!agreed_ || !up_ || transport_ == nullptr) return;
   while (next_ < outbox_.size() && transport_->unsent_bytes(peer_) < options_.unsent_bytes) {
     Frame frame = frame_of(FrameKind::data);
-    const Kept& kept = outbox_[next_];
+    const OutgoingFrame& kept = outbox_[next_];
     frame.seq = first_seq_ + next_;
     frame.more = kept.more;
-    if (kept.payload.size() < kSharedPayloadBytes) {
-      frame.payload = kept.payload;
-      transport_->send(peer_, encode_frame(frame));
-    } else {
-      Rope bytes(encode_frame(frame));  // the payload ends the frame
-      bytes.share(kept.payload, kept.message);
+    Rope bytes(encode_frame(frame));  // the payload ends the frame
+    bytes.append(kept.payload, 0, kept.payload.size());
+    if (references::BodyTransport* bodies = body_transport())
+      bodies->send_records(peer_, std::move(bytes), kept.delivered, kept.delivered_bytes);
+    else
       transport_->send_rope(peer_, std::move(bytes));
-    }
     sent_seq_ = std::max(sent_seq_, frame.seq);
     ++next_;
     told_ = received_;
@@ -209,7 +211,7 @@ bool Link::confirmed(std::uint64_t received) {
 void Link::lose(Loss loss) {
   // On a slow link the greetings of the next session would come when nobody waits for them.
   if (transport_ != nullptr) transport_->drop_unsent(peer_);
-  pending_.clear();
+  pending_ = {};
   ++cuts_;
   outbox_.clear();
   assembly_ = {};

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "cluster/replica/transport.h"
 #include "node/queues/pipe/message_assembly.h"
+#include "node/queues/pipe/outgoing_message.h"
 #include "node/queues/pipe/wire.h"
 
 #include <deque>
@@ -51,18 +52,25 @@ class Link {
   void set_incarnation(std::uint64_t incarnation) { me_.incarnation = incarnation; }
 
   /// Where the next operation goes. Whole operations only between cuts.
-  std::string& out() { return pending_; }
+  std::string& out() { return pending_.text(); }
   /// Call before an operation with this many bytes of records. A large one begins a message.
   void prepare(std::size_t bytes) {
     if (bytes >= MessageAssembly::kLargeBytes) cut();
   }
-  /// Appends bytes to out(). Large ones are not copied if the block that holds them is given.
-  void append(std::string_view bytes, const BlockRef* block);
+  /// These two append records to out(). Large ones stay in their blocks.
+  void append_published(const BlockRef& block);
+  void append_delivered(metadata::QueueUid queue, const Delivery& delivery);
+  /// Whether the transport may replace a body of this size with a reference.
+  bool may_reference(std::size_t body_bytes) const {
+    if (!references::may_be_referenced(body_bytes)) return false;
+    const references::BodyTransport* bodies = body_transport();
+    return bodies != nullptr && bodies->takes_references();
+  }
   /// Ends a message here.
   void cut();
   /// How often a message ended: operations that belong together compare it.
   std::uint64_t cuts() const { return cuts_; }
-  bool full() const { return pending_.size() >= options_.frame_bytes || (!outbox_.empty() && outbox_.back().more); }
+  bool full() const { return pending_.size() >= options_.frame_bytes; }
   /// End of a turn: sends what there is.
   void flush(Millis now);
 
@@ -92,14 +100,7 @@ class Link {
   std::uint64_t session() const { return me_.session; }
 
  private:
-  struct Kept {
-    std::shared_ptr<const void> message;  ///< its frames and the transport share it
-    std::string_view payload;
-    bool more;
-  };
-
-  void keep(std::string_view bytes, const std::shared_ptr<const void>& owner, bool more);
-  void keep_pending(bool more);
+  references::BodyTransport* body_transport() const { return dynamic_cast<references::BodyTransport*>(transport_); }
   void hello(bool ask, Millis now);
   void on_hello(const Frame& frame, Millis now);
   void on_data(const Frame& frame, Millis now);
@@ -122,9 +123,9 @@ class Link {
   Millis asked_at_{0};
   unsigned unanswered_{0};  ///< hellos since the last agreement
 
-  std::string pending_;
+  OutgoingMessage pending_;
   std::uint64_t cuts_{0};
-  std::deque<Kept> outbox_;
+  std::deque<OutgoingFrame> outbox_;
   std::uint64_t first_seq_{1};   ///< of outbox_.front()
   std::size_t next_{0};          ///< in outbox_: the first that this stream has not carried
   std::size_t retained_{0};

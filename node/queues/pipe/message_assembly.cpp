@@ -21,7 +21,7 @@ std::uint64_t announced_bytes(Op op, In& in) {
     in.num();
     return in.num();
   }
-  if (op != Op::deliver) return 0;
+  if (op != Op::deliver && op != Op::deliver_kept) return 0;
   in.num();
   take_delivery_head(in);
   In record = in;

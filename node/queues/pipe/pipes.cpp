@@ -123,6 +123,9 @@ struct Pipes::Peer final : LinkUser {
       case Op::refused:
       case Op::answer:
       case Op::deliver:
+      case Op::deliver_kept:
+      case Op::deliver_again:
+      case Op::forget_kept:
       case Op::wants:
       case Op::lost:
       case Op::leads:

@@ -147,6 +147,10 @@ enum class Op : std::uint8_t {
   inactive = 38,    ///< holder: it is no longer that consumer; only for queues from level 4.2 on
   refused = 39,     ///< version 5: id, n, n x (number, uid, reason); before the answer to that block
   wants = 40,       ///< version 6: holder, bytes: its next delivery needs a permit; 0 gives an unused permit back
+  // These three need the feature flag body_references.
+  deliver_kept = 41,   ///< as deliver; the receiver keeps the record under the next number, from 0
+  deliver_again = 42,  ///< holder, the head of a delivery, the number of a kept record
+  forget_kept = 43,
 };
 
 /// Whether the operation hands the records of the preceding block to a queue.

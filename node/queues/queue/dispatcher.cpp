@@ -114,6 +114,7 @@ bool Dispatcher::deliver_stretch() {
   Delivery d;
   d.block = &run->block;
   d.redelivered = head.returned;
+  d.log_entry = run->entry_of_offsets();
   Position p = head.first;
   Position auto_first = p;  // auto-acknowledged, not yet removed from the ledger
   std::uint64_t auto_bytes = 0;
@@ -135,6 +136,7 @@ bool Dispatcher::deliver_stretch() {
     d.holder = c->spec.holder;
     d.position = p;
     d.message = m;
+    d.log_offset = static_cast<std::uint32_t>(m.body().data() - data);
     counts ? c->sink->deliver(CountedDelivery(d, state_.ledger.failures(p))) : c->sink->deliver(d);
     bytes += body;
     if (c->spec.no_ack) {
@@ -287,7 +289,9 @@ bool Dispatcher::try_get(PendingGet& get) {
   const BlockRef block = run->block;
   const MessageView m(block->data() + run->base + cursor.offset);
   const Held held = state_.held_of(m, head.first, head.level, run->logged());
-  const CountedDelivery d({get.holder, head.first, m, &block, head.returned}, state_.ledger.failures(head.first));
+  CountedDelivery d({get.holder, head.first, m, &block, head.returned}, state_.ledger.failures(head.first));
+  d.log_entry = run->entry_of_offsets();
+  d.log_offset = static_cast<std::uint32_t>(m.body().data() - block->data()) - run->base;
   state_.ready.consume(head, 1);
   state_.ready_bytes -= held.body_bytes;
   if (head.returned) ++state_.counters().redeliver;

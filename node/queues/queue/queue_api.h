@@ -49,6 +49,8 @@ struct Delivery {
   bool redelivered{false};
   std::uint32_t delivery_count{0};  ///< how often the message has come back
   std::uint32_t failed_count{0};    ///< those of the returns that were failures (Settle::failed)
+  std::uint32_t log_offset{0};      ///< of the body, from the first message of its log entry
+  std::uint64_t log_entry{0};       ///< 0 = the body is in no log entry, or its place is not known
 };
 
 /// A channel's side of a consumer.

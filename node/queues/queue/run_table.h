@@ -53,6 +53,8 @@ struct Run {
   bool dead() const { return bytes == 0; }
   bool contains(Position p) const { return p >= first && p < first + count; }
   bool logged() const { return index != 0 && paged == 0; }
+  /// The log entry in which the records lie as they do in the block; 0 if there is none.
+  std::uint64_t entry_of_offsets() const { return logged() && sparse == 0 ? index : 0; }
   unsigned level_of(std::uint32_t ordinal) const {
     if (!extra || extra->levels.empty()) return 0;
     return extra->levels[extra->levels.size() == 1 ? 0 : ordinal];

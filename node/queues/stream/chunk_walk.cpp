@@ -6,12 +6,18 @@
 
 namespace warren::broker {
 
-ChunkWalk::ChunkWalk(const CachedChunk& chunk, Position from)
+ChunkWalk::ChunkWalk(const CachedChunk& chunk, Position from, LogIndex entry)
     : chunk_(chunk),
+      entry_(entry),
       next_(from),
       at_(chunk.block->data() + chunk.from),
       packed_(is_pack(MessageView(at_))) {
   for (Position p = chunk.first; p < from && !packed_; ++p) at_ += MessageView(at_).record_size();
+}
+
+void ChunkWalk::note_place(const char* body, Delivery& delivery) const {
+  delivery.log_entry = entry_;
+  delivery.log_offset = static_cast<std::uint32_t>(body - chunk_.block->data()) - chunk_.from;
 }
 
 bool ChunkWalk::take_message(const StreamFilter& filter, std::string_view stream,
@@ -22,6 +28,7 @@ bool ChunkWalk::take_message(const StreamFilter& filter, std::string_view stream
   if (packed_) [[unlikely]]
     return take_packed_message(filter, stream, delivery);
   ++next_;
+  note_place(delivery.message.body().data(), delivery);
   at_ += delivery.message.record_size();
   return filter.passes(delivery.message.props());
 }
@@ -52,6 +59,7 @@ bool ChunkWalk::take_chunk(const StreamFilter& filter, Delivery& delivery) {
   if (packed_) {
     next_ = chunk_.end();
     delivery.position = next_ - 1;
+    note_place(delivery.message.body().data(), delivery);
     const auto pack = read_pack(delivery.message);
     return pack && pack->passes(filter.values, filter.match_unfiltered);
   }
@@ -62,6 +70,7 @@ bool ChunkWalk::take_chunk(const StreamFilter& filter, Delivery& delivery) {
     selected = selected || filter.passes(message.props());
     at_ += message.record_size();
   }
+  note_place(first, delivery);
   made_ = make_carrier(kWrappedChunk, {}, {first, at_}, chunk_.ms);
   delivery.position = next_ - 1;
   delivery.message = MessageView(made_->data());

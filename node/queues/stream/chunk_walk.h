@@ -14,8 +14,8 @@ namespace warren::broker {
 class ChunkWalk {
  public:
   ChunkWalk() = default;
-  /// Requires: the chunk contains `from`.
-  ChunkWalk(const CachedChunk& chunk, Position from);
+  /// Requires: the chunk contains `from`. `entry` is its log entry, if that is known.
+  ChunkWalk(const CachedChunk& chunk, Position from, LogIndex entry = 0);
 
   bool at_end() const { return next_ == chunk_.end(); }
   Position next() const { return next_; }
@@ -35,8 +35,10 @@ class ChunkWalk {
 
  private:
   bool take_packed_message(const StreamFilter& filter, std::string_view stream, Delivery& delivery);
+  void note_place(const char* body, Delivery& delivery) const;
 
   CachedChunk chunk_;
+  LogIndex entry_{0};
   Position next_{0};
   const char* at_{nullptr};  ///< the record that has `next_`
   bool packed_{false};

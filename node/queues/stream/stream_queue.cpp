@@ -310,7 +310,7 @@ bool StreamQueue::open_next(Reader& reader) {
     if (chunk->end() <= reader.wanted || chunk->ms < reader.since) continue;
     reader.since = 0;
     const bool whole = reader.spec.stream_protocol && !reader.spec.again;
-    reader.walk = ChunkWalk(*chunk, whole ? chunk->first : std::max(chunk->first, reader.wanted));
+    reader.walk = {*chunk, whole ? chunk->first : std::max(chunk->first, reader.wanted), entry};
     reader.spec.again |= reader.spec.stream_protocol;  // it now continues at `wanted`
     return true;
   }
