@@ -10,6 +10,7 @@ using enum Stability;
 
 // RabbitMQ's flags of 3.10: what they stand for is here from the first release on, and tools look for them.
 constexpr FeatureFlag kFlags[] = {
+    {"body_references", stable, "a node is sent a reference in the place of a message body that it has"},
     {"body_tables", stable, "message bodies are stored in their order of arrival, and are not compacted"},
     {"classic_mirrored_queue_version", required, "mirrored queues may use either storage version"},
     {"compared_replicas", stable, "a queue that exists is declared again with the same x-replicas"},

@@ -19,6 +19,7 @@
 #include "node/net/client_ports.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/stored_queues.h"
+#include "node/queues/references/body_links.h"
 #include "storage/disc/room.h"
 
 namespace warren::server {
@@ -244,17 +245,23 @@ void App::check_resources() {
 // --------------------------------------------------------------------------
 
 void App::on_frame(raft::NodeId peer, transport::Lane lane,
-                   std::shared_ptr<const std::string> frame) {
+                   const std::shared_ptr<std::string>& frame) {
+  using references::Traffic;
   if (!group_ || down_) return;
-  switch (lane) {
-    case transport::Lane::heartbeats:
-    case transport::Lane::consensus: return group_->on_frame_consensus(peer, std::move(frame));
-    case transport::Lane::metadata: return group_->on_frame_metadata(peer, *frame);
-    case transport::Lane::queues:
-      // The positions that this node's consumers hold may be other messages on the new leaders.
-      if (group_->guard().is_abandoned()) return;
-      return broker_->pipes().on_frame(peer.value, *frame);
-  }
+  if (lane == transport::Lane::metadata) return group_->on_frame_metadata(peer, *frame);
+  // A heartbeat never waits behind a frame that lacks a body.
+  if (lane == transport::Lane::heartbeats && !references::kind_of(*frame))
+    return group_->on_frame_consensus(peer, frame);
+  const Traffic traffic = lane == transport::Lane::queues ? Traffic::pipes : Traffic::replication;
+  group_->body_links().on_frame(peer, traffic, frame);
+}
+
+void App::on_pipe_frame(raft::NodeId peer, const std::string* frame) {
+  // The positions that this node's consumers hold may be other messages on the new leaders.
+  if (group_->guard().is_abandoned()) return;
+  // After a greeting, the peer repeats its frames from the lost one on.
+  frame != nullptr ? broker_->pipes().on_frame(peer.value, *frame)
+                   : broker_->pipes().on_peer_up(peer.value);
 }
 
 void App::on_peer_up(raft::NodeId peer, std::uint64_t) {

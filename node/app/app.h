@@ -57,7 +57,7 @@ class App final : public broker::BrokerEnv {
   const MetadataGroup* group() const { return group_.get(); }
 
   // ---- from other members
-  void on_frame(raft::NodeId peer, transport::Lane lane, std::shared_ptr<const std::string> frame);
+  void on_frame(raft::NodeId peer, transport::Lane lane, const std::shared_ptr<std::string>& frame);
   void on_peer_up(raft::NodeId peer, std::uint64_t incarnation);
   void on_peer_down(raft::NodeId peer);
   /// The peer is held for dead: its consumers here go, what it held returns.
@@ -126,6 +126,7 @@ class App final : public broker::BrokerEnv {
   std::int64_t steady_us() const override;
   MemoryKeeper::Parts memory_parts() { return {*broker_, storage_, group_.get()}; }
   Result<void> open_group();
+  void on_pipe_frame(raft::NodeId peer, const std::string* frame);
   void greet_peers();
   void await_greetings(Millis until);
   void come_up();

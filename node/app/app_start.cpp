@@ -25,6 +25,7 @@
 #include "node/queues/logs/adopt.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/stored_queues.h"
+#include "node/queues/references/body_links.h"
 #include "storage/disc/room.h"
 
 namespace warren::server {
@@ -188,6 +189,7 @@ Result<void> App::open_group() {
   options.reported = [this](raft::NodeId node) { return maintenance_->reported_standing(node); };
   if (settings_.queues.replica_replace_after_ms != config::kInfinity)
     options.replace_after_ms = settings_.queues.replica_replace_after_ms;
+  options.name_of = [this](raft::NodeId id) { return member_name(id.value); };
   options.timeout_ms = settings_.cluster.metadata_timeout_ms;
   options.cluster_settings = settings_.cluster;
   options.storage_settings = settings_.storage;
@@ -195,10 +197,11 @@ Result<void> App::open_group() {
   random({reinterpret_cast<char*>(&options.seed), sizeof options.seed});
   group_ = std::make_unique<MetadataGroup>(
       std::move(options),
-      MetadataGroup::Links{loop_, store(), storage_.committer(), *broker_, identity_.consensus,
-                           identity_.metadata, log_, on_failure_, [this](storage::GroupUid uid) {
-                             return queue_groups_->make_machine(uid);
-                           }});
+      MetadataGroup::Links{
+          loop_, store(), storage_.committer(), *broker_, identity_.consensus, identity_.metadata,
+          log_, on_failure_,
+          [this](storage::GroupUid uid) { return queue_groups_->make_machine(uid); },
+          identity_.queues, std::bind_front(&App::on_pipe_frame, this)});
   const auto disc_is_short = [this] {
     return storage_.room() != nullptr && storage_.room()->is_short();
   };
@@ -210,10 +213,6 @@ Result<void> App::open_group() {
       loop_, log_, identity_, *broker_, *queue_groups_, *group_, clients, disc_is_short});
   placement_ = std::make_unique<QueuePlacement>(
       QueuePlacement::Links{settings_, identity_, *broker_, *group_, log_});
-  group_->names([this](raft::NodeId id) {
-    const auto* member = broker_->catalogue().find_member(id.value);
-    return member == nullptr ? std::string() : member->name;
-  });
   if (identity_.taking_over)
     if (auto taken = take_over_groups(store(), identity_.self, !identity_.joins, log_); !taken)
       return taken;
@@ -261,7 +260,8 @@ void App::complete_catalogue(std::function<void(Result<void>)> done) {
 /// them before it can lead a queue.
 void App::greet_peers() {
   constexpr Millis kLongest = 500;  // a peer that is also starting does not answer
-  if (identity_.queues != nullptr) broker_->pipes().start(identity_.incarnation, *identity_.queues);
+  if (identity_.queues != nullptr)
+    broker_->pipes().start(identity_.incarnation, group_->body_links().pipes());
   await_greetings(loop_.steady_ms() + kLongest);
 }
 

@@ -14,6 +14,7 @@
 #include "node/broker/publish_holds.h"
 #include "node/net/control_groups.h"
 #include "node/net/loop.h"
+#include "node/queues/references/body_links.h"
 
 namespace warren::server {
 
@@ -110,16 +111,19 @@ void MemoryKeeper::measure(const Parts& parts) const {
   const AppIdentity& identity = links_.identity;
   const RuntimeMemory runtime =
       identity.runtime_memory ? identity.runtime_memory() : RuntimeMemory();
-  std::uint64_t entries = 0, snapshots = 0;
+  std::uint64_t entries = 0, snapshots = 0, referenced = 0;
   if (parts.group != nullptr) {
     const replica::ReplicaMemory groups(parts.group->replica());
     entries = groups.entry_bytes();
     snapshots = groups.snapshot_bytes();
+    references::BodyLinks& bodies = parts.group->body_links();
+    bodies.set_memory_share(memory.account(MemoryUse::in_flight).share());
+    referenced = bodies.memory_bytes();
   }
   // The publishes, their log entries and the frames that carry them share the same blocks.
   const std::uint64_t in_flight =
       std::max({parts.broker.queues().waiting_bytes(), entries, runtime.unsent_messages});
-  memory.account(MemoryUse::in_flight).set_used(in_flight);
+  memory.account(MemoryUse::in_flight).set_used(in_flight + referenced);
   memory.account(MemoryUse::catch_ups)
       .set_used(std::max(snapshots,
                          runtime.unsent_entries - std::min(runtime.unsent_entries, in_flight)));

@@ -6,6 +6,8 @@
 #include "cluster/replica/replica_memory.h"
 #include "node/app/data_repair.h"
 #include "node/queues/logs/copy_audit.h"
+#include "node/queues/references/body_links.h"
+#include "node/queues/references/replica_copies.h"
 
 #include <fmt/format.h>
 
@@ -82,16 +84,16 @@ bool concerns_leases(const metadata::Command& command) {
 MetadataGroup::MetadataGroup(GroupOptions options, Links links)
     : options_(std::move(options)),
       links_(std::move(links)),
+      body_links_(make_body_links()),
       proposer_(proposer_options(options_), *this),
       fence_(options_.self, options_.cluster_settings.suspect_max_ms, *this),
       leases_(make_leases()),
       // The patience covers an election, and the hand-over that follows a broken link.
       gate_({*leases_, [this] { return uses_leases(); }, [this](auto work) { links_.loop.defer(std::move(work)); }},
             2 * options_.cluster_settings.command_timeout_ms) {
-  replica::Transport& transport = links_.consensus != nullptr ? *links_.consensus : nowhere_;
   Scheduler& loop = links_.loop;
   const auto name_or_id = [this](raft::NodeId node) {
-    const std::string name = name_of_ ? name_of_(node) : "";
+    const std::string name = options_.name_of ? options_.name_of(node) : "";
     return name.empty() ? fmt::format("{:x}", node.value) : name;
   };
   replica::ReplicaOptions replicas = replica_options(options_, links_.owner);
@@ -99,9 +101,10 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
                      options_.cluster_settings.demotion_period_ms, options_.processor_ms,
                      [this] { return links_.store.read_ms(); }, name_or_id};
   replica_ = std::make_unique<replica::ReplicaNode>(
-      replicas, links_.store, links_.committer, transport, loop, links_.log,
+      replicas, links_.store, links_.committer, body_links_->replication(), loop, links_.log,
       [&loop](std::function<void()> work) { loop.defer(std::move(work)); },
       [&loop] { loop.want_turn(); }, links_.on_failure);
+  body_links_->set_copies(std::make_unique<references::ReplicaCopies>(*replica_));
   table_ = std::make_unique<membership::MemberTable>(membership::MemberTable::Links{
       options_.self, loop, *replica_, [this]() -> const metadata::Catalogue& { return links_.owner.catalogue(); },
       options_.reported, options_.replace_after_ms});
@@ -119,6 +122,21 @@ void resize_groups(replica::ReplicaNode& groups, const config::MemorySizes& size
   replica::ReplicaOptions options;
   apply_sizes(sizes, options);
   replica::ReplicaMemory(groups).resize(options);
+}
+
+std::unique_ptr<references::BodyLinks> MetadataGroup::make_body_links() {
+  const auto is_enabled = [this] {
+    return links_.pipes != nullptr && links_.owner.catalogue().has_flag(references::kBodyReferencesFlag);
+  };
+  // Raft repeats what a lost frame has carried.
+  const auto on_frame = [this](raft::NodeId peer, references::Traffic traffic, std::shared_ptr<const std::string> frame) {
+    if (stopped_) return;
+    if (traffic == references::Traffic::pipes) return links_.on_pipe_frame(peer, frame.get());
+    if (frame) on_frame_consensus(peer, std::move(frame));
+  };
+  return std::make_unique<references::BodyLinks>(references::BodyLinks::Links{
+      links_.loop, options_.self, options_.incarnation, links_.consensus != nullptr ? *links_.consensus : nowhere_,
+      links_.pipes != nullptr ? *links_.pipes : nowhere_, is_enabled, on_frame});
 }
 
 std::unique_ptr<metadata::Leases> MetadataGroup::make_leases() {
@@ -326,6 +344,7 @@ void MetadataGroup::on_peer_up(raft::NodeId peer) {
 
 void MetadataGroup::on_peer_down(raft::NodeId peer) {
   if (stopped_) return;
+  body_links_->on_peer_down(peer);
   replica_->on_peer_down(peer);
   fence_.on_peer_down(peer);
   links_.loop.want_turn();
@@ -361,7 +380,9 @@ void MetadataGroup::append(raft::Term term, std::string batch, std::function<voi
 }
 
 void MetadataGroup::send(raft::NodeId to, std::string frame) {
-  if (links_.metadata != nullptr) links_.metadata->send(to, std::move(frame));
+  if (links_.metadata == nullptr) return;
+  body_links_->counts().sent(references::Purpose::metadata) += frame.size();
+  links_.metadata->send(to, std::move(frame));
 }
 
 std::optional<std::uint64_t> MetadataGroup::applied_sequence(std::uint64_t origin,
@@ -373,7 +394,7 @@ std::string MetadataGroup::missing() const {
   std::string out;
   for (const raft::NodeId voter : config().members()) {
     if (voter == options_.self || !config().is_voter(voter) || !replica_->peers().suspected(voter)) continue;
-    const std::string name = name_of_ ? name_of_(voter) : "";
+    const std::string name = options_.name_of ? options_.name_of(voter) : "";
     out += (out.empty() ? "" : ", ") + (name.empty() ? fmt::format("node {:x}", voter.value) : name);
   }
   return out;

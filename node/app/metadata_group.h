@@ -17,6 +17,10 @@
 #include <optional>
 #include <string>
 
+namespace warren::references {
+class BodyLinks;
+}
+
 namespace warren::server {
 
 class DataRepair;
@@ -35,6 +39,7 @@ struct GroupOptions {
   std::function<Millis()> processor_ms;                   ///< as in replica::HealthOptions
   membership::Standings::Source reported;  ///< as in membership::MemberTable::Links
   Millis replace_after_ms{0};              ///< the same
+  std::function<std::string(raft::NodeId)> name_of;  ///< members' names, for texts; "" = unknown
   Millis timeout_ms{30'000};
   config::ClusterSettings cluster_settings;
   config::StorageSettings storage_settings;
@@ -57,6 +62,9 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
     Logger& log;
     std::function<void(const Error&)> on_failure;
     replica::MachineFactory queues;  ///< machines of the other groups that are found on disc
+    replica::Transport* pipes{nullptr};  ///< null = no references to bodies are sent
+    /// Gets the frames of the pipes, and null in the place of a lost one.
+    std::function<void(raft::NodeId, const std::string*)> on_pipe_frame{};
   };
 
   MetadataGroup(GroupOptions options, Links links);
@@ -94,6 +102,8 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   void stop();
 
   // ---- from the network
+  /// The frames of Raft and of the pipes pass through these links in both directions.
+  references::BodyLinks& body_links() const { return *body_links_; }
   void on_frame_consensus(raft::NodeId peer, std::shared_ptr<const std::string> bytes);
   void on_frame_metadata(raft::NodeId peer, std::string_view bytes);
   void on_peer_up(raft::NodeId peer);
@@ -113,8 +123,6 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   bool answers(raft::NodeId node) const { return standings().can(node, membership::Ability::answer); }
   /// The highest of that member that this node has heard, or finds in the log; 0 = none.
   std::uint64_t incarnation_of(raft::NodeId member) const;
-  /// Members' names, for texts; "" = unknown.
-  void names(std::function<std::string(raft::NodeId)> name_of) { name_of_ = std::move(name_of); }
   DataRepair& repair() const { return *repair_; }
   replica::RollbackGuard& guard() const { return *guard_; }
   replica::ReplicaNode& replica() { return *replica_; }
@@ -134,6 +142,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   void tick();
   void watch_majority(Millis now);
   std::unique_ptr<metadata::Leases> make_leases();
+  std::unique_ptr<references::BodyLinks> make_body_links();
   bool uses_leases() const { return links_.owner.catalogue().has_flag("metadata_leases"); }
   bool majority_is_lost() const { return without_majority_ms() >= options_.cluster_settings.command_timeout_ms; }
 
@@ -152,6 +161,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   GroupOptions options_;
   Links links_;
   NoTransport nowhere_;
+  std::unique_ptr<references::BodyLinks> body_links_;
   metadata::Proposer proposer_;
   metadata::Fence fence_;
   std::unique_ptr<metadata::Leases> leases_;
@@ -161,7 +171,6 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   std::unique_ptr<DataRepair> repair_;
   std::unique_ptr<replica::RollbackGuard> guard_;
   metadata::Machine* machine_{nullptr};
-  std::function<std::string(raft::NodeId)> name_of_;
   std::function<void(const std::string&)> progress_;
   Millis progress_at_{0};
   Millis no_majority_since_{0};  ///< 0 = there is one

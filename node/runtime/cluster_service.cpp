@@ -85,8 +85,8 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   options.clock_skew_ms = node_.settings().cluster.clock_skew_max_ms;
   options.loop = {&node_.loop().io(), enter};
   transport::PeerEvents events;
-  events.on_frame = [this](raft::NodeId peer, transport::Lane lane, std::shared_ptr<const std::string> frame) {
-    if (App* app = node_.member_app()) app->on_frame(peer, lane, std::move(frame));
+  events.on_frame = [this](raft::NodeId peer, transport::Lane lane, const std::shared_ptr<std::string>& frame) {
+    if (App* app = node_.member_app()) app->on_frame(peer, lane, frame);
   };
   events.on_peer_up = [this](raft::NodeId peer, std::uint64_t incarnation) {
     peer_status().peer_up(peer.value);

@@ -134,7 +134,7 @@ void PeerNetCore::deliver(PeerEvent& event) {
     case PeerEvent::Kind::frames:
       for (LaneFrame& frame : event.frames) {
         if (closed || event.link->closed()) return;
-        events.on_frame(peer, frame.lane, std::make_shared<const std::string>(std::move(frame.bytes)));
+        events.on_frame(peer, frame.lane, std::make_shared<std::string>(std::move(frame.bytes)));
       }
       event.link->loop_has(event);
       break;

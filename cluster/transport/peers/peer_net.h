@@ -86,7 +86,7 @@ inline constexpr std::string_view kPutBack = "put back in time";
 
 /// What the node's loop is told. All are called on the loop, in order; none is called after stop().
 struct PeerEvents {
-  std::function<void(raft::NodeId peer, Lane lane, std::shared_ptr<const std::string> frame)> on_frame;
+  std::function<void(raft::NodeId peer, Lane lane, std::shared_ptr<std::string> frame)> on_frame;
   /// Both directions stand; frames may be sent. `incarnation` is of the peer's process.
   std::function<void(raft::NodeId peer, std::uint64_t incarnation)> on_peer_up;
   /// Either direction broke; what was under way may be lost.

@@ -14,6 +14,20 @@ void put_fair_shares(MetricsText& text, broker::Broker& broker) {
            broker.env().stores().is_behind() ? 1 : 0);
 }
 
+void put_link_purposes(MetricsText& text, const references::LinkCounts& counts) {
+  text.family("warren_link_payload_bytes_total", Metric::counter,
+              "Bytes sent to the other members, by their purpose");
+  for (std::size_t n = 0; n < counts.sent_bytes.size(); ++n)
+    text.series(labels({{"purpose", references::kPurposeNames.at(n)}}),
+                static_cast<double>(counts.sent_bytes.at(n)));
+  text.one("warren_link_saved_bytes_total", Metric::counter,
+           "Bytes of message bodies in whose place references were sent",
+           static_cast<double>(counts.saved_bytes));
+  text.one("warren_link_dropped_frames_total", Metric::counter,
+           "Frames that had to be sent to this node again, because a referenced body was gone",
+           static_cast<double>(counts.lost_frames));
+}
+
 void put_memory_budget(MetricsText& text, const broker::Broker& broker) {
   const NodeMemory& memory = broker.memory();
   text.one("warren_memory_budget_bytes", Metric::gauge, "The memory of which each use has a share",

@@ -16,6 +16,7 @@
 #include "node/http/metrics/metrics_sites.h"
 #include "node/http/metrics/metrics_standings.h"
 #include "node/http/metrics/metrics_threads.h"
+#include "node/queues/references/body_links.h"
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/version.h"
 #include "node/stats/figures.h"
@@ -241,6 +242,7 @@ void put_links(MetricsText& text, server::Node& node) {
   text.one("rabbitmq_unreachable_cluster_peers_count", gauge, "Members that this node cannot reach",
            number(away));
   if (peers.empty()) return;
+  put_link_purposes(text, node.app()->group()->body_links().counts());
   const auto each = [&](const char* name, const char* help, auto value) {
     text.family(std::string("erlang_vm_dist_") + name, gauge, help);
     for (const auto& peer : peers)

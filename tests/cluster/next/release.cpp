@@ -11,6 +11,7 @@ using enum Stability;
 
 constexpr FeatureFlag kFlags[] = {
 #if !WARREN_TEST_EARLIER
+    {"body_references", stable, ""},
     {"body_tables", stable, ""},
 #endif
     {"classic_mirrored_queue_version", required, ""},

@@ -6,6 +6,7 @@
 #include "cluster/placement/copy_places.h"
 #include "cluster/replica/takeover.h"
 #include "node/broker/groups_owner.h"
+#include "node/queues/references/body_links.h"
 
 namespace warren::simulation::whole_nodes {
 
@@ -74,7 +75,13 @@ void App::make_group() {
       server::MetadataGroup::Links{
           loop_, machine_.disc, machine_.disc, *broker_, identity_.consensus, identity_.metadata,
           machine_, std::bind_front(&App::on_failure, this),
-          [this](storage::GroupUid uid) { return queue_groups_->make_machine(uid); }});
+          [this](storage::GroupUid uid) { return queue_groups_->make_machine(uid); },
+          identity_.queues,
+          [this](raft::NodeId peer, const std::string* frame) {
+            if (group_->guard().is_abandoned()) return;
+            frame != nullptr ? broker_->pipes().on_frame(peer.value, *frame)
+                             : broker_->pipes().on_peer_up(peer.value);
+          }});
 }
 
 void App::on_failure(const Error& why) const {
@@ -108,7 +115,7 @@ void App::start(lifecycle::Completion done) {
     };
   };
   const auto greet = then([this] {
-    broker_->pipes().start(identity_.incarnation, *identity_.queues);
+    broker_->pipes().start(identity_.incarnation, group_->body_links().pipes());
     await_greetings(steady_ms() + kGreetingsMs);
   });
   const auto introduce = then([this, greet] {
@@ -200,9 +207,10 @@ void App::tick_members() {
 void App::on_frame(raft::NodeId peer, Lane lane, const std::shared_ptr<const std::string>& frame) {
   if (is_down_) return;
   want_turn();
-  if (lane == Lane::consensus) return group_->on_frame_consensus(peer, frame);
   if (lane == Lane::metadata) return group_->on_frame_metadata(peer, *frame);
-  if (!group_->guard().is_abandoned()) broker_->pipes().on_frame(peer.value, *frame);
+  using references::Traffic;
+  group_->body_links().on_frame(peer, lane == Lane::queues ? Traffic::pipes : Traffic::replication,
+                                std::make_shared<std::string>(*frame));
 }
 
 void App::on_stream(raft::NodeId peer, bool is_up) {
