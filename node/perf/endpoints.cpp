@@ -66,7 +66,9 @@ bool Producer::done(std::uint64_t deadline_ns) const {
 
 std::uint64_t Producer::next_due() const {
   if (options_.rate <= 0 || started_ == 0) return 0;
-  return started_ + static_cast<std::uint64_t>(static_cast<double>(next_seq_) * 1e9 / options_.rate);
+  // The producers are spread evenly over one interval. Otherwise they would all share one sync.
+  const double intervals = static_cast<double>(next_seq_) + static_cast<double>(number_) / options_.producers;
+  return started_ + static_cast<std::uint64_t>(intervals * 1e9 / options_.rate);
 }
 
 void Producer::append_message(std::uint64_t stamp) {

@@ -68,8 +68,13 @@ void tear_down(Client& client, const Options& o) {
   (void)client.call<amqp::ExchangeDeleteOk>(drop);
 }
 
+Options at_host(Options o, const std::vector<std::string>& hosts, int number) {
+  if (!hosts.empty()) o.host = hosts[static_cast<std::size_t>(number) % hosts.size()];
+  return o;
+}
+
 Result<Client> consuming_client(const Options& o, int number) {
-  auto client = Client::connect(o, "perf consumer " + std::to_string(number));
+  auto client = Client::connect(at_host(o, o.consumer_hosts, number), "perf consumer " + std::to_string(number));
   if (!client) return client.error();
   if (o.prefetch > 0) {
     amqp::BasicQos qos;
@@ -120,7 +125,7 @@ class Load {
     if (!o_.drain)
       if (auto ok = connect_consumers(); !ok) return ok;
     for (int i = 0; i < o_.producers; ++i) {
-      auto client = Client::connect(o_, "perf producer " + std::to_string(i));
+      auto client = Client::connect(at_host(o_, o_.producer_hosts, i), "perf producer " + std::to_string(i));
       if (!client) return client.error();
       if (o_.confirm_window > 0)
         if (auto ok = client->call<amqp::ConfirmSelectOk>(amqp::ConfirmSelect{}); !ok) return ok.error();

@@ -16,6 +16,7 @@ const char* const kUsage =
     "                           or amqps://... for TLS, on port 5671 unless another is given\n"
     "      --cacert FILE        the CA that signed the broker's certificate (default: those of the system)\n"
     "  -x, --producers N        publishing connections (1)      -y, --consumers N   consuming ones (1)\n"
+    "      --producer-hosts H,H the hosts to which producers connect in turn; also --consumer-hosts (that of the URI)\n"
     "  -u, --queue NAME         queue, or stem of several (perf)    --queues N      how many (1)\n"
     "  -s, --size BYTES         body size (16; from 16 on order, loss and duplicates are checked)\n"
     "      --random PERCENT     so much of each body does not compress (0)\n"
@@ -85,9 +86,19 @@ Result<void> set_number(T& to, const std::string& text) {
   return {};
 }
 
+Result<void> set_hosts(std::vector<std::string>& hosts, const std::string& text) {
+  hosts.clear();
+  for (std::size_t at = 0; at <= text.size(); at += hosts.back().size() + 1)
+    if (hosts.emplace_back(text.substr(at, text.find(',', at) - at)).empty())
+      return make_error(Errc::invalid_argument, "'" + text + "' is no list of hosts");
+  return {};
+}
+
 /// Refuses the options that mean nothing in the URI's protocol, and fills in the defaults of MQTT.
 Result<void> fit_protocol(Options& o) {
   const auto refused = [](const char* why) { return make_error(Errc::invalid_argument, why); };
+  if ((o.mqtt || o.amqp10 || o.stream) && !(o.producer_hosts.empty() && o.consumer_hosts.empty()))
+    return refused("--producer-hosts and --consumer-hosts need an amqp:// or amqps:// URI");
   if (!o.mqtt) return o.mqtt_qos == 0 ? Result<void>() : refused("--mqtt-qos needs an mqtt:// URI");
   if (!o.exchange.empty() || o.exchange_type != "direct" || !o.routing_key.empty() || o.fanout > 0 ||
       o.topic_bindings > 0 || !o.queue_type.empty() || !o.stream_offset.empty() ||
@@ -138,6 +149,8 @@ Result<Options> parse_options(const std::vector<std::string>& args) {
   };
   std::map<std::string, WithValue> valued{
       {"-h", [&o](const std::string& v) { return set_uri(o, v); }},
+      {"--producer-hosts", [&o](const std::string& v) { return set_hosts(o.producer_hosts, v); }},
+      {"--consumer-hosts", [&o](const std::string& v) { return set_hosts(o.consumer_hosts, v); }},
       {"-x", number(o.producers)}, {"-y", number(o.consumers)}, {"-u", text(o.queue)},
       {"--queues", number(o.queues)}, {"-s", number(o.size_bytes)}, {"--random", number(o.random_percent)}, {"-e", text(o.exchange)},
       {"-t", text(o.exchange_type)}, {"-k", text(o.routing_key)},

@@ -12,6 +12,8 @@ namespace warren::perf {
 struct Options {
   std::string host{"127.0.0.1"};
   std::uint16_t port{5672};
+  /// Producer i and consumer i connect to host i mod n of these; none = `host`.
+  std::vector<std::string> producer_hosts, consumer_hosts;
   bool tls{false};
   bool mqtt{false};                   ///< the URI names MQTT; `queues` is then the number of topics
   int mqtt_qos{0};
