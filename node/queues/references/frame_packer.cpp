@@ -13,6 +13,8 @@ namespace warren::references {
 namespace {
 
 constexpr Millis kFirstPauseMs = 100, kLongestPauseMs = 30'000;
+/// On a congested link, the report of a miss may come this long after the reference.
+constexpr Millis kLateMissMs = 5'000;
 /// The checksums of more bytes would hold the event loop for too long.
 constexpr std::size_t kExaminedBytesMax = 8 << 20;
 
@@ -146,7 +148,7 @@ void FramePacker::on_miss(raft::NodeId peer, Mention::Form form, Millis now) {
   Pauses& pauses = pauses_[peer];
   Pause& pause = form == Mention::Form::place ? pauses.places : pauses.names;
   if (now < pause.until) return;  // The reference was sent before the pause.
-  const bool is_repeated = pause.length != 0 && now - pause.until < 4 * pause.length;
+  const bool is_repeated = pause.length != 0 && now - pause.until < pause.length + kLateMissMs;
   pause.length = is_repeated ? std::min(2 * pause.length, kLongestPauseMs) : kFirstPauseMs;
   pause.until = now + pause.length;
 }
