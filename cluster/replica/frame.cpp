@@ -1,6 +1,8 @@
 #include "cluster/replica/frame.h"
 
 #include "cluster/raft/body_table.h"
+#include "cluster/replica/frame_group.h"
+#include "cluster/replica/transport.h"
 
 #include <algorithm>
 
@@ -48,6 +50,14 @@ Rope encode_frame(const Frame& frame) {
     raft::encode_message(m.message, rope, &table);
   }
   return rope;
+}
+
+bool is_metadata_frame(std::string_view bytes) {
+  constexpr std::size_t kHeadBytes = 32;
+  ByteReader in(bytes);
+  if (in.u16() != kMagic || in.u8() != kFrameVersion || in.u8() != 0) return false;
+  in.bytes(kHeadBytes);
+  return in.u32() != 0 && in.u64() == kMetadataGroup && in.ok();
 }
 
 Result<Frame> decode_frame(const std::shared_ptr<const std::string>& bytes) {

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "base/bytes.h"
+#include "cluster/replica/frame_group.h"
 #include "node/app/data_repair.h"
 #include "node/app/initial_definitions.h"
 #include "node/app/leader_balancer.h"
@@ -249,8 +250,9 @@ void App::on_frame(raft::NodeId peer, transport::Lane lane,
   using references::Traffic;
   if (!group_ || down_) return;
   if (lane == transport::Lane::metadata) return group_->on_frame_metadata(peer, *frame);
-  // A heartbeat never waits behind a frame that lacks a body.
-  if (lane == transport::Lane::heartbeats && !references::kind_of(*frame))
+  // Heartbeats and the metadata group never wait behind a frame that lacks a body.
+  if ((lane == transport::Lane::heartbeats && !references::kind_of(*frame)) ||
+      (lane == transport::Lane::consensus && replica::is_metadata_frame(*frame)))
     return group_->on_frame_consensus(peer, frame);
   const Traffic traffic = lane == transport::Lane::queues ? Traffic::pipes : Traffic::replication;
   group_->body_links().on_frame(peer, traffic, frame);

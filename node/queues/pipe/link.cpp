@@ -12,7 +12,7 @@ constexpr unsigned kForgetAfter = 8;  // hellos without agreement
 constexpr std::size_t kCrowdedBytes = 64U << 10;
 constexpr std::size_t kWholeBytesMax = references::kBodyBytesMax + (256 << 10);
 /// A delivery is copied if it would keep a block in memory that is this many times larger.
-constexpr std::size_t kPinnedFactorMax = 64;
+constexpr std::size_t kPinnedFactorMax = 4;
 
 std::uint8_t version_of(const Frame& hello) {
   return !hello.second ? 1 : !hello.third ? 2 : !hello.fourth ? 3 : !hello.fifth ? 4 : !hello.sixth ? 5 : 6;

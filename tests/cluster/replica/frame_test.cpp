@@ -1,5 +1,7 @@
 // Frames and records: what comes from a peer or the disc is checked before it is believed.
 #include "cluster/replica/frame.h"
+#include "cluster/replica/frame_group.h"
+#include "cluster/replica/transport.h"
 #include "cluster/replica/records.h"
 
 #include "base/prng.h"
@@ -34,6 +36,16 @@ TEST(FrameTest, RoundTrips) {
   EXPECT_EQ(frame->reply, sample().reply);
   ASSERT_EQ(frame->messages.size(), 2u);
   EXPECT_EQ(std::get<raft::Append>(frame->messages[0].message.payload).entries[0].body.bytes, "x");
+}
+
+TEST(FrameTest, AFrameOfTheMetadataGroupIsToldFromThoseOfQueues) {
+  Frame frame;
+  frame.messages = sample().messages;
+  EXPECT_FALSE(is_metadata_frame(encode_frame(frame).flat()));
+  frame.messages.front().group = kMetadataGroup;
+  const std::string bytes = encode_frame(frame).flat();
+  EXPECT_TRUE(is_metadata_frame(bytes));
+  EXPECT_FALSE(is_metadata_frame(std::string_view(bytes).substr(0, 44)));
 }
 
 TEST(FrameTest, EveryTruncationAndAnyTrailingByteIsRefused) {
