@@ -250,7 +250,7 @@ void Dispatcher::get(HolderId id, bool no_ack, std::function<void(const GetResul
     return done(refused);
   }
   gets_.push_back({id, no_ack, std::move(done)});
-  if (departures_.over_length(0, 0)) departures_.enforce_length();
+  if (returns_.empty() && departures_.over_length(0, 0)) departures_.enforce_length();
   serve_gets();
 }
 

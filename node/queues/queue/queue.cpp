@@ -397,6 +397,8 @@ bool Queue::take_over(std::vector<Holding> holdings, Subscribers subscribers) {
 
 void Queue::reclaim(std::span<const Holding> holdings) {
   if (over() || settings_->passive) return;
+  // Only a ready message can be reclaimed, and these may still be on their way back.
+  for (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty();) returns.pump();
   dispatcher_.reclaim(holdings);
   after();
 }

@@ -47,6 +47,17 @@ TEST_F(ManyReturnsTest, ATurnReturnsItsShareAndNoFreshMessageOvertakes) {
   expect_all_returned_once();
 }
 
+TEST_F(ManyReturnsTest, AReturningNodeReclaimsMessagesThatAreStillOnTheirWayBack) {
+  hold(durable);
+  queue_->release(1);
+  const std::vector<Holding> holdings{{1, kHeld}};
+  queue_->reclaim(holdings);
+  const FakeSink& sink = consume(2);
+  run();
+  EXPECT_EQ(sink.positions().size(), kHeld);
+  EXPECT_EQ(std::ranges::count(sink.positions(), kHeld), 0);
+}
+
 TEST_F(ManyReturnsTest, OneLargeNackKeepsItsOrder) {
   hold(durable);
   std::vector<Position> order = up_to(kHeld);
