@@ -29,6 +29,7 @@ Broker::Broker(BrokerEnv& env, BrokerOptions options)
 
 void Broker::change_options(BrokerOptions now) {
   options_ = std::move(now);
+  if (!catalogue_.cluster().name.empty()) options_.cluster_name = catalogue_.cluster().name;
   access_.logins().change_loopback_users(options_.access.logins.loopback_users);
 }
 
