@@ -83,7 +83,11 @@ WaitReason PublishAdmission::last_bytes() {
 
 void PublishAdmission::note_partial(std::uint64_t received) {
   BodyRoom& bodies = client_.broker().clients().rooms().bodies();
-  if (received < client_.memory.body.received) bodies.end(client_);
+  if (ClientMemory::Body& body = client_.memory.body; received < body.received) {
+    const Millis promised_ms = body.promised_ms;
+    bodies.end(client_);
+    if (received != 0) body.promised_ms = promised_ms;  // another channel's body has begun too
+  }
   has_body_ = true;
   bodies.note_received(client_, received);
 }

@@ -300,8 +300,13 @@ void Subscriptions::ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool 
     };
     return;
   }
+  constexpr std::uint64_t kLargestMessagesInShare = 8;
+  const Broker& broker = caller_.broker();
+  const bool is_small_node = broker.memory().account(MemoryUse::deliveries).share() <
+                             kLargestMessagesInShare * broker.options().max_message_size;
   const bool may_go_back =
-      !no_ack || (client != nullptr && (room.is_short() || room.gets().are_many()));
+      !no_ack ||
+      (client != nullptr && (room.is_short() || (is_small_node && room.gets().are_many())));
   remember_got_from(queue);  // also with no-ack, as release() must end a waiting get
   queue->get(
       get_holder_, !may_go_back,

@@ -39,6 +39,7 @@ Result<void> TransactionCharge::add(std::uint64_t bytes) {
       return make_error(Errc::exhausted, too_large_text(client_));
     largest.close(CloseReason::out_of_memory, too_large_text(largest));
   }
+  if (!client_.broker().alarms().any()) client_.memory.transactions.has_published_in_alarm = false;
   account.add(bytes);
   bytes_ += bytes;
   client_.memory.transactions.bytes += bytes;
@@ -61,7 +62,10 @@ void review_transactions(Broker& broker) {
     if (client->memory.transactions.bytes > kHarmlessBytes && !client->over())
       holders.push_back(client);
   for (Client* client : holders) {
-    const ClientMemory::Transactions& open = client->memory.transactions;
+    ClientMemory::Transactions& open = client->memory.transactions;
+    // A client is not idle while it waits for a queue, a quota or memory.
+    if (client->activity().is_input_paused && wait_reason_of(*client) != WaitReason::alarm)
+      open.grown_ms = broker.env().running_ms();
     if (broker.env().running_ms() - open.grown_ms < kIdleMs)
       client->gate_changed();
     else

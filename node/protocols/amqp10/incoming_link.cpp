@@ -109,11 +109,12 @@ void IncomingLink::leave(const Then& then) {
 std::string IncomingLink::drop_parts() {
   Connection& connection = session().connection();
   connection.partial_bytes -= parts_.size();
-  if (!parts_.empty()) {
-    connection.admission().end_body();
-    if (connection.partial_bytes != 0)
-      connection.admission().note_partial(connection.partial_bytes);
-  }
+  if (parts_.empty()) return {};
+  broker::PublishAdmission& admission = connection.admission();
+  connection.partial_bytes == 0 ? admission.end_body()
+                                : admission.note_partial(connection.partial_bytes);
+  if (connection.partial_bytes <= broker::LargeBodyAdmission::kLargeBytes)
+    connection.broker().flow().end_body(connection.id());
   return std::exchange(parts_, {});
 }
 

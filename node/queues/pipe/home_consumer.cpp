@@ -96,6 +96,7 @@ bool HomeSide::on_delivery_limits(In& in) {
   review_limits();
   if (before == 0 || (limits.allowance != 0 && limits.allowance <= before)) return true;
   for (const auto& [holder, consumer] : consumers_) {
+    if (limits.allowance == 0 && consumer->has_permit()) write_wants(holder, 0);
     if (limits.allowance == 0) consumer->permit(0);
     resume(holder, *consumer);
   }

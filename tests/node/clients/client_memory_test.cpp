@@ -209,6 +209,19 @@ TEST_F(ClientMemoryTest, AStalledUploadIsClosedInWordsWhileOthersWait) {
               HasSubstr("other clients need its memory"));
 }
 
+TEST_F(ClientMemoryTest, ABodyStaysInItsShareWhenThatOfAnotherChannelEnds) {
+  TestClient& client = connect({1, 2});
+  declare(client, "q", false);
+  const std::string other = publish_frame(2, Pub{"", "q", std::string(kBody, 'o')});
+  constexpr std::size_t kLastFrame = kBody % 131'064 + amqp::kFrameOverhead;
+  client.send(std::string_view(upload_).substr(0, upload_.size() - kLastFrame));
+  client.send(other);
+  client.session().touch();
+  sync();
+  EXPECT_EQ(ready("q"), 1U);
+  EXPECT_EQ(account(MemoryUse::partial_messages).used(), 2U * 131'064);
+}
+
 TEST_F(ClientMemoryTest, ALongWaitIsAnnouncedWithItsReason) {
   declare(connect(), "q", false);
   const auto stalled = begin_uploads(30, 2000);
@@ -284,6 +297,12 @@ TEST_F(ClientMemoryTest, AClientWithManyChannelsIsRefusedBeforeANewClientIs) {
   connect();
   clients_.clear();
   EXPECT_EQ(account(MemoryUse::connections).used(), 0U);
+}
+
+TEST_F(ClientMemoryTest, NewSizesLeaveTheNameOfTheCluster) {
+  apply(metadata::SetClusterName{"production"});
+  broker_->change_options({});
+  EXPECT_EQ(broker_->options().cluster_name, "production");
 }
 
 TEST(MemoryLineTest, AClientThatHasMovedMoreFindsRoomBesideStalledOnes) {
