@@ -1,7 +1,7 @@
 #include "cluster/replica/frame.h"
 
 #include "cluster/raft/body_table.h"
-#include "cluster/replica/frame_group.h"
+#include "cluster/replica/frame_filler.h"
 #include "cluster/replica/transport.h"
 
 #include <algorithm>

@@ -13,6 +13,9 @@
 
 namespace warren::replica {
 
+/// Whether the bytes are a frame of the metadata group, whose messages get frames of their own.
+bool is_metadata_frame(std::string_view bytes);
+
 /// Owner: the node, for one turn. The messages keep their bodies alive meanwhile.
 class FrameFiller {
  public:

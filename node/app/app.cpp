@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "base/bytes.h"
-#include "cluster/replica/frame_group.h"
+#include "cluster/replica/frame_filler.h"
 #include "node/app/data_repair.h"
 #include "node/app/initial_definitions.h"
 #include "node/app/leader_balancer.h"

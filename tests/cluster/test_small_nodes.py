@@ -85,6 +85,13 @@ def test_the_limit_of_a_parent_group_is_followed_while_the_node_runs(bed):
     until(lambda: watermark() == 819, "the watermark rises again", last=watermark)
 
 
+@case(1, weight=2, **SMALL)
+def test_a_new_watermark_leaves_the_name_of_the_cluster(bed):
+    bed.ctl("n1", "set_cluster_name", "production")
+    bed.ctl("n1", "set_vm_memory_high_watermark", "0.5")
+    eq(get(bed, "n1", "cluster-name")["name"], "production")
+
+
 @case(weight=20, **SMALL)
 def test_small_nodes_take_backlogs_larger_than_their_watermark_without_an_alarm(bed):
     for host in bed.test.hosts:

@@ -1,6 +1,6 @@
 // Frames and records: what comes from a peer or the disc is checked before it is believed.
 #include "cluster/replica/frame.h"
-#include "cluster/replica/frame_group.h"
+#include "cluster/replica/frame_filler.h"
 #include "cluster/replica/transport.h"
 #include "cluster/replica/records.h"
 

@@ -299,12 +299,6 @@ TEST_F(ClientMemoryTest, AClientWithManyChannelsIsRefusedBeforeANewClientIs) {
   EXPECT_EQ(account(MemoryUse::connections).used(), 0U);
 }
 
-TEST_F(ClientMemoryTest, NewSizesLeaveTheNameOfTheCluster) {
-  apply(metadata::SetClusterName{"production"});
-  broker_->change_options({});
-  EXPECT_EQ(broker_->options().cluster_name, "production");
-}
-
 TEST(MemoryLineTest, AClientThatHasMovedMoreFindsRoomBesideStalledOnes) {
   MemoryAccount account;
   account.set_share(10 << 20);
