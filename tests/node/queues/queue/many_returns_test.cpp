@@ -51,7 +51,7 @@ TEST_F(ManyReturnsTest, AReturningNodeReclaimsMessagesThatAreStillOnTheirWayBack
   hold(durable);
   queue_->release(1);
   const std::vector<Holding> holdings{{1, kHeld}};
-  queue_->reclaim(holdings);
+  static_cast<ServedQueue&>(*queue_).reclaim(holdings);
   const FakeSink& sink = consume(2);
   run();
   EXPECT_EQ(sink.positions().size(), kHeld);
