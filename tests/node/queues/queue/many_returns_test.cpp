@@ -50,7 +50,8 @@ TEST_F(ManyReturnsTest, ATurnReturnsItsShareAndNoFreshMessageOvertakes) {
 TEST_F(ManyReturnsTest, AReturningNodeReclaimsMessagesThatAreStillOnTheirWayBack) {
   hold(durable);
   queue_->release(1);
-  const std::vector<Holding> holdings{{1, kHeld}};
+  const auto body_bytes = static_cast<std::uint32_t>(std::to_string(kHeld - 1).size());
+  const std::vector<Holding> holdings{{1, kHeld, body_bytes}};
   static_cast<ServedQueue&>(*queue_).reclaim(holdings);
   const FakeSink& sink = consume(2);
   run();
