@@ -129,7 +129,8 @@ def test_the_reader_of_the_console_may_go(bed):
 
 
 @case(1, joined=False, start=False, weight=40, oracle=False,
-      conf="vm_memory_high_watermark.absolute = 300MB\nwarren.hold_runaway_queues = false\n")
+      conf="vm_memory_high_watermark.absolute = 300MB\nwarren.hold_runaway_queues = false\n"
+           "warren.queues_memory = 1GB\nwarren.queue_memory = 1GB\n")
 def test_large_messages_stop_half_way(bed):
     """At the limit memory stops growing though 16 messages of 60 MB are on their way; the alarm clears
     behind them, also on a node that runs in the background."""
