@@ -13,7 +13,8 @@ namespace warren::metadata {
 
 class Leases;
 
-/// Bounds: each channel, login or request waits once, and for at most `patience_ms`.
+/// Bounds: each channel, login or request waits once, and for at most `patience_ms`. That time
+/// begins anew when the node regains its majority, because its lease follows a moment later.
 class FreshnessGate {
  public:
   struct Links {
@@ -36,6 +37,7 @@ class FreshnessGate {
  private:
   Links links_;
   Millis patience_ms_;
+  Millis excused_ms_{0};  // the part of the lapse in which the node had no majority
   bool lacks_majority_{false};
   std::vector<std::function<void()>> waiting_;
 };

@@ -312,7 +312,7 @@ void MetadataGroup::watch_majority(Millis now) {
   const raft::Config config = this->config();
   const bool there = config.voters.empty() || membership::survival(config, standings(), membership::Ability::run).survives();
   if (there) {
-    no_majority_since_ = 0;
+    if (std::exchange(no_majority_since_, 0) != 0) gate_.turn(false);
     given_up_ = false;
     return;
   }

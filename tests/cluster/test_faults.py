@@ -314,5 +314,5 @@ def test_CLU_16_a_node_that_is_cut_off_confirms_nothing_for_a_queue_it_does_not_
     with closes(541, "partial tx completion"):
         transaction.tx_commit()
     bed.heal()
-    until(lambda: channel.basic_publish("", "new", "kept", PERSISTENT) is None, "a confirm")
+    until(lambda: channel.basic_publish("", "new", "kept", PERSISTENT) is None, "a confirm", pause=0.005)
     eq(bed.drain("n1", "new"), ["kept"])
