@@ -30,6 +30,7 @@ inline constexpr std::size_t kRestoredBytesMax = 32 << 20;
 /// The first node that sends a body names it. A name is never used again.
 struct BodyName {
   std::uint64_t node{0}, incarnation{0}, number{0};
+  // NOLINTNEXTLINE(modernize-use-nullptr): the generated code compares with 0.
   auto operator<=>(const BodyName&) const = default;
 };
 

@@ -71,10 +71,10 @@ void ReplicaCopies::load(std::function<void()> wake) {
 }
 
 void ReplicaCopies::remember(Loaded loaded) {
-  for (auto& [row, entry] : loaded) {
-    const std::size_t size = entry.size() + kRowOverhead;
-    if (!loaded_.emplace(row, std::move(entry)).second) continue;
-    load_order_.push_back(row);
+  for (auto& one : loaded) {
+    const std::size_t size = one.second.size() + kRowOverhead;
+    if (!loaded_.emplace(one.first, std::move(one.second)).second) continue;
+    load_order_.push_back(one.first);
     bytes_ += size;
   }
 }

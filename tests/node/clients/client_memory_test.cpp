@@ -44,8 +44,8 @@ class ClientMemoryTest : public BrokerTest {
   }
   /// Each client sends its message but for the last `missing` bytes.
   std::vector<TestClient*> begin_uploads(int count, std::size_t missing) {
-    std::vector<TestClient*> all;
-    for (int number = 0; number < count; ++number) all.push_back(&connect());
+    std::vector<TestClient*> all(static_cast<std::size_t>(count));
+    for (TestClient*& client : all) client = &connect();
     for (TestClient* client : all) {
       client->send(std::string_view(upload_).substr(0, upload_.size() - missing));
       client->session().touch();
