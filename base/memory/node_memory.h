@@ -48,8 +48,8 @@ class NodeMemory {
 
   /// `limit` is the memory of the machine or the container.
   void set_limits(std::uint64_t limit, std::uint64_t watermark);
-  /// Takes the measured memory of the process. As that nears the limit, each share shrinks towards
-  /// an eighth of its size, so that all uses together stay within the limit.
+  /// Takes the measured memory of the process. The shares of clients shrink as it nears the
+  /// watermark, and the others as it nears the limit.
   void set_measured(std::uint64_t bytes);
 
   std::uint64_t budget() const { return budget_; }

@@ -9,7 +9,7 @@
 
 namespace warren::broker {
 
-/// What a protocol does with a body that is under way when an alarm begins.
+/// A protocol's treatment of a body that is under way when an alarm begins.
 enum class BodyInAlarm : std::uint8_t {
   stops,      ///< it stops reading, and tells the client
   completes,  ///< it reads an admitted body to its end

@@ -19,7 +19,7 @@ namespace json = boost::json;
 
 constexpr std::size_t kLargestClients = 10;
 
-// What the objects take beside the bytes that they count themselves.
+// Each object takes this much beside the bytes that it counts itself.
 constexpr std::uint64_t kDefinitionBytes = 700;  // of a queue or an exchange, on every node
 constexpr std::uint64_t kBindingBytes = 900;
 constexpr std::uint64_t kCopyBytes = 2'500;  // the Raft group of a queue

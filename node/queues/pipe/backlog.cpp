@@ -29,7 +29,7 @@ bool Backlog::keep(Entry entry) {
                             (shares_block ? 0 : entry.block->capacity());
   MemoryAccount* const account = host_.absence_account();
   if (kept_bytes_ + bytes > bytes_max_) return false;
-  // What is being replayed must leave room for the publishes behind it.
+  // The messages of a replay must leave room for the publishes behind them.
   if (account != nullptr && bytes > account->room() + replay_bytes_) return false;
   kept_bytes_ += bytes;
   count_memory();

@@ -28,7 +28,7 @@ class HeldFrames {
     BodyWindow& window;
     LocalCopies* copies;  ///< may be null
   };
-  /// What the first frame has become.
+  /// The outcome for the first frame.
   struct Next {
     Frame frame;  ///< null if it is lost
   };

@@ -1,5 +1,5 @@
 #pragma once
-// What is known of the returned messages of a queue, by position. Owned by a Ledger.
+// The records of a queue's returned messages, by position. Owned by a Ledger.
 
 #include <cstddef>
 #include <cstdint>
