@@ -8,8 +8,8 @@ import time
 
 from crowd.clients import LONG_PATIENCE_S, Client, Crowd
 from crowd.kinds import KB, KINDS, MB, QUORUM, Stock, upload
-from crowd.link import Ended
-from crowd.protocols import ALL, Amqp091, Stomp
+from crowd.link import Ended, Link
+from crowd.protocols import ALL, Amqp10, Amqp091, Stomp, StreamProtocol, stream_wire
 from crowd.watch import NODES, Watch
 from harness import case, check, shows, until
 
@@ -180,3 +180,28 @@ def test_an_oversized_transaction_is_refused_in_words_while_others_go_on(bed, pr
     serve_light_clients(crowd, "after the refusal")
     until(lambda: {"name": "imports", "messages": 7} in bed.rows("n1", "list_queues", "name", "messages"),
           "the queue has the messages of the small transaction, and no others")
+
+
+@case(1, weight=10, **NODES)
+def test_subscriptions_and_connections_without_memory_are_refused_in_words(bed):
+    crowd = Crowd(bed, Watch(bed, 256, 0), SEED)
+    crowd.provide(*KINDS["channel_openers"].stocks(1), "n1")
+    bed.ctl("n1", "set_vm_memory_high_watermark", "absolute", str(64 << 20))
+
+    async def refusal(protocol, links):
+        """Connects until the node refuses. Subscriptions fill the memory, and do not end a connection."""
+        while True:
+            speaker = protocol(links.enter_context(contextlib.closing(Link(crowd.new_socket("n1"), "tcp"))))
+            await speaker.link.connect(protocol.PORTS["tcp"])
+            try:
+                await speaker.open()
+            except Ended as why:
+                return await speaker.expect(stream_wire.CLOSE) if protocol is StreamProtocol else why
+            if protocol is StreamProtocol:
+                with contextlib.suppress(Ended):
+                    await speaker.spread("silence")
+
+    with contextlib.ExitStack() as links:
+        for protocol in (StreamProtocol, Amqp10, Amqp091, Stomp):
+            shows(str(crowd.complete(refusal(protocol, links), "a refusal")), "has no memory for another")
+    shows(bed.shell("n1", "cat /var/log/rabbitmq/*.log"), "has no memory for another consumer")

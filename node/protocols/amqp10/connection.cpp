@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "node/broker/held_publishers.h"
+#include "node/broker/memory/object_costs.h"
 #include "node/protocols/amqp10/faults.h"
 #include "node/protocols/amqp10/handshake.h"
 #include "node/protocols/amqp10/link.h"
@@ -258,9 +259,11 @@ void Connection::on_open(const Open& open) {
 }
 
 /// Sends no frame, as RabbitMQ does. A close frame would need an open frame before it, after which
-/// libraries take the connection for established and try to restore it without end.
+/// libraries take the connection for established and try to restore it without end. That is
+/// right only for a lack of memory, which passes.
 void Connection::refuse_open(const Error& error) {
   if (state_ != State::opening) return;
+  if (broker::is_lack_of_memory(error)) return fail(fault_of(error));
   state_ = State::closing;
   framing_lost_ = true;
   timers_.expect_within(broker().steady_ms(), kRefusedOpenWaitMs);

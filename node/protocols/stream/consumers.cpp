@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/broker/memory/object_costs.h"
 #include "node/protocols/stream/stream_admin.h"
 
 namespace warren::stream_protocol {
@@ -55,6 +56,9 @@ void Consumers::add(const Stream& stream) {
   if ((in_group && (name == nullptr || name->empty())) || bytes > kSubscribeBytesMax ||
       (name != nullptr && name->size() > kReferenceBytesMax))
     return context_.respond(Code::precondition_failed);
+  if (const auto room = check_object_room(context_.session, "consumer", broker::kConsumerCost);
+      !room)
+    return context_.refuse(room.error());
   Subscription& subscription = subscriptions_[command.id];
   subscription.id = command.id;
   subscription.stream = stream;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "node/broker/memory/object_costs.h"
 #include "node/protocols/stream/consumers.h"
 #include "node/protocols/stream/held_frames.h"
 #include "node/protocols/stream/login.h"
@@ -325,6 +326,14 @@ void Session::tune() {
 
 void Session::open() {
   enter_vhost(std::string(current_.command.name), [this](const Result<void>& entered) {
+    if (!entered && broker::is_lack_of_memory(entered.error())) {
+      // A response has only a code, so a Close frame carries the reason.
+      const std::string& why = entered.error().text;
+      respond(std::move(
+          FrameWriter::response(Key::open, current_.command.correlation, Code::internal_error)
+              .properties({})));
+      return send_close(Code::internal_error, why);
+    }
     if (!entered)
       return respond_and_shut(Code::virtual_host_access_failure, LogLevel::error,
                               printable(entered.error().text.substr(0, 600)));
@@ -375,7 +384,8 @@ void Session::respond_and_shut(Code code, LogLevel level, const std::string& why
 /// The connection ends when the client has answered. `why` is logged.
 void Session::send_close(Code code, const std::string& why) {
   if (state_ >= State::closing) return;
-  const char* reason = code == Code::frame_too_large ? "frame too large" : "unknown frame";
+  std::string_view reason = code == Code::frame_too_large ? "frame too large" : "unknown frame";
+  if (code == Code::internal_error) reason = why;
   respond(std::move(FrameWriter::command(Key::close).u32(1).code(code).text(reason)));
   if (state_ != State::running) return shut(LogLevel::error, why);
   parts_->context.caller.close();

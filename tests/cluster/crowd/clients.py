@@ -71,7 +71,7 @@ class Crowd:
         bed.on_end(self.leave)
         bed.on_end(self.loop.close)
 
-    def _socket(self, host):
+    def new_socket(self, host):
         """Entering a host's network is expensive, so sockets are made in batches."""
         if not self.spare[host]:
             with self.bed[host].network():
@@ -80,7 +80,7 @@ class Crowd:
 
     @contextlib.asynccontextmanager
     async def connection(self, host, protocol=Amqp091, way="tcp"):
-        with contextlib.closing(Link(self._socket(host), way)) as link:
+        with contextlib.closing(Link(self.new_socket(host), way)) as link:
             speaker = protocol(link)
             async with self.gate, asyncio.timeout(PATIENCE_S):
                 await link.connect(protocol.PORTS[way])
