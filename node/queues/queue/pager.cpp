@@ -327,8 +327,9 @@ bool Pager::page_arrived(PageId page, BlockRef block, bool* damaged) {
     *damaged = true;
     return false;
   }
-  run->base = 0;
-  keep(*run, std::move(block));
+  auto records = budget_->recent().share({std::move(block), 0});
+  run->base = records.offset;
+  keep(*run, std::move(records.block));
   return true;
 }
 

@@ -53,14 +53,17 @@ void ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex dura
   constexpr std::size_t kAheadEntries = 32;
   // The index knows only the mean size, and a single entry may be much larger.
   constexpr std::size_t kLeastExpected = 16 << 10;
+  // A reader may search hundreds of small entries for its offset, and must not queue for each.
+  constexpr std::size_t kAlwaysAhead = 64 << 10;
   const std::size_t mean = std::max<std::size_t>(index.mean_entry_bytes(entry), 1);
   const LogIndex needed = entry;
   for (std::size_t n = std::clamp<std::size_t>(kAheadBytes / mean, 1, kAheadEntries);
        n > 0 && entry != 0 && entry <= durable; --n, entry = index.following(entry)) {
     const bool is_ahead = entry != needed;
     // More than the cache keeps would be dropped before its readers come to it.
-    if (is_ahead && (requests_.bytes + mean > limit() / 2 ||
-                     !budget_->may_read_ahead(pinned_bytes_ + requests_.bytes, mean)))
+    if (is_ahead && requests_.bytes + mean > kAlwaysAhead &&
+        (requests_.bytes + mean > limit() / 2 ||
+         !budget_->may_read_ahead(pinned_bytes_ + requests_.bytes, mean)))
       return;
     const std::size_t bytes = is_ahead ? mean : std::max(mean, kLeastExpected);
     if (find(entry) != nullptr || !requests_.expected_bytes.emplace(entry, bytes).second) continue;

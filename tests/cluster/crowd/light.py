@@ -2,8 +2,10 @@
 
 import itertools
 import socket
+import sys
 import threading
 import time
+import traceback
 
 from crowd.protocols import amqp10_wire, amqp_wire, mqtt_wire, stomp_wire, stream_wire
 from harness import PATIENCE_S, eq
@@ -101,6 +103,10 @@ class LightClient(threading.Thread):
 
     def waiting_s(self):
         return time.monotonic() - self.since
+
+    def step(self):
+        """The calls in which the client waits, which tell a missing confirm from a missing delivery."""
+        return " > ".join(call.name for call in traceback.extract_stack(sys._current_frames()[self.ident]))
 
     def run(self):
         try:

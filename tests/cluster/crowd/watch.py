@@ -88,7 +88,8 @@ class Watch:
         check(not self.deaths, *self.deaths.values())
         for client in self.lights:
             check(not client.failure, client.failure)
-            check(client.waiting_s() < PATIENCE_S, f"{client.name} has been waiting for {PATIENCE_S} s")
+            if client.waiting_s() >= PATIENCE_S:
+                raise AssertionError(f"{client.name} has been waiting for {PATIENCE_S} s: {client.step()}")
 
     def further_rounds(self, count):
         """Returns a function that lists the light clients which have not made `count` further rounds."""

@@ -1,6 +1,7 @@
 #include "node/queues/queue/memory/memory_budget.h"
 
 #include <algorithm>
+#include <iterator>
 #include <numeric>
 #include <utility>
 
@@ -70,16 +71,36 @@ void MemoryBudget::end_loading(BodyHolder& holder, std::size_t bytes) {
   loading_.at(holder.loading_since_ % kLoadingSeconds) += holder.loading_bytes_;
 }
 
+/// A line of large reads can take minutes, so each of them takes some small reads along.
 void MemoryBudget::start_reads() {
-  while (!line_.empty()) {
-    BodyHolder& holder = line_.front();
-    const std::size_t bytes = holder.waiting_read_bytes();
-    if (bytes != 0 && !has_room_to_load(bytes)) return;
-    line_.pop_front();
-    if (bytes == 0) continue;
+  constexpr std::size_t kLargeRead = 1 << 20, kSmallRead = 128 << 10, kSearched = 1024;
+  const auto start = [this](BodyHolder& holder, std::size_t bytes) {
+    line_.erase(line_.iterator_to(holder));
+    if (bytes == 0) return;
     begin_loading(holder, bytes);
     holder.start_waiting_read();
     if (holder.waiting_read_bytes() != 0) line_.push_back(holder);
+  };
+  while (!line_.empty()) {
+    BodyHolder& first = line_.front();
+    const std::size_t bytes = first.waiting_read_bytes();
+    if (bytes != 0 && !has_room_to_load(bytes)) return;
+    if (bytes >= kLargeRead) {
+      std::size_t taken = 0;
+      const std::size_t searched = std::min(line_.size() - 1, kSearched);
+      auto next = std::prev(line_.end(), static_cast<std::ptrdiff_t>(searched));
+      for (std::size_t left = searched; left > 0 && taken < kLargeRead; --left) {
+        BodyHolder& other = *next++;
+        for (std::size_t own = 0; other.in_line_.is_linked();) {
+          const std::size_t wanted = other.waiting_read_bytes();
+          own += wanted;
+          if (own > kSmallRead) break;
+          taken += wanted;
+          start(other, wanted);
+        }
+      }
+    }
+    start(first, bytes);
   }
 }
 

@@ -180,5 +180,22 @@ TEST_F(ResidentBodiesTest, ABodyStaysForAnOperatorWhoLooksAgain) {
   EXPECT_EQ(budget_.used(), 0U);
 }
 
+TEST_F(ResidentBodiesTest, ASmallBodyDoesNotWaitForAWholeLineOfLargeOnes) {
+  budget_.set_limit(0);
+  for (int n = 0; n < 10; ++n) publish(add_queue(), 2 << 20);
+  publish(add_queue(), 100);
+  run();
+  for (Member& member : members_) {
+    subscribe(member, 0);
+    turn(member);
+  }
+  ASSERT_TRUE(members_.back().log.reads.empty() && members_.back().sink.got.empty());
+  answer_reads(members_.front());
+  turn(members_.front());
+  EXPECT_EQ(members_.back().log.reads.size(), 1U);
+  run();
+  for (const Member& member : members_) EXPECT_EQ(member.sink.got.size(), 1U);
+}
+
 }  // namespace
 }  // namespace warren::broker::test

@@ -85,6 +85,17 @@ TEST_F(ChunkCacheTest, ReadersOfAChunkAboveTheLimitShareOneRead) {
   EXPECT_LT(peak_, 2 * kLarge);
 }
 
+TEST_F(ChunkCacheTest, SmallChunksAreReadTogetherWhileMemoryIsShort) {
+  for (int n = 0; n < 100; ++n) publish({std::string("x")});
+  commit();
+  budget_.set_limit(0);
+  add_reader(99);
+  queue_->pump();
+  EXPECT_EQ(log_.reads.size(), 32U);
+  run_within_budget();
+  EXPECT_EQ(sinks_.front().positions(), std::vector<Position>{100});
+}
+
 TEST_F(ChunkCacheTest, ADeposedStreamStartsNoWaitingRead) {
   spread_readers();
   queue_->pump();
