@@ -13,6 +13,7 @@
 #include "node/app/maintenance.h"
 #include "node/app/queue_placement.h"
 #include "node/bridges/bridges.h"
+#include "node/broker/memory/client_rooms.h"
 #include "node/broker/owners/local_owners.h"
 #include "node/broker/publish_holds.h"
 #include "node/config/plugins.h"
@@ -210,6 +211,7 @@ void App::write_checkpoints() {
 
 void App::check_resources() {
   ResourceMonitor& monitor = resources_.monitor;
+  monitor.set_client_memory(broker_->clients().rooms().held_bytes(), loop_.steady_ms());
   monitor.check(loop_.steady_ms());
   resources_.memory.follow_monitor(memory_parts());
   if (storage::Room* room = storage_.room()) {
@@ -222,7 +224,7 @@ void App::check_resources() {
   // The queues of a RAM node take nothing of its disc.
   broker_->alarms().holds().set_headroom(
       identity_.ram ? broker::Headroom() : monitor.disk_headroom(), monitor.memory_headroom());
-  broker_->alarms().bodies().look(used > limit ? used - limit : 0,
+  broker_->alarms().bodies().look(used - std::min(used, monitor.memory_alarm_level()),
                                   broker_->options().max_message_size);
   const auto report = [this](const char* resource, bool active) {
     if (!broker_->alarms().set(settings_.node_name, resource, active)) return false;

@@ -32,9 +32,24 @@ ResourceMonitor::ResourceMonitor(const config::AlarmSettings& settings, std::str
 
 std::uint64_t ResourceMonitor::memory_limit() const { return config::memory_watermark(settings_, memory_total_); }
 
+bool ResourceMonitor::has_default_watermark() const {
+  return !settings_.memory_absolute && settings_.memory_relative == config::AlarmSettings().memory_relative;
+}
+
 std::uint64_t ResourceMonitor::memory_counted() const {
-  const bool is_default = !settings_.memory_absolute && settings_.memory_relative == config::AlarmSettings().memory_relative;
-  return is_default ? memory_used_ - std::min(memory_used_, memory_of_files_) : memory_used_;
+  return has_default_watermark() ? memory_used_ - std::min(memory_used_, memory_of_files_) : memory_used_;
+}
+
+/// A lower figure counts with a delay, because the allocator returns the freed pages later.
+void ResourceMonitor::set_client_memory(std::uint64_t bytes, Millis now) {
+  constexpr Millis kPagesReturnMs = 2'000;
+  if (bytes < client_memory_ && now < client_memory_until_) return;
+  client_memory_ = bytes;
+  client_memory_until_ = now + kPagesReturnMs;
+}
+
+std::uint64_t ResourceMonitor::memory_alarm_level() const {
+  return memory_limit() + (has_default_watermark() ? std::min(client_memory_, memory_total_ / 5) : 0);
 }
 
 std::uint64_t ResourceMonitor::disk_limit() const {
@@ -97,7 +112,8 @@ void ResourceMonitor::check(Millis now) {
       memory_used_ = resident * page;
       memory_of_files_ = of_files * page;
     }
-    memory_due_ = now + next_look(memory_counted(), memory_limit(), settings_.memory_interval_ms);
+    const std::uint64_t next_level = memory_counted() < memory_limit() ? memory_limit() : memory_alarm_level();
+    memory_due_ = now + next_look(memory_counted(), next_level, settings_.memory_interval_ms);
   }
   // A node that starts on a full disc must know it before its first client comes.
   if (now >= disk_due_ && !free_space_.is_started())

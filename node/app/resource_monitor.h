@@ -41,7 +41,12 @@ class ResourceMonitor {
   /// The next check reads the memory, whenever it did last.
   void doubt_memory() { memory_due_ = 0; }
 
-  bool memory_alarm() const { return memory_counted() > memory_limit(); }
+  /// Takes the memory that clients hold within their shares. Call it before check().
+  void set_client_memory(std::uint64_t bytes, Millis now);
+  /// The counted memory above which the alarm is set. Blocking publishers frees nothing that slow clients hold, so their
+  /// memory raises the default watermark, by up to a fifth of the limit.
+  std::uint64_t memory_alarm_level() const;
+  bool memory_alarm() const { return memory_counted() > memory_alarm_level(); }
   bool disk_alarm() const { return disk_full_ || (disk_free_ < disk_limit() && disk_known_); }
   std::uint64_t memory_used() const { return memory_used_; }
   /// The memory that is compared with the watermark. The default watermark leaves out the mapped program files, which
@@ -65,10 +70,14 @@ class ResourceMonitor {
   const config::AlarmSettings& settings() const { return settings_; }
 
  private:
+  bool has_default_watermark() const;
+
   config::AlarmSettings settings_;
   std::string data_dir_;
   std::uint64_t memory_total_{0};
   std::uint64_t memory_used_{0}, memory_of_files_{0};
+  std::uint64_t client_memory_{0};
+  Millis client_memory_until_{0};
   std::uint64_t disk_free_{0};
   std::uint64_t disk_total_{0};
   bool disk_full_{false};

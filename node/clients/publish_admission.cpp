@@ -18,7 +18,7 @@ bool PublishAdmission::passes_alarm() const {
   const ClientMemory::Transactions& open = client_.memory.transactions;
   Broker& broker = client_.broker();
   return open.bytes != 0 && !open.has_published_in_alarm && !broker.alarms().blocks_for_disc() &&
-         broker.clients().rooms().sustains_alarm();
+         broker.clients().rooms().causes_shortage();
 }
 
 WaitReason PublishAdmission::granted_message(bool is_begun) {

@@ -151,9 +151,9 @@ bool BodyRoom::should_withdraw(const ClientMemory::Body& body, Millis now) const
   return body.is_promised && is_late && body.received <= body.charge.bytes() / 4;
 }
 
-void BodyRoom::review(bool ends_alarm) {
+void BodyRoom::review(bool ends_shortage) {
   const Millis now = broker_.env().running_ms();
-  if (line_.empty() && !ends_alarm) return;
+  if (line_.empty() && !ends_shortage) return;
   if (!broker_.alarms().any()) line_.promote();
   broker_.env().want_turn();
   std::vector<Client*> holders;
@@ -168,7 +168,7 @@ void BodyRoom::review(bool ends_alarm) {
     else
       holders.push_back(client);
   }
-  const bool is_needed = ends_alarm || !broker_.alarms().any();
+  const bool is_needed = ends_shortage || !broker_.alarms().any();
   for (Client* client : holders) {
     ClientMemory::Body& body = client->memory.body;
     if (should_withdraw(body, now) && unpromised + body.received <= account_.share() / 8) {

@@ -43,9 +43,9 @@ class BodyRoom {
 
   /// Gives the free room to waiting clients.
   void grant();
-  /// Call periodically. While others wait, or if `ends_alarm` is set, silent clients lose their
+  /// Call periodically. While others wait, or if `ends_shortage` is set, silent clients lose their
   /// promises or their connections.
-  void review(bool ends_alarm);
+  void review(bool ends_shortage);
 
  private:
   std::uint64_t allowance() const;

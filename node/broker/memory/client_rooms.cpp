@@ -18,21 +18,25 @@ void ClientRooms::grant() {
   deliveries_.grant();
 }
 
-bool ClientRooms::sustains_alarm() const {
-  const NodeMemory& memory = broker_.memory();
-  if (memory.excess() == 0) return false;
+std::uint64_t ClientRooms::held_bytes() const {
   std::uint64_t held = 0;
   for (const MemoryUse use :
-       {MemoryUse::partial_messages, MemoryUse::transactions, MemoryUse::deliveries})
-    held += memory.account(use).used();
-  return held >= memory.excess();
+       {MemoryUse::connections, MemoryUse::unread_input, MemoryUse::partial_messages,
+        MemoryUse::transactions, MemoryUse::deliveries, MemoryUse::unacknowledged})
+    held += broker_.memory().account(use).used();
+  return held;
+}
+
+bool ClientRooms::causes_shortage() const {
+  const std::uint64_t excess = broker_.memory().excess();
+  return excess != 0 && held_bytes() >= excess;
 }
 
 void ClientRooms::tick() {
-  const bool ends_alarm = sustains_alarm();
-  bodies_.review(ends_alarm);
-  deliveries_.review(ends_alarm);
-  if (ends_alarm) review_transactions(broker_);
+  const bool is_short = causes_shortage();
+  bodies_.review(is_short);
+  deliveries_.review(is_short);
+  if (is_short && broker_.alarms().any()) review_transactions(broker_);
 }
 
 Millis ClientRooms::next_timer() const {

@@ -2,6 +2,7 @@
 // The parts of the memory budget for which clients wait, and their place in the broker's turn.
 
 #include <cstddef>
+#include <cstdint>
 
 #include "node/broker/memory/body_room.h"
 #include "node/broker/memory/delivery_room.h"
@@ -24,8 +25,10 @@ class ClientRooms {
   void tick();
   /// I/O threads free memory without waking the loop, so waiting consumers need a timer. 0 = none.
   Millis next_timer() const;
-  /// Whether this node has a memory alarm that would end if its clients gave up what they hold.
-  bool sustains_alarm() const;
+  /// The memory that all clients hold together.
+  std::uint64_t held_bytes() const;
+  /// Whether the node is above its watermark, and would be below it without that memory.
+  bool causes_shortage() const;
 
  private:
   Broker& broker_;

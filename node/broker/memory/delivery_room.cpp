@@ -86,8 +86,8 @@ bool DeliveryRoom::review_client(Client& client, Millis now, bool is_first_revie
   return output.stalled_since != 0 && now - output.stalled_since >= kStallMs;
 }
 
-void DeliveryRoom::review(bool ends_alarm) {
-  if (!is_restricted_ && !ends_alarm) return;
+void DeliveryRoom::review(bool ends_shortage) {
+  if (!is_restricted_ && !ends_shortage) return;
   broker_.env().want_turn();
   // The trial lasts until the client is found slow. The unsigned difference may wrap around.
   if (Client* trusted = broker_.clients().find(line_.promote()))
@@ -97,7 +97,7 @@ void DeliveryRoom::review(bool ends_alarm) {
   std::vector<std::uint64_t> stalled;
   for (const auto& [id, client] : broker_.sessions())
     if (review_client(*client, now, is_first_review)) stalled.push_back(id);
-  std::uint64_t needed = ends_alarm ? account_.used() : line_.wanted_bytes();
+  std::uint64_t needed = ends_shortage ? account_.used() : line_.wanted_bytes();
   for (const std::uint64_t id : stalled) {
     Client* client = broker_.clients().find(id);
     if (client == nullptr || needed == 0) continue;

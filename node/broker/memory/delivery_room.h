@@ -37,8 +37,8 @@ class DeliveryRoom {
   void grant();
   /// Returns true if is_restricted() has changed.
   bool end_turn();
-  /// Call periodically. Closes stalled clients while others wait, or if `ends_alarm` is set.
-  void review(bool ends_alarm);
+  /// Call periodically. Closes stalled clients while others wait, or if `ends_shortage` is set.
+  void review(bool ends_shortage);
 
   OpenGets& gets() { return gets_; }
 
