@@ -49,7 +49,7 @@ class MemorySurvey {
   metadata::VhostWalk<> definitions_;
   metadata::Walk<std::string> vhosts_;
   metadata::Walk<std::uint64_t> sessions_;
-  std::uint64_t queue_bytes_{0}, copy_bytes_{0}, metadata_bytes_{0};
+  std::uint64_t queue_bytes_{0}, body_bytes_{0}, copy_bytes_{0}, metadata_bytes_{0};
   Ranking<json::object> clients_{kLargestClients, true};
 };
 
@@ -65,7 +65,9 @@ bool MemorySurvey::step(const AdminCall& call) {
 bool MemorySurvey::add_queues(const AdminCall& call) {
   return served_.some(call.broker().queues().served(), kObjectsPerStep,
                       [this](metadata::QueueUid, const auto& queue) {
-                        queue_bytes_ += kServedQueueBytes + queue->stats().memory_bytes;
+                        const broker::QueueStats stats = queue->stats();
+                        queue_bytes_ += kServedQueueBytes + stats.memory_bytes - stats.bytes_ram;
+                        body_bytes_ += stats.bytes_ram;
                       });
 }
 
@@ -124,6 +126,10 @@ json::object MemorySurvey::parts(const AdminCall& call, const ProcessMemory& pro
   parts["runtime"] = runtime - std::min(runtime, log);
   std::uint64_t rest = process.resident;
   for (const auto& part : parts) rest -= std::min(rest, part.value().to_number<std::uint64_t>());
+  // Each queue counts a body that it shares with others, so the sum is only an upper bound.
+  const std::uint64_t bodies = std::min(body_bytes_, rest);
+  parts["queue_procs"] = queue_bytes_ + bodies;
+  rest -= bodies;
   // The allocator also counts pages that it has never touched.
   const std::uint64_t unused = std::min(rest, process.unused);
   parts["allocated_unused"] = unused;
