@@ -1,6 +1,7 @@
 // Policies, operator policies, runtime parameters and definitions.
 
 #include "base/encoding.h"
+#include "base/json_limits.h"
 #include "cluster/metadata/row_walk.h"
 #include "cluster/transport/calls/packed_text.h"
 #include "node/broker/attribution.h"
@@ -226,6 +227,18 @@ json::object preview(const Result<std::vector<metadata::Command>>& commands, con
   return out;
 }
 
+/// Refuses a document whose values, and the objects that are made of them, would not fit into the memory budget.
+Result<std::vector<metadata::Command>> import_within(std::uint64_t budget, std::string_view text,
+                                                     const metadata::Catalogue& catalogue,
+                                                     const broker::ImportOptions& options) {
+  constexpr std::uint64_t kBytesPerValue = 300;
+  if (const std::uint64_t most = budget / kBytesPerValue; has_more_json_values(text, most))
+    return make_error(Errc::invalid_argument,
+                      fmt::format("the node has no memory for definitions with more than {} JSON values; import them "
+                                  "in parts, or raise its memory limit", most));
+  return broker::import_definitions(text, catalogue, options);
+}
+
 }  // namespace
 
 void import_definitions(const AdminCall& call, std::function<std::string()> text) {
@@ -250,11 +263,12 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
   const AdminCall answer{call.node, call.app, {}, call.sink};
   auto begin = [call = answer, options, dry_run = call.flag("dry_run"), with_limits = call.flag("with_limits"),
                 text = std::move(text)](CopiedRows rows) {
-    call.node.loop().background().run([call, options, dry_run, with_limits, text, rows = std::move(rows)] {
+    call.node.loop().background().run([call, options, dry_run, with_limits, text, rows = std::move(rows),
+                                       budget = call.broker().memory().budget()] {
       using Commands = Result<std::vector<metadata::Command>>;
       const auto catalogue = catalogue_of(rows);
       const auto commands = std::make_shared<Commands>(
-          catalogue ? broker::import_definitions(text(), *catalogue, options) : Commands(catalogue.error()));
+          catalogue ? import_within(budget, text(), *catalogue, options) : Commands(catalogue.error()));
       if (dry_run) {
         json::object answer = preview(*commands, catalogue, with_limits);
         if (!options.left_out->empty()) answer["warnings"] = strings_json(*options.left_out);

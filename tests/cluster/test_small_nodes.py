@@ -163,3 +163,19 @@ def test_many_long_listings_at_once_wait_or_are_refused_in_words(bed):
     for host in bed.test.hosts:
         check(peak(bed, host) < 256 * MIB * 0.6, host, "peaks at", peak(bed, host))
         eq(len(get(bed, host, "queues")), len(queues))
+
+
+@case(1, weight=4, **SMALL)
+def test_definitions_that_do_not_fit_into_the_memory_are_refused_in_words(bed):
+    shows(ask(bed, "n1", "POST", "definitions", {"queues": [0] * 3_000_000}, code=400).text, "no memory")
+    check(peak(bed) < 256 * MIB * 0.8, "the node peaks at", peak(bed))
+
+
+@case(1, weight=3, **SMALL)
+def test_the_parts_add_up_while_many_queues_share_a_body(bed):
+    channel = bed.channel("n1", confirm=True)
+    for _ in range(200):
+        channel.queue_bind(channel.queue_declare("", exclusive=True).method.queue, "amq.fanout")
+    channel.basic_publish("amq.fanout", "", bytes(4 * MIB))
+    memory = report(bed)["memory"]
+    check(memory["queue_procs"] < memory["total"]["rss"], memory)
