@@ -97,8 +97,8 @@ Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
   (void)stream_.taken_.producers.logged(chunk.origin);
   if (chunk.held_back) stream_.taken_.transfers.note(first);
   // The cache takes every entry after its first new chunk for a new one too.
-  if (stream_.cache_.is_new(stream_.last_))
-    stream_.cache_.append(stream_.last_, {chunk.first, chunk.count, chunk.ms, block, 0});
+  if (stream_.readers_.cache().is_new(stream_.last_))
+    stream_.readers_.cache().append(stream_.last_, {chunk.first, chunk.count, chunk.ms, block, 0});
   stream_.next_ = chunk.end();
   stream_.newest_.chunk_ms = chunk.ms;
   stream_.newest_.segment_bytes = (chunk.segment ? 0 : stream_.newest_.segment_bytes) + bytes;

@@ -69,7 +69,7 @@ void ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex dura
     if (find(entry) != nullptr || !requests_.expected_bytes.emplace(entry, bytes).second) continue;
     requests_.bytes += bytes;
     if (budget_->admit_read(*this, bytes))
-      log_.read(entry);
+      read_entry_(entry);
     else
       requests_.waiting.push_back(entry);
   }
@@ -84,7 +84,7 @@ std::size_t ChunkCache::waiting_read_bytes() {
 }
 
 void ChunkCache::start_waiting_read() {
-  log_.read(requests_.waiting.front());
+  read_entry_(requests_.waiting.front());
   requests_.waiting.pop_front();
 }
 

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -26,16 +27,17 @@ struct CachedChunk {
   Position end() const { return first + count; }
 };
 
-/// Owner: a StreamQueue. Memory: at most `most` bytes of each kind after a turn, and an eighth of
+/// Owner: a StreamReaders. Memory: at most `most` bytes of each kind after a turn, and an eighth of
 /// that while the node's queues are over their budget. The chunks count towards that budget, as do
 /// those that only a waiting reader keeps.
 class ChunkCache final : public BodyHolder {
  public:
   using Readers = std::map<HolderId, StreamReader>;
+  using ReadEntry = std::function<void(LogIndex)>;  ///< as QueueLog::read
 
   /// All references outlive the cache.
-  ChunkCache(std::size_t most, MemoryBudget& budget, QueueLog& log, Readers& readers)
-      : BodyHolder(budget), most_(most), log_(log), readers_(readers) {}
+  ChunkCache(std::size_t most, MemoryBudget& budget, ReadEntry read_entry, Readers& readers)
+      : BodyHolder(budget), most_(most), read_entry_(std::move(read_entry)), readers_(readers) {}
   ~ChunkCache() { close(); }
 
   /// Adds the stream's newest chunk.
@@ -78,7 +80,7 @@ class ChunkCache final : public BodyHolder {
   std::size_t count_pinned();
 
   std::size_t most_;
-  QueueLog& log_;
+  const ReadEntry read_entry_;
   Readers& readers_;
   bool used_{false};
   std::deque<std::pair<LogIndex, CachedChunk>> new_;

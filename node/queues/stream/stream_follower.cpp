@@ -148,7 +148,7 @@ void StreamFollower::advance() {
 
 void StreamFollower::read_ahead() {
   const FollowIndex* committed = stream_.index_->find_follow();
-  if (committed == nullptr || !reads_.empty() || stream_.failed_) return;
+  if (committed == nullptr || !reads_.empty() || stream_.readers_.has_failed()) return;
   const StreamIndex& outbox = committed->outbox();
   LogIndex entry =
       read_through_ != 0 ? outbox.following(read_through_) : outbox.entry_for(state_.outbox_first);
@@ -174,7 +174,7 @@ bool StreamFollower::on_read(LogIndex entry, const BlockRef& block) {
   } else if (entry < stream_.index_->find_follow()->outbox().first_entry()) {
     reads_.erase(read);
   } else {
-    stream_.failed_ = true;
+    stream_.readers_.fail();
   }
   advance();
   return true;

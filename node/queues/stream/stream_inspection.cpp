@@ -8,7 +8,7 @@
 namespace warren::broker {
 
 void StreamQueue::get(HolderId holder, bool, std::function<void(const GetResult&)> done) {
-  if (over() || !readers_.contains(holder))
+  if (over() || !readers_.all().contains(holder))
     return done({std::nullopt, 0, over() ? over_ : QueueError::unsupported});
   requests_.ends.add(holder, index_->next(), std::move(done));
   want_pump();
@@ -16,7 +16,7 @@ void StreamQueue::get(HolderId holder, bool, std::function<void(const GetResult&
 
 /// A stream that is paused or damaged has nothing more to give either.
 bool StreamQueue::has_reached(const Reader& reader, Position end) const {
-  if (paused_ || failed_ || reader.wanted >= end) return true;
+  if (paused_ || readers_.has_failed() || reader.wanted >= end) return true;
   return reader.walk.at_end() && reader.entry == 0 && index_->following(reader.through) == 0;
 }
 
@@ -26,7 +26,7 @@ void StreamQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
 
 QueueDepth StreamQueue::depth() const {
   if (over()) return {};
-  const auto active = std::count_if(readers_.begin(), readers_.end(),
+  const auto active = std::count_if(readers_.all().begin(), readers_.all().end(),
                                     [](const auto& one) { return one.second.sink != nullptr; });
   return {index_->messages(), static_cast<std::uint64_t>(active)};
 }
@@ -39,20 +39,20 @@ QueueStats StreamQueue::stats() const {
   stats.ready = stats.persistent = now.ready;
   stats.ready_bytes = stats.persistent_bytes = stats.stored_bytes = index_->bytes();
   stats.consumers = now.consumers;
-  stats.memory_bytes = sizeof *this + index_->memory_bytes() + cache_.memory_bytes();
+  stats.memory_bytes = sizeof *this + index_->memory_bytes() + readers_.cache().memory_bytes();
   stats.idle_since = idle_since_;
   if (paused_) stats.state = "paused";
-  if (failed_) stats.state = "crashed";
+  if (readers_.has_failed()) stats.state = "crashed";
   return stats;
 }
 
 Peeked StreamQueue::look(Position from, const std::function<void(const Delivery&)>& show) {
-  if (over() || failed_) return Peeked::none;
+  if (over() || readers_.has_failed()) return Peeked::none;
   from = std::max(from, index_->first());
   for (LogIndex entry = index_->entry_for(from); entry != 0 && entry <= durable_;
        entry = index_->following(entry)) {
-    const CachedChunk* chunk = cache_.find(entry);
-    cache_.set_spared(chunk == nullptr);
+    const CachedChunk* chunk = readers_.cache().find(entry);
+    readers_.cache().set_spared(chunk == nullptr);
     if (chunk == nullptr) {
       ask_log(entry);
       return Peeked::reading;
@@ -69,7 +69,7 @@ Peeked StreamQueue::look(Position from, const std::function<void(const Delivery&
 
 std::vector<ConsumerInfo> StreamQueue::consumers() const {
   std::vector<ConsumerInfo> out;
-  for (const auto& [holder, reader] : readers_)
+  for (const auto& [holder, reader] : readers_.all())
     if (reader.sink != nullptr)
       out.push_back({reader.spec, true, "up", static_cast<std::uint32_t>(reader.held.size())});
   return out;
@@ -82,7 +82,7 @@ void StreamQueue::set_paused(bool paused) {
 
 void StreamQueue::check_invariants() const {
   index_->check_invariants();
-  for (const auto& [holder, reader] : readers_) {
+  for (const auto& [holder, reader] : readers_.all()) {
     reader.held.check_invariants();
     WARREN_ASSERT(reader.spec.prefetch == 0 || reader.sink == nullptr ||
                   reader.held.size() <= reader.spec.prefetch);
@@ -90,9 +90,10 @@ void StreamQueue::check_invariants() const {
 }
 
 std::optional<StreamInspection::ReaderPlace> StreamInspection::reader_from(HolderId from) const {
-  const auto found = std::find_if(stream_.readers_.lower_bound(from), stream_.readers_.end(),
-                                  [](const auto& one) { return one.second.sink != nullptr; });
-  if (found == stream_.readers_.end()) return std::nullopt;
+  const auto found =
+      std::find_if(stream_.readers_.all().lower_bound(from), stream_.readers_.all().end(),
+                   [](const auto& one) { return one.second.sink != nullptr; });
+  if (found == stream_.readers_.all().end()) return std::nullopt;
   const auto& reader = found->second;
   ReaderPlace place{&reader.spec, std::nullopt, reader.held.size()};
   const LogIndex entry = reader.entry != 0 ? reader.entry : index().following(reader.through);

@@ -10,9 +10,6 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::size_t kCacheBytes = 8 << 20;
-constexpr std::size_t kShareBytes = 64 << 10;  // for one reader before the next gets its turn
-constexpr std::size_t kMessageCost = 256;      // the minimum cost of a delivery
 // A node's clock may lag by a few milliseconds. The margin ensures that a reader that starts at a
 // time gets the messages published just after it.
 constexpr Millis kClockBehindMs = 10;
@@ -28,7 +25,7 @@ StreamQueue::StreamQueue(metadata::QueueDef def, const QueueSettings& settings, 
       log_(log),
       index_(std::move(index)),
       taken_{index_->producers(), index_->transfers()},
-      cache_(kCacheBytes, memory, log, readers_),
+      readers_(def_.name, *index_, memory, counters_, [&log](LogIndex entry) { log.read(entry); }),
       next_(index_->next()),
       last_(index_->last_entry()),
       durable_(last_),
@@ -112,9 +109,10 @@ void StreamQueue::log_chunk(Chunk chunk, CachedChunk kept, std::size_t bytes) {
   newest_.segment_bytes = (chunk.segment ? 0 : newest_.segment_bytes) + bytes;
   last_ = log_.append(encode_chunk(chunk), {kept.block->data() + kept.from, bytes}, kept.block);
   next_ = chunk.end();
-  budget_.published(bytes);
-  if (!readers_.empty())
-    cache_.append(last_, {chunk.first, chunk.count, chunk.ms, std::move(kept.block), kept.from});
+  readers_.budget().published(bytes);
+  if (!readers_.all().empty())
+    readers_.cache().append(last_,
+                            {chunk.first, chunk.count, chunk.ms, std::move(kept.block), kept.from});
 }
 
 void StreamQueue::answer_at(LogIndex entry, PublishBatch& batch,
@@ -134,7 +132,7 @@ void StreamQueue::on_durable(LogIndex up_to) {
     waiting_.pop_front();
     batch->answered();
   }
-  if (!readers_.empty() || requests_.wait()) want_pump();
+  if (!readers_.all().empty() || requests_.wait()) want_pump();
   if (follower_) follower_->advance();
   drop_old();
   want_timer();  // this may have been the last publish
@@ -197,7 +195,7 @@ QueueError StreamQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   const auto filter = parse_stream_filter(spec.arguments);
   // The channel has already validated the arguments.
   if (!start || !filter) return QueueError::unsupported;
-  Reader& reader = readers_[spec.holder];
+  Reader& reader = readers_.all()[spec.holder];
   reader.sink = &sink;
   reader.spec = std::move(spec);
   reader.filter = *filter;
@@ -246,13 +244,13 @@ void StreamQueue::place(Reader& reader, const StreamStart& start) {
 }
 
 void StreamQueue::resume(HolderId holder) {
-  if (readers_.contains(holder) || requests_.wait()) want_pump();
+  if (readers_.all().contains(holder) || requests_.wait()) want_pump();
 }
 
 void StreamQueue::settle(HolderId holder, std::span<const Position> positions, Settle,
                          std::string_view) {
-  const auto found = readers_.find(holder);
-  if (found == readers_.end())
+  const auto found = readers_.all().find(holder);
+  if (found == readers_.all().end())
     requests_.groups.settle(holder, positions);
   else
     for (const Position position : positions)
@@ -261,12 +259,12 @@ void StreamQueue::settle(HolderId holder, std::span<const Position> positions, S
 }
 
 void StreamQueue::release_range(HolderId first, HolderId end) {
-  readers_.erase(readers_.lower_bound(first), readers_.lower_bound(end));
-  if (readers_.empty()) cache_.trim();
+  readers_.all().erase(readers_.all().lower_bound(first), readers_.all().lower_bound(end));
+  if (readers_.all().empty()) readers_.cache().trim();
   requests_.queries.release_range(first, end);
   requests_.groups.release_range(first, end);
   requests_.ends.release_range(first, end);
-  if (requests_.wait() || cache_.awaits_turn()) want_pump();
+  if (requests_.wait() || readers_.cache().awaits_turn()) want_pump();
 }
 
 bool StreamQueue::take_over(std::vector<Holding> holdings, Subscribers) {
@@ -278,112 +276,16 @@ bool StreamQueue::take_over(std::vector<Holding> holdings, Subscribers) {
     }
     Held held{};
     held.position = holding.position;
-    readers_[holding.holder].held.add(held);
+    readers_.all()[holding.holder].held.add(held);
   }
   return true;
 }
 
 // ---- deliveries ---------------------------------------------------------------------------------
 
-bool StreamQueue::wants(const Reader& reader) const {
-  const bool room = reader.spec.prefetch == 0 || reader.held.size() < reader.spec.prefetch;
-  return reader.sink != nullptr && room && reader.sink->can_take();
-}
-
-/// Opens the chunk with the reader's next message. Returns false if that chunk does not exist yet
-/// or is still being read from the log.
-bool StreamQueue::open_next(Reader& reader) {
-  for (;;) {
-    LogIndex entry = reader.entry != 0 ? reader.entry : index_->following(reader.through);
-    if (entry == 0 || entry > durable_) return false;
-    entry = std::max(entry, index_->first_entry());  // retention may have dropped the entry
-    const CachedChunk* chunk = cache_.find(entry);
-    reader.old = !cache_.is_new(entry);
-    if (chunk == nullptr) {
-      reader.entry = entry;
-      reader.missed_at = reader.wanted;
-      ask_log(entry);
-      return false;
-    }
-    reader.entry = 0;
-    reader.through = entry;
-    if (chunk->end() <= reader.wanted || chunk->ms < reader.since) continue;
-    reader.since = 0;
-    const bool whole = reader.spec.stream_protocol && !reader.spec.again;
-    reader.walk = {*chunk, whole ? chunk->first : std::max(chunk->first, reader.wanted), entry};
-    reader.spec.again |= reader.spec.stream_protocol;  // it now continues at `wanted`
-    return true;
-  }
-}
-
-/// A reader that has not had its turn keeps the chunk that was read for it.
-void StreamQueue::open_awaited_chunks(bool delivers) {
-  for (auto& [holder, reader] : readers_) {
-    if (!reader.is_owed_message()) continue;
-    if (!delivers || !wants(reader))
-      reader.missed_at = 0;
-    else if (reader.walk.at_end() && cache_.find(reader.entry) != nullptr)
-      open_next(reader);
-  }
-}
-
 void StreamQueue::on_read(LogIndex entry, BlockRef block, Result<void> result) {
   if (over() || (follower_ && follower_->on_read(entry, result ? block : BlockRef()))) return;
-  if (!cache_.take_request(entry)) return;
-  const auto chunk = result ? decode_for_reader(block->bytes()) : Result<Chunk>(result.error());
-  // Retention may have dropped it meanwhile.
-  failed_ |= !chunk && entry >= index_->first_entry();
-  if (chunk)
-    cache_.read(entry, {chunk->first, chunk->count, chunk->ms, std::move(block),
-                        static_cast<std::uint32_t>(chunk->head_bytes)});
-  want_pump();
-}
-
-/// Returns the size of the record. Requires: the reader's chunk has messages left.
-std::size_t StreamQueue::give_next(Reader& reader) {
-  Delivery delivery;
-  delivery.holder = reader.spec.holder;
-  const Position from = reader.walk.next();
-  const bool chunks = reader.spec.stream_protocol;
-  const bool selected = chunks ? reader.walk.take_chunk(reader.filter, delivery)
-                               : reader.walk.take_message(reader.filter, def_.name, delivery);
-  if (const std::size_t size = delivery.message.record_size();
-      selected && size >= ConsumerSink::kSmallBytes &&
-      !reader.sink->has_memory_for(size, delivery.block->get())) {
-    reader.wanted = from;  // The chunk is opened again when the sink has memory.
-    reader.entry = reader.through;
-    reader.walk = {};
-    return 0;
-  }
-  reader.wanted = reader.walk.next();
-  if (!selected) return delivery.message.record_size();
-  // A reader of chunks learns how far the newest committed chunk is beyond this one's end.
-  if (chunks && index_->last_first() > delivery.position)
-    delivery.delivery_count = static_cast<std::uint32_t>(
-        std::min<Position>(index_->last_first() - delivery.position, UINT32_MAX));
-  Held held{};
-  held.position = delivery.position;
-  if (!reader.spec.no_ack) reader.held.add(held);
-  (reader.spec.no_ack ? counters_.deliver_no_ack : counters_.deliver) += reader.wanted - from;
-  reader.sink->deliver(delivery);
-  return delivery.message.record_size();
-}
-
-/// Delivers while the reader has room, its next message is cached, and its share lasts.
-StreamQueue::Step StreamQueue::serve(Reader& reader) {
-  std::size_t share = kShareBytes;
-  while (wants(reader)) {
-    if (reader.walk.at_end() && (failed_ || !open_next(reader))) return Step::waits;
-    if (reader.old && !budget_.has_old()) return Step::waits;
-    std::size_t cost = give_next(reader) + kMessageCost;
-    cost += reader.walk.take_inflated_bytes();
-    if (reader.walk.at_end()) reader.walk = {};
-    budget_.spend(cost, reader.old);
-    share -= std::min(share, cost);
-    if (budget_.turn_used()) return Step::turn_used;
-    if (share == 0) return Step::share_used;
-  }
-  return Step::waits;
+  if (readers_.on_read(entry, std::move(block), result)) want_pump();
 }
 
 void StreamQueue::serve_requests() {
@@ -391,8 +293,9 @@ void StreamQueue::serve_requests() {
   if (requests_.groups.has_work()) want_timer();
   if (requests_.queries.empty()) return;
   Position last_chunk = index_->last_first();
-  if (last_chunk == 0 && index_->last_entry() != 0 && !failed_) {  // No chunk came since the start.
-    const CachedChunk* chunk = cache_.find(index_->last_entry());
+  if (last_chunk == 0 && index_->last_entry() != 0 &&
+      !readers_.has_failed()) {  // No chunk came since the start.
+    const CachedChunk* chunk = readers_.cache().find(index_->last_entry());
     if (chunk == nullptr) return ask_log(index_->last_entry());
     last_chunk = chunk->first;
   }
@@ -400,42 +303,27 @@ void StreamQueue::serve_requests() {
 }
 
 void StreamQueue::pump() {
-  pump_.wanted = false;
+  is_pump_wanted_ = false;
   if (over()) return;
-  const bool has_readers = !paused_ && !readers_.empty();
+  const bool has_readers = !paused_ && !readers_.all().empty();
   const bool serves = (has_readers || requests_.wait()) && log_.surely_leads();  // see on_durable
   if (serves && requests_.wait()) serve_requests();
   if (serves && has_readers) serve_readers();
   if (serves && !requests_.ends.empty())
-    requests_.ends.answer(
-        [this](HolderId holder, Position end) { return has_reached(readers_.at(holder), end); });
-  open_awaited_chunks(serves && has_readers);
-  cache_.end_turn();
+    requests_.ends.answer([this](HolderId holder, Position end) {
+      return has_reached(readers_.all().at(holder), end);
+    });
+  readers_.end_turn(serves && has_readers);
 }
 
 void StreamQueue::serve_readers() {
   idle_since_ = host_.wall_ms();
-  budget_.begin_turn();
-  auto at = readers_.lower_bound(pump_.first);
-  bool more = false;
-  for (std::size_t left = readers_.size(); left > 0; --left, ++at) {
-    if (at == readers_.end()) at = readers_.begin();
-    const Step step = serve(at->second);
-    more |= step != Step::waits;
-    if (step == Step::turn_used) break;
-  }
-  pump_.first = at == readers_.end() ? 0 : at->first + 1;
-  LogIndex passed = durable_;
-  for (const auto& [holder, reader] : readers_)
-    passed = std::min(passed, reader.entry != 0 ? reader.entry - 1 : reader.through);
-  cache_.drop_new_through(passed);
-  cache_.mark_used();
-  if (more) want_pump();
-  if (budget_.awaited()) want_timer();
+  if (readers_.serve(durable_)) want_pump();
+  if (readers_.budget().awaited()) want_timer();
 }
 
 void StreamQueue::want_pump() {
-  if (std::exchange(pump_.wanted, true)) return;
+  if (std::exchange(is_pump_wanted_, true)) return;
   host_.want_pump(*this);
 }
 
@@ -443,7 +331,7 @@ void StreamQueue::want_pump() {
 /// when the oldest segment expires.
 void StreamQueue::want_timer() {
   const Millis now = host_.steady_ms();
-  if (budget_.awaited()) return host_.want_timer(*this, now + 1);
+  if (readers_.budget().awaited()) return host_.want_timer(*this, now + 1);
   if (requests_.groups.has_work() && requests_.groups.waits_until() > now)
     return host_.want_timer(*this, requests_.groups.waits_until());
   if (follower_ && follower_->has_outgoing())
@@ -456,24 +344,21 @@ void StreamQueue::want_timer() {
 
 void StreamQueue::on_timer() {
   if (over()) return;
-  if (budget_.refill() || requests_.wait()) want_pump();
+  if (readers_.budget().refill() || requests_.wait()) want_pump();
   if (follower_) follower_->advance();
   drop_old();
   want_timer();
 }
 
 void StreamQueue::shrink_if_idle() {
-  if (over() || cache_.take_used()) return;
-  cache_.give_up_bodies();
-  waiting_.shrink();
-  for (auto& [holder, reader] : readers_) reader.held.shrink();
+  if (!over() && readers_.shrink_if_idle()) waiting_.shrink();
 }
 
 // ---- the end ------------------------------------------------------------------------------------
 
 void StreamQueue::end(QueueError why) {
   over_ = why;
-  cache_.close();
+  readers_.cache().close();
   while (!waiting_.empty()) {
     const PublishBatchRef batch = std::move(waiting_.front().batch);
     waiting_.pop_front();
@@ -481,7 +366,7 @@ void StreamQueue::end(QueueError why) {
     batch->answered();
   }
   requests_.ends.release_range(0, ~HolderId{0}, why);
-  for (const auto& [holder, reader] : std::exchange(readers_, {}))
+  for (const auto& [holder, reader] : std::exchange(readers_.all(), {}))
     if (reader.sink != nullptr) reader.sink->cancelled();
   requests_.queries.cancel_all();
   requests_.groups.cancel_all();

@@ -12,24 +12,19 @@
 #include "node/queues/queue/producers.h"
 #include "node/queues/queue/queue_settings.h"
 #include "node/queues/queue/served_queue.h"
-#include "node/queues/stream/chunk_cache.h"
-#include "node/queues/stream/chunk_walk.h"
 #include "node/queues/stream/consumer_groups.h"
 #include "node/queues/stream/end_waiters.h"
 #include "node/queues/stream/pack_intake.h"
-#include "node/queues/stream/read_budget.h"
 #include "node/queues/stream/stream_follower.h"
 #include "node/queues/stream/stream_index.h"
 #include "node/queues/stream/stream_queries.h"
-#include "node/queues/stream/stream_reader.h"
+#include "node/queues/stream/stream_readers.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
 
 /// The offset that clients see is the position minus one. Owner: the queue's thread. Pure.
-/// Invariants: 1. only committed messages are delivered; 2. a reader gets each message that passes
-/// its filter once and in order, except messages that retention dropped first;
-/// 3. a reader holds at most its prefetch count of messages.
+/// Invariant: only committed messages are delivered.
 class StreamQueue final : public ServedQueue {
  public:
   /// `index` belongs to this member's replica and advances as the group commits. `host`, `log` and
@@ -62,7 +57,7 @@ class StreamQueue final : public ServedQueue {
   void on_timer() override;
   void on_durable(LogIndex up_to) override;
   void on_read(LogIndex entry, BlockRef block, Result<void> result) override;
-  void trim() override { cache_.trim(); }
+  void trim() override { readers_.cache().trim(); }
   void apply_settings(QueueSettings settings) override;
   void close() override { closed_ = true; }
   void on_deleted() override;
@@ -97,15 +92,10 @@ class StreamQueue final : public ServedQueue {
     Millis chunk_ms{0};
     std::uint64_t segment_bytes{0};
   };
-  struct Pump {
-    bool wanted{false};
-    HolderId first{0};  ///< the reader that is served first
-  };
   struct Waiting {
     LogIndex entry{0};
     PublishBatchRef batch;
   };
-  enum class Step : std::uint8_t { waits, share_used, turn_used };
 
   void shrink_if_idle() override;
   void append(PublishBatch& batch, std::span<const RecordRef> records);
@@ -114,15 +104,10 @@ class StreamQueue final : public ServedQueue {
   bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;
   void answer_at(LogIndex entry, PublishBatch& batch, std::span<const RecordRef> records);
   void place(Reader& reader, const StreamStart& start);
-  bool open_next(Reader& reader);
-  void ask_log(LogIndex entry) { cache_.request(entry, *index_, durable_); }
-  void open_awaited_chunks(bool delivers);
+  void ask_log(LogIndex entry) { readers_.cache().request(entry, *index_, durable_); }
   void serve_requests();
   void serve_readers();
   bool has_reached(const Reader& reader, Position end) const;
-  Step serve(Reader& reader);
-  std::size_t give_next(Reader& reader);
-  bool wants(const Reader& reader) const;
   void want_pump();
   void want_timer();
   Millis ms_until_too_old(const StreamIndex::Segment& segment) const;
@@ -140,10 +125,9 @@ class StreamQueue final : public ServedQueue {
   QueueLog& log_;
   const std::shared_ptr<const StreamIndex> index_;
   Taken taken_;
-  std::map<HolderId, Reader> readers_;
-  ChunkCache cache_;
+  QueueCounters counters_;
+  StreamReaders readers_;
   Requests requests_;
-  Pump pump_;
 
   Position next_;  ///< the position of the next published message
   Newest newest_;
@@ -151,11 +135,8 @@ class StreamQueue final : public ServedQueue {
   LogIndex last_{0}, durable_{0};
   ChunkRing<Waiting, 4> waiting_;
 
-  ReadBudget budget_;
-  bool paused_{false}, closed_{false};
+  bool paused_{false}, closed_{false}, is_pump_wanted_{false};
   QueueError over_{QueueError::none};  ///< gone: it is deleted; home_down: another member leads
-  bool failed_{false};                 ///< the log could not be read
-  QueueCounters counters_;
   Millis idle_since_;
   std::unique_ptr<StreamFollower> follower_;  ///< may be null
 };

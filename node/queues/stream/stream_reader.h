@@ -1,5 +1,5 @@
 #pragma once
-// One reader of a stream and its place in it. Owned by a StreamQueue.
+// One reader of a stream and its place in it. Owned by a StreamReaders.
 
 #include "node/queues/queue/held.h"
 #include "node/queues/stream/chunk_walk.h"
@@ -19,6 +19,11 @@ struct StreamReader {
   bool old{false};        ///< the chunk was read from disc
   Position missed_at{0};  ///< `wanted`, when the reader last had to wait for the disc
 
+  /// Whether the reader has room for a message.
+  bool wants() const {
+    const bool has_room = spec.prefetch == 0 || held.size() < spec.prefetch;
+    return sink != nullptr && has_room && sink->can_take();
+  }
   /// Whether the reader has waited for the disc, and has had no message since.
   bool is_owed_message() const { return missed_at == wanted; }
   /// The reader opens its chunk again when it goes on.
