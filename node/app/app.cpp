@@ -263,9 +263,7 @@ void App::on_frame(raft::NodeId peer, transport::Lane lane,
 void App::on_pipe_frame(raft::NodeId peer, const std::string* frame) {
   // The positions that this node's consumers hold may be other messages on the new leaders.
   if (group_->guard().is_abandoned()) return;
-  // After a greeting, the peer repeats its frames from the lost one on.
-  frame != nullptr ? broker_->pipes().on_frame(peer.value, *frame)
-                   : broker_->pipes().on_peer_up(peer.value);
+  broker_->pipes().on_frame(peer.value, frame != nullptr ? *frame : std::string_view());
 }
 
 void App::on_peer_up(raft::NodeId peer, std::uint64_t) {

@@ -122,7 +122,7 @@ void Link::start_over(Millis now) {
 }
 
 void Link::tick(Millis now) {
-  if (up_ && !agreed_ && now - asked_at_ >= options_.greeting_ms) {
+  if (up_ && (!agreed_ || unanswered_ != 0) && now - asked_at_ >= options_.greeting_ms) {
     // Who never agrees is not who we think: take the next one at its word.
     if (!opened_ && ++unanswered_ % kForgetAfter == 0) known_ = {};
     hello(true, now);
@@ -131,6 +131,10 @@ void Link::tick(Millis now) {
 }
 
 void Link::on_frame(std::string_view bytes, Millis now) {
+  if (bytes.empty()) {
+    if (opened_) unanswered_ = 1;
+    return hello(true, now);
+  }
   const auto frame = decode_frame(bytes);
   if (!frame || frame->from.incarnation == 0) return;
   if (frame->kind == FrameKind::hello) return on_hello(*frame, now);
@@ -166,7 +170,7 @@ void Link::on_hello(const Frame& frame, Millis now) {
     if (!confirmed(frame.received)) return start_over(now);
     next_ = 0;  // what this stream carried may have been lost with its other end
     agreed_ = true;
-    unanswered_ = 0;
+    if (!frame.ask || !opened_) unanswered_ = 0;
   }
   if (frame.ask || changed) hello(!agreed, now);
   if (!agreed) return;

@@ -75,6 +75,7 @@ class Link {
   void flush(Millis now);
 
   // ---- inputs
+  /// No bytes stand for a frame that was dropped. The peer is asked to repeat it, while this side goes on sending.
   void on_frame(std::string_view bytes, Millis now);
   void on_up(Millis now);
   void on_down();
@@ -121,7 +122,7 @@ class Link {
   bool opened_{false};
   std::uint8_t version_{1};  ///< of the operations that the peer's last hello offered
   Millis asked_at_{0};
-  unsigned unanswered_{0};  ///< hellos since the last agreement
+  unsigned unanswered_{0};  ///< hellos since the last agreement; in an open session, 1 while a dropped frame is requested
 
   OutgoingMessage pending_;
   std::uint64_t cuts_{0};

@@ -79,8 +79,7 @@ void App::make_group() {
           identity_.queues,
           [this](raft::NodeId peer, const std::string* frame) {
             if (group_->guard().is_abandoned()) return;
-            frame != nullptr ? broker_->pipes().on_frame(peer.value, *frame)
-                             : broker_->pipes().on_peer_up(peer.value);
+            broker_->pipes().on_frame(peer.value, frame != nullptr ? *frame : std::string_view());
           }});
 }
 

@@ -46,6 +46,19 @@ class JournalPipeLossTest : public PipeLossTest {
   JournalPipeLossTest() : PipeLossTest(true) {}
 };
 
+TEST_F(PipeLossTest, ADroppedFrameIsRepeatedAndDoesNotStopTheOtherDirection) {
+  confirms_on(c);
+  to("t");
+  turn(node(1));
+  ASSERT_FALSE(std::exchange(net_.wire(1, 2), {}).empty());
+  broker(2).pipes().on_frame(1, {});
+  EXPECT_TRUE(broker(2).pipes().answers(1));
+  net_.wire(2, 1).clear();  // The first request for the frame is dropped too.
+  pass(pipe::LinkOptions().greeting_ms);
+  EXPECT_EQ(settled(), Numbers{1});
+  EXPECT_EQ(drain(2, "t"), Bodies{"m1"});
+}
+
 TEST_F(PipeLossTest, ABlipLosesNothing) {
   confirms_on(c);
   consume(c, "t", "tag");
