@@ -51,6 +51,8 @@ class LogSizes {
   virtual std::uint64_t bytes(Index index) const = 0;
   /// Whether such a read has ended since the last Core::take().
   virtual bool has_loaded() const { return false; }
+  /// Whether clients read the entries on that member. It then hears of commits as with Options::prompt_commit.
+  virtual bool is_read_on(NodeId) const { return false; }
 };
 
 /// What the heartbeats between two nodes prove about this group. Times of the local steady

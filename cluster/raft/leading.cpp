@@ -325,7 +325,7 @@ void Core::maybe_commit() {
 }
 
 void Core::prompt(NodeId node, Progress& progress) {
-  if (!options_->prompt_commit || progress.state() != Progress::State::replicate) return;
+  if (!(options_->prompt_commit || sizes_->is_read_on(node)) || progress.state() != Progress::State::replicate) return;
   if (progress.next() > log_.last_index()) send_heartbeat(node, progress);
 }
 

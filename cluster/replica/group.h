@@ -194,6 +194,7 @@ class Group final : public raft::LogSizes {
   Result<void> make_core(raft::Restored restored, raft::LogEnd promised, Millis now);
   Result<void> restore_machine(const RowSource& rows);
   Loads& loads() const { return loads_ ? *loads_ : *(loads_ = std::make_unique<Loads>()); }
+  bool is_read_on(raft::NodeId node) const override { return machine_->is_read_on(node); }
   bool has_loaded() const override { return loads_ && loads_->entries && loads_->entries->has_news(); }
   /// The rows from memory, if they are there.
   const RowSource& staged_rows(storage::GroupUid uid, const StoredRows& stored) const {

@@ -56,6 +56,8 @@ class StateMachine {
   /// Does anybody wait on other members for what the leader has committed? If not they hear of it with the next
   /// entries, or a heartbeat: half the messages. Never changes.
   virtual bool followers_wait() const { return true; }
+  /// Whether clients read that member's copy at present, so that it must hear of each commit at once. Only a leader asks.
+  virtual bool is_read_on(raft::NodeId) const { return false; }
   /// Called once per data entry, in index order.
   virtual void apply(const Command& command) = 0;
   /// The last command is more than one turn's work: it comes again, in the next turn, before any other. Meanwhile the

@@ -17,7 +17,10 @@ bool is_logged(const metadata::QueueDef& def) { return def.durable && !def.exclu
 
 }  // namespace
 
-Queues::Queues(const Links& links) : links_(links), budget_(links.memory) {}
+Queues::Queues(const Links& links)
+    : links_(links),
+      budget_(links.memory),
+      stream_routes_({links.clock, links.stores, budget_, [this] { links_.owner.want_turn(); }}) {}
 
 // ---- look-up ------------------------------------------------------------------------------------
 
@@ -125,7 +128,7 @@ void Queues::watch(bool watched) {
 void Queues::want_pump(QueueEndpoint& queue) {
   const auto found = served_.find(queue.def().uid);
   if (found == served_.end()) return;
-  auto& due = found->second->had_its_turn() ? pump_next_turn_ : pump_;
+  auto& due = found->second->had_its_turn() ? pumps_.next_turn : pumps_.due;
   if (due.empty()) links_.owner.want_turn();
   due.push_back(found->second);
 }
@@ -136,8 +139,8 @@ void Queues::want_timer(QueueEndpoint& queue, Millis at) {
 }
 
 void Queues::begin_pumps() {
-  pump_.insert(pump_.end(), pump_next_turn_.begin(), pump_next_turn_.end());
-  pump_next_turn_.clear();
+  pumps_.due.insert(pumps_.due.end(), pumps_.next_turn.begin(), pumps_.next_turn.end());
+  pumps_.next_turn.clear();
   keep_bodies_within_budget();
   if (!deleted_.empty() && !deleted_.back()->forget_some()) deleted_.pop_back();
   if (!deleted_.empty()) links_.owner.want_turn();
@@ -157,16 +160,25 @@ void Queues::want_tick_soon(metadata::QueueUid uid) {
 }
 
 void Queues::pump() {
-  pumping_.swap(pump_);
-  for (const auto& queue : pumping_) {
+  pumps_.running.swap(pumps_.due);
+  for (const auto& queue : pumps_.running) {
     queue->pump();
     keep_bodies_within_budget();
     links_.owner.size_changed(queue->def().uid);
   }
-  pumping_.clear();
+  pumps_.running.clear();
+  if (!stream_routes_.wants_pump()) return;
+  stream_routes_.pump();
+  keep_bodies_within_budget();
+}
+
+Millis Queues::next_timer() const {
+  const Millis served = timers_.next(), routes = stream_routes_.next_timer();
+  return served == 0 || routes == 0 ? std::max(served, routes) : std::min(served, routes);
 }
 
 void Queues::on_time(Millis now) {
+  stream_routes_.on_time(now);
   for (const metadata::QueueUid uid : timers_.take_due(now))
     if (const auto queue = served(uid)) {
       queue->on_timer();

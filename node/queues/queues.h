@@ -24,6 +24,7 @@
 #include "node/queues/queue/queue.h"
 #include "node/queues/queue/queue_stores.h"
 #include "node/queues/queues_owner.h"
+#include "node/queues/stream/stream_routes.h"
 #include "node/queues/timers.h"
 
 namespace warren::broker {
@@ -84,11 +85,11 @@ class Queues final : public QueueHost,
   // ---- turns and time, in this order within a turn
   void begin_pumps();
   void go_on();
-  bool wants_pump() const { return !pump_.empty(); }
+  bool wants_pump() const { return !pumps_.due.empty() || stream_routes_.wants_pump(); }
   void pump();
   /// Timers; next_timer() = when to call again, 0 = no timer.
   void on_time(Millis now);
-  Millis next_timer() const { return timers_.next(); }
+  Millis next_timer() const;
   void tick_leaderships();  ///< call often
   void tick();              ///< call periodically
   /// Makes every queue page out while their total exceeds the budget. Call it periodically; active
@@ -231,6 +232,7 @@ class Queues final : public QueueHost,
   const Links links_;
   DeadLetters dead_letters_{*this, links_.owner, links_.clock, links_.log};
   MemoryBudget budget_;  // declared before the queues, whose destructors use it
+  StreamRoutes stream_routes_;
   Served served_;
   std::map<metadata::QueueUid, std::shared_ptr<pipe::RemoteQueue>> remotes_;
   std::map<metadata::QueueUid, std::shared_ptr<GroupQueue>> groups_;
@@ -258,7 +260,10 @@ class Queues final : public QueueHost,
   Former former_{};
   std::uint64_t leads_taken_{0};
   Timers timers_;
-  std::vector<std::shared_ptr<ServedQueue>> pump_, pumping_, pump_next_turn_;
+  struct Pumps {
+    std::vector<std::shared_ptr<ServedQueue>> due, running, next_turn;
+  };
+  Pumps pumps_;
   std::vector<std::shared_ptr<ServedQueue>> deleted_;  // deleted queues that still hold messages
 };
 

@@ -6,6 +6,7 @@
 #include "cluster/raft/quorum.h"
 #include "node/queues/queues.h"
 #include "node/queues/stream/stream_queue.h"
+#include "node/queues/stream/stream_route.h"
 
 namespace warren::broker {
 
@@ -237,7 +238,11 @@ void Queues::on_leads(pipe::MemberId member, metadata::QueueUid uid, std::uint64
     LeaderWay way;
     if (member != links_.self)
       way.queue = way.remote = links_.pipes.remote(found->second->kept_def(), member);
+    std::shared_ptr<StreamRoute> route;
+    if (way.remote && is_stream(found->second->def()))
+      way.queue = route = std::make_shared<StreamRoute>(stream_routes_, way.remote, term);
     attachment = found->second->on_leads(member, term, way);
+    if (route && attachment) route->inherit(attachment->holdings);
   }
   if (!attachment) return;
   if (member == links_.self)

@@ -2,6 +2,7 @@
 // answers.
 
 #include "node/queues/stream/pack_messages.h"
+#include "node/queues/stream/place_loans.h"
 #include "node/queues/stream/stream_requests.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -11,6 +12,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::uint32_t skip = in.byte();
   const std::string_view bytes = in.rest();
   if (const auto facts = decode_facts(bytes)) FUZZ_CHECK(decode_facts(encode_facts(*facts)));
+  if (const auto notice = decode_loan_notice(bytes))
+    FUZZ_CHECK(decode_loan_notice(encode_loan_notice(*notice))->place == notice->place);
+  if (const auto report = decode_loan_report(bytes))
+    FUZZ_CHECK(decode_loan_report(encode_loan_report(*report))->place == report->place);
   if (const auto stored = decode_offset(bytes)) FUZZ_CHECK(encode_offset(*stored) == bytes);
   const warren::BlockRef damaged = make_carrier(NativeFormat::stream_entries, bytes, bytes, 0);
   if (const auto pack = read_pack(MessageView(damaged->data()))) {

@@ -27,6 +27,7 @@ class WatchedMachine final : public replica::StateMachine {
       : machine_(std::move(machine)), uid_(uid), truth_(std::move(truth)), log_(log), rests_(rests), damage_(std::move(damage)) {}
 
   bool followers_wait() const override { return machine_->followers_wait(); }
+  bool is_read_on(raft::NodeId node) const override { return machine_->is_read_on(node); }
   void apply(const replica::Command& command) override {
     const raft::Slice whole = command.body.joined();
     if (truth_ && !machine_->unfinished()) truth_->applied(command.index, whole.bytes);  // else it comes again

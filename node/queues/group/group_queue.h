@@ -57,7 +57,7 @@ class GroupQueueHost {
 /// The way to a leader.
 struct LeaderWay {
   std::shared_ptr<QueueEndpoint> queue;
-  std::shared_ptr<pipe::RemoteQueue> remote;  ///< the same; null when this node leads
+  std::shared_ptr<pipe::RemoteQueue> remote;  ///< the pipe at the end of that way; null when this node leads
 };
 
 /// Invariants: 1. outbox_ holds every publish without an answer, in the order of their numbers; 2. a delivery is in its

@@ -28,6 +28,7 @@ class CopyMachine final : public replica::StateMachine {
       : owner_(owner), queue_(uid, options, budget, owner) {}
 
   bool followers_wait() const override { return false; }
+  bool is_read_on(raft::NodeId node) const override { return stream_ && stream_->is_read_on(node); }
   void apply(const replica::Command& command) override;
   bool takes_tails() const override { return true; }
   bool unfinished() const override { return machine().unfinished(); }
@@ -49,6 +50,8 @@ class CopyMachine final : public replica::StateMachine {
   bool is_stream() const { return stream_ != nullptr; }
   /// Requires: the queue is a stream. The call sets the type as declare() does.
   std::shared_ptr<const broker::StreamIndex> stream();
+  /// Requires: is_stream().
+  broker::StreamMachine& stream_machine() { return *stream_; }
 
   std::uint64_t messages() const {
     return stream_ ? stream_->index()->messages() : queue_.messages();

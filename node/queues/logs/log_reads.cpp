@@ -53,10 +53,13 @@ void ReadScheduler::serve(const Reader& reader) {
       reads.wanted.push_back(index);
       continue;
     }
-    turns_.post([queue = reader.queue, index, record = std::move(record)] {
-      if (const auto served = queue.lock())
-        served->on_read(index, record ? *record : BlockRef{},
-                        record ? Result<void>{} : record.error());
+    turns_.post([user = reader.user, index, record = std::move(record)] {
+      const auto answer = [&](const auto& weak) {
+        if (const auto alive = weak.lock())
+          alive->on_read(index, record ? *record : BlockRef{},
+                         record ? Result<void>{} : record.error());
+      };
+      std::visit(answer, user);
     });
   }
 }

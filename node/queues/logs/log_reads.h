@@ -1,18 +1,20 @@
 #pragma once
-// Reads records back from the logs of the queues that this node leads, within a budget for each
-// turn. Owner: QueueGroups, outside the replica's turn.
+// Reads records back from the logs of this node, within a budget for each turn.
+// Owner: QueueGroups, outside the replica's turn.
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <variant>
 #include <vector>
 
 #include "cluster/replica/replica_node.h"
 #include "node/queues/logs/piecewise_read.h"
 #include "node/queues/logs/turns.h"
 #include "node/queues/queue/served_queue.h"
+#include "node/queues/stream/stream_copy.h"
 
 namespace warren::queue_logs {
 
@@ -33,7 +35,9 @@ class ReadScheduler {
   struct Reader {
     metadata::QueueUid uid;
     LogReads* reads;
-    std::weak_ptr<broker::ServedQueue> queue;  ///< gets the records in a later turn
+    /// Gets the records in a later turn.
+    std::variant<std::weak_ptr<broker::ServedQueue>, std::weak_ptr<broker::StreamCopyListener>>
+        user;
   };
 
   /// `on_loaded` is called in a later turn, when the disc has delivered entries of a queue.

@@ -6,10 +6,10 @@
 #include "cluster/membership/votes.h"
 #include "cluster/replica/pacer.h"
 #include "node/queues/logs/confirm_discs.h"
+#include "node/queues/logs/followed_stream.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/led_log.h"
 #include "node/queues/logs/witness_failover.h"
-#include "node/queues/stream/stream_queue.h"
 
 namespace warren::queue_logs {
 
@@ -24,6 +24,7 @@ QueueGroups::~QueueGroups() = default;
 std::unique_ptr<replica::StateMachine> QueueGroups::make_machine(storage::GroupUid uid) {
   CopyOwner& owner = *this;
   auto machine = std::make_unique<CopyMachine>(uid, options_, budget_, owner);
+  copies_[uid].followed.reset();
   copies_[uid].machine = machine.get();
   if (const auto* def = owner_ ? owner_->catalogue().find_queue(uid) : nullptr)
     machine->declare(def->type);
@@ -144,9 +145,7 @@ std::optional<broker::QueueStores::LedLog> QueueGroups::lead_log(metadata::Queue
 
 void QueueGroups::attach(metadata::QueueUid uid,
                          const std::shared_ptr<broker::ServedQueue>& queue) {
-  if (auto* stream = dynamic_cast<broker::StreamQueue*>(queue.get()))
-    broker::StreamFollower::of(*stream).watch_migration(
-        [this] { return !owner_ || broker::is_migration_running(owner_->catalogue()); });
+  connect_if_stream(uid, queue);
   copies_.at(uid).log->queue = queue;
 }
 
@@ -205,6 +204,7 @@ void QueueGroups::before_turn() {
   });
   for (const auto uid : std::exchange(busy_, {})) {
     const auto found = copies_.find(uid);
+    if (found != copies_.end() && found->second.followed) found->second.followed->add_reads(reads);
     if (found == copies_.end() || !found->second.log) continue;
     Log& log = *found->second.log;
     propose(uid, log);

@@ -22,6 +22,7 @@
 namespace warren::queue_logs {
 
 class ConfirmDiscs;
+class FollowedStream;
 class GroupMembers;
 class WitnessFailover;
 struct CopyPlan;
@@ -75,6 +76,8 @@ class QueueGroups : private broker::CopyOwner {
 
   /// What this node's copy of a stream knows; null = it has none, or the queue is not a stream.
   std::shared_ptr<const broker::StreamIndex> stream(metadata::QueueUid uid) const;
+  /// As broker::QueueStores.
+  std::shared_ptr<broker::StreamCopy> open_stream_copy(metadata::QueueUid uid, std::uint64_t term);
 
   struct OnlyCopy {
     const metadata::QueueDef* def;
@@ -128,9 +131,11 @@ class QueueGroups : private broker::CopyOwner {
     CopyMachine* machine{nullptr};  ///< owned by its group
     replica::Leadership now;
     std::unique_ptr<Log> log;                ///< while this node leads and serves
+    std::shared_ptr<FollowedStream> followed;  ///< once readers on this node have asked for the copy
     Millis warn_from{0};                     ///< no warning about dropped references before this time
   };
 
+  void connect_if_stream(metadata::QueueUid uid, const std::shared_ptr<broker::ServedQueue>& queue);
   void follow_leadership(metadata::QueueUid uid);
   bool all_proposed(metadata::QueueUid uid);
   bool more_to_come(metadata::QueueUid uid) const;

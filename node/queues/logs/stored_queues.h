@@ -36,6 +36,10 @@ class StoredQueues final : public broker::QueueStores {
   }
   std::optional<LedLog> lead_log(metadata::QueueUid uid, std::uint64_t term) override;
   void attach_stream(metadata::QueueUid uid, std::shared_ptr<broker::ServedQueue> stream) override;
+  std::shared_ptr<broker::StreamCopy> open_stream_copy(metadata::QueueUid uid,
+                                                       std::uint64_t term) override {
+    return groups_ == nullptr ? nullptr : groups_->open_stream_copy(uid, term);
+  }
   void when_durable(std::function<void()> done) override { journal_.when_durable(std::move(done)); }
   Millis syncs_ms(int count) const override {
     return groups_ == nullptr ? 0 : groups_->syncs_ms(count);

@@ -15,6 +15,7 @@ namespace warren::broker {
 class Ledger;
 class Queue;
 class ServedQueue;
+class StreamCopy;
 class StreamIndex;
 
 /// Owner: the broker's thread.
@@ -53,6 +54,12 @@ class QueueStores {
   /// Connects the stream that receives the answers of a log from lead_log().
   // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep the pointer.
   virtual void attach_stream(metadata::QueueUid, std::shared_ptr<ServedQueue>) {}
+  /// This node's copy of a stream that another node leads in `term`. It is null if there is none,
+  /// or if the cluster lacks the flag `body_references`. The caller may keep only a weak pointer,
+  /// which expires with the copy and with the next call.
+  virtual std::shared_ptr<StreamCopy> open_stream_copy(metadata::QueueUid, std::uint64_t /*term*/) {
+    return nullptr;
+  }
 
   /// Calls `done` when everything appended so far is durable, which may be at once. A failure is
   /// never reported here, because it stops the node.

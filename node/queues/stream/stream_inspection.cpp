@@ -7,8 +7,15 @@
 
 namespace warren::broker {
 
+const StreamReader* StreamQueue::find_reader(HolderId holder) const {
+  if (const auto lent = lent_.all().find(holder); lent != lent_.all().end())
+    return &lent->second.reader;
+  const auto served = readers_.all().find(holder);
+  return served == readers_.all().end() ? nullptr : &served->second;
+}
+
 void StreamQueue::get(HolderId holder, bool, std::function<void(const GetResult&)> done) {
-  if (over() || !readers_.all().contains(holder))
+  if (over() || find_reader(holder) == nullptr)
     return done({std::nullopt, 0, over() ? over_ : QueueError::unsupported});
   requests_.ends.add(holder, index_->next(), std::move(done));
   want_pump();
@@ -28,7 +35,7 @@ QueueDepth StreamQueue::depth() const {
   if (over()) return {};
   const auto active = std::count_if(readers_.all().begin(), readers_.all().end(),
                                     [](const auto& one) { return one.second.sink != nullptr; });
-  return {index_->messages(), static_cast<std::uint64_t>(active)};
+  return {index_->messages(), static_cast<std::uint64_t>(active) + lent_.all().size()};
 }
 
 QueueStats StreamQueue::stats() const {
@@ -72,6 +79,8 @@ std::vector<ConsumerInfo> StreamQueue::consumers() const {
   for (const auto& [holder, reader] : readers_.all())
     if (reader.sink != nullptr)
       out.push_back({reader.spec, true, "up", static_cast<std::uint32_t>(reader.held.size())});
+  for (const auto& [holder, lent] : lent_.all())
+    out.push_back({lent.reader.spec, true, "up", static_cast<std::uint32_t>(lent.unacknowledged)});
   return out;
 }
 
@@ -93,9 +102,14 @@ std::optional<StreamInspection::ReaderPlace> StreamInspection::reader_from(Holde
   const auto found =
       std::find_if(stream_.readers_.all().lower_bound(from), stream_.readers_.all().end(),
                    [](const auto& one) { return one.second.sink != nullptr; });
-  if (found == stream_.readers_.all().end()) return std::nullopt;
-  const auto& reader = found->second;
-  ReaderPlace place{&reader.spec, std::nullopt, reader.held.size()};
+  const auto lent = stream_.lent_.all().lower_bound(from);
+  const bool has_served = found != stream_.readers_.all().end();
+  const bool is_lent =
+      lent != stream_.lent_.all().end() && (!has_served || lent->first < found->first);
+  if (!is_lent && !has_served) return std::nullopt;
+  const auto& reader = is_lent ? lent->second.reader : found->second;
+  ReaderPlace place{&reader.spec, std::nullopt,
+                    is_lent ? lent->second.unacknowledged : reader.held.size()};
   const LogIndex entry = reader.entry != 0 ? reader.entry : index().following(reader.through);
   if (!reader.walk.at_end())
     place.next = reader.walk.next();

@@ -22,6 +22,8 @@ class StreamInspection {
   const StreamIndex& index() const { return *stream_.index_; }
   /// The first reader whose holder is at least `from`.
   std::optional<ReaderPlace> reader_from(HolderId from) const;
+  /// Whether the member serves readers from its own copy.
+  bool is_read_on(std::uint64_t member) const { return stream_.lent_.has_reader_on(member); }
 
  private:
   const StreamQueue& stream_;

@@ -37,6 +37,8 @@ void StreamMachine::apply(const replica::Command& command) {
   const std::string_view messages =
       body.tail.empty() ? record.substr(chunk->head_bytes) : body.tail;
   index_->add(command.index, *chunk, messages.size());
+  if (const auto listener = listener_.lock(); listener && index_->last_entry() == command.index)
+    listener->on_chunk(command.index, *chunk, messages);
   if (!chunk->step.empty()) return follow(chunk->step, command.index);
   if (MessageView::valid(messages))
     if (const auto pack = read_pack(MessageView(messages.data())); pack && !pack->reference.empty())

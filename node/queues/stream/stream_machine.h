@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cluster/replica/state_machine.h"
+#include "node/queues/stream/stream_copy.h"
 #include "node/queues/stream/stream_index.h"
 
 namespace warren::broker {
@@ -24,6 +25,7 @@ class StreamMachine final : public replica::StateMachine {
       : unreadable_(std::move(unreadable)), dropped_(std::move(dropped)) {}
 
   bool followers_wait() const override { return false; }
+  bool is_read_on(raft::NodeId node) const override { return is_read_on_ && is_read_on_(node); }
   void apply(const replica::Command& command) override;
   void checkpoint(replica::RowSink& rows) override;
   std::vector<raft::Index> live() const override { return {}; }
@@ -31,6 +33,12 @@ class StreamMachine final : public replica::StateMachine {
   Result<void> restore(const replica::RowSource& rows, raft::Index index) override;
 
   const std::shared_ptr<StreamIndex>& index() const { return index_; }
+  /// The listener hears of each chunk that readers can get.
+  void set_listener(std::weak_ptr<StreamCopyListener> listener) { listener_ = std::move(listener); }
+  /// The leader supplies the answers of is_read_on().
+  void set_reading_nodes(std::function<bool(raft::NodeId)> is_read_on) {
+    is_read_on_ = std::move(is_read_on);
+  }
 
  private:
   void follow(std::string_view step, LogIndex entry);
@@ -39,6 +47,8 @@ class StreamMachine final : public replica::StateMachine {
 
   const Unreadable unreadable_;
   const Dropped dropped_;
+  std::weak_ptr<StreamCopyListener> listener_;
+  std::function<bool(raft::NodeId)> is_read_on_;
   std::shared_ptr<StreamIndex> index_{std::make_shared<StreamIndex>()};
 };
 

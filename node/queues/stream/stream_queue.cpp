@@ -132,7 +132,7 @@ void StreamQueue::on_durable(LogIndex up_to) {
     waiting_.pop_front();
     batch->answered();
   }
-  if (!readers_.all().empty() || requests_.wait()) want_pump();
+  if (!readers_.all().empty() || !lent_.all().empty() || requests_.wait()) want_pump();
   if (follower_) follower_->advance();
   drop_old();
   want_timer();  // this may have been the last publish
@@ -244,13 +244,21 @@ void StreamQueue::place(Reader& reader, const StreamStart& start) {
 }
 
 void StreamQueue::resume(HolderId holder) {
-  if (readers_.all().contains(holder) || requests_.wait()) want_pump();
+  if (find_reader(holder) != nullptr || requests_.wait()) want_pump();
 }
 
 void StreamQueue::settle(HolderId holder, std::span<const Position> positions, Settle,
-                         std::string_view) {
+                         std::string_view headers) {
+  if (!positions.empty() && positions.front() == kLoanPosition && !headers.empty()) {
+    if (const auto report = decode_loan_report(headers))
+      lent_.on_report(holder, *report, positions.subspan(1));
+    idle_since_ = host_.wall_ms();
+    return want_pump();
+  }
   const auto found = readers_.all().find(holder);
-  if (found == readers_.all().end())
+  if (lent_.all().contains(holder))
+    counters_.ack += positions.size();  // The node has sent them before it got the place.
+  else if (found == readers_.all().end())
     requests_.groups.settle(holder, positions);
   else
     for (const Position position : positions)
@@ -261,10 +269,11 @@ void StreamQueue::settle(HolderId holder, std::span<const Position> positions, S
 void StreamQueue::release_range(HolderId first, HolderId end) {
   readers_.all().erase(readers_.all().lower_bound(first), readers_.all().lower_bound(end));
   if (readers_.all().empty()) readers_.cache().trim();
+  lent_.release_range(first, end);
   requests_.queries.release_range(first, end);
   requests_.groups.release_range(first, end);
   requests_.ends.release_range(first, end);
-  if (requests_.wait() || readers_.cache().awaits_turn()) want_pump();
+  if (requests_.wait() || !lent_.all().empty() || readers_.cache().awaits_turn()) want_pump();
 }
 
 bool StreamQueue::take_over(std::vector<Holding> holdings, Subscribers) {
@@ -274,9 +283,7 @@ bool StreamQueue::take_over(std::vector<Holding> holdings, Subscribers) {
       requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
       continue;
     }
-    Held held{};
-    held.position = holding.position;
-    readers_.all()[holding.holder].held.add(held);
+    readers_.all()[holding.holder].held.add(held_at(holding.position));
   }
   return true;
 }
@@ -310,14 +317,17 @@ void StreamQueue::pump() {
   if (serves && requests_.wait()) serve_requests();
   if (serves && has_readers) serve_readers();
   if (serves && !requests_.ends.empty())
-    requests_.ends.answer([this](HolderId holder, Position end) {
-      return has_reached(readers_.all().at(holder), end);
-    });
+    requests_.ends.answer(
+        [this](HolderId holder, Position end) { return has_reached(*find_reader(holder), end); });
   readers_.end_turn(serves && has_readers);
+  const Millis due = lent_.due();
+  lent_.notify(index_->next(), paused_, host_.steady_ms());
+  if (lent_.due() != due) want_timer();
 }
 
 void StreamQueue::serve_readers() {
   idle_since_ = host_.wall_ms();
+  lent_.lend(index_->next());
   if (readers_.serve(durable_)) want_pump();
   if (readers_.budget().awaited()) want_timer();
 }
@@ -332,6 +342,7 @@ void StreamQueue::want_pump() {
 void StreamQueue::want_timer() {
   const Millis now = host_.steady_ms();
   if (readers_.budget().awaited()) return host_.want_timer(*this, now + 1);
+  if (lent_.due() != 0) return host_.want_timer(*this, std::max(lent_.due(), now + 1));
   if (requests_.groups.has_work() && requests_.groups.waits_until() > now)
     return host_.want_timer(*this, requests_.groups.waits_until());
   if (follower_ && follower_->has_outgoing())
@@ -344,7 +355,7 @@ void StreamQueue::want_timer() {
 
 void StreamQueue::on_timer() {
   if (over()) return;
-  if (readers_.budget().refill() || requests_.wait()) want_pump();
+  if (readers_.budget().refill() || requests_.wait() || lent_.due() != 0) want_pump();
   if (follower_) follower_->advance();
   drop_old();
   want_timer();
@@ -368,6 +379,7 @@ void StreamQueue::end(QueueError why) {
   requests_.ends.release_range(0, ~HolderId{0}, why);
   for (const auto& [holder, reader] : std::exchange(readers_.all(), {}))
     if (reader.sink != nullptr) reader.sink->cancelled();
+  lent_.cancel_all();
   requests_.queries.cancel_all();
   requests_.groups.cancel_all();
 }

@@ -14,6 +14,7 @@
 #include "node/queues/queue/served_queue.h"
 #include "node/queues/stream/consumer_groups.h"
 #include "node/queues/stream/end_waiters.h"
+#include "node/queues/stream/lent_readers.h"
 #include "node/queues/stream/pack_intake.h"
 #include "node/queues/stream/stream_follower.h"
 #include "node/queues/stream/stream_index.h"
@@ -40,7 +41,7 @@ class StreamQueue final : public ServedQueue {
   void unsubscribe(HolderId holder) override { release_range(holder, holder + 1); }
   void resume(HolderId holder) override;
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
-  /// Any kind of settlement only frees room in the reader's prefetch.
+  /// Any kind of settlement only frees room in the reader's prefetch. See also place_loans.h.
   void settle(HolderId holder, std::span<const Position> positions, Settle how,
               std::string_view headers = {}) override;
   void release_range(HolderId first, HolderId end) override;
@@ -107,6 +108,8 @@ class StreamQueue final : public ServedQueue {
   void ask_log(LogIndex entry) { readers_.cache().request(entry, *index_, durable_); }
   void serve_requests();
   void serve_readers();
+  /// Finds a reader, whichever node serves it.
+  const Reader* find_reader(HolderId holder) const;
   bool has_reached(const Reader& reader, Position end) const;
   void want_pump();
   void want_timer();
@@ -127,6 +130,7 @@ class StreamQueue final : public ServedQueue {
   Taken taken_;
   QueueCounters counters_;
   StreamReaders readers_;
+  LentReaders lent_{readers_, counters_};
   Requests requests_;
 
   Position next_;  ///< the position of the next published message

@@ -6,6 +6,13 @@
 
 namespace warren::broker {
 
+/// A stream remembers only the position of a delivery.
+inline Held held_at(Position position) {
+  Held held{};
+  held.position = position;
+  return held;
+}
+
 struct StreamReader {
   ConsumerSpec spec;
   ConsumerSink* sink{nullptr};  ///< null until the reader resubscribes after a leader change

@@ -92,9 +92,7 @@ std::size_t StreamReaders::give_next(StreamReader& reader) {
   if (chunks && index_.last_first() > delivery.position)
     delivery.delivery_count = static_cast<std::uint32_t>(
         std::min<Position>(index_.last_first() - delivery.position, UINT32_MAX));
-  Held held{};
-  held.position = delivery.position;
-  if (!reader.spec.no_ack) reader.held.add(held);
+  if (!reader.spec.no_ack) reader.held.add(held_at(delivery.position));
   (reader.spec.no_ack ? counters_.deliver_no_ack : counters_.deliver) += reader.wanted - from;
   reader.sink->deliver(delivery);
   return delivery.message.record_size();

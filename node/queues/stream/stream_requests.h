@@ -15,7 +15,7 @@ namespace warren::broker {
 // The formats of records that are never stored in a stream, and never reach a client.
 inline constexpr NativeFormat kOffsetRequest{4};  ///< section: StoredOffset
 inline constexpr NativeFormat kWrappedChunk{5};   ///< body: the ordinary records of a chunk
-inline constexpr NativeFormat kLeaderAnswer{6};   ///< body: StreamFacts, or "1" or "0" for a role
+inline constexpr NativeFormat kLeaderAnswer{6};   ///< body: StreamFacts, LoanNotice, or a role
 
 // The arguments of a subscription with ConsumerSpec::stream_protocol.
 inline constexpr std::string_view kSinceMsArgument = "x-stream-since-ms";

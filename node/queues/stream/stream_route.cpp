@@ -1,0 +1,296 @@
+#include "node/queues/stream/stream_route.h"
+
+#include <algorithm>
+
+#include "node/queues/queue/queue_stores.h"
+#include "node/queues/stream/stream_requests.h"
+
+namespace warren::broker {
+
+namespace {
+
+constexpr Millis kCopyCheckMs = 100, kCopySearchMs = 500, kBetweenReportsMs = 500;
+constexpr Millis kFirstRetryMs = 1'000, kLongestRetryMs = 30'000;
+/// A pipe would divide a much longer settlement.
+constexpr std::size_t kHeldPerReport = 1 << 15;
+
+bool reads_messages(const ConsumerSpec& spec) {
+  return !spec.stream_protocol || (spec.arguments.find(kQueryArgument) == nullptr &&
+                                   spec.arguments.find(kGroupArgument) == nullptr);
+}
+
+}  // namespace
+
+// ---- from the leader ----------------------------------------------------------------------------
+
+/// A notice must get through when the client has no room.
+std::uint64_t StreamRoute::Subscription::room() const {
+  return std::max<std::uint64_t>(client->room(), stage == Stage::local ? 1 : 0);
+}
+
+void StreamRoute::Subscription::deliver(const Delivery& delivery) {
+  if (delivery.position == kLoanPosition) {
+    if (const auto notice = decode_loan_notice(delivery.message.body()))
+      route.on_notice(*this, *notice);
+    return;
+  }
+  if (!reader.spec.no_ack) reader.held.add(held_at(delivery.position));
+  route.known_end_ = std::max(route.known_end_, delivery.position + 1);
+  client->deliver(delivery);
+}
+
+void StreamRoute::Subscription::cancelled() {
+  ConsumerSink& told = *client;
+  route.forget(holder);  // This object ends here.
+  told.cancelled();
+}
+
+void StreamRoute::on_notice(Subscription& subscription, const LoanNotice& notice) {
+  known_end_ = std::max(known_end_, notice.end);
+  is_recalled_ |= notice.is_paused;
+  if (notice.place && subscription.stage == Stage::requested) {
+    notice.place->apply_to(subscription.reader);
+    subscription.stage = Stage::arrived;
+    arrived_.push_back(subscription.holder);
+  }
+  want_pump();
+}
+
+// ---- from the clients ---------------------------------------------------------------------------
+
+StreamRoute::Subscription* StreamRoute::find(HolderId holder) {
+  const auto found = subscriptions_.find(holder);
+  return found == subscriptions_.end() ? nullptr : &found->second;
+}
+
+StreamReader& StreamRoute::reader_of(Subscription& subscription) {
+  return subscription.stage == Stage::local ? copy_->readers().all().at(subscription.holder)
+                                            : subscription.reader;
+}
+
+void StreamRoute::inherit(std::span<const Holding> holdings) {
+  for (const Holding& holding : holdings)
+    if (holding.position < kNoticePositions)
+      subscriptions_.try_emplace(holding.holder, *this, holding.holder)
+          .first->second.reader.held.add(held_at(holding.position));
+}
+
+void StreamRoute::subscribe(ConsumerSpec spec, ConsumerSink& sink,
+                            std::function<void(QueueError)> done) {
+  auto filter = parse_stream_filter(spec.arguments);
+  if (!filter || !reads_messages(spec))
+    return leader_->subscribe(std::move(spec), sink, std::move(done));
+  const HolderId holder = spec.holder;
+  Subscription& added = subscriptions_.try_emplace(holder, *this, holder).first->second;
+  added.client = added.reader.sink = &sink;
+  added.stage = Stage::at_leader;
+  added.reader.spec = spec;
+  added.reader.filter = std::move(*filter);
+  leader_->subscribe(std::move(spec), added,
+                     [weak = weak_from_this(), holder, done = std::move(done)](QueueError error) {
+                       if (const auto route = weak.lock(); route && error != QueueError::none)
+                         route->forget(holder);
+                       done(error);
+                     });
+  // The request travels with the subscription, so the leader need not deliver anything.
+  if (Subscription* accepted = find(holder); accepted != nullptr && open_copy())
+    request_place(*accepted);
+  want_check();
+}
+
+void StreamRoute::unsubscribe(HolderId holder, std::function<void()> done) {
+  if (Subscription* subscription = find(holder)) {
+    report_if_moved(*subscription);
+    withdraw(*subscription);
+  }
+  leader_->unsubscribe(holder, [weak = weak_from_this(), holder, done = std::move(done)] {
+    if (const auto route = weak.lock()) route->forget(holder);
+    done();
+  });
+}
+
+void StreamRoute::release(HolderId holder) {
+  if (Subscription* subscription = find(holder)) report_if_moved(*subscription);
+  leader_->release(holder);
+  forget(holder);
+}
+
+void StreamRoute::forget(HolderId holder) {
+  if (Subscription* subscription = find(holder)) withdraw(*subscription);
+  subscriptions_.erase(holder);
+  draining_.erase(holder);
+}
+
+void StreamRoute::resume(HolderId holder) {
+  const Subscription* subscription = find(holder);
+  if (subscription != nullptr && subscription->stage == Stage::local) return want_pump();
+  leader_->resume(holder);
+}
+
+/// The leader knows the end of the stream, and answers when the reports have reached it.
+void StreamRoute::get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) {
+  if (Subscription* subscription = find(holder)) {
+    report_if_moved(*subscription);
+    draining_.insert(holder);
+  }
+  leader_->get(holder, no_ack,
+               [weak = weak_from_this(), holder, done = std::move(done)](const GetResult& got) {
+                 if (const auto route = weak.lock(); route && route->draining_.contains(holder))
+                   route->draining_.erase(route->draining_.find(holder));
+                 done(got);
+               });
+}
+
+void StreamRoute::settle(HolderId holder, std::span<const Position> positions, Settle how,
+                         std::string_view) {
+  Subscription* subscription = find(holder);
+  if (subscription == nullptr) return leader_->settle(holder, positions, how);
+  HeldRing& held = reader_of(*subscription).held;
+  const std::uint64_t before = held.size();
+  for (const Position position : positions) held.take(position);
+  if (subscription->stage == Stage::local) {
+    unreported_.ack += before - held.size();
+    return want_pump();
+  }
+  if (subscription->client == nullptr && held.empty()) forget(holder);
+  leader_->settle(holder, positions, how);
+}
+
+// ---- the places of the readers ------------------------------------------------------------------
+
+bool StreamRoute::open_copy() {
+  if (copy_ || now() < retry_at_) return copy_ != nullptr;
+  const auto copy = routes_.links().stores.open_stream_copy(def().uid, term_);
+  if (!copy || !copy->is_valid() || !copy->is_healthy() || copy->index()->next() < due_end_)
+    return false;
+  copy_ = std::make_shared<CopyReaders>(copy, def().name, routes_.links().memory, unreported_,
+                                        [this] { want_pump(); });
+  copy->listen(copy_);
+  return true;
+}
+
+void StreamRoute::request_place(Subscription& subscription) {
+  subscription.stage = Stage::requested;
+  report(subscription, LoanReport::Kind::request);
+}
+
+void StreamRoute::adopt_arrived() {
+  if (copy_ && !copy_->has(known_end_)) copy_->refresh();
+  for (const HolderId holder : std::exchange(arrived_, {})) {
+    Subscription* subscription = find(holder);
+    if (subscription == nullptr || subscription->stage != Stage::arrived) continue;
+    if (!copy_) {
+      give_back(*subscription);
+      continue;
+    }
+    copy_->readers().all().emplace(holder, std::exchange(subscription->reader, {}));
+    subscription->stage = Stage::local;
+    leader_->resume(holder);
+    report(*subscription, LoanReport::Kind::progress);
+  }
+}
+
+void StreamRoute::report(Subscription& subscription, LoanReport::Kind kind,
+                         std::span<const Position> held) {
+  const StreamReader& reader = reader_of(subscription);
+  const LoanedPlace place = LoanedPlace::of(reader);
+  subscription.reported = {place, reader.held.size()};
+  const QueueCounters counts = std::exchange(unreported_, {});
+  std::vector<Position> positions(1 + held.size(), kLoanPosition);
+  std::ranges::copy(held, positions.begin() + 1);
+  leader_->settle(subscription.holder, positions, Settle::ack,
+                  encode_loan_report({kind, place, reader.held.size(), counts.deliver,
+                                      counts.deliver_no_ack, counts.ack}));
+}
+
+void StreamRoute::report_if_moved(Subscription& subscription) {
+  if (subscription.stage != Stage::local) return;
+  const StreamReader& reader = reader_of(subscription);
+  if (subscription.reported != std::pair(LoanedPlace::of(reader), reader.held.size()))
+    report(subscription, LoanReport::Kind::progress);
+}
+
+/// The copy serves the reader no longer.
+void StreamRoute::withdraw(Subscription& subscription) {
+  if (std::exchange(subscription.stage, Stage::detached) != Stage::local) return;
+  subscription.reader = std::move(copy_->readers().all().extract(subscription.holder).mapped());
+  subscription.reader.let_go_of_chunk();
+  want_pump();  // The cache may have kept a chunk for it.
+}
+
+void StreamRoute::give_back(Subscription& subscription) {
+  withdraw(subscription);
+  subscription.stage = Stage::at_leader;
+  leader_->resume(subscription.holder);  // This tells the leader how much room the client has.
+  std::vector<Position> held;
+  subscription.reader.held.each([&](const Held& one) {
+    held.push_back(Position{one.position});
+    if (held.size() == kHeldPerReport)
+      report(subscription, LoanReport::Kind::progress, std::exchange(held, {}));
+  });
+  report(subscription, LoanReport::Kind::give_back, held);
+}
+
+/// Each failure delays the readers, so a copy that keeps failing is tried less and less often.
+void StreamRoute::fall_back() {
+  for (auto& [holder, subscription] : subscriptions_)
+    if (subscription.stage == Stage::local) give_back(subscription);
+  copy_.reset();
+  if (now() - retry_at_ > kLongestRetryMs) retry_pause_ = 0;
+  retry_pause_ = std::clamp(2 * retry_pause_, kFirstRetryMs, kLongestRetryMs);
+  retry_at_ = now() + retry_pause_;
+}
+
+// ---- turns and time -----------------------------------------------------------------------------
+
+void StreamRoute::want_pump() {
+  if (!std::exchange(is_pump_wanted_, true)) routes_.want_pump(weak_from_this());
+}
+
+void StreamRoute::want_check() {
+  const Millis at = now() + (copy_ ? kCopyCheckMs : kCopySearchMs);
+  if (check_at_ == 0 || at < check_at_) routes_.want_timer(weak_from_this(), check_at_ = at);
+}
+
+void StreamRoute::pump() {
+  is_pump_wanted_ = false;
+  has_moved_ = true;
+  if (!arrived_.empty()) adopt_arrived();
+  const bool is_recalled = std::exchange(is_recalled_, false);
+  if (copy_ && (is_recalled || !copy_->pump())) fall_back();
+  for (const HolderId holder : draining_) report_if_moved(subscriptions_.at(holder));
+  if (copy_ && copy_->readers().budget().awaited() && refill_at_ == 0)
+    routes_.want_timer(weak_from_this(), refill_at_ = now() + 1);
+  want_check();
+}
+
+void StreamRoute::on_timer(Millis now) {
+  if (refill_at_ != 0 && refill_at_ <= now) {
+    refill_at_ = 0;
+    if (copy_ && copy_->readers().budget().refill()) want_pump();
+  }
+  if (check_at_ == 0 || check_at_ > now) return;
+  check_at_ = 0;
+  subscriptions_.empty() ? copy_.reset() : check();
+}
+
+/// The checks rest while the copy serves all readers and has nothing to do.
+void StreamRoute::check() {
+  if (copy_ && !copy_->check(due_end_)) fall_back();
+  const bool has_copy = open_copy();
+  due_end_ = known_end_;
+  if (!has_copy) return want_check();
+  const bool is_report_due = now() >= report_at_;
+  for (auto& [holder, subscription] : subscriptions_) {
+    if (subscription.stage == Stage::at_leader) request_place(subscription);
+    if (is_report_due) report_if_moved(subscription);
+  }
+  if (is_report_due) {
+    report_at_ = now() + kBetweenReportsMs;
+    has_moved_ = false;
+    copy_->readers().shrink_if_idle();
+  }
+  if (has_moved_ || !copy_->is_idle() || !copy_->has(known_end_)) want_check();
+}
+
+}  // namespace warren::broker
