@@ -20,6 +20,11 @@ std::uint8_t version_of(const Frame& hello) {
 
 }  // namespace
 
+/// Records that stay whole begin a message where a crowded link would begin a frame. The receiver then joins no frames.
+void Link::prepare(std::size_t bytes) {
+  if (bytes >= MessageAssembly::kLargeBytes || (pending_.size() + bytes > kCrowdedBytes && may_reference(bytes))) cut();
+}
+
 void Link::append_published(const BlockRef& block) {
   const std::string_view records = block->bytes();
   bool stays_whole = false;

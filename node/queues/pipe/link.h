@@ -54,9 +54,7 @@ class Link {
   /// Where the next operation goes. Whole operations only between cuts.
   std::string& out() { return pending_.text(); }
   /// Call before an operation with this many bytes of records. A large one begins a message.
-  void prepare(std::size_t bytes) {
-    if (bytes >= MessageAssembly::kLargeBytes) cut();
-  }
+  void prepare(std::size_t bytes);
   /// These two append records to out(). Large ones stay in their blocks.
   void append_published(const BlockRef& block);
   void append_delivered(metadata::QueueUid queue, const Delivery& delivery);

@@ -86,19 +86,17 @@ struct Pipes::Peer final : LinkUser {
   void on_message(const LinkMessage& message) override {
     const std::string_view bytes = message.bytes;
     home.begin_message(message.records);
-    BlockRef block = message.whole;  // holds `bytes`, for the operations whose messages are kept with it
+    BlockRef block = message.whole;  // holds what `in` reads, for the operations whose messages are kept with it
     const std::uint64_t session = link.session();
     In in(bytes);
     bool good = true;
     while (good && !in.at_end() && session == link.session()) {
       const auto op = static_cast<Op>(in.u8());
-      // Published records get a block of their own, so a message with nothing else is not copied.
+      // Published records get a block of their own, so the copy begins at the first other operation.
       const bool publishes = op == Op::block || op == Op::same_block || is_publish(op);
       if (!block && !publishes) {
-        block = Block::copy_of(bytes);
-        const std::size_t offset = in.offset();
+        block = Block::copy_of(bytes.substr(in.offset()));
         in = In(block->bytes());
-        in.raw(offset);
       }
       good = take(op, in, block) && in.ok();
     }
