@@ -147,6 +147,8 @@ void Group::drop_refused(Turn& turn) {
 }
 
 bool Group::want_checkpoint() {
+  // The store gets its answer with the checkpoint that is in flight, and flushes all entries that this one keeps.
+  if (checkpoint_inflight_) kept_.set_trailing(std::min<Index>(context_.options.trailing_entries, 1));
   checkpoint_wanted_ = core_->applied_index() > record_.base.index;
   return checkpoint_wanted_;
 }

@@ -448,6 +448,22 @@ TEST_F(RecoveryTest, CheckpointsAreWrittenWhenTheStoreWantsFloors) {
   EXPECT_EQ(done, 2) << "also when there is nothing to write";
 }
 
+TEST_F(RecoveryTest, ACheckpointInFlightFreesItsEntriesWhenTheStoreWantsFloors) {
+  Nodes nodes(1);
+  nodes.found(7, 1);
+  nodes.run(3'000);
+  propose(nodes, 300);
+  ReplicaNode& node = nodes.replica(1);
+  const std::string large(GroupOptions().checkpoint_bytes, 'x');
+  node.propose(7, node.core(7)->term(), {Slice::of(large)}, [](Result<Index>) {});
+  node.turn();
+  Index floor = 0;
+  node.write_checkpoints([&] { floor = node.core(7)->log().base_index(); });
+  node.turn();
+  nodes.settle();
+  EXPECT_GT(floor, 290u);
+}
+
 TEST_F(RecoveryTest, RowsOfOthersInTheSameKeyspaceAreLeftAlone) {
   Nodes nodes(1);
   nodes.found(7, 1);
