@@ -33,7 +33,12 @@ bool ClientRooms::causes_shortage() const {
 }
 
 void ClientRooms::tick() {
-  const bool is_short = causes_shortage();
+  // Idle connections can keep a node above its watermark, and closing others would not end that.
+  const NodeMemory& memory = broker_.memory();
+  const std::uint64_t lasting = memory.account(MemoryUse::connections).used() +
+                                memory.account(MemoryUse::unacknowledged).used();
+  const bool is_short =
+      causes_shortage() && (broker_.alarms().any() || held_bytes() >= lasting + memory.excess());
   bodies_.review(is_short);
   deliveries_.review(is_short);
   if (is_short && broker_.alarms().any()) review_transactions(broker_);
