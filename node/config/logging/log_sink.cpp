@@ -310,7 +310,6 @@ struct LogSink::Parts {
   std::vector<std::pair<QueuedOutput*, std::shared_ptr<FileSink>>> files;
   QueuedOutput* standard_out{nullptr};
   QueuedOutput* standard_error{nullptr};
-  bool has_audit_file{false};
   std::vector<std::string> places;
   int lowest_output{static_cast<int>(LogLevel::none)};
   std::mutex hook_mutex;
@@ -339,7 +338,6 @@ struct LogSink::Parts {
     output.levels.fill(LogLevel::none);
     output.levels[kAudit] = LogLevel::debug;
     files.emplace_back(&output, file);
-    has_audit_file = true;
   }
 };
 
@@ -393,7 +391,7 @@ Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std:
 bool LogSink::enabled(LogLevel level, LogArea area) const {
   const int value = static_cast<int>(level);
   return value >= parts_->levels[static_cast<std::size_t>(area)].load(std::memory_order_relaxed) &&
-         (value >= parts_->lowest_output || (area == LogArea::audit && parts_->has_audit_file)) &&
+         (value >= parts_->lowest_output || area == LogArea::audit) &&
          level != LogLevel::none;
 }
 
@@ -402,6 +400,7 @@ void LogSink::write(LogLevel level, LogArea area, std::string_view line) {
   const auto index = static_cast<std::size_t>(area);
   for (QueuedOutput& output : parts_->outputs)
     if (level >= output.levels[index]) output.add(index, line, level);
+  if (area == LogArea::audit) recent_audit_.add(micros(spdlog::log_clock::now()) / 1000, line);
 
   if (!parts_->settings.exchange.on || level < parts_->settings.exchange.level) return;
   thread_local bool publishing = false;  // what the hook logs must not come back to it
@@ -480,7 +479,7 @@ std::uint64_t LogSink::lost() const {
 }
 
 std::uint64_t LogSink::memory_bytes() const {
-  std::uint64_t bytes = 0;
+  std::uint64_t bytes = recent_audit_.memory_bytes();
   for (const QueuedOutput& output : parts_->outputs) bytes += output.memory_bytes();
   return bytes;
 }

@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/result.h"
+#include "node/config/logging/recent_audit.h"
 #include "node/config/settings.h"
 
 namespace warren::config {
@@ -57,6 +58,7 @@ class LogSink final : public Logger {
   /// Makes an abort of the process, as after a failed assertion, flush this log first.
   void flush_on_abort();
 
+  const RecentAudit& recent_audit() const { return recent_audit_; }
   /// Lines that were dropped or could not be written.
   std::uint64_t lost() const;
   /// The memory of the queues and of the lines in them.
@@ -69,6 +71,7 @@ class LogSink final : public Logger {
   struct Parts;
   explicit LogSink(std::unique_ptr<Parts> parts);
   std::unique_ptr<Parts> parts_;
+  RecentAudit recent_audit_;
 };
 
 /// The area of a name as rabbitmq.conf and `set_log_level` write it (`ra` and `raft` are one).
