@@ -23,6 +23,7 @@
 #include "node/queues/pipe/pipes.h"
 #include "node/queues/queue/queue.h"
 #include "node/queues/queue/queue_stores.h"
+#include "node/queues/queue_review.h"
 #include "node/queues/queues_owner.h"
 #include "node/queues/stream/stream_routes.h"
 #include "node/queues/timers.h"
@@ -242,6 +243,7 @@ class Queues final : public QueueHost,
   std::set<metadata::QueueUid> soon_;     // the subset of ticking_ that is due in the next turn
   struct Round {
     metadata::QueueUid ticked{0}, shrunk{0};  // of ticking_, of served_
+    QueueReview review;
   };
   Round came_to_;  // where the last tick stopped
   /// Members whose sessions have ended, each with the last group that has been notified.

@@ -283,6 +283,8 @@ void Queues::tick() {
   leaderless_.log_progress(links_.log, groups_.size(), steady_ms());
   waiting_.tick(steady_ms());
   shrink_idle();
+  came_to_.review.tick(served_);
+  if (came_to_.review.step(served_)) links_.owner.want_turn();
   follow_memory_limit();
   budget_.recent().sweep();
   release_departures();

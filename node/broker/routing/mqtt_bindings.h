@@ -5,13 +5,13 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/metadata/session_queues.h"
 #include "node/broker/routing/topic.h"
 #include "node/message/message.h"
 
 namespace warren::broker::routing {
 
-/// The name of every queue of an MQTT subscription begins with this, as in RabbitMQ.
-inline constexpr std::string_view kMqttQueuePrefix = "mqtt-subscription-";
+using metadata::kMqttQueuePrefix;
 /// The binding argument with the filter, if the binding key does not determine it.
 inline constexpr std::string_view kMqttFilterArgument = "x-mqtt-filter";
 

@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "cluster/metadata/session_queues.h"
 #include "node/access/name_digest.h"
 #include "node/message/message.h"
 
@@ -125,7 +126,7 @@ std::string durable_subscription_queue(std::string_view key, std::string_view id
     term += static_cast<char>(text.size());
     term += text;
   }
-  return "stomp-subscription-" + access::name_digest(term);
+  return std::string(metadata::kStompQueuePrefix) + access::name_digest(term);
 }
 
 }  // namespace warren::stomp

@@ -71,11 +71,13 @@ void QueueLoader::list_gone() {
 
 Result<ContentsStep> QueueLoader::follow_removals(ContentsSource& own) {
   if (!std::exchange(listed_, true)) list_gone();
+  const std::uint64_t before = outcome_.removed;
   if (state_.ready.count() > kMirrorRemovalsPerStep && !gone_.empty() &&
       gone_.back().first <= state_.ready.next_from(0)->first &&
       gone_.back().end >= state_.ledger.next())
     outcome_.removed += queue_.dispatcher_.purge();
   const auto removed = remove_some(own);
+  if (outcome_.removed != before) state_.history().account.removed += outcome_.removed - before;
   if (gone_.empty()) follow_failures();
   if (outcome_.removed != 0 || state_.ledger.has_pending()) changed();
   if (!removed) return removed.error();
@@ -224,6 +226,7 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
   Enqueuer& enqueuer = queue_.dispatcher_.enqueuer_;
   if (enqueuer.indexes_) enqueuer.note_run(*loaded.batch, loaded.records, first);
   outcome_.added += loaded.records.size();
+  state_.history().account.received += loaded.records.size();
   changed();
   return block.size();
 }

@@ -70,4 +70,19 @@ Peeked Browser::take(HolderId holder, Position p, const Show& taken) {
   return took;
 }
 
+void Browser::settle(HolderId holder, Position p, bool removes) {
+  if (dispatcher_ == nullptr) return;
+  QueueHistory& history = dispatcher_->state().history();
+  const std::uint64_t before = history.counters.ack;
+  dispatcher_->settle(holder, {&p, 1}, removes ? Settle::ack : Settle::unseen);
+  history.operator_acks += history.counters.ack - before;
+  after_();
+}
+
+bool Browser::has_received(metadata::QueueUid source, Position p) const {
+  const Transfers* transfers =
+      dispatcher_ == nullptr ? nullptr : dispatcher_->state().ledger.repeats().transfers();
+  return transfers != nullptr && transfers->has_position(source, p);
+}
+
 }  // namespace warren::broker

@@ -46,6 +46,11 @@ class Browser {
   /// Delivers a ready message to `holder`, which must settle it. The result is `none` if the
   /// message is not ready.
   Peeked take(HolderId holder, Position p, const Show& taken);
+  /// Settles a message that was taken. It leaves as removed by an operator, or returns to its
+  /// place.
+  void settle(HolderId holder, Position p, bool removes);
+  /// Whether the queue has lately got the message at `p` of the queue `source`. See Transfers.
+  bool has_received(metadata::QueueUid source, Position p) const;
 
  private:
   Dispatcher* dispatcher_{nullptr};

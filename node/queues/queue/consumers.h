@@ -19,6 +19,12 @@ struct Holder {
   HolderId id{};
   HeldRing held;
   Consumer* consumer{nullptr};
+  Millis idle_since{0};  ///< the steady time since which it has held messages and settled none
+
+  void hold(const Held& message, Millis now) {
+    if (held.empty()) idle_since = now;
+    held.add(message);
+  }
 };
 
 struct Consumer {

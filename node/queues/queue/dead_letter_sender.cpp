@@ -13,6 +13,12 @@ void DeadLetterSender::count_death(DeathReason reason) {
   ++deaths[reason];
 }
 
+void DeadLetterSender::take_out(const Held& held, DeathReason reason) {
+  MessageAccount& account = state_.history().account;
+  ++(state_.settings->dead_letter_exchange ? account.dead_lettered : account.discarded)[reason];
+  state_.take_out(held);
+}
+
 bool DeadLetterSender::awaits_metadata() const {
   const auto& exchange = state_.settings->dead_letter_exchange;
   const std::string* name = state_.settings->delays ? &state_.queue.def().name
@@ -29,7 +35,7 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason) {
   if (!state_.settings->dead_letter_exchange && !at_least_once() &&
       (unsent() >= kMostUnderWay || !awaits_metadata())) {
     count_death(reason);
-    return state_.take_out(held);
+    return take_out(held, reason);
   }
   const bool behind_others = state_.leads && unsent() != 0;  // which may wait for the group
   const Run* run = at_least_once() || behind_others ? nullptr : open_to_send(held);
@@ -71,7 +77,7 @@ void DeadLetterSender::send_once(Dying dying, const Run& run) {
     dying.asked = state_.host.dead_letter_awaited(state_.queue, d, dying.reason);
   else if (state_.settings->dead_letter_exchange)
     state_.host.dead_letter(state_.queue, d, dying.reason);
-  dying.asked ? add_dying(dying) : state_.take_out(dying.held);
+  dying.asked ? add_dying(dying) : take_out(dying.held, dying.reason);
 }
 
 void DeadLetterSender::keep(const Held& held, DeathReason reason) {
@@ -187,7 +193,7 @@ std::optional<Millis> DeadLetterSender::on_answer(Position p, bool accepted) {
   if (accepted) {
     const Dying gone = forget_dying(it);
     if (!gone.sent_once) ++state_.counters().dead_letter_confirmed;
-    state_.take_out(gone.held);
+    take_out(gone.held, gone.reason);
     return std::nullopt;
   }
   Dying& dying = it->second;

@@ -123,6 +123,7 @@ class DeadLetterSender {
     return letters_ && !letters_->refusals.empty() && letters_->refusals.back().index == kNotLogged;
   }
   void count_death(DeathReason reason);
+  void take_out(const Held& held, DeathReason reason);
   const Run* open_to_send(const Held& held);
   void send_once(Dying dying, const Run& run);
   void add_dying(const Dying& dying);

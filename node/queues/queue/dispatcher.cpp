@@ -148,7 +148,7 @@ bool Dispatcher::deliver_stretch() {
       auto_first = p + 1;
       auto_bytes = 0;
       const Held held = state_.held_of(m, p, head.level, logged);
-      c->holder->held.add(held);
+      c->holder->hold(held, state_.now_steady);
       unacked_.hold(held);
     }
     consumers_.served(*c);
@@ -314,7 +314,7 @@ bool Dispatcher::try_get(PendingGet& get) {
 }
 
 void Dispatcher::hold(HolderId id, const Held& held) {
-  holder_of(id).held.add(held);
+  holder_of(id).hold(held, state_.host.steady_ms());
   unacked_.hold(held);
 }
 
@@ -347,6 +347,7 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
   const auto it = holders_.find(id);
   if (it == holders_.end()) return;
   Holder& holder = it->second;
+  holder.idle_since = state_.host.steady_ms();
   if (how != Settle::ack) returns_.settle(holder.held, std::exchange(positions, {}), how, headers);
   Range acked;  // consecutive messages are removed together
   std::uint64_t acked_bytes = 0;

@@ -134,7 +134,6 @@ void Dispatcher::fill(QueueStats& stats) {
   stats.bytes_ram = state_.ledger.pager().resident_bytes();
   stats.pinned_bytes = unacked_.logged.bytes;
   stats.consumers = consumers_.size();
-  if (state_.counted) stats.counters = *state_.counted;
   if (state_.paused) stats.state = "paused";
   for (const auto& c : consumers_.all())
     if (c->spec.exclusive) stats.exclusive_consumer_tag = c->spec.tag;

@@ -33,11 +33,13 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
   if (indexes_ && state_.settings->deduplicates)
     records = fresh = indexes_->deduplicator.without_duplicates(batch, records);
   const bool duplicates = records.size() != came;
+  if (duplicates) state_.history().account.duplicates += came - records.size();
   if (state_.settings->overflow != Overflow::drop_head &&
       (state_.settings->max_length || state_.settings->max_length_bytes)) {
     admitted = departures_.admit(batch, records, consumers);
     if (batch.origin.sequence != 0 && admitted.size() != records.size())
       state_.ledger.repeats().producers().refused(batch.origin);
+    state_.history().account.refused += records.size() - admitted.size();
     records = admitted;
   }
   LogIndex index = 0;

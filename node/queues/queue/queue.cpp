@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/raft/mutant.h"
+#include "node/queues/queue/accounting/queue_watch.h"
 
 namespace warren::broker {
 
@@ -149,6 +150,7 @@ void Queue::purge(std::function<void(Asked<std::uint64_t> removed)> done) {
   if (over()) return done({0, why_deposed()});
   if (settings_->passive) return done({0, QueueError::unsupported});
   const std::uint64_t removed = dispatcher_.purge();
+  if (removed != 0) dispatcher_.state().history().account.purged += removed;
   after();
   when_durable([removed, done = std::move(done)](QueueError error) { done({removed, error}); });
 }
@@ -197,6 +199,7 @@ QueueStats Queue::stats() const {
   QueueStats stats;
   if (over()) return stats;
   dispatcher_.fill(stats);
+  if (!take_over_) QueueWatch(dispatcher_).report(stats);
   stats.memory_bytes += sizeof *this - sizeof dispatcher_;
   stats.stored_bytes = ledger_.runs().bytes();
   stats.idle_since = idle_since_;
@@ -261,6 +264,7 @@ void Queue::on_page_read(PageId page, BlockRef block, Result<void> result) {
 }
 
 void Queue::after_read() {
+  QueueWatch(dispatcher_).on_read();
   dispatcher_.on_progress();
   after();
   if (use_ != Use::wants_pump) ledger_.pager().end_turn();  // nobody waits for the body
@@ -289,6 +293,10 @@ void Queue::shrink_if_idle() {
   dispatcher_.shrink();
   (void)ledger_.rest();
   note_change();
+}
+
+void Queue::review(ReviewReads& reads) {
+  if (!over() && !take_over_ && QueueWatch(dispatcher_).review(reads)) note_change();
 }
 
 void Queue::close_delivery_window() {
@@ -404,7 +412,11 @@ void Queue::reclaim(std::span<const Holding> holdings) {
 }
 
 void Queue::check_invariants() const {
-  if (!over()) dispatcher_.check_invariants();
+  if (over()) return;
+  dispatcher_.check_invariants();
+  if (take_over_ || settings_->delays) return;
+  const QueueStats now = stats();
+  WARREN_ASSERT(now.account.initial + now.account.received == now.account.departed() + now.ready + now.unacked);
 }
 
 }  // namespace warren::broker

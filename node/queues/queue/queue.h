@@ -113,6 +113,7 @@ class Queue final : public ServedQueue {
   friend class ServedContents;
 
   void shrink_if_idle() override;
+  void review(ReviewReads& reads) override;
   void retry_dead_letters() override;
   void close_delivery_window() override;
   void reclaim(std::span<const Holding> holdings) override;

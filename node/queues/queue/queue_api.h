@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
+#include "node/queues/queue/accounting/queue_report.h"
 #include "node/queues/queue/publishing/publish_batch.h"
 #include "node/queues/queue/queue_settings.h"
 
@@ -164,18 +165,6 @@ struct ConsumerInfo {
   std::uint32_t unacked{0};
 };
 
-enum class DeathReason : std::uint8_t { rejected, expired, maxlen, delivery_limit };
-
-/// Messages that died, by reason.
-struct Deaths {
-  std::array<std::uint64_t, 4> by_reason{};
-
-  std::uint64_t& operator[](DeathReason reason) { return by_reason[static_cast<std::size_t>(reason)]; }
-  std::uint64_t operator[](DeathReason reason) const { return by_reason[static_cast<std::size_t>(reason)]; }
-  std::uint64_t sum() const { return by_reason[0] + by_reason[1] + by_reason[2] + by_reason[3]; }
-  bool operator==(const Deaths&) const = default;
-};
-
 /// Numbers of 64 bits, nothing else: sums are made over all of them.
 struct QueueCounters {
   std::uint64_t publish{0}, deliver{0}, deliver_no_ack{0}, get{0}, get_no_ack{0}, get_empty{0}, redeliver{0}, ack{0};
@@ -223,6 +212,10 @@ struct QueueStats : QueueFigures {
   std::string state{"running"};
   Millis idle_since{0};
   QueueCounters counters;
+  // These three are not sent through a pipe.
+  MessageAccount account;
+  QueueProgress progress;
+  StallEvidence stall;
 };
 
 /// The last consumer that a queue had, while it has none.

@@ -113,6 +113,9 @@ LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> rec
                              std::uint64_t deliverable, bool last) {
   const Scan scan = scan_records(*batch.block, records, ranked);
   const Position first = ledger.next();
+  if (ledger.runs().empty())
+    history().oldest =
+        OldestMessage::of(first, MessageView(batch.block->data() + records.front().offset));
   std::vector<std::uint8_t> levels;
   if (top_level == 0 || !scan.priority) {
     ready.push(level_of(0), first, first + records.size());

@@ -10,6 +10,7 @@
 
 #include "node/message/ranked_priority.h"
 #include "node/message/return_counts.h"
+#include "node/queues/queue/accounting/queue_history.h"
 #include "node/queues/queue/delivery/delivery_window.h"
 #include "node/queues/queue/held.h"
 #include "node/queues/queue/ledger.h"
@@ -99,10 +100,14 @@ struct QueueState {
   bool logs_marks() const { return ledger.log() != nullptr && ledger.log()->takes_marks(); }
   /// Lets the next leaders of an auto-delete queue know that it has had a consumer.
   void log_had_consumer();
-  QueueCounters& counters() {
-    if (!counted) counted = std::make_unique<QueueCounters>();
-    return *counted;
+  QueueHistory& history() {
+    if (!kept_history) [[unlikely]] {
+      kept_history = std::make_unique<QueueHistory>();
+      kept_history->progress_ms = host.steady_ms();
+    }
+    return *kept_history;
   }
+  QueueCounters& counters() { return history().counters; }
 
   const KeptSettings& settings;
   QueueHost& host;
@@ -132,7 +137,8 @@ struct QueueState {
   Cursor side;                   ///< for messages that are not at a head
   std::uint64_t ready_bytes{0};  ///< the bodies in `ready` and in `retries`
   Tally persistent;
-  std::unique_ptr<QueueCounters> counted;  ///< null: nothing has happened
+  const Millis served_since{host.wall_ms()};
+  std::unique_ptr<QueueHistory> kept_history;  ///< null: nothing has happened
 };
 
 }  // namespace warren::broker

@@ -12,6 +12,19 @@
 
 namespace warren::broker {
 
+/// The disc reads that reviews may still start.
+struct ReviewReads {
+  std::int64_t bytes{0};
+
+  /// The last read may be larger than the rest.
+  bool take(std::uint32_t size) {
+    constexpr std::int64_t kCostOfRead = 8 << 10;
+    if (bytes <= 0) return false;
+    bytes -= kCostOfRead + size;
+    return true;
+  }
+};
+
 /// Every method answers within the call, unless the answer depends on durability. After
 /// on_deleted() or on_deposed(), every call does nothing but still answers. Owner: the queue's
 /// thread.
@@ -65,6 +78,9 @@ class ServedQueue : public QueueEndpoint {
   /// Called periodically. A queue that has been idle since the previous call frees its spare
   /// capacity.
   virtual void shrink_if_idle() {}
+  /// Called periodically. The queue checks its progress, and reads its oldest message if it does
+  /// not know when that arrived.
+  virtual void review(ReviewReads&) {}
   /// Logs which messages were never delivered, so that the next leader does not mark them as
   /// redelivered. The next delivery opens the window again.
   virtual void close_delivery_window() {}

@@ -17,6 +17,7 @@ unsigned logged_level_of(const QueueState& state, Position p) {
 void restore_sums(QueueState& state) {
   state.ready_bytes = state.ledger.logged_tally().bytes;
   state.persistent = state.ledger.logged_tally();
+  if (state.persistent.count != 0) state.history().account.initial = state.persistent.count;
 }
 
 void make_ready(QueueState& state, Range range) {

@@ -21,6 +21,14 @@ bool Transfers::knows(const MessageSource& source) const {
   return queue != queues_.rend() && (has(queue->latest) || has(queue->former));
 }
 
+bool Transfers::has_position(std::uint64_t source, std::uint64_t position) const {
+  const auto queue = std::ranges::find(queues_, source, &Queue::uid);
+  const auto has = [&](const All& all) {
+    return std::ranges::binary_search(all, position, {}, &Came::position);
+  };
+  return queue != queues_.end() && (has(queue->latest) || has(queue->former));
+}
+
 void Transfers::add(const MessageSource& source) {
   auto queue = std::find_if(queues_.begin(), queues_.end(),
                             [&](const Queue& each) { return each.uid == source.queue; });

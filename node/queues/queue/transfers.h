@@ -27,6 +27,8 @@ class Transfers {
   bool contains(const MessageView& message) const {
     return (message.flags() & kHasSource) != 0 && knows(message.source());
   }
+  /// Whether a message has come from this position of that queue.
+  bool has_position(std::uint64_t source, std::uint64_t position) const;
   /// Records that the message has been enqueued.
   void note(const MessageView& message) {
     if ((message.flags() & kHasSource) != 0) add(message.source());

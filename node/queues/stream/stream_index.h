@@ -40,6 +40,8 @@ class StreamIndex {
   Position next() const { return next_; }
   std::uint64_t messages() const { return next_ - first(); }
   std::uint64_t bytes() const { return bytes_; }
+  /// The wall time at which the oldest message was stored; 0 = there is none.
+  Millis first_ms() const { return blocks_.empty() ? 0 : blocks_.front().ms; }
   /// The oldest entry that is kept; 0 = there is none.
   LogIndex first_entry() const { return blocks_.empty() ? 0 : blocks_.front().entry; }
   LogIndex last_entry() const { return blocks_.empty() ? 0 : blocks_.back().last_entry(); }

@@ -48,6 +48,11 @@ QueueStats StreamQueue::stats() const {
   stats.consumers = now.consumers;
   stats.memory_bytes = sizeof *this + index_->memory_bytes() + readers_.cache().memory_bytes();
   stats.idle_since = idle_since_;
+  stats.progress = {index_->first_ms(), Stall::none, Parking::stream};
+  stats.account.since_ms = opening_.wall_ms;
+  stats.account.initial = opening_.next - opening_.first;
+  stats.account.received = index_->next() - opening_.next;
+  stats.account.discarded[DeathReason::maxlen] = index_->first() - opening_.first;
   if (paused_) stats.state = "paused";
   if (readers_.has_failed()) stats.state = "crashed";
   return stats;

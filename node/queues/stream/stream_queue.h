@@ -93,6 +93,11 @@ class StreamQueue final : public ServedQueue {
     Millis chunk_ms{0};
     std::uint64_t segment_bytes{0};
   };
+  /// The stream as it was when this node began to lead it.
+  struct Opening {
+    Millis wall_ms{0};
+    Position first{0}, next{0};
+  };
   struct Waiting {
     LogIndex entry{0};
     PublishBatchRef batch;
@@ -127,6 +132,7 @@ class StreamQueue final : public ServedQueue {
   QueueHost& host_;
   QueueLog& log_;
   const std::shared_ptr<const StreamIndex> index_;
+  const Opening opening_{host_.wall_ms(), index_->first(), index_->next()};
   Taken taken_;
   QueueCounters counters_;
   StreamReaders readers_;

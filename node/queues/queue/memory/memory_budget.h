@@ -53,7 +53,7 @@ class BodyHolder {
 /// Over the limit, each queue trims itself to its floor. Beyond nine eighths of the limit, the
 /// holders that were used least recently give up their floors too. A body is *loading* from the
 /// start of its read until its holder has had a turn with it. Loading bodies take at most a quarter
-/// of the limit, or are a single body.
+/// of the limit, or are a single body. A large read takes up to 1 MiB of small ones along.
 class MemoryBudget {
  public:
   explicit MemoryBudget(std::size_t limit_bytes = std::size_t{64} << 20) : limit_(limit_bytes) {}

@@ -82,6 +82,7 @@ void ReturnBacklog::carry_out(Departures::Returning& together, const Held& held,
   if (beyond_limit) return dead_letters_.bury(held, DeathReason::delivery_limit);
   state_.ready_bytes += held.body_bytes;
   state_.wants_pump = true;
+  if (until == 0 && how != Settle::unseen) note_return(p);
   if (until != 0)
     state_.retries.add(p, until, held.level);
   else if (together.to_back)
@@ -89,6 +90,12 @@ void ReturnBacklog::carry_out(Departures::Returning& together, const Held& held,
   else
     state_.ready.put_back(held.level, p);
   if (together.limited) together.messages.push_back(held);
+}
+
+void ReturnBacklog::note_return(Position p) {
+  ReturnedMessage& returned = state_.history().returned;
+  if (const Millis now = state_.host.steady_ms(); returned.follows(p, now))
+    returned.note(p, ReturnCounts::decode(state_.ledger.failures(p).count).returns, now);
 }
 
 std::uint64_t ReturnBacklog::returning() const {

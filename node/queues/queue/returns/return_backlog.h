@@ -82,6 +82,7 @@ class ReturnBacklog {
   void go_on(std::uint64_t most);
   void carry_out(Departures::Returning& together, const Held& held, Settle how,
                  std::string_view headers);
+  void note_return(Position p);
   std::uint64_t allowance() const;
 
   QueueState& state_;
