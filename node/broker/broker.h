@@ -18,6 +18,7 @@
 #include "node/broker/holding_exchanges.h"
 #include "node/broker/login_counts.h"
 #include "node/broker/message_counts.h"
+#include "node/broker/oversight/unroutable_keys.h"
 #include "node/queues/pipe/pipes.h"
 #include "node/broker/policies/policy_index.h"
 #include "node/queues/queue/queue_stores.h"
@@ -249,6 +250,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
     std::array<Durations, 3> confirm_times;
     std::map<std::string, ProtocolCounts> protocols;  ///< by ProtocolNames::label; an entry is never removed
     QueueExchangeCounts queue_exchanges;
+    UnroutableKeys unroutable;
   };
   Totals totals;
 

@@ -37,6 +37,9 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   vhost->router.route(dead.exchange, dead.routing_key, extra, routed.headers(), uids,
                       routed.props(), routing::Hold::all,
                       routing::mqtt_topic_of(message, dead.routing_key));
+  if (uids.empty() && tell)
+    broker.totals.unroutable.note(def.vhost, vhost->exchange_counts(dead.exchange),
+                                  {dead.routing_key, {}, {}, def.name, false, broker.wall_ms()});
   const auto cycle = queues_of_cycle(dead.properties);
   for (const auto uid : uids) {
     auto target = broker.queues().endpoint(uid);

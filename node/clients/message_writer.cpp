@@ -249,6 +249,17 @@ MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
         broker.pipes().reply(member, route.reply_token, finished()))
       return Outcome::replied;
   }
+  // The key of a direct reply would let other users answer its requester.
+  if (route.counts && route.reply_token.empty()) {
+    const TracedClient client = caller_.traced();
+    broker.totals.unroutable.note(caller_.vhost_name(), route.counts,
+                                  {finished().routing_key(),
+                                   client.user,
+                                   client.connection,
+                                   {},
+                                   unroutable_ != IfUnroutable::drop,
+                                   broker.wall_ms()});
+  }
   if (unroutable_ != IfUnroutable::drop) {
     caller_.count(&MessageCounts::return_unroutable);
     if (route.counts) ++route.counts->returned;
