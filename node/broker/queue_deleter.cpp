@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/audit.h"
 #include "node/broker/broker.h"
 #include "node/broker/publish_holds.h"
 #include "node/queues/contents/served_contents.h"
@@ -19,6 +20,23 @@ constexpr int kEndSyncs = 6;       // two changes of the metadata
 bool may_be_deposed(Broker& broker, metadata::QueueUid uid) {
   const auto queue = broker.queues().queue(uid);
   return queue && queue->def().moves() && !ServedContents::is_current(*queue);
+}
+
+/// Only durable queues get a line, because clients create and drop the others all day.
+std::vector<AuditLine> lines_of_unused(Broker& broker,
+                                       const std::vector<metadata::QueueUid>& uids) {
+  std::vector<AuditLine> lines;
+  for (const auto uid : uids) {
+    const auto queue = broker.queues().served(uid);
+    const metadata::QueueDef& def = queue->def();
+    if (!def.durable || def.exclusive) continue;
+    lines.emplace_back("delete_queue")
+        .add("vhost", def.vhost)
+        .add("name", def.name)
+        .add("reason", def.auto_delete ? "auto-delete" : "expired")
+        .add_number("messages", static_cast<std::int64_t>(queue->depth().ready));
+  }
+  return lines;
 }
 
 }  // namespace
@@ -99,6 +117,7 @@ void QueueDeleter::judge(bool agreed) {
     else
       used.push_back(uid);
   }
+  auto lines = lines_of_unused(broker_, over);
   for (Asked& asked : std::exchange(asked_, {})) {
     if (waits(asked.uid)) {
       asked_.push_back(std::move(asked));
@@ -123,7 +142,11 @@ void QueueDeleter::judge(bool agreed) {
   for (const auto uid : over) close(uid);
   for (const auto uid : used) tell(uid);  // a waiting client may use any queue at once
   if (!over.empty())
-    propose(std::move(over), [ended = std::move(ended)](const Result<void>& result) {
+    propose(std::move(over), [&log = broker_.log(), lines = std::move(lines),
+                              ended = std::move(ended)](const Result<void>& result) {
+      const Actor actor{kInternalUser, {}, "broker"};
+      for (const AuditLine& line : lines)
+        result ? line.write(log, actor) : line.write_failed(log, actor, result.error().code);
       for (const auto& [done, end] : ended) done({end.refused, result, end.messages});
     });
   for (const auto& [done, end] : refused) done(end);
