@@ -44,6 +44,10 @@ class PublishHolds {
   UnconfirmedPublishes& unconfirmed() { return unconfirmed_; }
   std::optional<Hold> hold_of(const metadata::QueueDef& queue) const;
   bool is_held(metadata::QueueUid queue) const;
+  /// The same for a message from another queue of the virtual host, which adds no stored bytes.
+  bool holds_moves_to(const metadata::QueueDef& queue) const {
+    return runaways_.contains(queue.uid) || alarm_hold_of(queue).has_value();
+  }
   /// A queue that was not held stays so until this number changes.
   std::uint64_t version() const { return version_; }
   /// The reason for a client; "" if the queue is not held.

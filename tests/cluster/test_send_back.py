@@ -7,12 +7,11 @@ from harness import case, check, eq, until
 from test_http import PLUGIN, ask, get, queue_at
 
 MANY = 10_000
-BATCH = 256
 DIED = pika.BasicProperties(delivery_mode=2, headers={
     "x-death": [{"queue": "work", "reason": "rejected", "exchange": "", "routing-keys": ["work"]}]})
 
 
-@case(env=PLUGIN, oracle=False, table={"source": "n1", "target": "n2"})
+@case(env=PLUGIN, oracle=False, table={"source": "n1", "target": "n2", "moves": ""})
 def test_sending_back_goes_on_after_the_failure_of_a_leader(bed, victim):
     for name, queue in (("n1", "dead"), ("n2", "work")):
         queue_at(bed, name, queue, 0, {"x-queue-type": "quorum", "x-max-length": 2 * MANY})
@@ -25,15 +24,17 @@ def test_sending_back_goes_on_after_the_failure_of_a_leader(bed, victim):
     for number in range(MANY):
         channel.basic_publish("", "dead", str(number), DIED)
     until(lambda: length("dead") == MANY, "all dead letters")
-    bed.delay(5, victim)
+    bed.delay(5, victim or "n1")
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         request = pool.submit(ask, bed, "n3", "POST", "queues/%2F/dead/send-back", {"all": True})
         until(lambda: length("work") > 0, "the first messages", pause=0.001)
         check(not request.done(), "the request still runs")
-        bed[victim].kill()
+        if victim:
+            bed[victim].kill()
+        for name in () if victim else ("n2", "n1", "n3", "n1") * 3:
+            ask(bed, "n3", "POST", "queues/%2F/dead/leader", {"node": bed[name].node}, code=None)
         report = request.result().json
-    eq((report["total"], report["kept"]), (MANY, 0), report)
-    check(report["sent"] >= MANY - BATCH, "only a batch whose answer was lost counts as missing", report)
+    eq((report["total"], report["sent"], report["kept"], report["missing"]), (MANY, MANY, 0, 0), report)
     eq((length("dead"), length("work")), (0, MANY))
     for number, (_, _, body) in zip(range(MANY), channel.consume("work", True, inactivity_timeout=30)):
         eq(body, str(number).encode())
@@ -64,3 +65,12 @@ def test_a_message_stays_if_its_temporary_target_ends_before_it_arrives(bed, sce
         report = request.result().json
     check(not report.get("sent") and not report.get("moved"), report)
     until(lambda: length() == 1, "the message in its old place")
+
+
+@case(1, env=PLUGIN, oracle=False)
+def test_dead_letters_go_back_in_a_vhost_at_its_limit_of_stored_bytes(bed):
+    queue_at(bed, "n1", "work")
+    queue_at(bed, "n1", "dead").basic_publish("", "dead", bytes(10_000), DIED)
+    ask(bed, "n1", "PUT", "vhost-limits/%2F/max-stored-bytes", {"value": 1000}, code=204)
+    until(lambda: get(bed, "n1", "queues/%2F/work")["held"], "the hold")
+    eq(ask(bed, "n1", "POST", "queues/%2F/dead/send-back", {"all": True}).json["sent"], 1)

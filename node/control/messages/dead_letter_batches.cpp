@@ -1,6 +1,9 @@
 #include "node/control/messages/dead_letter_batches.h"
 
 #include <algorithm>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <map>
 #include <set>
 #include <span>
 
@@ -51,7 +54,8 @@ class LetterWork : public QueueWork {
  private:
   bool step(broker::ServedQueue& served) final {
     const auto queue = queue_.lock();
-    if (queue.get() != &served) {
+    if (queue.get() != &served || !ServedContents::can_read(*queue)) {
+      on_queue_lost();
       call_.sink->fail(Errc::unavailable, "the queue's leader has changed");
       return false;
     }
@@ -161,7 +165,8 @@ class LetterSending final : public LetterWork {
     batch->block = std::move(block);
     batch->count = 1;
     outcomes_[at_] = LetterOutcome::unconfirmed;
-    ++unconfirmed_;
+    if (unconfirmed_.empty()) watch_queue();
+    unconfirmed_.emplace(at_, batch);
     const broker::RecordRef record{0, 0};
     batch->expect();
     target.publish(*batch, {&record, 1});
@@ -169,18 +174,34 @@ class LetterSending final : public LetterWork {
   }
 
   void settle(std::size_t index, metadata::QueueUid target, Arrival arrival) {
-    --unconfirmed_;
+    if (unconfirmed_.erase(index) == 0) return;  // it was withdrawn
+    if (unconfirmed_.empty()) timer_.cancel();
     const auto queue = call_.app_runs() ? queue_.lock() : nullptr;
     if (!queue) return;
     const bool stored = arrival == Arrival::stored;
     outcomes_[index] = outcome_of(arrival);
     if (!stored) refusing_.insert(target);
-    queue->settle(holder_, {&positions_[index], 1},
-                  stored ? broker::Settle::ack : broker::Settle::unseen);
+    queue->browser().settle(holder_, positions_[index], stored);
+  }
+
+  /// Notices the loss of the queue after the call has ended.
+  void watch_queue() {
+    timer_.expires_after(std::chrono::milliseconds(100));
+    timer_.async_wait([this, self = shared_from_this()](boost::system::error_code cancelled) {
+      if (cancelled || unconfirmed_.empty()) return;
+      const auto queue = call_.app_runs() ? call_.broker().queues().queue(uid_) : nullptr;
+      queue&& queue == queue_.lock() ? watch_queue() : on_queue_lost();
+    });
+  }
+
+  /// The next leader sends these messages again, and a target would not recognise a much later
+  /// copy.
+  void on_queue_lost() override {
+    for (const auto& [index, batch] : std::exchange(unconfirmed_, {})) batch->withdrawn = true;
   }
 
   bool answer(broker::Queue& queue) override {
-    if (unconfirmed_ > 0 && !time_is_over()) return false;
+    if (!unconfirmed_.empty() && !time_is_over()) return false;
     json::array outcomes;
     for (std::size_t i = 0; i < at_; ++i) outcomes.emplace_back(outcome_name(outcomes_[i]));
     queue.ask_settled([sink = call_.sink, outcomes](const broker::Asked<bool>& settled) {
@@ -195,7 +216,8 @@ class LetterSending final : public LetterWork {
   const broker::HolderId holder_{call_.broker().next_holder()};
   std::vector<LetterOutcome> outcomes_ = std::vector(positions_.size(), LetterOutcome::missing);
   std::set<metadata::QueueUid> refusing_;
-  std::size_t unconfirmed_{0};
+  std::map<std::size_t, broker::PublishBatchRef> unconfirmed_;
+  boost::asio::steady_timer timer_{call_.node.loop().io()};
 };
 
 /// Returns the call's queue if this node leads it. Otherwise the call is passed on, or fails.
@@ -212,7 +234,9 @@ std::shared_ptr<broker::Queue> led_letter_queue(const AdminCall& call, const cha
                     "messages cannot leave a stream, so they cannot be sent back");
     return nullptr;
   }
-  if (auto queue = broker.queues().queue(def->uid)) return queue;
+  // A new leader does not know all its ready messages until it has taken over.
+  if (auto queue = broker.queues().queue(def->uid); queue && ServedContents::can_read(*queue))
+    return queue;
   const auto* leader = broker.catalogue().find_member(
       def->moves() ? broker.queues().leader_of(def->uid) : def->home);
   const bool passed_on = call.args.contains("of_cluster");
@@ -283,6 +307,18 @@ void send_back_batch(AdminCall& call) {
   auto positions = named_positions(call.args["ids"], queue->def().uid);
   if (!positions) return call.sink->fail(positions.error().code, positions.error().text);
   std::make_shared<LetterSending>(call, queue, std::move(*positions), "send_back_batch")->go_on();
+}
+
+void count_sent_back(AdminCall& call) {
+  const auto queue = led_letter_queue(call, "count_sent_back");
+  if (!queue) return;
+  const auto source = static_cast<metadata::QueueUid>(call.number("source", 0));
+  const auto positions = named_positions(call.args["ids"], source);
+  if (!positions) return call.sink->fail(positions.error().code, positions.error().text);
+  const broker::Browser browser = queue->browser();
+  const auto arrived = std::ranges::count_if(
+      *positions, [&](Position p) { return browser.has_received(source, p); });
+  call.sink->done(json::object{{"arrived", arrived}});
 }
 
 }  // namespace warren::server

@@ -1,5 +1,6 @@
 #pragma once
-// The two calls that the leader of a dead-letter queue answers. Any other node passes them on.
+// The calls that the leaders of a dead-letter queue and of its targets answer. Any other node
+// passes them on.
 
 #include "node/control/admin.h"
 
@@ -13,5 +14,7 @@ inline constexpr std::size_t kDeadLetterBatch = 256;
 void list_dead_letters(AdminCall& call);
 /// Sends the named messages back, and answers when the removals are durable. It may be repeated.
 void send_back_batch(AdminCall& call);
+/// Counts how many of the named messages of the queue `source` have arrived in the call's queue.
+void count_sent_back(AdminCall& call);
 
 }  // namespace warren::server

@@ -48,10 +48,12 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
 
   void go_on() {
     call_.node.loop().background_tasks().add(cause_, [self = shared_from_this()] {
+      if (!self->call_.app_runs()) self->on_queue_lost();
       if (self->call_.sink->closed() || !self->call_.goes_on()) return false;
       self->call_.node.loop().want_turn();
       const auto queue = self->call_.broker().queues().served(self->uid_);
       if (queue) return self->step(*queue);
+      self->on_queue_lost();
       self->call_.sink->fail(Errc::not_found, "the queue has been deleted or moved");
       return false;
     });
@@ -60,6 +62,8 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
  protected:
   /// Does a small part of the work. After it returns false, go_on() is called if there is more.
   virtual bool step(broker::ServedQueue& queue) = 0;
+  /// Called when the work ends because this node has ceased to serve the queue.
+  virtual void on_queue_lost() {}
 
   bool time_is_over() const { return call_.node.loop().steady_ms() >= until_; }
   /// Waits for a body to be read from disc.

@@ -23,6 +23,7 @@ namespace {
 struct ListedLetter {
   std::string id, queue, exchange, routing_key;
   std::int64_t bytes{0};
+  int attempts{0};  ///< the calls that may have sent it
 };
 
 struct LeaderAnswer {
@@ -115,7 +116,7 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
 
   /// Returns false when it has begun to wait, or has answered.
   bool step() {
-    if (listed_.empty() && chosen_.empty() && at_end_) return finish({});
+    if (listed_.empty() && chosen_.empty() && in_doubt_.empty() && at_end_) return finish({});
     if (!call_.app_runs()) return finish("the broker on this node has stopped");
     if (call_.broker().catalogue().find_queue(uid_) == nullptr)
       return finish("the dead-letter queue has been deleted");
@@ -124,6 +125,7 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
       progress_at_ = now() + kProgressEvery;
       call_.sink->row(figures());
     }
+    if (!in_doubt_.empty()) return count_arrivals();
     if (!chosen_.empty() && (sending_ || listed_.empty())) return send();
     return listed_.empty() ? list() : decide(listed_.front());
   }
@@ -168,7 +170,7 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
     const auto target = broker.endpoint(call_.vhost(), letter.queue);
     if (!target || target->def().delays) return count_first(LetterOutcome::no_queue);
     if (!target->reachable()) return give_up(letter.queue, LetterOutcome::unreachable);
-    if (broker.alarms().any() || broker.alarms().holds().is_held(target->def().uid))
+    if (broker.alarms().any() || broker.alarms().holds().holds_moves_to(target->def()))
       return give_up(letter.queue, LetterOutcome::blocked);
     const auto room = rooms_.find(letter.queue);
     return room == rooms_.end() ? measure(*target) : choose_first(room->second);
@@ -232,7 +234,10 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
     sending_ = true;
     json::object args;
     json::array& ids = args["ids"].emplace_array();
-    for (const ListedLetter& letter : chosen_) ids.emplace_back(letter.id);
+    for (ListedLetter& letter : chosen_) {
+      ids.emplace_back(letter.id);
+      ++letter.attempts;
+    }
     return ask_leader("send_back_batch", std::move(args), &SendBack::on_sent);
   }
 
@@ -242,7 +247,10 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
         if (chosen_.empty() || !name.is_string()) break;
         const LetterOutcome outcome = outcome_named(name.get_string());
         const std::string& target = chosen_.front().queue;
-        report_.add(target, outcome);
+        if (outcome == LetterOutcome::missing && chosen_.front().attempts > 1)
+          in_doubt_[target].emplace_back(chosen_.front().id);
+        else
+          report_.add(target, outcome);
         if (outcome == LetterOutcome::refused || outcome == LetterOutcome::unreachable)
           give_up(target, outcome);
         if (outcome == LetterOutcome::unconfirmed) give_up(target, LetterOutcome::unreachable);
@@ -255,9 +263,31 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
     sending_ = false;
   }
 
+  /// A message that a repeated batch does not find has left with the batch whose answer was lost,
+  /// or has gone to a consumer. Its target knows which.
+  bool count_arrivals() {
+    const auto& [target, ids] = *in_doubt_.begin();
+    return ask_leader("count_sent_back",
+                      {{"name", target}, {"source", static_cast<std::int64_t>(uid_)}, {"ids", ids}},
+                      &SendBack::on_counted);
+  }
+
+  void on_counted(LeaderAnswer& answer) {
+    const std::int64_t arrived = transport::number_arg(answer.result, "arrived", 0);
+    const auto target = in_doubt_.extract(in_doubt_.begin());
+    const std::size_t sent = std::min(static_cast<std::size_t>(arrived), target.mapped().size());
+    if (sent != 0) report_.add(target.key(), LetterOutcome::sent, sent);
+    report_.add({}, LetterOutcome::missing, target.mapped().size() - sent);
+  }
+
+  void give_up_counting() {
+    const auto target = in_doubt_.extract(in_doubt_.begin());
+    report_.add(target.key(), LetterOutcome::unconfirmed, target.mapped().size());
+  }
+
   bool ask_leader(const char* method, json::object args, void (SendBack::*then)(LeaderAnswer&)) {
     args["vhost"] = call_.vhost();
-    args["name"] = call_.text("name");
+    args.emplace("name", call_.text("name"));
     const auto answered = [self = shared_from_this(), then](Result<LeaderAnswer> answer) {
       if (!answer) return self->retry(answer.error());
       self->failing_since_.reset();
@@ -273,10 +303,16 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
   void retry(const Error& error) {
     const Millis since = failing_since_.value_or(now());
     failing_since_ = since;
-    const bool lasts = error.code == Errc::invalid_argument || error.code == Errc::unsupported;
+    const bool lasts = error.code == Errc::invalid_argument || error.code == Errc::unsupported ||
+                       (error.code == Errc::not_found && !in_doubt_.empty());
     if (!lasts && now() - since < kRetryingMax)
       return later(call_.node, call_.sink, kRetryPause,
                    [self = shared_from_this()] { self->go_on(); });
+    if (!in_doubt_.empty()) {
+      failing_since_.reset();
+      give_up_counting();
+      return go_on();
+    }
     if (until_ == 0) return call_.sink->fail(error.code, error.text);
     finish(error.text);
   }
@@ -286,6 +322,7 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
     if (sending_)
       for (const ListedLetter& letter : chosen_)
         report_.add(letter.queue, LetterOutcome::unconfirmed);
+    while (!in_doubt_.empty()) give_up_counting();
     if (interruption.empty()) balance();
     json::object result = figures();
     result["finished"] = interruption.empty();
@@ -320,6 +357,7 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
   std::int64_t until_{0};  ///< the queue's end at the first listing; later messages stay
   bool at_end_{false}, sending_{false};
   std::deque<ListedLetter> listed_, chosen_;
+  std::map<std::string, json::array> in_doubt_;  ///< the ids for count_arrivals(), by target
   std::map<std::string, Room> rooms_;
   std::map<std::string, LetterOutcome> given_up_;  ///< only queues that exist
   SendBackReport report_;
@@ -366,6 +404,7 @@ void send_back_dead_letters(const AdminCall& call, std::optional<access::Identit
 
 void add_dead_letter_methods(AdminTable& table) {
   table["list_dead_letters"] = reading(Needs::app_and_vhost, list_dead_letters);
+  table["count_sent_back"] = reading(Needs::app_and_vhost, count_sent_back);
   table["send_back_batch"] = {Needs::app_and_vhost, send_back_batch, Effect::changes,
                               Awaits::nothing};
   table[kSendBackMethod] = {Needs::app_and_vhost,
