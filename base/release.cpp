@@ -47,6 +47,7 @@ constexpr FeatureFlag kFlags[] = {
     {"paced_recovery", stable, "idle queues send few heartbeats of their own while leaders change"},
     {"paused_queues", stable, "a paused durable queue stays paused when its leader changes or its nodes restart"},
     {"publisher_fences", stable, "a stream stores no late message of a publisher whose last id has been queried since"},
+    {"queue_safeguards", stable, "policies may have the keys protected and stuck-after"},
     {"quorum_queue", required, "replicated queues"},
     {"quotas", stable, "virtual hosts and users may have limits on publish rates, stored bytes and MQTT state"},
     {"replicated_classic_queues", stable, "durable classic queues have a copy on several disc nodes"},

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "node/broker/command_lines.h"
+#include "node/broker/oversight/queue_protection.h"
 
 namespace warren::broker {
 
@@ -53,9 +54,11 @@ void apply_as(Broker& broker, const Actor& actor, const metadata::Command& comma
   });
 }
 
-void delete_queue_as(Broker& broker, const Actor& actor,
-                     const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
-                     QueueDeleter::Done done) {
+namespace {
+
+void delete_and_audit(Broker& broker, const Actor& actor,
+                      const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
+                      QueueDeleter::Done done) {
   const AuditLine line =
       *command_line(metadata::DeleteQueue{queue->def().vhost, queue->def().name, 0});
   auto ticket = broker.events().on() ? broker.events().expect(line.subject(), actor.user) : nullptr;
@@ -70,6 +73,21 @@ void delete_queue_as(Broker& broker, const Actor& actor,
           line.write_failed(log, actor, end.result.error().code);
         done(end);
       });
+}
+
+}  // namespace
+
+void delete_queue_as(Broker& broker, const Actor& actor,
+                     const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
+                     QueueDeleter::Done done) {
+  if (const auto allowed = check_unprotected(broker, queue->def()); !allowed)
+    return done({QueueError::none, allowed, 0});
+  delete_and_audit(broker, actor, queue, condition, std::move(done));
+}
+
+void undo_declaration_as(Broker& broker, const Actor& actor,
+                         const std::shared_ptr<QueueEndpoint>& queue, QueueDeleter::Done done) {
+  delete_and_audit(broker, actor, queue, {.unused = true, .empty = true}, std::move(done));
 }
 
 void purge_as(Broker& broker, const Actor& actor, QueueEndpoint& queue,

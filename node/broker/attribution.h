@@ -45,6 +45,10 @@ void apply_as(Broker& broker, const Actor& actor, const metadata::Command& comma
 void delete_queue_as(Broker& broker, const Actor& actor,
                      const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
                      QueueDeleter::Done done);
+/// Deletes a queue that a failed request has just created, unless it is in use or has messages.
+/// A policy does not protect such a queue.
+void undo_declaration_as(Broker& broker, const Actor& actor,
+                         const std::shared_ptr<QueueEndpoint>& queue, QueueDeleter::Done done);
 /// QueueEndpoint::purge in the actor's name.
 void purge_as(Broker& broker, const Actor& actor, QueueEndpoint& queue,
               std::function<void(const Asked<std::uint64_t>&)> done);

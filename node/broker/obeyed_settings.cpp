@@ -5,6 +5,7 @@
 
 #include "cluster/metadata/inert.h"
 #include "node/broker/broker.h"
+#include "node/broker/oversight/queue_protection.h"
 #include "node/broker/routing/mqtt_bindings.h"
 
 namespace warren::broker {
@@ -37,6 +38,10 @@ QueueSettings obeyed_settings(const Broker& broker, const metadata::QueueDef& de
     without_arguments.arguments = {};
     settings.expires_ms = effective_settings(without_arguments, policies).expires_ms;
   }
+  // Otherwise a policy with a wide pattern would delete the queues that another one protects.
+  if (settings.expires_ms && protecting_policy(def, policies) != nullptr)
+    settings.expires_ms =
+        ends_with_session(def, catalogue) ? std::nullopt : effective_settings(def, {}).expires_ms;
   settings.deduplicates = settings.deduplicates && catalogue.has_flag("message_deduplication");
   // An older member could read neither the time of a retry nor the mark of a dead letter.
   if (!delays_messages(broker.catalogue())) settings.retry.reset();

@@ -6,6 +6,7 @@
 
 #include "node/broker/broker.h"
 #include "node/broker/definitions/admission.h"
+#include "node/broker/oversight/queue_protection.h"
 
 namespace warren::broker {
 
@@ -33,8 +34,10 @@ Result<void> check_limits(const Broker& broker, std::span<const metadata::Comman
   const metadata::Catalogue& catalogue = broker.catalogue();
   if (auto allowed = options.access.restrictions.check(commands, catalogue); !allowed)
     return allowed;
-  for (const auto& command : commands)
+  for (const auto& command : commands) {
     if (auto admitted = check_admission(command, catalogue); !admitted) return admitted;
+    if (auto allowed = check_deletion(broker, command); !allowed) return allowed;
+  }
   Counted queues{options.queues_max}, exchanges{options.exchanges_max}, vhosts{options.vhosts_max};
   if (!queues.limit && !exchanges.limit && !vhosts.limit) return {};
   vhosts.now = catalogue.vhosts().size();

@@ -50,8 +50,8 @@ struct SuperStreamCreation : std::enable_shared_from_this<SuperStreamCreation> {
     while (!streams.empty()) {
       const auto stream = broker.endpoint(vhost, streams.extract(streams.begin()).value());
       if (!stream || stream->def().type != metadata::QueueType::stream) continue;
-      return delete_queue_as(
-          broker, actor, stream, DeleteIf{.unused = true, .empty = true},
+      return undo_declaration_as(
+          broker, actor, stream,
           [self = shared_from_this(), refusal](const QueueDeletion&) { self->undo(refusal); });
     }
     const auto* made = broker.catalogue().find_exchange(vhost, exchange);

@@ -6,6 +6,7 @@
 
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
+#include "node/broker/oversight/queue_protection.h"
 #include "node/broker/owners/local_owners.h"
 #include "node/clients/client_session.h"
 #include "node/clients/stranded_queue.h"
@@ -202,6 +203,8 @@ void Topology::purge(const std::string& name, const Done<std::uint64_t>& done, A
   if (queue->def().type == metadata::QueueType::stream)
     return done(
         make_error(Errc::unsupported, "purge of a stream: " + caller_.where("queue", name)));
+  if (const auto allowed = check_unprotected(caller_.broker(), queue->def()); !allowed)
+    return done(allowed.error());
   purge_as(caller_.broker(), caller_.actor(), *queue,
            [this, alive = caller_.alive(), queue, done](const Asked<std::uint64_t>& removed) {
              if (alive.expired()) return;

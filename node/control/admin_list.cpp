@@ -8,6 +8,7 @@
 #include "node/broker/attribution.h"
 #include "node/broker/client.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/oversight/queue_protection.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
@@ -305,6 +306,8 @@ void purge_queue(AdminCall& call) {
   if (!queue)
     return call.sink->fail(Errc::not_found,
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
+  if (const auto allowed = broker::check_unprotected(call.broker(), queue->def()); !allowed)
+    return call.sink->fail(allowed.error().code, allowed.error().text);
   queue->purge([sink = call.sink, broker = &call.broker(),
                 queue](const broker::Asked<std::uint64_t>& removed) {
     if (removed.error != broker::QueueError::none)

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "node/broker/oversight/queue_protection.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
 #include "node/control/message_row.h"
@@ -196,8 +197,7 @@ class Move final : public QueueWork {
     else
       --under_way_, moved_ += taken;
     const auto queue = !call_.app_runs() ? nullptr : call_.broker().queues().queue(uid_);
-    if (queue)
-      queue->settle(holder_, {&p, 1}, taken ? broker::Settle::ack : broker::Settle::unseen);
+    if (queue) queue->browser().settle(holder_, p, taken);
     if (!taken && refusal_.empty())
       refusal_ = fmt::format("queue '{}' did not take a message", target_);
     if (std::exchange(waits_, false)) go_on();
@@ -277,6 +277,9 @@ void move_messages(AdminCall& call) {
   if (target == call.text("name"))
     return call.sink->fail(Errc::invalid_argument, "a queue's messages cannot be moved to itself");
   at_home(call, "move_messages", [&](const metadata::QueueDef& def) {
+    if (target.empty() && call.flag("all"))
+      if (const auto allowed = broker::check_unprotected(call.broker(), def); !allowed)
+        return call.sink->fail(allowed.error().code, allowed.error().text);
     std::vector<Position> chosen;
     if (const auto* ids = call.args.if_contains("ids"); ids != nullptr && ids->is_array())
       for (const auto& id : ids->get_array()) {

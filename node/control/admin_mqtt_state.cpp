@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/encoding.h"
+#include "node/broker/oversight/queue_protection.h"
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/protocols/mqtt/state/entries.h"
 #include "node/protocols/mqtt/state/retained.h"
@@ -138,6 +139,12 @@ void delete_mqtt_session(AdminCall& call) {
     return call.sink->fail(
         Errc::conflict,
         fmt::format("MQTT client '{}' is connected; close its connection first", id));
+  const auto session = state::decode_session(entry->value).value_or(state::SessionRecord{});
+  for (const std::string& queue : session.queues)
+    if (const auto allowed =
+            broker::check_deletion(call.broker(), metadata::DeleteQueue{call.vhost(), queue});
+        !allowed)
+      return call.sink->fail(allowed.error().code, allowed.error().text);
   state::sessions_of(call.broker()).expire(*entry, [sink = call.sink](const Result<void>& result) {
     if (result) return sink->done(boost::json::object{});
     const Error& error = result.error();

@@ -66,7 +66,7 @@ def test_CLU_25_flags_of_one_release(bed):
         "message_deduplication", "message_restore", "metadata_leases",
         "migration", "migration_gradual", "migration_vhosts", "min_confirm_discs", "mqtt",
         "named_bodies", "native_messages", "node_health", "node_zones", "offset_origins",
-        "paced_recovery", "paused_queues", "publisher_fences", "quotas",
+        "paced_recovery", "paused_queues", "publisher_fences", "queue_safeguards", "quotas",
         "replicated_classic_queues", "replicated_queues", "replicated_streams", "requeue_to",
         "shared_bodies", "standby", "stream_protocol", "witness"])
     for which in ("quorum_queue", "all"):
@@ -154,7 +154,8 @@ def test_CLU_26_queues_of_an_earlier_release_get_copies(bed):
     check(2000 <= count < 2100, "the last gets may not have been on disc:", count)
     channel.basic_publish("", "q", "3000", PERSISTENT)
     channel.connection.close()
-    policies = {"min_confirm_discs": '{"min-confirm-discs": 2}', "requeue_to": '{"requeue-to": "back"}'}
+    policies = {"min_confirm_discs": '{"min-confirm-discs": 2}', "requeue_to": '{"requeue-to": "back"}',
+                "queue_safeguards": '{"protected": true}'}
     for flag, policy in policies.items():
         shows(bed.ctl("n1", "set_policy", flag, "^none$", policy, code=None).text,
               f"needs the feature flag {flag}")

@@ -156,6 +156,7 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
     return out;
   }
 
+  out.stuck_after_ms = number(merged.policy("stuck-after"));
   out.message_ttl_ms = merged.integer(queue_argument("x-message-ttl"));
   out.expires_ms = merged.integer(queue_argument("x-expires"));
   for (auto* time : {&out.message_ttl_ms, &out.expires_ms})

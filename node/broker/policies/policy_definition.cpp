@@ -84,6 +84,8 @@ constexpr PolicyKey kKeys[] = {
      Operators::decide},
     {"min-confirm-discs", kEvery, table::number(Kind::positive, 1, 7), "number of discs (1 to 7)",
      Operators::decide},
+    {"protected", kEvery, table::kBoolean, "protection (true or false)", Operators::decide},
+    {"stuck-after", kEvery, table::kCount, "number of milliseconds", Operators::decide},
 };
 
 const PolicyKey* find_key(std::string_view name) {
@@ -201,6 +203,8 @@ Result<void> check_policy_flags(const metadata::PolicyDef& policy,
   constexpr std::pair<const char*, const char*> kFlagOfKey[] = {
       {"min-confirm-discs", "min_confirm_discs"},
       {"member-placement-tag", "node_zones"},
+      {"protected", "queue_safeguards"},
+      {"stuck-after", "queue_safeguards"},
       {"requeue-to", "requeue_to"}};
   for (const auto& [key, flag] : kFlagOfKey) {
     if (catalogue.has_flag(flag)) continue;

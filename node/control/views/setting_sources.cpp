@@ -12,8 +12,10 @@
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/inert.h"
 #include "node/broker/obeyed_settings.h"
+#include "node/broker/oversight/queue_protection.h"
 #include "node/broker/routing/holding.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/queue/accounting/queue_watch.h"
 
 namespace warren::server {
 
@@ -98,6 +100,7 @@ json::object message_settings(metadata::QueueType type, const broker::QueueSetti
   out["single-active-consumer"] = settings.single_active;
   out["message-deduplication"] = settings.deduplicates;
   out["requeue-to"] = settings.requeues_to_back ? "back" : "front";
+  out["stuck-after"] = settings.stuck_after_ms.value_or(broker::kDefaultStuckAfterMs);
   out["delayed-retry-type"] = retry_type_name(settings.retry);
   out["delayed-retry-min"] = settings.retry ? json::value(settings.retry->min_ms) : json::value();
   out["delayed-retry-max"] = settings.retry ? json::value(settings.retry->max_ms) : json::value();
@@ -164,6 +167,7 @@ class SettingSources {
       out["deduplication-header"] = broker::routing::key_header_of(def.arguments);
     const Millis timeout = broker::obeyed_consumer_timeout(broker_, def, settings);
     out["consumer-timeout"] = timeout == 0 ? json::value() : json::value(timeout);
+    out["protected"] = broker::protecting_policy(def, applied) != nullptr;
     std::string locator = broker::queue_locator(def, applied);
     if (locator.empty()) locator = defaults_.leader_locator;
     if (!def.exclusive) out["queue-leader-locator"] = locator.empty() ? "client-local" : locator;

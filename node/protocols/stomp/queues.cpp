@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/metadata/session_queues.h"
 #include "node/broker/attribution.h"
 #include "node/protocols/stomp/headers.h"
 
@@ -122,7 +123,7 @@ void DestinationQueues::declare_for_subscription(const Destination& destination,
     name = durable_subscription_queue(destination_name(destination.exchange, destination.key, {}),
                                       *id);
   else
-    name = caller_.broker().random_name("stomp-subscription-");
+    name = caller_.broker().random_name(metadata::kStompQueuePrefix);
   metadata::QueueDef def = definition(name);
   def.durable = durable;
   def.auto_delete = true;
@@ -161,10 +162,11 @@ void DestinationQueues::refuse_subscription(const Refusal& refusal) {
   broker::Broker& broker = caller_.broker();
   const auto queue = created_.empty() ? nullptr : broker.endpoint(caller_.vhost_name(), created_);
   if (!queue) return connection_.refuse(refusal);
-  broker::delete_queue_as(broker, caller_.actor(), queue, {.unused = true, .empty = true},
-                          [this, alive = caller_.alive(), refusal](const broker::QueueDeletion&) {
-                            if (!alive.expired()) connection_.refuse(refusal);
-                          });
+  broker::undo_declaration_as(
+      broker, caller_.actor(), queue,
+      [this, alive = caller_.alive(), refusal](const broker::QueueDeletion&) {
+        if (!alive.expired()) connection_.refuse(refusal);
+      });
 }
 
 /// The declaration may still be on its way. A node's proposals are applied in their order, so the
@@ -180,8 +182,7 @@ void DestinationQueues::abandon_subscription() {
     const metadata::QueueDef& def = queue->def();
     if (def.uid != wanted.earlier_uid && def.auto_delete && !def.exclusive &&
         def.user == actor.user)
-      broker::delete_queue_as(broker, actor, queue, {.unused = true, .empty = true},
-                              [](const broker::QueueDeletion&) {});
+      broker::undo_declaration_as(broker, actor, queue, [](const broker::QueueDeletion&) {});
   };
   broker.env().propose({metadata::DeleteQueues{}}, std::move(clean_up));
 }

@@ -57,6 +57,7 @@ constexpr FeatureFlag kFlags[] = {
     {"publisher_fences", stable, ""},
     {"stream_protocol", stable, ""},
 #endif
+    {"queue_safeguards", stable, ""},
     {"quorum_queue", required, ""},
 #if !WARREN_TEST_EARLIER
     {"quotas", stable, ""},
