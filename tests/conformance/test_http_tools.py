@@ -149,6 +149,9 @@ def test_limits_as_tools_set_and_clear_them(env):
     eq(env.http("GET", f"/api/user-limits/{user}", user=user, password="pw"),
        (200, [{"user": user, "value": {"max-channels": 5}}]))
     eq(env.http("GET", "/api/user-limits/nobody")[0], 404)
+    # RabbitMQ 4.2.5 also shows the limits of other users.
+    eq(env.http("GET", f"/api/user-limits/{user}", user=env.user(tags=("policymaker",)), password="pw"),
+       (200, [{"user": user, "value": {"max-channels": 5}}]))
 
 
 @case()
