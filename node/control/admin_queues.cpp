@@ -8,6 +8,7 @@
 #include "cluster/metadata/walk.h"
 #include "cluster/raft/quorum.h"
 #include "cluster/transport/calls/call_args.h"
+#include "node/broker/oversight/queue_protection.h"
 #include "node/broker/publish_holds.h"
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/control/admin.h"
@@ -16,6 +17,7 @@
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
 #include "node/control/row_mergers.h"
+#include "node/control/views/queue_account.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/runtime/compat_level.h"
 #include "node/stats/name_filter.h"
@@ -66,6 +68,7 @@ json::object definition_row(const Node& node, const metadata::QueueDef& def) {
       {"arguments", table_json(arguments)},
       {"policy", name_of(policies.policy)},
       {"operator_policy", name_of(policies.operator_policy)},
+      {"protected", broker::protecting_policy(def, policies) != nullptr},
       {"confirm_after", confirm_after(node, def, policies)},
       {"effective_policy_definition", parsed_json(broker::effective_policy_definition(policies))}};
   if (!has_level_4) return row;
@@ -125,6 +128,7 @@ json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue,
   row["synchronised_mirror_pids"] = row["synchronised_slave_pids"];
   row["head_message_timestamp"] =
       stats.head_timestamp ? json::value(*stats.head_timestamp) : json::value(nullptr);
+  put_queue_account(row, def, stats, call.node.loop().wall_ms());
   constexpr Millis kIdleMs = 1'000;
   if (call.node.loop().wall_ms() - stats.idle_since >= kIdleMs)
     row["idle_since"] = stats.idle_since;
@@ -299,6 +303,7 @@ SortKey Ranks::key_of(const broker::ServedQueue& queue, const QueueSample* look,
                       const Track* track) const {
   if (rate) return SortKey::of(track == nullptr ? 0.0 : track->rate(*rate));
   if (!column) return {};
+  if (look != nullptr && column->is_age) return age_key(look->progress);
   if (look == nullptr || column->number == nullptr) return column->key(queue.stats());
   return SortKey::of(column->number(look->figures, look->counters));
 }

@@ -6,6 +6,7 @@
 #include "node/broker/client.h"
 #include "node/broker/publish_holds.h"
 #include "node/control/admin_copies.h"
+#include "node/control/views/queue_account.h"
 #include "node/stats/sampler.h"
 
 namespace warren::server {
@@ -86,6 +87,8 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
   if (const auto plain =
           broker.queues().queue(queue.def().uid)) {  // a stream's messages are not a backlog
     out.ready = stats.ready;
+    out.stall = stall_text(queue.def(), stats);
+    out.parking = stats.progress.parking;
     const auto& settings = plain->settings();
     out.limit = reached_limit(settings, stats);
     out.dead_letters = settings.dead_letter_at_least_once ? plain->dead_letters() : 0;

@@ -104,6 +104,7 @@ std::optional<FigureColumn> figure_column(std::string_view column) {
       {"consumers", {sum_held<&F::consumers>}},
       {"memory", {sum_held<&F::memory_bytes>}},
       {"state", {}},
+      {"oldest_message_age_ms", {nullptr, true}},
       {"message_stats.publish", {sum_counted<&C::publish>}},
       {"message_stats.deliver", {sum_counted<&C::deliver>}},
       {"message_stats.deliver_no_ack", {sum_counted<&C::deliver_no_ack>}},

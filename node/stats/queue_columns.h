@@ -15,12 +15,20 @@ namespace warren::server {
 using DefColumn = std::function<SortKey(const broker::Broker&, const metadata::QueueDef&)>;
 std::optional<DefColumn> definition_column(std::string_view column);
 
+/// Ascends with the age of the oldest message, and is the same whenever it is computed.
+inline SortKey age_key(const broker::QueueProgress& progress) {
+  const Millis arrived_ms = progress.oldest_arrived_ms;
+  return SortKey::of(-static_cast<double>(arrived_ms == 0 ? INT64_MAX : arrived_ms));
+}
+
 /// A column that only the queue itself knows: a number, or its state.
 struct FigureColumn {
   using Number = double (*)(const broker::QueueFigures&, const broker::QueueCounters&);
-  Number number{nullptr};  ///< null: the state
+  Number number{nullptr};  ///< null: the state, or the age
+  bool is_age{false};
 
   SortKey key(const broker::QueueStats& stats) const {
+    if (is_age) return age_key(stats.progress);
     return number == nullptr ? SortKey::of(stats.state)
                              : SortKey::of(number(stats, stats.counters));
   }

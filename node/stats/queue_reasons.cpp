@@ -44,6 +44,18 @@ std::string nobody_consumes(const QueueFacts& facts) {
                            cancelled ? "was cancelled" : "ended with its channel", ago);
 }
 
+/// Says why a queue without consumers is in order; null if it is not.
+const char* purpose_of(broker::Parking parking) {
+  switch (parking) {
+    case broker::Parking::retry: return "its messages wait to expire into the dead-letter exchange";
+    case broker::Parking::dead_letters: return "it collects dead letters";
+    case broker::Parking::offline_session: return "it keeps messages for a client that is offline";
+    case broker::Parking::copy: return "it is a restored copy, or a copy in a standby cluster";
+    case broker::Parking::policy: return "a policy sets stuck-after to 0";
+    default: return nullptr;
+  }
+}
+
 /// Explains why the consumers are not taking the ready messages.
 std::string consumers_wait(const QueueFacts& facts) {
   std::vector<const ConsumerFacts*> active, full, sharing, unread;
@@ -129,11 +141,15 @@ QueueReasons why_slow(const QueueFacts& facts) {
   blocked(facts, reasons);
   if (facts.state == "paused")
     reasons.emplace_back("deliveries are paused; `rabbitmqctl resume_queue` ends that");
-  if (facts.ready > 0 && facts.consumers.empty())
+  if (!facts.stall.empty()) reasons.push_back("it is stuck: " + facts.stall);
+  const char* purpose = facts.consumers.empty() ? purpose_of(facts.parking) : nullptr;
+  if (purpose != nullptr)
+    out.ruled_out.push_back(fmt::format("it needs no consumer, because {}", purpose));
+  else if (facts.ready > 0 && facts.consumers.empty())
     reasons.push_back(nobody_consumes(facts));
   else if (facts.ready > 0 && facts.state == "running")
     reasons.push_back(consumers_wait(facts));
-  if (facts.died > kRateNoise && facts.died > facts.out)
+  if (purpose == nullptr && facts.died > kRateNoise && facts.died > facts.out)
     reasons.push_back(fmt::format(
         "more messages leave unconsumed ({:.1f}/s: expired, dropped or rejected) than consumers "
         "get ({:.1f}/s)",
@@ -143,7 +159,7 @@ QueueReasons why_slow(const QueueFacts& facts) {
         fmt::format("{} dead letters are kept until the queues behind exchange '{}' have them",
                     facts.dead_letters, facts.dead_letter_exchange));
   confirms(facts, out);
-  if (facts.ready > 0 && facts.in > facts.out + facts.died + kRateNoise)
+  if (purpose == nullptr && facts.ready > 0 && facts.in > facts.out + facts.died + kRateNoise)
     reasons.push_back(fmt::format("more messages come in ({:.1f}/s) than go out ({:.1f}/s)",
                                   facts.in, facts.out + facts.died));
   return out;

@@ -32,6 +32,8 @@ struct WaitFacts {
 
 struct QueueFacts {
   std::string state{"running"};
+  std::string stall;  ///< why the queue is stuck; "" = it is not
+  broker::Parking parking{broker::Parking::none};
   std::string alarm;             ///< why publishers to all queues are blocked; "" = they are not
   std::string hold;              ///< why this queue's publishers are held back, and who they are
   std::vector<WaitFacts> waits;  ///< of the publishers in the queue's virtual host

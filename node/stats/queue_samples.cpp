@@ -135,8 +135,11 @@ void QueueSamples::look_at(App& app, metadata::QueueUid uid) {
   if (!queue->looked_at()) again_.insert(uid);
   const auto& def = queue->def();
   const auto stats = queue->stats();
-  QueueSample now{
-      stats, stats.counters, {}, static_cast<std::size_t>(def.type) % totals_.by_type.size()};
+  QueueSample now{stats,
+                  stats.counters,
+                  {},
+                  static_cast<std::size_t>(def.type) % totals_.by_type.size(),
+                  stats.progress};
   const auto* group = app.group();
   if (const raft::Core* core =
           def.moves() && group != nullptr ? group->replica().core(uid) : nullptr) {
@@ -190,11 +193,24 @@ void QueueSamples::count(const QueueSample& before, const QueueSample& now, Vhos
   add_change(totals_.figures, before.figures, now.figures);
   add_change(totals_.by_type[now.type], before.counters, now.counters);
   add_change(totals_.log, before.log, now.log);
+  if (before.progress != now.progress) count_progress(before.progress, now.progress);
   totals_.consumed += std::uint64_t{consumed(now)} - std::uint64_t{consumed(before)};
   totals_.kept_up += std::uint64_t{kept_up(now)} - std::uint64_t{kept_up(before)};
   vhost.ready += now.figures.ready - before.figures.ready;
   vhost.unacked += now.figures.unacked - before.figures.unacked;
   vhost.consumers += now.figures.consumers - before.figures.consumers;
+}
+
+void QueueSamples::count_progress(const broker::QueueProgress& before,
+                                  const broker::QueueProgress& now) {
+  const auto is_ageing = [](const broker::QueueProgress& progress) {
+    return progress.oldest_arrived_ms != 0 && progress.parking == broker::Parking::none;
+  };
+  if (is_ageing(before)) arrivals_.erase(arrivals_.find(before.oldest_arrived_ms));
+  if (is_ageing(now)) arrivals_.insert(now.oldest_arrived_ms);
+  totals_.oldest_arrived_ms = arrivals_.empty() ? 0 : *arrivals_.begin();
+  if (before.stall != broker::Stall::none) --totals_.stuck[before.stall];
+  if (now.stall != broker::Stall::none) ++totals_.stuck[now.stall];
 }
 
 void QueueSamples::forget(Rows::iterator row) {

@@ -30,6 +30,7 @@ struct QueueSample {
   broker::QueueCounters counters;
   LogFigures log;
   std::size_t type{0};  ///< index into QueueTotals::by_type
+  broker::QueueProgress progress{};
   bool operator==(const QueueSample&) const = default;
 };
 
@@ -65,6 +66,8 @@ struct QueueTotals {
   std::uint64_t count{0};
   /// Queues with consumers; those of them without a backlog.
   std::uint64_t consumed{0}, kept_up{0};
+  std::map<broker::Stall, std::uint64_t> stuck;
+  Millis oldest_arrived_ms{0};  ///< of the queues that are not parked; 0 = they have no message
   std::map<std::uint64_t, CopyLag> lags;  ///< by member
 };
 
@@ -114,6 +117,7 @@ class QueueSamples {
   bool look_at_copies(App& app);
   void follow(metadata::QueueUid uid, const QueueSample* before, const QueueSample& now);
   void count(const QueueSample& before, const QueueSample& now, VhostQueues& vhost);
+  void count_progress(const broker::QueueProgress& before, const broker::QueueProgress& now);
   void forget(Rows::iterator row);
   std::shared_ptr<const QueueSample> kept(const QueueSample& look);
   bool look_at_tracks();
@@ -134,6 +138,7 @@ class QueueSamples {
   std::vector<std::shared_ptr<const QueueSample>> idle_;
   std::size_t next_idle_{0};
   QueueTotals totals_;
+  std::multiset<Millis> arrivals_;  ///< the candidates for QueueTotals::oldest_arrived_ms
   std::map<metadata::QueueUid, Track> tracks_;
   std::uint64_t forget_before_{0};  ///< tracks of earlier rounds do not count
   std::size_t memory_bytes_{0}, next_memory_bytes_{0};

@@ -13,6 +13,7 @@
 #include "node/control/copy_reasons.h"
 #include "node/control/queue_facts.h"
 #include "node/control/row_mergers.h"
+#include "node/control/views/queue_account.h"
 #include "node/queues/contents/served_contents.h"
 
 namespace warren::server {
@@ -105,18 +106,23 @@ class QueueProblemWalk {
     }
     const auto queue = call_.broker().queues().queue(uid);
     if (!queue) return;
-    check_dead_letters(*def, *queue);
-    if (queue->settings().overflow == broker::Overflow::drop_head) return;
-    const std::string limit = reached_limit(queue->settings(), queue->stats());
+    const broker::QueueStats stats = queue->stats();
+    check_dead_letters(*def, *queue, stats);
+    // Abandoned queues can be many, and must not hide the others.
+    if (const broker::Stall stall = stats.progress.stall; stall != broker::Stall::none)
+      report(*def, stall == broker::Stall::no_consumer ? "queue_unconsumed" : "queue_stuck",
+             stall_text(*def, stats));
+    const std::string limit = reached_limit(queue->settings(), stats);
     if (!limit.empty()) report(*def, "queue_full", limit);
   }
 
-  void check_dead_letters(const metadata::QueueDef& def, broker::Queue& queue) {
+  void check_dead_letters(const metadata::QueueDef& def, broker::Queue& queue,
+                          const broker::QueueStats& stats) {
     const broker::QueueSettings& settings = queue.settings();
     if (!settings.dead_letter_exchange) return;
     const bool keeps = broker::ServedContents::has_refused_dead_letters(queue);
     const bool may_have_dropped =
-        !settings.dead_letter_at_least_once && queue.stats().counters.dead_lettered.sum() != 0;
+        !settings.dead_letter_at_least_once && stats.counters.dead_lettered.sum() != 0;
     if (!keeps && !may_have_dropped) return;
     const std::string& exchange = *settings.dead_letter_exchange;
     std::string why =

@@ -24,7 +24,8 @@ constexpr std::string_view kQueueColumns =
     "leader=atom "
     "members=atoms online=atoms slave_pids=pids synchronised_slave_pids=pids mirror_pids=pids "
     "synchronised_mirror_pids=pids vhost confirm_after "
-    "confirm_discs=number stale_since=number stored_bytes=number held";
+    "confirm_discs=number stale_since=number stored_bytes=number held "
+    "oldest_message_age_ms=number stuck stuck_reason parked message_account=json protected=bool";
 
 const Command kTable[] = {
     {.name = "list_queues",
@@ -159,6 +160,24 @@ const Command kTable[] = {
                 "activity_status=atom arguments=table vhost",
      .default_columns =
          "queue_name channel_pid consumer_tag ack_required prefetch_count active arguments"},
+    {.name = "list_unroutable",
+     .scopes = kBoth,
+     .group = Group::observe,
+     .summary = "Lists the last routing keys that reached no queue, with their publishers",
+     .options = "exchange=str limit=int",
+     .flags = kApp | kVhost | kRows | kFixed,
+     .banner = "Listing unroutable keys in vhost {vhost} ...",
+     .columns = "time=time exchange routing_key count=number outcome user connection queue node",
+     .default_columns = "time exchange routing_key count outcome user connection queue node"},
+    {.name = "list_audit_events",
+     .scopes = kBoth,
+     .group = Group::observe,
+     .summary = "Lists the recent audit events of all nodes, the newest first",
+     .options = "text=str limit=int",
+     .flags = kApp | kRows | kFixed,
+     .banner = "Listing audit events ...",
+     .columns = "time=time action vhost name user address via client node details=json",
+     .default_columns = "time action vhost name user address via client node details"},
     {.name = "purge_queue",
      .group = Group::queues,
      .summary = "Removes every ready message of a queue",

@@ -92,6 +92,8 @@ void get_queue(const CallRef&);
 void put_queue(const CallRef&);
 void delete_queue(const CallRef&);
 void purge_queue(const CallRef&);
+void pause_queue(const CallRef&);
+void resume_queue(const CallRef&);
 void queue_actions(const CallRef&);
 void rebalance_queues(const CallRef&);
 void add_copy(const CallRef&);

@@ -1,5 +1,6 @@
 // The table of routes.
 
+#include "node/http/handlers/recent_events.h"
 #include "node/http/server/routes.h"
 
 #include "node/http/handlers/dead_letters.h"
@@ -79,6 +80,8 @@ const std::vector<Route>& all_routes() {
       {"GET", "/failovers", kAny, list_failovers},
       {"GET", "/problems", kAny, get_problems},
       {"GET", "/problems/:vhost", kAny, get_problems},
+      {"GET", "/audit", kAny, list_audit_events},
+      {"GET", "/audit/:vhost", kAny, list_audit_events},
       {"GET", "/search", kAny, search},
       {"GET", "/live", kAny, live},
 
@@ -110,6 +113,7 @@ const std::vector<Route>& all_routes() {
       {"DELETE", "/exchanges/:vhost/:name", kAny, delete_exchange},
       {"GET", "/exchanges/:vhost/:name/bindings/source", kAny, exchange_source_bindings},
       {"GET", "/exchanges/:vhost/:name/bindings/destination", kAny, exchange_destination_bindings},
+      {"GET", "/exchanges/:vhost/:name/unroutable", kAny, list_unroutable_keys},
       {"POST", "/exchanges/:vhost/:name/publish", kAny, publish},
 
       {"GET", "/queues", kAny, list_queues},
@@ -125,6 +129,8 @@ const std::vector<Route>& all_routes() {
       {"DELETE", "/queues/:vhost/:name/messages", kAny, remove_messages},
       {"POST", "/queues/:vhost/:name/move", kAny, move_messages},
       {"POST", "/queues/:vhost/:name/send-back", kAny, send_back_messages},
+      {"PUT", "/queues/:vhost/:name/pause", kAny, pause_queue},
+      {"PUT", "/queues/:vhost/:name/resume", kAny, resume_queue},
       {"POST", "/queues/:vhost/:name/actions", kAdmin, queue_actions},
 
       {"POST", "/rebalance/queues", kAdmin, rebalance_queues},

@@ -18,6 +18,7 @@ handlers:
     get_standby: {summary: Shows the cluster's role and the state of the link to its standby}
     list_failovers: {summary: "Lists leader changes, newest first", returns: list, query: [since]}
     get_problems: {summary: "Counts the queues, shovels, links and limits that need attention", returns: list}
+    list_audit_events: {summary: "Lists the recent audit events of all nodes, newest first", returns: list, query: [limit, text]}
     search: {summary: Finds objects of all kinds by a part of their name, query: [q]}
     live: {summary: Sends a view every second as server-sent events, returns: events, query: [view]}
     reset_samples: {summary: Resets rates and samples}
@@ -135,12 +136,15 @@ handlers:
     get_exchange: {summary: Shows an exchange, returns: Exchange, query: [rates]}
     put_exchange: {summary: Declares an exchange, body: ExchangeSettings, returns: created or updated}
     delete_exchange: {summary: Deletes an exchange, query: [if-unused]}
+    list_unroutable_keys: {summary: Lists the last keys that reached no queue, returns: list}
     explain_route: {summary: Explains where an exchange would route a message, returns: Explanation, query: [key]}
 
   Queues:
     list_queues: {summary: Lists queues, returns: list of Queue, query: [rates]}
     get_queue: {summary: Shows a queue, returns: Queue, query: [rates]}
     put_queue: {summary: Declares a queue, body: QueueSettings, returns: created or updated}
+    pause_queue: {summary: Pauses the deliveries of a queue}
+    resume_queue: {summary: Resumes the deliveries of a queue}
     delete_queue: {summary: Deletes a queue, query: [if-empty, if-unused]}
     explain_queue: {summary: Explains why a queue's messages wait, returns: Explanation}
 
@@ -297,14 +301,14 @@ query:
   if-empty: boolean. Refuses to delete a queue that has messages.
   if-unused: boolean. Refuses to delete a queue that has consumers, or an exchange that has bindings.
   key: string. The routing key.
-  limit: integer. The number of messages, 100 by default and at most 1,000.
+  limit: integer. The number of rows, at most 1,000. The default is 100 messages or 200 audit events.
   memory: boolean. Adds the parts of the node's memory.
   offline: boolean. Omits the sessions of connected clients.
   payload_from: integer. The offset of the first payload byte to return.
   q: required string. The text to search for, 1 to 255 bytes.
   since: integer. The earliest time, in Unix milliseconds.
   state: ready|unacked. Selects the messages that wait, or those that clients hold.
-  text: string. Searches the routing key, the properties and the first 64 KiB of the payload.
+  text: string. Searches an audit event, or a message's routing key, properties and first 64 KiB of payload.
   truncate: integer. The number of payload bytes to return, at most 128 KiB.
   view: required string. `overview`, `nodes`, `queues`, `queues/{vhost}` or `queue/{vhost}/{name}`.
   X-Reason: string. A header with the reason that the client is given.
@@ -432,6 +436,8 @@ objects:
     messages: integer. The sum of ready and unacknowledged messages.
     messages_ready: integer. The number of messages that wait for a consumer.
     messages_unacknowledged: integer. The number of messages that clients hold.
+    stuck: string. The cause for which the queue is stuck; empty if it is not.
+    message_account: object. The numbers of messages that came in and left, by their fate.
   QueueAction:
     action: required sync|cancel_sync. The action.
   QueueSettings:

@@ -142,8 +142,18 @@ void change_copies(const CallRef& call, const char* method) {
             [call] { call->no_content(); });
 }
 
+void change_deliveries(const CallRef& call, const char* method) {
+  if (!permitted(call, Permission::configure, ResourceKind::queue, call->at("name"))) return;
+  const auto queue = open_queue(call);
+  if (!queue) return;
+  call->run(method, {{"vhost", call->at("vhost")}, {"name", call->at("name")}}, [call] { call->no_content(); });
+  expect_home(call, *queue);
+}
+
 }  // namespace
 
+void pause_queue(const CallRef& call) { change_deliveries(call, "pause_queue"); }
+void resume_queue(const CallRef& call) { change_deliveries(call, "resume_queue"); }
 void add_copy(const CallRef& call) { change_copies(call, "add_member"); }
 void delete_copy(const CallRef& call) { change_copies(call, "delete_member"); }
 void move_leader(const CallRef& call) { change_copies(call, "transfer_leadership"); }

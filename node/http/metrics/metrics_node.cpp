@@ -12,6 +12,7 @@
 #include "node/http/metrics/metrics_flow.h"
 #include "node/http/metrics/metrics_holds.h"
 #include "node/http/metrics/metrics_mqtt.h"
+#include "node/http/metrics/metrics_progress.h"
 #include "node/http/metrics/metrics_quotas.h"
 #include "node/http/metrics/metrics_sites.h"
 #include "node/http/metrics/metrics_standings.h"
@@ -472,6 +473,7 @@ void put_own(MetricsText& text, server::Node& node) {
   put_mqtt_state(text, node.app()->broker());
   put_quotas(text, node.app()->broker());
   put_holds(text, node.app()->broker());
+  put_progress(text, last.queues, node.loop().wall_ms());
   text.family("warren_confirm_seconds", histogram, "From a publish to its confirm; exact to 4 ms");
   for (std::size_t i = 0; i < broker.totals.confirm_times.size(); ++i)
     text.durations(labels({{"queue_type", kQueueTypes[i]}}), broker.totals.confirm_times[i]);

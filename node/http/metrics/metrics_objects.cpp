@@ -70,6 +70,9 @@ struct ObjectMetrics::Parts {
               (!query.queue.empty() && !patterns.matches(query.queue, def.name)))
             return;
           QueueRow row{labels({{"vhost", def.vhost}, {"queue", def.name}}), queue->stats()};
+          if (const broker::QueueProgress& progress = row.stats.progress;
+              progress.oldest_arrived_ms != 0)
+            row.oldest_s = static_cast<double>(progress.age_ms(node.loop().wall_ms())) / 1000;
           const auto* core = def.moves() ? node.app()->group()->replica().core(def.uid) : nullptr;
           if (core != nullptr) {
             row.term = figure(core->term());

@@ -26,6 +26,7 @@ struct QueueRow {
   double lag{kNone};  ///< entries that the slowest replica lacks
   double segments{kNone};
   std::string info_labels{};
+  double oldest_s{kNone};
 };
 struct ClientRow {
   std::string labels;
@@ -255,6 +256,21 @@ inline const Column<QueueRow> kQueueColumns[] = {
      "Bytes of the queue's messages with their properties, as one copy stores them",
      {kOwn},
      [](Q q) { return figure(q.stats.stored_bytes); }},
+    {"warren_queue_oldest_message_age_seconds",
+     gauge,
+     "Time since the queue's oldest message arrived",
+     {kOwn},
+     [](Q q) { return q.oldest_s; }},
+    {"warren_queue_stuck",
+     gauge,
+     "1 while the queue's messages do not move",
+     {kOwn},
+     [](Q q) { return q.stats.progress.stall == broker::Stall::none ? 0.0 : 1.0; }},
+    {"warren_queue_parked",
+     gauge,
+     "1 while the queue's messages are meant to wait",
+     {kOwn, "warren_queue_parked"},
+     [](Q q) { return q.stats.progress.parking == broker::Parking::none ? kNone : 1.0; }},
     {"warren_queue_replica_lag_entries",
      gauge,
      "Entries that the queue's slowest copy lacks",
