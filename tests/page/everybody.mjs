@@ -19,6 +19,7 @@ const PAGES = {
   mqtt: "MQTT",
   nodes: "Nodes",
   failovers: "Failovers",
+  audit: "Audit",
   users: "Users",
   "users/guest": "User guest",
   vhosts: "Virtual Hosts",
@@ -188,7 +189,17 @@ const quoted = (text) => text.replaceAll("\\", "\\\\").replaceAll('"', '\\"');
 
 /** What each tag shows in the menu. */
 const MENUS = {
-  management: ["Overview", "Connections", "Channels", "Exchanges", "Queues", "MQTT", "Failovers", "Policies"],
+  management: [
+    "Overview",
+    "Connections",
+    "Channels",
+    "Exchanges",
+    "Queues",
+    "MQTT",
+    "Failovers",
+    "Audit",
+    "Policies",
+  ],
   monitoring: [
     "Overview",
     "Connections",
@@ -198,6 +209,7 @@ const MENUS = {
     "MQTT",
     "Nodes",
     "Failovers",
+    "Audit",
     "Policies",
     "Shovels",
     "Federation",

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { api, test, visitor } from "./browser.mjs";
 
 /** Takes messages and acknowledges none, until the returned function is called. */
-async function taker(port, queue, prefetch, name) {
+export async function taker(port, queue, prefetch, name) {
   const script = fileURLToPath(new URL("client.py", import.meta.url));
   const client = spawn("/usr/bin/python3", [script, port, queue, String(prefetch), name], {
     stdio: ["ignore", "pipe", "inherit"],

@@ -130,7 +130,32 @@ export interface Queue {
   memory?: number;
   message_stats?: Stats;
   consumer_details?: Consumer[];
-  head_message_timestamp?: number | null;
+  oldest_message_age_ms?: number | null;
+  /** The cause for which the queue is stuck; empty if it is not. */
+  stuck?: string;
+  /** The reason why its messages are meant to wait; empty if they are not. */
+  parked?: string;
+  protected?: boolean;
+  message_account?: MessageAccount | null;
+}
+
+export interface Deaths {
+  expired: number;
+  dropped: number;
+  rejected: number;
+}
+
+export interface MessageAccount extends Deaths {
+  since: number;
+  initial: number;
+  received: number;
+  acknowledged: number;
+  dead_lettered: number;
+  dead_lettered_as?: Deaths;
+  purged: number;
+  removed: number;
+  refused: number;
+  duplicates: number;
 }
 
 export interface Consumer {

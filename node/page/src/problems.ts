@@ -21,6 +21,7 @@ const KINDS: Record<string, [page: string, one: string, several: string]> = {
     "% cannot deliver its dead letters",
     "queues cannot deliver their dead letters",
   ],
+  queue_stuck: ["queues", "% is stuck", "queues are stuck"],
   shovel_terminated: ["shovels", "Shovel % is terminated", "shovels are terminated"],
   federation_link_error: [
     "federation",
@@ -36,6 +37,7 @@ const KINDS: Record<string, [page: string, one: string, several: string]> = {
     "The federation link of % is not connected yet",
     "federation links are not connected yet",
   ],
+  queue_unconsumed: ["queues", "% has no consumer", "queues have waiting messages and no consumer"],
   one_disc: ["queues", "% confirms on one disc only", "queues confirm on one disc only"],
   queue_paused: ["queues", "% is paused", "queues are paused"],
 };

@@ -1,6 +1,6 @@
 /** What can be done to queues as a whole: to one, or to all that are chosen. */
 
-import { path, remove } from "./api";
+import { path, put, remove } from "./api";
 import { count, total, visible } from "./format";
 import type { Queue } from "./model";
 import { inTurn } from "./parts/choose";
@@ -57,6 +57,19 @@ export function removeQueues(queues: Queue[], done: () => void): void {
     ...command(queues, "delete_queue"),
     go: async (tell) => {
       await inTurn(queues, (queue) => remove(addressOf(queue)), nameOf, tell);
+      done();
+    },
+  });
+}
+
+export function togglePause(queue: Queue, done: () => void): void {
+  const action = queue.state === "paused" ? "resume" : "pause";
+  confirm({
+    what: `${action === "pause" ? "Pause" : "Resume"} the deliveries of ${visible(queue.name)}`,
+    about: "A paused queue keeps its consumers and accepts messages.",
+    ...command([queue], `${action}_queue`),
+    go: async () => {
+      await put(`${addressOf(queue)}/${action}`);
       done();
     },
   });

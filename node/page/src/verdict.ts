@@ -27,12 +27,14 @@ const growth = (queue: Queue) => queue.messages_details?.rate ?? 0;
 
 export const isAway = (queue: Queue) => AWAY.has(queue.state ?? "");
 
-/** Messages wait and nobody takes them. A stream keeps its messages for readers that come later. */
-export const lacksConsumer = (queue: Queue) => queue.type !== "stream" && queue.consumers === 0;
+/** Messages wait and nobody takes them. A stream or a parked queue keeps its messages on purpose. */
+export const lacksConsumer = (queue: Queue) =>
+  queue.type !== "stream" && !queue.parked && queue.consumers === 0;
 
 /** The queue grows, and its consumers hold messages: they take no more, or acknowledge none. */
 export const isHeldUp = (queue: Queue) =>
   queue.type !== "stream" &&
+  !queue.parked &&
   growth(queue) > 0 &&
   (queue.messages_unacknowledged ?? 0) > 0 &&
   ((queue.messages_ready ?? 0) > 0 || !rateOf(queue.message_stats, "ack"));
@@ -116,7 +118,10 @@ export function verdict(
     if (node.being_drained) add("is in maintenance: it takes no clients");
   }
   found.push(...problems);
-  for (const queue of queues.filter((one) => !isAway(one)).sort((a, b) => growth(b) - growth(a))) {
+  // A stuck queue is among the problems already.
+  for (const queue of queues
+    .filter((one) => !isAway(one) && !one.stuck)
+    .sort((a, b) => growth(b) - growth(a))) {
     const grows = `holds ${count(queue.messages)} ${queue.messages === 1 ? "message" : "messages"}, grows by ${rate(growth(queue))}/s`;
     if (lacksConsumer(queue) && growth(queue) > 0) found.push(about(queue, `${grows} and has no consumer`));
     else if (isHeldUp(queue))

@@ -95,3 +95,8 @@ test("a held queue is named with its publishers", () => {
     action: "open queue",
   });
 });
+
+test("a parked queue may grow, and a stuck one is left to the broker's verdict", () => {
+  assert.deepEqual(texts([], [queue({ ...growing, consumers: 0, parked: "retry" })]), []);
+  assert.deepEqual(texts([], [queue({ ...growing, consumers: 0, stuck: "no_consumer" })]), []);
+});

@@ -15,6 +15,7 @@ import { go } from "../router";
 import { Bindings } from "./bindings";
 import { shownName } from "./exchanges";
 import type { PageProps } from "./props";
+import { UnroutableKeys } from "./unroutable";
 
 /** Asks the node where a message would go; nothing is published. */
 function Route(props: { vhost: string; exchange: string; headers: boolean }) {
@@ -157,6 +158,7 @@ export function ExchangePage({ names: [vhost = "", name = ""] }: PageProps) {
           ]}
         />
       )}
+      <UnroutableKeys address={address} />
       {isDefault ? (
         <p>Every queue is bound to this exchange by its own name.</p>
       ) : (

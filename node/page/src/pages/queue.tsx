@@ -12,7 +12,7 @@ import { MessageCharts } from "../parts/message_charts";
 import { PublishForm } from "../parts/publish";
 import { RangeChoice, samplesQuery } from "../parts/range";
 import type { Problem } from "../problems";
-import { purge, removeQueues } from "../queue_actions";
+import { purge, removeQueues, togglePause } from "../queue_actions";
 import { go, href } from "../router";
 import { may } from "../session";
 import { shell } from "../shell";
@@ -21,6 +21,7 @@ import { Bindings } from "./bindings";
 import { Consumers } from "./consumers";
 import { MoveForm } from "./move";
 import type { PageProps } from "./props";
+import { QueueAccount } from "./queue_account";
 import { QueueSettings } from "./queue_settings";
 import { StreamOffsets } from "./stream_offsets";
 
@@ -208,7 +209,6 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
   const queue = live.data;
   if (live.error?.status === 404) return <Missing kind="queue" names={[vhost, name]} list="queues" />;
   const use = (one: "publish" | "move") => () => setTool(tool === one ? null : one);
-  const oldest = queue?.head_message_timestamp;
   return (
     <>
       <h1>
@@ -225,20 +225,29 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
             <button type="button" aria-expanded={tool === "publish"} onClick={use("publish")}>
               Publish…
             </button>
+            <button type="button" onClick={() => togglePause(queue, live.again)}>
+              {queue.state === "paused" ? "Resume…" : "Pause…"}
+            </button>
             {queue.type !== "stream" && (
               <>
                 <button type="button" aria-expanded={tool === "move"} onClick={use("move")}>
                   Move…
                 </button>
-                <button type="button" onClick={() => purge([queue], live.again)}>
+                <button type="button" disabled={queue.protected} onClick={() => purge([queue], live.again)}>
                   Purge…
                 </button>
               </>
             )}
-            <button type="button" class="danger" onClick={() => removeQueues([queue], () => go(["queues"]))}>
+            <button
+              type="button"
+              class="danger"
+              disabled={queue.protected}
+              onClick={() => removeQueues([queue], () => go(["queues"]))}
+            >
               Delete…
             </button>
           </p>
+          {queue.protected && <p class="faint">A policy protects this queue from deletion and purging.</p>}
           {tool === "publish" && (
             <PublishForm vhost={vhost} exchange="amq.default" routingKey={name} done={live.again} />
           )}
@@ -255,7 +264,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
               ["Size", bytes(queue.message_bytes)],
               ["Stored", bytes(queue.stored_bytes)],
               ["Kept by unacked", bytes(queue.message_bytes_unacknowledged)],
-              ["Oldest", oldest ? duration(Date.now() - oldest * 1000) : undefined],
+              ["Oldest", duration(queue.oldest_message_age_ms)],
               ["Memory", bytes(queue.memory)],
               ["Durable", queue.durable ? "yes" : "no"],
               ...(queue.compat_level ? ([["Level", queue.compat_level]] as [string, string][]) : []),
@@ -263,6 +272,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
               ...(queue.auto_delete ? ([["Auto delete", "yes"]] as [string, string][]) : []),
             ]}
           />
+          <QueueAccount queue={queue} />
           {queue.type === "stream" && <StreamOffsets address={`/queues${address}`} />}
           <h2>Copies</h2>
           <Copies queue={queue} done={live.again} />

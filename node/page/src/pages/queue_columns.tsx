@@ -1,6 +1,6 @@
 /** The columns available in the list of queues. */
 
-import { bytes, count, rate, visible } from "../format";
+import { bytes, count, duration, rate, visible } from "../format";
 import { type Queue, rateOf } from "../model";
 import { Link, queueTone, State } from "../parts/basics";
 import type { Column } from "../parts/table";
@@ -11,8 +11,10 @@ function StateOf(props: { queue: Queue }) {
   const { queue } = props;
   const tone = queueTone(queue.state);
   if (tone !== "bad" && queue.held) return <State tone="warn">publishers held</State>;
+  if (queue.state === "paused") return <State tone="warn">paused</State>;
   if (tone !== "bad" && lacksConsumer(queue) && (queue.messages ?? 0) > 0)
     return <State tone="warn">no consumer</State>;
+  if (tone !== "bad" && queue.stuck) return <State tone="warn">stuck</State>;
   if (tone !== "bad" && isHeldUp(queue)) return <State tone="warn">held up</State>;
   return <State tone={tone}>{queue.state ?? "unknown"}</State>;
 }
@@ -56,10 +58,10 @@ export const COLUMNS: QueueColumn[] = [
     title: "State",
     cell: (queue) => <StateOf queue={queue} />,
     by: (queue) => queue.state,
-    width: "10em",
+    width: "9em",
     narrow: "3.6em",
     needs:
-      "type,state,held,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate",
+      "type,state,held,stuck,parked,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate",
   },
   {
     id: "messages_ready",
@@ -80,6 +82,16 @@ export const COLUMNS: QueueColumn[] = [
     wide: true,
     width: "6.5em",
     needs: "messages_unacknowledged",
+  },
+  {
+    id: "oldest_message_age_ms",
+    title: "Oldest",
+    cell: (queue) => duration(queue.oldest_message_age_ms),
+    by: (queue) => queue.oldest_message_age_ms ?? undefined,
+    number: true,
+    wide: true,
+    width: "6.5em",
+    needs: "oldest_message_age_ms",
   },
   {
     id: "message_stats.publish_details.rate",

@@ -1,6 +1,7 @@
 /** Every page but the first: loaded while the first is looked at, so that they open also when the node has just died. */
 
 import type { ComponentType } from "preact";
+import { Audit } from "./audit";
 import { ChannelPage, Channels } from "./channels";
 import { ConnectionPage } from "./connection";
 import { Connections } from "./connections";
@@ -36,6 +37,7 @@ const pages: Record<string, Page[]> = {
   mqtt: [Mqtt],
   nodes: [Nodes, NodePage],
   failovers: [Failovers],
+  audit: [Audit],
   users: [Users, UserPage],
   vhosts: [Vhosts, VhostPage],
   policies: [Policies],

@@ -30,6 +30,7 @@ export function State(props: { tone: Tone; children: ComponentChildren }) {
 export function queueTone(state: string | undefined): Tone {
   if (state === "running" || state === "flow") return "good";
   if (state === "idle") return "idle";
+  if (state === "paused") return "warn";
   return state === undefined ? "idle" : "bad";
 }
 
@@ -67,6 +68,10 @@ export function Missing(props: { kind: string; names: string[]; list: string }) 
         No {props.kind} is called {visible(props.names.at(-1) ?? "")}
         {props.names.length > 1 ? ` in the virtual host ${props.names[0]}` : ""}. It may have been deleted.{" "}
         <Link to={[props.list]}>All {props.list}</Link>
+        {" · "}
+        <Link to={["audit"]} query={{ name: props.names.at(-1) ?? "" }}>
+          Search the audit events
+        </Link>
       </p>
     </>
   );

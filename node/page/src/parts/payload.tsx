@@ -1,6 +1,8 @@
-/** A message's body as text: JSON is laid out, bytes that are no text are shown as base64. */
+/** A message's body as text: JSON is laid out, gzip is unpacked, and other bytes that are no text are shown as base64. */
 
+import { useEffect, useState } from "preact/hooks";
 import { bytes } from "../format";
+import { gunzipText, isGzip, type Unpacked } from "../gzip";
 
 interface Body {
   payload: string;
@@ -16,9 +18,33 @@ function laidOut(text: string): string {
   }
 }
 
+function useUnpacked(base64: string): Unpacked | undefined {
+  const [done, setDone] = useState<{ of: string; unpacked: Unpacked | undefined }>();
+  useEffect(() => {
+    // A browser that cannot unpack shows the base64.
+    if (isGzip(base64))
+      gunzipText(base64).then(
+        (unpacked) => setDone({ of: base64, unpacked }),
+        () => undefined,
+      );
+  }, [base64]);
+  return done?.of === base64 ? done.unpacked : undefined;
+}
+
 export function Payload(props: { message: Body }) {
   const { payload, payload_encoding, payload_bytes } = props.message;
   const text = payload_encoding === "string";
+  const unpacked = useUnpacked(text ? "" : payload);
+  if (unpacked)
+    return (
+      <>
+        <pre>{laidOut(unpacked.text)}</pre>
+        <p class="faint">
+          This is {unpacked.whole ? "the content" : "only the beginning"} of a gzip body of{" "}
+          {bytes(payload_bytes)}.
+        </p>
+      </>
+    );
   const shown = text ? new TextEncoder().encode(payload).length : Math.floor((payload.length * 3) / 4);
   return (
     <>
