@@ -31,10 +31,19 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "queue {{ $labels.queue }} in {{ $labels.vhost }} is held ({{ $labels.cause }}); waiting users: {{ $labels.users }}"}
       - alert: QueueWithoutConsumer
-        expr: rabbitmq_detailed_queue_messages_ready > 1000 and on (instance, vhost, queue) rabbitmq_detailed_queue_consumers == 0
+        expr: rabbitmq_detailed_queue_messages_ready > 1000 and on (instance, vhost, queue) rabbitmq_detailed_queue_consumers == 0 unless on (instance, vhost, queue) warren_queue_parked
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "queue {{ $labels.queue }} in {{ $labels.vhost }} has messages and no consumer"}
+      - alert: QueueStuck
+        expr: sum by (cause) (warren_stuck_queues) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} queues are stuck ({{ $labels.cause }}): rabbitmqctl list_queues name stuck_reason says why"}
+      - alert: OldMessages
+        expr: max by (instance) (warren_oldest_message_age_seconds) > 3600
+        labels: {severity: warning}
+        annotations: {summary: "a message has waited on {{ $labels.instance }} for {{ $value | humanizeDuration }}"}
       - alert: UnroutableMessages
         expr: sum(rate(rabbitmq_global_messages_unroutable_dropped_total[5m])) > 0
         for: 5m
