@@ -92,6 +92,22 @@ def test_readers_of_all_protocols_use_their_copy_and_outlast_the_leader(bed):
     eq(bed.rows("n2", "list_queues", "consumers"), [{"consumers": 8}])
 
 
+@case(3, oracle=False, weight=8, conf=CONF, env=PLUGINS)
+def test_a_message_too_large_for_the_cache_of_a_copy_keeps_its_place(bed):
+    reader, bodies = Reader(bed, "n3", declare(bed, ["n1"], "stream"), "stream"), []
+    channel = bed.channel("n1", confirm=True)
+
+    def expect(more):
+        bodies.extend(more)
+        reader.expect(bodies)
+
+    until_served_locally(bed, expect)
+    mixed = [b"before", bytes(3 << 20), b"after"]
+    for body in mixed:
+        channel.basic_publish("", "q0", body)
+    expect(mixed)
+
+
 @case(3, oracle=False, weight=15, conf=CONF, env=PLUGINS)
 def test_the_leader_serves_the_readers_while_their_node_has_no_copy(bed):
     declare(bed, ["n1"], "stream")

@@ -33,7 +33,13 @@ void CopyReaders::on_chunk(LogIndex entry, const Chunk& chunk, std::string_view 
   // The new chunks in the cache must have no gap.
   if (readers_.all().empty()) return readers_.cache().trim();
   readers_.budget().published(messages.size());
-  readers_.cache().append(entry, {chunk.first, chunk.count, chunk.ms, Block::copy_of(messages), 0});
+  // Copying a larger chunk would hold the loop. The readers get it from disc, within the budget.
+  constexpr std::size_t kCopiedBytesMax = 2 << 20;
+  if (messages.size() > kCopiedBytesMax)
+    readers_.cache().trim();
+  else
+    readers_.cache().append(entry,
+                            {chunk.first, chunk.count, chunk.ms, Block::copy_of(messages), 0});
   want_pump_();
 }
 
