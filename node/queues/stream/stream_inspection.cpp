@@ -23,7 +23,8 @@ void StreamQueue::get(HolderId holder, bool, std::function<void(const GetResult&
 
 /// A stream that is paused or damaged has nothing more to give either.
 bool StreamQueue::has_reached(const Reader& reader, Position end) const {
-  if (paused_ || readers_.has_failed() || reader.wanted >= end) return true;
+  const bool is_damaged = readers_.has_failed() && !lent_.all().contains(reader.spec.holder);
+  if (paused_ || is_damaged || reader.wanted >= end) return true;
   return reader.walk.at_end() && reader.entry == 0 && index_->following(reader.through) == 0;
 }
 
