@@ -2,6 +2,7 @@
 
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import case, eq, shows, until
 from test_copies import QUORUM, fill
@@ -24,15 +25,18 @@ def fails(bed, name, *words, saying, tool="rabbitmqctl"):
     return True
 
 
-def publish_backlog(bed):
+def publish_backlog(bed, scale=1):
     channel = bed.channel("n1", confirm=True)
     for _ in range(BACKLOG):
-        channel.basic_publish("", "q", os.urandom(25_000).hex(), PERSISTENT)
+        channel.basic_publish("", "q", os.urandom(25_000 * scale).hex(), PERSISTENT)
     channel.connection.close()
 
 
-def leave_behind(bed, name, hosts, arguments=None):
-    """Queue `q` is led by n1. The node misses a backlog, and comes back over a slow link."""
+def leave_behind(bed, name, hosts, arguments=None, scale=1):
+    """Queue `q` is led by n1. The node misses a backlog, and comes back over a slow link.
+
+    `scale` multiplies both the size of the backlog and the rate of the link.
+    """
     bed.channel("n1").queue_declare("q", durable=True, arguments=arguments)
     until(lambda: copies(bed, "n1") == set(hosts), "every node has a copy")
     bed.ctl("n1", "await_online_synchronized_mirror", "-t", "20", **UPGRADE)
@@ -42,11 +46,11 @@ def leave_behind(bed, name, hosts, arguments=None):
     else:  # the metadata needs both votes unless one is handed over
         bed.ctl(name, "stop")
         bed[name].wait_gone()
-    publish_backlog(bed)
+    publish_backlog(bed, scale)
     bed.rate(4 * SLOW, name)
     bed.start(name, wait=False)
     bed[name].wait_ready()  # The copy must not catch up while the node's plugins start.
-    bed.rate(SLOW, name)
+    bed.rate(scale * SLOW, name)
 
 
 def lacking(bed, asked):
@@ -58,13 +62,18 @@ def lacking(bed, asked):
 
 @case(weight=20, oracle=False, env=PLUGIN, table={"classic": None, "quorum": QUORUM}, long={"quorum"})
 def test_a_rolling_restart_waits_for_the_node_that_is_back(bed, arguments):
-    leave_behind(bed, "n3", ALL, arguments)
+    # A slower link counts as broken after five seconds, and the checks then give that reason instead.
+    leave_behind(bed, "n3", ALL, arguments, scale=4)
     behind = "queue 'q' in vhost '/'.* would have to wait: the copy on rabbit@n3 is behind"
-    for name in ("n1", "n2"):  # n2 does not lead, and knows nothing of n3's copy
-        fails(bed, name, "check_if_node_is_quorum_critical", saying=behind, **QUEUES)
-    fails(bed, "n2", "await_online_quorum_plus_one", "-t", "2", saying=f"time is up.*{behind}", **UPGRADE)
-    until(lambda: re.search(behind, bed.ctl("n1", "explain", "stop", bed["n2"].node, code=None).text),
-          "explain stop names the copy")
+    with ThreadPoolExecutor() as pool:  # Each check waits a second for the copy.
+        checks = [pool.submit(fails, bed, name, "check_if_node_is_quorum_critical", saying=behind, **QUEUES)
+                  for name in ("n1", "n2")]  # n2 does not lead, and knows nothing of n3's copy
+        checks.append(pool.submit(fails, bed, "n2", "await_online_quorum_plus_one", "-t", "2",
+                                  saying=f"time is up.*{behind}", **UPGRADE))
+        until(lambda: re.search(behind, bed.ctl("n1", "explain", "stop", bed["n2"].node, code=None).text),
+              "explain stop names the copy")
+        for one in checks:
+            one.result()
     ask(bed, "n2", "GET", "health/checks/node-is-quorum-critical", code=503)
     until(lambda: may_stop(bed, "n3"), "nobody needs n3")
     bed.ctl("n3", "await_online_quorum_plus_one", "-t", "2", code=69, **UPGRADE)
