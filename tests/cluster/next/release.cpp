@@ -55,9 +55,9 @@ constexpr FeatureFlag kFlags[] = {
     {"paced_recovery", stable, ""},
     {"paused_queues", stable, ""},
     {"publisher_fences", stable, ""},
+    {"queue_safeguards", stable, ""},
     {"stream_protocol", stable, ""},
 #endif
-    {"queue_safeguards", stable, ""},
     {"quorum_queue", required, ""},
 #if !WARREN_TEST_EARLIER
     {"quotas", stable, ""},
