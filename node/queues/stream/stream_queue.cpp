@@ -277,15 +277,23 @@ void StreamQueue::release_range(HolderId first, HolderId end) {
 }
 
 bool StreamQueue::take_over(std::vector<Holding> holdings, Subscribers) {
-  for (const Holding& holding : holdings) {
-    if (holding.holder == 0) continue;
-    if (holding.position >= kNoticePositions) {
+  for (const Holding& holding : holdings)
+    if (holding.holder != 0 && holding.position >= kNoticePositions)
       requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
-      continue;
-    }
-    readers_.all()[holding.holder].held.add(held_at(holding.position));
-  }
+  reclaim(holdings);
   return true;
+}
+
+/// The deliveries count towards the prefetch of their readers. A node may report them twice.
+void StreamQueue::reclaim(std::span<const Holding> holdings) {
+  for (const Holding& holding : holdings) {
+    if (holding.holder == 0 || holding.position >= kNoticePositions ||
+        lent_.all().contains(holding.holder))
+      continue;
+    HeldRing& held = readers_.all()[holding.holder].held;
+    held.take(holding.position);
+    held.add(held_at(holding.position));
+  }
 }
 
 // ---- deliveries ---------------------------------------------------------------------------------

@@ -64,6 +64,7 @@ class StreamQueue final : public ServedQueue {
   void on_deleted() override;
   void on_deposed() override;
   bool take_over(std::vector<Holding> holdings, Subscribers subscribers) override;
+  void reclaim(std::span<const Holding> holdings) override;
   void expect_from(std::uint64_t member, std::uint64_t incarnation, std::uint64_t first) override {
     taken_.producers.expect(member, incarnation, first);
   }
