@@ -190,7 +190,8 @@ class LetterSending final : public LetterWork {
     timer_.async_wait([this, self = shared_from_this()](boost::system::error_code cancelled) {
       if (cancelled || unconfirmed_.empty()) return;
       const auto queue = call_.app_runs() ? call_.broker().queues().queue(uid_) : nullptr;
-      queue&& queue == queue_.lock() ? watch_queue() : on_queue_lost();
+      if (!queue || queue != queue_.lock()) return on_queue_lost();
+      watch_queue();
     });
   }
 
