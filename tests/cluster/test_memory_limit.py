@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import itertools
 import os
 import random
 import time
@@ -186,10 +185,7 @@ def test_an_oversized_transaction_is_refused_in_words_while_others_go_on(bed, pr
 @case(1, weight=10, **NODES)
 def test_subscriptions_and_connections_without_memory_are_refused_in_words(bed):
     crowd = Crowd(bed, Watch(bed, 256, 0), SEED)
-    # A subscription takes longer with each reader that its stream has.
-    stock = Stock("silence", {"x-queue-type": "stream"}, 50)
-    crowd.provide(stock, "n1")
-    streams = itertools.cycle(stock.names())
+    crowd.provide(Stock("silence", {"x-queue-type": "stream"}), "n1")
     bed.ctl("n1", "set_vm_memory_high_watermark", "absolute", str(64 << 20))
 
     async def refusal(protocol, links):
@@ -203,7 +199,7 @@ def test_subscriptions_and_connections_without_memory_are_refused_in_words(bed):
                 return await speaker.expect(stream_wire.CLOSE) if protocol is StreamProtocol else why
             if protocol is StreamProtocol:
                 with contextlib.suppress(Ended):
-                    await speaker.spread(next(streams))
+                    await speaker.spread("silence")
 
     with contextlib.ExitStack() as links:
         for protocol in (StreamProtocol, Amqp10, Amqp091, Stomp):

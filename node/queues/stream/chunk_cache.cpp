@@ -2,24 +2,10 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "node/queues/stream/stream_index.h"
-#include "node/queues/stream/stream_reader.h"
 
 namespace warren::broker {
-
-namespace {
-
-std::size_t capacity_of_distinct(std::vector<const Block*>& blocks) {
-  std::ranges::sort(blocks);
-  blocks.erase(std::unique(blocks.begin(), blocks.end()), blocks.end());
-  std::size_t bytes = 0;
-  for (const Block* block : blocks) bytes += block->capacity();
-  return bytes;
-}
-
-}  // namespace
 
 void ChunkCache::append(LogIndex entry, CachedChunk chunk) {
   new_bytes_ += chunk.block->capacity();
@@ -34,6 +20,7 @@ void ChunkCache::drop_oldest_new() {
   const std::size_t bytes = new_.front().second.block->capacity();
   new_bytes_ -= bytes;
   budget_->sub(bytes);
+  open_chunks_.on_dropped(new_.front().first, new_.front().second.block.get());
   new_.pop_front();
 }
 
@@ -41,6 +28,7 @@ void ChunkCache::drop_oldest_old() {
   const auto oldest = old_.extract(old_order_.front());
   old_bytes_ -= oldest.mapped().block->capacity();
   budget_->sub(oldest.mapped().block->capacity());
+  open_chunks_.on_dropped(oldest.key(), oldest.mapped().block.get());
   old_order_.pop_front();
 }
 
@@ -119,28 +107,18 @@ const CachedChunk* ChunkCache::find(LogIndex entry) const {
   return at == old_.end() ? nullptr : &at->second;
 }
 
-std::size_t ChunkCache::count_pinned() {
-  std::vector<const Block*> pinned, owed;
-  std::size_t bytes = 0;
-  for (const auto& [holder, reader] : readers_) {
-    if (reader.walk.at_end()) continue;
-    bytes += reader.walk.own_bytes();
-    const CachedChunk* cached = find(reader.through);
-    const Block* block = reader.walk.block();
-    if (cached == nullptr || cached->block.get() != block) pinned.push_back(block);
-    if (reader.is_owed_message()) owed.push_back(block);
-  }
-  bytes += capacity_of_distinct(pinned);
+void ChunkCache::charge_pinned() {
+  const std::size_t bytes = open_chunks_.pinned_bytes();
   budget_->add(bytes);
   budget_->sub(std::exchange(pinned_bytes_, bytes));
   if (memory_bytes() == 0) budget_->note_empty(*this);
-  return capacity_of_distinct(owed);
 }
 
 void ChunkCache::end_turn() {
   arrived_ = 0;
   while (old_bytes_ > limit() && old_.size() > 1) drop_oldest_old();
-  const std::size_t still_unused = std::min(count_pinned(), unused_bytes_);
+  charge_pinned();
+  const std::size_t still_unused = std::min(open_chunks_.owed_bytes(), unused_bytes_);
   budget_->end_loading(*this, std::exchange(unused_bytes_, still_unused) - still_unused);
   if (memory_bytes() != 0) budget_->note_use(*this);
   budget_->start_reads();
@@ -149,12 +127,11 @@ void ChunkCache::end_turn() {
 void ChunkCache::trim() {
   while (!new_.empty()) drop_oldest_new();
   while (old_order_.size() > arrived_) drop_oldest_old();
-  count_pinned();
+  charge_pinned();
 }
 
 void ChunkCache::give_up_bodies() {
-  for (auto& [holder, reader] : readers_)
-    if (!reader.is_owed_message()) reader.let_go_of_chunk();
+  open_chunks_.close_unless_owed();
   trim();
 }
 

@@ -10,36 +10,25 @@
 #include <utility>
 
 #include "node/queues/queue/options.h"
-#include "node/queues/stream/stream_codec.h"
+#include "node/queues/stream/open_chunks.h"
 
 namespace warren::broker {
 
 class StreamIndex;
-struct StreamReader;
-
-/// A chunk and its records, which start at offset `from` in `block`.
-struct CachedChunk {
-  Position first{0};
-  std::uint32_t count{0};
-  Millis ms{0};
-  BlockRef block;
-  std::uint32_t from{0};
-  Position end() const { return first + count; }
-};
 
 /// Owner: a StreamReaders. Memory: at most `most` bytes of each kind after a turn, and an eighth of
 /// that while the node's queues are over their budget. The chunks count towards that budget, as do
 /// those that only a waiting reader keeps.
 class ChunkCache final : public BodyHolder {
  public:
-  using Readers = std::map<HolderId, StreamReader>;
   using ReadEntry = std::function<void(LogIndex)>;  ///< as QueueLog::read
 
-  /// All references outlive the cache.
-  ChunkCache(std::size_t most, MemoryBudget& budget, ReadEntry read_entry, Readers& readers)
-      : BodyHolder(budget), most_(most), read_entry_(std::move(read_entry)), readers_(readers) {}
+  /// The budget outlives the cache.
+  ChunkCache(std::size_t most, MemoryBudget& budget, ReadEntry read_entry)
+      : BodyHolder(budget), most_(most), read_entry_(std::move(read_entry)) {}
   ~ChunkCache() { close(); }
 
+  OpenChunks& open_chunks() { return open_chunks_; }
   /// Adds the stream's newest chunk.
   void append(LogIndex entry, CachedChunk chunk);
   /// Reads the entry from the log as soon as there is room, and reads ahead up to `durable`.
@@ -76,12 +65,11 @@ class ChunkCache final : public BodyHolder {
   std::size_t limit() const { return budget_->over() ? most_ / 8 : most_; }
   void drop_oldest_new();
   void drop_oldest_old();
-  /// Returns the bytes of the chunks that readers keep for a message that they are owed.
-  std::size_t count_pinned();
+  void charge_pinned();
 
   std::size_t most_;
   const ReadEntry read_entry_;
-  Readers& readers_;
+  OpenChunks open_chunks_;
   bool used_{false};
   std::deque<std::pair<LogIndex, CachedChunk>> new_;
   std::map<LogIndex, CachedChunk> old_;

@@ -5,11 +5,21 @@
 #include <memory>
 #include <string_view>
 
-#include "node/queues/stream/chunk_cache.h"
 #include "node/queues/stream/pack_messages.h"
+#include "node/queues/stream/stream_codec.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
+
+/// A chunk and its records, which start at offset `from` in `block`.
+struct CachedChunk {
+  Position first{0};
+  std::uint32_t count{0};
+  Millis ms{0};
+  BlockRef block;
+  std::uint32_t from{0};
+  Position end() const { return first + count; }
+};
 
 class ChunkWalk {
  public:

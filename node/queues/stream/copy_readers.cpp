@@ -1,6 +1,5 @@
 #include "node/queues/stream/copy_readers.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace warren::broker {
@@ -57,11 +56,7 @@ bool CopyReaders::check(Position due_end) {
   if (!copy || !copy->is_valid() || !copy->is_healthy()) return false;
   for (auto& [entry, checks] : open_reads_)
     if (++checks > kChecksPerRead) return false;
-  return has(due_end) || std::ranges::none_of(readers_.all(), [this](const auto& one) {
-           const StreamReader& reader = one.second;
-           return reader.walk.at_end() && reader.entry == 0 &&
-                  index_->following(reader.through) == 0;
-         });
+  return has(due_end) || !readers_.has_reader_at_end();
 }
 
 }  // namespace warren::broker

@@ -11,6 +11,7 @@ namespace warren::broker {
 namespace {
 
 constexpr Millis kBetweenNoticesMs = 100;
+constexpr int kListenersTried = 16;
 
 void send_loan_notice(const StreamReader& reader, const LoanNotice& notice) {
   const BlockRef block = make_carrier(kLeaderAnswer, {}, encode_loan_notice(notice), 0);
@@ -38,25 +39,32 @@ void LentReaders::on_report(HolderId holder, const LoanReport& report,
   nodes_.at(reader.spec.node).listeners.insert(holder);
   if (report.kind != LoanReport::Kind::give_back) return;
   leave_node(reader.spec.node, holder);
-  served_.all().emplace(holder, std::move(reader));
+  served_.add(std::move(reader));
   lent_.erase(found);
 }
 
+void LentReaders::resume(HolderId holder) {
+  if (auto blocked = blocked_.extract(holder)) requested_.insert(std::move(blocked));
+}
+
 void LentReaders::lend(Position end) {
-  const auto count = std::erase_if(requested_, [this, end](HolderId holder) {
-    StreamReader& reader = served_.all().at(holder);
-    if (!reader.sink->can_take()) return false;
+  if (requested_.empty()) return;
+  for (const HolderId holder : std::exchange(requested_, {})) {
+    if (!served_.all().at(holder).sink->can_take()) {
+      blocked_.insert(holder);
+      continue;
+    }
+    blocked_.erase(holder);
+    StreamReader reader = served_.remove(holder);
     const LoanedPlace place = LoanedPlace::of(reader);
     send_loan_notice(reader, {end, false, place});
-    place.apply_to(reader);  // This frees its chunk.
+    place.apply_to(reader);
     ++nodes_[reader.spec.node].readers;
     const std::uint64_t unacknowledged = std::exchange(reader.held, {}).size();
     lent_.emplace(holder, Lent{std::move(reader), unacknowledged});
-    served_.all().erase(holder);
-    return true;
-  });
+  }
   // A stream without readers caches no new chunk, and the new chunks must have no gap.
-  if (count != 0 && served_.all().empty()) served_.cache().trim();
+  if (served_.all().empty()) served_.cache().trim();
 }
 
 void LentReaders::notify(Position end, bool is_paused, Millis now) {
@@ -67,10 +75,13 @@ void LentReaders::notify(Position end, bool is_paused, Millis now) {
       due_ = due_ == 0 ? node.quiet_until : std::min(due_, node.quiet_until);
       continue;
     }
-    const auto listener = std::ranges::find_if(node.listeners, [this](HolderId holder) {
+    // A listener lacks room only while the pipe is full, and is resumed afterwards.
+    const auto last =
+        std::ranges::next(node.listeners.begin(), kListenersTried, node.listeners.end());
+    const auto listener = std::find_if(node.listeners.begin(), last, [this](HolderId holder) {
       return lent_.at(holder).reader.sink->can_take();
     });
-    if (listener == node.listeners.end()) continue;
+    if (listener == last) continue;
     send_loan_notice(lent_.at(*listener).reader, {end, is_paused});
     node.told_end = end;
     node.told_paused = is_paused;
@@ -86,7 +97,8 @@ void LentReaders::leave_node(std::uint64_t node, HolderId holder) {
 }
 
 void LentReaders::release_range(HolderId first, HolderId end) {
-  requested_.erase(requested_.lower_bound(first), requested_.lower_bound(end));
+  for (auto* holders : {&requested_, &blocked_})
+    holders->erase(holders->lower_bound(first), holders->lower_bound(end));
   for (auto at = lent_.lower_bound(first); at != lent_.end() && at->first < end;
        at = lent_.erase(at))
     leave_node(at->second.reader.spec.node, at->first);
@@ -94,6 +106,7 @@ void LentReaders::release_range(HolderId first, HolderId end) {
 
 void LentReaders::cancel_all() {
   requested_.clear();
+  blocked_.clear();
   nodes_.clear();
   for (const auto& [holder, lent] : std::exchange(lent_, {})) lent.reader.sink->cancelled();
 }

@@ -30,6 +30,8 @@ class LentReaders {
 
   /// `held` are the further positions of the report's settlement.
   void on_report(HolderId holder, const LoanReport& report, std::span<const Position> held);
+  /// The reader's sink has room again.
+  void resume(HolderId holder);
   /// Lends the places that were requested. `end` follows the last committed message.
   void lend(Position end);
   /// Sends each node the stream's state, if that has changed and a notice is due.
@@ -55,6 +57,7 @@ class LentReaders {
   StreamReaders& served_;
   QueueCounters& counters_;
   std::set<HolderId> requested_;
+  std::set<HolderId> blocked_;  ///< requested, but their sinks had no room for the notice
   std::map<HolderId, Lent> lent_;
   std::map<std::uint64_t, Node> nodes_;
   Millis due_{0};

@@ -34,9 +34,7 @@ void StreamQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
 
 QueueDepth StreamQueue::depth() const {
   if (over()) return {};
-  const auto active = std::count_if(readers_.all().begin(), readers_.all().end(),
-                                    [](const auto& one) { return one.second.sink != nullptr; });
-  return {index_->messages(), static_cast<std::uint64_t>(active) + lent_.all().size()};
+  return {index_->messages(), readers_.subscribed() + lent_.all().size()};
 }
 
 QueueStats StreamQueue::stats() const {
@@ -113,7 +111,7 @@ std::optional<StreamInspection::ReaderPlace> StreamInspection::reader_from(Holde
   const bool is_lent =
       lent != stream_.lent_.all().end() && (!has_served || lent->first < found->first);
   if (!is_lent && !has_served) return std::nullopt;
-  const auto& reader = is_lent ? lent->second.reader : found->second;
+  const StreamReader& reader = is_lent ? lent->second.reader : found->second;
   ReaderPlace place{&reader.spec, std::nullopt,
                     is_lent ? lent->second.unacknowledged : reader.held.size()};
   const LogIndex entry = reader.entry != 0 ? reader.entry : index().following(reader.through);

@@ -195,11 +195,9 @@ QueueError StreamQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   const auto filter = parse_stream_filter(spec.arguments);
   // The channel has already validated the arguments.
   if (!start || !filter) return QueueError::unsupported;
-  Reader& reader = readers_.all()[spec.holder];
-  reader.sink = &sink;
-  reader.spec = std::move(spec);
-  reader.filter = *filter;
+  Reader reader{std::move(spec), &sink, *filter};
   place(reader, *start);
+  readers_.add(std::move(reader));
   want_pump();
   return QueueError::none;
 }
@@ -244,6 +242,8 @@ void StreamQueue::place(Reader& reader, const StreamStart& start) {
 }
 
 void StreamQueue::resume(HolderId holder) {
+  readers_.resume(holder);
+  lent_.resume(holder);
   if (find_reader(holder) != nullptr || requests_.wait()) want_pump();
 }
 
@@ -255,19 +255,17 @@ void StreamQueue::settle(HolderId holder, std::span<const Position> positions, S
     idle_since_ = host_.wall_ms();
     return want_pump();
   }
-  const auto found = readers_.all().find(holder);
   if (lent_.all().contains(holder))
     counters_.ack += positions.size();  // The node has sent them before it got the place.
-  else if (found == readers_.all().end())
-    requests_.groups.settle(holder, positions);
+  else if (readers_.all().contains(holder))
+    counters_.ack += readers_.settle(holder, positions);
   else
-    for (const Position position : positions)
-      if (found->second.held.take(position)) ++counters_.ack;
+    requests_.groups.settle(holder, positions);
   want_pump();
 }
 
 void StreamQueue::release_range(HolderId first, HolderId end) {
-  readers_.all().erase(readers_.all().lower_bound(first), readers_.all().lower_bound(end));
+  readers_.remove_range(first, end);
   if (readers_.all().empty()) readers_.cache().trim();
   lent_.release_range(first, end);
   requests_.queries.release_range(first, end);
@@ -290,9 +288,7 @@ void StreamQueue::reclaim(std::span<const Holding> holdings) {
     if (holding.holder == 0 || holding.position >= kNoticePositions ||
         lent_.all().contains(holding.holder))
       continue;
-    HeldRing& held = readers_.all()[holding.holder].held;
-    held.take(holding.position);
-    held.add(held_at(holding.position));
+    readers_.hold(holding.holder, holding.position);
   }
 }
 
@@ -377,7 +373,6 @@ void StreamQueue::shrink_if_idle() {
 
 void StreamQueue::end(QueueError why) {
   over_ = why;
-  readers_.cache().close();
   while (!waiting_.empty()) {
     const PublishBatchRef batch = std::move(waiting_.front().batch);
     waiting_.pop_front();
@@ -385,8 +380,9 @@ void StreamQueue::end(QueueError why) {
     batch->answered();
   }
   requests_.ends.release_range(0, ~HolderId{0}, why);
-  for (const auto& [holder, reader] : std::exchange(readers_.all(), {}))
-    if (reader.sink != nullptr) reader.sink->cancelled();
+  while (!readers_.all().empty())
+    if (ConsumerSink* sink = readers_.remove(readers_.all().begin()->first).sink) sink->cancelled();
+  readers_.cache().close();
   lent_.cancel_all();
   requests_.queries.cancel_all();
   requests_.groups.cancel_all();

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::size_t kCacheBytes = 8 << 20;
 constexpr std::size_t kShareBytes = 64 << 10;  // for one reader before the next gets its turn
-constexpr std::size_t kMessageCost = 256;      // the minimum cost of a delivery
+constexpr std::size_t kMessageCost = 256;      // the minimum cost of a delivery, and of a visit
 
 }  // namespace
 
@@ -19,22 +19,96 @@ StreamReaders::StreamReaders(std::string_view stream_name, const StreamIndex& in
     : stream_name_(stream_name),
       index_(index),
       counters_(counters),
-      cache_(kCacheBytes, memory, std::move(read_entry), readers_) {}
+      cache_(kCacheBytes, memory, std::move(read_entry)) {}
 
-/// Opens the chunk with the reader's next message. Returns false if that chunk does not exist yet
-/// or is still being read from the log.
-bool StreamReaders::open_next(StreamReader& reader) {
+// ---- the readers --------------------------------------------------------------------------------
+
+ServedReader& StreamReaders::find_or_add(HolderId holder) {
+  const auto [at, is_new] = readers_.try_emplace(holder);
+  if (is_new) cache_.open_chunks().add(at->second);
+  return at->second;
+}
+
+void StreamReaders::add(StreamReader reader) {
+  ServedReader& added = find_or_add(reader.spec.holder);
+  if (added.sink == nullptr) ++subscribed_;
+  if (!added.held.empty()) reader.held = std::move(added.held);
+  static_cast<StreamReader&>(added) = std::move(reader);
+  line_up(added, &lines_.ready);
+}
+
+void StreamReaders::hold(HolderId holder, Position position) {
+  HeldRing& held = find_or_add(holder).held;
+  held.take(position);
+  held.add(held_at(position));
+}
+
+std::uint64_t StreamReaders::settle(HolderId holder, std::span<const Position> positions) {
+  ServedReader& reader = readers_.at(holder);
+  const std::uint64_t before = reader.held.size();
+  for (const Position position : positions) reader.held.take(position);
+  has_settled_ = true;
+  if (!reader.MovedHook::is_linked()) moved_.push_back(reader);
+  resume(reader);
+  return before - reader.held.size();
+}
+
+void StreamReaders::resume(HolderId holder) {
+  if (const auto found = readers_.find(holder); found != readers_.end()) resume(found->second);
+}
+
+void StreamReaders::resume(ServedReader& reader) {
+  if (!reader.LineHook::is_linked()) lines_.ready.push_back(reader);
+}
+
+StreamReader StreamReaders::remove(HolderId holder) {
+  const auto removed = readers_.extract(holder);
+  cache_.open_chunks().remove(removed.mapped());
+  StreamReader& reader = removed.mapped();
+  if (reader.sink != nullptr) --subscribed_;
+  reader.let_go_of_chunk();
+  return std::move(reader);
+}
+
+void StreamReaders::remove_range(HolderId first, HolderId end) {
+  for (auto at = readers_.lower_bound(first); at != readers_.end() && at->first < end;)
+    remove((at++)->first);
+}
+
+std::vector<HolderId> StreamReaders::take_moved() {
+  std::vector<HolderId> holders;
+  for (; !moved_.empty(); moved_.pop_front()) holders.push_back(moved_.front().spec.holder);
+  return holders;
+}
+
+// ---- turns --------------------------------------------------------------------------------------
+
+/// Ends each visit of a reader. Without a line, the reader waits for resume() or settle().
+void StreamReaders::line_up(ServedReader& reader, Line* line) {
+  reader.LineHook::unlink();
+  if (line != nullptr)
+    line->push_back(reader);
+  else
+    reader.missed_at = 0;
+  if (!reader.MovedHook::is_linked()) moved_.push_back(reader);
+  cache_.open_chunks().recount(reader);
+}
+
+/// Opens the chunk with the reader's next message, and returns null. If that chunk does not exist
+/// yet or is not in memory, the result is the line in which the reader waits for it.
+StreamReaders::Line* StreamReaders::open_next(StreamReader& reader) {
   for (;;) {
     LogIndex entry = reader.entry != 0 ? reader.entry : index_.following(reader.through);
-    if (entry == 0 || entry > committed_) return false;
-    entry = std::max(entry, index_.first_entry());  // retention may have dropped the entry
+    if (entry != 0)
+      entry = std::max(entry, index_.first_entry());  // Retention may have dropped it.
+    if (entry == 0 || entry > last_entry_ || has_failed_) return &lines_.at_end;
     const CachedChunk* chunk = cache_.find(entry);
     reader.old = !cache_.is_new(entry);
     if (chunk == nullptr) {
       reader.entry = entry;
       reader.missed_at = reader.wanted;
-      cache_.request(entry, index_, committed_);
-      return false;
+      cache_.request(entry, index_, last_entry_);
+      return &lines_.for_disc[entry];
     }
     reader.entry = 0;
     reader.through = entry;
@@ -43,24 +117,28 @@ bool StreamReaders::open_next(StreamReader& reader) {
     const bool whole = reader.spec.stream_protocol && !reader.spec.again;
     reader.walk = {*chunk, whole ? chunk->first : std::max(chunk->first, reader.wanted), entry};
     reader.spec.again |= reader.spec.stream_protocol;  // it now continues at `wanted`
-    return true;
+    return nullptr;
   }
 }
 
-/// A reader that has not had its turn keeps the chunk that was read for it.
-void StreamReaders::end_turn(bool has_served) {
-  for (auto& [holder, reader] : readers_) {
-    if (!reader.is_owed_message()) continue;
-    if (!has_served || !reader.wants())
-      reader.missed_at = 0;
-    else if (reader.walk.at_end() && cache_.find(reader.entry) != nullptr)
-      open_next(reader);
+/// A reader keeps the chunk that was read for it, even if its turn comes after the cache drops it.
+void StreamReaders::open_loaded() {
+  while (!lines_.loaded.empty()) {
+    ServedReader& reader = lines_.loaded.front();
+    Line* const line = reader.wants() ? open_next(reader) : nullptr;
+    line_up(reader, reader.walk.at_end() ? line : &lines_.ready);
   }
+}
+
+void StreamReaders::end_turn(bool has_served) {
+  if (!has_served) cache_.open_chunks().cancel_owed_messages();
   cache_.end_turn();
 }
 
 bool StreamReaders::on_read(LogIndex entry, BlockRef block, const Result<void>& result) {
   if (!cache_.take_request(entry)) return false;
+  if (const auto waiting = lines_.for_disc.extract(entry))
+    lines_.loaded.splice(lines_.loaded.end(), waiting.mapped());
   const auto chunk = result ? decode_for_reader(block->bytes()) : Result<Chunk>(result.error());
   // Retention may have dropped it meanwhile.
   has_failed_ |= !chunk && entry >= index_.first_entry();
@@ -98,47 +176,51 @@ std::size_t StreamReaders::give_next(StreamReader& reader) {
   return delivery.message.record_size();
 }
 
-/// Delivers while the reader has room, its next message is cached, and its share lasts.
-StreamReaders::Step StreamReaders::serve_one(StreamReader& reader) {
+/// Delivers while the reader has room, its next message is cached, and its share lasts. Returns the
+/// line in which the reader waits afterwards.
+StreamReaders::Line* StreamReaders::serve_one(StreamReader& reader) {
   std::size_t share = kShareBytes;
   while (reader.wants()) {
-    if (reader.walk.at_end() && (has_failed_ || !open_next(reader))) return Step::waits;
-    if (reader.old && !budget_.has_old()) return Step::waits;
+    if (Line* line = reader.walk.at_end() ? open_next(reader) : nullptr) return line;
+    if (reader.old && !budget_.has_old()) return &lines_.throttled;
     std::size_t cost = give_next(reader) + kMessageCost;
     cost += reader.walk.take_inflated_bytes();
     if (reader.walk.at_end()) reader.walk = {};
     budget_.spend(cost, reader.old);
     share -= std::min(share, cost);
-    if (budget_.turn_used()) return Step::turn_used;
-    if (share == 0) return Step::share_used;
+    if (budget_.turn_used() || share == 0) return &lines_.ready;
   }
-  return Step::waits;
+  return nullptr;
 }
 
 bool StreamReaders::serve(LogIndex committed) {
-  committed_ = committed;
-  budget_.begin_turn();
-  auto at = readers_.lower_bound(first_);
-  bool more = false;
-  for (std::size_t left = readers_.size(); left > 0; --left, ++at) {
-    if (at == readers_.end()) at = readers_.begin();
-    const Step step = serve_one(at->second);
-    more |= step != Step::waits;
-    if (step == Step::turn_used) break;
+  const LogIndex last_entry = std::min(committed, index_.last_entry());
+  if (std::exchange(last_entry_, last_entry) != last_entry)
+    lines_.ready.splice(lines_.ready.end(), lines_.at_end);
+  open_loaded();
+  const auto may_unthrottle = [this] { return !lines_.throttled.empty() && budget_.has_old(); };
+  Line round;
+  round.swap(lines_.ready);
+  for (budget_.begin_turn(); !budget_.turn_used(); budget_.spend(kMessageCost, false)) {
+    // The two lines alternate, so that neither keeps the other waiting.
+    const bool unthrottles = may_unthrottle() && (prefers_throttled_ || round.empty());
+    Line& line = unthrottles ? lines_.throttled : round;
+    prefers_throttled_ = !unthrottles;
+    if (line.empty()) break;
+    ServedReader& reader = line.front();
+    line_up(reader, serve_one(reader));
   }
-  first_ = at == readers_.end() ? 0 : at->first + 1;
-  LogIndex passed = committed_;
-  for (const auto& [holder, reader] : readers_)
-    passed = std::min(passed, reader.entry != 0 ? reader.entry - 1 : reader.through);
-  cache_.drop_new_through(passed);
+  lines_.ready.splice(lines_.ready.begin(), round);
+  cache_.drop_new_through(cache_.open_chunks().passed(committed));
   cache_.mark_used();
-  return more;
+  return may_unthrottle() || !lines_.ready.empty();
 }
 
 bool StreamReaders::shrink_if_idle() {
   if (cache_.take_used()) return false;
   cache_.give_up_bodies();
-  for (auto& [holder, reader] : readers_) reader.held.shrink();
+  if (std::exchange(has_settled_, false))
+    for (auto& [holder, reader] : readers_) reader.held.shrink();
   return true;
 }
 

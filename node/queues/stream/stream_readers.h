@@ -3,32 +3,53 @@
 // object, and so has each other node that reads its own copy. Pure.
 
 #include <cstddef>
-#include <memory>
+#include <map>
+#include <span>
 #include <string_view>
+#include <vector>
 
 #include "node/queues/stream/chunk_cache.h"
 #include "node/queues/stream/read_budget.h"
+#include "node/queues/stream/served_reader.h"
 #include "node/queues/stream/stream_index.h"
-#include "node/queues/stream/stream_reader.h"
 
 namespace warren::broker {
 
 /// Invariants: 1. a reader gets each message that passes its filter once and in order, except
-/// messages that retention dropped first; 2. a reader holds at most its prefetch count of messages.
+/// messages that retention dropped first; 2. a reader holds at most its prefetch count of messages;
+/// 3. a reader that has room is in one of the lines, so a turn visits only those that can go on.
 class StreamReaders {
  public:
   /// All references, and the bytes of `stream_name`, outlive this object.
   StreamReaders(std::string_view stream_name, const StreamIndex& index, MemoryBudget& memory,
                 QueueCounters& counters, ChunkCache::ReadEntry read_entry);
 
-  ChunkCache::Readers& all() { return readers_; }
-  const ChunkCache::Readers& all() const { return readers_; }
+  /// Adds a subscribed reader. It keeps the deliveries that hold() has noted for it.
+  void add(StreamReader reader);
+  /// Notes a delivery of a former leader, also before its reader has subscribed again.
+  void hold(HolderId holder, Position position);
+  /// Returns how many of these deliveries the reader held. Requires: the reader is here.
+  std::uint64_t settle(HolderId holder, std::span<const Position> positions);
+  /// The reader's sink has room again. An unknown holder is ignored.
+  void resume(HolderId holder);
+  /// Returns the reader without its chunk. Requires: the reader is here.
+  StreamReader remove(HolderId holder);
+  void remove_range(HolderId first, HolderId end);
+
+  const std::map<HolderId, ServedReader>& all() const { return readers_; }
+  std::size_t subscribed() const { return subscribed_; }
+  /// Whether a reader with room has had all that this copy has.
+  bool has_reader_at_end() const {
+    return !lines_.at_end.empty() && last_entry_ == index_.last_entry();
+  }
+  /// Returns the readers whose place or holdings may have changed since the last call.
+  std::vector<HolderId> take_moved();
   ChunkCache& cache() { return cache_; }
   const ChunkCache& cache() const { return cache_; }
   ReadBudget& budget() { return budget_; }
 
-  /// Gives each reader a share of the entries up to `committed`. Returns true if another turn
-  /// would deliver more.
+  /// Gives the next readers a share of the entries up to `committed`. Returns true if another turn
+  /// may deliver more.
   bool serve(LogIndex committed);
   /// Call at the end of each turn, whether or not serve() was called in it.
   void end_turn(bool has_served);
@@ -42,20 +63,36 @@ class StreamReaders {
   void fail() { has_failed_ = true; }
 
  private:
-  enum class Step : std::uint8_t { waits, share_used, turn_used };
+  using Line = ReaderList<LineHook>;
+  /// The readers by what they wait for, each in the order of arrival.
+  struct Lines {
+    Line ready;                         ///< a turn
+    Line at_end;                        ///< a new chunk
+    Line throttled;                     ///< ReadBudget::refill()
+    std::map<LogIndex, Line> for_disc;  ///< the read of that entry
+    Line loaded;                        ///< the opening of the chunk that was read for them
+  };
 
-  bool open_next(StreamReader& reader);
-  Step serve_one(StreamReader& reader);
+  ServedReader& find_or_add(HolderId holder);
+  void resume(ServedReader& reader);
+  void line_up(ServedReader& reader, Line* line);
+  void open_loaded();
+  Line* open_next(StreamReader& reader);
+  Line* serve_one(StreamReader& reader);
   std::size_t give_next(StreamReader& reader);
 
   const std::string_view stream_name_;
   const StreamIndex& index_;
   QueueCounters& counters_;
-  ChunkCache::Readers readers_;
+  std::map<HolderId, ServedReader> readers_;
+  std::size_t subscribed_{0};
+  Lines lines_;
+  ReaderList<MovedHook> moved_;
   ChunkCache cache_;
   ReadBudget budget_;
-  LogIndex committed_{0};
-  HolderId first_{0};  ///< the reader that is served first
+  LogIndex last_entry_{0};  ///< that is both committed and in the index, as of the last turn
+  bool prefers_throttled_{false};
+  bool has_settled_{false};  ///< since the readers' rings were last shrunk
   bool has_failed_{false};
 };
 

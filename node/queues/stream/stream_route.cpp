@@ -1,6 +1,7 @@
 #include "node/queues/stream/stream_route.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "node/queues/queue/queue_stores.h"
 #include "node/queues/stream/stream_requests.h"
@@ -13,6 +14,7 @@ constexpr Millis kCopyCheckMs = 100, kCopySearchMs = 500, kBetweenReportsMs = 50
 constexpr Millis kFirstRetryMs = 1'000, kLongestRetryMs = 30'000;
 /// A pipe would divide a much longer settlement.
 constexpr std::size_t kHeldPerReport = 1 << 15;
+constexpr int kReconciledPerTurn = 256;
 
 bool reads_messages(const ConsumerSpec& spec) {
   return !spec.stream_protocol || (spec.arguments.find(kQueryArgument) == nullptr &&
@@ -51,7 +53,7 @@ void StreamRoute::on_notice(Subscription& subscription, const LoanNotice& notice
   if (notice.place && subscription.stage == Stage::requested) {
     notice.place->apply_to(subscription.reader);
     subscription.stage = Stage::arrived;
-    arrived_.push_back(subscription.holder);
+    due_.push_back(subscription.holder);
   }
   want_pump();
 }
@@ -63,9 +65,9 @@ StreamRoute::Subscription* StreamRoute::find(HolderId holder) {
   return found == subscriptions_.end() ? nullptr : &found->second;
 }
 
-StreamReader& StreamRoute::reader_of(Subscription& subscription) {
-  return subscription.stage == Stage::local ? copy_->readers().all().at(subscription.holder)
-                                            : subscription.reader;
+const StreamReader& StreamRoute::reader_of(const Subscription& subscription) const {
+  if (subscription.stage != Stage::local) return subscription.reader;
+  return copy_->readers().all().at(subscription.holder);
 }
 
 void StreamRoute::inherit(std::span<const Holding> holdings) {
@@ -123,8 +125,10 @@ void StreamRoute::forget(HolderId holder) {
 
 void StreamRoute::resume(HolderId holder) {
   const Subscription* subscription = find(holder);
-  if (subscription != nullptr && subscription->stage == Stage::local) return want_pump();
-  leader_->resume(holder);
+  if (subscription == nullptr || subscription->stage != Stage::local)
+    return leader_->resume(holder);
+  copy_->readers().resume(holder);
+  want_pump();
 }
 
 /// The leader knows the end of the stream, and answers when the reports have reached it.
@@ -145,13 +149,12 @@ void StreamRoute::settle(HolderId holder, std::span<const Position> positions, S
                          std::string_view) {
   Subscription* subscription = find(holder);
   if (subscription == nullptr) return leader_->settle(holder, positions, how);
-  HeldRing& held = reader_of(*subscription).held;
-  const std::uint64_t before = held.size();
-  for (const Position position : positions) held.take(position);
   if (subscription->stage == Stage::local) {
-    unreported_.ack += before - held.size();
+    unreported_.ack += copy_->readers().settle(holder, positions);
     return want_pump();
   }
+  HeldRing& held = subscription->reader.held;
+  for (const Position position : positions) held.take(position);
   if (subscription->client == nullptr && held.empty()) forget(holder);
   leader_->settle(holder, positions, how);
 }
@@ -159,13 +162,15 @@ void StreamRoute::settle(HolderId holder, std::span<const Position> positions, S
 // ---- the places of the readers ------------------------------------------------------------------
 
 bool StreamRoute::open_copy() {
-  if (copy_ || now() < retry_at_) return copy_ != nullptr;
+  if (copy_ || now() < retry_at_ || !due_.empty()) return copy_ != nullptr;
   const auto copy = routes_.links().stores.open_stream_copy(def().uid, term_);
   if (!copy || !copy->is_valid() || !copy->is_healthy() || copy->index()->next() < due_end_)
     return false;
   copy_ = std::make_shared<CopyReaders>(copy, def().name, routes_.links().memory, unreported_,
                                         [this] { want_pump(); });
   copy->listen(copy_);
+  for (const auto& [holder, subscription] : subscriptions_) due_.push_back(holder);
+  want_pump();
   return true;
 }
 
@@ -174,20 +179,28 @@ void StreamRoute::request_place(Subscription& subscription) {
   report(subscription, LoanReport::Kind::request);
 }
 
-void StreamRoute::adopt_arrived() {
-  if (copy_ && !copy_->has(known_end_)) copy_->refresh();
-  for (const HolderId holder : std::exchange(arrived_, {})) {
-    Subscription* subscription = find(holder);
-    if (subscription == nullptr || subscription->stage != Stage::arrived) continue;
-    if (!copy_) {
-      give_back(*subscription);
-      continue;
-    }
-    copy_->readers().all().emplace(holder, std::exchange(subscription->reader, {}));
-    subscription->stage = Stage::local;
-    leader_->resume(holder);
-    report(*subscription, LoanReport::Kind::progress);
+/// Moves readers towards the copy if there is one, and otherwise back to the leader.
+void StreamRoute::reconcile_some() {
+  bool has_adopted = false;
+  for (int left = kReconciledPerTurn; left > 0 && !due_.empty(); --left) {
+    Subscription* subscription = find(due_.front());
+    due_.pop_front();
+    if (subscription == nullptr) continue;
+    report_if_moved(*subscription);
+    if (subscription->stage == Stage::at_leader && copy_) request_place(*subscription);
+    if (subscription->stage != Stage::arrived) continue;
+    copy_ ? adopt(*subscription) : give_back(*subscription);
+    has_adopted = copy_ != nullptr;
   }
+  if (has_adopted && !copy_->has(known_end_)) copy_->refresh();
+  if (!due_.empty()) want_pump();
+}
+
+void StreamRoute::adopt(Subscription& subscription) {
+  copy_->readers().add(std::exchange(subscription.reader, {}));
+  subscription.stage = Stage::local;
+  leader_->resume(subscription.holder);
+  report(subscription, LoanReport::Kind::progress);
 }
 
 void StreamRoute::report(Subscription& subscription, LoanReport::Kind kind,
@@ -213,13 +226,11 @@ void StreamRoute::report_if_moved(Subscription& subscription) {
 /// The copy serves the reader no longer.
 void StreamRoute::withdraw(Subscription& subscription) {
   if (std::exchange(subscription.stage, Stage::detached) != Stage::local) return;
-  subscription.reader = std::move(copy_->readers().all().extract(subscription.holder).mapped());
-  subscription.reader.let_go_of_chunk();
+  subscription.reader = copy_->readers().remove(subscription.holder);
   want_pump();  // The cache may have kept a chunk for it.
 }
 
 void StreamRoute::give_back(Subscription& subscription) {
-  withdraw(subscription);
   subscription.stage = Stage::at_leader;
   leader_->resume(subscription.holder);  // This tells the leader how much room the client has.
   std::vector<Position> held;
@@ -233,8 +244,12 @@ void StreamRoute::give_back(Subscription& subscription) {
 
 /// Each failure delays the readers, so a copy that keeps failing is tried less and less often.
 void StreamRoute::fall_back() {
-  for (auto& [holder, subscription] : subscriptions_)
-    if (subscription.stage == Stage::local) give_back(subscription);
+  for (auto& [holder, subscription] : subscriptions_) {
+    if (subscription.stage != Stage::local) continue;
+    withdraw(subscription);
+    subscription.stage = Stage::arrived;
+    due_.push_back(holder);
+  }
   copy_.reset();
   if (now() - retry_at_ > kLongestRetryMs) retry_pause_ = 0;
   retry_pause_ = std::clamp(2 * retry_pause_, kFirstRetryMs, kLongestRetryMs);
@@ -255,7 +270,7 @@ void StreamRoute::want_check() {
 void StreamRoute::pump() {
   is_pump_wanted_ = false;
   has_moved_ = true;
-  if (!arrived_.empty()) adopt_arrived();
+  reconcile_some();
   const bool is_recalled = std::exchange(is_recalled_, false);
   if (copy_ && (is_recalled || !copy_->pump())) fall_back();
   for (const HolderId holder : draining_) report_if_moved(subscriptions_.at(holder));
@@ -280,12 +295,10 @@ void StreamRoute::check() {
   const bool has_copy = open_copy();
   due_end_ = known_end_;
   if (!has_copy) return want_check();
-  const bool is_report_due = now() >= report_at_;
-  for (auto& [holder, subscription] : subscriptions_) {
-    if (subscription.stage == Stage::at_leader) request_place(subscription);
-    if (is_report_due) report_if_moved(subscription);
-  }
-  if (is_report_due) {
+  if (now() >= report_at_ && due_.empty()) {
+    const std::vector<HolderId> moved = copy_->readers().take_moved();
+    due_.assign(moved.begin(), moved.end());
+    reconcile_some();
     report_at_ = now() + kBetweenReportsMs;
     has_moved_ = false;
     copy_->readers().shrink_if_idle();

@@ -4,11 +4,11 @@
 // GroupQueue, for one term. Pure.
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "node/queues/stream/copy_readers.h"
 #include "node/queues/stream/place_loans.h"
@@ -65,7 +65,7 @@ class StreamRoute final : public QueueEndpoint, public std::enable_shared_from_t
     detached,  ///< it has not subscribed yet, or is leaving
     at_leader,
     requested,  ///< the leader serves it, and has been asked for its place
-    arrived,    ///< its place is here, and waits for the next pump
+    arrived,    ///< its place is here, and waits for reconcile_some()
     local,
   };
   /// Takes the leader's deliveries and notices for one reader.
@@ -90,11 +90,12 @@ class StreamRoute final : public QueueEndpoint, public std::enable_shared_from_t
 
   Millis now() const { return routes_.links().clock.steady_ms(); }
   Subscription* find(HolderId holder);
-  StreamReader& reader_of(Subscription& subscription);
+  const StreamReader& reader_of(const Subscription& subscription) const;
   void on_notice(Subscription& subscription, const LoanNotice& notice);
   bool open_copy();
   void request_place(Subscription& subscription);
-  void adopt_arrived();
+  void reconcile_some();
+  void adopt(Subscription& subscription);
   void report(Subscription& subscription, LoanReport::Kind kind,
               std::span<const Position> held = {});
   void report_if_moved(Subscription& subscription);
@@ -110,7 +111,7 @@ class StreamRoute final : public QueueEndpoint, public std::enable_shared_from_t
   const std::shared_ptr<QueueEndpoint> leader_;
   const std::uint64_t term_;
   std::map<HolderId, Subscription> subscriptions_;
-  std::vector<HolderId> arrived_;
+  std::deque<HolderId> due_;          ///< for reconcile_some()
   std::multiset<HolderId> draining_;  ///< the leader waits for these to reach the end
   QueueCounters unreported_;
   std::shared_ptr<CopyReaders> copy_;  ///< null while the leader serves all readers

@@ -55,6 +55,7 @@ TEST_F(ChunkCacheTest, ReadersAtDifferentOffsetsAllGoOnWithinTheBound) {
     Position expected = 1 + static_cast<Position>(round);
     for (FakeSink& sink : sinks_) {
       ASSERT_EQ(sink.positions(), std::vector{std::exchange(expected, expected + kPerChunk)});
+      queue_->resume(sink.got.front().holder);
       sink.got.clear();
       sink.room = 1;
     }

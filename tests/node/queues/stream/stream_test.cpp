@@ -211,6 +211,7 @@ TEST_F(StreamTest, AReaderIsToldWhenItHasReachedTheEndOfTheMomentOfItsQuestion) 
   run();
   EXPECT_TRUE(answers.empty());
   sink.room = 1;
+  queue_->resume(1);
   run();
   EXPECT_EQ(sink.bodies(), (Bodies{"a", "b"}));
   ask(2);
