@@ -158,7 +158,17 @@ bool ClientSide::on_lost(In& in) {
 std::uint64_t ClientSide::request(metadata::QueueUid uid, HolderId holder, Answer done) {
   const std::uint64_t id = next_request_++;
   requests_.emplace(id, Request{uid, holder, std::move(done)});
+  if (holder != 0) requests_by_holder_.emplace(holder, id);
   return id;
+}
+
+ClientSide::Answer ClientSide::take_request(std::uint64_t id) {
+  const auto found = requests_.find(id);
+  if (found == requests_.end()) return nullptr;
+  Answer done = std::move(found->second.done);
+  requests_by_holder_.erase({found->second.holder, id});
+  requests_.erase(found);
+  return done;
 }
 
 void ClientSide::ask(metadata::QueueUid uid, Question question, Answer done) {
@@ -200,10 +210,7 @@ void ClientSide::get(metadata::QueueUid uid, HolderId holder, bool no_ack,
 
 void ClientSide::fail_requests(const std::vector<std::uint64_t>& ids, QueueError error) {
   std::vector<Answer> failed;
-  for (const std::uint64_t id : ids) {
-    failed.push_back(std::move(requests_.at(id).done));
-    requests_.erase(id);
-  }
+  for (const std::uint64_t id : ids) failed.push_back(take_request(id));
   In nothing({});
   for (Answer& answer : failed) answer(error, nothing, nullptr);
 }
@@ -406,10 +413,8 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
       const QueueError error = is_known ? static_cast<QueueError>(code) : QueueError::unsupported;
       const std::string_view value = in.text();
       if (!in.ok()) return false;
-      const auto found = requests_.find(id);
-      if (found == requests_.end()) return true;  // nobody waits any more
-      Answer done = std::move(found->second.done);
-      requests_.erase(found);
+      const Answer done = take_request(id);
+      if (!done) return true;  // nobody waits any more
       // Views into the block, so that a message in the answer can be kept with it.
       In inside(block->bytes().substr(0, static_cast<std::size_t>(value.data() + value.size() - block->data())));
       inside.raw(static_cast<std::size_t>(value.data() - block->data()));

@@ -113,6 +113,8 @@ class ClientSide {
   /// Confirms the queue's publishes, cancels its consumers and fails its requests.
   void forget(metadata::QueueUid uid);
   std::uint64_t request(metadata::QueueUid uid, HolderId holder, Answer done);
+  /// Removes a request. Returns an empty function if it is not open.
+  Answer take_request(std::uint64_t id);
   void write_publish(const Unanswered& entry, const Part& part, bool with_block);
   bool follows_same_block(const Unanswered& entry);
   void resend();
@@ -154,6 +156,7 @@ class ClientSide {
 
   std::uint64_t next_request_{1};
   ByQueue<Request> requests_;
+  std::set<std::pair<HolderId, std::uint64_t>> requests_by_holder_;
   ByQueue<Consumer> consumers_;
   std::vector<HolderId> resumed_;
   std::set<HolderId> crowded_;
