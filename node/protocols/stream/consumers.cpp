@@ -92,6 +92,11 @@ void Consumers::start_reading(Subscription& subscription) {
   };
   events.chunk = [this, &subscription](const ReadChunk& chunk) { deliver(subscription, chunk); };
   events.ended = [this, &subscription] { started(subscription, broker::QueueError::gone); };
+  events.has_output_room = [&session = context_.session] {
+    if (session.output_open()) return true;
+    session.starve();
+    return false;
+  };
   events.has_memory_for = [this](std::size_t bytes, const Block* block) {
     return context_.session.has_memory_for(bytes, block);
   };
@@ -180,9 +185,6 @@ void Consumers::deliver(Subscription& subscription, const ReadChunk& chunk) {
   context_.caller.count_delivery(metadata::QueueType::stream,
                                  &broker::MessageCounts::deliver_no_ack, chunk.records);
   context_.session.touch();
-  if (context_.session.output_open()) return;
-  context_.session.starve();
-  subscription.reader->pause();
 }
 
 /// The subscriptions take turns in being the first, so that a busy one does not starve the others.
@@ -191,7 +193,7 @@ void Consumers::resume() {
   for (std::size_t done = 0; done < subscriptions_.size(); ++done, ++next) {
     if (next == subscriptions_.end()) next = subscriptions_.begin();
     if (!context_.session.output_open()) return context_.session.starve();
-    resumed_first_ = next->first;
+    if (done == 0) resumed_first_ = next->first;
     if (next->second.reader) next->second.reader->resume();
   }
 }

@@ -120,7 +120,10 @@ class ChunkReader::State final : public broker::ConsumerSink,
   bool paused{false};
 
  private:
-  bool has_room() const { return subscribed_ && !closed_ && !damaged_ && !paused && credit != 0; }
+  bool has_room() const {
+    return subscribed_ && !closed_ && !damaged_ && !paused && credit != 0 &&
+           (!events_.has_output_room || events_.has_output_room());
+  }
   void give(const ReadChunk& chunk) {
     --credit;
     events_.chunk(chunk);
@@ -158,8 +161,6 @@ void ChunkReader::add_credit(std::uint32_t chunks) {
 }
 
 std::uint64_t ChunkReader::credit() const { return state_->credit; }
-
-void ChunkReader::pause() { state_->paused = true; }
 
 void ChunkReader::resume() {
   state_->paused = false;

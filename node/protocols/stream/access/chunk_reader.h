@@ -45,12 +45,14 @@ class ChunkReader {
   struct Events {
     /// The start is fixed, or the subscription has failed. It comes before the first chunk.
     std::function<void(broker::QueueError)> subscribed;
-    /// Must not destroy the reader or call add_credit() or resume(). It may call pause().
+    /// Must not destroy the reader or call add_credit() or resume().
     std::function<void(const ReadChunk&)> chunk;
     /// The stream is deleted. This callback and `subscribed` may destroy the reader.
     std::function<void()> ended;
     /// As ConsumerSink::has_memory_for. A refusal pauses the reader. It may be empty.
     std::function<bool(std::size_t, const Block*)> has_memory_for{};
+    /// Whether the connection takes another chunk. If not, resume() must follow. It may be empty.
+    std::function<bool()> has_output_room{};
   };
 
   /// No event comes inside the constructor, or after the destructor.
@@ -62,8 +64,7 @@ class ChunkReader {
   /// Chunks may arrive inside add_credit() and resume().
   void add_credit(std::uint32_t chunks);
   std::uint64_t credit() const;
-  /// For a connection whose output is full.
-  void pause();
+  /// The connection has room or memory again.
   void resume();
 
  private:
