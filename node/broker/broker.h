@@ -280,6 +280,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void reachable_changed() override { ++epoch_; }
   void window_opened() override;
   MemoryAccount* delivery_account() override { return &memory_.account(MemoryUse::deliveries); }
+  MemoryAccount* consumer_account() const override { return &memory_.account(MemoryUse::connections); }
   MemoryAccount* absence_account() const override { return &memory_.account(MemoryUse::absent_nodes); }
   pipe::DeliveryLimits delivery_limits() const override;
   std::string name_of(pipe::MemberId member) override;

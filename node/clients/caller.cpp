@@ -138,6 +138,9 @@ Error Caller::error_of(QueueError refused, const metadata::QueueDef& def) const 
     case QueueError::consumer_silent:
       return make_error(asker().is_application ? Errc::unavailable : Errc::permission_denied,
                         queue + " in exclusive use through a node that does not answer");
+    case QueueError::no_memory:
+      return make_error(Errc::exhausted,
+                        "the node that leads " + queue + " has no memory for another consumer");
     case QueueError::home_down: return unreachable_error(broker_, asker(), def);
     case QueueError::in_use: return make_error(Errc::conflict, queue + " in use");
     case QueueError::not_empty: return make_error(Errc::conflict, queue + " not empty");

@@ -26,7 +26,8 @@ DeliveryRoom::DeliveryRoom(Broker& broker)
 std::size_t DeliveryRoom::allowance() const {
   constexpr std::uint64_t kMost = 256 << 10;
   const std::uint64_t each =
-      account_.share() / 8 / std::max<std::size_t>(broker_.sessions().size(), 1);
+      account_.share() / 8 /
+      std::max<std::size_t>({broker_.sessions().size(), remote_consumers_, 1});
   return std::bit_floor(std::clamp<std::uint64_t>(each, ConsumerSink::kSmallBytes, kMost));
 }
 
@@ -65,6 +66,7 @@ void DeliveryRoom::grant() {
 }
 
 bool DeliveryRoom::end_turn() {
+  remote_consumers_ = broker_.pipes().remote_consumers();
   if (line_.next()) broker_.env().want_turn();
   if (!is_short() && !is_restricted_) return false;
   const Millis now = broker_.env().running_ms();

@@ -22,7 +22,8 @@ class DeliveryRoom {
 
   explicit DeliveryRoom(Broker& broker);
 
-  /// The bytes that each connection may hold without a grant.
+  /// The bytes that each connection may hold without a grant. A consumer of another node's queue
+  /// has a buffer of its own in the pipe, which may hold as much.
   std::size_t allowance() const;
   /// Whether the client may be given a message of this size. `block` holds the message, or is null.
   /// If the result is false, Client::resume_deliveries follows.
@@ -51,6 +52,7 @@ class DeliveryRoom {
   MemoryLine line_{account_};
   std::deque<std::pair<std::uint64_t, Millis>> grants_;  // clients, and when their grants expire
   OpenGets gets_{account_};
+  std::size_t remote_consumers_{0};  // as of the last turn
   bool is_restricted_{false};
   Millis short_ms_{0}, reviewed_ms_{0};
 };

@@ -38,6 +38,7 @@ class ByQueue {
   iterator find(std::uint64_t id) { return all_.find(id); }
   iterator begin() { return all_.begin(); }
   iterator end() { return all_.end(); }
+  std::size_t size() const { return all_.size(); }
   T& at(std::uint64_t id) { return all_.at(id); }
   /// Returns the value of this id. A value that is there already stays as it is.
   T& emplace(std::uint64_t id, T value) {

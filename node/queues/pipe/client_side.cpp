@@ -409,7 +409,7 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
     case Op::answer: {
       const std::uint64_t id = in.num();
       const std::uint64_t code = in.num();
-      const bool is_known = code <= static_cast<std::uint64_t>(QueueError::consumer_silent);
+      const bool is_known = code <= static_cast<std::uint64_t>(QueueError::no_memory);
       const QueueError error = is_known ? static_cast<QueueError>(code) : QueueError::unsupported;
       const std::string_view value = in.text();
       if (!in.ok()) return false;

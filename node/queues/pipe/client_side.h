@@ -71,6 +71,7 @@ class ClientSide {
   void pump();
   /// The publishes that wait for a node that was given up are counted by their watcher instead.
   std::size_t unanswered_bytes() const { return reachable_ ? unanswered_.bytes() : 0; }
+  std::size_t consumers() const { return consumers_.size(); }
   void check_invariants() const;
 
  private:

@@ -264,10 +264,16 @@ bool HomeSide::on_subscribe(In& in) {
     answer(request, QueueError::unsupported);
     return true;
   }
+  // A consumer of a former leader is never refused, because its client would not subscribe again.
+  if (!spec.again && !consumer_charges_.admits(host_.consumer_account(), spec.connection)) {
+    answer(request, QueueError::no_memory);
+    return true;
+  }
   const HolderId holder = spec.holder;
   spec.holder = mapped(holder);
   spec.node = peer_;
   consumers_.emplace(holder, std::make_unique<HomeConsumer>(*this, uid, holder, options_.consumer_window, request));
+  consumers_.at(holder)->charge.emplace(consumer_charges_, host_.consumer_account(), spec.connection);
   in_session(uid, [this, request, uid, holder, spec](const std::shared_ptr<ServedQueue>& queue) {
     const auto found = consumers_.find(holder);
     if (found == consumers_.end() || found->second->request() != request)

@@ -2,6 +2,7 @@
 // This node's queues and the clients of one peer: takes the peer's operations, and answers.
 // Owner: Pipes.
 
+#include "node/queues/pipe/consumer_charges.h"
 #include "node/queues/pipe/ended_queues.h"
 #include "node/queues/pipe/host.h"
 #include "node/queues/pipe/link.h"
@@ -46,6 +47,8 @@ class HomeConsumer final : public ConsumerSink {
   /// Call periodically. Returns true if a permit has lapsed, because no message has used it since the last call.
   bool drop_unused_permit();
   bool has_permit() const { return permit_ != 0; }
+
+  std::optional<ConsumerCharges::Charge> charge;
 
  private:
   HomeSide& side_;
@@ -176,6 +179,7 @@ class HomeSide {
   // of the session
   std::uint64_t session_{0};
   HolderId base_{0};
+  ConsumerCharges consumer_charges_;
   std::map<HolderId, std::unique_ptr<HomeConsumer>> consumers_;
   std::set<metadata::QueueUid> used_;
   struct PeerMemory {

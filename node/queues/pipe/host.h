@@ -98,6 +98,8 @@ class PipeHost {
 
   /// Counts the deliveries that wait on this node for their consumers. May be null.
   virtual MemoryAccount* delivery_account() { return nullptr; }
+  /// Counts the consumers that other nodes have on this node's queues. May be null.
+  virtual MemoryAccount* consumer_account() const { return nullptr; }
   /// Counts what is kept for absent nodes, and for queues that are not known yet. May be null.
   virtual MemoryAccount* absence_account() const { return nullptr; }
   virtual DeliveryLimits delivery_limits() const { return {}; }

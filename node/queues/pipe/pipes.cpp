@@ -463,6 +463,12 @@ void Pipes::flush() {
   }
 }
 
+std::size_t Pipes::remote_consumers() const {
+  std::size_t count = 0;
+  for (const auto& [id, p] : peers_) count += p->client.consumers();
+  return count;
+}
+
 std::size_t Pipes::unanswered_bytes() const {
   std::size_t bytes = 0;
   for (const auto& [id, p] : peers_) bytes += p->client.unanswered_bytes();

@@ -154,6 +154,8 @@ class Pipes {
   /// Publishes that wait for the answer of another node.
   std::size_t unanswered_bytes() const;
   std::size_t unanswered_bytes(MemberId peer) const;
+  /// The consumers of this node that read the queues of other nodes.
+  std::size_t remote_consumers() const;
 
  private:
   struct Peer;

@@ -115,6 +115,7 @@ constexpr bool is_rejection(Settle how) { return how == Settle::reject || how ==
 enum class QueueError : std::uint8_t {
   none, exclusive_use, in_use, not_empty, gone, unsupported, home_down,
   consumer_silent,  ///< as exclusive_use, but the consumers in the way are on nodes that do not answer
+  no_memory,        ///< the leader's node has no memory for another consumer of this connection
 };
 
 /// A delivery that some client still holds, or has acknowledged or rejected lately, as its node tells a new leader.
