@@ -28,6 +28,7 @@ constexpr std::array<UseFacts, kMemoryUses> kUses{{
     {"absent_nodes", 4},
     {"catch_ups", 4},
     {"listings", 8},
+    {"definitions", 128, 85, 6},  // The estimate can be twice the real size.
     {"store", 20},
     {"log_lines", 1},
 }};
@@ -67,15 +68,17 @@ void NodeMemory::set_measured(std::uint64_t bytes) {
   set_shares();
 }
 
+/// The ceiling lies above a high watermark, so that the alarm comes first.
+std::uint64_t NodeMemory::ceiling() const {
+  return std::max(limit_ / 10 * 7, std::min(watermark_ + budget_ / 4, limit_ / 20 * 19));
+}
+
 void NodeMemory::set_shares() {
-  // The ceiling lies above a high watermark, so that the alarm comes first.
-  const std::uint64_t ceiling =
-      std::max(limit_ / 10 * 7, std::min(watermark_ + budget_ / 4, limit_ / 20 * 19));
   for (std::size_t index = 0; index < kMemoryUses; ++index) {
     const UseFacts& facts = kUses.at(index);
     const std::uint64_t stop = facts.stops_at_percent == 0 || blocks_on_purpose(limit_, watermark_)
-                                   ? ceiling
-                                   : std::min(ceiling, watermark_ / 100 * facts.stops_at_percent);
+                                   ? ceiling()
+                                   : std::min(ceiling(), watermark_ / 100 * facts.stops_at_percent);
     MemoryAccount& account = *accounts_.at(index);
     const std::uint64_t share = memory_share(static_cast<MemoryUse>(index), budget_);
     const std::uint64_t reach = account.used() + stop - std::min(account.used() + stop, measured_);

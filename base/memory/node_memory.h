@@ -25,6 +25,7 @@ enum class MemoryUse : std::uint8_t {
   absent_nodes,      ///< messages that are kept for nodes that are away
   catch_ups,         ///< log entries and snapshots for copies that are behind
   listings,          ///< answers for the tools and the HTTP API
+  definitions,       ///< queues, exchanges, bindings and the state of MQTT
   store,             ///< the write buffers and the cache of the store
   log_lines,         ///< lines that wait for the log file
 };
@@ -55,6 +56,8 @@ class NodeMemory {
   std::uint64_t budget() const { return budget_; }
   /// The measured memory above the watermark.
   std::uint64_t excess() const { return measured_ > watermark_ ? measured_ - watermark_ : 0; }
+  /// Whether the process has reached the size at which all shares have shrunk as far as they can.
+  bool is_near_limit() const { return measured_ >= ceiling(); }
 
   MemoryAccount& account(MemoryUse use) const { return *shared_account(use); }
   /// For a user that may outlive this object.
@@ -63,6 +66,7 @@ class NodeMemory {
   }
 
  private:
+  std::uint64_t ceiling() const;
   void set_shares();
 
   std::array<std::shared_ptr<MemoryAccount>, kMemoryUses> accounts_;

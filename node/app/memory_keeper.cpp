@@ -11,6 +11,7 @@
 #include "node/app/metadata_group.h"
 #include "node/app/resource_monitor.h"
 #include "node/broker/broker.h"
+#include "node/broker/memory/definition_room.h"
 #include "node/broker/publish_holds.h"
 #include "node/net/control_groups.h"
 #include "node/net/loop.h"
@@ -129,6 +130,8 @@ void MemoryKeeper::measure(const Parts& parts) const {
                          runtime.unsent_entries - std::min(runtime.unsent_entries, in_flight)));
   memory.account(MemoryUse::waiting_messages)
       .set_used(parts.broker.alarms().holds().unconfirmed().counts().waiting_bytes);
+  memory.account(MemoryUse::definitions)
+      .set_used(broker::definition_bytes(parts.broker.catalogue()));
   memory.account(MemoryUse::store).set_used(parts.store.memory_bytes());
   memory.account(MemoryUse::log_lines).set_used(runtime.log_lines);
   if (identity.listings) {

@@ -4,6 +4,7 @@
 #include "base/encoding.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/dead_letter_route.h"
+#include "node/broker/memory/definition_room.h"
 #include "node/message/properties.h"
 #include "node/broker/attribution.h"
 #include "node/broker/object_limits.h"
@@ -44,6 +45,7 @@ bool binding_exists(const metadata::Catalogue& catalogue, const metadata::Bindin
 
 void Broker::apply(const metadata::Command& command, std::function<void(Result<void>)> done) {
   if (auto room = check_limits(*this, {&command, 1}); !room) return done(std::move(room));
+  if (auto room = reserve_definition(*this, command); !room) return done(std::move(room));
   if (auto fits = check_against_own(command); !fits) return done(std::move(fits));
   if (decides(command)) return decide(command, std::move(done));
   if (const auto* bind = std::get_if<metadata::Bind>(&command); bind != nullptr && binding_exists(catalogue_, bind->def)) {

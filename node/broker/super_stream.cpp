@@ -9,6 +9,7 @@
 
 #include "node/access/limit_names.h"
 #include "node/broker/attribution.h"
+#include "node/broker/memory/definition_room.h"
 #include "node/broker/object_limits.h"
 
 namespace warren::broker {
@@ -37,6 +38,8 @@ struct SuperStreamCreation : std::enable_shared_from_this<SuperStreamCreation> {
       }
     }
     if (auto room = check_limits(broker, commands); !room) return room;
+    for (const metadata::Command& command : commands)
+      if (auto room = reserve_definition(broker, command); !room) return room;
     const metadata::Vhost* in = broker.catalogue().find_vhost(vhost);
     if (in == nullptr || last == nullptr) return {};
     const auto limit = access::limit_of(in->def.limits, access::kMaxQueues);

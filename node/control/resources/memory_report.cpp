@@ -8,6 +8,7 @@
 #include "base/memory/node_memory.h"
 #include "cluster/metadata/walk.h"
 #include "cluster/replica/replica_memory.h"
+#include "node/broker/memory/definition_room.h"
 #include "node/stats/ranking.h"
 #include "node/stats/sampler.h"
 
@@ -20,8 +21,6 @@ namespace json = boost::json;
 constexpr std::size_t kLargestClients = 10;
 
 // Each object takes this much beside the bytes that it counts itself.
-constexpr std::uint64_t kDefinitionBytes = 700;  // of a queue or an exchange, on every node
-constexpr std::uint64_t kBindingBytes = 900;
 constexpr std::uint64_t kCopyBytes = 2'500;  // the Raft group of a queue
 constexpr std::uint64_t kServedQueueBytes = 1'000;
 
@@ -84,11 +83,7 @@ bool MemorySurvey::add_copies(const AdminCall& call) {
 bool MemorySurvey::add_vhosts(const AdminCall& call) {
   return vhosts_.some(call.broker().catalogue().vhosts(), kObjectsPerStep,
                       [this](const std::string&, const metadata::Vhost& vhost) {
-                        metadata_bytes_ +=
-                            kDefinitionBytes * (vhost.queues.size() + vhost.exchanges.size()) +
-                            kBindingBytes * vhost.bindings.size() +
-                            vhost.client_state.bytes(metadata::kRetainedEntry) +
-                            vhost.client_state.bytes(metadata::kSessionEntry);
+                        metadata_bytes_ += broker::metadata_bytes(vhost);
                       });
 }
 
@@ -116,8 +111,8 @@ json::object MemorySurvey::parts(const AdminCall& call, const ProcessMemory& pro
                      {"code", process.code}};
   for (std::size_t index = 0; index < kMemoryUses; ++index) {
     const auto use = static_cast<MemoryUse>(index);
-    // The queues have counted their bodies.
-    if (use != MemoryUse::resident_bodies)
+    // The survey has counted the bodies and the definitions.
+    if (use != MemoryUse::resident_bodies && use != MemoryUse::definitions)
       parts[name_of(use)] = call.broker().memory().account(use).used();
   }
   // The queues of the log are made before the app.

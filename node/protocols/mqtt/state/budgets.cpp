@@ -4,6 +4,7 @@
 
 #include "node/access/limit_names.h"
 #include "node/broker/broker.h"
+#include "node/broker/memory/definition_room.h"
 #include "node/protocols/mqtt/state/entries.h"
 #include "node/protocols/mqtt/state/sessions.h"
 
@@ -44,7 +45,13 @@ Result<void> check_budget(const metadata::Catalogue& catalogue, const Change& ch
 }
 
 Result<void> check_budget(Broker& broker, const Change& change) {
-  return check_budget(broker.catalogue(), change, budgets_of(broker));
+  if (auto room = check_budget(broker.catalogue(), change, budgets_of(broker)); !room) return room;
+  // A small state may always grow, so that the queues of others do not disconnect MQTT clients.
+  const std::uint64_t assured = broker.memory().budget() / 8;
+  if (check_budget(broker.catalogue(), change, {assured, assured})) return {};
+  std::uint64_t bytes = 0;
+  for (const Entry& entry : change.put) bytes += metadata::ClientState::bytes_of(entry);
+  return reserve_definition(broker, "retained message or MQTT session entry", bytes);
 }
 
 Result<void> apply_vhost_limits(const metadata::Catalogue& catalogue, Change& change) {

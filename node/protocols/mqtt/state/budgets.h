@@ -33,7 +33,7 @@ StateBytes budgets_of(Broker& broker);
 /// feature flag.
 Result<void> check_budget(const metadata::Catalogue& catalogue,
                           const metadata::ChangeClientState& change, StateBytes budgets);
-/// Checks against the catalogue and the budgets of this broker.
+/// Checks against the catalogue, the budgets and the memory of this broker.
 Result<void> check_budget(Broker& broker, const metadata::ChangeClientState& change);
 
 /// Checks a client's change against the limits of its virtual host. It also adds those limits to

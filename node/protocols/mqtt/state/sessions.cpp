@@ -277,7 +277,7 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
                                        .had_queues = opening.present && has_queue})});
   else
     next.change.erase.push_back(key);
-  if (auto room = check_budget(broker_.catalogue(), next.change, budgets_); !room)
+  if (auto room = check_budget(broker_, next.change); !room)
     return answer(*connection, room.error());
   if (auto room = apply_vhost_limits(broker_.catalogue(), next.change); !room)
     return answer(*connection, room.error());
