@@ -178,6 +178,12 @@ async def channel_openers(client):
     await client.link.stall(client.stay_s())
 
 
+@kind(4, (Amqp091, StreamProtocol), lambda bulk: [Stock("partition", STREAM, 1, 50, 50 * KB)])
+async def readers_with_many_subscriptions(client):
+    await client.protocol.subscribe_at_once("partition", 200, from_first=True)
+    await dawdle(client)
+
+
 @kind(1, (Amqp091,), lambda bulk: [Stock("backlog", {})])
 async def transient_publishers(client):
     """Each leaves 200 MB in a queue without consumers, over as many visits as that takes."""

@@ -86,6 +86,11 @@ class Amqp091(Protocol):
     async def replay(self, stream, prefetch):
         await self.consume(stream, prefetch, **{"x-stream-offset": "first"})
 
+    async def subscribe_at_once(self, queue, times, from_first=False):
+        await self.call("basic.qos", prefetch_count=200)
+        arguments = {"x-stream-offset": "first"} if from_first else {}
+        await self.link.offer(self.method("basic.consume", queue=queue, arguments=arguments) * times)
+
     async def subscribe(self, key):
         queue = (await self.call("queue.declare", exclusive=True)).queue
         await self.call("queue.bind", queue=queue, exchange="amq.topic", routing_key=key)
@@ -331,9 +336,17 @@ class StreamProtocol(Protocol):
         await self.link.send(stream_wire.frame(stream_wire.TUNE, struct.pack("!II", 1 << 20, 0)))
         await self.call(stream_wire.OPEN, stream_wire.text("/"))
 
+    def subscription(self, stream, credit):
+        return (bytes([next(self.numbers)]) + stream_wire.text(stream) + stream_wire.FIRST
+                + struct.pack("!H", credit) + stream_wire.pairs({}))
+
     async def replay(self, stream, prefetch):
-        await self.call(stream_wire.SUBSCRIBE, bytes([next(self.numbers)]) + stream_wire.text(stream)
-                        + stream_wire.FIRST + struct.pack("!H", prefetch) + stream_wire.pairs({}))
+        await self.call(stream_wire.SUBSCRIBE, self.subscription(stream, prefetch))
+
+    async def subscribe_at_once(self, stream, times, from_first=True):
+        await self.link.offer(b"".join(
+            stream_wire.frame(stream_wire.SUBSCRIBE, struct.pack("!I", 1) + self.subscription(stream, 10))
+            for _ in range(times)))
 
     async def aim(self, key):
         await self.call(stream_wire.DECLARE_PUBLISHER, b"\1" + stream_wire.text("") + stream_wire.text(key))

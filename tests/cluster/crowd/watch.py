@@ -58,6 +58,13 @@ class Watch:
         if len(names) > 1:
             bed.await_votes(*names)
 
+    def restart(self, name):
+        """The next poll sees the peak of the start."""
+        with self.lock:
+            self.bed[name].stop()
+            self.bed.start(name)
+            self.pids[name] = self.bed[name].servers()[0]
+
     def _poll(self):
         while not self.over.wait(POLL_S):
             for name in self.pids.keys() - self.deaths.keys():
