@@ -179,6 +179,7 @@ void Consumers::deliver(Subscription& subscription, const ReadChunk& chunk) {
     output.append(chunk.data);
   else
     output.append_shared(chunk.block, chunk.data);
+  served_last_ = subscription.id;
   subscription.consumed += chunk.records;
   subscription.next_offset = chunk.first_offset + chunk.records;
   subscription.newest_offset = std::max(subscription.newest_offset, chunk.committed_chunk_id);
@@ -189,11 +190,10 @@ void Consumers::deliver(Subscription& subscription, const ReadChunk& chunk) {
 
 /// The subscriptions take turns in being the first, so that a busy one does not starve the others.
 void Consumers::resume() {
-  auto next = subscriptions_.upper_bound(resumed_first_);
+  auto next = subscriptions_.upper_bound(served_last_);
   for (std::size_t done = 0; done < subscriptions_.size(); ++done, ++next) {
     if (next == subscriptions_.end()) next = subscriptions_.begin();
     if (!context_.session.output_open()) return context_.session.starve();
-    if (done == 0) resumed_first_ = next->first;
     if (next->second.reader) next->second.reader->resume();
   }
 }

@@ -77,7 +77,7 @@ class Consumers {
   std::map<std::uint8_t, Subscription> subscriptions_;
   std::uint16_t deliver_version_{1};
   std::uint32_t next_correlation_{1};
-  std::uint8_t resumed_first_{0};
+  std::uint8_t served_last_{0};
   bool lost_some_{false};
   Millis lag_asked_ms_{0};
 };
