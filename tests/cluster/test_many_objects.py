@@ -100,6 +100,7 @@ def test_leaked_definitions_are_refused_in_words_and_the_node_starts_again(bed, 
         crowd.watch.restart("n1")
         if declaration is large_binding:  # These stop only at the watermark, so an alarm may last.
             bed.ctl("n1", "delete_queue", "kept")
+        until(lambda: not crowd.watch.alarms(), "no alarm lasts", pause=0.5)
         crowd.provide(Stock("kept", {}, 1, 10, KB), "n1")
 
 
@@ -116,8 +117,10 @@ def test_retained_messages_are_refused_before_they_raise_a_lasting_alarm(bed):
                     await mqtt.confirmed()
                 except Ended as why:
                     if str(why) != NO_SUBSCRIBERS:
-                        return number
+                        return number, str(why)
 
     with noted(crowd, "retaining"):
-        check(crowd.complete(retain(), "a refusal") > 100, "the node has refused the first messages")
+        count, why = crowd.complete(retain(), "a refusal")
+    check(count > 100, "the node has refused the first messages")
+    shows(why, "PUBACK 151|has no memory")
     until(lambda: not crowd.watch.alarms(), "no alarm lasts", pause=0.5)

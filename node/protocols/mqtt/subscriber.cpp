@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "node/broker/memory/object_costs.h"
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/message/properties.h"
 #include "node/protocols/mqtt/state/shared_groups.h"
@@ -34,7 +35,7 @@ void require_group_rights(MqttContext& context, const std::string& queue,
 
 bool is_passing_fault(const Caller& caller, const Error& error) {
   const Errc code = final_error(caller, error, {}).code;
-  return code == Errc::unavailable || code == Errc::timeout;
+  return code == Errc::unavailable || code == Errc::timeout || is_lack_of_memory(error);
 }
 
 /// A resumed subscription has its arguments in the catalogue's order, which does not matter.

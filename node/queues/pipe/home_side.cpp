@@ -264,8 +264,9 @@ bool HomeSide::on_subscribe(In& in) {
     answer(request, QueueError::unsupported);
     return true;
   }
-  // A consumer of a former leader is never refused, because its client would not subscribe again.
-  if (!spec.again && !consumer_charges_.admits(host_.consumer_account(), spec.connection)) {
+  // A consumer of a former leader is never refused, because its client would not subscribe again. Nor is a
+  // request of the stream protocol, which names no connection.
+  if (!spec.again && spec.connection != 0 && !consumer_charges_.admits(host_.consumer_account(), spec.connection)) {
     answer(request, QueueError::no_memory);
     return true;
   }

@@ -76,7 +76,9 @@ Result<Change> restoring_change(Broker& broker, const boost::json::object& saved
   if (find_entry(broker, change.vhost, change.put.front().key) != nullptr)
     return Change{change.vhost};
   change.expect.emplace_back(change.put.front().key, 0);
-  if (auto room = check_budget(broker, change); !room) return room.error();
+  // The messages of a restore fill the memory for a while, which must not stop it half-way.
+  if (auto room = check_budget(broker.catalogue(), change, budgets_of(broker)); !room)
+    return room.error();
   return change;
 }
 

@@ -277,7 +277,10 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
                                        .had_queues = opening.present && has_queue})});
   else
     next.change.erase.push_back(key);
-  if (auto room = check_budget(broker_, next.change); !room)
+  // A client that returns needs no free memory, because it comes to empty its queue.
+  if (auto room = opening.present ? check_budget(broker_.catalogue(), next.change, budgets_)
+                                  : check_budget(broker_, next.change);
+      !room)
     return answer(*connection, room.error());
   if (auto room = apply_vhost_limits(broker_.catalogue(), next.change); !room)
     return answer(*connection, room.error());
