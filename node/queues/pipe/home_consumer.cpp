@@ -9,10 +9,14 @@ namespace warren::broker::pipe {
 
 bool HomeConsumer::can_take() const {
   const std::size_t window = side_.allowance() == 0 ? room_ : std::min(room_, side_.allowance());
-  return used_ < window && delivered_ < allowed_ && !awaits_permit_ && side_.link_has_room(holder_);
+  return used_ < window && delivered_ < allowed_ && !awaits_permit_ &&
+         (may_pass_full_link_ || side_.link_has_room(holder_));
 }
 
 bool HomeConsumer::has_memory_for(std::size_t bytes, const Block*) {
+  if (bytes >= kSmallBytes && std::exchange(may_pass_full_link_, false) &&
+      !side_.link_has_room(holder_))
+    return false;
   if (side_.allowance() == 0 || bytes <= std::max(side_.allowance(), permit_)) return true;
   awaits_permit_ = true;
   permit_ = 0;
@@ -31,6 +35,7 @@ bool HomeConsumer::drop_unused_permit() {
 
 void HomeConsumer::deliver(const Delivery& delivery) {
   ++delivered_;
+  may_pass_full_link_ = false;
   permit_ = 0;
   used_ += delivery.message.record_size() + kDeliveryCost;
   side_.write_delivery(uid_, holder_, delivery);
@@ -47,6 +52,30 @@ void HomeConsumer::deactivated() { side_.write_active(holder_, false); }
 
 void HomeSide::resume(HolderId holder, const HomeConsumer& consumer) {
   if (auto queue = host_.local_queues().local_queue(consumer.uid())) queue->resume(mapped(holder));
+}
+
+/// The answers to gets do not wait for room, and can keep the link full for a long time. Meanwhile
+/// the starved consumers take turns in sending one small message each.
+void HomeSide::resume_starved() {
+  constexpr Millis kBetweenReliefsMs = 100;
+  constexpr std::size_t kRelievedAtOnce = 128;
+  if (starved_.empty() || link_.retained_bytes() < peer_memory_.link_window / 2) {
+    relief_.due = 0;
+    for (const HolderId holder : std::exchange(starved_, {}))
+      if (const auto found = consumers_.find(holder); found != consumers_.end())
+        resume(holder, *found->second);
+    return;
+  }
+  const Millis now = host_.pipe_now();
+  if (now < relief_.due || std::exchange(relief_.due, now + kBetweenReliefsMs) == 0) return;
+  for (std::size_t left = std::min(starved_.size(), kRelievedAtOnce); left > 0; --left) {
+    const auto next = starved_.upper_bound(relief_.last);
+    relief_.last = starved_.extract(next == starved_.end() ? starved_.begin() : next).value();
+    const auto found = consumers_.find(relief_.last);
+    if (found == consumers_.end()) continue;
+    found->second->allow_small_message();
+    resume(found->first, *found->second);
+  }
 }
 
 void HomeSide::write_delivery(metadata::QueueUid uid, HolderId holder, const Delivery& delivery) {

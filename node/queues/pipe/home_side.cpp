@@ -188,9 +188,7 @@ void HomeSide::settled(std::uint64_t id, PublishBatch& batch) {
 void HomeSide::end_turn() {
   forget_sent_records();
   if (announcing_ && link_.open() && link_.is_confirmed(announcing_->frame)) announce_some();
-  if (!starved_.empty() && link_.retained_bytes() < peer_memory_.link_window / 2)
-    for (const HolderId holder : std::exchange(starved_, {}))
-      if (const auto found = consumers_.find(holder); found != consumers_.end()) resume(holder, *found->second);
+  resume_starved();
   if (answers_.empty() || !link_.open()) return;
   if (!lost_.empty()) {
     const auto lost = std::partition(answers_.begin(), answers_.end(), [this](auto id) { return !lost_.contains(id); });

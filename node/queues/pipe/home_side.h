@@ -47,6 +47,8 @@ class HomeConsumer final : public ConsumerSink {
   /// Call periodically. Returns true if a permit has lapsed, because no message has used it since the last call.
   bool drop_unused_permit();
   bool has_permit() const { return permit_ != 0; }
+  /// Its next message may enter a full link, if it is small.
+  void allow_small_message() { may_pass_full_link_ = true; }
 
   std::optional<ConsumerCharges::Charge> charge;
 
@@ -60,6 +62,7 @@ class HomeConsumer final : public ConsumerSink {
   Position begin_{0};
   std::size_t permit_{0};
   bool awaits_permit_{false}, is_permit_old_{false};
+  bool may_pass_full_link_{false};
 };
 
 /// What one channel of the peer published in one turn, on its way into queues of this node.
@@ -154,6 +157,7 @@ class HomeSide {
   bool on_permit(In& in);
   bool on_delivery_limits(In& in);
   void resume(HolderId holder, const HomeConsumer& consumer);
+  void resume_starved();
   void review_limits();
   void drop_unused_permits();
   bool on_get(In& in);
@@ -189,6 +193,11 @@ class HomeSide {
     SentRecords records;
   } peer_memory_{{}, options_.link_window, {}, {}};
   std::set<HolderId> starved_;  ///< found no room in the link
+  struct Relief {
+    Millis due{0};  ///< 0 = no consumer is starved
+    HolderId last{0};
+  };
+  Relief relief_;
   struct Announcing {
     metadata::QueueUid told{0};  ///< the peer has been told of the queues led here up to this one
     std::uint64_t frame{0};      ///< the frame with the last of them

@@ -57,5 +57,34 @@ TEST_F(DeliveryPermitsTest, EveryMessageArrivesOnceWhenTheConsumersRead) {
   EXPECT_EQ(deliveries_account().used(), 0U);
 }
 
+using FullLinkTest = ClusterTest;
+
+TEST_F(FullLinkTest, OnlyOneSmallMessageOfEachConsumerPassesAtATime) {
+  broker(1).memory().set_limits(160 << 20, 64 << 20);  // The link then holds 2 MiB.
+  for (const char* name : {"filler", "small", "large"}) {
+    queue_on(2, name, false);
+    consume(client_on(1), name, name);
+  }
+  TestClient& publisher = client_on(2);
+  pass(1);
+  // No frame is carried from here on, so the link stays full.
+  for (int number = 0; number < 3; ++number) {
+    publish(publisher, "filler", std::string(number == 0 ? 900'000 : 2'000'000, 'm'));
+    turn(node(2));
+  }
+  for (int number = 0; number < 3; ++number) {
+    publish(publisher, "small", "m");
+    publish(publisher, "large", std::string(10'000, 'm'));
+  }
+  for (const unsigned waiting : {3U, 2U, 1U}) {
+    turn(node(2));
+    EXPECT_EQ(ready_on(2, "small"), waiting);
+    EXPECT_EQ(ready_on(2, "large"), 3U);
+    node(2).env->clock.advance(100);
+  }
+  pass(100);
+  EXPECT_EQ(ready_on(2, "small") + ready_on(2, "large"), 0U);
+}
+
 }  // namespace
 }  // namespace warren::broker::test
