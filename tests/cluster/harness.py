@@ -130,6 +130,9 @@ class Bed:
         for link in self._open:
             with contextlib.suppress(Exception):
                 link._impl._transport.abort() if hasattr(link, "_impl") else link.close()
+        if os.environ.get("WARREN_TEST_CLEAN_STOP"):  # LeakSanitizer examines only a process that exits.
+            for host in self:
+                host.stop()
         hosts.destroy(self.name)
         with _lock:
             _beds.discard(self.name)

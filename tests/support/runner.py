@@ -34,7 +34,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SUMMARY = re.compile(r"^\s*(\d+) passed, (\d+) failed\b(?:, (\d+) skipped)?", re.M)
 GTEST_LINE = re.compile(r"^\[ +(OK|FAILED|SKIPPED|RUN) +\] (\S+?\.\S+?)(?:,| |$)", re.M)
 GTEST_SKIP = re.compile(r": Skipped\n(.*?)^\[ +SKIPPED \] ([^\s,]+)", re.M | re.S)
-FINDING = re.compile(r"^SUMMARY: (?!.*: undefined-behavior ).*|^.*: runtime error: .*", re.M)
+FINDING = re.compile(r"^SUMMARY: (?!.*: undefined-behavior ).*|^.*: runtime error: .*"
+                     r"|LeakSanitizer has encountered a fatal error", re.M)
 JOB_TIMEOUT_S = 12 * 3600  # The fuzzers need more than seven hours on one processor.
 # The reasons that --no-skips accepts. Each costs a few tests, and root cannot remove it.
 UNAVOIDABLE = ("this host has only loopback addresses", "this file system punches no holes",

@@ -56,10 +56,11 @@ def sanitized(kind, build, programs, options, more_env, more_commands):
 
 
 def asan(build):
-    options = {"ASAN_OPTIONS": "detect_leaks=0:quarantine_size_mb=32", "UBSAN_OPTIONS": "print_stacktrace=1"}
+    options = {"ASAN_OPTIONS": "detect_leaks=1:quarantine_size_mb=32", "UBSAN_OPTIONS": "print_stacktrace=1"}
     programs = f"{build}-fuzz/bin"
     simulation = [f"{programs}/warren-simulate", "--all", "--count", "960", "--seconds", "300"]
-    return sanitized("asan", build, programs, options, {}, {"simulation": simulation})
+    env = {"WARREN_TEST_CLEAN_STOP": "1"}
+    return sanitized("asan", build, programs, options, env, {"simulation": simulation})
 
 
 def tsan(build):
