@@ -1,5 +1,6 @@
 """Starts Debian's HAProxy and keepalived in the hosts, with the files of deploy/balancers."""
 
+import re
 import subprocess
 import threading
 
@@ -12,24 +13,31 @@ VIRTUAL_ADDRESS = f"{hosts.NETWORK}100"
 _unpacking = threading.Lock()
 
 
-def haproxy_program():
-    """Unpacks the package, because its installation would start a service."""
+def apt_get(folder, *words):
+    done = subprocess.run(["apt-get", "-q", *words], cwd=folder, text=True, capture_output=True)
+    if done.returncode != 0:
+        raise Skip(f"Debian's HAProxy cannot be fetched: {done.stderr.strip()}")
+    return done.stdout
+
+
+def haproxy_command():
+    """Unpacks the package and its missing libraries, because its installation would start a service."""
     folder = BUILD / "haproxy"
     program = folder / "usr" / "sbin" / "haproxy"
     with _unpacking:
         if not program.exists():
             folder.mkdir(parents=True, exist_ok=True)
-            fetch = subprocess.run(["apt-get", "-q", "download", "haproxy"], cwd=folder, text=True,
-                                   capture_output=True)
-            if fetch.returncode != 0:
-                raise Skip(f"Debian's HAProxy cannot be fetched: {fetch.stderr.strip()}")
-            subprocess.run(["dpkg-deb", "-x", max(folder.glob("*.deb")), folder], check=True)
-    return program
+            plan = apt_get(folder, "--simulate", "--no-install-recommends", "install", "haproxy")
+            apt_get(folder, "download", "haproxy", *re.findall(r"^Inst (lib\S+)", plan, re.M))
+            for package in sorted(folder.glob("*.deb"), reverse=True):  # The program comes last.
+                subprocess.run(["dpkg-deb", "-x", package, folder], check=True)
+    libraries = [folder / "usr" / "lib", *folder.glob("usr/lib/*-linux-gnu")]
+    return "env", "LD_LIBRARY_PATH=" + ":".join(map(str, libraries)), program
 
 
 def start_haproxy(bed, name):
     bed.shell(name, "mkdir -p /var/lib/haproxy; id haproxy || useradd --system --user-group haproxy")
-    bed[name].spawn(haproxy_program(), "-db", "-f", SHIPPED / "haproxy.cfg", log="haproxy.log")
+    bed[name].spawn(*haproxy_command(), "-db", "-f", SHIPPED / "haproxy.cfg", log="haproxy.log")
     until(lambda: bed[name].answers(15672), "HAProxy listens", last=bed[name].tail)
 
 
