@@ -25,7 +25,7 @@ class Device(Client):
     mqtt: paho.Client = None
 
     def open(self) -> None:
-        self.mqtt = paho.Client(f"{self.load.name}.{self.name}", clean_session=self.clean_session,
+        self.mqtt = paho.Client(client_id=f"{self.load.name}.{self.name}", clean_session=self.clean_session,
                                 reconnect_on_failure=False)
         self.mqtt.on_message = lambda _, __, message: self.on_message(message)
         self.connect(self.mqtt, self.node)

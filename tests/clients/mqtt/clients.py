@@ -18,7 +18,7 @@ PORT, WEB_PORT = int(os.environ["MQTT_PORT"]), int(os.environ["WEB_MQTT_PORT"])
 
 def round_trip(protocol, transport):
     events, topic = queue.Queue(), f"paho/{protocol}/{transport}"
-    client = paho.Client(f"paho-{protocol}", protocol=protocol, transport=transport)
+    client = paho.Client(client_id=f"paho-{protocol}", protocol=protocol, transport=transport)
     client.ws_set_options(path="/ws")
     client.on_connect = lambda *_: client.subscribe(topic, qos=2)
     client.on_subscribe = lambda *_: events.put("subscribed")
