@@ -78,6 +78,8 @@ TEST_F(FullLinkTest, OnlyOneSmallMessageOfEachConsumerPassesAtATime) {
   }
   for (const unsigned waiting : {3U, 2U, 1U}) {
     turn(node(2));
+    broker(2).pipes().flush();  // Any traffic on the pipe does this.
+    turn(node(2));
     EXPECT_EQ(ready_on(2, "small"), waiting);
     EXPECT_EQ(ready_on(2, "large"), 3U);
     node(2).env->clock.advance(100);
