@@ -184,7 +184,7 @@ void Queues::tick_leaderships() {
 
 void Queues::on_who_leads(pipe::MemberId member, metadata::QueueUid uid) {
   if (const std::uint64_t term = leaderships_.term(uid); term != 0)
-    return links_.pipes.tell_leads_to(member, uid, term);
+    return links_.pipes.tell_leads(uid, term, member);
   links_.stores.hurry(uid);
 }
 

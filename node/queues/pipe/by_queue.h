@@ -67,4 +67,37 @@ class ByQueue {
   QueueIndex index_;
 };
 
+/// Requests that await their answers. Requires: a request has the members `uid`, `holder` and
+/// `done`.
+template <class T>
+class OpenRequests : private ByQueue<T> {
+ public:
+  using ByQueue<T>::at;
+  using ByQueue<T>::ids;
+  using ByQueue<T>::ids_of;
+
+  void add(std::uint64_t id, T request) {
+    if (request.holder != 0) by_holder_.emplace(request.holder, id);
+    this->emplace(id, std::move(request));
+  }
+  /// Removes a request, and returns its callback. That is empty if the request is not open.
+  decltype(T::done) take(std::uint64_t id) {
+    const auto found = this->find(id);
+    if (found == this->end()) return nullptr;
+    auto done = std::move(found->second.done);
+    by_holder_.erase({found->second.holder, id});
+    this->erase(found);
+    return done;
+  }
+  /// Removes the requests of one holder for one queue, without answers.
+  void drop(metadata::QueueUid uid, std::uint64_t holder) {
+    for (auto next = by_holder_.lower_bound({holder, 0});
+         next != by_holder_.end() && next->first == holder;)
+      if (const std::uint64_t id = (next++)->second; at(id).uid == uid) take(id);
+  }
+
+ private:
+  std::set<std::pair<std::uint64_t, std::uint64_t>> by_holder_;  ///< holders and ids
+};
+
 }  // namespace warren::broker::pipe

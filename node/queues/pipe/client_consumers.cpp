@@ -263,8 +263,7 @@ void ClientSide::settle(metadata::QueueUid uid, HolderId holder, std::span<const
 
 void ClientSide::release(metadata::QueueUid uid, HolderId holder) {
   consumers_.erase(holder);
-  for (auto at = requests_by_holder_.lower_bound({holder, 0}); at != requests_by_holder_.end() && at->first == holder;)
-    if (const std::uint64_t id = (at++)->second; requests_.at(id).uid == uid) take_request(id);
+  requests_.drop(uid, holder);
   if (!reachable_) return;
   Out out = op(Op::release);
   out.num(uid);

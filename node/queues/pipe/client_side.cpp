@@ -157,18 +157,8 @@ bool ClientSide::on_lost(In& in) {
 
 std::uint64_t ClientSide::request(metadata::QueueUid uid, HolderId holder, Answer done) {
   const std::uint64_t id = next_request_++;
-  requests_.emplace(id, Request{uid, holder, std::move(done)});
-  if (holder != 0) requests_by_holder_.emplace(holder, id);
+  requests_.add(id, Request{uid, holder, std::move(done)});
   return id;
-}
-
-ClientSide::Answer ClientSide::take_request(std::uint64_t id) {
-  const auto found = requests_.find(id);
-  if (found == requests_.end()) return nullptr;
-  Answer done = std::move(found->second.done);
-  requests_by_holder_.erase({found->second.holder, id});
-  requests_.erase(found);
-  return done;
 }
 
 void ClientSide::ask(metadata::QueueUid uid, Question question, Answer done) {
@@ -210,7 +200,7 @@ void ClientSide::get(metadata::QueueUid uid, HolderId holder, bool no_ack,
 
 void ClientSide::fail_requests(const std::vector<std::uint64_t>& ids, QueueError error) {
   std::vector<Answer> failed;
-  for (const std::uint64_t id : ids) failed.push_back(take_request(id));
+  for (const std::uint64_t id : ids) failed.push_back(requests_.take(id));
   In nothing({});
   for (Answer& answer : failed) answer(error, nothing, nullptr);
 }
@@ -413,7 +403,7 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
       const QueueError error = is_known ? static_cast<QueueError>(code) : QueueError::unsupported;
       const std::string_view value = in.text();
       if (!in.ok()) return false;
-      const Answer done = take_request(id);
+      const Answer done = requests_.take(id);
       if (!done) return true;  // nobody waits any more
       // Views into the block, so that a message in the answer can be kept with it.
       In inside(block->bytes().substr(0, static_cast<std::size_t>(value.data() + value.size() - block->data())));

@@ -72,7 +72,6 @@ class ClientSide {
   /// The publishes that wait for a node that was given up are counted by their watcher instead.
   std::size_t unanswered_bytes() const { return reachable_ ? unanswered_.bytes() : 0; }
   std::size_t consumers() const { return consumers_.size(); }
-  void check_invariants() const;
 
  private:
   using Part = PublishPart;
@@ -114,8 +113,6 @@ class ClientSide {
   /// Confirms the queue's publishes, cancels its consumers and fails its requests.
   void forget(metadata::QueueUid uid);
   std::uint64_t request(metadata::QueueUid uid, HolderId holder, Answer done);
-  /// Removes a request. Returns an empty function if it is not open.
-  Answer take_request(std::uint64_t id);
   void write_publish(const Unanswered& entry, const Part& part, bool with_block);
   bool follows_same_block(const Unanswered& entry);
   void resend();
@@ -156,8 +153,7 @@ class ClientSide {
   std::uint64_t last_written_{0};  ///< the id of the last block that was written, in the same message
 
   std::uint64_t next_request_{1};
-  ByQueue<Request> requests_;
-  std::set<std::pair<HolderId, std::uint64_t>> requests_by_holder_;
+  OpenRequests<Request> requests_;
   ByQueue<Consumer> consumers_;
   std::vector<HolderId> resumed_;
   std::set<HolderId> crowded_;

@@ -59,19 +59,22 @@ void HomeSide::resume(HolderId holder, const HomeConsumer& consumer) {
 void HomeSide::resume_starved() {
   constexpr Millis kBetweenReliefsMs = 100;
   constexpr std::size_t kRelievedAtOnce = 128;
-  if (starved_.empty() || link_.retained_bytes() < peer_memory_.link_window / 2) {
-    relief_.due = 0;
-    for (const HolderId holder : std::exchange(starved_, {}))
+  if (starved_.holders.empty() || link_.retained_bytes() < peer_memory_.link_window / 2) {
+    starved_.relief_due = 0;
+    for (const HolderId holder : std::exchange(starved_.holders, {}))
       if (const auto found = consumers_.find(holder); found != consumers_.end())
         resume(holder, *found->second);
     return;
   }
   const Millis now = host_.pipe_now();
-  if (now < relief_.due || std::exchange(relief_.due, now + kBetweenReliefsMs) == 0) return;
-  for (std::size_t left = std::min(starved_.size(), kRelievedAtOnce); left > 0; --left) {
-    const auto next = starved_.upper_bound(relief_.last);
-    relief_.last = starved_.extract(next == starved_.end() ? starved_.begin() : next).value();
-    const auto found = consumers_.find(relief_.last);
+  if (now < starved_.relief_due || std::exchange(starved_.relief_due, now + kBetweenReliefsMs) == 0)
+    return;
+  for (std::size_t left = std::min(starved_.holders.size(), kRelievedAtOnce); left > 0; --left) {
+    const auto next = starved_.holders.upper_bound(starved_.relieved_last);
+    starved_.relieved_last =
+        starved_.holders.extract(next == starved_.holders.end() ? starved_.holders.begin() : next)
+            .value();
+    const auto found = consumers_.find(starved_.relieved_last);
     if (found == consumers_.end()) continue;
     found->second->allow_small_message();
     resume(found->first, *found->second);

@@ -237,7 +237,7 @@ bool HomeSide::take_holder(In& in, HolderId& holder) const {
 
 bool HomeSide::link_has_room(HolderId holder) {
   if (link_.retained_bytes() < peer_memory_.link_window) return true;
-  starved_.insert(holder);
+  starved_.holders.insert(holder);
   return false;
 }
 
@@ -264,7 +264,7 @@ bool HomeSide::on_subscribe(In& in) {
   }
   // A consumer of a former leader is never refused, because its client would not subscribe again. Nor is a
   // request of the stream protocol, which names no connection.
-  if (!spec.again && spec.connection != 0 && !consumer_charges_.admits(host_.consumer_account(), spec.connection)) {
+  if (!spec.again && spec.connection != 0 && !peer_memory_.charges.admits(host_.consumer_account(), spec.connection)) {
     answer(request, QueueError::no_memory);
     return true;
   }
@@ -272,7 +272,7 @@ bool HomeSide::on_subscribe(In& in) {
   spec.holder = mapped(holder);
   spec.node = peer_;
   consumers_.emplace(holder, std::make_unique<HomeConsumer>(*this, uid, holder, options_.consumer_window, request));
-  consumers_.at(holder)->charge.emplace(consumer_charges_, host_.consumer_account(), spec.connection);
+  consumers_.at(holder)->charge.emplace(peer_memory_.charges, host_.consumer_account(), spec.connection);
   in_session(uid, [this, request, uid, holder, spec](const std::shared_ptr<ServedQueue>& queue) {
     const auto found = consumers_.find(holder);
     if (found == consumers_.end() || found->second->request() != request)
@@ -492,7 +492,7 @@ void HomeSide::on_loss(Loss) {
   for (const auto uid : std::exchange(used_, {}))
     if (auto queue = host_.local_queues().local_queue(uid)) queue->release_range(base_, base_ + (HolderId{1} << kHolderBits));
   consumers_.clear();
-  starved_.clear();
+  starved_.holders.clear();
   peer_memory_.limits = {};
   peer_memory_.records = {};
 }

@@ -183,21 +183,21 @@ class HomeSide {
   // of the session
   std::uint64_t session_{0};
   HolderId base_{0};
-  ConsumerCharges consumer_charges_;
-  std::map<HolderId, std::unique_ptr<HomeConsumer>> consumers_;
   std::set<metadata::QueueUid> used_;
   struct PeerMemory {
     DeliveryLimits limits;
     std::size_t link_window;  ///< the least that the two nodes allow
     std::set<HolderId> permitted;
     SentRecords records;
-  } peer_memory_{{}, options_.link_window, {}, {}};
-  std::set<HolderId> starved_;  ///< found no room in the link
-  struct Relief {
-    Millis due{0};  ///< 0 = no consumer is starved
-    HolderId last{0};
+    ConsumerCharges charges;
+  } peer_memory_{{}, options_.link_window, {}, {}, {}};
+  std::map<HolderId, std::unique_ptr<HomeConsumer>> consumers_;
+  struct Starved {
+    std::set<HolderId> holders;  ///< found no room in the link
+    Millis relief_due{0};
+    HolderId relieved_last{0};
   };
-  Relief relief_;
+  Starved starved_;
   struct Announcing {
     metadata::QueueUid told{0};  ///< the peer has been told of the queues led here up to this one
     std::uint64_t frame{0};      ///< the frame with the last of them

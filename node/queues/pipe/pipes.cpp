@@ -339,13 +339,12 @@ std::vector<MemberId> Pipes::heard() const {
   return out;
 }
 
-void Pipes::tell_leads(metadata::QueueUid uid, std::uint64_t term) {
-  for (auto& [id, p] : peers_)
-    if (p->link.open()) p->home.tell_leads(uid, term);  // the others are told when they open
-}
-
-void Pipes::tell_leads_to(MemberId member, metadata::QueueUid uid, std::uint64_t term) {
-  if (Peer& p = peer(member); p.link.open()) p.home.tell_leads(uid, term);
+void Pipes::tell_leads(metadata::QueueUid uid, std::uint64_t term, std::optional<MemberId> member) {
+  const auto tell = [uid, term](Peer& p) {
+    if (p.link.open()) p.home.tell_leads(uid, term);  // the others are told when they open
+  };
+  if (member) return tell(peer(*member));
+  for (auto& [id, p] : peers_) tell(*p);
 }
 
 void Pipes::attach(MemberId leader, metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment) {
@@ -469,15 +468,11 @@ std::size_t Pipes::remote_consumers() const {
   return count;
 }
 
-std::size_t Pipes::unanswered_bytes() const {
+std::size_t Pipes::unanswered_bytes(std::optional<MemberId> peer) const {
   std::size_t bytes = 0;
-  for (const auto& [id, p] : peers_) bytes += p->client.unanswered_bytes();
+  for (const auto& [id, p] : peers_)
+    if (!peer || id == *peer) bytes += p->client.unanswered_bytes();
   return bytes;
-}
-
-std::size_t Pipes::unanswered_bytes(MemberId peer) const {
-  const auto found = peers_.find(peer);
-  return found == peers_.end() ? 0 : found->second->client.unanswered_bytes();
 }
 
 }  // namespace warren::broker::pipe

@@ -11,6 +11,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -116,8 +117,8 @@ class Pipes {
   bool greeted() const;
   /// Members with whom a session stands.
   std::vector<MemberId> heard() const;
-  void tell_leads(metadata::QueueUid uid, std::uint64_t term);
-  void tell_leads_to(MemberId member, metadata::QueueUid uid, std::uint64_t term);
+  /// Tells one member, or else all of them.
+  void tell_leads(metadata::QueueUid uid, std::uint64_t term, std::optional<MemberId> member = std::nullopt);
   void attach(MemberId leader, metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment);
   void tell_serves(MemberId member, metadata::QueueUid uid, std::uint64_t term);
   void ask_who_leads(metadata::QueueUid uid);
@@ -151,9 +152,8 @@ class Pipes {
   void pump();
   /// Sends what there is to send: the end of a turn.
   void flush();
-  /// Publishes that wait for the answer of another node.
-  std::size_t unanswered_bytes() const;
-  std::size_t unanswered_bytes(MemberId peer) const;
+  /// Publishes that wait for the answer of this peer, or of any other node.
+  std::size_t unanswered_bytes(std::optional<MemberId> peer = std::nullopt) const;
   /// The consumers of this node that read the queues of other nodes.
   std::size_t remote_consumers() const;
 
