@@ -11,4 +11,4 @@ target_link_libraries(warren_calls PUBLIC warren_flags warren_sockets warren_pro
 
 warren_room(warren_transport DEPS warren_calls FOLDERS auth calls peers sockets
             TOGETHER ALONE doctor.cpp inter_node_acceptor.cpp APART inter_node_acceptor.cpp EXCEPT ${calls})
-target_link_libraries(warren_transport PRIVATE warren_proto_grpc warren_io_threads)
+target_link_libraries(warren_transport PRIVATE warren_proto_grpc warren_io_threads absl::synchronization)

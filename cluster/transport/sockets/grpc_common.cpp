@@ -1,5 +1,6 @@
 #include "cluster/transport/sockets/grpc_common.h"
 
+#include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
 #include <grpc/support/log.h>
 
@@ -101,6 +102,8 @@ void keep_callback_threads() {
 void quiet_grpc() {
   static std::once_flag once;
   std::call_once(once, [] {
+    // Debian builds Abseil with its debugging aids, which search a graph at every lock of gRPC.
+    absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
     if (std::getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function([](gpr_log_func_args*) {});
   });
 }

@@ -46,7 +46,8 @@ std::string peer_address(const std::string& peer);
 /// with the last channel, and when that channel is let go of on one of them it joins itself.
 void keep_callback_threads();
 
-/// Keeps gRPC's own lines off stderr, unless GRPC_VERBOSITY asks for them. Once per process.
+/// Keeps gRPC's own lines off stderr, unless GRPC_VERBOSITY asks for them, and turns off its search for
+/// deadlocks. Once per process.
 void quiet_grpc();
 
 }  // namespace warren::transport
