@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/delivery/transit_holder.h"
+
 namespace warren::broker {
 
 Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settings, QueueHost& host,
@@ -300,7 +302,7 @@ bool Dispatcher::try_get(PendingGet& get) {
     if (held.persistent) state_.persistent.sub(1, held.body_bytes);
     state_.ledger.remove(head.first, held.body_bytes);
   } else {
-    ++state_.counters().get;
+    if (!is_transit_holder(get.holder)) ++state_.counters().get;
     hold(get.holder, held);
   }
   result.delivery = d;
@@ -356,7 +358,7 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
     const std::optional<Held> held = holder.held.take(p);
     if (!held) continue;
     unacked_.let_go(*held);
-    ++state_.counters().ack;
+    ++(is_transit_holder(id) ? state_.counters().get_no_ack : state_.counters().ack);
     if (held->persistent) state_.persistent.sub(1, held->body_bytes);
     if (acked.end != p || acked_logged != held->logged) {
       state_.ledger.remove_range(acked.first, acked.end, acked_bytes);
