@@ -1,8 +1,8 @@
 """Starts Debian's HAProxy and keepalived in the hosts, with the files of deploy/balancers."""
 
+import fcntl
 import re
 import subprocess
-import threading
 
 from applications import BUILD
 from events import NODES
@@ -10,7 +10,6 @@ from harness import TOP, Skip, hosts, until
 
 SHIPPED = TOP / "deploy" / "balancers"
 VIRTUAL_ADDRESS = f"{hosts.NETWORK}100"
-_unpacking = threading.Lock()
 
 
 def apt_get(folder, *words):
@@ -24,7 +23,8 @@ def haproxy_command():
     """Unpacks the package and its missing libraries, because its installation would start a service."""
     folder = BUILD / "haproxy"
     program = folder / "usr" / "sbin" / "haproxy"
-    with _unpacking:
+    with open(__file__) as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
         if not program.exists():
             folder.mkdir(parents=True, exist_ok=True)
             plan = apt_get(folder, "--simulate", "--no-install-recommends", "install", "haproxy")

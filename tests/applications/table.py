@@ -10,11 +10,10 @@ from harness import TOP
 PAGE = TOP / "docs" / "failover.md"
 WARREN, RABBITMQ = "Warren", "RabbitMQ"
 Counts = collections.namedtuple("Counts", "lost doubled stuck")
-# The results of this run. Like those of the manual, they are {(event, broker): {application: Counts}}.
-MEASURED = {}
 
 
 def documented():
+    """{(event, broker): {application: Counts}}. The results of a run have the same form."""
     rows = re.findall(rf"^\| ([a-z ]+) \| ({WARREN}|{RABBITMQ}) \| ([\d/ |]+) \|$", PAGE.read_text(), re.M)
     return {(event.replace(" ", "_"), broker):
             {name: Counts(*map(int, cell.split("/")))

@@ -115,7 +115,7 @@ def is_worse(ours, theirs):
 @case(names=(*NODES, *CLIENTS), start=False, long=True, weight=120, table=EVENTS)
 def test_applications_fare_no_worse_than_on_rabbitmq(bed, event):
     results = go_through(bed, event)
-    table.MEASURED[event.__name__, table.RABBITMQ if bed.oracle else table.WARREN] = results
+    bed.measured[event.__name__, table.RABBITMQ if bed.oracle else table.WARREN] = results
     if not bed.oracle:
         theirs = table.documented()[event.__name__, table.RABBITMQ]
         worse = [f"{name}: {ours}, but on RabbitMQ {theirs[name]}"

@@ -37,6 +37,7 @@ import sites  # noqa: E402
 TESTS = []
 PATIENCE_S = 60  # the time-out of a wait that only guards against a hang
 MOST_VOTERS = 7
+BULK = 100  # `drain` takes a longer queue with a consumer, which saves a round trip for each message.
 DISC = pathlib.Path("/var/cache")
 _serial, _beds, _lock = itertools.count(1), set(), threading.Lock()
 
@@ -101,6 +102,7 @@ class Bed:
         self.cluster, self._open, self._stops = None, [], []
         self.slow = 6 if self.oracle else 1  # its tools take seconds
         self.timed = options.long  # whether verdicts that need a fast machine are made
+        self.measured = {}  # the figures that the suite collects from the test's process
 
     def make(self):
         test = self.test
@@ -305,6 +307,8 @@ class Bed:
             method, _, body = channel.basic_get(queue, auto_ack=True)
             if method is not None:
                 found.append(body.decode())
+                if method.message_count >= BULK:
+                    found += consume(channel, queue, min(method.message_count, 50 * BULK))
                 quiet = None
                 continue
             quiet = quiet or time.monotonic()
@@ -338,6 +342,20 @@ class Bed:
 
     def site_delay(self, ms):
         sites.delay(self.cluster, ms)
+
+
+def consume(channel, queue, most):
+    """Takes up to `most` bodies. They are acknowledged after the cancel, so that no further ones arrive."""
+    bodies, last_tag = [], None
+    channel.basic_qos(prefetch_count=most)
+    for method, _, body in itertools.islice(channel.consume(queue, inactivity_timeout=PATIENCE_S), most):
+        check(method, f"{queue} had {most} messages, and has delivered {len(bodies)}")
+        bodies.append(body.decode())
+        last_tag = method.delivery_tag
+    channel.cancel()
+    if last_tag:
+        channel.basic_ack(last_tag, multiple=True)
+    return bodies
 
 
 def end_all():

@@ -1,10 +1,10 @@
 """A real client that knows several hosts, beside Pika: the Go client goes to the next one (CLU-19, C.3)."""
 
+import fcntl
 import os
 import shutil
 import signal
 import subprocess
-import threading
 import types
 
 from harness import TOP, Skip, case, check, until
@@ -12,14 +12,14 @@ from traffic import drained, nothing_lost
 
 SOURCE = TOP / "tests" / "cluster" / "go" / "failover.go"
 PROGRAM = TOP / "build" / "cluster-clients" / "failover"
-_lock = threading.Lock()
 
 
 def built():
     """The program, built when its source is newer. Debian keeps Go libraries below one GOPATH."""
     if shutil.which("go") is None:
         raise Skip("no Go compiler")
-    with _lock:
+    with open(SOURCE) as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
         if not PROGRAM.exists() or PROGRAM.stat().st_mtime < SOURCE.stat().st_mtime:
             PROGRAM.parent.mkdir(parents=True, exist_ok=True)
             env = {**os.environ, "GOPATH": "/usr/share/gocode", "GO111MODULE": "off", "GOFLAGS": "-p=2"}

@@ -4,7 +4,6 @@ import functools
 import pathlib
 import subprocess
 import tempfile
-import threading
 
 from harness import case, check, eq, until
 
@@ -12,16 +11,10 @@ CONF = """CLUSTER_TLS_CACERTFILE=/etc/rabbitmq/ca.pem
 CLUSTER_TLS_CERTFILE=/etc/rabbitmq/host.pem
 CLUSTER_TLS_KEYFILE=/etc/rabbitmq/host.key
 """
-AUTHORITY_LOCK = threading.Lock()
-
-
-def authority(name):
-    with AUTHORITY_LOCK:  # Tests run in threads, and each would make a CA of its own.
-        return make_authority(name)
 
 
 @functools.cache
-def make_authority(name):
+def authority(name):
     """A folder with a CA and a certificate of it."""
     folder = pathlib.Path(tempfile.mkdtemp(prefix=f"warren-ca-{name}-"))
 
