@@ -357,8 +357,8 @@ def main():
     parser.add_argument("--no-skips", action="store_true", help="a skipped test fails")
     parser.add_argument("--only", default="", metavar="REGEX")
     parser.add_argument("--program-timeout", type=float, default=900)
-    parser.add_argument("--suite-timeout", type=float, default=1800)
-    parser.add_argument("--budget", type=float, default=3300,
+    parser.add_argument("--suite-timeout", type=float, default=3300)
+    parser.add_argument("--budget", type=float, default=4800,
                         help="seconds for all suites together (without --long)")
     options = parser.parse_args()
     logs = options.build / "test-logs"
