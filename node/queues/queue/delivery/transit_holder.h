@@ -12,9 +12,7 @@ namespace warren::broker {
 /// Ordinary holders are counted up from 1, and kRejected and kReturned also have the next bit.
 inline constexpr HolderId kTransitBit = HolderId{1} << 38;
 
-constexpr HolderId transit_holder_of(HolderId holder) {
-  return holder | kTransitBit;
-}
+constexpr HolderId transit_holder_of(HolderId holder) { return holder | kTransitBit; }
 
 constexpr bool is_transit_holder(HolderId holder) {
   return (holder & (kTransitBit | kTransitBit << 1)) == kTransitBit;
