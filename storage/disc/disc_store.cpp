@@ -7,6 +7,9 @@
 #include "storage/disc/piece_writer.h"
 
 #include <rocksdb/convenience.h>
+#if __has_include(<rocksdb/advanced_cache.h>)  // RocksDB 8 has moved the class Cache there.
+#include <rocksdb/advanced_cache.h>
+#endif
 
 #include <utility>
 

@@ -5,7 +5,6 @@
 
 #include "node/message/return_counts.h"
 #include "node/queues/group/pending_returns.h"
-#include "node/queues/queue/delivery/transit_holder.h"
 
 namespace warren::broker {
 
@@ -418,8 +417,7 @@ void GroupQueue::get(HolderId holder, bool no_ack, std::function<void(const GetR
   const auto again = [this, holder, no_ack, done] { get(holder, no_ack, done); };
   const auto give_up = [done, nothing] { done(nothing); };
   if (!is_ready_for_requests()) return wait(again, give_up, holder);
-  const HolderId taker = no_ack && way_.remote && !is_stream() ? transit_holder_of(holder) : holder;
-  way_.queue->get(taker, no_ack && taker == holder, [this, holder, taker, no_ack, done, again, give_up](const GetResult& got) {
+  way_.queue->get(holder, no_ack, [this, holder, no_ack, done, again, give_up](const GetResult& got) {
     if (got.error == QueueError::home_down && !deleted_) {
       lose_leader();
       return wait(again, give_up, holder);
@@ -427,7 +425,6 @@ void GroupQueue::get(HolderId holder, bool no_ack, std::function<void(const GetR
     if (got.delivery) {
       const Held entry = held_by_client(*got.delivery);
       no_ack ? remember_settled(entry.position, entry.body_bytes) : relay_of(holder).held.add(entry);
-      if (taker != holder) way_.remote->settle(taker, {&got.delivery->position, 1}, Settle::ack, {});
     }
     done(got);
   });
@@ -457,7 +454,6 @@ void GroupQueue::release(HolderId holder) {
   // A get that still waits would take a message for nobody.
   const auto its = [holder](const Waiting& each) { return each.holder != 0 && each.holder == holder; };
   waiting_.erase(std::remove_if(waiting_.begin(), waiting_.end(), its), waiting_.end());
-  if (way_.remote && !is_stream()) way_.remote->release(transit_holder_of(holder));
   forget_at_lost(holder);
   const Settle how = def_->level >= metadata::CompatLevel::v4_3 ? Settle::failed : Settle::requeue;
   if (const auto found = relays_.find(holder); found != relays_.end() && !found->second->held.empty())
