@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/message/return_counts.h"
+#include "node/queues/group/leader_gets.h"
 #include "node/queues/group/pending_returns.h"
 
 namespace warren::broker {
@@ -272,7 +273,7 @@ void GroupQueue::drop_if_idle(HolderId holder) {
 
 /// The way to a leader that is lost still knows the relays, and tells them so: of one that goes it must not.
 void GroupQueue::forget_at_lost(HolderId holder) {
-  if (!attached_ && way_.queue) way_.queue->release(holder);
+  if (!attached_ && way_.queue) release_at(way_, holder);
 }
 
 void GroupQueue::remember_settled(Position position, std::uint32_t body_bytes, HolderId holder) {
@@ -417,7 +418,7 @@ void GroupQueue::get(HolderId holder, bool no_ack, std::function<void(const GetR
   const auto again = [this, holder, no_ack, done] { get(holder, no_ack, done); };
   const auto give_up = [done, nothing] { done(nothing); };
   if (!is_ready_for_requests()) return wait(again, give_up, holder);
-  way_.queue->get(holder, no_ack, [this, holder, no_ack, done, again, give_up](const GetResult& got) {
+  get_from(way_, holder, no_ack, [this, holder, no_ack, done, again, give_up](const GetResult& got) {
     if (got.error == QueueError::home_down && !deleted_) {
       lose_leader();
       return wait(again, give_up, holder);
@@ -460,7 +461,7 @@ void GroupQueue::release(HolderId holder) {
     remember_returns([&](PendingReturns& returns) { returns.add_all(std::move(found->second->held), how, serving_); });
   const bool had = relays_.erase(holder) != 0;
   if (serving_)
-    way_.queue->release(holder);
+    release_at(way_, holder);
   else if (had && attached_)
     endings_.push_back({holder, 0, Settle::requeue});
 }

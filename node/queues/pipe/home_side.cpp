@@ -264,8 +264,7 @@ bool HomeSide::on_subscribe(In& in) {
   }
   // A consumer of a former leader is never refused, because its client would not subscribe again. Nor is a
   // request of the stream protocol, which names no connection, or of a peer that does not know this error.
-  if (!spec.again && spec.connection != 0 && link_.takes_version(6) &&
-      !peer_memory_.charges.admits(host_.consumer_account(), spec.connection)) {
+  if (!spec.again && spec.connection != 0 && link_.takes_version(6) && !peer_memory_.charges.admits(host_.consumer_account(), spec.connection)) {
     answer(request, QueueError::no_memory);
     return true;
   }
