@@ -252,6 +252,7 @@ Result<void> DiscStore::write_piece(OpenDatabase& open, std::string_view key, st
 }
 
 Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
+  const std::lock_guard lock(writer_mutex_);
   auto open = usable();
   if (!open) return open.error();
   BodyAdoption adoption(**open);

@@ -89,7 +89,8 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   const std::string path_;
   Logger& log_;
 
-  // The writer's own.
+  // The writer's own. A starting node converts old logs beside the committer, so writers take turns.
+  std::mutex writer_mutex_;
   rocksdb::WriteBatch batch_;
   std::size_t batch_capacity_{0};
   std::uint64_t number_;

@@ -65,6 +65,20 @@ class StoreConformance : public testing::TestWithParam<Maker> {
 constexpr auto kMeta = Keyspace::meta;
 constexpr auto kLog = Keyspace::log;
 
+/// A starting node converts the logs of an earlier release while its committer already writes metadata.
+TEST(DiscStoreWriters, KeepsTheRowsOfTwoThreadsThatWriteAtTheSameTime) {
+  constexpr std::size_t kRowsOfEach = 300;
+  DiscRig rig;
+  const auto write_rows = [&rig](const std::string& prefix) {
+    for (std::size_t n = 0; n < kRowsOfEach; ++n)
+      ASSERT_TRUE(rig.store().write(one_put(kMeta, prefix + std::to_string(n), "v"), Durability::synced).has_value());
+  };
+  std::thread other(write_rows, "other");
+  write_rows("own");
+  other.join();
+  EXPECT_EQ(rows(rig.store(), kMeta).size(), 2 * kRowsOfEach);
+}
+
 TEST_P(StoreConformance, AnswersNothingForAnAbsentKey) {
   EXPECT_EQ(read(store_, kMeta, "absent"), std::nullopt);
   EXPECT_TRUE(rows(store_, kMeta).empty());
