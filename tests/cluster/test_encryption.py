@@ -2,7 +2,7 @@
 
 from harness import case, check, eq, shows, until
 from test_faults import ALL
-from test_first_release import restart
+from test_first_release import programs_of, restart
 from test_previous_release import previous_programs
 from test_tls import CONF, authority, use
 from test_upgrade import FIRST, log_shows, put
@@ -11,12 +11,12 @@ from tls_relay import Relay
 PAIR = ("n1", "n2")
 
 
-def await_links(bed, host, **wanted):
+def await_links(bed, host, only_direct=True, **wanted):
     """Waits until the links of `host` are direct and have this encryption, given by the peer's name."""
     def links():
         return {link["peer"].split("@")[1]: link["encryption"]
                 for link in bed.status(host)["links"][bed[host].node]
-                if link.get("queue_traffic") == "direct"}
+                if link.get("queue_traffic") == "direct" or not only_direct}
     until(lambda: links() == wanted, f"{host} has the links {wanted}", last=links)
 
 
@@ -64,11 +64,12 @@ def earlier_programs(bed, real):
       stage={"real": "upgrade"})
 def test_an_upgrade_encrypts_the_links_and_the_flag_ends_clear_text(bed, real):
     """n2 is a new node that joins the earlier n1. n3 stays outside with the earlier programs."""
-    earlier = bed["n1"].bin = bed["n3"].bin = earlier_programs(bed, real)
+    # The previous release already encrypts. The first one does not, and has no direct links.
+    earlier = bed["n1"].bin = bed["n3"].bin = programs_of("541eac9") if real else earlier_programs(bed, real)
     bed.start(*ALL)
     bed.join("n2", "n1")
     bed.await_votes(*PAIR)
-    await_links(bed, "n2", n1="none")
+    await_links(bed, "n2", only_direct=not real, n1="none")
     pass_message(bed)
     bed.ctl("n2", "-n", "rabbit@n1", "list_users")
     bed["n1"].bin = bed.bin
