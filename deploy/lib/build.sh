@@ -6,10 +6,8 @@ build_dir=${WARREN_BUILD_DIR:-$top/build}
 
 # One clone's compilations serve every other, wherever it lies.
 export CCACHE_BASEDIR=${CCACHE_BASEDIR:-$top} CCACHE_NOHASHDIR=${CCACHE_NOHASHDIR:-1}
-# The cache takes precompiled headers, and what deploy/up compiled serves tests/run, which adds -Werror.
+# The cache takes precompiled headers.
 export CCACHE_SLOPPINESS=${CCACHE_SLOPPINESS:-pch_defines,time_macros}
-# CMake passes the absolute path of a precompiled header with -Xclang, which ccache does not make relative.
-export CCACHE_IGNOREOPTIONS=${CCACHE_IGNOREOPTIONS:--Werror -Xclang $build_dir/CMakeFiles/* $build_dir/tests/*}
 
 # shellcheck source=packages.sh
 . "$top/deploy/lib/packages.sh"
@@ -51,9 +49,20 @@ configure_quick() {
   CXX=${CXX:-$(command -v "$quick_compiler" || echo c++)} configure -DWARREN_QUICK_BUILD=ON "$@"
 }
 
+# The options that ccache leaves out of its keys. What deploy/up compiled thus serves tests/run, which adds -Werror.
+options_ignored_by_cache() {
+  case $(ccache --version 2>/dev/null) in
+    # CMake passes the absolute path of a precompiled header with -Xclang, and these releases do not make it relative.
+    # Later releases move an ignored -Xclang away from its argument, and then cache nothing.
+    'ccache version 4.'[0-7][!0-9]*) echo "-Werror -Xclang $build_dir/CMakeFiles/* $build_dir/tests/*" ;;
+    *) echo -Werror ;;
+  esac
+}
+
 # build target...: quiet; says how much there is to do, then a line every quarter of a minute.
 build() {
   local jobs log=$build_dir/build.log last=$SECONDS begin=$SECONDS told=false line done_steps all_steps
+  local -x CCACHE_IGNOREOPTIONS=${CCACHE_IGNOREOPTIONS:-$(options_ignored_by_cache)}
   jobs=$(build_jobs)
   : >"$log"
   # What is out of date is known only from ninja's own first line: a dry run stops at its check of the globs.

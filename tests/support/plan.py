@@ -9,7 +9,7 @@ SHORT_RUN = {
     "tests/conformance/three_nodes": None,
     "tests/conformance/without_io_threads": None,
     "tests/docs/recipes": ["-k", "replace_a_dead_node$|backup_and_restore|every_recipe"],
-    "tests/install": ["tree", "main_job", "other_systems", "manifests", "unit", "timer"],
+    "tests/install": ["tree", "main_job", "other_systems", "manifests", "unit", "timer", "cache"],
     "tests/migration": ["-j", "1", "-k", "commands_of_the_manual|messages_arrive_as"],
     "mutant_gate_test": None,
     "queue_gate_test": None,
