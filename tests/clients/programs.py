@@ -70,7 +70,7 @@ def certificates(folder):
     """An authority and a certificate of this host, for two days."""
     openssl = lambda *args: build(["openssl", *args], cwd=folder)  # noqa: E731
     openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "ca.key", "-out", "ca.pem",
-            "-days", "2", "-subj", "/CN=Clients CA")
+            "-days", "2", "-subj", "/CN=Clients CA", "-addext", "keyUsage=keyCertSign")
     openssl("req", "-newkey", "rsa:2048", "-nodes", "-keyout", "server.key", "-out", "server.csr",
             "-subj", "/CN=localhost")
     (folder / "server.ext").write_text("subjectAltName=DNS:localhost,IP:127.0.0.1\n")

@@ -18,7 +18,7 @@ def _openssl(folder, *args):
 def _certificates(folder):
     """An authority, a server certificate for localhost, and a client certificate CN=client."""
     _openssl(folder, "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "ca.key", "-out",
-             "ca.pem", "-days", "2", "-subj", "/CN=Conformance CA")
+             "ca.pem", "-days", "2", "-subj", "/CN=Conformance CA", "-addext", "keyUsage=keyCertSign")
     for name, subject in (("server", "/CN=localhost"), ("client", "/O=Test/CN=client")):
         _openssl(folder, "req", "-newkey", "rsa:2048", "-nodes", "-keyout", f"{name}.key", "-out",
                  f"{name}.csr", "-subj", subject)

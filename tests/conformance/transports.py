@@ -16,7 +16,7 @@ WEB, SECURE = ("ws", "wss"), ("tls", "wss")
 def certify(folder, name, subject, alternative_names="DNS:localhost"):
     """Writes a key and a certificate. The certificate "ca" signs itself and all others."""
     signed = ("-CA", "ca.pem", "-CAkey", "ca.key", "-addext", "basicConstraints=CA:FALSE")
-    issuer = () if name == "ca" else signed
+    issuer = ("-addext", "keyUsage=keyCertSign") if name == "ca" else signed
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
                     "-nodes", "-days", "2", "-keyout", f"{name}.key", "-out", f"{name}.pem", "-subj", subject,
                     "-addext", f"subjectAltName={alternative_names}", *issuer],
