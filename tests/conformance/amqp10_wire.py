@@ -83,7 +83,8 @@ class Composite:
         return self.fields[name]
 
     def __repr__(self):
-        return f"{self.kind}{ {name: value for name, value in self.fields.items() if value is not None} }"
+        present = {name: value for name, value in self.fields.items() if value is not None}
+        return f"{self.kind}{present}"
 
 
 def encode(value):

@@ -65,8 +65,9 @@ class RabbitMQ(Broker):
     def __init__(self, name, folder, programs, epmd_port, config="", plugins=PLUGINS):
         sbin, erlang = programs
         env = {"PATH": f"{erlang}:{os.environ['PATH']}", "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": QUIET_ERLANG}
-        super().__init__("oracle", name, folder,
-                         f"default_user = {USER}\ndefault_pass = {PASSWORD}\n{config}",
+        # In rabbitmq.conf, RabbitMQ 4.0 takes a password with a colon for an encrypted value.
+        env["RABBITMQ_DEFAULT_PASS"] = PASSWORD
+        super().__init__("oracle", name, folder, f"default_user = {USER}\n{config}",
                          plugins, bin_dir=sbin, env=env, epmd_port=epmd_port)
         self.url = f"http://127.0.0.1:{self.http_port}"
 

@@ -2,9 +2,10 @@
 // Symfony Messenger, wired as the framework does by default: a redelivered message is rejected,
 // and a failed one is retried three times. Each job gets a new connection, as a web request does.
 
-require 'Symfony/Component/Messenger/autoload.php';
-require 'Symfony/Component/EventDispatcher/autoload.php';
-require 'Symfony/Contracts/Service/autoload.php';
+require_once 'Symfony/Component/Messenger/autoload.php';
+require_once 'Symfony/Component/Messenger/Bridge/Amqp/autoload.php';
+require_once 'Symfony/Component/EventDispatcher/autoload.php';
+require_once 'Symfony/Contracts/Service/autoload.php';
 
 use Symfony\Component\EventDispatcher\EventDispatcher;
 use Symfony\Component\Messenger;
