@@ -269,7 +269,8 @@ Millis Core::deadline() const {
   // Thousands of queues on one node have nobody to send heartbeats to. A leader that is removing itself may
   // also have a configuration of one member, and has to reach that member.
   const bool alone = config().single() && config().is_voter(options_->self);
-  return alone && lead().reads.empty() ? kNever : lead().heartbeat_at;
+  // A transfer to a member that has since been removed blocks all proposals until it times out.
+  return alone && lead().reads.empty() && lead().transferee == kNoNode ? kNever : lead().heartbeat_at;
 }
 
 bool Core::rests(Millis now) const {

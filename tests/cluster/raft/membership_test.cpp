@@ -80,6 +80,20 @@ TEST(MembershipTest, OnlyOneChangeAtATime) {  // 4.1
             Errc::conflict);
 }
 
+TEST(MembershipTest, ATransferToARemovedMemberTimesOutOnTheLastMember) {
+  Lab lab(3);
+  lab.elect(1);
+  Core& leader = lab.core(1);
+  ASSERT_TRUE(leader.change_config(leader.term(), make_config({node(1)})));
+  ASSERT_TRUE(leader.transfer(node(2)));
+  lab.settle();
+  ASSERT_TRUE(leader.config().single());
+  ASSERT_EQ(leader.transferee(), node(2));
+  // A node ticks a group only at its deadline.
+  for (const Millis end = lab.now + 60'000; leader.deadline() < end;) leader.tick(lab.now = leader.deadline());
+  EXPECT_TRUE(lab.propose(1, "x"));
+}
+
 TEST(MembershipTest, NoChangeBeforeTheOwnTermCommitted) {  // 4.1, the 2015 erratum
   Lab lab(3);
   lab.elect(1);
