@@ -96,6 +96,10 @@ std::optional<raft::Config> take_early_vote(const metadata::QueueDef& def, const
 
 void GroupMembers::step() {
   constexpr std::size_t kAtOnce = 2'000;  // keeps a step under a millisecond
+  const auto is_back = [this](raft::NodeId node) {
+    return links_.standings.can(node, Ability::take_copies);
+  };
+  if (std::erase_if(passed_over_, is_back) != 0) look_at_all();
   for (std::size_t n = 0; all_wanted_ && n < kAtOnce; ++n) {
     wanted_to_ = links_.next_copy(wanted_to_);
     if (wanted_to_ == 0) all_wanted_ = false;
@@ -246,6 +250,9 @@ bool GroupMembers::is_settled(QueueUid uid) {
 /// added, removed or replaced.
 bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
   const CopyPlan plan = links_.plan(def);
+  for (const CopyPlace& place : plan.places)
+    if (place.away && (place.named || !place.zone.empty()))
+      passed_over_.insert(raft::NodeId(place.node));
   const auto change = next_change(def, plan, links_.self.value);
   if (!change) return is_spread_over_zones(def, plan);  // until the members or the policies change
   // A leader that is about to hand over leaves removals to its successor, so that its own replica

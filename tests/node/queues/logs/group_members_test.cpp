@@ -343,6 +343,22 @@ TEST_F(GroupMembersTest, ACopyThatMovesGoesWhenTheNewOneHasEverything) {
   EXPECT_FALSE(all.even_out());
 }
 
+TEST_F(GroupMembersTest, ACopyMovesToAZoneThatWasAwayForAMoment) {
+  declare({1, 2});
+  nodes.found(kQueue, 2);
+  nodes.run(3'000);
+  GroupMembers all = members(nodes.leader(kQueue));
+  places = {{.node = 1, .zone = "a"}, {.node = 2, .zone = "a"}, {.node = 3, .zone = "b"}};
+  all.look_at(kQueue);
+  for (const bool away : {true, false}) {
+    places.back().away = away;
+    resting = away ? 3 : 0;
+    all.step();
+    for (const auto& done : std::exchange(env.waiting, {})) done();
+    EXPECT_EQ(broker.catalogue().find_queue(kQueue)->has_copy(3), !away);
+  }
+}
+
 TEST_F(GroupMembersTest, ARamNodesCopyNeverVotes) {
   put(metadata::PutMember{{3, std::string(16, '\3'), "rabbit@n3", true}, 0});
   declare({1, 2, 3});
