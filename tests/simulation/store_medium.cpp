@@ -246,7 +246,11 @@ std::string StoreMedium::difference(const Rows& wanted) const {
       if (at->second != it.value()) return fmt::format("a row of keyspace {} has another value", i);
       ++at;
     }
-    if (auto ended = it.status(); !ended) return ended.error().text;
+    // A store with a flipped bit may report the rows of that block as damaged, and go on with the others.
+    if (auto ended = it.status(); !ended) {
+      if (rotten_ && ended.error().code == Errc::corruption) continue;
+      return ended.error().text;
+    }
     skip_dead({});
     if (at != rows.end()) return fmt::format("the last row of keyspace {} is gone", i);
   }
