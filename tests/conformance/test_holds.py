@@ -11,8 +11,8 @@ OURS = dict(oracle=False, reason="RabbitMQ blocks all publishers or none")
 LARGE = b"x" * (2 << 20)
 
 
-def http_publish(site, queue="q"):
-    return site.node.http("POST", f"/api/exchanges/{site.vhost}/amq.default/publish", {
+def http_publish(site, queue="q", node=None):
+    return (node or site.node).http("POST", f"/api/exchanges/{site.vhost}/amq.default/publish", {
         "routing_key": queue, "payload": "http", "payload_encoding": "string", "properties": {}})
 
 
@@ -287,6 +287,9 @@ def test_a_bridge_to_a_held_queue_waits_and_loses_nothing(env, connect):
     env.undo(lambda: site.node.http("DELETE", f"/api/vhosts/{site.vhost}"))
     connect(site, source)
     site.hold()
+    for node in env.suite.nodes.joined:  # The bridge can run on a node that applies the limit later.
+        until(lambda: http_publish(site, node=node)[0] == 503, "the hold on every node")
+    drain(site.ch, "q")
     sent = [str(number) for number in range(50)]
     for body in sent:
         source.ch.publish("amq.topic", "t", body)
