@@ -11,10 +11,18 @@ set(rooms_above_broker
     "^warren_(amqp091|amqp10.*|app|bridges|broker|clients|mqtt.*|net|stats|stomp|stream_protocol|websocket)$")
 set(rooms_above_node "^warren_(control|http|migration|runtime|standby)$")
 
+# Optimising instrumented code takes several times as long, so a quick build with sanitizers optimises only these rooms.
+set(innermost_rooms "^warren_(base|message|raft|replica|storage.*)$")
+
 get_property(all_rooms GLOBAL PROPERTY WARREN_ROOMS)
 set(optimised_rooms)
 foreach(room ${all_rooms} warren_calls)
-  if(WARREN_QUICK_BUILD AND room MATCHES "${administrative_rooms}")
+  if(WARREN_QUICK_BUILD AND WARREN_SANITIZE)
+    if(room MATCHES "${innermost_rooms}")
+      target_compile_options(${room} PRIVATE -O1)
+      list(APPEND optimised_rooms ${room})
+    endif()
+  elseif(WARREN_QUICK_BUILD AND room MATCHES "${administrative_rooms}")
     target_compile_options(${room} PRIVATE -O0)
   else()
     list(APPEND optimised_rooms ${room})

@@ -7,8 +7,12 @@ target_compile_options(warren_flags INTERFACE -pthread -Wall -Wextra -Wpedantic 
 # clang reports that libstdc++ 12 uses a deprecated function of its own in std::stable_sort.
 target_compile_options(warren_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 if(WARREN_SANITIZE)
-  target_compile_options(warren_flags INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=undefined -O1
-    -Wno-maybe-uninitialized)  # g++ 12 finds some in std::regex then
+  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")
+  if(WARREN_QUICK_BUILD)  # room_options.cmake names the exceptions.
+    set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O0 -g1")
+  endif()
+  target_compile_options(warren_flags INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=undefined
+    $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # g++ 12 finds some in std::regex then
   # With the shared libraries of g++, UndefinedBehaviorSanitizer ignores log_path.
   target_link_options(warren_flags INTERFACE -fsanitize=address,undefined
     "$<$<CXX_COMPILER_ID:GNU>:-static-libasan;-static-libubsan>")

@@ -7,7 +7,7 @@ endif()
 if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(warren PRIVATE PkgConfig::JEMALLOC)
 endif()
-if(MOLD)
+if(MOLD AND NOT WARREN_SANITIZE)  # mold 1.10 crashes when it folds instrumented functions.
   target_link_options(warren PRIVATE -Wl,--gc-sections -Wl,--icf=safe)
 endif()
 add_custom_command(TARGET warren POST_BUILD

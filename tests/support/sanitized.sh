@@ -11,9 +11,9 @@ can_fuzz() {
   $ok
 }
 
-# build_with_asan FOLDER TARGET...: AddressSanitizer and UndefinedBehaviorSanitizer. The fuzzers and the
-# nodes of the stage `asan` share these objects, because compiling them takes about an hour of processor time.
-build_with_asan() {
+# build_fuzzers FOLDER TARGET...: libFuzzer with AddressSanitizer and UndefinedBehaviorSanitizer. This takes about
+# an hour of processor time.
+build_fuzzers() {
   local build_dir=$1 compiler=clang++
   if ! can_fuzz "$compiler"; then
     install_packages clang-19 libclang-rt-19-dev
@@ -22,6 +22,14 @@ build_with_asan() {
   compiler=$(command -v "$compiler")
   say "configuring (build folder: $build_dir)"
   configure -DWARREN_FUZZ=ON -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_C_COMPILER="${compiler/clang++/clang}"
+  build "${@:2}"
+}
+
+# build_with_asan FOLDER TARGET...: AddressSanitizer, LeakSanitizer and UndefinedBehaviorSanitizer.
+build_with_asan() {
+  local build_dir=$1
+  ! command -v clang++-19 >/dev/null || install_packages libclang-rt-19-dev
+  configure_quick -DWARREN_SANITIZE=ON
   build "${@:2}"
 }
 

@@ -57,9 +57,10 @@ def sanitized(kind, build, programs, options, more_env, more_commands):
 
 def asan(build):
     options = {"ASAN_OPTIONS": "detect_leaks=1:quarantine_size_mb=32", "UBSAN_OPTIONS": "print_stacktrace=1"}
-    programs = f"{build}-fuzz/bin"
+    programs = f"{build}-asan/bin"
     simulation = [f"{programs}/warren-simulate", "--all", "--count", "960", "--seconds", "300"]
-    env = {"WARREN_TEST_CLEAN_STOP": "1"}
+    # The instrumented nodes are hardly optimised, and take about fifteen times as long for bulk requests.
+    env = {"WARREN_TEST_CLEAN_STOP": "1", "WARREN_TEST_REPLY_SECONDS": "40"}
     return sanitized("asan", build, programs, options, env, {"simulation": simulation})
 
 
