@@ -102,6 +102,7 @@ class StoreMedium final : public Medium {
   std::set<storage::GroupUid> retired_;
   std::vector<LossyFiles::Position> begins_;  ///< of the batches since the folder was wiped
   bool rotten_{false};
+  bool has_rotten_table_{false};
   bool was_opened_{false};
 };
 
@@ -248,8 +249,12 @@ std::string StoreMedium::difference(const Rows& wanted) const {
     }
     // A store with a flipped bit may report the rows of that block as damaged, and go on with the others.
     if (auto ended = it.status(); !ended) {
-      if (rotten_ && ended.error().code == Errc::corruption) continue;
-      return ended.error().text;
+      if (!has_rotten_table_ || ended.error().code != Errc::corruption) return ended.error().text;
+      for (skip_dead({}); at != rows.end(); ++at, skip_dead({})) {
+        const auto found = store_->get(space, at->first);
+        if (found ? *found != at->second : found.error().code != Errc::corruption)
+          return fmt::format("a row of keyspace {} is neither intact nor reported as damaged", i);
+      }
     }
     skip_dead({});
     if (at != rows.end()) return fmt::format("the last row of keyspace {} is gone", i);
@@ -346,6 +351,7 @@ bool StoreMedium::rot() {
   const std::uint64_t random = world_.prng.next();
   if (!store_ || files_->dead() || (random % 2 == 0 ? !flip_in_table(random) : !flip_any_bit())) return false;
   rotten_ = true;
+  has_rotten_table_ |= random % 2 == 0;
   return true;
 }
 
@@ -367,7 +373,7 @@ void StoreMedium::wipe() {
   maybe_.clear();
   retired_.clear();
   begins_.clear();
-  rotten_ = false;
+  rotten_ = has_rotten_table_ = false;
 }
 
 }  // namespace
