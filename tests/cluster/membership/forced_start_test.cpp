@@ -159,10 +159,12 @@ void ForcedNode::start() {
 }
 
 /// A node must not found a successor while one has been running for two rounds of questions.
+/// A cluster from which this node has already gone on is no successor.
 void ForcedNode::check_take_over() const {
   for (const auto& other : world.nodes)
     EXPECT_FALSE(other.get() != this && other->up && world.now - other->up_since > 4'000 &&
-                 other->disc.cluster_id != disc.cluster_id)
+                 other->disc.cluster_id != disc.cluster_id &&
+                 std::ranges::count(disc.formerly, other->disc.cluster_id) == 0)
         << name << " takes over beside " << other->name;
 }
 
