@@ -26,7 +26,7 @@ void Disc::begin_serving(std::function<void(std::function<void()>)> post) {
 void Disc::submit(std::function<void()> work, std::function<void()> done) {
   const auto delay = [this] {
     Micros us = read_chance_.between(10, 200);
-    if (read_chance_.chance(1, 100)) us += read_chance_.between(2'000, 50'000);
+    if (read_chance_.chance(1, 100) && has_read_stalls) us += read_chance_.between(2'000, 50'000);
     return us + read_chance_.between(0, read_ms() * 1000);
   };
   const auto post_after = [this, post = post_](Micros us, std::function<void()> what) {

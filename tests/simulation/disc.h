@@ -33,6 +33,8 @@ class Disc final : public storage::Store, public storage::Committer, public stor
 
   Disc(World& world, StoreKind kind);
 
+  bool has_read_stalls{true};  ///< One read in a hundred takes up to 50 ms longer.
+
   // Store
   Result<void> write(const storage::WriteBatch& batch, storage::Durability durability) override {
     return medium_->apply(batch, durability);

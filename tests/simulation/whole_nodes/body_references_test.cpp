@@ -103,6 +103,7 @@ TEST(BodyReferencesTest, ABacklogAndNewMessagesComeFromTheCopyOfTheConsumersNode
     Site site(world, 3);
     build_backlog_and_restart(site);
     const Machine& leader = leader_in(site);
+    follower_in(site).disc.has_read_stalls = false;  // After a stall, the leader sends the bodies.
     CheckingConsumer consumer(follower_in(site));
     site.run_for(10'000);
     consumer.await_all(site);
