@@ -32,6 +32,7 @@ if pathlib.Path(sys.argv[0]).name == "run" and (memory := memory_folder()):
 import faults  # noqa: E402
 import hosts  # noqa: E402
 import limping  # noqa: E402
+import pika_connections  # noqa: E402
 import sites  # noqa: E402
 
 TESTS = []
@@ -289,7 +290,7 @@ class Bed:
         parameters = {"socket_timeout": PATIENCE_S, "stack_timeout": PATIENCE_S,
                       "blocked_connection_timeout": PATIENCE_S, "heartbeat": 0, **parameters}
         with self[name].network():
-            link = pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", 5672, **parameters))
+            link = pika_connections.connect(pika.ConnectionParameters("127.0.0.1", 5672, **parameters))
         self._open.append(link)
         return link
 

@@ -3,11 +3,14 @@
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 import sys
+import unittest.mock
 
 import harness
-from harness import case, check, eq, hosts, shows, until
+import pika
+from harness import case, check, eq, hosts, pika_connections, shows, until
 
 sys.path.insert(0, str(harness.TOP / "deploy" / "lib" / "drill"))
 import load  # noqa: E402
@@ -92,6 +95,34 @@ def test_drill_judges_the_median_beside_a_limping_host(bed):
     row.pace = report.Pace(healthy=0.002, limping=0.005)
     eq([row.failures(), row.failures(times=False)], [["SLOW"], []])
     shows(report.pace_table([row]), r"^kill +2.0 ms +5.0 ms +2.5$")
+
+
+# -- its clients -----------------------------------------------------------------------------------
+
+
+def node_after_one_attempt(listener):
+    """The node that a client of the load selects after it has tried n1, which is this socket."""
+    parameters = pika.ConnectionParameters(*listener.getsockname(), stack_timeout=1)
+    client = load.Consumer(load.Load("drill", ["n1", "n2"], lambda _: pika_connections.connect(parameters)),
+                           "queue", "n1", "consumer")
+    client.session()
+    return client.node
+
+
+@case(**NOTHING)
+def test_drill_client_leaves_a_node_that_dies_just_after_the_tcp_handshake(bed):
+    def reset_first(connection, getpeername=socket.socket.getpeername):
+        listener.close()
+        return getpeername(connection)
+    with socket.create_server(("127.0.0.1", 0)) as listener, \
+            unittest.mock.patch.object(socket.socket, "getpeername", reset_first):
+        eq(node_after_one_attempt(listener), "n2")
+
+
+@case(**NOTHING)
+def test_drill_client_leaves_a_node_that_accepts_and_does_not_answer(bed):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        eq(node_after_one_attempt(listener), "n2")
 
 
 # -- as it is typed --------------------------------------------------------------------------------

@@ -18,9 +18,10 @@ from collections.abc import Callable, Iterable, Iterator
 import pika
 from ledger import Ledger, Page
 from pika.adapters.blocking_connection import BlockingChannel
+from pika.adapters.utils.connection_workflow import AMQPConnectorStackTimeout
 from report import Row
 
-LOST = (pika.exceptions.AMQPError, OSError)
+LOST = (pika.exceptions.AMQPError, AMQPConnectorStackTimeout, OSError)
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 PAUSE_S = 0.03     # of a publisher, between a confirm and the next message
 PATIENCE_S = 3.0   # a client gives up a node that has not answered for so long

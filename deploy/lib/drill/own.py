@@ -20,6 +20,7 @@ import hosts
 import layout
 import limping
 import pika
+import pika_connections
 import sick_host
 from hosts import ClusterError
 from load import Gaps, Load
@@ -139,7 +140,7 @@ class Cluster:
 
     def dial(self, name: str) -> pika.BlockingConnection:
         with self.cluster["clients"].network():
-            return pika.BlockingConnection(pika.ConnectionParameters(
+            return pika_connections.connect(pika.ConnectionParameters(
                 self.cluster[name].address, hosts.AMQP_PORT, socket_timeout=1, stack_timeout=3))
 
     # -- between faults --------------------------------------------------------------------------------

@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable
 
 import pika
+import pika_connections
 from ledger import Page
 from load import LOST, Load, LoadError, reason
 from plan import Fault
@@ -39,7 +40,7 @@ class Cluster:
         self.turn = 0
 
     def dial(self, name: str) -> pika.BlockingConnection:
-        return pika.BlockingConnection(self.nodes[name])
+        return pika_connections.connect(self.nodes[name])
 
     def __enter__(self) -> "Cluster":
         for name in self.nodes:

@@ -9,7 +9,7 @@ import sys
 import urllib.request
 
 import pika
-from harness import PATIENCE_S, TOP, eq
+from harness import PATIENCE_S, TOP, eq, pika_connections
 from traffic import PERSISTENT, cut_socket
 
 sys.path.append(str(TOP / "tests" / "conformance"))
@@ -46,7 +46,7 @@ class Visit(contextlib.ExitStack):
 
     def channel(self):
         with self.network():
-            link = pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1"))
+            link = pika_connections.connect(pika.ConnectionParameters("127.0.0.1"))
         self.callback(self.hang_up, link)
         channel = link.channel()
         channel.confirm_delivery()
