@@ -32,6 +32,8 @@ from summary import summary
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SUMMARY = re.compile(r"^\s*(\d+) passed, (\d+) failed\b(?:, (\d+) skipped)?", re.M)
+# The indented lines after a failure belong to it. They are all that remains of a run whose logs are not kept.
+FAILURE = re.compile(r"^\s*(?:FAIL|FAILED|not ok)\b[ :]*(.*\S.*(?:\n (?! *(?:FAIL|not ok)).*)*)", re.M)
 GTEST_LINE = re.compile(r"^\[ +(OK|FAILED|SKIPPED|RUN) +\] (\S+?\.\S+?)(?:,| |$)", re.M)
 GTEST_SKIP = re.compile(r": Skipped\n(.*?)^\[ +SKIPPED \] ([^\s,]+)", re.M | re.S)
 FINDING = re.compile(r"^SUMMARY: (?!.*: undefined-behavior ).*|^.*: runtime error: .*"
@@ -213,7 +215,7 @@ def count_suite(name, command, logs, timeout, env):
     code = run(command, log, timeout, ROOT, env)
     text = log.read_text(errors="replace")
     counts = SUMMARY.findall(text)
-    failures = re.findall(r"^\s*(?:FAIL|FAILED|not ok)\b[ :]*(.*\S)", text, re.M)
+    failures = FAILURE.findall(text)
     skips = re.findall(r"^SKIP (.*\S)", text, re.M)
     passed, failed, skipped = (int(count or 0) for count in counts[-1]) if counts else (0, 0, 0)
     if code is None:
@@ -275,7 +277,7 @@ class Report:
         print(f"   {outcome.name:<40} {outcome.passed:>5} passed  {outcome.failed:>4} failed  "
               f"{outcome.seconds:6.1f} s", flush=True)
         for failure in outcome.failures[:20]:
-            print(f"      FAILED {failure[:300]}", flush=True)
+            print(f"      FAILED {failure[:2500]}", flush=True)
         for skip in outcome.skips:
             print(f"      SKIPPED {skip[:300]}", flush=True)
         if outcome.failed:
