@@ -251,7 +251,7 @@ bool GroupMembers::is_settled(QueueUid uid) {
 bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
   const CopyPlan plan = links_.plan(def);
   for (const CopyPlace& place : plan.places)
-    if (place.away && (place.named || !place.zone.empty()))
+    if (place.away && (place.named || !place.zone.empty() || cannot_wait(def, plan)))
       passed_over_.insert(raft::NodeId(place.node));
   const auto change = next_change(def, plan, links_.self.value);
   if (!change) return is_spread_over_zones(def, plan);  // until the members or the policies change

@@ -128,8 +128,8 @@ class GroupMembers {
   metadata::QueueUid wanted_to_{0};
   std::set<metadata::QueueUid> moving_;  ///< queues whose replicas move to even out nodes or zones
   metadata::QueueUid evened_to_{0};
-  /// Nodes that were away when a queue was placed by zone or by name. Their return changes that
-  /// decision, even if they were away too briefly for the periodic check of the members.
+  /// Nodes that were away when a replica was placed by zone or by name, or needed a replacement.
+  /// Their return changes that decision, even if the periodic check of the members missed it.
   std::set<raft::NodeId> passed_over_;
   /// Queues with a change request that the catalogue has not answered yet.
   std::shared_ptr<std::set<metadata::QueueUid>> asked_{

@@ -87,6 +87,17 @@ class GroupMembersTest : public ::testing::Test {
     }
   }
 
+  void expect_copy_on_third_node_after_its_return(GroupMembers& all) {
+    all.look_at(kQueue);
+    for (const bool away : {true, false}) {
+      places.back().away = away;
+      resting = away ? 3 : 0;
+      all.step();
+      for (const auto& done : std::exchange(env.waiting, {})) done();
+      EXPECT_EQ(broker.catalogue().find_queue(kQueue)->has_copy(3), !away);
+    }
+  }
+
   broker::test::FakeEnv env;
   broker::Broker broker;
   broker::GroupsOwner owner{broker};
@@ -349,14 +360,17 @@ TEST_F(GroupMembersTest, ACopyMovesToAZoneThatWasAwayForAMoment) {
   nodes.run(3'000);
   GroupMembers all = members(nodes.leader(kQueue));
   places = {{.node = 1, .zone = "a"}, {.node = 2, .zone = "a"}, {.node = 3, .zone = "b"}};
-  all.look_at(kQueue);
-  for (const bool away : {true, false}) {
-    places.back().away = away;
-    resting = away ? 3 : 0;
-    all.step();
-    for (const auto& done : std::exchange(env.waiting, {})) done();
-    EXPECT_EQ(broker.catalogue().find_queue(kQueue)->has_copy(3), !away);
-  }
+  expect_copy_on_third_node_after_its_return(all);
+}
+
+TEST_F(GroupMembersTest, ALostCopyIsReplacedOnANodeThatWasAwayForAMoment) {
+  declare({1, 2});
+  nodes.found(kQueue, 2);
+  nodes.run(3'000);
+  GroupMembers all = members(nodes.leader(kQueue));
+  places = {{.node = 1}, {.node = 2}, {.node = 3}};
+  places[nodes.leader(kQueue) == 1 ? 1 : 0].lost = true;
+  expect_copy_on_third_node_after_its_return(all);
 }
 
 TEST_F(GroupMembersTest, ARamNodesCopyNeverVotes) {
