@@ -137,6 +137,12 @@ bool HealthMonitor::has_stalled(raft::NodeId node) const {
   return sync_ms >= links_.node.stall_ms;
 }
 
+bool HealthMonitor::keeps_stalling(raft::NodeId node) const {
+  const Vitals* report =
+      node == links_.node.self ? &state_->own : state_->report_of(node, links_.clock.steady_ms());
+  return report != nullptr ? report->syncs.sustained_ms >= links_.node.stall_ms : has_stalled(node);
+}
+
 bool HealthMonitor::has_failed_disc(raft::NodeId peer, Millis limit_ms) const {
   const Millis sync_ms = links_.disc_ms(peer);
   return limit_ms != 0 && sync_ms >= limit_ms && 2 * longest_sync_ms() <= sync_ms;

@@ -69,6 +69,38 @@ TEST(WholeNodesTest, AVerdictThatCountsAHungDiscBreaksTheInvariant) {
   }
 }
 
+TEST(WholeNodesTest, ADiscThatHasRecoveredDoesNotExcuseOneThatHangs) {
+  run_seeds(2, 20, [](World& world, std::uint64_t) {
+    Site site(world, 3);
+    Operator admin(site);
+    admin.install();
+    // Each node remembers a stall for five to ten seconds, depending on when it ends.
+    for (const Micros first_stall : {2'000'000, 4'000'000, 6'000'000}) {
+      site.machine(0).disc.stall(first_stall);
+      site.run_for(first_stall / 1'000);
+      site.machine(1).disc.stall(7'000'000);
+      site.run_for(6'000);
+      EXPECT_TRUE(Operator::is_quorum_critical(site.machine(0)));
+      EXPECT_EQ(admin.can_lose(site.machine(2)), 0U);
+      admin.await_whole(site.machines());
+    }
+  });
+}
+
+TEST(WholeNodesTest, DiscsThatStallTogetherForEightSecondsAreNotCalledHung) {
+  run_seeds(2, 20, [](World& world, std::uint64_t) {
+    Site site(world, 3);
+    Operator(site).install();
+    site.run_for(world.prng.between(1'000, 6'000));
+    for (Machine* machine : site.machines()) machine->disc.stall(8'000'000);
+    const auto calls_itself_hung = [](const Machine& each) {
+      const membership::Standings& standings = each.app()->group().table().standings();
+      return standings.of(each.id()).has(membership::Reason::hung_disc);
+    };
+    EXPECT_FALSE(site.run_until(12'000, [&] { return !site.machines(calls_itself_hung).empty(); }));
+  });
+}
+
 TEST(WholeNodesTest, TheOnlyNodeThatReachesBothOthersIsNotCalledSafeToLose) {
   run_seeds(2, 20, [](World& world, std::uint64_t seed) {
     Site site(world, 3);
