@@ -8,6 +8,8 @@
 
 #include "cluster/membership/majority.h"
 #include "cluster/membership/votes.h"
+#include "cluster/replica/health/health_monitor.h"
+#include "cluster/replica/health/link_stalls.h"
 
 namespace warren::lifecycle {
 
@@ -17,6 +19,12 @@ constexpr Millis kHandOver = 5'000;  // the longest that a stop waits for the ot
 constexpr Millis kHandOverLook = 20;
 constexpr Millis kDeadLetters = 1'000;
 constexpr Millis kHear = 1'000;  // the longest wait for the others' first answers
+
+bool has_stalled_link(const Member& app, raft::NodeId node) {
+  return std::ranges::any_of(app.replica().health().findings(), [node](const auto& finding) {
+    return replica::LinkStalls::is_stall(finding) && (finding.node == node || finding.peer == node);
+  });
+}
 
 /// Whether the other members of a group would be a majority, were it not for a broken link between
 /// them. Learners count too, because moving the votes to one end does not serve the other.
@@ -39,7 +47,9 @@ bool bridges_broken_link(const Member& app, const raft::Config& config) {
   if (!survives()) return false;
   for (const raft::NodeId node : members) {
     const membership::Standing standing = app.standings().of(node);
-    const bool other_end_is_outside = standing.has(Reason::cut) && cut == 1;
+    // A starved node also reports a cut, when it misses the heartbeats of members that hear it.
+    const bool other_end_is_outside =
+        standing.has(Reason::cut) && cut == 1 && !has_stalled_link(app, node);
     if (standing.has(Reason::broken_link) && !other_end_is_outside) failed.push_back(node);
   }
   return !survives();

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -50,17 +51,17 @@ std::vector<raft::NodeId> hung_nodes(const MemberTable& table, std::vector<repli
 /// Chooses members without which no broken link remains. `cut` lists, in ascending order, the
 /// members that miss another one. Both ends of a link say so, and so one of them may stay. A
 /// node at the end of a slow link chooses itself, so that either end may be restarted.
-std::vector<raft::NodeId> broken_link_ends(raft::NodeId self, std::vector<raft::NodeId> cut,
+/// An end that is down is chosen first. That costs nothing more, and still holds when it returns.
+std::vector<raft::NodeId> broken_link_ends(const MemberTable& table, std::vector<raft::NodeId> cut,
                                            const std::vector<replica::Finding>& findings) {
   if (!cut.empty()) cut.erase(cut.begin());
-  for (const replica::Finding& finding : findings) {
-    const bool is_network =
-        finding.symptom == replica::Symptom::link || finding.symptom == replica::Symptom::network;
-    if (is_network && finding.quiet_ms == 0 && finding.measured_ms >= replica::LinkStalls::kStallMs)
-      cut.push_back(finding.node == self || finding.peer == self
-                        ? self
-                        : std::max(finding.node, finding.peer));
-  }
+  const auto rank = [&table](raft::NodeId end) {
+    return std::tuple(end != raft::kNoNode, table.replica().peers().suspected(end),
+                      end == table.self(), end);
+  };
+  for (const replica::Finding& finding : findings)
+    if (replica::LinkStalls::is_stall(finding))
+      cut.push_back(std::ranges::max(finding.node, finding.peer, {}, rank));
   return cut;
 }
 
@@ -107,18 +108,14 @@ Standing MemberTable::observe(raft::NodeId node) const {
 void MemberTable::compare_members() const {
   constexpr Millis kEveryMs = 20;
   compare_at_ = links_.clock.steady_ms() + kEveryMs;
-  std::vector<replica::Finding> findings = replica().health().findings();
+  const std::vector<replica::Finding> findings = replica().health().findings();
   hung_ = hung_nodes(*this, findings);
-  // A link to a member that is down costs nothing more.
-  std::erase_if(findings, [this](const replica::Finding& finding) {
-    return replica().peers().suspected(finding.node) || replica().peers().suspected(finding.peer);
-  });
   std::vector<raft::NodeId> cut;
   for (const auto& [id, member] : catalogue().members())
     if (const Standing facts = facts_of(raft::NodeId(id));
         facts.has(Reason::cut) && facts.can(Ability::run) && !member.ram)
       cut.emplace_back(id);
-  link_ends_ = broken_link_ends(self(), std::move(cut), findings);
+  link_ends_ = broken_link_ends(*this, std::move(cut), findings);
 }
 
 raft::Config MemberTable::metadata_config() const {

@@ -11,6 +11,11 @@ constexpr Millis kStallRememberedMs = 4'000;
 
 }  // namespace
 
+bool LinkStalls::is_stall(const Finding& finding) {
+  return (finding.symptom == Symptom::link || finding.symptom == Symptom::network) &&
+         finding.quiet_ms == 0 && finding.measured_ms >= kStallMs;
+}
+
 void LinkStalls::update(const ClusterVitals& cluster, Millis now) {
   std::erase_if(stalls_, [now](const auto& entry) { return now >= entry.second.until; });
   // Each of two nodes needs the other anyway.

@@ -14,6 +14,8 @@ class LinkStalls {
  public:
   /// A link stalls if its sustained delay reaches this value.
   static constexpr Millis kStallMs = 500;
+  /// Whether the finding describes a link or a network that stalls now.
+  static bool is_stall(const Finding& finding);
 
   void update(const ClusterVitals& cluster, Millis now);
   void forget(raft::NodeId node);

@@ -117,6 +117,25 @@ TEST(WholeNodesTest, TheOnlyNodeThatReachesBothOthersIsNotCalledSafeToLose) {
   });
 }
 
+/// The starved node is suspected and heard again, and at times reports that it is cut off.
+TEST(WholeNodesTest, ADrainDoesNotEndWhileAQueueWouldDependOnAStarvedNode) {
+  run_seeds(4, 20, [](World& world, std::uint64_t) {
+    Site site(world, 5);
+    Operator admin(site);
+    admin.install();
+    const Machines holders = site.machines([](const Machine& each) {
+      const auto* def = each.app()->broker().catalogue().find_queue("/", kQueues.front());
+      return def->has_copy(each.id().value);
+    });
+    ASSERT_EQ(holders.size(), 3U);
+    site.network.limps.starve(holders[0]->slot, 60'000);
+    site.run_for(8'000);
+    // The drain may end if the remaining healthy copy has received the only vote.
+    if (admin.drain(*holders[1])) holders[1]->kill();
+    admin.expect_service("safe-to-lose", {holders[2]});
+  });
+}
+
 TEST(WholeNodesTest, OneOfTwoNodesMayGoOnlyAfterItHasHandedItsVotesOver) {
   run_seeds(3, 20, [](World& world, std::uint64_t) {
     Site site(world, 2);
