@@ -16,6 +16,7 @@ using SeedRun = std::function<void(World&, std::uint64_t seed)>;
 /// A violation fails the current test.
 inline void run_seed(std::uint64_t seed, const SeedRun& run) {
   World world(seed);
+  SCOPED_TRACE(fmt::format("WARREN_SEED={}", seed));
   world.tracing = number_from_environment("WARREN_TRACE", 0) != 0;
   try {
     run(world, seed);

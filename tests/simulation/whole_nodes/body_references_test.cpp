@@ -21,13 +21,15 @@ constexpr std::size_t kPublishedBodyBytes = 4'000;
 /// It must be destroyed before its node stops.
 class CheckingConsumer final : public broker::ConsumerSink {
  public:
+  static constexpr std::uint16_t kPrefetch = 20;
+
   explicit CheckingConsumer(Machine& machine)
       : app_(*machine.app()),
         history_(machine.site.history),
         queue_(app_.broker().endpoint("/", kReadQueue)) {
     broker::ConsumerSpec spec;
     spec.holder = holder_;
-    spec.prefetch = 20;
+    spec.prefetch = kPrefetch;
     queue_->subscribe(spec, *this,
                       [](broker::QueueError error) { EXPECT_EQ(error, broker::QueueError::none); });
     app_.want_turn();
@@ -76,12 +78,13 @@ references::LinkCounts& counts_of(const Machine& machine) {
   return machine.app()->group().body_links().counts();
 }
 
+const raft::Core& read_queue_on(const Machine& machine) {
+  const auto* def = machine.app()->broker().catalogue().find_queue("/", kReadQueue);
+  return *machine.app()->group().replica().core(def->uid);
+}
+
 Machine& leader_in(const Site& site) {
-  return *site.machines([](const Machine& each) {
-                const auto* def = each.app()->broker().catalogue().find_queue("/", kReadQueue);
-                return each.app()->group().replica().core(def->uid)->effective();
-              })
-              .at(0);
+  return *site.machines([](const Machine& each) { return read_queue_on(each).effective(); }).at(0);
 }
 
 Machine& follower_in(const Site& site) { return site.machine((leader_in(site).slot + 1) % 3); }
@@ -129,7 +132,8 @@ TEST(BodyReferencesTest, TheLeaderSendsTheBodiesToANodeWithASlowDisc) {
   });
 }
 
-/// The network loses entries that carry bodies, and the requests for those bodies.
+/// The network loses entries that carry bodies, and the requests for those bodies. The losses
+/// can also cause an election, after which the new leader marks a few messages as redelivered.
 TEST(BodyReferencesTest, AReferenceWhoseBodyHasGoneChangesNeitherOrderNorRedelivered) {
   std::uint64_t lost_frames = 0;
   sites::run_seeds(6, 40, [&lost_frames](World& world, std::uint64_t) {
@@ -138,11 +142,13 @@ TEST(BodyReferencesTest, AReferenceWhoseBodyHasGoneChangesNeitherOrderNorRedeliv
     {
       Machine& follower = follower_in(site);
       CheckingConsumer consumer(follower);
+      const raft::Term term = read_queue_on(leader_in(site)).term();
       site.network.loss_permille = 60;
       site.run_for(40'000);
       site.network.calm();
       consumer.await_all(site);
-      EXPECT_EQ(consumer.redelivered, 0U);
+      const raft::Term elections = read_queue_on(follower).term() - term;
+      EXPECT_LE(consumer.redelivered, elections * CheckingConsumer::kPrefetch);
       for (const Machine* machine : site.machines()) lost_frames += counts_of(*machine).lost_frames;
       // The last messages are settled, and must not be looked for after the restart.
       for (const std::uint64_t number : consumer.numbers) site.history.unread.erase(number);
