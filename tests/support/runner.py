@@ -32,8 +32,9 @@ from summary import summary
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SUMMARY = re.compile(r"^\s*(\d+) passed, (\d+) failed\b(?:, (\d+) skipped)?", re.M)
-# The indented lines after a failure belong to it. They are all that remains of a run whose logs are not kept.
-FAILURE = re.compile(r"^\s*(?:FAIL|FAILED|not ok)\b[ :]*(.*\S.*(?:\n (?! *(?:FAIL|not ok)).*)*)", re.M)
+# A failure's text reaches up to the next result. It is all that remains of a run whose logs are not kept.
+NEXT_RESULT = r"\s*(?:ok|not ok|FAIL|FAILED|failed|skip|SKIP|omit|NOTE|\d+ passed)\b"
+FAILURE = re.compile(rf"^\s*(?:FAIL|FAILED|not ok)\b[ :]*(.*\S.*(?:\n(?!{NEXT_RESULT}).*)*)", re.M)
 GTEST_LINE = re.compile(r"^\[ +(OK|FAILED|SKIPPED|RUN) +\] (\S+?\.\S+?)(?:,| |$)", re.M)
 GTEST_SKIP = re.compile(r": Skipped\n(.*?)^\[ +SKIPPED \] ([^\s,]+)", re.M | re.S)
 FINDING = re.compile(r"^SUMMARY: (?!.*: undefined-behavior ).*|^.*: runtime error: .*"
@@ -259,6 +260,13 @@ def without_skips(outcome):
                             failures=outcome.failures + refused, skipped=len(kept), skips=kept)
 
 
+def excerpt(text, half=1200):
+    """Indents the later lines of a text. A long text loses its middle."""
+    if len(text) > 2 * half:
+        text = f"{text[:half]} ... {text[-half:]}"
+    return text.rstrip().replace("\n", "\n         ")
+
+
 class Report:
     """Prints a line per program and suite and keeps the sum."""
 
@@ -277,7 +285,7 @@ class Report:
         print(f"   {outcome.name:<40} {outcome.passed:>5} passed  {outcome.failed:>4} failed  "
               f"{outcome.seconds:6.1f} s", flush=True)
         for failure in outcome.failures[:20]:
-            print(f"      FAILED {failure[:2500]}", flush=True)
+            print(f"      FAILED {excerpt(failure)}", flush=True)
         for skip in outcome.skips:
             print(f"      SKIPPED {skip[:300]}", flush=True)
         if outcome.failed:
