@@ -10,7 +10,7 @@ TOOLS = ("rabbitmqctl", "rabbitmq-diagnostics", "rabbitmq-queues", "rabbitmq-str
          "rabbitmq-plugins")
 OTHER_PROGRAMS = {
     "rabbitmq-server": "Runs a node. [Configuration](configuration.md) lists the settings.",
-    "warren perf": "Puts load on a broker and measures it. [Benchmarks](benchmarks.md) has examples.",
+    "warren perf": "Puts load on a broker and measures it. [Benchmarks](benchmarks.md) has results.",
     "warren store": "Reads the messages in the data folder of a stopped node.",
 }
 GENERAL_OPTIONS = re.compile(r" \[--(node <node>\] \[--longnames\] \[--quiet|timeout <timeout>)\]")
