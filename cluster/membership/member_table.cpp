@@ -22,29 +22,26 @@ namespace {
 /// On shared storage all discs miss the deadline together. The cluster then still works, slowly, so
 /// its nodes keep their votes and their clients unless the wait becomes very long.
 std::vector<raft::NodeId> hung_nodes(const MemberTable& table, std::vector<replica::Finding> late) {
-  constexpr Millis kOnsetMs = 5'000, kHopelessMs = 10'000;
+  constexpr Millis kHopelessMs = 10'000;
   std::erase_if(late, [](const replica::Finding& finding) { return !finding.is_hung; });
   // During an upgrade there are no health frames, but heartbeats tell of a peer's longest sync.
   if (!table.catalogue().has_flag("node_health"))
     for (const auto& [id, member] : table.catalogue().members())
       if (const Millis ms = table.replica().peers().disc_ms(raft::NodeId(id)); ms >= kHopelessMs)
         late.push_back({.node = raft::NodeId(id), .measured_ms = ms});
-  if (late.empty()) return {};
-  // At the onset, any recent stall of another disc may have the same cause. Later it is known
-  // whether that disc has recovered.
-  const bool is_onset = std::ranges::all_of(
-      late, [](const replica::Finding& finding) { return finding.measured_ms < kOnsetMs; });
-  const replica::HealthMonitor& health = table.replica().health();
-  const Standings stalled([&](raft::NodeId voter) {
-    const bool stalls = is_onset ? health.has_stalled(voter) : health.keeps_stalling(voter);
-    return Standing().set(Reason::hung_disc,
-                          stalls || std::ranges::count(late, voter, &replica::Finding::node) != 0);
-  });
-  const Survival quick = survival(table.metadata_config(), stalled, Ability::write);
-  const bool is_shared = quick.voters - quick.able >= quick.needed;
+  const auto is_shared = [&](Millis waited_ms) {
+    const Standings stalled([&](raft::NodeId voter) {
+      return Standing().set(Reason::hung_disc,
+                            table.replica().health().shares_stall(voter, waited_ms) ||
+                                std::ranges::count(late, voter, &replica::Finding::node) != 0);
+    });
+    const Survival quick = survival(table.metadata_config(), stalled, Ability::write);
+    return quick.voters - quick.able >= quick.needed;
+  };
   std::vector<raft::NodeId> hung;
   for (const replica::Finding& finding : late)
-    if (!is_shared || finding.measured_ms >= kHopelessMs) hung.push_back(finding.node);
+    if (finding.measured_ms >= kHopelessMs || !is_shared(finding.measured_ms))
+      hung.push_back(finding.node);
   return hung;
 }
 

@@ -137,10 +137,13 @@ bool HealthMonitor::has_stalled(raft::NodeId node) const {
   return sync_ms >= links_.node.stall_ms;
 }
 
-bool HealthMonitor::keeps_stalling(raft::NodeId node) const {
+bool HealthMonitor::shares_stall(raft::NodeId node, Millis waited_ms) const {
+  // An idle node syncs once a second, and needs three more to report a sustained delay.
+  constexpr Millis kOnsetMs = 4'500;
   const Vitals* report =
       node == links_.node.self ? &state_->own : state_->report_of(node, links_.clock.steady_ms());
-  return report != nullptr ? report->syncs.sustained_ms >= links_.node.stall_ms : has_stalled(node);
+  if (report == nullptr || waited_ms < links_.node.stall_ms + kOnsetMs) return has_stalled(node);
+  return report->syncs.sustained_ms >= links_.node.stall_ms;
 }
 
 bool HealthMonitor::has_failed_disc(raft::NodeId peer, Millis limit_ms) const {

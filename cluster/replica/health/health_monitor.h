@@ -67,9 +67,9 @@ class HealthMonitor {
   bool disc_stalls() const;
   /// Whether a sync of the node has lately stalled for so long that it gave leaderships away.
   bool has_stalled(raft::NodeId node) const;
-  /// Whether the node's syncs have stalled like that for most of the last four seconds. Without a
-  /// report from the node, this equals has_stalled().
-  bool keeps_stalling(raft::NodeId node) const;
+  /// Whether the node's disc may stall for the same reason as another one, whose sync has waited
+  /// for `waited_ms`. At first any recent stall counts, and later only one that goes on.
+  bool shares_stall(raft::NodeId node, Millis waited_ms) const;
   /// Whether recent syncs of `peer` took `limit_ms`, and at least twice as long as those of this
   /// node. On shared storage all discs are slow together, and none has failed.
   bool has_failed_disc(raft::NodeId peer, Millis limit_ms) const;

@@ -1,6 +1,7 @@
 // Whole nodes under limping faults, with an operator who relies on what the nodes say.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 
 #include "cluster/membership/majority.h"
@@ -88,16 +89,22 @@ TEST(WholeNodesTest, ADiscThatHasRecoveredDoesNotExcuseOneThatHangs) {
 }
 
 TEST(WholeNodesTest, DiscsThatStallTogetherForEightSecondsAreNotCalledHung) {
-  run_seeds(2, 20, [](World& world, std::uint64_t) {
-    Site site(world, 3);
+  run_seeds(3, 20, [](World& world, std::uint64_t seed) {
+    Site site(world, three_or_five(seed));
     Operator(site).install();
-    site.run_for(world.prng.between(1'000, 6'000));
-    for (Machine* machine : site.machines()) machine->disc.stall(8'000'000);
-    const auto calls_itself_hung = [](const Machine& each) {
-      const membership::Standings& standings = each.app()->group().table().standings();
-      return standings.of(each.id()).has(membership::Reason::hung_disc);
+    Machines sharing = site.machines();
+    if (sharing.size() == 5) {  // One disc has been hanging for a long time.
+      sharing.back()->disc.stall(60'000'000);
+      sharing.pop_back();
+    }
+    site.run_for(world.prng.between(6'000, 11'000));
+    for (Machine* machine : sharing) machine->disc.stall(8'000'000);
+    const auto calls_itself_hung = [](const Machine* each) {
+      const membership::Standings& standings = each->app()->group().table().standings();
+      return standings.of(each->id()).has(membership::Reason::hung_disc);
     };
-    EXPECT_FALSE(site.run_until(12'000, [&] { return !site.machines(calls_itself_hung).empty(); }));
+    EXPECT_FALSE(
+        site.run_until(12'000, [&] { return std::ranges::any_of(sharing, calls_itself_hung); }));
   });
 }
 
