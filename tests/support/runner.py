@@ -33,7 +33,7 @@ from summary import summary
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SUMMARY = re.compile(r"^\s*(\d+) passed, (\d+) failed\b(?:, (\d+) skipped)?", re.M)
 # A failure's text reaches up to the next result. It is all that remains of a run whose logs are not kept.
-NEXT_RESULT = r"\s*(?:ok|not ok|FAIL|FAILED|failed|skip|SKIP|omit|NOTE|\d+ passed)\b"
+NEXT_RESULT = r"\s*(?:ok|not ok|FAIL|FAILED|failed(?=: test_)|skip|SKIP|omit|NOTE|\d+ passed)\b"
 FAILURE = re.compile(rf"^\s*(?:FAIL|FAILED|not ok)\b[ :]*(.*\S.*(?:\n(?!{NEXT_RESULT}).*)*)", re.M)
 GTEST_LINE = re.compile(r"^\[ +(OK|FAILED|SKIPPED|RUN) +\] (\S+?\.\S+?)(?:,| |$)", re.M)
 GTEST_SKIP = re.compile(r": Skipped\n(.*?)^\[ +SKIPPED \] ([^\s,]+)", re.M | re.S)
