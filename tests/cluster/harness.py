@@ -39,6 +39,9 @@ TESTS = []
 PATIENCE_S = 60  # the time-out of a wait that only guards against a hang
 MOST_VOTERS = 7
 BULK = 100  # `drain` takes a longer queue with a consumer, which saves a round trip for each message.
+# The failure detection takes a node that a busy machine has stalled for a sick one, unless it has these limits.
+STEADY_CONF = ("warren.suspect_min = 3000\nwarren.fsync_transfer = 2000\nwarren.demotion_period = 0\n"
+               "warren.status_timeout = 10000\n")
 DISC = pathlib.Path("/var/cache")
 _serial, _beds, _lock = itertools.count(1), set(), threading.Lock()
 
@@ -49,7 +52,7 @@ class Skip(Exception):
 
 class Test:
     second = ()  # the hosts of a second site
-    on_disc = False
+    on_disc = steady = False
 
     def __init__(self, function, name, args, settings):
         self.function, self.name, self.args = function, name, args
@@ -58,7 +61,7 @@ class Test:
 
 def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cookie=None, disc_mb=0,
          env=None, long=False, alone=False, weight=1, oracle=True, waits="", table=None, second_site=0,
-         stage="", on_disc=False):
+         stage="", on_disc=False, steady=False):
     """Registers a test and says what it needs.
 
     count, names  hosts (n1, n2, ... without names)
@@ -69,6 +72,7 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     long          only with --long; a set of suffixes keeps only those entries of the table for it
     stage         only with `--stage` and this name; {suffix: name} puts only those entries into a stage
     on_disc       its files are on a real file system, also where those of other tests are in memory
+    steady        it expects leaders to stay and all nodes to answer, and does not test the failure detection
     alone, weight it measures time and runs by itself; its seconds, roughly
     oracle        False when RabbitMQ 3.10 cannot or does not do this
     waits         what is missing for it to pass; such a test runs only with --pending
@@ -78,7 +82,7 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
                 "start": start, "ram": tuple(ram), "conf": conf, "cookie": cookie, "disc_mb": disc_mb,
                 "env": env, "long": long, "alone": alone, "weight": weight, "oracle": oracle,
                 "waits": waits, "second": tuple(sites.second_names(second_site)), "stage": stage,
-                "on_disc": on_disc}
+                "on_disc": on_disc, "steady": steady}
 
     def register(function):
         assert not isinstance(long, set) or long < set(table), f"{function.__name__}: wrong entries in `long`"
@@ -115,8 +119,9 @@ class Bed:
             raise Skip(f"this machine keeps {DISC} in memory")
         self.cluster = hosts.create(self.name, test.hosts + test.second, self.bin, cookie=test.cookie,
                                     tied_to=os.getpid(), disc_mb=test.disc_mb)
+        conf = (STEADY_CONF if test.steady and not self.oracle else "") + test.conf
         for host in self:
-            (host.etc / "rabbitmq.conf").write_text(test.conf)
+            (host.etc / "rabbitmq.conf").write_text(conf)
         sites.separate([self[name] for name in test.second])
         if test.start:
             self.start(*test.hosts, *test.second)

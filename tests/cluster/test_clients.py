@@ -416,7 +416,7 @@ def test_CNS_consumer_of_a_dead_nodes_queue_is_cancelled(bed):
     check(channel.is_open, "the channel is closed")
 
 
-@case()
+@case(steady=True)
 def test_CLU_19_lists_cover_the_cluster(bed):
     """list_* from any node: queues, connections, channels, consumers of all; --local only its own."""
     for name in ALL:

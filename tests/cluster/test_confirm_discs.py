@@ -42,7 +42,7 @@ def is_refused(channel, queue, body):
     return False
 
 
-@case(2, start=False, weight=10, oracle=False)
+@case(2, start=False, weight=10, oracle=False, steady=True)
 def test_two_disc_nodes_confirm_on_both_discs(bed):
     """A slow machine can only make the confirms later."""
     for host in bed:

@@ -271,7 +271,7 @@ def test_QUE_25_copies_grow_with_the_cluster(bed):
     eq(bed.drain("n3", "q"), [str(i) for i in range(200)])
 
 
-@case(weight=10, oracle=False)
+@case(weight=10, oracle=False, steady=True)
 def test_RQ_08_rebalance_spreads_the_leads(bed):
     for i in range(9):
         bed.channel("n1").queue_declare(f"q{i}", durable=True, arguments=QUORUM)
@@ -300,7 +300,7 @@ def import_queues(bed, count):
     await_rest()  # A copy that is late counts as a recovery only once its leader's timer is due.
 
 
-@case(weight=10, oracle=False, conf="warren.rebalance_after = infinity\n")
+@case(weight=10, oracle=False, conf="warren.rebalance_after = infinity\n", steady=True)
 def test_rebalance_and_drain_move_more_leaders_than_fit_into_their_windows(bed):
     import_queues(bed, 900)
 

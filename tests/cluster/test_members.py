@@ -28,7 +28,7 @@ def tell(bed, asked, *words):
 # -- who leads -------------------------------------------------------------------------------------
 
 
-@case(weight=10, table={"quorum": "quorum", "stream": "stream"})
+@case(weight=10, table={"quorum": "quorum", "stream": "stream"}, steady=True)
 def test_leaders_of_new_queues_are_spread(bed, kind):
     """By each of the three words for it."""
     channel = bed.channel("n1")
@@ -43,7 +43,7 @@ def test_leaders_of_new_queues_are_spread(bed, kind):
             channel.queue_delete(f"{word}.{number}")
 
 
-@case(weight=10, oracle=False)
+@case(weight=10, oracle=False, steady=True)
 def test_a_consumer_keeps_what_it_holds_when_the_leader_moves(bed):
     """Twice because somebody said so on any node, and once because the leader dies."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
@@ -76,7 +76,7 @@ def test_a_consumer_keeps_what_it_holds_when_the_leader_moves(bed):
     eq(bed.drain("n2", "q", settle=0.5), [])
 
 
-@case(weight=8, oracle=False)
+@case(weight=8, oracle=False, steady=True)
 def test_queues_of_one_type_are_spread(bed):
     """Whichever node is asked; the others stay."""
     for kind in ("stream", "classic"):
@@ -146,7 +146,7 @@ def test_a_new_member_votes_when_it_has_everything(bed):
     until_copies(bed, ALL)
 
 
-@case(weight=8, oracle=False)
+@case(weight=8, oracle=False, steady=True)
 def test_every_node_shows_how_far_each_member_is(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     until_copies(bed, ALL)

@@ -129,7 +129,7 @@ def test_transfer_leadership_says_whether_the_leader_moved(bed):
     shows(bed.ctl("n2", "transfer_leadership", "q", bed["n1"].node, code=69, **QUEUES).text, "in maintenance")
 
 
-@case(weight=6, oracle=False)
+@case(weight=6, oracle=False, steady=True)
 def test_post_upgrade_spreads_the_leaders(bed):
     channel = bed.channel("n1")
     for n in range(6):

@@ -110,7 +110,7 @@ def test_copies_of_a_lost_zone_are_rebuilt_and_move_back(bed):
     until(lambda: spreads(bed, zones) == {"abc"} and can_lose(bed) == "abc", "the copies are back", 60)
 
 
-@case(4, start=False, oracle=False, weight=15)
+@case(4, start=False, oracle=False, weight=15, steady=True)
 def test_a_policy_or_an_argument_names_another_tag(bed):
     racks = "xxyz"
     form(bed, racks, key="rack")
