@@ -46,8 +46,7 @@ App::App(Loop& loop, const config::Settings& settings, AppIdentity identity, Log
       stop_node_(std::move(on_failure)),
       leader_balancer_(std::make_unique<LeaderBalancer>(*this, loop)),
       resources_{{settings.alarms, settings.data_dir},
-                 MemoryKeeper({loop, log, settings, identity_, resources_.monitor}),
-                 {}},
+                 MemoryKeeper({loop, log, settings, identity_, resources_.monitor})},
       ticker_(loop.io()),
       timer_(loop.io()),
       lazy_timer_(loop.io()) {}
@@ -178,7 +177,6 @@ void App::tick() {
     for (auto& [key, session] : sockets_->sessions) all.push_back(session);
     for (auto& session : all) session->tick();
     bridges_->tick();
-    resources_.waits.tick(*broker_);
     resources_.memory.tick(memory_parts());
     check_resources();
     ports_->follow_majority(group_->outvoted(),

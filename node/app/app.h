@@ -13,7 +13,6 @@
 #include "node/app/maintenance.h"
 #include "node/app/memory_keeper.h"
 #include "node/app/metadata_group.h"
-#include "node/app/recent_waits.h"
 #include "node/app/resource_monitor.h"
 
 #include <boost/asio/steady_timer.hpp>
@@ -86,7 +85,6 @@ class App final : public broker::BrokerEnv {
   const MemoryKeeper& memory() const { return resources_.memory; }
   /// Brings the accounts of broker().memory() up to date.
   void measure_memory() { resources_.memory.measure(memory_parts()); }
-  const RecentWaits& waits() const { return resources_.waits; }
   Bridges& bridges() { return *bridges_; }
   /// Reads what is due and raises or clears the alarms.
   void check_resources();
@@ -172,7 +170,6 @@ class App final : public broker::BrokerEnv {
   struct {
     ResourceMonitor monitor;
     MemoryKeeper memory;
-    RecentWaits waits;
   } resources_;
   boost::asio::steady_timer ticker_;
   boost::asio::steady_timer timer_;

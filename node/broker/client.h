@@ -116,6 +116,7 @@ struct FlowState {
   metadata::QueueUid waits_for_queue{0};     ///< needs its leader or its copies first
   std::uint64_t admitted_in{0};              ///< the turn in which it may fill another batch
   std::shared_ptr<PublisherShare> share;     ///< null until a batch has been charged to it
+  RecentWait recent_wait;
 };
 
 /// The state that HeldPublishers keeps for each client.

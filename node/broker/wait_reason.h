@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/clock.h"
+
 namespace warren::broker {
 
 class Client;
@@ -22,11 +24,40 @@ enum class WaitReason : std::uint8_t {
   body_memory,   ///< a body waits for memory
 };
 
+struct PublisherWait {
+  WaitReason reason{WaitReason::none};
+  std::uint64_t subject{0};  ///< the queue of `queue_behind`, or the member of `node_behind`
+};
+
+/// Remembers why a publisher has waited in the last seconds. A wait for a rate quota is short and
+/// repeats, so an operator's question often arrives between two waits.
+/// Owner: the client's FlowState.
+class RecentWait {
+ public:
+  static constexpr Millis kRememberedMs = 3'000;
+
+  /// Ends the current wait, and begins `next` unless its reason is `none`.
+  void record(PublisherWait next, Millis now);
+  /// The last wait that has ended and is worth a report. Its reason is `none` if there is none.
+  PublisherWait get(Millis now) const {
+    return now < reported_until_ ? reported_ : PublisherWait{};
+  }
+
+ private:
+  PublisherWait current_, reported_;
+  Millis recorded_at_{0}, reported_until_{0};
+  Millis pressure_{0};  ///< grows while the publisher waits, and shrinks while it does not
+};
+
 /// The name of the reason in listings and metrics.
 std::string_view name_of(WaitReason reason);
 /// Returns `none` if the client does not wait at this moment.
 WaitReason wait_reason_of(const Client& client);
-/// Says why the client waits, or why it waited last. The result is empty if it has never waited.
-std::string wait_text(const Client& client);
+/// Adds the queue or the member for which the client waits at this moment.
+PublisherWait wait_with_subject(const Client& client, WaitReason reason);
+/// Returns the wait in which the client is, or else its recent one.
+PublisherWait reported_wait_of(const Client& client);
+/// Says why the client waits. The result is empty for the reason `none`.
+std::string wait_text(const Client& client, PublisherWait wait);
 
 }  // namespace warren::broker

@@ -8,7 +8,13 @@ namespace warren::broker {
 
 void PublishAdmission::note_wait(WaitReason reason) {
   FlowState& state = client_.flow;
-  if (state.waits_since == 0) state.waits_since = std::max<Millis>(client_.broker().steady_ms(), 1);
+  const Millis now = client_.broker().steady_ms();
+  state.recent_wait.record(wait_with_subject(client_, reason), now);
+  if (reason == WaitReason::none) {
+    state.waits_since = 0;
+    return;
+  }
+  if (state.waits_since == 0) state.waits_since = std::max<Millis>(now, 1);
   state.last_reason = reason;
 }
 

@@ -81,9 +81,7 @@ class PublishAdmission {
  private:
   FlowControl& flow() const { return client_.broker().flow(); }
   WaitReason note(WaitReason reason) {
-    if (reason == WaitReason::none) [[likely]]
-      client_.flow.waits_since = 0;
-    else
+    if (reason != WaitReason::none || client_.flow.waits_since != 0) [[unlikely]]
       note_wait(reason);
     return reason;
   }

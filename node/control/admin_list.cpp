@@ -104,7 +104,7 @@ void show_connection(const AdminCall& call, const broker::Client& session, bool 
         if (!row.contains(name)) row[name] = std::move(value);
   }
   row["memory"] = memory_bytes_of(session);
-  add_wait_columns(call, session, row);
+  add_wait_columns(session, row);
   const Rates rates(call);
   rates.put(row, TrafficColumns::stats,
             std::array{static_cast<std::int64_t>(traffic.recv_oct),

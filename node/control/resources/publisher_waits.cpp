@@ -54,9 +54,9 @@ class WaitSurvey {
     if (is_named ? client.name() != connection_ && client.user_provided_name() != connection_
                  : client.vhost_name() != vhost_)
       return;
-    const auto wait = call.app->waits().of(client);
-    if (!wait && !is_named) return;
-    const std::string& key = is_named ? client.name() : wait->text;
+    const std::string text = wait_text(client, reported_wait_of(client));
+    if (text.empty() && !is_named) return;
+    const std::string& key = is_named ? client.name() : text;
     if (const auto known = rows_.find(key); known != rows_.end()) {
       known->second["count"] = number_of_wait(known->second, "count") + 1;
     } else if (rows_.size() < kRowsMax) {
@@ -66,9 +66,8 @@ class WaitSurvey {
                     {"vhost", client.vhost_name()},
                     {"state", client.state_name()},
                     {"memory", memory_bytes_of(client)},
-                    {"wait_reason", wait ? wait->reason : ""},
-                    {"wait_text", wait ? wait->text : ""},
                     {"count", 1}};
+      add_wait_columns(client, rows_[key]);
     }
   }
 
@@ -149,10 +148,10 @@ void answer_for_connections(const AdminCall& call, const WaitRows& rows,
 
 }  // namespace
 
-void add_wait_columns(const AdminCall& call, const broker::Client& client, json::object& row) {
-  const auto wait = call.app->waits().of(client);
-  row["wait_reason"] = wait ? wait->reason : "";
-  row["wait_text"] = wait ? wait->text : "";
+void add_wait_columns(const broker::Client& client, json::object& row) {
+  const broker::PublisherWait wait = reported_wait_of(client);
+  row["wait_reason"] = wait.reason == broker::WaitReason::none ? "" : name_of(wait.reason);
+  row["wait_text"] = wait_text(client, wait);
 }
 
 void gather_waits(const AdminCall& call,

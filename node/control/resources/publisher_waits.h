@@ -12,8 +12,7 @@
 namespace warren::server {
 
 /// Sets `wait_reason` and `wait_text`, which are empty if the client has not waited lately.
-void add_wait_columns(const AdminCall& call, const broker::Client& client,
-                      boost::json::object& row);
+void add_wait_columns(const broker::Client& client, boost::json::object& row);
 
 /// Asks all nodes for the waiting publishers of the call's virtual host, and then calls `then`,
 /// unless the call has ended. A node that is silent, or of an earlier release, is left out.

@@ -215,7 +215,8 @@ void Session::tell_of_long_wait() {
       broker().steady_ms() - flow.waits_since < kLongWaitMs || connection_.blocked_told())
     return;
   constexpr std::size_t kReasonMax = 255;
-  connection_.alarm_changed(true, wait_text(*this).substr(0, kReasonMax));
+  const std::string reason = wait_text(*this, wait_with_subject(*this, wait_reason_of(*this)));
+  connection_.alarm_changed(true, reason.substr(0, kReasonMax));
   told_of_wait_ = true;
 }
 

@@ -17,6 +17,16 @@ class ClientMemoryTest : public BrokerTest {
   ClientMemoryTest() { broker_->memory().set_limits(16 << 20, 8 << 20); }
 
   const MemoryAccount& account(MemoryUse use) const { return broker_->memory().account(use); }
+  void finish_uploads(const std::vector<TestClient*>& devices, std::size_t missing) {
+    for (TestClient* device : devices) {
+      device->send(std::string_view(upload_).substr(upload_.size() - missing));
+      device->session().touch();
+    }
+    for (int round = 0; round < 40; ++round) {
+      for (TestClient* device : devices) device->session().touch();
+      sync();
+    }
+  }
   void pass_seconds(int seconds) {
     for (int tick = 0; tick < 2 * seconds; ++tick) {
       advance(500);
@@ -176,16 +186,21 @@ TEST_F(ClientMemoryTest, UploadsWaitForMemoryAndAllOfThemEnd) {
   const auto devices = begin_uploads(40, 2000);
   EXPECT_LE(account(MemoryUse::partial_messages).used(), 2U << 20);
   EXPECT_EQ(wait_reason_of(devices.back()->session()), WaitReason::body_memory);
-  for (TestClient* device : devices) {
-    device->send(std::string_view(upload_).substr(upload_.size() - 2000));
-    device->session().touch();
-  }
-  for (int round = 0; round < 40; ++round) {
-    for (TestClient* device : devices) device->session().touch();
-    sync();
-  }
+  finish_uploads(devices, 2000);
   EXPECT_EQ(ready("q"), 40U);
   EXPECT_EQ(account(MemoryUse::partial_messages).used(), 0U);
+}
+
+TEST_F(ClientMemoryTest, AWaitThatNobodyHasSeenIsReportedAfterItsEnd) {
+  declare(connect(), "q", false);
+  const auto devices = begin_uploads(40, 2000);
+  advance(200);
+  finish_uploads(devices, 2000);
+  const Client& last = devices.back()->session();
+  EXPECT_EQ(wait_reason_of(last), WaitReason::none);
+  EXPECT_EQ(wait_text(last, reported_wait_of(last)), "its message waits for memory");
+  advance(RecentWait::kRememberedMs);
+  EXPECT_EQ(reported_wait_of(last).reason, WaitReason::none);
 }
 
 TEST_F(ClientMemoryTest, ClientsThatOnlyAnnounceABodyDoNotHoldUpAnother) {
