@@ -38,8 +38,23 @@ std::vector<std::uint64_t> all_copies(const metadata::QueueDef& def) {
 
 constexpr Millis kLook = 20;
 
+void request_transfer(const AdminCall& call, const LeadMove& move,
+                      const std::function<void(const Result<void>&)>& begun) {
+  if (raft::NodeId(move.from) == call.app->group()->self()) {
+    call.node.loop().want_turn();
+    return begun(call.app->queue_groups().hand_over(move.uid, raft::NodeId(move.to)));
+  }
+  call.node.cluster().ask_members(
+      {call.app->member_name(move.from)}, "transfer_leadership", call.args,
+      call.within(call.node.settings().cluster.status_timeout_ms),
+      [begun](const std::vector<transport::NodeAnswer>& answers) {
+        begun(answers.front().answer ? Result<void>() : answers.front().answer.error());
+      });
+}
+
+/// Repeats the request once, because a leader abandons a transfer that takes too long.
 void await_lead(const AdminCall& call, const LeadMove& move, Millis since,
-                const json::object& answer) {
+                const json::object& answer, bool has_repeated = false) {
   if (!call.goes_on()) return;
   constexpr Millis kLongest = 5'000, kToAnswer = 300;
   const Millis until =
@@ -50,8 +65,12 @@ void await_lead(const AdminCall& call, const LeadMove& move, Millis since,
         Errc::unavailable,
         fmt::format("node {} has not taken the lead: its copy is behind or out of reach",
                     call.app->member_name(move.to)));
-  later(call.node, call.sink, kLook,
-        [call, move, since, answer] { await_lead(call, move, since, answer); });
+  if (!has_repeated && call.node.loop().steady_ms() >= (since + until) / 2 &&
+      call.broker().queues().leader_of(move.uid) == move.from) {
+    has_repeated = true;
+    request_transfer(call, move, [](const Result<void>&) {});  // The deadline reports a failure.
+  }
+  later(call.node, call.sink, kLook, [=] { await_lead(call, move, since, answer, has_repeated); });
 }
 
 /// The row of one replica. This node knows its own replica fully, and the others only as far as a
@@ -291,23 +310,15 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
     return call.sink->fail(Errc::conflict,
                            "the second of two copies has no vote; it leads when the first one's "
                            "node is drained or stopped");
-  const auto begun = [call, answer, since = call.node.loop().steady_ms(),
-                      move = LeadMove{def.uid, leader, to->id}](const Result<void>& result) {
+  const LeadMove move{def.uid, leader, to->id};
+  const auto begun = [call, answer, move,
+                      since = call.node.loop().steady_ms()](const Result<void>& result) {
     if (!result) return call.sink->fail(result.error().code, result.error().text);
     // A calling node waits for the outcome itself.
     call.sink->peer().role == "node" ? call.sink->done(json::object{})
                                      : await_lead(call, move, since, answer);
   };
-  if (raft::NodeId(leader) == call.app->group()->self()) {
-    call.node.loop().want_turn();
-    return begun(call.app->queue_groups().hand_over(def.uid, raft::NodeId(to->id)));
-  }
-  call.node.cluster().ask_members(
-      {from->name}, "transfer_leadership", call.args,
-      call.within(call.node.settings().cluster.status_timeout_ms),
-      [begun](const std::vector<transport::NodeAnswer>& answers) {
-        begun(answers.front().answer ? Result<void>() : answers.front().answer.error());
-      });
+  request_transfer(call, move, begun);
 }
 
 }  // namespace warren::server

@@ -1,6 +1,7 @@
 """Commands that take copies, leaders or nodes away answer when it is done."""
 
 import json
+import threading
 
 from harness import case, eq, shows, until
 from test_copies import QUORUM, fill, leader, members, until_copies
@@ -127,6 +128,19 @@ def test_transfer_leadership_says_whether_the_leader_moved(bed):
     eq(leader(bed, "n2"), "n3")
     bed.ctl("n1", "drain", **UPGRADE)
     shows(bed.ctl("n2", "transfer_leadership", "q", bed["n1"].node, code=69, **QUEUES).text, "in maintenance")
+
+
+@case(weight=6, oracle=False,
+      conf="warren.suspect_min = 20000\nwarren.suspect_max = 20000\nwarren.demotion_period = 0\n")
+def test_transfer_leadership_outlasts_a_short_stall_of_its_target(bed):
+    channel = bed.channel("n1", confirm=True)
+    channel.queue_declare("q", durable=True, arguments=QUORUM)
+    bed.await_copies("n1")
+    bed["n2"].pause()
+    channel.basic_publish("", "q", "n2 lacks this")
+    threading.Timer(1, bed["n2"].resume).start()  # The leader abandons a transfer after half a second.
+    bed.ctl("n1", "transfer_leadership", "q", bed["n2"].node, **QUEUES)
+    eq(leader(bed, "n1"), "n2")
 
 
 @case(weight=6, oracle=False, steady=True)
