@@ -36,16 +36,22 @@ void ChunkCache::drop_new_through(LogIndex entry) {
   while (!new_.empty() && new_.front().first <= entry) drop_oldest_new();
 }
 
-void ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex durable) {
-  constexpr std::size_t kAheadBytes = 256 << 10;
-  constexpr std::size_t kAheadEntries = 32;
+void ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex durable,
+                         std::size_t readers) {
+  // Longer reads wake the reading thread less often. Many readers would displace each other's.
+  constexpr std::size_t kFewReaders = 8;
+  constexpr std::size_t kFarBytes = 512 << 10;
+  const bool reads_far =
+      readers <= kFewReaders && budget_->may_read_ahead(pinned_bytes_ + requests_.bytes, kFarBytes);
+  const std::size_t ahead_bytes = reads_far ? kFarBytes : kFarBytes / 2;
+  const std::size_t ahead_entries = reads_far ? 128 : 32;
   // The index knows only the mean size, and a single entry may be much larger.
   constexpr std::size_t kLeastExpected = 16 << 10;
   // A reader may search hundreds of small entries for its offset, and must not queue for each.
   constexpr std::size_t kAlwaysAhead = 64 << 10;
   const std::size_t mean = std::max<std::size_t>(index.mean_entry_bytes(entry), 1);
   const LogIndex needed = entry;
-  for (std::size_t n = std::clamp<std::size_t>(kAheadBytes / mean, 1, kAheadEntries);
+  for (std::size_t n = std::clamp<std::size_t>(ahead_bytes / mean, 1, ahead_entries);
        n > 0 && entry != 0 && entry <= durable; --n, entry = index.following(entry)) {
     const bool is_ahead = entry != needed;
     // More than the cache keeps would be dropped before its readers come to it.

@@ -32,7 +32,8 @@ class ChunkCache final : public BodyHolder {
   /// Adds the stream's newest chunk.
   void append(LogIndex entry, CachedChunk chunk);
   /// Reads the entry from the log as soon as there is room, and reads ahead up to `durable`.
-  void request(LogIndex entry, const StreamIndex& index, LogIndex durable);
+  /// `readers` is the number of readers that share the cache.
+  void request(LogIndex entry, const StreamIndex& index, LogIndex durable, std::size_t readers);
   /// Ends a read. Returns false if the entry was not requested.
   bool take_request(LogIndex entry);
   /// Adds a chunk that was read from the log. It stays at least until end_turn().

@@ -111,7 +111,9 @@ class StreamQueue final : public ServedQueue {
   bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;
   void answer_at(LogIndex entry, PublishBatch& batch, std::span<const RecordRef> records);
   void place(Reader& reader, const StreamStart& start);
-  void ask_log(LogIndex entry) { readers_.cache().request(entry, *index_, durable_); }
+  void ask_log(LogIndex entry) {
+    readers_.cache().request(entry, *index_, durable_, readers_.all().size());
+  }
   void serve_requests();
   void serve_readers();
   /// Finds a reader, whichever node serves it.

@@ -107,7 +107,7 @@ StreamReaders::Line* StreamReaders::open_next(StreamReader& reader) {
     if (chunk == nullptr) {
       reader.entry = entry;
       reader.missed_at = reader.wanted;
-      cache_.request(entry, index_, last_entry_);
+      cache_.request(entry, index_, last_entry_, readers_.size());
       return &lines_.for_disc[entry];
     }
     reader.entry = 0;

@@ -97,6 +97,24 @@ TEST_F(ChunkCacheTest, SmallChunksAreReadTogetherWhileMemoryIsShort) {
   EXPECT_EQ(sinks_.front().positions(), std::vector<Position>{100});
 }
 
+TEST_F(ChunkCacheTest, AStreamWithFewReadersReadsFurtherAhead) {
+  budget_.set_limit(1 << 30);
+  for (int n = 0; n < 200; ++n) publish({std::string("x")});
+  commit();
+  add_reader(0);
+  queue_->pump();
+  EXPECT_EQ(log_.reads.size(), 128U);
+}
+
+TEST_F(ChunkCacheTest, AStreamWithManyReadersLeavesRoomForEach) {
+  budget_.set_limit(1 << 30);
+  for (int n = 0; n < 200; ++n) publish({std::string("x")});
+  commit();
+  for (int n = 0; n < 20; ++n) add_reader(0);
+  queue_->pump();
+  EXPECT_EQ(log_.reads.size(), 32U);
+}
+
 TEST_F(ChunkCacheTest, ADeposedStreamStartsNoWaitingRead) {
   spread_readers();
   queue_->pump();
