@@ -7,7 +7,7 @@ import time
 
 import pika
 
-from harness import case, check, eq, until
+from harness import case, check, eq, faults, until
 from traffic import PERSISTENT
 
 MB = 1_000_000
@@ -32,15 +32,6 @@ def flood(bed, name, queue, arguments=None, size=200_000, most=20_000):
 def free(host):
     """Bytes that the disc of the data directory has left."""
     return int(host.run("df", "--output=avail", "-B1", "/var/lib/rabbitmq/mnesia").stdout.split()[-1])
-
-
-def fill(bed, name, but=0):
-    """Another program's file takes all of the disc but so many bytes."""
-    bed.shell(name, f"fallocate -l {free(bed[name]) - but} /var/lib/rabbitmq/mnesia/ballast")
-
-
-def empty(bed, name):
-    bed.shell(name, "rm /var/lib/rabbitmq/mnesia/ballast")
 
 
 def alarm(bed, name, resource="disk"):
@@ -73,7 +64,7 @@ def test_a_full_disc_ends_nothing(bed):
     for number in range(1000):
         channel.basic_publish("", "kept", b"%d " % number + os.urandom(100_000), PERSISTENT)
     time.sleep(2)
-    fill(bed, "n1")
+    faults.fill(bed["n1"])
     until(lambda: alarm(bed, "n1"), "the alarm")
     channel = bed.channel("n1")
     for number in range(300):
@@ -86,7 +77,7 @@ def test_a_full_disc_ends_nothing(bed):
     for number in range(300, 1000):
         eq(channel.basic_get("kept", auto_ack=True)[2].split()[0], str(number).encode())
     until(lambda: free(bed["n1"]) > 50 * MB, "consumers make room", last=lambda: free(bed["n1"]))
-    empty(bed, "n1")
+    faults.empty(bed["n1"])
     until(lambda: not alarm(bed, "n1"), "the alarm clears")
     bed.channel("n1", confirm=True).basic_publish("", "kept", "more", PERSISTENT)
     eq(bed.drain("n1", "kept"), ["more"])
@@ -104,14 +95,14 @@ def test_who_has_no_room_leads_nothing(bed):
         return bed.rows("n2", "list_queues", "name", "leader")[0]["leader"]
 
     until(lambda: leader() == "rabbit@n1", "n1 leads")
-    fill(bed, "n1")
+    faults.fill(bed["n1"])
     consumer = bed.channel("n1")
     for number in range(50):
         eq(consumer.basic_get("q", auto_ack=True)[2], str(number).encode())
     until(lambda: leader() != "rabbit@n1", "another node leads", last=leader)
     for number in range(50, 100):
         eq(consumer.basic_get("q", auto_ack=True)[2], str(number).encode())
-    empty(bed, "n1")
+    faults.empty(bed["n1"])
     until(lambda: not alarm(bed, "n2"), "the alarm clears everywhere")
     channel.basic_publish("", "q", "more", PERSISTENT)
     eq(bed.drain("n3", "q"), ["more"])

@@ -47,9 +47,12 @@ class SmallDisc {
     ASSERT_GE(fd, 0);
     struct stat info {};
     ASSERT_EQ(::fstat(fd, &info), 0);
-    const std::uint64_t free = free_bytes();
-    ASSERT_GT(free, but);
-    EXPECT_EQ(::fallocate(fd, 0, info.st_size, static_cast<off_t>(free - but)), 0);
+    ASSERT_GT(free_bytes(), but);
+    // The store's threads may take room between the two calls.
+    for (std::uint64_t free = free_bytes(); free > but; free = free_bytes()) {
+      if (::fallocate(fd, 0, info.st_size, static_cast<off_t>(free - but)) == 0) break;
+      ASSERT_EQ(errno, ENOSPC);
+    }
     ::close(fd);
   }
   void empty() { ASSERT_EQ(::unlink(ballast().c_str()), 0); }

@@ -57,7 +57,8 @@ FAULTS = {fault.name: fault for fault in (
     Fault("flipped-bit", "a bit flips in a stored message; a scrub finds it, and another copy repairs it",
           250, ""),
     Fault("full-disc", "another program fills its disc; publishers wait, and go on when there is room", 1000,
-          f"fallocate -l $(df --output=avail -B1 {DATA} | tail -1) {DATA}/filler", f"rm {DATA}/filler",
+          f"fallocate -l $(($(df --output=avail -B1 {DATA} | tail -1) / 10 * 9)) {DATA}/filler;"
+          f" cat /dev/zero >> {DATA}/filler", f"rm {DATA}/filler",
           blocks=True, layout="small-discs"),
     Fault("power-failure", "all nodes die at the same moment, and start again", 3000,
           f"systemctl kill -s KILL {SERVICE}", f"systemctl start {SERVICE}", together=True, blocks=True),
