@@ -247,6 +247,10 @@ class Bed:
             until(lambda n=name: self.ctl(n, "check_if_new_quorum_queue_replicas_have_finished_initial_sync",
                                           tool="rabbitmq-queues"), f"the copies on {name} are complete")
 
+    def await_log(self, name, *patterns):
+        """Waits for lines in a node's log. Another thread writes them, so a reply can arrive earlier."""
+        until(lambda: shows(self[name].tail(10**6), *patterns), f"the log of {name} has {patterns}")
+
     def in_time(self, seconds, what):
         """Like `within`, but the time is judged only with --long."""
         return within(seconds, what) if self.timed else contextlib.nullcontext()

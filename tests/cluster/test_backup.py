@@ -132,14 +132,14 @@ def test_three_nodes_to_one_and_back(bed):
     eq(file.stat().st_mode & 0o777, 0o600)
     recorded = until(lambda: last_backup(bed, "n3"), "every node knows of the backup")
     eq((recorded["messages"], recorded["bytes"]), (15, file.stat().st_size))
-    shows(bed["n2"].tail(100_000), "backup_started user=rmq-cli .*all.bak", "backup_finished .*complete=true")
+    bed.await_log("n2", "backup_started user=rmq-cli .*all.bak", "backup_finished .*complete=true")
 
     shutil.copy(file, bed["s1"].lib)
     shows(backup(bed, "s1", "restore all.bak --dry-run"), "^/\tranked\tclassic\t6\tdeclare and load$",
           "create user 'ann'")
     eq(counts(bed, "s1"), {})
     shows(backup(bed, "s1", "restore all.bak"), "^Restored 15 messages into 6 queues")
-    shows(bed["s1"].tail(100_000), "restore_started user=rmq-cli", "restore_finished .*message_count=15")
+    bed.await_log("s1", "restore_started user=rmq-cli", "restore_finished .*message_count=15")
     eq((last_backup(bed, "s1"), counts(bed, "s1")["transient"], delayed(bed, "s1")), (None, 0, 1))
     backup(bed, "s1", "create - --pace 100 | gzip -1 > back.gz")
     has_sample(bed, "s1")
@@ -223,7 +223,7 @@ def test_moving_messages_are_saved_across_a_failover(bed):
     eq(tool.wait(), 0, errors)
     for worker in (*publishers, rejecter):
         worker.finish()
-    shows(bed["n2"].tail(100_000) + bed["n3"].tail(100_000), "backup_finished")
+    until(lambda: "backup_finished" in bed["n2"].tail(100_000) + bed["n3"].tail(100_000), "the audit line")
 
     (bed["s1"].lib / "busy.bak").write_bytes(data + rest)
     bed.channel("s1").queue_declare("retry", durable=True)  # without its TTL, so that nothing moves here
@@ -341,7 +341,8 @@ def test_bad_input_changes_nothing_and_the_kept_file_is_restored(bed):
                            "cp kept.bak small; rabbitmqctl backup create small/kept.bak; echo exit $?;"
                            "ls -A small; cmp kept.bak small/kept.bak'")
     shows(text, "No space left on device", r"exit 70\nkept.bak\n\Z")
-    eq(len(re.findall("backup_failed .*cannot write", bed["n1"].tail(100_000))), 2)
+    until(lambda: len(re.findall("backup_failed .*cannot write", bed["n1"].tail(100_000))) == 2,
+          "both failures are logged")
     eq(last_backup(bed, "n1"), None)
 
 

@@ -112,7 +112,7 @@ def test_shared_bodies_are_repaired_with_one_bit_on_each_node(bed):
     for name in ALL:
         until(lambda n=name: "No damage was found" in scrub(bed, n, None), f"{name} is sound", 60)
         check(not list(bed[name].lib.rglob("store.damaged-*")), name, "gave its store up")
-    shows(bed["n1"].tail(400000), "damaged blocks taken out")
+    bed.await_log("n1", "damaged blocks taken out")
     for queue in QUEUES:
         drains_whole(bed, queue)
 

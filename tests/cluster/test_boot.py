@@ -115,7 +115,7 @@ def test_CLU_exchanges_that_are_not_durable_outlast_one_node(bed):
     bed.ctl("n1", "start_app")
     bed.until_running(("n1", "n2"), {"n1", "n2"})
     for name in ("n1", "n2"):
-        bed.channel(name).basic_publish("passing", "", name)
+        bed.channel(name, confirm=True).basic_publish("passing", "", name)
     eq(sorted(bed.drain("n2", "kept", settle=0.5)), ["n1", "n2"])
 
 

@@ -70,8 +70,8 @@ def test_a_copy_with_another_stored_state_is_logged_counted_and_rebuilt(bed):
     bed.start("n3")
     until(lambda: "warren_outvoted_copies_rebuilt_total 1" in bed.metrics("n3"),
           "the copy is rebuilt", 60, 0.2)
-    shows(bed["n3"].tail(200000), "queue 'q' in vhost '/' on this node differs from the majority",
-          "1 messages of queue 'q'")
+    bed.await_log("n3", "queue 'q' in vhost '/' on this node differs from the majority",
+                  "1 messages of queue 'q'")
     saved, = (store_of(bed["n3"]).parent / "outvoted").glob("*.jsonl")
     eq(base64.b64decode(json.loads(saved.read_text())["payload"]), b"a")
     until(lambda: bed.ctl("n1", "transfer_leadership", "q", "rabbit@n3", tool="rabbitmq-queues",

@@ -174,7 +174,7 @@ def test_the_node_with_the_first_copy_stops_when_the_second(bed, second):
 @case(1, oracle=False, conf="warren.confirm_after = majority-memory\n")
 def test_a_weaker_confirm_is_said_to_mean_a_majoritys_discs(bed):
     bed.channel("n1").queue_declare("q", durable=True)
-    check("= majority-memory means majority-disc" in bed["n1"].tail(20000), "the log says nothing")
+    bed.await_log("n1", "= majority-memory means majority-disc")
     done = bed.ctl("n1", "set_policy", "weak", "^q$", '{"confirm-after":"leader"}')
     check("confirm-after 'leader' means majority-disc" in done.stderr, done.text)
     until(lambda: "confirm-after 'leader' means majority-disc" in bed["n1"].tail(20000), "the log says it")

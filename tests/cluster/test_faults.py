@@ -115,7 +115,7 @@ def test_CLU_16_changes_wait_for_a_majority_as_long_as_was_set(bed):
         for name in ("n2", "n3"):
             bed[name].resume()
         added.result()
-    check("late" in [row["user"] for row in bed.rows("n2", "list_users")], "the user is there")
+    until(lambda: "late" in [row["user"] for row in bed.rows("n2", "list_users")], "the user is there")
 
 
 # -- the network -----------------------------------------------------------------------------------

@@ -91,8 +91,8 @@ def test_late_forced_nodes_join_the_successor_and_keep_their_stores(bed):
     bed.until_running(ALL, set(ALL), 60)
     eq([body for name in ALL for body in bed.drain(name, "q")], numbers(5))
     eq(kept_stores(bed, "n2"), ["store.kept-10", "store.kept-11"])
-    shows(bed["n2"].tail(200000), "deleted .*store.damaged-9.*only that store held are lost",
-          "keeps 2 former stores")
+    bed.await_log("n2", "deleted .*store.damaged-9.*only that store held are lost",
+                  "keeps 2 former stores")
     eq(exported(bed, "n2", "store.kept-11", "--queue", "only here"),
        [("only here", "last copy"), ("only here", "behind it")])
     eq(exported(bed, "n3", "store.kept-1"),
@@ -127,7 +127,7 @@ def test_survivors_stay_and_the_dry_run_names_the_losses(bed):
     bed.start("n1")
     bed.until_running(("n1", "n2"), {"n1", "n2"}, 60)
     logs(bed, "n2", "the recovery is complete")
-    shows(bed["n2"].tail(200000), "node rabbit@n4 is removed", "queue 'doomed' in vhost '/' is lost")
+    bed.await_log("n2", "node rabbit@n4 is removed", "queue 'doomed' in vhost '/' is lost")
     eq(bed.members("n1"), {"n1", "n2"})
     check("kevin" in [row["user"] for row in bed.rows("n1", "list_users")], "the newest metadata is lost")
     bed.power_off("n1", "n2")

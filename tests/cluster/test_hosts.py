@@ -2,6 +2,7 @@
 
 import os
 import re
+import select
 import socket
 import threading
 
@@ -186,7 +187,7 @@ class Wiretap:
         self.thread.start()
 
     def listen(self):
-        while not self.over.is_set():
+        while not self.over.is_set() or select.select([self.socket], [], [], 0)[0]:
             try:
                 self.heard += self.socket.recv(65536)
             except TimeoutError:

@@ -39,7 +39,7 @@ def test_a_single_node_starts_with_a_flipped_bit_in_every_file(bed):
         check(written < 200, written, "bytes are only in the write-ahead log")
         damage_every_file(bed["n1"], random.Random(seed))
         bed.start("n1")
-    shows(bed["n1"].tail(200000), "restored from its safety copy")
+    bed.await_log("n1", "restored from its safety copy")
     check(bed.drain("n1", "q") == LARGE, "messages are missing or changed")
 
 

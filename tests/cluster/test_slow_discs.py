@@ -29,6 +29,13 @@ def publishing(bed):
     return publisher
 
 
+def slow_down_all(bed, ms, publisher):
+    """The leader must hear of the other slow discs first, or it has a reason to move."""
+    slow_down(bed, ms, "n3", "n2")
+    publisher.wait_more(4)
+    slow_down(bed, ms, "n1")
+
+
 def nothing_lost_in_the_end(bed, publisher):
     slow_down(bed, 0, "n1", "n2", "n3")
     publisher.wait_more(5)
@@ -39,7 +46,7 @@ def nothing_lost_in_the_end(bed, publisher):
 @case(start=False, weight=15, oracle=False)
 def test_a_cluster_whose_discs_are_all_slow_keeps_its_leaders(bed):
     publisher = publishing(bed)
-    slow_down(bed, 600, "n3", "n2", "n1")  # the leader's last: else it has a reason to move
+    slow_down_all(bed, 600, publisher)
     publisher.wait_more(3)
     bed.channel("n2").queue_declare("meanwhile", durable=True)
     publisher.wait_more(3)
@@ -62,7 +69,7 @@ def test_nodes_with_slow_discs_elect_a_leader(bed, slow):
 @case(4, start=False, weight=20, oracle=False)
 def test_no_node_stands_still_for_its_state_file(bed):
     publisher = publishing(bed)
-    slow_down(bed, 450, "n3", "n2", "n1")
+    slow_down_all(bed, 450, publisher)
     bed.ctl("n4", "stop_app")
     bed.ctl("n4", "join_cluster", bed["n1"].node)
     bed.ctl("n2", "drain", tool="rabbitmq-upgrade")
@@ -101,6 +108,8 @@ def test_an_auto_delete_queue_is_gone_before_cancel_ok_on_slow_discs(bed):
 def test_leaders_do_not_spread_to_a_slow_disc(bed):
     begin(bed)
     slow_down(bed, 700, "n2")
+    until(lambda: any(row["node"] == bed["n2"].node for row in bed.status("n1")["impaired"]),
+          "n1 knows of the slow disc")
     for n in range(12):
         bed.channel("n1").queue_declare(f"q{n}", durable=True)
     publisher = Publisher(bed, "n3", "q0", pause=0.05)

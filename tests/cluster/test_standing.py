@@ -42,8 +42,9 @@ def test_a_node_with_a_hung_disc_is_named_and_does_not_count(bed):
     evidence = rf"{sick} has a disc that hangs \(a sync has waited for \d+ ms\)"
     client = bed.connect("n3")
     with limping.slow_disc(bed["n3"], sync_ms=limping.HUNG_MS):
+        for name in ("n1", "n2", "n3"):
+            until(lambda n=name: shows(bed.ctl(n, "cluster_status").text, evidence), f"{name} names the disc")
         await_tolerance(bed, "n1", 0, 0)
-        shows(bed.shell("n1", "rabbitmqctl cluster_status"), evidence)
         shows(bed.shell("n1", "rabbitmqctl explain queue q", code=None), evidence)
         shows(bed.shell("n3", "rabbitmqctl node_health_check", code=70), evidence)
         problems = {row["kind"]: row["examples"] for row in get(bed, "n1", "problems")}

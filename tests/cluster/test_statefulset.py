@@ -161,4 +161,4 @@ def test_the_log_has_the_lines_that_testcontainers_waits_for(bed):
         "ssl_options.keyfile = /etc/rabbitmq/api.key\n")
     bed.start("n1")
     until(lambda: "Server startup complete" in bed["n1"].tail(), "the start is logged")
-    shows(bed["n1"].tail(10**6), r"started TLS \(SSL\) listener on (\[::\]|0\.0\.0\.0):5671")
+    bed.await_log("n1", r"started TLS \(SSL\) listener on (\[::\]|0\.0\.0\.0):5671")
