@@ -38,7 +38,7 @@ void ChunkCache::drop_new_through(LogIndex entry) {
 
 void ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex durable,
                          std::size_t readers) {
-  // Longer reads wake the reading thread less often. Many readers would displace each other's.
+  // Longer reads wake the reading thread less often. Many readers would fill the cache.
   constexpr std::size_t kFewReaders = 8;
   constexpr std::size_t kFarBytes = 512 << 10;
   const bool reads_far =
@@ -49,11 +49,14 @@ void ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex dura
   constexpr std::size_t kLeastExpected = 16 << 10;
   // A reader may search hundreds of small entries for its offset, and must not queue for each.
   constexpr std::size_t kAlwaysAhead = 64 << 10;
-  const std::size_t mean = std::max<std::size_t>(index.mean_entry_bytes(entry), 1);
   const LogIndex needed = entry;
-  for (std::size_t n = std::clamp<std::size_t>(ahead_bytes / mean, 1, ahead_entries);
-       n > 0 && entry != 0 && entry <= durable; --n, entry = index.following(entry)) {
+  std::size_t total = 0;
+  for (std::size_t n = 0; n < ahead_entries && entry != 0 && entry <= durable;
+       ++n, entry = index.following(entry)) {
     const bool is_ahead = entry != needed;
+    const std::size_t mean = std::max<std::size_t>(index.mean_entry_bytes(entry), 1);
+    total += mean;
+    if (is_ahead && total > ahead_bytes) return;
     // More than the cache keeps would be dropped before its readers come to it.
     if (is_ahead && requests_.bytes + mean > kAlwaysAhead &&
         (requests_.bytes + mean > limit() / 2 ||

@@ -115,6 +115,18 @@ TEST_F(ChunkCacheTest, AStreamWithManyReadersLeavesRoomForEach) {
   EXPECT_EQ(log_.reads.size(), 32U);
 }
 
+TEST_F(ChunkCacheTest, ReadingAheadOfSmallChunksStopsAtLargeOnes) {
+  budget_.set_limit(1 << 30);
+  for (int n = 0; n < 20; ++n) publish({std::string("x")});
+  for (int n = 0; n < 20; ++n) publish({std::string(1 << 20, 'x')});
+  commit();
+  add_reader(0);
+  sinks_.front().room = 21;
+  run_within_budget();
+  EXPECT_EQ(sinks_.front().got.size(), 21U);
+  EXPECT_LE(reads_, 22);
+}
+
 TEST_F(ChunkCacheTest, ADeposedStreamStartsNoWaitingRead) {
   spread_readers();
   queue_->pump();
