@@ -185,6 +185,8 @@ void ClientSession::on_output_drained() {
 }
 
 void ClientSession::gate_changed() {
+  // The protocol may ask again much later, because its output is full.
+  flow.recent_wait.record({}, broker().steady_ms());
   gate_ = PublishGate::open;
   touch();
 }
