@@ -44,8 +44,11 @@ endforeach()
 if(WARREN_QUICK_BUILD)
   get_target_property(libraries warren LINK_LIBRARIES)
   set_target_properties(warren PROPERTIES LINK_LIBRARIES "${optimised_rooms};${libraries}")
-  # Optimised units inline most members of std::string, and so have no copy. RocksDB and the other shared libraries
-  # would call the program's unoptimised one instead of that of libstdc++.
+endif()
+
+# Optimised units inline most members of std::string, and so have no copy. RocksDB and the other shared libraries
+# would call the program's unoptimised one instead of that of libstdc++.
+if(WARREN_QUICK_BUILD AND NOT WARREN_SANITIZE)
   set(strings ${CMAKE_BINARY_DIR}/optimised_strings.cpp)
   file(CONFIGURE OUTPUT ${strings} CONTENT "#include <string>\ntemplate class std::basic_string<char>;\n")
   target_sources(warren PRIVATE ${strings})
