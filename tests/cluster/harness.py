@@ -72,7 +72,7 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     long          only with --long; a set of suffixes keeps only those entries of the table for it
     stage         only with `--stage` and this name; {suffix: name} puts only those entries into a stage
     on_disc       its files are on a real file system, also where those of other tests are in memory
-    steady        it expects leaders to stay and all nodes to answer, and does not test the failure detection
+    steady        a short stall must not move leaders or drop nodes from listings; a kill is noticed as usual
     alone, weight it measures time and runs by itself; its seconds, roughly
     oracle        False when RabbitMQ 3.10 cannot or does not do this
     waits         what is missing for it to pass; such a test runs only with --pending
