@@ -3,7 +3,7 @@
 import base64
 import json
 
-from harness import case, check, eq, shows, until
+from harness import case, check, eq, until
 from store_files import rewrite_row, store_of
 from traffic import PERSISTENT
 
