@@ -30,10 +30,15 @@ enum class Errc : int {
 /// The lower-case name of a code, for logs ("not_found").
 const char* errc_name(Errc code);
 
+/// The particular failures that a caller tells from others of their kind. error_cause.h lists them,
+/// so that a new one does not recompile every unit.
+enum class Cause : int;
+
 /// A failure: its kind and a text for people that names the object concerned.
 struct [[nodiscard]] Error {
   Errc code{Errc::internal};
   std::string text;
+  Cause cause{};
 };
 
 [[noreturn]] inline void throw_exception_from_error(const Error& error,
@@ -44,6 +49,8 @@ struct [[nodiscard]] Error {
 template <class T = void>
 using Result = boost::system::result<T, Error>;
 
-inline Error make_error(Errc code, std::string text) { return Error{code, std::move(text)}; }
+inline Error make_error(Errc code, std::string text, Cause cause = {}) {
+  return Error{code, std::move(text), cause};
+}
 
 }  // namespace warren
