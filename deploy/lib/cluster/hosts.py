@@ -17,7 +17,10 @@ import socket
 import stat
 import subprocess
 import sys
+import threading
 import time
+
+import incidents
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 BASE = pathlib.Path(os.environ.get("WARREN_CLUSTER_DIR", "/var/cache/warren-cluster"))
@@ -77,6 +80,7 @@ class Host:
         self.cookie = self.lib / ".erlang.cookie"
         self.witness_mark = self.folder / "witness"  # exists when the node joined as a witness
         self.bin = cluster.bin  # another folder: another release on this host
+        self.signalling = threading.Lock()  # A thread that holds it keeps `signal` from recording a signal.
 
     def alive(self):
         return start_time(self.pid) == self._start
@@ -176,6 +180,8 @@ class Host:
         """Sends a signal to the node; how many processes got it."""
         sent = 0
         for pid in self.servers():
+            with self.signalling, open(self.folder / "signals", "a") as signals:
+                signals.write(f"{start_time(pid) or 0} {int(number)}\n")
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, number)
                 sent += 1
@@ -225,6 +231,36 @@ class Host:
         if any(process_state(pid) in "Tt" for pid in pids):
             return "paused"
         return "running" if self.answers() else "starting"
+
+    def _records(self, name):
+        """The pairs in the file `exits` or `signals`. The first number is the start time of a process."""
+        path = self.folder / name
+        return [tuple(map(int, line.split())) for line in path.read_text().splitlines()] if path.exists() else []
+
+    def signals_sent(self, started):
+        """The signals that `signal` has sent to the process with this start time, in their order."""
+        return [number for process, number in self._records("signals") if process == started]
+
+    def _has_dying_node(self):
+        """True from the moment at which a node begins to die until the host has recorded its exit."""
+        proc = pathlib.Path(f"/proc/{self.pid}/root/proc")
+        for entry in filter(str.isdigit, os.listdir(proc) if self.alive() else ()):
+            with contextlib.suppress(OSError):
+                status = (proc / entry / "status").read_text(errors="replace")
+                if status.startswith("Name:\trabbitmq-server\n") and "\nPPid:\t1\n" in status and (
+                        "\nVmSize:" not in status or "\nCoreDumping:\t1" in status):
+                    return True
+        return False
+
+    def incidents(self, timeout=60):
+        """The unrequested exits and the alarming log lines of the host's nodes so far."""
+        deadline = time.monotonic() + timeout
+        while self._has_dying_node():
+            if time.monotonic() > deadline:
+                return [f"{self.name}: the node has been dying for {timeout} s"]
+            time.sleep(0.01)
+        exits = [incidents.Exit(status, self.signals_sent(started)) for started, status in self._records("exits")]
+        return incidents.find(self.name, exits, [self.log / "console.log", *sorted(self.log.glob("*@*.log*"))])
 
     def tail(self, size=1500):
         """The end of the logs, for messages."""
@@ -284,6 +320,10 @@ class Cluster:
             part.write_text(json.dumps(state, indent=1))
             part.rename(path)
             self._state = state
+
+    def incidents(self, expected=()):
+        """The incidents of all hosts so far, except those that match one of the regular expressions."""
+        return incidents.unexpected((text for host in self for text in host.incidents()), expected)
 
     def settings(self):
         return json.loads((self.folder / "state.json").read_text())

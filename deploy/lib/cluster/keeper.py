@@ -6,6 +6,7 @@ host's first process: when the keeper ends, by whatever means, nothing of the cl
 Owner: deploy/cluster. Run: keeper.py FOLDER (the plan is FOLDER/plan.json).
 """
 
+import contextlib
 import ctypes
 import json
 import os
@@ -82,10 +83,21 @@ def own_files(host, folder):
         cookie.chmod(0o400)
 
 
+def reap(exits):
+    """Waits for an orphan to end. A node leaves its start time and its status in the file `exits`."""
+    ended = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT)
+    with contextlib.suppress(OSError):
+        if pathlib.Path(f"/proc/{ended.si_pid}/comm").read_bytes() == b"rabbitmq-server\n":
+            status = ended.si_status if ended.si_code == os.CLD_EXITED else -ended.si_status
+            os.write(exits, f"{start_time(ended.si_pid)} {status}\n".encode())
+    os.waitpid(ended.si_pid, 0)
+
+
 def be_init(host, folder, tell):
     """Process 1 of the host: prepares it, says its own number outside, then buries the dead for ever."""
     outside = int(os.readlink("/proc/self"))
     check(libc.sethostname(host["name"].encode(), len(host["name"])), "sethostname")
+    exits = os.open(folder / "exits", os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
     own_files(host, folder)
     mount("proc", "/proc", "proc")
     for number in (signal.SIGINT, signal.SIGHUP, signal.SIGTERM):
@@ -94,7 +106,7 @@ def be_init(host, folder, tell):
     os.close(tell)
     while True:
         try:
-            os.wait()
+            reap(exits)
         except ChildProcessError:
             signal.sigtimedwait({signal.SIGCHLD}, 0.5)
 
