@@ -16,6 +16,7 @@ import sys
 import threading
 import time
 import urllib.request
+import zlib
 
 import pika
 
@@ -23,6 +24,8 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "deploy" / "lib" / "cluster"))
 sys.path.append(str(TOP / "tests" / "support"))
 
+import timers  # noqa: E402
+from build_folder import BUILD  # noqa: E402, F401
 from scratch import is_in_memory, memory_folder  # noqa: E402
 
 # A suite is a program named `run`. The benchmarks also import this file, and they need the real disc.
@@ -31,6 +34,7 @@ if pathlib.Path(sys.argv[0]).name == "run" and (memory := memory_folder()):
     os.environ.setdefault("WARREN_CLUSTER_DIR", f"{memory}/warren-cluster")
 import faults  # noqa: E402
 import hosts  # noqa: E402
+import incidents  # noqa: E402
 import limping  # noqa: E402
 import pika_connections  # noqa: E402
 import sites  # noqa: E402
@@ -39,9 +43,8 @@ TESTS = []
 PATIENCE_S = 60  # the time-out of a wait that only guards against a hang
 MOST_VOTERS = 7
 BULK = 100  # `drain` takes a longer queue with a consumer, which saves a round trip for each message.
-# The failure detection takes a node that a busy machine has stalled for a sick one, unless it has these limits.
-STEADY_CONF = ("warren.suspect_min = 3000\nwarren.fsync_transfer = 2000\nwarren.demotion_period = 0\n"
-               "warren.status_timeout = 10000\n")
+# Every second test of these files runs with I/O threads, as a node on three or more cores does by default.
+THREADED_FILES = re.compile(r"test_(\w+_failover|clients|copies|durable|join|maintenance|streams|tls)")
 DISC = pathlib.Path("/var/cache")
 _serial, _beds, _lock = itertools.count(1), set(), threading.Lock()
 
@@ -53,6 +56,7 @@ class Skip(Exception):
 class Test:
     second = ()  # the hosts of a second site
     on_disc = steady = False
+    io_threads = ""
 
     def __init__(self, function, name, args, settings):
         self.function, self.name, self.args = function, name, args
@@ -61,7 +65,7 @@ class Test:
 
 def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cookie=None, disc_mb=0,
          env=None, long=False, alone=False, weight=1, oracle=True, waits="", table=None, second_site=0,
-         stage="", on_disc=False, steady=False):
+         stage="", on_disc=False, steady=True):
     """Registers a test and says what it needs.
 
     count, names  hosts (n1, n2, ... without names)
@@ -72,8 +76,9 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     long          only with --long; a set of suffixes keeps only those entries of the table for it
     stage         only with `--stage` and this name; {suffix: name} puts only those entries into a stage
     on_disc       its files are on a real file system, also where those of other tests are in memory
-    steady        a short stall must not move leaders or drop nodes from listings; a kill is noticed as usual
-    alone, weight it measures time and runs by itself; its seconds, roughly
+    steady        a short stall must not move leaders or drop nodes from listings; a kill is noticed as usual.
+                  A test of failure detection says False, and gets the shipped timers and spare processor time
+    alone, weight it measures time and runs by itself, with the shipped timers; its seconds, roughly
     oracle        False when RabbitMQ 3.10 cannot or does not do this
     waits         what is missing for it to pass; such a test runs only with --pending
     table         {suffix: argument}: one test per entry
@@ -82,7 +87,7 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
                 "start": start, "ram": tuple(ram), "conf": conf, "cookie": cookie, "disc_mb": disc_mb,
                 "env": env, "long": long, "alone": alone, "weight": weight, "oracle": oracle,
                 "waits": waits, "second": tuple(sites.second_names(second_site)), "stage": stage,
-                "on_disc": on_disc, "steady": steady}
+                "on_disc": on_disc, "steady": steady and not alone}
 
     def register(function):
         assert not isinstance(long, set) or long < set(table), f"{function.__name__}: wrong entries in `long`"
@@ -91,6 +96,8 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
             own = {**settings, "long": suffix in long} if isinstance(long, set) else settings
             if isinstance(stage, dict):
                 own = {**own, "stage": stage.get(suffix, "")}
+            if THREADED_FILES.fullmatch(function.__module__) and zlib.crc32(name.encode()) % 2:
+                own = {**own, "io_threads": "2"}
             TESTS.append(Test(function, name, () if table is None else (arg,), own))
         return function
     return register
@@ -105,6 +112,7 @@ class Bed:
         if test.on_disc:  # A cluster whose name is an absolute path lives there.
             self.name = str(DISC / f"warren-cluster-{self.name}")
         self.cluster, self._open, self._stops = None, [], []
+        self._expected = []
         self.slow = 6 if self.oracle else 1  # its tools take seconds
         self.timed = options.long  # whether verdicts that need a fast machine are made
         self.measured = {}  # the figures that the suite collects from the test's process
@@ -119,9 +127,9 @@ class Bed:
             raise Skip(f"this machine keeps {DISC} in memory")
         self.cluster = hosts.create(self.name, test.hosts + test.second, self.bin, cookie=test.cookie,
                                     tied_to=os.getpid(), disc_mb=test.disc_mb)
-        conf = (STEADY_CONF if test.steady and not self.oracle else "") + test.conf
         for host in self:
-            (host.etc / "rabbitmq.conf").write_text(conf)
+            (host.etc / "rabbitmq.conf").write_text(test.conf)
+            self._configure(host)
         sites.separate([self[name] for name in test.second])
         if test.start:
             self.start(*test.hosts, *test.second)
@@ -131,16 +139,33 @@ class Bed:
                 if len(site) > 1 and not self.oracle:
                     self.await_votes(*site)
 
-    def end(self):
+    def expect(self, *patterns):
+        """The test provokes the incidents that match these regular expressions (see incidents.py)."""
+        self._expected += patterns
+
+    def expect_refused_start(self, name):
+        self.expect(f"^{name}: the node {incidents.REFUSED_START}")
+
+    def incidents(self):
+        """The unrequested exits and the alarming log lines that the test has not expected."""
+        cluster = self.cluster or hosts.find(self.name)  # The test may have called deploy/cluster.
+        return cluster.incidents(self._expected) if cluster and not self.oracle else []
+
+    def finish(self):
+        """Ends the test's clients. The hosts stay, so that they can be examined."""
         for stop in self._stops:
             with contextlib.suppress(Exception):
                 stop()
         for link in self._open:
             with contextlib.suppress(Exception):
                 link._impl._transport.abort() if hasattr(link, "_impl") else link.close()
+        self._open, self._stops = [], []
         if os.environ.get("WARREN_TEST_CLEAN_STOP"):  # LeakSanitizer examines only a process that exits.
             for host in self:
                 host.stop()
+
+    def end(self):
+        self.finish()
         hosts.destroy(self.name)
         with _lock:
             _beds.discard(self.name)
@@ -175,17 +200,21 @@ class Bed:
 
     # -- nodes -------------------------------------------------------------------------------------
 
-    def _set_io_threads(self, host):
-        """Applies WARREN_TEST_IO_THREADS, except to other releases, which may not know the setting."""
-        path, threads = host.etc / "conf.d" / "io-threads.conf", os.environ.get("WARREN_TEST_IO_THREADS")
-        path.unlink(missing_ok=True)
-        if threads and not self.oracle and host.bin == str(self.bin) and "io_threads" not in self.test.conf:
-            path.parent.mkdir(exist_ok=True)
-            path.write_text(f"warren.io_threads = {threads}\n")
+    def _configure(self, host):
+        """Sets the timers and the I/O threads. Another release gets only the settings that all releases know."""
+        if self.oracle:
+            return
+        own, other_release = (host.etc / "rabbitmq.conf").read_text(), str(host.bin) != str(self.bin)
+        text = timers.steady_conf(own, other_release) if self.test.steady else ""
+        threads = os.environ.get("WARREN_TEST_IO_THREADS", self.test.io_threads)
+        if threads and not other_release and "io_threads" not in own:
+            text += f"warren.io_threads = {threads}\n"
+        (host.etc / "conf.d").mkdir(exist_ok=True)
+        (host.etc / "conf.d" / "00-harness.conf").write_text(text)
 
     def start(self, *names, wait=True, timeout=60):
         for name in names:
-            self._set_io_threads(self[name])
+            self._configure(self[name])
             self[name].start(env=self.test.env, wait=False)
         # The ports of plugins open later than the AMQP port.
         has_plugins = "RABBITMQ_ENABLED_PLUGINS" in (self.test.env or {})

@@ -1,7 +1,8 @@
 """Runs tests side by side, each in a process of its own, and only as many as the processors can serve.
 
 An idle cluster costs processor time too. On a saturated machine more tests would therefore take longer in
-sum, and their nodes would rightly take each other for sick hosts.
+sum, and their nodes would rightly take each other for sick hosts. The shipped timers do so after 400 ms, so
+more time is kept spare while a test with those timers runs.
 """
 
 import collections
@@ -15,8 +16,10 @@ import sys
 import tempfile
 import time
 
-ALWAYS = 3  # So many tests run however busy the machine is.
-SPARE_SHARE = 0.2  # A further test starts if this share of the processors' time was spare.
+# `always` tests run however busy the machine is. A further one starts if `spare_share` of the time was spare.
+Limits = collections.namedtuple("Limits", "always spare_share")
+WITH_STEADY_TIMERS = Limits(always=3, spare_share=0.1)
+WITH_SHIPPED_TIMERS = Limits(always=2, spare_share=0.33)
 INTERVAL_S = 1.0
 ENDING_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
@@ -32,12 +35,12 @@ class Processors:
         _user, nice, _system, idle, io_wait, *_ = ticks
         return nice + idle + io_wait, sum(ticks)
 
-    def have_time(self):
+    def have_time(self, spare_share):
         """Is true at most once in an interval, so that each new test is measured before the next starts."""
         if time.monotonic() - self.measured_at < INTERVAL_S:
             return False
         before, self.ticks, self.measured_at = self.ticks, self.read(), time.monotonic()
-        return self.ticks[0] - before[0] > SPARE_SHARE * (self.ticks[1] - before[1])
+        return self.ticks[0] - before[0] > spare_share * (self.ticks[1] - before[1])
 
 
 class Child:
@@ -82,7 +85,11 @@ def run(tests, work, report, most):
         signal.signal(number, lambda got, _frame: sys.exit(128 + got))
     try:
         while waiting or running:
-            while waiting and len(running) < most and (len(running) < ALWAYS or processors.have_time()):
+            while waiting and len(running) < most:
+                steady = waiting[0].steady and all(child.test.steady for child in running.values())
+                limits = WITH_STEADY_TIMERS if steady else WITH_SHIPPED_TIMERS
+                if len(running) >= limits.always and not processors.have_time(limits.spare_share):
+                    break
                 child = Child(work, waiting.popleft())
                 running[child.results] = child
             for results in multiprocessing.connection.wait(list(running), INTERVAL_S / 4):

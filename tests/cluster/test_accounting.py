@@ -15,7 +15,7 @@ def metric(bed, host, name):
     return float(re.search(rf"^{re.escape(name)} (\S+)", bed.metrics(host), re.M)[1])
 
 
-@case(weight=15, steady=True, **OURS)
+@case(weight=15, **OURS)
 def test_the_age_of_the_oldest_message_survives_a_failover_and_a_restart_of_all_nodes(bed):
     before = time.time()
     for host, name, kind in (("n1", "old", "classic"), ("n2", "log", "stream"), ("n1", "young", "quorum")):
@@ -44,7 +44,7 @@ def test_the_age_of_the_oldest_message_survives_a_failover_and_a_restart_of_all_
     check_ages()
 
 
-@case(2, weight=5, steady=True, **OURS)
+@case(2, weight=5, **OURS)
 def test_each_message_is_counted_under_one_fate(bed):
     queue_at(bed, "n1", "q", 0, {"x-max-length": 20})
     channel = bed.channel("n2", confirm=True)
@@ -85,7 +85,7 @@ def test_a_hung_consumer_on_another_node_is_named_and_parked_queues_are_not(bed)
     until(lambda: metric(bed, "n1", 'warren_stuck_queues{cause="hung_consumer"}') == 0, "the warning ends")
 
 
-@case(2, weight=5, steady=True, **OURS)
+@case(2, weight=5, **OURS)
 def test_an_exchange_shows_the_last_unroutable_keys_of_all_nodes(bed):
     first, second = bed.channel("n1", confirm=True), bed.channel("n2", confirm=True)
     first.exchange_declare("shop")
@@ -102,7 +102,7 @@ def test_an_exchange_shows_the_last_unroutable_keys_of_all_nodes(bed):
     until(lambda: not bed.rows("n2", "list_unroutable"), "a new exchange has no keys")
 
 
-@case(2, weight=5, steady=True, **OURS)
+@case(2, weight=5, **OURS)
 def test_users_see_the_audit_events_of_their_own_vhosts_from_all_nodes(bed):
     ask(bed, "n1", "PUT", "vhosts/other", code=201)
     ask(bed, "n1", "PUT", "users/dev", {"password": "dev", "tags": "management"}, code=201)

@@ -3,7 +3,7 @@
 from harness import case, eq, until
 
 
-@case(weight=10, oracle=False)
+@case(weight=10, oracle=False, steady=False)
 def test_a_subscriber_takes_its_queue_away_from_a_silent_node(bed):
     def subscribe(node):
         channel, events = bed.channel(node), []

@@ -113,7 +113,7 @@ def last_backup(bed, host):
     return json.loads(rows[0]["value"]) if rows else None
 
 
-@case(3, second_site=1, oracle=False, weight=12, steady=True)
+@case(3, second_site=1, oracle=False, weight=12)
 def test_three_nodes_to_one_and_back(bed):
     fill_sample(bed, "n1")
     large = os.urandom(9 << 20)
@@ -194,7 +194,7 @@ def forwarding_to(queue, ttl=None):
     return arguments if ttl is None else {**arguments, "x-message-ttl": ttl}
 
 
-@case(3, second_site=1, oracle=False, weight=24, steady=True)
+@case(3, second_site=1, oracle=False, weight=24)
 def test_moving_messages_are_saved_across_a_failover(bed):
     channel = bed.channel("n1")
     for queue, arguments in {"a-dead": None, "z-expiring": forwarding_to("a-dead", 200),

@@ -71,8 +71,7 @@ def publish(bed, name, reader=None):
     return bodies
 
 
-@case(3, oracle=False, weight=10, conf=CONF, table={kind: kind for kind in ("classic", "quorum", "stream")},
-      steady=True)
+@case(3, oracle=False, weight=10, conf=CONF, table={kind: kind for kind in ("classic", "quorum", "stream")})
 def test_a_body_crosses_the_network_twice_with_clients_on_the_other_nodes(bed, kind):
     reader = Reader(bed, "n3", declare(bed, ["n1"], kind), kind)
     before = sent(bed)
@@ -83,7 +82,7 @@ def test_a_body_crosses_the_network_twice_with_clients_on_the_other_nodes(bed, k
     check(abs(sum(times.values()) - 2 * times["all"]) < 0.1, "the purposes do not add up:", times)
 
 
-@case(3, oracle=False, weight=15, conf=CONF, steady=True)
+@case(3, oracle=False, weight=15, conf=CONF)
 def test_a_body_for_many_queues_crosses_each_link_once(bed):
     reader = Reader(bed, "n3", declare(bed, ALL * 4, "quorum"), "quorum")
     before = sent(bed)
@@ -92,7 +91,7 @@ def test_a_body_for_many_queues_crosses_each_link_once(bed):
     check(times["all"] < 4.5, times)
 
 
-@case(3, oracle=False, weight=15, conf=CONF, table={kind: kind for kind in ("quorum", "stream")}, steady=True)
+@case(3, oracle=False, weight=15, conf=CONF, table={kind: kind for kind in ("quorum", "stream")})
 def test_a_backlog_is_read_from_the_local_copy_after_a_restart_of_all_nodes(bed, kind):
     queues = declare(bed, ["n1"], kind)
     bodies = publish(bed, "n1")

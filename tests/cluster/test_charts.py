@@ -59,7 +59,7 @@ def fill(bed, name, **arguments):
     channel.connection.close()
 
 
-@case(steady=True, **OURS)
+@case(**OURS)
 def test_totals_stay_when_a_leader_moves(bed):
     empty = sampled(bed, 0)
     await_history_of(bed, "n2", empty)
@@ -96,7 +96,7 @@ def test_totals_are_unknown_while_a_queue_is_away(bed):
     check(full in after and gap not in after, after)
 
 
-@case(oracle=False, steady=True)
+@case(oracle=False)
 def test_failover_history_has_dates_for_people_and_numbers_for_programs(bed):
     fill(bed, "n1")
     bed.await_complete("n2")

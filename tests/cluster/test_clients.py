@@ -255,7 +255,7 @@ def test_CLU_19_exclusive_is_exclusive_everywhere(bed):
     until(free, "the name is free on n2")
 
 
-@case(weight=6, oracle=False)
+@case(weight=6, oracle=False, steady=False)
 def test_CLU_19_queues_of_a_node_that_hangs_are_refused(bed):
     """Its clients may still use them: nobody gets a new one of the same name."""
     bed.channel("n3").queue_declare("passing")
@@ -337,7 +337,7 @@ def test_CLU_19_a_node_that_waits_for_the_others_is_down(bed):
     check(False, "confirmed, and nothing has it")
 
 
-@case(weight=8, oracle=False)
+@case(weight=8, oracle=False, steady=False)
 def test_CLU_19_a_frozen_node_keeps_its_clients_queues(bed):
     """A node that hangs counts as down after seconds; its clients are still connected, and go on when it does."""
     owner = bed.channel("n3")
@@ -416,7 +416,7 @@ def test_CNS_consumer_of_a_dead_nodes_queue_is_cancelled(bed):
     check(channel.is_open, "the channel is closed")
 
 
-@case(steady=True)
+@case()
 def test_CLU_19_lists_cover_the_cluster(bed):
     """list_* from any node: queues, connections, channels, consumers of all; --local only its own."""
     for name in ALL:
@@ -472,7 +472,8 @@ def test_CLU_06_clients_of_a_ram_node(bed):
 # -- minorities ------------------------------------------------------------------------------------
 
 
-@case(weight=20, oracle=False, conf="metadata_store.khepri.default_timeout = 6000\n")  # 30 s by itself
+@case(weight=20, oracle=False, conf="metadata_store.khepri.default_timeout = 6000\n",
+      steady=False)  # 30 s by itself
 def test_CLU_15_changes_need_a_majority(bed):
     """Two of three down: a declare fails in time with a text that names who is missing; reads go on."""
     # A queue with three copies would answer only until its leader misses the others.
@@ -491,7 +492,7 @@ def test_CLU_15_changes_need_a_majority(bed):
     until(lambda: bed.channel("n1").queue_declare("new", durable=True), "declare works again")
 
 
-@case(weight=10, oracle=False)
+@case(weight=10, oracle=False, steady=False)
 def test_CLU_15_one_of_three_down_changes_nothing(bed):
     """Pain 5: with one member dead or stopped, declares and lists stay quick."""
     bed["n3"].pause()

@@ -19,8 +19,7 @@ class Typed:
     """A cluster of a name of its own, by command lines only."""
 
     def __init__(self, bed):
-        self.name, self.bin = f"c{bed.name}", bed.bin
-        bed.on_end(lambda: hosts.destroy(self.name))
+        self.name, self.bin = bed.name, bed.bin
 
     def __call__(self, *words, code=0):
         done = subprocess.run([PROGRAM, *words[:1], "--cluster", self.name, *words[1:]], capture_output=True,
@@ -33,7 +32,7 @@ class Typed:
         return self("up", *words, "--bin", self.bin, code=code)
 
 
-@case(**NOTHING, weight=8)
+@case(**NOTHING, weight=8, steady=False)
 def test_command_from_up_to_down(bed):
     cluster = Typed(bed)
     shows(cluster.up("2", "--apart"), "^== n2: rabbit@n2 answers", "^== up. Next: ")

@@ -42,7 +42,7 @@ def is_refused(channel, queue, body):
     return False
 
 
-@case(2, start=False, weight=10, oracle=False, steady=True)
+@case(2, start=False, weight=10, oracle=False)
 def test_two_disc_nodes_confirm_on_both_discs(bed):
     """A slow machine can only make the confirms later."""
     for host in bed:
@@ -63,7 +63,7 @@ def test_two_disc_nodes_confirm_on_both_discs(bed):
     eq(bed.drain("n1", "classic"), ["both", "alone"])
 
 
-@case(2, weight=10, oracle=False, conf="warren.suspect_min = 3000\n")
+@case(2, weight=10, oracle=False, conf="warren.suspect_min = 3000\n", steady=False)
 def test_the_first_confirm_of_a_new_queue_stands_on_both_discs(bed):
     """Each message is a long word, which the second node's files must hold when it is confirmed."""
     def is_on_n2(body):
@@ -161,7 +161,7 @@ def begin_to_replace_n3(bed, queue):
           "n3 has its votes", 60)
 
 
-@case(weight=40, oracle=False, conf="warren.demotion_period = 0\n")
+@case(weight=40, oracle=False, conf="warren.demotion_period = 0\n", steady=False)
 def test_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
     begin_to_replace_n3(bed, "quorum")
     bed.ctl("n2", "stop_app")
@@ -174,7 +174,7 @@ def test_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
 
 
 @case(weight=25, oracle=False, table={kind: kind for kind in ("classic", "stream")},
-      conf="warren.demotion_period = 0\n")
+      conf="warren.demotion_period = 0\n", steady=False)
 def test_the_survivor_finishes_the_new_copy(bed, queue):
     begin_to_replace_n3(bed, queue)
     bed["n1"].kill()

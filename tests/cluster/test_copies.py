@@ -42,7 +42,8 @@ STRIKES = {
 }
 
 
-@case(weight=10, oracle=False, table=STRIKES, long={"is_cut_off", "stops", "has_its_app_stopped"})
+@case(weight=10, oracle=False, table=STRIKES, long={"is_cut_off", "stops", "has_its_app_stopped"},
+      steady=False)
 def test_QUE_22_clients_see_but_a_pause_when_the_leader(bed, strike):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     first = until(lambda: leader(bed, "n1"), "a leader")
@@ -63,7 +64,7 @@ def test_QUE_22_clients_see_but_a_pause_when_the_leader(bed, strike):
     check(not late, "marked as redelivered though published later:", late[:5])
 
 
-@case(weight=10, oracle=False)
+@case(weight=10, oracle=False, steady=False)
 def test_I14_a_leader_that_was_asleep_delivers_nothing(bed):
     """Its client's acknowledgement asks for the next message, which somebody else has had by then."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
@@ -92,7 +93,7 @@ def load(bed):
     return Load(bed, arguments=QUORUM)
 
 
-@case(weight=19, oracle=False)
+@case(weight=19, oracle=False, steady=False)
 def test_C3_copies_of_a_killed_node(bed):
     """Its queues go on without it; it comes back and catches up."""
     all_of_them = load(bed)
@@ -103,7 +104,7 @@ def test_C3_copies_of_a_killed_node(bed):
     all_of_them.check()
 
 
-@case(weight=22, oracle=False, long=True)
+@case(weight=22, oracle=False, long=True, steady=False)
 def test_C3_copies_of_a_node_that_hangs(bed):
     all_of_them = load(bed)
     bed["n2"].pause()
@@ -114,7 +115,7 @@ def test_C3_copies_of_a_node_that_hangs(bed):
     all_of_them.check()
 
 
-@case(weight=12, oracle=False, long=True)
+@case(weight=12, oracle=False, long=True, steady=False)
 def test_C3_copies_when_all_are_killed_at_once(bed):
     all_of_them = load(bed)
     bed.power_off(*ALL)
@@ -122,7 +123,7 @@ def test_C3_copies_when_all_are_killed_at_once(bed):
     all_of_them.check()
 
 
-@case(weight=29, oracle=False, long=True)
+@case(weight=29, oracle=False, long=True, steady=False)
 def test_CLU_16_copies_on_two_sides(bed):
     """The majority serves every queue; the one alone confirms nothing."""
     all_of_them = load(bed)
@@ -138,7 +139,7 @@ def test_CLU_16_copies_on_two_sides(bed):
     all_of_them.check()
 
 
-@case(weight=27, oracle=False, long=True)
+@case(weight=27, oracle=False, long=True, steady=False)
 def test_CLU_16_copies_that_do_not_all_hear_each_other(bed):
     all_of_them = load(bed)
     bed.cut("n1", "n3")
@@ -150,7 +151,7 @@ def test_CLU_16_copies_that_do_not_all_hear_each_other(bed):
     all_of_them.check()
 
 
-@case(weight=300, oracle=False, long=True)
+@case(weight=300, oracle=False, long=True, steady=False)
 def test_C3_soak_of_copies(bed):
     """Five minutes of random faults under load; the seed is in the failure's text."""
     seed = random.randrange(1 << 30)
@@ -220,7 +221,7 @@ def test_QUE_25_copies_are_taken_away_and_added(bed):
     eq(bed.drain("n3", "q"), [str(i) for i in [*range(150), *range(100, 200)]])
 
 
-@case(weight=20, oracle=False)
+@case(weight=20, oracle=False, steady=False)
 def test_QUE_25_the_copy_of_a_replaced_node_votes(bed):
     """It has to fetch more than comes in a moment; then the next node may go."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
@@ -240,7 +241,7 @@ def test_QUE_25_the_copy_of_a_replaced_node_votes(bed):
     eq(len(bed.drain("n3", "q")), 210)
 
 
-@case(weight=25, oracle=False, long=True)
+@case(weight=25, oracle=False, long=True, steady=False)
 def test_QUE_25_the_last_two_meet_over_a_slow_link(bed):
     """Heartbeats do not wait behind the backlog: the queue keeps its leader until the other copy has all of it."""
     bed.channel("n2").queue_declare("q", durable=True, arguments=QUORUM)
@@ -271,7 +272,7 @@ def test_QUE_25_copies_grow_with_the_cluster(bed):
     eq(bed.drain("n3", "q"), [str(i) for i in range(200)])
 
 
-@case(weight=10, oracle=False, steady=True)
+@case(weight=10, oracle=False)
 def test_RQ_08_rebalance_spreads_the_leads(bed):
     for i in range(9):
         bed.channel("n1").queue_declare(f"q{i}", durable=True, arguments=QUORUM)
@@ -300,7 +301,7 @@ def import_queues(bed, count):
     await_rest()  # A copy that is late counts as a recovery only once its leader's timer is due.
 
 
-@case(weight=10, oracle=False, conf="warren.rebalance_after = infinity\n", steady=True)
+@case(weight=10, oracle=False, conf="warren.rebalance_after = infinity\n")
 def test_rebalance_and_drain_move_more_leaders_than_fit_into_their_windows(bed):
     import_queues(bed, 900)
 

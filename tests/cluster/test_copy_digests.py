@@ -67,6 +67,7 @@ def test_a_copy_with_another_stored_state_is_logged_counted_and_rebuilt(bed):
     # The checkpoint says that three messages of the entry remain, from the second on. Now: from the first on.
     check(rewrite_row(bed["n3"], rb"(\x01\x04.{1,2}\x01\x01)\x01\x03", b"\\g<1>\x00\x03"),
           "no checkpoint was found")
+    bed.expect("queue 'q' in vhost '/' on this node differs from")
     bed.start("n3")
     until(lambda: "warren_outvoted_copies_rebuilt_total 1" in bed.metrics("n3"),
           "the copy is rebuilt", 60, 0.2)

@@ -75,7 +75,7 @@ def test_one_bit_on_each_of_three_nodes(bed):
         check(not list(bed[name].lib.rglob("store.damaged-*")), name, "gave its store up")
 
 
-@case(2, weight=25, oracle=False)
+@case(2, weight=25, oracle=False, steady=False)
 def test_a_queue_goes_on_although_its_newest_copy_is_out_of_service(bed):
     """Only n1 has the last message, so no checkpoint covers it, and n2 cannot be elected."""
     fill(bed, "q", TYPES["quorum"])

@@ -128,14 +128,14 @@ def test_drill_client_leaves_a_node_that_accepts_and_does_not_answer(bed):
 # -- as it is typed --------------------------------------------------------------------------------
 
 
-@case(**NOTHING, weight=40)
+@case(**NOTHING, weight=40, steady=False)
 def test_drill_kill_and_cut(bed):
     text = drill("--only", "kill,cut", "--hold", "3", "--no-times", "--bin", bed.bin)
     shows(text, r"^kill n\d .* 0 +0.* 0 +ok$", r"^cut n\d .* 0 +0.* 0 +ok$",
           r"^\d+ messages were confirmed; none was lost")
 
 
-@case(**NOTHING, weight=12)
+@case(**NOTHING, weight=12, steady=False)
 def test_drill_with_mqtt_clients(bed):
     """Each subscriber must get messages again after the fault, or the drill notes that it did not get on."""
     text = drill("--mqtt", "--queues", "classic", "--only", "kill", "--hold", "2", "--no-times",
@@ -144,19 +144,20 @@ def test_drill_with_mqtt_clients(bed):
     check("did not get on" not in text, text)
 
 
-@case(**NOTHING, weight=25)
+@case(**NOTHING, weight=25, steady=False)
 def test_drill_flipped_bit(bed):
     text = drill("--only", "flipped-bit", "--no-times", "--bin", bed.bin)
     shows(text, r"^flipped-bit n\d .* 0 +0.* 0 +ok$")
 
 
-@case(**NOTHING, weight=15, long=True)
+@case(**NOTHING, weight=15, long=True, steady=False)
 def test_drill_power_failure(bed):
     text = drill("--only", "power-failure", "--no-times", "--bin", bed.bin)
     shows(text, r"^power-failure .* 0 +0.* 0 +ok$", r"^\d+ messages were confirmed; none was lost")
 
 
-@case(**NOTHING, weight=25, long=True, table={name: name for name, fault in FAULTS.items() if fault.limps})
+@case(**NOTHING, weight=25, long=True, table={name: name for name, fault in FAULTS.items() if fault.limps},
+      steady=False)
 def test_drill_loses_nothing_beside_a_limping_host(bed, fault):
     text = drill("--only", fault, "--hold", "3", "--no-times", "--bin", bed.bin)
     shows(text, rf"^{fault} n\d .* 0 +0.* 0 +ok$", rf"^{fault} n\d +[\d.]+ ms +[\d.]+ ms +[\d.]+$")
@@ -178,7 +179,7 @@ def test_drill_a_cluster_that_is_not_there(bed):
     check("secret" not in text, text)
 
 
-@case(2, conf="loopback_users = none\n", oracle=False, weight=20)
+@case(2, conf="loopback_users = none\n", oracle=False, weight=20, steady=False)
 def test_drill_looks_on_at_a_cluster_of_somebody(bed):
     """It leaves that cluster as it was."""
     bed.channel("n1").queue_declare("mine", durable=True)
@@ -189,7 +190,7 @@ def test_drill_looks_on_at_a_cluster_of_somebody(bed):
     eq([row["name"] for row in bed.rows("n2", "list_queues", "name")], ["mine"])
 
 
-@case(**NOTHING, weight=10)
+@case(**NOTHING, weight=10, steady=False)
 def test_drill_ctrl_c_leaves_nothing(bed):
     running = subprocess.Popen([PROGRAM, "--only", "kill", "--bin", bed.bin], stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True)

@@ -24,7 +24,7 @@ def may_stop(bed, name):
     return done.returncode == 0
 
 
-@case(weight=18, oracle=False, table=STRIKES, long={"hangs"})
+@case(weight=18, oracle=False, table=STRIKES, long={"hangs"}, steady=False)
 def test_clients_see_but_a_pause_when_the_queues_node(bed, strike):
     bed.channel("n1").queue_declare("q", durable=True)
     here, there = "n2", "n3"
@@ -181,7 +181,7 @@ def test_a_weaker_confirm_is_said_to_mean_a_majoritys_discs(bed):
     eq(bed.rows("n1", "list_queues", "confirm_after"), [{"confirm_after": "majority-disc"}])
 
 
-@case(weight=10, oracle=False)
+@case(weight=10, oracle=False, steady=False)
 def test_confirms_wait_for_all_discs_where_a_policy_says_so(bed):
     bed.ctl("n1", "set_policy", "careful", "^careful$", '{"confirm-after":"all-disc"}')
     channel = bed.channel("n1", confirm=True)
@@ -210,7 +210,7 @@ def test_confirms_wait_for_all_discs_where_a_policy_says_so(bed):
     check(not publisher.is_alive(), "all copies have it")
 
 
-@case(weight=10, oracle=False)
+@case(weight=10, oracle=False, steady=False)
 def test_a_message_may_ask_for_all_discs_itself(bed):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments={"x-message-deduplication": True})
@@ -238,7 +238,7 @@ def test_a_message_may_ask_for_all_discs_itself(bed):
         check(not publisher.is_alive(), "all copies have it")
 
 
-@case(weight=10, oracle=False)
+@case(weight=10, oracle=False, steady=False)
 def test_who_waits_for_all_discs_holds_up_no_others(bed):
     """Through the leader's node and through another one; memory for it is bounded."""
     bed.ctl("n1", "set_policy", "careful", "^careful$", '{"confirm-after":"all-disc"}')
@@ -291,7 +291,7 @@ def test_a_queue_declared_while_a_node_is_away_outlives_another(bed, kind):
     eq(got, [b"kept"])
 
 
-@case(3, joined=False, start=False, weight=12, oracle=False)
+@case(3, joined=False, start=False, weight=12, oracle=False, steady=False)
 def test_a_leader_whose_disc_stands_still_hands_over(bed):
     """Its syncs take 3 s: another node serves, and the history and the metric say why."""
     bed["n1"].start(env=bed.slow_disc())

@@ -7,11 +7,11 @@ import signal
 import subprocess
 import types
 
-from harness import TOP, Skip, case, check, until
+from harness import BUILD, TOP, Skip, case, check, until
 from traffic import drained, nothing_lost
 
 SOURCE = TOP / "tests" / "cluster" / "go" / "failover.go"
-PROGRAM = TOP / "build" / "cluster-clients" / "failover"
+PROGRAM = BUILD / "cluster-clients" / "failover"
 
 
 def built():

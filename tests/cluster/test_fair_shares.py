@@ -43,7 +43,7 @@ def run_together(*jobs):
             future.result()
 
 
-@case(3, weight=10, oracle=False)
+@case(3, weight=10, oracle=False, steady=False)
 def test_queues_keep_their_order_while_small_entries_pass_large_ones(bed):
     """The followers' links are slow, so frames wait. The fan-out's frames name bodies that others bring."""
     channel = bed.channel("n1")

@@ -53,7 +53,7 @@ class Load:
 # -- nodes -----------------------------------------------------------------------------------------
 
 
-@case(weight=18, oracle=False, table={name: name for name in ALL}, long={"n2", "n3"})
+@case(weight=18, oracle=False, table={name: name for name in ALL}, long={"n2", "n3"}, steady=False)
 def test_C3_kill_9_of_each_node(bed, victim):
     load = Load(bed)
     others = [name for name in ALL if name != victim]
@@ -64,7 +64,7 @@ def test_C3_kill_9_of_each_node(bed, victim):
     load.check()
 
 
-@case(weight=22, oracle=False, table={name: name for name in ALL}, long={"n2", "n3"})
+@case(weight=22, oracle=False, table={name: name for name in ALL}, long={"n2", "n3"}, steady=False)
 def test_C3_sigstop_of_each_node(bed, victim):
     """Three seconds of silence: the others go on; the one that wakes finds its place by itself."""
     load = Load(bed)
@@ -77,7 +77,7 @@ def test_C3_sigstop_of_each_node(bed, victim):
     load.check()
 
 
-@case(weight=12, oracle=False, on_disc=True)
+@case(weight=12, oracle=False, on_disc=True, steady=False)
 def test_C3_kill_9_of_all_at_once(bed):
     load = Load(bed)
     bed.power_off(*ALL)
@@ -85,7 +85,7 @@ def test_C3_kill_9_of_all_at_once(bed):
     load.check()
 
 
-@case(ram=("n3",), weight=12, oracle=False)
+@case(ram=("n3",), weight=12, oracle=False, steady=False)
 def test_C3_kill_9_of_a_ram_node(bed):
     """Nothing durable was on it: its clients' messages to the disc nodes are there."""
     for name in ("n1", "n2"):
@@ -103,7 +103,8 @@ def test_C3_kill_9_of_a_ram_node(bed):
     nothing_lost(publishers, drained(bed, "n1"))
 
 
-@case(weight=15, oracle=False, conf="warren.command_timeout = 60000\nmetadata_store.khepri.default_timeout = 60000\n")
+@case(weight=15, oracle=False, conf="warren.command_timeout = 60000\nmetadata_store.khepri.default_timeout = 60000\n",
+      steady=False)
 def test_CLU_16_changes_wait_for_a_majority_as_long_as_was_set(bed):
     """By default they fail after 3 s."""
     for name in ("n2", "n3"):
@@ -131,7 +132,7 @@ def deleted(bed, name, queue):
         return False
 
 
-@case(weight=33, oracle=False, table={name: name for name in ALL}, long={"n2", "n3"})
+@case(weight=33, oracle=False, table={name: name for name in ALL}, long={"n2", "n3"}, steady=False)
 def test_CLU_16_two_and_one(bed, lonely):
     """The majority goes on with every queue, the one alone confirms nothing."""
     load = Load(bed)
@@ -156,7 +157,7 @@ def test_CLU_16_two_and_one(bed, lonely):
 
 
 @case(weight=26, oracle=False, table={"n1 to n3": ("n1", "n3"), "n3 to n1": ("n3", "n1"), "n2 to n3": ("n2", "n3")},
-      long={"n3 to n1", "n2 to n3"})
+      long={"n3 to n1", "n2 to n3"}, steady=False)
 def test_CLU_16_one_way_cut(bed, pair):
     load = Load(bed)
     bed.cut(*pair, one_way=True)
@@ -166,7 +167,7 @@ def test_CLU_16_one_way_cut(bed, pair):
 
 
 @case(weight=23, oracle=False, table={"n1-n3": ("n1", "n3"), "n1-n2": ("n1", "n2"), "n2-n3": ("n2", "n3")},
-      long={"n1-n2", "n2-n3"})
+      long={"n1-n2", "n2-n3"}, steady=False)
 def test_CLU_16_partial_cut(bed, pair):
     """Two do not hear each other, the third hears both: the one reached by all decides; all heals."""
     load = Load(bed)
@@ -182,7 +183,7 @@ def test_CLU_16_partial_cut(bed, pair):
 BLIPS = {"5 ms": 0.005, "50 ms": 0.05, "300 ms": 0.3, "1 s": 1.0, "5 s": 5.0}
 
 
-@case(weight=15, oracle=False, table=BLIPS, long={"5 ms", "50 ms", "1 s", "5 s"})
+@case(weight=15, oracle=False, table=BLIPS, long={"5 ms", "50 ms", "1 s", "5 s"}, steady=False)
 def test_CLU_16_blip(bed, seconds):
     """Pain 10: however short or long, afterwards there is one cluster and nothing is lost."""
     load = Load(bed)
@@ -193,7 +194,7 @@ def test_CLU_16_blip(bed, seconds):
     load.check()
 
 
-@case(weight=120, oracle=False, long=True, table={"30 s": 30.0, "90 s": 90.0})
+@case(weight=120, oracle=False, long=True, table={"30 s": 30.0, "90 s": 90.0}, steady=False)
 def test_CLU_16_long_cut(bed, seconds):
     test = Load(bed)
     bed.cut("n1")
@@ -202,7 +203,7 @@ def test_CLU_16_long_cut(bed, seconds):
     test.check()
 
 
-@case(weight=28, oracle=False)
+@case(weight=28, oracle=False, steady=False)
 def test_C3_loss_and_delay(bed):
     """5 % loss and 20 ms of delay on every cable: slower, and nothing else."""
     load = Load(bed)
@@ -231,7 +232,7 @@ def test_CLU_17_how_soon_a_dead_node_is_seen(bed, goal):
     bed.until_running(ALL, set(ALL))
 
 
-@case(weight=15, oracle=False, long=True)
+@case(weight=15, oracle=False, long=True, steady=False)
 def test_CLU_17_busy_is_not_dead(bed):
     """Short pauses of 200 ms, again and again, make nobody leave (pain 7)."""
     for _ in range(15):
@@ -263,7 +264,7 @@ def one_fault(bed, dice, victim, other):
         bed.heal()
 
 
-@case(weight=300, oracle=False, long=True)
+@case(weight=300, oracle=False, long=True, steady=False)
 def test_C3_soak(bed):
     """Five minutes of random faults under load; the seed is in the failure's text."""
     seed = random.randrange(1 << 30)
@@ -279,7 +280,7 @@ def test_C3_soak(bed):
         raise AssertionError(f"seed {seed}: {why}") from None
 
 
-@case(weight=10, oracle=False)
+@case(weight=10, oracle=False, steady=False)
 def test_C3_consumers_see_everything_once_more_or_once(bed):
     """Consumers on other nodes while the queue's node dies: all confirmed arrive, none out of thin air."""
     bed.channel("n3").queue_declare("work", durable=True)
@@ -297,7 +298,7 @@ def test_C3_consumers_see_everything_once_more_or_once(bed):
         consumer.finish()
 
 
-@case(weight=8, oracle=False)
+@case(weight=8, oracle=False, steady=False)
 def test_CLU_16_a_node_that_is_cut_off_confirms_nothing_for_a_queue_it_does_not_know(bed):
     channel, transaction = bed.channel("n3", confirm=True), bed.channel("n3")
     transaction.tx_select()

@@ -54,7 +54,7 @@ def federate(bed, kind):
     bed.ctl("n1", "set_policy", "--apply-to", kind, "p", "^to$", '{"federation-upstream": "u"}')
 
 
-@case(weight=10, oracle=False, table=STRIKES, long={"is_drained", "hangs", "is_cut_off"})
+@case(weight=10, oracle=False, table=STRIKES, long={"is_drained", "hangs", "is_cut_off"}, steady=False)
 def test_an_exchange_link_moves_when_its_node(bed, strike):
     channel = bed.channel("n1")
     channel.exchange_declare("to", "fanout", durable=True)
@@ -64,7 +64,7 @@ def test_an_exchange_link_moves_when_its_node(bed, strike):
     link_moves(bed, strike, ExchangePublisher)
 
 
-@case(weight=10, oracle=False, table=STRIKES, long={"is_drained", "hangs", "is_cut_off"})
+@case(weight=10, oracle=False, table=STRIKES, long={"is_drained", "hangs", "is_cut_off"}, steady=False)
 def test_a_queue_link_moves_when_its_node(bed, strike):
     bed.channel("n1").queue_declare("to", durable=True, arguments=QUORUM)
     federate(bed, "queues")

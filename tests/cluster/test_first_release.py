@@ -3,7 +3,7 @@
 test_upgrade.py only imitates that release. releases/build makes its programs.
 """
 
-from harness import TOP, Skip, case, eq, shows, until
+from harness import BUILD, Skip, case, eq, shows, until
 from test_durable import copies, may_stop
 from test_faults import ALL
 from traffic import PERSISTENT, Publisher, drained, nothing_lost
@@ -12,7 +12,7 @@ KINDS = ("classic", "quorum")
 
 
 def programs_of(commit):
-    folder = TOP / "build" / "releases" / commit / "build" / "bin"
+    folder = BUILD / "releases" / commit / "build" / "bin"
     if not (folder / "rabbitmq-server").exists():
         raise Skip(f"the release is not built: tests/cluster/releases/build {commit}")
     return str(folder)
@@ -104,6 +104,7 @@ def test_first_release_tools_and_flags(bed):
     bed.ctl("n2", "stop")
     bed["n2"].wait_gone()
     bed["n2"].bin = first
+    bed.expect_refused_start("n2")
     bed.start("n2", wait=False)
     until(lambda: "BOOT FAILED" in bed["n2"].tail(4000), "the first release refuses the data")
     shows(bed["n2"].tail(4000), "no way back")

@@ -5,7 +5,7 @@ import re
 import shlex
 import shutil
 
-from harness import case, check, eq, shows, until
+from harness import case, check, eq, incidents, shows, until
 from traffic import PERSISTENT
 
 ALL = ("n1", "n2", "n3")
@@ -264,6 +264,7 @@ def test_a_node_that_is_outvoted_by_an_old_copy_keeps_its_messages(bed):
     snapshot.rename(data(bed, "n2"))
     bed.start("n2", "n3")
     fill(bed, "n3", "q", ["other history"])
+    bed.expect(incidents.DIVERGED_STORE)
     bed.start("n1", wait=False)
     logs(bed, "n1", "the former store is kept in")
     bed.until_running(ALL, set(ALL), 60)

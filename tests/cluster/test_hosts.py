@@ -346,7 +346,7 @@ def test_S17_a_host_without_a_node(bed):
     shows(bed.ctl("n1", "-n", "rabbit@n2", "status", code=69).stderr, "rabbit@n2", "DIAGNOSTICS")
 
 
-@case(2, oracle=False, weight=7, **ALONE)
+@case(2, oracle=False, weight=7, **ALONE, steady=False)
 def test_S17_a_host_that_does_not_answer(bed):
     """A cut host: the tool gives up within its time and names it."""
     bed.cut("n1", "n2")

@@ -69,7 +69,7 @@ def queue_at(bed, name, queue, messages=0, arguments=None):
 # -- what is where ---------------------------------------------------------------------------------
 
 
-@case(env=PLUGIN, steady=True)
+@case(env=PLUGIN)
 def test_OBS_03_queues_of_every_node(bed):
     """The lists and the single queue, with the home's figures, from any node."""
     for count, name in enumerate(ALL, 1):
@@ -99,7 +99,7 @@ def test_OBS_03_queues_of_every_node(bed):
         eq(set(vhosts["/"]["cluster_state"]), {bed[n].node for n in ALL})
 
 
-@case(env=PLUGIN, steady=True)
+@case(env=PLUGIN)
 def test_OBS_03_connections_channels_consumers_of_every_node(bed):
     """A consumer's queue, client and asked node are three: each list and each single form knows it."""
     queue_at(bed, "n2", "letters")
@@ -137,7 +137,7 @@ def test_OBS_03_connections_channels_consumers_of_every_node(bed):
         ask(bed, name, "GET", "channels/nobody", code=404)
 
 
-@case(env=PLUGIN, steady=True)
+@case(env=PLUGIN)
 def test_OBS_03_users_see_their_own_on_every_node(bed):
     """The tag management: own connections and vhosts only, also those of other nodes."""
     bed.ctl("n1", "add_vhost", "garden")
@@ -171,7 +171,7 @@ def test_CON_29_close_a_connection_of_another_node(bed):
     ask(bed, "n1", "DELETE", f"connections/{quoted(row['name'])}", code=404)
 
 
-@case(ram=("n3",), env=PLUGIN, steady=True)
+@case(ram=("n3",), env=PLUGIN)
 def test_OBS_03_nodes_and_overview(bed):
     """All members with their types and figures; totals and listeners of all; `node` is who was asked."""
     for name in ALL:
@@ -367,7 +367,8 @@ def test_D9_http_with_a_stopped_app(bed):
     until(lambda: by_name(get(bed, "n1", "queues"))["q.n3"].get("state") == "running", "the queue is back")
 
 
-@case(env=PLUGIN, conf="metadata_store.khepri.default_timeout = 2000\n", weight=15, oracle=False)
+@case(env=PLUGIN, conf="metadata_store.khepri.default_timeout = 2000\n", weight=15, oracle=False,
+      steady=False)
 def test_D9_http_changes_end_in_time(bed):
     """A hung leader costs an election; without a majority a change is refused in time, with who is missing."""
     for name in ("n1", "n2", "n3"):  # one of them leads

@@ -4,7 +4,7 @@ from harness import case, check, eq, until
 from test_http import ALL, PLUGIN, ask, get, queue_at
 
 
-@case(env=PLUGIN, oracle=False, steady=True)
+@case(env=PLUGIN, oracle=False)
 def test_failovers_of_every_node_the_newest_first(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
 
@@ -23,7 +23,7 @@ def test_failovers_of_every_node_the_newest_first(bed):
     ask(bed, "n1", "GET", "failovers?since=today", code=400)
 
 
-@case(env=PLUGIN, oracle=False, steady=True)
+@case(env=PLUGIN, oracle=False)
 def test_messages_of_a_queue_on_another_node(bed):
     """Looked at, moved between nodes, removed: whichever node is asked."""
     for name, queue in (("n1", "here"), ("n2", "there")):

@@ -82,6 +82,7 @@ def test_D12_a_copy_of_a_node_that_runs_ends(bed):
     bed.start("n2")
     bed.until_running(("n1", "n2"), {"n1", "n2"})
     downs = bed["n1"].tail(50000).count("peer down: peer=rabbit@n2")
+    bed.expect("node rabbit@copy stops: ")
     bed.start("copy", wait=False)
     until(lambda: "rabbit@copy (from" in bed["copy"].tail(50000), "the copy says why",
           last=lambda: bed["copy"].tail(3000))
@@ -179,6 +180,7 @@ def test_D12_a_damaged_store_without_others_is_never_given_up_by_itself(bed):
     sound = log.read_bytes()
     damage(bed["n1"])
     log_of_node = bed["n1"].log / "rabbit@n1.log"
+    bed.expect_refused_start("n1")
     for times in (1, 2):
         bed.start("n1", wait=False)
         until(lambda n=times: log_of_node.read_text().count("No other node has what is stored here") >= n,
@@ -196,6 +198,7 @@ def test_D12_a_damaged_store_with_queues_is_left_to_people(bed):
         bed.channel("n3", confirm=True).basic_publish("", "only here", "m", PERSISTENT)
     bed["n3"].kill()
     damage(bed["n3"])
+    bed.expect_refused_start("n3")
     bed.start("n3", wait=False)
     until(lambda: "rabbitmqctl force_reset" in bed["n3"].tail(), "n3 says what to do")
     bed["n3"].wait_gone(30)

@@ -16,7 +16,7 @@ THREADS = "warren.io_threads = 2\n"
     "pause": lambda bed: test_faults.test_C3_sigstop_of_each_node(bed, "n1"),
     "one-way cut": lambda bed: test_faults.test_CLU_16_one_way_cut(bed, ("n1", "n2")),
     "loss and delay": test_faults.test_C3_loss_and_delay,
-    "slow link": test_links.test_CLU_28_a_slow_cable})
+    "slow link": test_links.test_CLU_28_a_slow_cable}, steady=False)
 def test_io_threads_lose_nothing_in_a_fault(bed, scenario):
     scenario(bed)
 

@@ -225,6 +225,7 @@ def test_CLU_11_the_forgotten_one_starts(bed):
     bed["n3"].kill()
     until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down")
     bed.ctl("n1", "forget_cluster_node", "rabbit@n3")
+    bed.expect_refused_start("n3")
     bed.start("n3", wait=False)
     said = "thinks it's clustered|inconsistent_cluster|not a member|no longer a member|was removed|forgotten"
     until(lambda: any(word in bed["n3"].tail(6000) for word in said.split("|")), "n3's log says why")

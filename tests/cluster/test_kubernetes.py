@@ -148,7 +148,7 @@ def apis(bed, names, **more):
     return found
 
 
-@case(names=NAMED, conf=settings(3), joined=False, start=False, weight=12, oracle=False)
+@case(names=NAMED, conf=settings(3), joined=False, start=False, weight=12, oracle=False, steady=False)
 def test_the_api_names_the_pods(bed):
     """Not ready yet, and one after the other: nobody founds a cluster before all are known."""
     found = apis(bed, NAMED)

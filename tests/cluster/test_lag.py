@@ -60,7 +60,8 @@ def lacking(bed, asked):
             and f"rabbit@{name}." not in str(row["synchronised_slave_pids"])}
 
 
-@case(weight=20, oracle=False, env=PLUGIN, table={"classic": None, "quorum": QUORUM}, long={"quorum"})
+@case(weight=20, oracle=False, env=PLUGIN, table={"classic": None, "quorum": QUORUM}, long={"quorum"},
+      steady=False)
 def test_a_rolling_restart_waits_for_the_node_that_is_back(bed, arguments):
     # A slower link counts as broken after five seconds, and the checks then give that reason instead.
     leave_behind(bed, "n3", ALL, arguments, scale=4)
@@ -84,7 +85,7 @@ def test_a_rolling_restart_waits_for_the_node_that_is_back(bed, arguments):
     eq(len(bed.drain("n1", "q")), BACKLOG + 10)
 
 
-@case(weight=8, oracle=False)
+@case(weight=8, oracle=False, steady=False)
 def test_a_copy_that_its_leader_does_not_reach(bed):
     """n2 hears both others, and yet the queue needs it."""
     bed.channel("n1").queue_declare("q", durable=True)
@@ -96,7 +97,7 @@ def test_a_copy_that_its_leader_does_not_reach(bed):
     bed.ctl("n2", "await_online_quorum_plus_one", "-t", "30", **UPGRADE)
 
 
-@case(2, weight=20, oracle=False, env=PLUGIN)
+@case(2, weight=20, oracle=False, env=PLUGIN, steady=False)
 def test_the_only_mirror_is_behind(bed):
     leave_behind(bed, "n2", ("n1", "n2"))
     alone = "only node rabbit@n1 has all messages of queue 'q' in vhost '/'"
@@ -111,7 +112,7 @@ def test_the_only_mirror_is_behind(bed):
     eq(len(bed.drain("n2", "q")), BACKLOG)
 
 
-@case(weight=15, oracle=False)
+@case(weight=15, oracle=False, steady=False)
 def test_sync_queue_answers_when_the_copies_have_everything(bed):
     leave_behind(bed, "n3", ALL)
     bed.until_running(("n1", "n2"), set(ALL))

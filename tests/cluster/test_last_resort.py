@@ -24,6 +24,7 @@ def filled(bed, name="n1"):
 
 def refused(bed, name, by):
     """The member left behind starts, is told why and what to do, and does not serve."""
+    bed.expect_refused_start(name)
     bed.start(name, wait=False)
     until(lambda: "went on without this node" in bed[name].tail(8000), f"{name}'s log says why")
     shows(bed[name].tail(8000), f"rabbitmqctl join_cluster rabbit@{by}")

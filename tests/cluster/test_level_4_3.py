@@ -35,7 +35,7 @@ def is_active(client, link):
     return client.expect("flow", handle=link).properties["rabbitmq:active"]
 
 
-@case(3, weight=8, oracle=False, conf=LOCAL + "warren.compat_level = 4.3\n")
+@case(3, weight=8, oracle=False, conf=LOCAL + "warren.compat_level = 4.3\n", steady=False)
 def test_level_4_3_holds_on_other_nodes_and_through_a_failover_and_a_restart(bed):
     channel = bed.channel("n1", confirm=True)
     for queue in ("failover", "restart"):

@@ -135,7 +135,7 @@ def homes(bed, pattern):
     return found
 
 
-@case(oracle=False, table={"argument": "argument", "policy": "policy", "setting": "setting"}, steady=True)
+@case(oracle=False, table={"argument": "argument", "policy": "policy", "setting": "setting"})
 def test_CLU_23_new_queues_are_spread_and_not_to_drained_nodes(bed, how):
     """min-masters of 3.10, also for queues declared in one burst; a node in maintenance gets none."""
     arguments = {"x-queue-master-locator": "min-masters"} if how == "argument" else None

@@ -4,7 +4,7 @@ import json
 import shutil
 import time
 
-from harness import case, check, eq, until
+from harness import case, check, eq, incidents, until
 from test_witness import await_record, join_witness
 from traffic import PERSISTENT
 
@@ -116,7 +116,7 @@ def await_two_discs(bed, name):
           "both copies are up to date", 60)
 
 
-@case(2, weight=15, oracle=False, steady=True)
+@case(2, weight=15, oracle=False)
 def test_a_restored_leader_of_two_nodes_gives_its_queue_to_the_newer_copy(bed):
     bed.channel("n1").queue_declare("q", durable=True)
     publish(bed.channel("n1", confirm=True), range(5))
@@ -131,7 +131,7 @@ def test_a_restored_leader_of_two_nodes_gives_its_queue_to_the_newer_copy(bed):
     eq(bed.drain("n1", "q"), [str(i) for i in range(20)])
 
 
-@case(2, weight=25, oracle=False, steady=True)
+@case(2, weight=25, oracle=False)
 def test_a_restored_node_that_started_alone_yields_when_it_meets_its_partner(bed):
     bed.channel("n1").queue_declare("q", durable=True)
     publish(bed.channel("n1", confirm=True), range(5))
@@ -143,6 +143,7 @@ def test_a_restored_node_that_started_alone_yields_when_it_meets_its_partner(bed
     publish(bed.channel("n1", confirm=True), range(5, 20))
     bed.power_off("n1", "n2")
     put_back()
+    bed.expect(incidents.DIVERGED_STORE)
     former = identity(bed["n1"])
     bed.start("n1")
     bed.start("n2")

@@ -28,7 +28,7 @@ def tell(bed, asked, *words):
 # -- who leads -------------------------------------------------------------------------------------
 
 
-@case(weight=10, table={"quorum": "quorum", "stream": "stream"}, steady=True)
+@case(weight=10, table={"quorum": "quorum", "stream": "stream"})
 def test_leaders_of_new_queues_are_spread(bed, kind):
     """By each of the three words for it."""
     channel = bed.channel("n1")
@@ -43,7 +43,7 @@ def test_leaders_of_new_queues_are_spread(bed, kind):
             channel.queue_delete(f"{word}.{number}")
 
 
-@case(weight=10, oracle=False, steady=True)
+@case(weight=10, oracle=False)
 def test_a_consumer_keeps_what_it_holds_when_the_leader_moves(bed):
     """Twice because somebody said so on any node, and once because the leader dies."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
@@ -76,7 +76,7 @@ def test_a_consumer_keeps_what_it_holds_when_the_leader_moves(bed):
     eq(bed.drain("n2", "q", settle=0.5), [])
 
 
-@case(weight=8, oracle=False, steady=True)
+@case(weight=8, oracle=False)
 def test_queues_of_one_type_are_spread(bed):
     """Whichever node is asked; the others stay."""
     for kind in ("stream", "classic"):
@@ -130,7 +130,7 @@ def test_queues_grow_to_a_number_of_members(bed):
     eq(grown("5", "all"), dict.fromkeys(("one", "three", "other"), (4, "error: no further disc node is up")))
 
 
-@case(weight=15, oracle=False)
+@case(weight=15, oracle=False, steady=False)
 def test_a_new_member_votes_when_it_has_everything(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     until_copies(bed, ALL)
@@ -146,7 +146,7 @@ def test_a_new_member_votes_when_it_has_everything(bed):
     until_copies(bed, ALL)
 
 
-@case(weight=8, oracle=False, steady=True)
+@case(weight=8, oracle=False)
 def test_every_node_shows_how_far_each_member_is(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     until_copies(bed, ALL)
@@ -168,7 +168,7 @@ def test_every_node_shows_how_far_each_member_is(bed):
 # -- what a majority is for ------------------------------------------------------------------------
 
 
-@case(joined=False, start=False, weight=12, oracle=False)
+@case(joined=False, start=False, weight=12, oracle=False, steady=False)
 def test_a_confirm_waits_for_the_discs_of_a_majority(bed):
     """The leader's disc has the message; the syncs of both others take a while."""
     slow = [bed[name].folder / "run" / "slow-sync" for name in ("n2", "n3")]
@@ -265,7 +265,7 @@ def test_a_message_that_kills_its_consumers_is_given_up(bed):
 # -- who does not answer ---------------------------------------------------------------------------
 
 
-@case(weight=8, oracle=False)
+@case(weight=8, oracle=False, steady=False)
 def test_a_queue_whose_only_node_hangs_is_listed_as_unresponsive(bed):
     """One whose only node hangs, and since when; those with other members have a new leader."""
     bed.channel("n3").queue_declare("alone")

@@ -32,7 +32,7 @@ def closed_by_broker(connection):
     return None
 
 
-@case(conf=PAUSE + QUICK, env=PLUGIN, oracle=False)
+@case(conf=PAUSE + QUICK, env=PLUGIN, oracle=False, steady=False)
 def test_pause_minority_sends_clients_to_the_majority(bed):
     channel = bed.channel("n3", confirm=True)
     channel.queue_declare("orders", durable=True)
@@ -53,7 +53,7 @@ def test_pause_minority_sends_clients_to_the_majority(bed):
     eq(bed.drain("n3", "orders"), ["held", "meanwhile"])
 
 
-@case(conf=PAUSE + QUICK, env=PLUGIN, oracle=False)
+@case(conf=PAUSE + QUICK, env=PLUGIN, oracle=False, steady=False)
 def test_the_end_of_a_pause_opens_no_port_that_an_operator_closed(bed):
     bed.cut("n3")
     until(lambda: not takes_clients(bed, "n3"), "n3 pauses")
@@ -67,7 +67,7 @@ def test_the_end_of_a_pause_opens_no_port_that_an_operator_closed(bed):
     check(takes_clients(bed, "n3"), "n3 takes no clients")
 
 
-@case(2, conf=PAUSE + QUICK, env=PLUGIN, oracle=False)
+@case(2, conf=PAUSE + QUICK, env=PLUGIN, oracle=False, steady=False)
 def test_one_of_two_never_pauses(bed):
     channel = bed.channel("n1")
     channel.queue_declare("local")
@@ -80,7 +80,7 @@ def test_one_of_two_never_pauses(bed):
     get(bed, "n1", READY)
 
 
-@case(conf=QUICK, env=PLUGIN, oracle=False)
+@case(conf=QUICK, env=PLUGIN, oracle=False, steady=False)
 def test_a_node_that_is_cut_off_is_not_ready_for_clients(bed):
     checks = (READY, "aliveness-test/%2F")
     connection = bed.connect("n3")
@@ -93,7 +93,7 @@ def test_a_node_that_is_cut_off_is_not_ready_for_clients(bed):
     until(lambda: all(status(bed, "n3", path) == 200 for path in checks), "n3 is ready again")
 
 
-@case(conf=QUICK, env=PLUGIN, oracle=False)
+@case(conf=QUICK, env=PLUGIN, oracle=False, steady=False)
 def test_the_api_names_quorum_queues_without_a_leader(bed):
     path = "health/checks/quorum-queues-without-elected-leaders"
     bed.channel("n1").queue_declare("orders", durable=True, arguments={"x-queue-type": "quorum"})
@@ -127,7 +127,7 @@ def test_the_api_knows_that_a_stopped_node_has_handed_its_vote_over(bed):
     eq(left, bed.status("n1")["can_lose"])
 
 
-@case(oracle=False)
+@case(oracle=False, steady=False)
 def test_a_node_that_hung_routes_by_the_bindings_that_were_made_meanwhile(bed):
     here, there = bed.channel("n1"), bed.channel("n3")
     for queue in ("one", "two"):
@@ -141,7 +141,7 @@ def test_a_node_that_hung_routes_by_the_bindings_that_were_made_meanwhile(bed):
         eq(until(lambda q=queue: bed.drain("n1", q), f"the message in {queue}"), ["behind the binding"])
 
 
-@case(conf="warren.rebalance_after = 1000\n", weight=15, oracle=False)
+@case(conf="warren.rebalance_after = 1000\n", weight=15, oracle=False, steady=False)
 def test_one_broken_link_stops_no_client(bed):
     ends = {name: bed.channel(name, confirm=True) for name in ("n1", "n3")}
     queues = [f"{name}.{n}" for name in ends for n in range(8)]
@@ -165,7 +165,7 @@ def test_one_broken_link_stops_no_client(bed):
     until(lambda: not all_led_by_n2(), "leaders spread again")
 
 
-@case(start=False, weight=15, oracle=False)
+@case(start=False, weight=15, oracle=False, steady=False)
 def test_a_broken_link_moves_no_leader_to_a_disc_that_stalls(bed):
     bed.start("n1", "n3")
     bed["n2"].start(env=bed.slow_disc())

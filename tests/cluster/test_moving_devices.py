@@ -45,7 +45,7 @@ def expect_take_over(old, name):
     eq([(got.kind, got.reason) for got in old.last_packets()], [(DISCONNECT, TAKEN_OVER)], name)
 
 
-@case(oracle=False, weight=10, env=PLUGIN)
+@case(oracle=False, weight=10, env=PLUGIN, steady=False)
 def test_a_frozen_node_gives_up_the_devices_that_have_left_it(bed):
     bed.channel("n2").queue_declare("orders", durable=True)
     old = {name: connect(bed, "n1", name, {name: qos}, **options)
@@ -71,7 +71,7 @@ def test_a_frozen_node_gives_up_the_devices_that_have_left_it(bed):
         bed.channel(host, confirm=True).basic_publish("", "orders", "confirmed")
 
 
-@case(oracle=False, weight=10, env=PLUGIN)
+@case(oracle=False, weight=10, env=PLUGIN, steady=False)
 def test_the_newer_connection_stays_on_either_side_of_a_partition(bed):
     old = {"leaves": connect(bed, "n1", "leaves", {"leaves": 1}),
            "enters": connect(bed, "n2", "enters", {"enters": 0})}
@@ -85,7 +85,7 @@ def test_the_newer_connection_stays_on_either_side_of_a_partition(bed):
     await_routes(bed, new)
 
 
-@case(oracle=False, weight=10, env=PLUGIN)
+@case(oracle=False, weight=10, env=PLUGIN, steady=False)
 def test_a_subscriber_that_stays_on_a_frozen_node_gets_its_messages_or_is_disconnected(bed):
     quiet, flooded = (connect(bed, "n1", name, {name: 1}) for name in ("quiet", "flooded"))
     lossy = connect(bed, "n1", "lossy", {"flooded": 0})

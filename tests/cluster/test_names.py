@@ -45,7 +45,7 @@ def test_all_nodes_restart_without_dns_and_one_with_a_damaged_address_file(bed):
     await_remembered(bed["n3"], "rabbit@n1", "rabbit@n2")
 
 
-@case(2, start=False, weight=8, oracle=False, env={"RABBITMQ_DIST_PORT": "25999"})
+@case(2, start=False, weight=8, oracle=False, env={"RABBITMQ_DIST_PORT": "25999"}, steady=False)
 def test_a_node_joins_with_slow_dns_a_silent_first_address_and_another_port(bed):
     names = NameServer(bed, delay=3)
     names.names["n1"].insert(0, "127.0.0.9")  # The resolver prefers a local address.

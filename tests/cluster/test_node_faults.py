@@ -26,7 +26,7 @@ def subscribe_on_n3(bed):
     return channel
 
 
-@case(oracle=False, weight=8, env=PLUGINS, table=FAULTS, long={"is_cut_off"})
+@case(oracle=False, weight=8, env=PLUGINS, table=FAULTS, long={"is_cut_off"}, steady=False)
 def test_publishers_of_each_protocol_go_on_when_a_node_with_subscribers(bed, fault):
     begin, end = fault
     owner = subscribe_on_n3(bed)

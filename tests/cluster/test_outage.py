@@ -20,7 +20,7 @@ def outage_metric(bed, name):
                 if line.startswith(f"warren_outage_{name} "))
 
 
-@case(oracle=False, weight=20)
+@case(oracle=False, weight=20, steady=False)
 def test_publishers_and_subscribers_of_each_protocol_outlast_a_lost_majority(bed):
     enable_plugins(bed)
     for queue in ("amqp091", "amqp10", "stomp"):
@@ -68,7 +68,7 @@ def test_publishers_and_subscribers_of_each_protocol_outlast_a_lost_majority(bed
     eq(outage_metric(bed, "dropped_messages_total"), 0)
 
 
-@case(oracle=False, weight=12)
+@case(oracle=False, weight=12, steady=False)
 def test_stomp_messages_without_receipts_pass_a_node_without_a_lease(bed):
     enable_plugins(bed)
     channel, client = bed.channel("n1"), stomp(bed, "n1")
@@ -107,7 +107,7 @@ def test_a_queue_that_lacks_discs_stores_messages_without_confirms(bed):
     eq(outage_metric(bed, "dropped_messages_total"), 0)
 
 
-@case(oracle=False, weight=8)
+@case(oracle=False, weight=8, steady=False)
 def test_a_commit_that_loses_a_required_disc_closes_the_connection(bed):
     bed.ctl("n1", "set_policy", "three", ".*", '{"min-confirm-discs": 3}')
     channel = bed.channel("n1")
@@ -120,7 +120,7 @@ def test_a_commit_that_loses_a_required_disc_closes_the_connection(bed):
         channel.tx_commit()
 
 
-@case(oracle=False, weight=15, env=PLUGIN)
+@case(oracle=False, weight=15, env=PLUGIN, steady=False)
 def test_an_mqtt_subscription_that_an_outage_prevents_closes_the_connection(bed):
     device = Device(bed, "n1", "worker", clean=True)
     bed.cut("n1")

@@ -25,7 +25,7 @@ def declare_queues(bed):
     return channel
 
 
-@case(start=False, weight=15, oracle=False)
+@case(start=False, weight=15, oracle=False, steady=False)
 def test_a_node_with_a_hung_disc_refuses_durable_messages_and_logins(bed):
     for host in bed:
         host.start(env={**bed.slow_disc(), **PLUGINS})
@@ -67,7 +67,7 @@ def test_a_node_with_a_hung_disc_refuses_durable_messages_and_logins(bed):
     bed["n3"].kill()
 
 
-@case(weight=8, oracle=False, env=PLUGINS, conf="warren.command_timeout = 30000\n")
+@case(weight=8, oracle=False, env=PLUGINS, conf="warren.command_timeout = 30000\n", steady=False)
 def test_a_message_waits_for_the_bindings_that_were_made_during_a_short_cut(bed):
     admin, publisher = declare_queues(bed), stomp(bed, "n3")
     bed.cut("n3")
@@ -82,7 +82,8 @@ def test_a_message_waits_for_the_bindings_that_were_made_during_a_short_cut(bed)
     eq([bed.drain("n1", queue) for queue in ("old", "new")], [["m"], ["m"]])
 
 
-@case(weight=12, oracle=False, conf="warren.replicas = 1\nquorum_queue.initial_cluster_size = 1\n")
+@case(weight=12, oracle=False, conf="warren.replicas = 1\nquorum_queue.initial_cluster_size = 1\n",
+      steady=False)
 def test_dead_letters_and_delayed_messages_wait_for_the_bindings_that_were_made_during_a_cut(bed):
     admin, local = declare_queues(bed), bed.channel("n3", confirm=True)
     strategies = {"default": {}, "kept": {"x-queue-type": "quorum", "x-overflow": "reject-publish",

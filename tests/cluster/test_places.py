@@ -14,7 +14,7 @@ def until_on(bed, wanted, asked="n2", queue="q"):
           last=lambda: copies(bed, asked, queue))
 
 
-@case(weight=12, oracle=False, table={"classic": {}, "quorum": QUORUM}, steady=True)
+@case(weight=12, oracle=False, table={"classic": {}, "quorum": QUORUM})
 def test_a_policy_changes_the_copies_of_a_queue_that_exists(bed, arguments):
     bed.channel("n1").queue_declare("q", durable=True, arguments=arguments)
     bed.channel("n1").queue_declare("asked", durable=True, arguments={**arguments, "x-replicas": 3})

@@ -7,7 +7,7 @@ from traffic import Publisher
 QUOTA = "max-publish-rate"
 
 
-@case(oracle=False, env=PLUGIN, weight=8, steady=True)
+@case(oracle=False, env=PLUGIN, weight=8)
 def test_a_rate_quota_is_named_on_every_node(bed):
     """The publisher's node is not the leader's, and the publisher waits only for parts of a second."""
     bed.channel("n1").queue_declare("q", durable=True)

@@ -21,7 +21,7 @@ def test_forget_names_the_queues_that_it_deletes(bed):
           "Warning: deleted queue 'q' in vhost '/': the only copy was on rabbit@n3")
 
 
-@case(weight=25, oracle=False)
+@case(weight=25, oracle=False, steady=False)
 def test_a_copy_that_is_removed_counts_until_it_has_gone(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=ONE_COPY)
     publish_backlog(bed)
@@ -103,7 +103,7 @@ def test_a_node_may_be_switched_off_when_drain_has_answered(bed):
         eq(bed.drain("n2", queue), ["0"])
 
 
-@case(2, weight=25, oracle=False)
+@case(2, weight=25, oracle=False, steady=False)
 def test_drain_says_what_the_node_still_leads(bed):
     leave_behind(bed, "n2", ("n1", "n2"))
     until(lambda: fails(bed, "n1", "drain", "-t", "2", saying="still have their leader", **UPGRADE),
@@ -116,7 +116,7 @@ def test_drain_says_what_the_node_still_leads(bed):
     eq(len(bed.drain("n2", "q")), BACKLOG)
 
 
-@case(weight=25, oracle=False, conf="warren.demotion_period = 0\n")
+@case(weight=25, oracle=False, conf="warren.demotion_period = 0\n", steady=False)
 def test_transfer_leadership_says_whether_the_leader_moved(bed):
     leave_behind(bed, "n3", ALL)
     bed.ctl("n2", "transfer_leadership", "q", bed["n3"].node, "-t", "2", code=69, **QUEUES)
@@ -143,7 +143,7 @@ def test_transfer_leadership_outlasts_a_short_stall_of_its_target(bed):
     eq(leader(bed, "n1"), "n2")
 
 
-@case(weight=6, oracle=False, steady=True)
+@case(weight=6, oracle=False)
 def test_post_upgrade_spreads_the_leaders(bed):
     channel = bed.channel("n1")
     for n in range(6):

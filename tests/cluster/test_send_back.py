@@ -11,7 +11,7 @@ DIED = pika.BasicProperties(delivery_mode=2, headers={
     "x-death": [{"queue": "work", "reason": "rejected", "exchange": "", "routing-keys": ["work"]}]})
 
 
-@case(env=PLUGIN, oracle=False, table={"source": "n1", "target": "n2", "moves": ""})
+@case(env=PLUGIN, oracle=False, table={"source": "n1", "target": "n2", "moves": ""}, steady=False)
 def test_sending_back_goes_on_after_the_failure_of_a_leader(bed, victim):
     for name, queue in (("n1", "dead"), ("n2", "work")):
         queue_at(bed, name, queue, 0, {"x-queue-type": "quorum", "x-max-length": 2 * MANY})
@@ -40,7 +40,7 @@ def test_sending_back_goes_on_after_the_failure_of_a_leader(bed, victim):
         eq(body, str(number).encode())
 
 
-@case(env=PLUGIN, oracle=False, table={
+@case(env=PLUGIN, oracle=False, steady=False, table={
     "move_deleted": "move deleted", "move_killed": "move killed",
     "back_deleted": "send-back deleted", "back_killed": "send-back killed"})
 def test_a_message_stays_if_its_temporary_target_ends_before_it_arrives(bed, scenario):

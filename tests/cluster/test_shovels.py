@@ -25,7 +25,7 @@ def runner(bed, asked):
     return running[0] if running else None
 
 
-@case(weight=12, oracle=False, table=STRIKES, long={"hangs", "stops"})
+@case(weight=12, oracle=False, table=STRIKES, long={"hangs", "stops"}, steady=False)
 def test_another_node_goes_on_when_the_one_that_runs_it(bed, strike):
     for queue in ("from", "to"):
         bed.channel("n1").queue_declare(queue, durable=True, arguments={"x-queue-type": "quorum"})

@@ -74,7 +74,7 @@ def test_a_sick_host_loses_its_leaderships(bed, fault):
     finish(bed, publisher)
 
 
-@case(weight=15, oracle=False)
+@case(weight=15, oracle=False, steady=False)
 def test_leaders_avoid_a_link_that_drops_large_packets_and_the_doctor_finds_it(bed):
     publisher = load_on_n3(bed)
     with limping.mtu_hole(bed["n1"], bed["n3"]):
@@ -85,7 +85,7 @@ def test_leaders_avoid_a_link_that_drops_large_packets_and_the_doctor_finds_it(b
     finish(bed, publisher)
 
 
-@case(weight=20, oracle=False, conf="warren.demotion_period = 0\n")
+@case(weight=20, oracle=False, conf="warren.demotion_period = 0\n", steady=False)
 def test_drain_moves_the_leaders_off_a_starved_host(bed):
     publisher = load_on_n3(bed)
     with limping.starved(bed["n3"]):
@@ -96,7 +96,7 @@ def test_drain_moves_the_leaders_off_a_starved_host(bed):
     finish(bed, publisher)
 
 
-@case(2, start=False, weight=8, oracle=False, conf="warren.fsync_deadline = 60000\n")
+@case(2, start=False, weight=8, oracle=False, conf="warren.fsync_deadline = 60000\n", steady=False)
 def test_drain_fails_if_no_other_node_takes_the_leaderships(bed):
     for host in bed:
         host.start(env=bed.slow_disc())

@@ -21,7 +21,7 @@ def leaves_through(host, other):
     return words[words.index("dev") + 1]
 
 
-@case(2, second_site=1, oracle=False, weight=5)
+@case(2, second_site=1, oracle=False, weight=5, steady=False)
 def test_sites_are_separate_clusters_at_a_distance(bed):
     eq([[host.name for host in site] for site in sites.both(bed.cluster)], [["n1", "n2"], ["s1"]])
     eq((bed.members("n1"), bed.members("s1")), ({"n1", "n2"}, {"s1"}))

@@ -43,7 +43,7 @@ def nothing_lost_in_the_end(bed, publisher):
     nothing_lost([publisher], drained(bed, "n3"))
 
 
-@case(start=False, weight=15, oracle=False)
+@case(start=False, weight=15, oracle=False, steady=False)
 def test_a_cluster_whose_discs_are_all_slow_keeps_its_leaders(bed):
     publisher = publishing(bed)
     slow_down_all(bed, 600, publisher)
@@ -55,7 +55,7 @@ def test_a_cluster_whose_discs_are_all_slow_keeps_its_leaders(bed):
 
 
 @case(start=False, weight=15, oracle=False, table={"all": (450, "n2", "n3"), "one_survivor": (900, "n2")},
-      long={"all"})
+      long={"all"}, steady=False)
 def test_nodes_with_slow_discs_elect_a_leader(bed, slow):
     publisher = publishing(bed)
     slow_down(bed, *slow)
@@ -66,7 +66,7 @@ def test_nodes_with_slow_discs_elect_a_leader(bed, slow):
     nothing_lost_in_the_end(bed, publisher)
 
 
-@case(4, start=False, weight=20, oracle=False)
+@case(4, start=False, weight=20, oracle=False, steady=False)
 def test_no_node_stands_still_for_its_state_file(bed):
     publisher = publishing(bed)
     slow_down_all(bed, 450, publisher)
@@ -77,7 +77,7 @@ def test_no_node_stands_still_for_its_state_file(bed):
     eq(bed.rows("n3", "failover_history"), [])
 
 
-@case(start=False, weight=49, oracle=False)
+@case(start=False, weight=49, oracle=False, steady=False)
 def test_nodes_with_slow_discs_hand_their_votes_over(bed):
     publisher = publishing(bed)
     slow_down(bed, 900, "n1", "n2", "n3")
@@ -89,7 +89,7 @@ def test_nodes_with_slow_discs_hand_their_votes_over(bed):
     bed.channel("n3").queue_declare("alone", durable=True)
 
 
-@case(start=False, weight=20, oracle=False)
+@case(start=False, weight=20, oracle=False, steady=False)
 def test_an_auto_delete_queue_is_gone_before_cancel_ok_on_slow_discs(bed):
     begin(bed)
     first, second = bed.channel("n2"), bed.channel("n3", confirm=True)
@@ -104,7 +104,7 @@ def test_an_auto_delete_queue_is_gone_before_cancel_ok_on_slow_discs(bed):
 
 
 @case(start=False, weight=38, oracle=False,
-      conf="warren.rebalance_after = 1000\nwarren.demotion_period = 1000\n")
+      conf="warren.rebalance_after = 1000\nwarren.demotion_period = 1000\n", steady=False)
 def test_leaders_do_not_spread_to_a_slow_disc(bed):
     begin(bed)
     slow_down(bed, 700, "n2")

@@ -8,7 +8,7 @@ from traffic import PERSISTENT
 MESSAGES = 300
 
 
-@case(start=False, weight=8, oracle=False)
+@case(start=False, weight=8, oracle=False, steady=False)
 def test_a_hung_read_holds_up_only_the_consumers_that_need_it(bed):
     node = bed["n1"]
     node.start(env=bed.slow_disc())

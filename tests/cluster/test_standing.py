@@ -30,7 +30,8 @@ def listens(host):
         return probe.connect_ex(("127.0.0.1", 5672)) == 0
 
 
-@case(start=False, weight=15, oracle=False, conf="cluster_partition_handling = pause_minority\n")
+@case(start=False, weight=15, oracle=False, conf="cluster_partition_handling = pause_minority\n",
+      steady=False)
 def test_a_node_with_a_hung_disc_is_named_and_does_not_count(bed):
     for host in bed:
         host.start(env={**bed.slow_disc(), **PLUGINS})
@@ -67,7 +68,7 @@ def test_a_node_with_a_hung_disc_is_named_and_does_not_count(bed):
     eq(bed.drain("n3", "q"), ["0", "1", "2"])
 
 
-@case(weight=8, oracle=False)
+@case(weight=8, oracle=False, steady=False)
 def test_the_node_between_the_ends_of_a_cut_link_is_critical(bed):
     bed.channel("n3").queue_declare("q", durable=True, arguments=QUORUM)
     await_tolerance(bed, "n3", 1, 1)

@@ -50,7 +50,8 @@ def test_the_liveness_probe_passes_while_dns_is_silent(bed):
     check(not is_ready(pod), "it is ready without them")
 
 
-@case(names=PODS, start=False, weight=8, long={"unset"}, table={"shipped": True, "unset": False}, **SET)
+@case(names=PODS, start=False, weight=8, long={"unset"}, table={"shipped": True, "unset": False}, **SET,
+      steady=False)
 def test_a_pod_that_is_cut_off_is_alive_but_not_ready(bed, pauses):
     for pod in () if pauses else bed:
         (pod.etc / "rabbitmq.conf").write_text(re.sub("cluster_partition_handling.*", "", SET["conf"]))
@@ -68,7 +69,7 @@ def test_a_pod_that_is_cut_off_is_alive_but_not_ready(bed, pauses):
 
 
 @case(names=(*PODS, "w-3"), weight=12, long={"told_at_once"},
-      table={"told_at_once": False, "told_later": True}, **SET)
+      table={"told_at_once": False, "told_later": True}, **SET, steady=False)
 def test_a_forgotten_pod_returns_with_its_old_volume(bed, is_cut):
     pods = (*PODS, "w-3")
     fill(bed, pods)

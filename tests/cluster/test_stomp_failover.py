@@ -49,7 +49,7 @@ def test_subscribers_and_receipted_messages_survive_a_node(bed):
     eq([back.expect("MESSAGE").body for _ in range(2)], [b"unacknowledged", b"later"])
 
 
-@case(oracle=False, weight=6)
+@case(oracle=False, weight=6, steady=False)
 def test_an_interrupted_subscribe_leaves_only_the_queues_that_are_meant_to_stay(bed):
     bed.ctl("n1", "enable", "rabbitmq_stomp", tool="rabbitmq-plugins")
     frames = [{"destination": "/topic/a"},

@@ -32,7 +32,8 @@ class Reader(Worker):
                 return
 
 
-@case(weight=10, oracle=False, table=STRIKES, long={"hangs", "is_cut_off", "has_its_app_stopped"})
+@case(weight=10, oracle=False, table=STRIKES, long={"hangs", "is_cut_off", "has_its_app_stopped"},
+      steady=False)
 def test_readers_go_on_when_the_leader(bed, strike):
     bed.channel("n1").queue_declare("q", durable=True, arguments=STREAM)
     first = until(lambda: leader(bed, "n1"), "a leader")

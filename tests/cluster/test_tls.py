@@ -95,6 +95,7 @@ def test_CLU_27_bad_files_stop_the_start(bed, what):
     conf, wanted = what
     use(bed, "n1", "ours", conf)
     (bed["n1"].etc / "theirs.pem").write_bytes((authority("theirs") / "ca.pem").read_bytes())
+    bed.expect_refused_start("n1")
     bed.start("n1", wait=False)
     console = bed["n1"].log / "console.log"
     until(lambda: wanted in console.read_text(), wanted, last=console.read_text)

@@ -121,7 +121,7 @@ def test_a_node_in_maintenance_hands_its_votes_over_when_another_crashes(bed):
     everything(bed, "n2", "alone")
 
 
-@case(2, weight=8, oracle=False)
+@case(2, weight=8, oracle=False, steady=False)
 def test_a_stop_ends_though_the_other_hangs(bed):
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed["n1"].pause()
@@ -270,7 +270,7 @@ def test_queues_of_the_lost_one_are_listed_until_they_are_recovered(bed):
     eq(bed.drain("n2", "q"), ["kept"])
 
 
-@case(2, weight=15, oracle=False)
+@case(2, weight=15, oracle=False, steady=False)
 def test_cut_off_from_each_other_only_who_is_told_goes_on(bed):
     """The other half waits and follows when the network heals, without a restart."""
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
@@ -290,7 +290,8 @@ def test_cut_off_from_each_other_only_who_is_told_goes_on(bed):
         bed.channel("n1").queue_declare("elsewhere", durable=True, passive=True)
 
 
-@case(2, weight=15, oracle=False, conf="cluster_partition_handling = autoheal\nwarren.suspect_max = 1000\n")
+@case(2, weight=15, oracle=False, conf="cluster_partition_handling = autoheal\nwarren.suspect_max = 1000\n",
+      steady=False)
 def test_autoheal_lets_the_survivor_of_two_go_on(bed):
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed["n2"].kill()
@@ -300,7 +301,8 @@ def test_autoheal_lets_the_survivor_of_two_go_on(bed):
     bed.channel("n2").queue_declare("new", durable=True, passive=True)
 
 
-@case(2, weight=25, oracle=False, conf="cluster_partition_handling = autoheal\nwarren.suspect_max = 1000\n")
+@case(2, weight=25, oracle=False, conf="cluster_partition_handling = autoheal\nwarren.suspect_max = 1000\n",
+      steady=False)
 def test_autoheal_and_a_cut_make_two_clusters_that_are_never_mixed(bed):
     """The documented risk. Each says what to do; what the log names brings them together again."""
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
@@ -324,7 +326,7 @@ def test_autoheal_and_a_cut_make_two_clusters_that_are_never_mixed(bed):
     eq([row["name"] for row in bed.rows("n2", "list_queues", "name")], ["of.n1"])
 
 
-@case(3, weight=65, oracle=False)
+@case(3, weight=65, oracle=False, steady=False)
 def test_nobody_leaves_so_that_the_others_stop(bed):
     """n2 is down for a reboot: a queue's copy on n3 is needed, until n3 has handed its votes over."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)

@@ -7,7 +7,7 @@ durable classic queues on one node.
 
 import pathlib
 
-from harness import TOP, Skip, case, check, eq, shows, until
+from harness import BUILD, Skip, case, check, eq, shows, until
 from test_durable import copies, may_stop
 from test_faults import ALL, Load
 from traffic import PERSISTENT
@@ -17,7 +17,7 @@ FIRST, OLD, NEXT, LATER = "0.0.9", "0.5.0", "0.6.0", "0.7.0"
 
 def put(bed, release, *names):
     """These hosts have that release installed; what runs there is not touched."""
-    folder = pathlib.Path(bed.bin) if release == OLD else TOP / "build" / "next" / release
+    folder = pathlib.Path(bed.bin) if release == OLD else BUILD / "next" / release
     if not (folder / "rabbitmq-server").exists():
         raise Skip(f"release {release} is not built: ninja -C build warren_{release}")
     for name in names:
@@ -203,6 +203,7 @@ def test_CLU_26_no_downgrade(bed):
         bed.ctl(name, "stop")
         bed[name].wait_gone()
         put(bed, OLD, name)
+        bed.expect_refused_start(name)
         bed.start(name, wait=False)
         until(lambda n=name: "BOOT FAILED" in bed[n].tail(4000), f"{name} refuses ({ended})")
         shows(bed[name].tail(4000), "written_anew", f"release {NEXT}", f"release {OLD} does not know", "no way back")

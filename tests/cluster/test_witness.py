@@ -100,6 +100,7 @@ def test_a_witness_is_refused_as_the_first_node(bed):
     conf = bed["n1"].etc / "rabbitmq.conf"
     usual = conf.read_text() if conf.exists() else ""
     conf.write_text(usual + "cluster_formation.node_type = witness\n")
+    bed.expect_refused_start("n1")
     bed.start("n1", wait=False)
     until(lambda: "cannot_be_witness" in bed["n1"].tail(4000), "n1 refuses to start")
     shows(bed["n1"].tail(4000), "join_cluster --witness")
@@ -142,7 +143,7 @@ def test_peer_discovery_waits_for_both_data_nodes(bed):
 
 
 @case(3, start=False, oracle=False, weight=20,
-      conf="warren.suspect_max = 20000\n")
+      conf="warren.suspect_max = 20000\n", steady=False)
 def test_a_confirm_waits_for_both_discs(bed):
     for host in bed:
         host.start(env=bed.slow_disc())
@@ -161,7 +162,7 @@ def test_a_confirm_waits_for_both_discs(bed):
     finish(bed, publishers, "n2")
 
 
-@case(3, start=False, oracle=False, weight=20)
+@case(3, start=False, oracle=False, weight=20, steady=False)
 def test_a_node_whose_syncs_miss_the_deadline_stays_without_votes(bed):
     for host in bed:
         host.start(env=bed.slow_disc())
@@ -191,7 +192,7 @@ FAULTS = {
 
 
 @case(3, joined=False, oracle=False, weight=25, table={fault: fault for fault in FAULTS},
-      long={"freeze", "drain"})
+      long={"freeze", "drain"}, steady=False)
 def test_either_data_node_fails_and_returns(bed, fault):
     """The second failure shows that the returned node has what the other confirmed alone."""
     begin, end = FAULTS[fault]
@@ -254,7 +255,7 @@ def test_force_recover_goes_on_with_the_node_that_is_out(bed):
     finish(bed, publishers + late, "n2")
 
 
-@case(3, joined=False, oracle=False, weight=20)
+@case(3, joined=False, oracle=False, weight=20, steady=False)
 def test_the_loss_of_the_witness_or_of_a_link_to_it_stops_nothing(bed):
     queues = form(bed)
     publishers = load(bed, "n1", queues) + load(bed, "n2", queues)
@@ -272,7 +273,7 @@ def test_the_loss_of_the_witness_or_of_a_link_to_it_stops_nothing(bed):
 
 
 @case(3, joined=False, oracle=False, weight=25, table={"both ways": False, "one way": True},
-      long={"both ways"})
+      long={"both ways"}, steady=False)
 def test_exactly_one_data_node_goes_on_when_they_lose_each_other(bed, one_way):
     queues = form(bed)
     publishers = {name: load(bed, name, queues) for name in DATA}
@@ -303,7 +304,7 @@ def test_copies_are_removed_and_added_while_both_are_in_sync(bed):
     finish(bed, publishers + load(bed, "n1", ["quorum.n1"]), "n1")
 
 
-@case(5, start=False, oracle=False, weight=45)
+@case(5, start=False, oracle=False, weight=45, steady=False)
 def test_two_zones_and_a_witness_survive_the_loss_of_either(bed):
     zones = {"a": ("n1", "n2"), "b": ("n3", "n4"), "c": ("n5",)}
     for zone, names in zones.items():

@@ -39,7 +39,7 @@ def can_lose(bed, asked="n1"):
     return "".join(zone["name"] for zone in zones if zone["can_lose"])
 
 
-@case(6, start=False, oracle=False, weight=40, env=PLUGIN)
+@case(6, start=False, oracle=False, weight=40, env=PLUGIN, steady=False)
 def test_each_of_three_zones_can_be_cut_off_under_load(bed):
     zones, hosts = "aabbcc", bed.test.hosts
     form(bed, zones)
@@ -110,7 +110,7 @@ def test_copies_of_a_lost_zone_are_rebuilt_and_move_back(bed):
     until(lambda: spreads(bed, zones) == {"abc"} and can_lose(bed) == "abc", "the copies are back", 60)
 
 
-@case(4, start=False, oracle=False, weight=15, steady=True)
+@case(4, start=False, oracle=False, weight=15)
 def test_a_policy_or_an_argument_names_another_tag(bed):
     racks = "xxyz"
     form(bed, racks, key="rack")

@@ -158,7 +158,7 @@ def test_one_of_two_is_lost(bed):
     has_messages(bed, "a")
 
 
-@case(names=("a", "b"), conf=CONF, weight=10)
+@case(names=("a", "b"), conf=CONF, weight=10, steady=False)
 def test_both_went_on_alone(bed):
     fill_all_copies(bed, "a")
     bed.split(("a",), ("b",))
@@ -193,7 +193,7 @@ def test_the_majority_is_lost_and_a_node_turns_up_again(bed):
     eq((bed["b"].lib / "messages.jsonl").read_text().count("\n"), len(BODIES))
 
 
-@case(names=ABC, conf=CONF, weight=15)
+@case(names=ABC, conf=CONF, weight=15, steady=False)
 def test_the_lost_nodes_have_formed_a_cluster_again(bed):
     fill_all_copies(bed, "b")
     bed.power_off("b", "c")
