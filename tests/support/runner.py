@@ -27,7 +27,9 @@ import threading
 import time
 
 import plan
+import results
 import stages
+from build_folder import BUILD
 from summary import summary
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -359,9 +361,25 @@ def run_stage(stage, options, report, logs):
             report.add(outcome)
 
 
+def run_rounds(options, report, logs):
+    """Every round counts, so a later pass does not make up for a failure."""
+    for number in range(1, options.repeat + 1):
+        folder = logs
+        if options.repeat > 1:
+            folder = logs / f"round-{number}"
+            print(f"== round {number} of {options.repeat}", flush=True)
+        os.environ.update(WARREN_BUILD_DIR=str(options.build), WARREN_TEST_LOGS=str(folder))
+        if not options.stage:
+            run_tree(options, report, folder, long=False)
+        for stage in options.stage:
+            run_stage(stage, options, report, folder)
+    if options.repeat > 1:
+        print("== rates of failure", *results.failure_rates(report.outcomes), sep="\n   ", flush=True)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
-    parser.add_argument("--build", type=lambda name: pathlib.Path(name).absolute(), default=ROOT / "build")
+    parser.add_argument("--build", type=lambda name: pathlib.Path(name).absolute(), default=BUILD)
     parser.add_argument("--stage", action="append", default=[], choices=("suites", *stages.JOBS))
     parser.add_argument("--full", action="store_true", help="also what the short run leaves out")
     parser.add_argument("--no-skips", action="store_true", help="a skipped test fails")
@@ -370,14 +388,22 @@ def main():
     parser.add_argument("--suite-timeout", type=float, default=3300)
     parser.add_argument("--budget", type=float, default=4800,
                         help="seconds for all suites together (without --long)")
+    parser.add_argument("--repeat", type=int, default=1, metavar="N",
+                        help="run N times, and print each test's rate of failure")
+    parser.add_argument("--junit", type=pathlib.Path, metavar="FILE", help="default: junit.xml in test-logs")
     options = parser.parse_args()
+    if options.repeat < 1:
+        parser.error("--repeat needs a number of at least 1")
     logs = options.build / "test-logs"
     logs.mkdir(parents=True, exist_ok=True)
     report, begin = Report(options.no_skips), time.monotonic()
-    if not options.stage:
-        run_tree(options, report, logs, long=False)
-    for stage in options.stage:
-        run_stage(stage, options, report, logs)
+    junit = options.junit or logs / "junit.xml"
+    try:
+        results.write_junit([], junit)  # An interrupted run must not leave the results of an earlier one.
+    except OSError as error:
+        parser.error(f"cannot write {junit}: {error.strerror}")
+    run_rounds(options, report, logs)
+    results.write_junit(report.outcomes, junit)
     print(f"== {time.monotonic() - begin:.0f} s; logs: {logs}", flush=True)
     return report.end()
 

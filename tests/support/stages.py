@@ -5,6 +5,8 @@ import os
 import pathlib
 import random
 
+import plan
+
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 # The worlds of warren-simulate as (arguments, distance of the first seed from a multiple of six, share of
 # the time). The remainder of a seed chooses the plot, so --all needs an even and an odd beginning.
@@ -25,6 +27,12 @@ SEEDED = {"standby_simulation_test": "*", "migration_simulation_test": "*", "sha
 FAILOVERS = ("kill_9_of_(each_node|all_at_once|a_ram_node)|links_on_surviving_nodes|drill_with_mqtt_clients|"
              "a_session_is_resumed_after_the_death|receipted_messages_survive|has_entries_ids_and_offsets|"
              "clients_go_on_after_the_death_of_the_leader|short_lived_clients")
+# These cluster tests judge only what their clients get, so a change of leaders at any moment must not matter.
+LOSSLESS = ("C3_(kill_9|sigstop|copies_of_a_killed|consumers_see)|CLU_16_(two_and_one|blip)|"
+            "links_on_surviving_nodes|a_session_is_resumed_after_the_death|receipted_messages_survive|"
+            "clients_go_on_after_the_death_of_the_leader")
+# These suites start nodes, and take their programs from WARREN_TEST_BIN.
+NODE_SUITES = ("conformance", "clients", "cluster", "docs", "docs/recipes", "migration", "monitoring")
 
 # The sanitizers of Debian 12 cannot place their shadow memory if addresses are too random.
 FIXED_ADDRESSES = ("/usr/bin/setarch", "-R")
@@ -102,6 +110,20 @@ def applications(build):
     yield Job("applications", [TESTS / "applications/run", "--bin", build / "bin", "--matrix"])
 
 
+def stalls(_build):
+    seed = os.environ.get("WARREN_SEED") or str(random.randrange(10**9))
+    print(f"   WARREN_SEED={seed} repeats these stalls", flush=True)
+    yield Job("stalls", [TESTS / "cluster/run", "--stalls", seed, "-k", LOSSLESS])
+
+
+def packaged(build):
+    programs = build / "packaged/bin"
+    for name in NODE_SUITES:
+        yield Job(f"packaged/{name}", [TESTS / name / "run", *plan.arguments(f"tests/{name}", full=False)],
+                  {"WARREN_TEST_BIN": str(programs)})
+    yield Job("packaged/applications", [TESTS / "applications/run", "--bin", programs])
+
+
 def fresh(_build):
     yield Job("fresh", [TESTS / "install/fresh_root"])
 
@@ -109,4 +131,4 @@ def fresh(_build):
 # The stage `suites` is the ordinary run with its long tests, and belongs to runner.py.
 JOBS = {"asan": asan, "tsan": tsan, "fuzz": fuzz, "seeds": seeds, "applications": applications,
         "fresh": fresh, "upgrade": on_clusters("upgrade"), "soak": on_clusters("soak"),
-        "memory": on_clusters("memory")}
+        "memory": on_clusters("memory"), "stalls": stalls, "packaged": packaged}
