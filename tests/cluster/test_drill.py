@@ -47,7 +47,7 @@ def played(deliveries, confirmed=range(6)):
             stream.confirm(number)
     for number, redelivered in deliveries:
         ledger.deliver(f"drill p {number}".encode(), redelivered)
-    return report.Row("kill", 250, load.Gaps(0.2, 0.1), len(ledger.lost(page)), page.twice, page.marked,
+    return report.Row("kill", 250, report.Gaps(0.2, 0.1), len(ledger.lost(page)), page.twice, page.marked,
                       ledger.disordered(page))
 
 

@@ -1,13 +1,10 @@
 """A bit flips in a stored message of one node. The node must repair it, and then deliver the message."""
 
 import os
-import typing
 
 import pika
 from hosts import ClusterError, Host
-
-if typing.TYPE_CHECKING:
-    from own import Cluster
+from running import Drill
 
 QUEUE = "drill-flipped-bit"
 
@@ -30,7 +27,7 @@ def flip(host: Host, mark: bytes) -> bool:
     return False
 
 
-def play(cluster: "Cluster", host: Host) -> None:
+def play(cluster: Drill, host: Host) -> None:
     body = os.urandom(50_000)
     with cluster.dial(host.name) as link:
         channel = link.channel()

@@ -6,7 +6,6 @@ Owner: the drill; `Load` needs names of nodes and a function that connects to on
 """
 
 import contextlib
-import dataclasses
 import itertools
 import logging
 import socket
@@ -19,7 +18,7 @@ import pika
 from ledger import Ledger, Page
 from pika.adapters.blocking_connection import BlockingChannel
 from pika.adapters.utils.connection_workflow import AMQPConnectorStackTimeout
-from report import Row
+from report import Gaps, Row
 
 LOST = (pika.exceptions.AMQPError, AMQPConnectorStackTimeout, OSError)
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
@@ -160,29 +159,6 @@ class Consumer(Client):
             if self.leaves():
                 return
         raise ConnectionError("the node cancelled the consumer")
-
-
-@dataclasses.dataclass
-class Gaps:
-    """The longest times without a confirm and without a delivery, in seconds."""
-    confirms: float = 0.0    # of clients whose node was not touched
-    deliveries: float = 0.0
-    moved: float = 0.0       # of those whose node was broken, until they are served elsewhere
-    stall: float = 0.0       # how long the drill's own machine kept it waiting
-    who: str = ""            # the client that waited longest on an untouched node
-
-    def longest(self) -> float:
-        return max(self.confirms, self.deliveries)
-
-    def worst(self, other: "Gaps") -> "Gaps":
-        """The maximum of each gap."""
-        return Gaps(max(self.confirms, other.confirms), max(self.deliveries, other.deliveries),
-                    max(self.moved, other.moved), max(self.stall, other.stall),
-                    max(self, other, key=Gaps.longest).who)
-
-    def __str__(self) -> str:
-        return (f"confirms {self.confirms * 1000:.0f} ms, deliveries {self.deliveries * 1000:.0f} ms"
-                + (f" ({self.who})" if self.who else ""))
 
 
 class Load:

@@ -12,7 +12,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 import faults
 import flipped_bit
@@ -23,9 +23,10 @@ import pika
 import pika_connections
 import sick_host
 from hosts import ClusterError
-from load import Gaps, Load
+from load import Load
 from plan import Fault
-from report import Played, Row
+from report import Gaps, Played, Row
+from running import Found
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 DISC_MB = 700
@@ -41,8 +42,6 @@ HOST_FOLDERS = {"RABBITMQ_CONFIG_FILE": "/etc/rabbitmq/rabbitmq.conf",
                 "RABBITMQ_MNESIA_BASE": "/var/lib/rabbitmq/mnesia",
                 "RABBITMQ_LOG_BASE": "/var/log/rabbitmq"}
 CALM_S = 0.5  # of load before each fault
-
-Found = TypeVar("Found")
 
 
 def config_of(nodes: list[str]) -> str:

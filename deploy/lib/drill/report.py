@@ -5,13 +5,33 @@ import typing
 
 from ledger import Page
 
-if typing.TYPE_CHECKING:
-    from load import Gaps
-
 HEAD = ("fault", "confirms", "deliveries", "budget", "node's clients", "lost", "duplicated", "out of order",
         "")
 BUSY = 0.1  # seconds that this machine may keep the drill waiting before the table says so
 ALLOWED_SLOWDOWN = 2  # of the median confirm beside a host that limps
+
+
+@dataclasses.dataclass
+class Gaps:
+    """The longest times without a confirm and without a delivery, in seconds."""
+    confirms: float = 0.0    # of clients whose node was not touched
+    deliveries: float = 0.0
+    moved: float = 0.0       # of those whose node was broken, until they are served elsewhere
+    stall: float = 0.0       # how long the drill's own machine kept it waiting
+    who: str = ""            # the client that waited longest on an untouched node
+
+    def longest(self) -> float:
+        return max(self.confirms, self.deliveries)
+
+    def worst(self, other: "Gaps") -> "Gaps":
+        """The maximum of each gap."""
+        return Gaps(max(self.confirms, other.confirms), max(self.deliveries, other.deliveries),
+                    max(self.moved, other.moved), max(self.stall, other.stall),
+                    max(self, other, key=Gaps.longest).who)
+
+    def __str__(self) -> str:
+        return (f"confirms {self.confirms * 1000:.0f} ms, deliveries {self.deliveries * 1000:.0f} ms"
+                + (f" ({self.who})" if self.who else ""))
 
 
 class Pace(typing.NamedTuple):
@@ -25,7 +45,7 @@ class Row:
     """One fault as it was played."""
     name: str
     budget_ms: int = 0
-    gaps: "Gaps | None" = None  # None: it was not played, and `note` says why
+    gaps: Gaps | None = None  # None: it was not played, and `note` says why
     lost: int = 0
     twice: int = 0
     marked: int = 0

@@ -4,7 +4,6 @@ import contextlib
 import os
 import threading
 import time
-import typing
 from collections.abc import Callable, Iterator
 
 import limping
@@ -12,16 +11,14 @@ from hosts import Host
 from load import LOST, PERSISTENT
 from plan import ADAPT_S, Fault
 from report import Pace
-
-if typing.TYPE_CHECKING:
-    from own import Cluster
+from running import Drill
 
 BASELINE_S = 2.0
 BACKLOG, BACKLOG_MESSAGES, BACKLOG_BODY_BYTES = "drill.backlog", 2000, 64 * 1024
 DISC_FAULTS = {"slow-disc", "hung-disc", "slow-reads", "witness-slow-disc"}
 
 
-def store_backlog(drill: "Cluster", host: Host) -> None:
+def store_backlog(drill: Drill, host: Host) -> None:
     """Stores more messages on this host alone than its node keeps in memory."""
     with drill.dial(host.name) as link:
         channel = link.channel()
@@ -32,7 +29,7 @@ def store_backlog(drill: "Cluster", host: Host) -> None:
 
 
 @contextlib.contextmanager
-def slow_reads(drill: "Cluster", host: Host) -> Iterator[None]:
+def slow_reads(drill: Drill, host: Host) -> Iterator[None]:
     """Delays the node's reads while a consumer works through the backlog."""
     over = threading.Event()
 
@@ -58,7 +55,7 @@ def slow_reads(drill: "Cluster", host: Host) -> Iterator[None]:
         link.channel().queue_delete(BACKLOG)
 
 
-def play(drill: "Cluster", fault: Fault, host: Host) -> Pace:
+def play(drill: Drill, fault: Fault, host: Host) -> Pace:
     peers = [drill.cluster[name] for name in drill.nodes if name != host.name]
     injections: dict[str, Callable[[], contextlib.AbstractContextManager[None]]] = {
         "slow-disc": lambda: limping.slow_disc(host, sync_ms=1000),
