@@ -112,10 +112,14 @@ void ask_there(AdminCall& call, const std::string& node, const char* method) {
   call.node.cluster().ask_members(
       {node}, method, call.args, call.within(call.node.settings().cluster.status_timeout_ms),
       [sink = call.sink, node](const std::vector<transport::NodeAnswer>& answers) {
-        if (answers.empty() || !answers.front().answer)
-          return sink->fail(Errc::unavailable, answers.empty()
-                                                   ? fmt::format("node {} does not answer", node)
-                                                   : answers.front().answer.error().text);
+        if (answers.empty())
+          return sink->fail(Errc::unavailable, fmt::format("node {} does not answer", node));
+        if (!answers.front().answer) {
+          // A refusal keeps its code, so that the caller does not take it for an outage.
+          const Error& why = answers.front().answer.error();
+          const bool is_refusal = why.code == Errc::invalid_argument || why.code == Errc::conflict;
+          return sink->fail(is_refusal ? why.code : Errc::unavailable, why.text);
+        }
         for (const auto& row : answers.front().answer->rows) sink->row(row);
         sink->done(answers.front().answer->result);
       });
