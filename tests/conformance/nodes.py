@@ -6,6 +6,7 @@ import subprocess
 import threading
 
 import node as node_mod
+import remote_queues
 import tokens
 import transports
 
@@ -107,10 +108,13 @@ class Nodes:
 
     def _started(self, group):
         """The group's new node; the main one after all other members have joined it."""
-        first = self.make(group, **GROUPS[group]).start()
-        members = self.members if group == "main" else 1
-        for number in range(2, members + 1):
-            member = self.make(f"{group}{number}", **GROUPS[group]).start()
+        if group != "main" or self.members == 1:
+            return self.make(group, **GROUPS[group]).start()
+        settings = {**GROUPS[group], "config": remote_queues.CONFIG}
+        first = self.make(group, **settings).start()
+        remote_queues.add_ballast(first)
+        for number in range(2, self.members + 1):
+            member = self.make(f"{group}{number}", **settings).start()
             for words in (("stop_app",), ("join_cluster", first.name), ("start_app",)):
                 member.ctl(*words)
             self.joined.append(member)

@@ -9,6 +9,7 @@ import sys
 import threading
 
 from harness import case, eq, has, until
+from remote_queues import LOCAL
 from test_tls import tls_node
 
 
@@ -152,7 +153,7 @@ def test_OBS_10_log_is_text_whatever_names_are_in_it(env):
     n, ch = env.name("odd").encode() + b"\xff", env.ch()
 
     def declare():
-        ch.declare(n, durable=True)
+        ch.declare(n, LOCAL, durable=True)
         ch.delete(n)
     shown = n[:-1].decode() + "\\xff"
     _first(_stream(env, "log_tail_stream"), declare, lambda text: shown in text)

@@ -71,7 +71,10 @@ def test_a_held_amqp_publisher_is_told_and_named_and_its_consumer_goes_on(env):
     has(reason, "queue 'q'")
     site.until_a_publisher_waits()
     eq([one["user"] for one in held_queues(site)[0]["publishers"]], ["guest"])
-    has(env.ctl("explain", "queue", "q", "-p", site.vhost, check=False).out, "waiting: user 'guest' on")
+    explanation = env.ctl("explain", "queue", "q", "-p", site.vhost, check=False).out
+    has(explanation, "its publishers are held back")
+    if not env.suite.nodes.joined:  # The leader names only the publishers of its own node.
+        has(explanation, "waiting: user 'guest' on")
     status, answer = http_publish(site)[:2]
     eq(status, 503)
     has(str(answer), "max-stored-bytes")

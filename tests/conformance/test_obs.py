@@ -6,6 +6,7 @@ import os
 import subprocess
 
 from harness import case, closes_channel, count, eq, has, match, until, until_count
+from remote_queues import LOCAL
 
 
 # -- OBS-01, 06..08: what operators see --------------------------------------------------------------
@@ -95,7 +96,7 @@ def test_OBS_01_list_channels_and_bindings(env):
 @case()
 def test_OBS_01_options_online_offline_local(env):
     v = env.vhost()
-    env.ch(vhost=v).declare("q", durable=True)
+    env.ch(vhost=v).declare("q", LOCAL, durable=True)
     eq([r["name"] for r in env.rows("list_queues", "name", vhost=v, options=("--online",))], ["q"])
     eq([r["name"] for r in env.rows("list_queues", "name", vhost=v, options=("--local",))], ["q"])
     eq(env.rows("list_queues", "name", vhost=v, options=("--offline",)), [])
@@ -273,7 +274,7 @@ def test_OBS_06_consumers_are_found_by_their_channel(env):
     """And a consumer that is stuck at its prefetch shows in the capacity."""
     v = env.vhost()
     ch = env.conn(vhost=v).channel(3)
-    ch.declare("q")
+    ch.declare("q", LOCAL)  # The pid of a consumer's channel has the name of the queue's node.
     ch.qos(1)
 
     def row(command, *columns):

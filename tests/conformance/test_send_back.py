@@ -146,7 +146,9 @@ def test_a_real_cycle_still_ends_after_a_message_was_sent_back(env):
         at.ch.bind(name, "amq.fanout")
     at.put("m", history(ring))
     eq(at.send_back()["sent"], 1)
-    until(lambda: f"returned it to queue '{ring}'" in env.node.log_text(), "the end of the cycle")
+    members = (env.node, *env.suite.nodes.joined)
+    until(lambda: any(f"returned it to queue '{ring}'" in node.log_text() for node in members),
+          "the end of the cycle")
     until_count(at.ch, "dead", 1)
 
 

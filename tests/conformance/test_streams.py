@@ -170,8 +170,8 @@ def test_the_tool_shows_a_stream(env):
     q, _ = _stream(env, 3)
     _read(env, q, "next", quiet=0)
     shown = env.ctl("--silent", "--formatter", "json", "stream_status", q, tool="rabbitmq-streams").out
-    row = json.loads(shown)[0]
-    eq((row["role"], row["committed_offset"], row["first_offset"]), ("writer", 2, 0))
+    writers = [row for row in json.loads(shown) if row["role"] == "writer"]
+    eq([(row["committed_offset"], row["first_offset"]) for row in writers], [(2, 0)])
     row = env.queue_row(q, "type", "messages")
     eq((row["type"], row["messages"]), ("stream", 3))
 
