@@ -20,6 +20,8 @@ class Operator {
   void install();
   /// Declares the queues that do not exist.
   void declare_queues(Machine& through);
+  /// Changes the metadata, or throws `invariant`.
+  void apply(const char* invariant, Machine& through, const metadata::Command& command);
 
   /// The number of nodes that the metadata and all queues can lose, as `cluster_status` counts it.
   std::size_t can_lose(Machine& asked);
@@ -58,7 +60,6 @@ class Operator {
   template <class Value>
   Result<Value> run(Machine& machine,
                     std::function<void(Process&, std::function<void(Result<Value>)>)> command);
-  void apply(const char* invariant, Machine& through, const metadata::Command& command);
 
   Site& site_;
 };

@@ -6,10 +6,11 @@ namespace warren::simulation::whole_nodes {
 
 void Processor::run(std::function<void()> work) {
   const Micros into_period = world_.now() % kPeriod;
-  if (backlog_.empty() && into_period < quota_) return work();
+  const Micros stall_left = stalled_until_ - world_.now();
+  if (backlog_.empty() && stall_left <= 0 && into_period < quota_) return work();
   backlog_.push_back(std::move(work));
   if (backlog_.size() > 1) return;
-  world_.after(kPeriod - into_period, [this] {
+  world_.after(stall_left > 0 ? stall_left : kPeriod - into_period, [this] {
     for (const auto& waiting : std::exchange(backlog_, {})) waiting();
   });
 }

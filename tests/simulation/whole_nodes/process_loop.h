@@ -18,13 +18,15 @@ class Processor {
   void run(std::function<void()> work);
   /// The processor runs only for the first `quota` of each 100 ms, like a throttled container.
   void throttle(Micros quota) { quota_ = quota; }
+  /// The processor runs nothing for this long, like a virtual machine during a snapshot.
+  void stall(Micros length) { stalled_until_ = world_.now() + length; }
   void heal() { quota_ = kPeriod; }
 
  private:
   static constexpr Micros kPeriod = 100'000;
 
   World& world_;
-  Micros quota_{kPeriod};
+  Micros quota_{kPeriod}, stalled_until_{0};
   std::deque<std::function<void()>> backlog_;
 };
 
