@@ -1,7 +1,8 @@
-"""Runs the publisher and the worker of an application in a host, and records what they report."""
+"""Runs the publisher and the workers of an application, and records what they report."""
 
 import collections
 import contextlib
+import functools
 import itertools
 import os
 import pathlib
@@ -85,7 +86,7 @@ class Service:
 
 
 class Application:
-    """One publisher and one worker, which share the queue `jobs` of a virtual host.
+    """One publisher and its workers, which share the queue `jobs` of a virtual host.
 
     Jobs are numbered from 1. `sent` has those that the library accepted, and `done` counts their executions.
     """
@@ -94,15 +95,24 @@ class Application:
         self.name, self.vhost = name, vhost
         self.sent, self.done, self.last_job = set(), collections.Counter(), 0
         self._burst_end, self._answered, self._finished = 0, threading.Event(), threading.Event()
-        env = {"NODES": ",".join(nodes), "VHOST": vhost, "PATH": os.environ["PATH"]}
-        self.worker = Service(host, [*COMMANDS[name], "work"], env, f"{vhost}-worker.log", self._on_work)
-        self.publisher = Service(host, [*COMMANDS[name], "publish"], env, f"{vhost}-publisher.log",
-                                 self._on_publish)
+        self.workers, self._newest_job_on, self._lock = [], {}, threading.Lock()
+        self.add_worker(host, nodes)
+        self.publisher = self._start("publish", host, nodes, self._on_publish)
         threading.Thread(target=self._submit_jobs, daemon=True).start()
 
-    def _on_work(self, word, job):
+    def _start(self, role, host, nodes, on_report):
+        env = {"NODES": ",".join(nodes), "VHOST": self.vhost, "PATH": os.environ["PATH"]}
+        return Service(host, [*COMMANDS[self.name], role], env, f"{self.vhost}-{role}er.log", on_report)
+
+    def add_worker(self, host, nodes):
+        self._newest_job_on[host.name] = 0
+        self.workers.append(self._start("work", host, nodes, functools.partial(self._on_work, host.name)))
+
+    def _on_work(self, host_name, word, job):
         if word == "done":
-            self.done[int(job)] += 1
+            with self._lock:
+                self.done[int(job)] += 1
+            self._newest_job_on[host_name] = max(self._newest_job_on[host_name], int(job))
 
     def _on_publish(self, word, job):
         if word == "sent":
@@ -125,7 +135,8 @@ class Application:
         return self.last_job < self._burst_end
 
     def has_done_job_after(self, job):
-        return max(list(self.done), default=0) > job
+        """Whether each of the workers has."""
+        return min(self._newest_job_on.values()) > job
 
     def missing_jobs(self):
         return self.sent - set(self.done)
@@ -137,4 +148,5 @@ class Application:
         self.finish_publishing()
         self._answered.set()
         self.publisher.stop()
-        self.worker.stop()
+        for worker in self.workers:
+            worker.stop()

@@ -37,7 +37,7 @@ def haproxy_command():
 
 def start_haproxy(bed, name):
     bed.shell(name, "mkdir -p /var/lib/haproxy; id haproxy || useradd --system --user-group haproxy")
-    bed[name].spawn(*haproxy_command(), "-db", "-f", SHIPPED / "haproxy.cfg", log="haproxy.log")
+    bed[name].spawn(*haproxy_command(), "-db", "-f" / "haproxy.cfg", log="haproxy.log")
     until(lambda: bed[name].answers(15672), "HAProxy listens", last=bed[name].tail)
 
 

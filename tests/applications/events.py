@@ -1,5 +1,6 @@
 """The events that the applications go through. Each one returns when all nodes run again."""
 
+import functools
 import signal
 import time
 
@@ -23,15 +24,11 @@ def kill(bed):
 
 
 def freeze(bed):
-    bed["n1"].pause()
-    time.sleep(OUTAGE_S)
-    bed["n1"].resume()
+    stall_for(OUTAGE_S, bed)
 
 
 def cut(bed):
-    bed.cut("n1", "n2", "n3")
-    time.sleep(OUTAGE_S)
-    bed.heal()
+    cut_for(OUTAGE_S, bed)
 
 
 def lost_majority(bed):
@@ -49,5 +46,20 @@ def restart_of_all(bed):
     bed.start(*NODES)
 
 
+def stall_for(seconds, bed):
+    bed["n1"].pause()
+    time.sleep(seconds)
+    bed["n1"].resume()
+
+
+def cut_for(seconds, bed):
+    bed.cut("n1", "n2", "n3")
+    time.sleep(seconds)
+    bed.heal()
+
+
+# These end within the consumers' grace.
+HICCUPS = {f"{name}_of_{seconds}_s": functools.partial(fault, seconds)
+           for name, fault in (("stall", stall_for), ("cut", cut_for)) for seconds in (0.5, 2, 10)}
 EVENTS = {event.__name__: event
           for event in (rolling_restart, kill, freeze, cut, lost_majority, restart_of_all)}

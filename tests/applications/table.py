@@ -4,7 +4,7 @@ import collections
 import re
 
 from applications import COMMANDS
-from events import EVENTS
+from events import EVENTS, HICCUPS
 from harness import TOP
 
 PAGE = TOP / "docs" / "failover.md"
@@ -14,7 +14,7 @@ Counts = collections.namedtuple("Counts", "lost doubled stuck")
 
 def documented():
     """{(event, broker): {application: Counts}}. The results of a run have the same form."""
-    rows = re.findall(rf"^\| ([a-z ]+) \| ({WARREN}|{RABBITMQ}) \| ([\d/ |]+) \|$", PAGE.read_text(), re.M)
+    rows = re.findall(rf"^\| ([\w. ]+) \| ({WARREN}|{RABBITMQ}) \| ([\d/ |]+) \|$", PAGE.read_text(), re.M)
     return {(event.replace(" ", "_"), broker):
             {name: Counts(*map(int, cell.split("/")))
              for name, cell in zip(COMMANDS, cells.split("|"), strict=True)}
@@ -23,7 +23,7 @@ def documented():
 
 def formatted(results):
     lines = [f"| event | broker | {' | '.join(COMMANDS)} |", "|---" * (2 + len(COMMANDS)) + "|"]
-    for event in EVENTS:
+    for event in (*HICCUPS, *EVENTS):
         for broker in (WARREN, RABBITMQ):
             if row := results.get((event, broker)):
                 cells = " | ".join("/".join(map(str, row[name])) for name in COMMANDS)

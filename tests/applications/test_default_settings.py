@@ -6,7 +6,7 @@ import time
 import table
 from applications import BUILD, COMMANDS, Application
 from bed_setup import form_cluster
-from events import EVENTS, NODES
+from events import EVENTS, HICCUPS, NODES
 from harness import case, check, until
 from test_http import ask
 
@@ -45,9 +45,10 @@ def only_first_nodes_reachable(bed):
     change_routes("delete")
 
 
-def start_applications(bed):
+def start_applications(bed, two_workers):
+    """With `two_workers`, each application runs on c3 and has a second worker on c1."""
     vhosts = {(name, client): f"{name.split()[0].lower()}-{client}"
-              for name in COMMANDS for client in clients_of(bed)}
+              for name in COMMANDS for client in (["c3"] if two_workers else clients_of(bed))}
     for (name, _), vhost in vhosts.items():
         create_queue(bed, name, vhost)
     bed.await_copies("n1")
@@ -59,14 +60,16 @@ def start_applications(bed):
         for (name, client), vhost in vhosts.items():
             applications.append(Application(name, bed[client], CLIENTS[client], vhost))
             bed.on_end(applications[-1].stop)
+            if two_workers:
+                applications[-1].add_worker(bed["c1"], CLIENTS["c1"])
         for application in applications:
-            until(lambda: application.done and len(application.missing_jobs()) < BACKLOG,
+            until(lambda: application.has_done_job_after(0) and len(application.missing_jobs()) < BACKLOG,
                   f"{application.vhost} works", 180)
     return applications
 
 
 def without_new_work(applications):
-    """The applications that complete no job submitted from now on."""
+    """The applications with a worker that completes no job submitted from now on."""
     waiting = {application: application.last_job for application in applications}
     deadline = time.monotonic() + RECOVERY_S
     while waiting and time.monotonic() < deadline:
@@ -86,19 +89,20 @@ def await_remaining_jobs(applications):
             executions, since = now, time.monotonic()
 
 
-def go_through(bed, event):
+def go_through(bed, event_name, event, two_workers=False):
     """Returns {name of the application: Counts}."""
     form_cluster(bed)
-    applications = start_applications(bed)
+    applications = start_applications(bed, two_workers)
     for application in applications:
         application.begin_burst(BACKLOG)
     until(lambda: not any(one.is_in_burst() for one in applications), "the backlog is published")
     event(bed)
     stuck = without_new_work(applications)
     for application in stuck:  # A new worker shows which of the remaining jobs are still in the queue.
-        application.worker.kill()
+        for worker in application.workers:
+            worker.kill()
     await_remaining_jobs(applications)
-    bed.keep_logs(BUILD / "logs" / f"{'rabbitmq' if bed.oracle else 'warren'}-{event.__name__}")
+    bed.keep_logs(BUILD / "logs" / f"{'rabbitmq' if bed.oracle else 'warren'}-{event_name}")
 
     def counts(copies):
         return table.Counts(lost=sum(len(one.missing_jobs()) for one in copies),
@@ -114,7 +118,7 @@ def is_worse(ours, theirs):
 
 @case(names=(*NODES, *CLIENTS), start=False, long=True, weight=120, table=EVENTS)
 def test_applications_fare_no_worse_than_on_rabbitmq(bed, event):
-    results = go_through(bed, event)
+    results = go_through(bed, event.__name__, event)
     bed.measured[event.__name__, table.RABBITMQ if bed.oracle else table.WARREN] = results
     if not bed.oracle:
         theirs = table.documented()[event.__name__, table.RABBITMQ]
@@ -123,9 +127,18 @@ def test_applications_fare_no_worse_than_on_rabbitmq(bed, event):
         check(not worse, "; ".join(worse))
 
 
+@case(names=(*NODES, *CLIENTS), start=False, weight=40, table={name: name for name in HICCUPS},
+      long=set(HICCUPS) - {"stall_of_2_s"})
+def test_two_workers_lose_and_double_no_job_in_a(bed, hiccup):
+    results = go_through(bed, hiccup, HICCUPS[hiccup], two_workers=True)
+    bed.measured[hiccup, table.RABBITMQ if bed.oracle else table.WARREN] = results
+    harmed = {name: counts for name, counts in results.items() if any(counts)}
+    check(bed.oracle or not harmed, harmed)
+
+
 @case(names=(*NODES, "c3"), start=False, weight=30, oracle=False)
 def test_applications_on_another_node_lose_nothing_when_the_leader_dies(bed):
     def death_of_leader(_):
         bed.power_off("n1")
-    for name, counts in go_through(bed, death_of_leader).items():
+    for name, counts in go_through(bed, "death_of_leader", death_of_leader).items():
         check(counts.lost == counts.stuck == 0 and counts.doubled <= JOBS_IN_FLIGHT, name, counts)
