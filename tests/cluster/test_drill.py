@@ -150,6 +150,12 @@ def test_drill_flipped_bit(bed):
     shows(text, r"^flipped-bit n\d .* 0 +0.* 0 +ok$")
 
 
+@case(**NOTHING, weight=30, long=True, steady=False)
+def test_drill_doubles_no_job_on_a_noisy_host(bed):
+    text = drill("--only", "noisy-host", "--no-times", "--bin", bed.bin)
+    shows(text, r"^noisy-host n\d .* 0 +0.* 0 +ok$")
+
+
 @case(**NOTHING, weight=15, long=True, steady=False)
 def test_drill_power_failure(bed):
     text = drill("--only", "power-failure", "--no-times", "--bin", bed.bin)

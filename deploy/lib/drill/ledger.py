@@ -68,8 +68,8 @@ class Ledger:
             self.pages.append(Page({name: len(stream.state) for name, stream in self.streams.items()}))
             return self.pages[-1]
 
-    def deliver(self, body: bytes, redelivered: bool) -> None:
-        """Records a delivery to a consumer."""
+    def deliver(self, body: bytes, redelivered: bool, is_ordered: bool = True) -> None:
+        """Records a delivery to a consumer. Deliveries to competing consumers have no order."""
         ledger, _, rest = body.decode(errors="replace").rstrip().partition(" ")
         name, _, digits = rest.partition(" ")
         with self.lock:
@@ -83,6 +83,8 @@ class Ledger:
                 page.twice += not redelivered
                 return
             stream.state[number] |= SEEN
+            if not is_ordered:
+                return
             if redelivered:
                 return  # it takes its old place in the queue, behind whatever went out meanwhile
             if number < stream.newest and stream.same_channel(number, stream.newest):

@@ -19,6 +19,7 @@ import flipped_bit
 import hosts
 import layout
 import limping
+import noisy_host
 import pika
 import pika_connections
 import sick_host
@@ -302,6 +303,9 @@ class Cluster:
         host.stop()
         host.bin = self.options.to
         host.start(env=self.env)
+
+    def do_noisy_host(self, host: hosts.Host) -> None:
+        noisy_host.play(self, host)
 
     def do_flipped_bit(self, host: hosts.Host) -> None:
         flipped_bit.play(self, host)
