@@ -144,6 +144,23 @@ def test_drill_with_mqtt_clients(bed):
     check("did not get on" not in text, text)
 
 
+@case(**NOTHING, weight=12, steady=False)
+def test_drill_fails_when_a_node_dies_unasked(bed):
+    """The node is back at once, as under systemd, so the clients lose nothing."""
+    running = subprocess.Popen([PROGRAM, "--only", "pause", "--hold", "2", "--queues", "classic",
+                                "--no-times", "--bin", bed.bin], stdout=subprocess.PIPE, text=True)
+    bed.on_end(running.kill)
+    announcement = next(line for line in running.stdout if "pause n" in line)
+    running.send_signal(signal.SIGSTOP)
+    host = hosts.find(f"drill-{running.pid}")["n2" if "pause n1" in announcement else "n1"]
+    os.kill(host.servers()[0], signal.SIGKILL)
+    host.wait_gone()
+    host.start(wait=False)
+    running.send_signal(signal.SIGCONT)
+    shows(running.stdout.read(), "^incident .* NODE FAILED$", f"^- incident: {host.name}: .* signal 9")
+    eq(running.wait(), 1, "exit code")
+
+
 @case(**NOTHING, weight=25, steady=False)
 def test_drill_flipped_bit(bed):
     text = drill("--only", "flipped-bit", "--no-times", "--bin", bed.bin)

@@ -245,6 +245,10 @@ class Cluster:
         self.load.count(row, page, 30)
         self.rows.append((row, page))
 
+    def incidents(self) -> list[Row]:
+        """A failed row for each crash and each alarming log line, which a failover hides from clients."""
+        return [Row("incident", note=text, is_incident=True) for text in self.cluster.incidents()]
+
     def why_not(self, fault: Fault) -> str:
         if fault.name in sick_host.DISC_FAULTS:
             return self.no_slow_disc

@@ -54,8 +54,11 @@ class Row:
     broken: bool = False   # the cluster did not come back from it
     within_lag: int = 0    # lost with a site, and confirmed after the standby's last complete copy
     pace: Pace | None = None
+    is_incident: bool = False  # `note` names an unrequested exit of a node, or an alarming line of its log
 
     def failures(self, times: bool = True) -> list[str]:
+        if self.is_incident:
+            return ["NODE FAILED"]
         if self.gaps is None:
             return ["NOT BACK"] if self.broken else []
         found = [word for word, count in (("LOST", self.lost), ("DUPLICATED", self.twice),
