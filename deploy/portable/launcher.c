@@ -24,10 +24,11 @@ static void find_trusted_certificates(void) {
 
 int main(int argc, char **argv) {
   if (argc < 1) return EX_USAGE;
-  char *root = realpath("/proc/self/exe", NULL);
-  if (!root) err(EX_OSERR, "/proc must be mounted: /proc/self/exe");
-  char *program = strrchr(root, '/');
+  char *folder = realpath("/proc/self/exe", NULL);
+  if (!folder) err(EX_OSERR, "/proc must be mounted: /proc/self/exe");
+  char *program = strrchr(folder, '/');
   *program++ = '\0';
+  const char *root = path_in(folder, "../../lib", "warren"); /* The launcher is in libexec/warren. */
 
   char *const options[] = {argv[0],   "--inhibit-cache", "--library-path", path_in(root, "libraries", ""),
                            "--argv0", argv[0],           path_in(root, "programs", program)};

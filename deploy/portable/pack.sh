@@ -2,16 +2,18 @@
 # The portable archive and the RPM. Sourced by deploy/package, which has installed the programs below $stage.
 # shellcheck disable=SC2154  # top, work, stage, version, epoch and output_dir are set there.
 
-# Puts the libraries beside the programs, and a launcher in the place of each program.
+# Puts the libraries beside the programs, and a link to a launcher in the place of each program.
 bundle_libraries() {
-  local home=$stage/usr/lib/warren name needed
-  mkdir "$home"/{programs,libraries,names}
+  local home=$stage/usr/lib/warren launchers=$stage/usr/libexec/warren name needed
+  mkdir -p "$home"/{programs,libraries,names} "$launchers"
   mv "$home"/{warren,warren-ctl} "$home/programs"
   mapfile -t needed < <(ldd "$home"/programs/* | awk '$2 == "=>" { print $3 }' | sort -u)
   install -m 644 "${needed[@]}" "$home/libraries"
   install /lib64/ld-linux-x86-64.so.2 "$home/ld.so"
-  cc -static -Os -s -Wall -Wextra -o "$home/warren" "$top/deploy/portable/launcher.c"
-  cp "$home/warren" "$home/warren-ctl"
+  cc -static -Os -s -Wall -Wextra -o "$launchers/warren" "$top/deploy/portable/launcher.c"
+  cp "$launchers/warren" "$launchers/warren-ctl"
+  mv "$home/scheduled-backup" "$launchers"
+  ln -sr "$launchers"/* "$home"
   for name in "$stage"/usr/sbin/*; do
     [ ! -L "$name" ] || ln -s ../ld.so "$home/names/${name##*/}"
   done

@@ -59,6 +59,7 @@ fi
 %dir %attr(750,rabbitmq,rabbitmq) /var/log/rabbitmq
 /usr/lib/systemd/system/*
 /usr/lib/warren
+/usr/libexec/warren
 /usr/sbin/*
 /usr/share/bash-completion/completions/*
 /usr/share/doc/warren
