@@ -11,6 +11,8 @@ export CCACHE_SLOPPINESS=${CCACHE_SLOPPINESS:-pch_defines,time_macros}
 
 # shellcheck source=packages.sh
 . "$top/deploy/lib/packages.sh"
+# shellcheck source=build_folder.sh
+. "$top/deploy/lib/build_folder.sh"
 
 say() { printf '== %s\n' "$*"; }
 fail() {
@@ -29,11 +31,22 @@ build_jobs() {
 
 build_settings() { grep -s '^WARREN_' "$build_dir/CMakeCache.txt" || true; }
 
-configure() {
-  mkdir -p "$build_dir"
-  local log=$build_dir/configure.log before
+configure() { with_build_folder run_cmake "$@"; }
+
+run_cmake() {
+  local log=$build_dir/configure.log before reason status=0
+  reason=$(reason_for_reset)
+  touch "$build_dir/unfinished.stamp"
+  if [ -n "$reason" ]; then
+    say "$reason: building everything again, from the compiler cache where the contents are the same"
+    reset_build_folder
+  fi
   before=$(build_settings)
-  if ! cmake -S "$top" -B "$build_dir" -G Ninja "$@" >"$log" 2>&1; then
+  cmake -S "$top" -B "$build_dir" -G Ninja "$@" >"$log" 2>&1 || status=$?
+  record_inputs
+  # A higher status means that a signal has ended the program.
+  [ $status -gt 128 ] || rm "$build_dir/unfinished.stamp"
+  if [ $status -ne 0 ]; then
     tail -n 30 "$log" >&2
     fail "cmake could not configure the build (whole log: $log)"
   fi
@@ -60,13 +73,17 @@ options_ignored_by_cache() {
 }
 
 # build target...: quiet; says how much there is to do, then a line every quarter of a minute.
-build() {
-  local jobs log=$build_dir/build.log last=$SECONDS begin=$SECONDS told=false line done_steps all_steps
+build() { with_build_folder run_ninja "$@"; }
+
+run_ninja() {
+  local jobs log=$build_dir/build.log last=$SECONDS begin=$SECONDS told=false line done_steps all_steps status=0
   local -x CCACHE_IGNOREOPTIONS=${CCACHE_IGNOREOPTIONS:-$(options_ignored_by_cache)}
+  local -x CCACHE_COMPILERCHECK=${CCACHE_COMPILERCHECK:-$(compiler_check_of_cache)}
   jobs=$(build_jobs)
+  touch "$build_dir/unfinished.stamp"
   : >"$log"
   # What is out of date is known only from ninja's own first line: a dry run stops at its check of the globs.
-  if ! ninja -C "$build_dir" -j "$jobs" "$@" 2>&1 | while IFS= read -r line; do
+  ninja -C "$build_dir" -j "$jobs" "$@" 2>&1 | while IFS= read -r line; do
     printf '%s\n' "$line" >>"$log"
     [[ $line =~ ^\[([0-9]+)/([0-9]+)\] ]] || continue
     done_steps=${BASH_REMATCH[1]} all_steps=${BASH_REMATCH[2]}
@@ -79,8 +96,12 @@ build() {
       printf '   %3d %%  (%s of %s, %d s)\n' $((done_steps * 100 / all_steps)) \
         "$done_steps" "$all_steps" $((SECONDS - begin))
     fi
-  done; then
-    grep -A 25 '^FAILED' "$log" | grep -v '^/usr/bin/c\|^env ' | head -n 60 >&2
+  done || status=$?
+  # If an input has changed during the build, the old record makes the next run notice it.
+  [ -n "$(changed_inputs)" ] || record_inputs
+  [ $status -gt 128 ] || rm "$build_dir/unfinished.stamp"
+  if [ $status -ne 0 ]; then
+    grep -A 25 '^FAILED' "$log" | grep -v '^/usr/bin/c\|^env ' | head -n 60 >&2 || tail -n 5 "$log" >&2
     fail "the build failed (whole log: $log)"
   fi
   if grep -q '^ninja: no work' "$log"; then
