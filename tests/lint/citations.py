@@ -3,7 +3,7 @@
 import pathlib
 import re
 
-from added import TOP, git
+from sources import TOP, all_files
 
 STANDARDS = r"(?!(?:AES|BSD|CRC|FNV|GPL|ISO|MPL|SHA|TLS|UTF)[-_\d])"
 AREA = rf"{STANDARDS}(?:[A-Z]{{3}}|A10|K8S|R4|RQ|WS)"
@@ -12,8 +12,8 @@ ID_IN_TEST_NAME = re.compile(rf"(?:def test_|TEST\w*\(\w+,\s*)(?:(?:\w+_)?{AREA}
 ROW_AS_LABEL = re.compile(r"\b[Rr]ows? \d\d?(?:(?: to| and|,) \d\d?)*:")
 DOCUMENT = re.compile(r"(?<![\w-])\w[\w-]*\.md\b")
 PUBLIC_DOCUMENTS = {"PROTOCOL-HTTP2.md"}  # gRPC's specification
-# This file has examples, and npm writes the other one.
-EXEMPT = ("tests/lint/citations.py", "package-lock.json")
+# This file has examples, the second is a list of paths, and npm writes the third.
+EXEMPT = ("tests/lint/citations.py", "tests/lint/exempt.txt", "package-lock.json")
 
 
 def find(text, documents):
@@ -25,8 +25,7 @@ def find(text, documents):
 
 def check(names):
     """One line for each such citation in these files."""
-    paths = git("ls-files", "--cached", "--others", "--exclude-standard", "*.md").stdout.splitlines()
-    documents = {pathlib.Path(path).name for path in paths} | PUBLIC_DOCUMENTS
+    documents = {pathlib.Path(path).name for path in all_files()} | PUBLIC_DOCUMENTS
     texts = ((name, (TOP / name).read_text(errors="replace")) for name in names if not name.endswith(EXEMPT))
     return [f"{name}:{line}: {cited}" for name, text in texts if "\0" not in text
             for line, cited in find(text, documents)]

@@ -41,7 +41,7 @@ class Tools:
 
     def __init__(self, cache, scratch):
         if not (found := shutil.which("clang-tidy")):
-            raise ToolError("clang-tidy is not installed; tests/lint/packages lists what is needed")
+            raise ToolError("clang-tidy is not installed; see tests/lint/clang_tidy/packages")
         self.tidy = pathlib.Path(found).resolve()
         self.compiler = self.tidy.parent / "clang++"  # A precompiled header fits only its own version.
         self.flags = (*FLAGS, "-isystem", str(self.tidy.parents[1] / "include"))
