@@ -100,7 +100,7 @@ file(INSTALL DESTINATION ${etc}/logrotate.d TYPE FILE FILES ${here}/logrotate RE
 file(INSTALL DESTINATION ${etc}/default TYPE FILE FILES ${here}/default RENAME rabbitmq-server)
 file(INSTALL DESTINATION ${prefix}/${DOCDIR} TYPE FILE FILES ${WARREN_SOURCE}/LICENSE ${WARREN_SOURCE}/README.md)
 file(INSTALL DESTINATION ${prefix}/${DOCDIR} TYPE DIRECTORY FILES ${WARREN_SOURCE}/docs
-     FILES_MATCHING PATTERN "*.md" PATTERN "*.json")
+     FILES_MATCHING PATTERN "*.md" PATTERN "*.png" PATTERN "*.json")
 # The manual and the README link to these pages.
 foreach(page CONTRIBUTING.md deploy/kubernetes/from-bitnami.md node/broker/README.md node/broker/fairness/README.md
              node/control/control-methods.md storage/disc/bodies/README.md tests/README.md tests/bench/results.md)

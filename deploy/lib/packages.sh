@@ -72,34 +72,41 @@ with_boost() {
   printf '%s\n' "$@" | sed "/^libboost/s/1\.81/$version/"
 }
 
+# Whether this user is root or can become root. On a terminal, sudo may ask for a password.
+may_install() {
+  [ "$(id -u)" -eq 0 ] || sudo -n true 2>/dev/null || { [ -t 0 ] && sudo -v 2>/dev/null; }
+}
+
+# apt_get argument...: runs as root. The packages' scripts find tools that neither start nor enable a service.
+apt_get() {
+  local as_root=()
+  [ "$(id -u)" -eq 0 ] || as_root=(sudo)
+  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive LC_ALL=C apt-get "$@" -q -o DPkg::Lock::Timeout=600 \
+    -o "DPkg::Path=$top/deploy/lib/without_services:/usr/sbin:/usr/bin:/sbin:/bin"
+}
+
 # install_packages name...: installs the missing ones; does nothing, and needs no network, when there are none.
 install_packages() {
   if ! command -v dpkg-query >/dev/null; then
     name_missing
     return
   fi
-  local missing wanted as_root=()
+  local missing wanted
   mapfile -t wanted < <(with_boost "$(installed_boost)" "$@")
   mapfile -t missing < <(missing_packages "${wanted[@]}")
   [ ${#missing[@]} -eq 0 ] && return
-  if [ "$(id -u)" -ne 0 ]; then
-    command -v sudo >/dev/null || fail "these packages are missing, and only root can install them: ${missing[*]}"
-    as_root=(sudo)
-  fi
-  say "installing ${#missing[@]} Debian packages (a minute or two): ${missing[*]}"
+  may_install || fail "these packages are missing, and only root can install them: ${missing[*]}"
+  say "installing ${#missing[@]} Debian packages: ${missing[*]}"
   mkdir -p "$build_dir"
   local log=$build_dir/packages.log
-  # The tests start their own LDAP server. Without a configuration, the package starts no service.
-  if [[ " ${missing[*]} " == *" slapd "* ]]; then
-    echo 'slapd slapd/no_configuration boolean true' | "${as_root[@]}" debconf-set-selections
+  if apt_get update >"$log" 2>&1; then
+    mapfile -t missing < <(with_boost "$(apt-cache pkgnames libboost1. | newest_boost)" "${missing[@]}")
+    apt_get install --print-uris -y --no-install-recommends "${missing[@]}" 2>&1 |
+      sed -n '/ newly installed\|^Need to get\|^After this operation/s/^/   /p' || true
+    apt_get install -y --no-install-recommends "${missing[@]}" >>"$log" 2>&1 && return
   fi
-  if ! { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get update -q &&
-    mapfile -t missing < <(with_boost "$(apt-cache pkgnames libboost1. | newest_boost)" "${missing[@]}") &&
-    "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
-      apt-get install -q -y --no-install-recommends "${missing[@]}"; } >"$log" 2>&1; then
-    tail -n 15 "$log" >&2
-    fail "the packages could not be installed (whole log: $log)"
-  fi
+  tail -n 15 "$log" >&2
+  fail "the packages could not be installed (whole log: $log)"
 }
 
 # Installs the quick compiler if apt offers it and this user may install packages. Call it after install_packages.
