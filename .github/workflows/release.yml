@@ -11,8 +11,13 @@ jobs:
   tests:
     uses: ./.github/workflows/tests.yml
 
+  packaged:
+    uses: ./.github/workflows/tests.yml
+    with:
+      stage: packaged
+
   release:
-    needs: tests
+    needs: [tests, packaged]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     permissions:

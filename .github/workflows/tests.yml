@@ -34,7 +34,7 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0  # The linters and the upgrade tests need the earlier releases.
+          fetch-depth: 0  # The upgrade tests need the earlier releases.
           persist-credentials: false
       - uses: actions/cache@v4
         with:

@@ -1,11 +1,11 @@
 """LDAP servers on loopback: OpenLDAP's slapd with a small directory, and one that misbehaves."""
 
-import shutil
 import socket
 import subprocess
 import threading
 
 from harness import until
+from servers import command, unpacked
 from transports import certify
 
 BASE = "dc=example,dc=com"
@@ -14,9 +14,9 @@ PASSWORD = "directory-pw"
 AWKWARD = "Doe, J. (*)+ü"
 
 CONFIG = """\
-include /etc/ldap/schema/core.schema
-modulepath /usr/lib/ldap
-moduleload back_mdb
+include "{root}/etc/ldap/schema/core.schema"
+modulepath "{root}/usr/lib/ldap"
+moduleload back_mdb.so
 TLSCACertificateFile {folder}/ca.pem
 TLSCertificateFile {folder}/server.pem
 TLSCertificateKeyFile {folder}/server.key
@@ -52,10 +52,6 @@ def _entries():
         _group("/-users", f"cn=admins,{GROUPS}", f"cn={escaped},{PEOPLE}")])
 
 
-def _tool(name):
-    return shutil.which(name) or f"/usr/sbin/{name}"
-
-
 class Slapd:
     """Serves LDAP with StartTLS on `port` and LDAPS on `tls_port`. Only bound users may search."""
 
@@ -64,8 +60,9 @@ class Slapd:
         folder.mkdir()
         certify(folder, "ca", "/CN=ca")
         certify(folder, "server", "/CN=server", "DNS:directory.test")
-        (folder / "slapd.conf").write_text(settings + CONFIG.format(folder=folder, base=BASE))
-        subprocess.run([_tool("slapadd"), "-f", folder / "slapd.conf"], input=_entries().encode(),
+        config = CONFIG.format(root=unpacked("slapd"), folder=folder, base=BASE)
+        (folder / "slapd.conf").write_text(settings + config)
+        subprocess.run([*command("slapd", "slapadd"), "-f", folder / "slapd.conf"], input=_entries().encode(),
                        check=True, capture_output=True)
         self.start()
 
@@ -73,7 +70,7 @@ class Slapd:
         urls = f"ldap://127.0.0.1:{self.port} ldaps://127.0.0.1:{self.tls_port}"
         with open(self.folder / "log", "ab") as log:
             self.process = subprocess.Popen(
-                [_tool("slapd"), "-f", self.folder / "slapd.conf", "-h", urls, "-d", "256"],
+                [*command("slapd"), "-f", self.folder / "slapd.conf", "-h", urls, "-d", "256"],
                 stdout=log, stderr=log)
         until(self._listens, "slapd listens")
 

@@ -1,29 +1,18 @@
 """The two sides of a migration: a real RabbitMQ and a cluster of Warren, both on loopback."""
 
 import os
-import pathlib
-import subprocess
 import urllib.parse
 
 import pika
 
 import node as nodes
+import servers
 from harness import until
 
 USER, PASSWORD = "admin", "old s3cret/:@"
 PLUGINS = ("rabbitmq_management", "rabbitmq_mqtt", "rabbitmq_stream_management", "rabbitmq_shovel_management",
            "rabbitmq_federation_management")
 QUIET_ERLANG = "+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}"
-
-
-def debian_rabbitmq(cache):
-    """The folder of the programs. An installed package would start a service and take our commands."""
-    if not (cache / "usr").exists():
-        cache.mkdir(parents=True, exist_ok=True)
-        subprocess.run(["apt-get", "-q", "download", "rabbitmq-server"], cwd=cache, check=True,
-                       capture_output=True)
-        subprocess.run(["dpkg-deb", "-x", max(cache.glob("*.deb")), cache], check=True)
-    return next(cache.glob("usr/lib/rabbitmq/lib/rabbitmq_server-*/sbin"))
 
 
 def quoted(name):
@@ -91,7 +80,8 @@ class RabbitMQ(Broker):
         until(lambda: not self.api("GET", "connections"), "the old connections to end")
 
 
-def programs_in(prefix, cache):
+def programs_in(prefix):
     if prefix is None:
-        return debian_rabbitmq(cache), pathlib.Path("/usr/bin")
+        root = servers.unpacked("rabbitmq-server")
+        return next(root.glob("usr/lib/rabbitmq/lib/rabbitmq_server-*/sbin")), root / "usr/lib/erlang/bin"
     return prefix / "lib" / "rabbitmq" / "sbin", prefix / "bin"

@@ -2,14 +2,17 @@
 
 import re
 
+import sources
+
 # The short run gives these suites the following arguments, and leaves out those with None.
 # Every other suite and program runs whole.
 SHORT_RUN = {
     "tests/cluster": ["--sample"],
     "tests/conformance/three_nodes": None,
     "tests/conformance/without_io_threads": None,
+    "tests/deploy": ["archive", "shallow", "linters", "servers", "short_run", "package", "same_size"],
     "tests/docs/recipes": ["-k", "replace_a_dead_node$|backup_and_restore|every_recipe"],
-    "tests/install": ["tree", "main_job", "other_systems", "manifests", "unit", "timer", "cache"],
+    "tests/install": ["tree", "main_job", "other_systems", "manifests", "unit", "timer", "cache", "service"],
     "tests/migration": ["-j", "1", "-k", "commands_of_the_manual|messages_arrive_as"],
     "mutant_gate_test": None,
     "queue_gate_test": None,
@@ -17,12 +20,15 @@ SHORT_RUN = {
 
 # These jobs only compute: they read no real clock and open no port. They run at the lowest priority, on the
 # processor time that the other jobs leave while they wait for timers.
-BACKGROUND = re.compile(r"tests/(lint|lint/clang_tidy|tidy|docs/site)|fuzz_\w+|\w+_(gate|simulation)_test|"
+BACKGROUND = re.compile(r"tests/(deploy|lint|lint/clang_tidy|tidy|docs/site)|"
+                        r"fuzz_\w+|\w+_(gate|simulation)_test|"
                         r"(bit_flips|crowd|raft|replica|cluster_\w+|broker_group|broker_queue|pipe)_test")
 
 
 def arguments(name, full):
     """The further arguments of a program or suite, or None if this run leaves it out."""
+    if name == "tests/lint/clang_tidy" and not full:
+        return sources.changed_cpp_files() or None
     return [] if full else SHORT_RUN.get(name, [])
 
 

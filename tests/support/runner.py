@@ -27,6 +27,7 @@ import threading
 import time
 
 import plan
+import requirements
 import results
 import stages
 from build_folder import BUILD
@@ -202,14 +203,17 @@ def suites():
 
 
 def run_suite(path, logs, timeout, long, arguments=()):
-    """One of suites()."""
+    """One of suites(). Only the short run gives arguments."""
+    name = str(path.parent.relative_to(ROOT))
+    if reason := requirements.why_not(path.parent, full=not arguments):
+        return Outcome(name, 0, 0, [], 0, pathlib.Path(os.devnull), 1, [f"all tests: {reason}"])
     env = {**os.environ, **({"WARREN_LONG": "1"} if long else {})}
     command = [str(path), *arguments]
     if long:
         text = path.read_text(errors="replace")
         if "--long" in text:
             command.append("--long")
-    return count_suite(str(path.parent.relative_to(ROOT)), command, logs, timeout, env)
+    return count_suite(name, command, logs, timeout, env)
 
 
 def count_suite(name, command, logs, timeout, env):
