@@ -113,6 +113,7 @@ class Bed:
             self.name = str(DISC / f"warren-cluster-{self.name}")
         self.cluster, self._open, self._stops = None, [], []
         self._expected = []
+        self.stalls = contextlib.ExitStack()  # Closing it ends the random stalls of --stalls.
         self.slow = 6 if self.oracle else 1  # its tools take seconds
         self.timed = options.long  # whether verdicts that need a fast machine are made
         self.measured = {}  # the figures that the suite collects from the test's process
@@ -153,6 +154,7 @@ class Bed:
 
     def finish(self):
         """Ends the test's clients. The hosts stay, so that they can be examined."""
+        self.stalls.close()
         for stop in self._stops:
             with contextlib.suppress(Exception):
                 stop()

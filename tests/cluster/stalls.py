@@ -34,7 +34,7 @@ def stalled(victims):
 
 
 def begin(bed, seed):
-    """Stalls one node at a time, and sometimes all of them, until the test ends."""
+    """Stalls one node at a time, and sometimes all of them, until `bed.stalls` is closed."""
     chance, over, everyone = random.Random(f"{seed} {bed.test.name}"), threading.Event(), list(bed)
 
     def stall_repeatedly():
@@ -45,5 +45,5 @@ def begin(bed, seed):
     if everyone:
         thread = threading.Thread(target=stall_repeatedly, daemon=True)
         thread.start()
-        bed.on_end(over.set)
-        bed.on_end(thread.join)
+        bed.stalls.callback(thread.join)
+        bed.stalls.callback(over.set)

@@ -39,6 +39,7 @@ class Load:
 
     def check(self):
         """After healing: all go on, all see the same, nothing confirmed is lost."""
+        self.bed.stalls.close()
         self.bed.until_running(ALL, set(ALL))
         self.all_get_on()
         for publisher in self.publishers:

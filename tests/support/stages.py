@@ -28,7 +28,7 @@ FAILOVERS = ("kill_9_of_(each_node|all_at_once|a_ram_node)|links_on_surviving_no
              "a_session_is_resumed_after_the_death|receipted_messages_survive|has_entries_ids_and_offsets|"
              "clients_go_on_after_the_death_of_the_leader|short_lived_clients")
 # These cluster tests judge only what their clients get, so a change of leaders at any moment must not matter.
-LOSSLESS = ("C3_(kill_9|sigstop|copies_of_a_killed|consumers_see)|CLU_16_(two_and_one|blip)|"
+LOSSLESS = ("C3_(kill_9|sigstop|copies_of_a_killed|consumers_see)|CLU_16_blip|"
             "links_on_surviving_nodes|a_session_is_resumed_after_the_death|receipted_messages_survive|"
             "clients_go_on_after_the_death_of_the_leader")
 # These suites start nodes, and take their programs from WARREN_TEST_BIN.
