@@ -226,7 +226,7 @@ def stream(suite):
     if not (folder / "node_modules" / ".package-lock.json").exists():
         build(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=folder)
     advertised = f"stream.advertised_host = 127.0.0.1\nstream.advertised_port = {ports[1]}\n"
-    members = [suite.node(f"stream{number}", plugins=("rabbitmq_stream",),
+    members = [suite.node(f"stream{number}", plugins=("rabbitmq_stream",), steady=True,
                           config=f"stream.listeners.tcp.1 = {port}\n{advertised}")
                for number, port in enumerate(ports)]
     for member in members:
@@ -239,6 +239,7 @@ def stream(suite):
         until(lambda: member.ctl("check_protocol_listener", "stream", tool="rabbitmq-diagnostics",
                                  check=False).rc == 0, "the port of the stream protocol", 60)
     members[0].ctl("await_online_quorum_plus_one", tool="rabbitmq-upgrade")
+    members[0].expect("ended by signal 9 ")  # The client kills it.
     return suite.run_command("stream", ["node", folder / "client.mjs"], environment(
         suite, STREAM_PORT=str(ports[1]), DOOMED_PORT=str(ports[0]), DOOMED_PID=str(members[0].process.pid)))
 

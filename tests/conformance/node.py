@@ -6,6 +6,7 @@ side by side.  Both brokers are started through the same environment variables.
 
 import base64
 import collections
+import contextlib
 import hashlib
 import json
 import os
@@ -17,6 +18,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import urllib.error
 import urllib.request
@@ -26,7 +28,11 @@ import amqp_wire
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HTTP_TIMEOUT = 2 * amqp_wire.DEFAULT_TIMEOUT
 sys.path.append(str(ROOT / "tests" / "support"))
+sys.path.append(str(ROOT / "deploy" / "lib" / "cluster"))
 
+import incidents  # noqa: E402
+import timers  # noqa: E402
+from build_folder import BIN  # noqa: E402
 from scratch import memory_folder  # noqa: E402
 
 ORACLE_BIN = pathlib.Path("/usr/lib/rabbitmq/bin")
@@ -34,6 +40,7 @@ Done = collections.namedtuple("Done", "rc out err")
 
 
 _given = set()
+_all_nodes = []
 
 
 def free_port():
@@ -52,11 +59,25 @@ def free_port():
         return port
 
 
+class Process(subprocess.Popen):
+    """Remembers the signals that the tests have sent, which tell a requested exit from a crash."""
+
+    signals = ()
+
+    def send_signal(self, sig):
+        if self.poll() is None:
+            self.signals += (sig,)
+        super().send_signal(sig)
+
+
 class Node:
-    """One broker process in `folder`; `config` is rabbitmq.conf text, `plugins` a list."""
+    """One broker process in `folder`; `config` is rabbitmq.conf text, `plugins` a list.
+
+    A member of a cluster is made with `steady`, unless the failure detection is the subject of its test.
+    """
 
     def __init__(self, kind, name, base, config="", plugins=(), env=None, bin_dir=None,
-                 address="127.0.0.1", advanced=None, epmd_port=None, logs_env=True):
+                 address="127.0.0.1", advanced=None, epmd_port=None, logs_env=True, steady=False):
         self.kind, self.folder = kind, pathlib.Path(base) / name
         self.folder.mkdir(parents=True, exist_ok=True)
         # Two runs on one host must not meet: node names are known to the whole host.
@@ -64,8 +85,11 @@ class Node:
         self.name = f"{name}-{tag}@localhost"
         self.port, self.dist_port, self.http_port = free_port(), free_port(), free_port()
         self.bin = pathlib.Path(bin_dir) if bin_dir else (
-            ORACLE_BIN if kind == "oracle" else ROOT / "build" / "bin")
+            ORACLE_BIN if kind == "oracle" else BIN)
         self.process, self.log = None, self.folder / "node.log"
+        self._processes, self._expected, self._lock = [], [], threading.Lock()
+        self._found, self._reported, self._is_examined = collections.Counter(), collections.Counter(), True
+        _all_nodes.append(self)
         self.config_path = self.folder / "rabbitmq.conf"
         self.plugins_path = self.folder / "enabled_plugins"
         config = f"management.tcp.port = {self.http_port}\n" \
@@ -83,9 +107,12 @@ class Node:
                     "RABBITMQ_CONFIG_FILE": str(self.config_path),
                     "RABBITMQ_CONF_ENV_FILE": str(self.folder / "rabbitmq-env.conf"),
                     "RABBITMQ_ENABLED_PLUGINS_FILE": str(self.plugins_path), **(env or {})}
-        if kind != "oracle" and (threads := self.env.get("WARREN_TEST_IO_THREADS")):
+        settings = timers.steady_conf(config) if steady else ""
+        if threads := self.env.get("WARREN_TEST_IO_THREADS"):
+            settings += f"warren.io_threads = {threads}\n"
+        if kind != "oracle" and settings:
             (self.folder / "conf.d").mkdir(exist_ok=True)
-            (self.folder / "conf.d" / "io-threads.conf").write_text(f"warren.io_threads = {threads}\n")
+            (self.folder / "conf.d" / "harness.conf").write_text(settings)
             self.env.setdefault("RABBITMQ_CONFIG_FILES", str(self.folder / "conf.d"))
         if not logs_env:  # RABBITMQ_LOGS silences the other log outputs of rabbitmq.conf
             del self.env["RABBITMQ_LOGS"]
@@ -104,12 +131,13 @@ class Node:
 
     # -- life ----------------------------------------------------------------------------------
 
-    def start(self, timeout=90, wait=True):
+    def start(self, timeout=90, wait=True, console=None):
         """Starts the process and waits until it answers AMQP."""
-        out = open(self.folder / "stdout", "ab")
-        self.process = subprocess.Popen([str(self.bin / "rabbitmq-server")], env=self.env,
-                                        stdin=subprocess.DEVNULL, stdout=out, stderr=out,
-                                        cwd=self.folder, start_new_session=True)
+        out = console or open(self.folder / "stdout", "ab")
+        self.process = Process([str(self.bin / "rabbitmq-server")], env=self.env, stdin=subprocess.DEVNULL,
+                               stdout=out, stderr=out, cwd=self.folder, start_new_session=True)
+        self._processes.append(self.process)
+        self._is_examined = False
         if wait:
             try:
                 self.wait_ready(timeout)
@@ -153,9 +181,13 @@ class Node:
 
     def kill9(self):
         """Kills the whole process group at once, as a power cut would."""
-        os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.kill()
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait(20)
         self.process = None
+        self._examine()  # The caller may remove the logs next.
+        self._is_examined = True
 
     def stop(self):
         """Ends the node, politely first."""
@@ -166,12 +198,33 @@ class Node:
             self.process.wait(15)
         except subprocess.TimeoutExpired:
             pass
-        try:
-            os.killpg(self.process.pid, signal.SIGKILL)
-        except ProcessLookupError:
-            pass
-        self.process.wait(5)
-        self.process = None
+        self.kill9()
+
+    # -- incidents -----------------------------------------------------------------------------
+
+    def expect(self, *patterns):
+        """The test provokes the incidents that match these regular expressions (see incidents.py)."""
+        self._expected += patterns
+        return self
+
+    def expect_refused_start(self):
+        return self.expect(incidents.REFUSED_START)
+
+    def _examine(self):
+        if self.kind == "oracle" or self._is_examined:
+            return
+        exits = [incidents.Exit(one.returncode, one.signals) for one in self._processes if one.poll() is not None]
+        logs = [self.folder / "stdout", *self.log.parent.glob(f"{self.log.name}*")]
+        found = collections.Counter(incidents.find(self.folder.name, exits, logs))
+        with self._lock:
+            self._found |= found
+
+    def take_incidents(self):
+        """The unexpected incidents that no earlier call has returned."""
+        self._examine()
+        with self._lock:
+            new, self._reported = self._found - self._reported, self._found.copy()
+        return incidents.unexpected(new.elements(), self._expected)
 
     # -- tools ---------------------------------------------------------------------------------
 
@@ -212,6 +265,24 @@ class Node:
 
     def log_text(self):
         return self.log.read_text(errors="replace") if self.log.exists() else ""
+
+
+def incidents_of(nodes=None):
+    """The text of a failure for the new incidents of these nodes or of all, or "" if there are none."""
+    found = [text for one in (_all_nodes if nodes is None else nodes) for text in one.take_incidents()]
+    return incidents.describe(found) if found else ""
+
+
+def check_incidents(nodes=None):
+    if text := incidents_of(nodes):
+        raise AssertionError(text)
+
+
+def report_incidents():
+    """A suite calls this after it has stopped its nodes. The result is the number of failures, 0 or 1."""
+    if text := incidents_of():
+        print(f"FAIL the nodes of the suite: {text}", flush=True)
+    return int(bool(text))
 
 
 def workplace(keep=None, in_memory=False):

@@ -61,7 +61,7 @@ class Nodes:
         self.kind, self.folder, self.keep, self.bin_dir = kind, folder, keep, bin_dir
         self.members, self.joined = members, []
         self.running, self.lock, self.locks = {}, threading.Lock(), {}
-        self.extra = []
+        self.extra, self._by_thread = [], {}
         self.epmd_port = None
         if kind == "oracle":
             state = folder / "epmd_port"
@@ -84,7 +84,17 @@ class Nodes:
                              epmd_port=self.epmd_port, **kw)
         with self.lock:
             self.extra.append(made)
+            self._by_thread.setdefault(threading.get_ident(), []).append(made)
         return made
+
+    def incidents_of_test(self, shared):
+        """Examines the nodes that the calling thread's test has made, and the shared ones that have died.
+
+        The log of a shared node that lives is read at the end of the run.
+        """
+        with self.lock:
+            own = self._by_thread.pop(threading.get_ident(), [])
+        return node_mod.incidents_of(own + [one for one in (shared, *self.joined) if one and one.died()])
 
     def get(self, group):
         """The running node of a group, or None for tests that start their own."""
@@ -110,7 +120,7 @@ class Nodes:
         """The group's new node; the main one after all other members have joined it."""
         if group != "main" or self.members == 1:
             return self.make(group, **GROUPS[group]).start()
-        settings = {**GROUPS[group], "config": remote_queues.CONFIG}
+        settings = {**GROUPS[group], "config": remote_queues.CONFIG, "steady": True}
         first = self.make(group, **settings).start()
         remote_queues.add_ballast(first)
         for number in range(2, self.members + 1):

@@ -111,7 +111,7 @@ def test_problems_are_counted_beyond_their_examples(env):
 
 
 def two_members(env):
-    config = "stream.listeners.tcp.1 = {}\nstomp.listeners.tcp.1 = {}\n"
+    config = "stream.listeners.tcp.1 = {}\nstomp.listeners.tcp.1 = {}\n" + nodes.timers.steady_conf("")
     pair = [make(env, config.format(nodes.free_port(), nodes.free_port()),
                  ("rabbitmq_stream", "rabbitmq_stomp", "rabbitmq_shovel")) for _ in range(2)]
     for node in pair:

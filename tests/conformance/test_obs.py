@@ -3,7 +3,6 @@
 import fcntl
 import json
 import os
-import subprocess
 
 from harness import case, closes_channel, count, eq, has, match, until, until_count
 from remote_queues import LOCAL
@@ -384,8 +383,7 @@ def test_a_node_starts_logs_and_stops_while_nobody_reads_its_console(env):
     for end in (unread, console):
         env.undo(lambda end=end: os.close(end))
     os.write(console, bytes(fcntl.fcntl(console, fcntl.F_GETPIPE_SZ)))
-    node.process = subprocess.Popen([node.bin / "rabbitmq-server"], env=node.env, stdout=console, stderr=console,
-                                    start_new_session=True)
+    node.start(wait=False, console=console)
     env.undo(node.stop)
     node.wait_ready()
     node.ctl("rotate_logs")

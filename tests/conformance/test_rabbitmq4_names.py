@@ -69,7 +69,7 @@ def test_plugins_and_keys_are_known(env):
     "no_secret": ("default_user = encrypted:AAAA", "may be encrypted"),
     "encrypted": ("default_pass = encrypted:AAAA", "config_entry_decoder")})
 def test_a_setting_that_cannot_work_stops_the_start(env, chosen):
-    node = make(env, chosen[0] + "\n").start(wait=False)
+    node = make(env, chosen[0] + "\n").expect_refused_start().start(wait=False)
     until(lambda: node.process.poll() is not None, "the node stops")
     has(node.tail(), chosen[1])
 

@@ -31,7 +31,7 @@ def _users(node):
 def _refuses_to_start(node, cause):
     for earlier in (node.log, node.folder / "stdout"):
         earlier.unlink(missing_ok=True)
-    node.start(wait=False)
+    node.expect_refused_start().start(wait=False)
     assert node.process.wait(60) != 0
     has(node.tail(), cause)
     node.stop()

@@ -91,6 +91,7 @@ def test_deprecated_features_can_be_denied(env):
     denied = ("transient_nonexcl_queues", "global_qos", "ram_node_type")
     node = started(env, lambda node: web(node) + "default_limits.vhosts.1.max_queues = 7\n"
                    + "".join(f"deprecated_features.permit.{name} = false\n" for name in denied))
+    node.expect("INTERNAL_ERROR - Feature `transient_nonexcl_queues`")
     with closes_connection(541, "INTERNAL_ERROR - Feature `transient_nonexcl_queues` is deprecated"):
         env.ch(port=node.port).declare("q", durable=False)
     eq(node.http("PUT", "/api/queues/%2f/q", {"durable": False})[0], 400)

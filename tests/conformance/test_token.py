@@ -166,7 +166,8 @@ def test_CON_31_rights_of_the_new_token_count_at_once(env):
     "missing-file": "auth_backends.1 = oauth2\nauth_oauth2.signing_keys.k = /nowhere/k.pem\n"},
       oracle=False, reason="3.10 starts and lets nobody in")
 def test_ACC_11_settings_that_would_let_nobody_in_refuse_the_start(env, config):
-    node = env.suite.nodes.make(env.name("refused"), config=config).start(wait=False)
+    node = env.suite.nodes.make(env.name("refused"), config=config)
+    node.expect_refused_start().start(wait=False)
     try:
         eq(node.process.wait(20) != 0, True)
         has(node.tail(4000), "auth_")

@@ -47,6 +47,7 @@ class Bed:
         self.workshop, self.folder = workshop, workshop.folder / name[:60]
         self.folder.mkdir()
         self.nodes, self.undo = [], contextlib.ExitStack()
+        self.steady = True  # A test of failure detection clears this before it uses a node.
 
     def __getattr__(self, name):
         if name not in ("old", "new"):
@@ -63,7 +64,8 @@ class Bed:
         return rabbit
 
     def warren(self, name, **settings):
-        self.nodes.append(Broker("warren", name, self.folder, bin_dir=self.workshop.warren_bin, **settings))
+        self.nodes.append(Broker("warren", name, self.folder, bin_dir=self.workshop.warren_bin,
+                                 steady=self.steady, **settings))
         return self.nodes[-1].start()
 
     def rabbitmq(self, name, **settings):

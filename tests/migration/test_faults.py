@@ -81,6 +81,7 @@ def test_back_empties_a_cluster_whose_alarm_has_stopped_the_messages(bed):
 
 @long_test
 def test_the_messages_that_a_frozen_leader_holds_are_not_overtaken(bed):
+    bed.steady = False
     frozen, survivor, _ = bed.three_nodes()
     fill_backlog(bed.old, 60_000, {"classic": {}})
     bed.migrate("start")

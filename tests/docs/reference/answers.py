@@ -166,4 +166,5 @@ def a_node_answers_as_described():
     finally:
         broker.stop()
         node.remove(folder)
+    node.check_incidents()
     assert not client.faults, "\n".join(dict.fromkeys(client.faults))
