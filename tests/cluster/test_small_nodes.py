@@ -147,7 +147,7 @@ def test_the_parts_of_the_memory_add_up_and_the_largest_client_is_named(bed):
     check(float(used[1]) >= 5_000_000, used)
 
 
-@case(2, weight=20, **SMALL)
+@case(2, weight=20, steady=False, **SMALL)
 def test_many_long_listings_at_once_wait_or_are_refused_in_words(bed):
     queues = [{"name": f"q{n}", "vhost": "/", "durable": False} for n in range(3000)]
     ask(bed, "n2", "POST", "definitions", {"queues": queues}, code=204)
