@@ -11,4 +11,5 @@ def steady_conf(own_conf, other_release=False):
     """The lines for conf.d. They leave out the timers that the test's own configuration decides."""
     unknown = ("warren.demotion_period",) if other_release else ()
     return "".join(f"{key} = {value}\n" for key, value in STEADY.items()
-                   if key not in unknown and not any(name in own_conf for name in (key, *BOUNDS.get(key, ()))))
+                   if key not in unknown
+                   and not any(name in own_conf for name in (key, *BOUNDS.get(key, ()))))

@@ -243,7 +243,7 @@ class Host:
 
     def _has_dying_node(self):
         """True from the moment at which a node begins to die until the host has recorded its exit."""
-        proc = pathlib.Path(f"/proc/{self.pid}/root/proc")
+        proc = pathlib.Path(f"/proc/{self.pid}", "root", "proc")
         for entry in filter(str.isdigit, os.listdir(proc) if self.alive() else ()):
             with contextlib.suppress(OSError):
                 status = (proc / entry / "status").read_text(errors="replace")
