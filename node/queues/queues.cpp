@@ -141,6 +141,7 @@ void Queues::want_timer(QueueEndpoint& queue, Millis at) {
 void Queues::begin_pumps() {
   pumps_.due.insert(pumps_.due.end(), pumps_.next_turn.begin(), pumps_.next_turn.end());
   pumps_.next_turn.clear();
+  stream_routes_.on_time(steady_ms());
   keep_bodies_within_budget();
   if (came_to_.review.step(served_)) links_.owner.want_turn();
   if (!deleted_.empty() && !deleted_.back()->forget_some()) deleted_.pop_back();

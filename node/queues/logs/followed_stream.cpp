@@ -37,6 +37,8 @@ void FollowedStream::refresh() {
 
 void FollowedStream::add_reads(ReadScheduler& scheduler) {
   if (listener_.expired() || !is_valid()) reads_ = {};
+  if (index_->bytes() > stream_bytes_) reads_.appended_bytes += index_->bytes() - stream_bytes_;
+  stream_bytes_ = index_->bytes();
   if (!reads_.wanted.empty()) scheduler.add({uid_, &reads_, listener_});
 }
 

@@ -42,6 +42,7 @@ class FollowedStream final : public broker::StreamCopy {
   const std::shared_ptr<const broker::StreamIndex> index_;
   std::weak_ptr<broker::StreamCopyListener> listener_;
   LogReads reads_;
+  std::uint64_t stream_bytes_{0};  ///< at the last call of add_reads()
 };
 
 }  // namespace warren::queue_logs

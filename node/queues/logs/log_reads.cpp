@@ -19,7 +19,9 @@ std::vector<metadata::QueueUid> ReadScheduler::run() {
     if (!reads.loader->is_loading() && (bytes_ < budget_ || reads.loader->has_news())) {
       serve(reader);
       reads.loader->release_used();
-      reads.loader->load(std::bind_front(on_loaded_, reader.uid), budget_ / 8);
+      if (reads.loader->load(std::bind_front(on_loaded_, reader.uid),
+                             load_bytes(is_contested_, reads.appended_bytes)))
+        reads.appended_bytes = 0;
     } else if (!reads.loader->is_loading()) {
       ++reads.turns_waited;
       turns_.want();
@@ -30,6 +32,12 @@ std::vector<metadata::QueueUid> ReadScheduler::run() {
       unfinished.push_back(reader.uid);
   }
   return unfinished;
+}
+
+std::size_t ReadScheduler::load_bytes(bool is_contested, std::uint64_t appended_bytes) {
+  constexpr std::uint64_t kLeast = kContestedBytes / 8, kMost = kBytesPerTurn / 8,
+                          kCatchUpFactor = 2;
+  return is_contested ? std::min(kLeast + kCatchUpFactor * appended_bytes, kMost) : kMost;
 }
 
 void ReadScheduler::serve(const Reader& reader) {

@@ -24,8 +24,9 @@ struct LogReads {
   /// The records that span several entries, and whose reading has begun.
   std::map<broker::LogIndex, PiecewiseRead> large;
   std::unique_ptr<replica::EntryLoader> loader;  ///< null while nothing is wanted
-  bool is_within_record{false};   ///< it has read a piece of a large record, and goes on with it
-  std::uint32_t turns_waited{0};  ///< because other queues used up those turns
+  bool is_within_record{false};     ///< it has read a piece of a large record, and goes on with it
+  std::uint32_t turns_waited{0};    ///< because other queues used up those turns
+  std::uint64_t appended_bytes{0};  ///< by which the log has grown since the last load from disc
 };
 
 /// Serves the reads of one turn. The node reads large records one after the other, and one piece in
@@ -46,12 +47,16 @@ class ReadScheduler {
       : replica_(replica),
         turns_(turns),
         on_loaded_(std::move(on_loaded)),
+        is_contested_(is_contested),
         budget_(is_contested ? kContestedBytes : kBytesPerTurn) {}
 
   void add(Reader reader) { readers_.push_back(std::move(reader)); }
   /// Serves the queues that have waited longest. Returns the queues that the next turn must add
   /// again.
   std::vector<metadata::QueueUid> run();
+  /// The size of a queue's next load from disc. It is small while clients compete for the node, but
+  /// it grows with the queue's log, so that the readers of a backlog gain on its publishers.
+  static std::size_t load_bytes(bool is_contested, std::uint64_t appended_bytes);
 
  private:
   /// Entries stay in memory until their queues have processed them.
@@ -67,6 +72,7 @@ class ReadScheduler {
   const replica::ReplicaNode& replica_;
   const Turns& turns_;
   const std::function<void(metadata::QueueUid)> on_loaded_;
+  const bool is_contested_;
   const std::size_t budget_;
   std::vector<Reader> readers_;
   std::size_t bytes_{0};

@@ -284,6 +284,7 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
   }
   log.pending.erase(log.pending.begin(), end);
   log.pending_bytes -= bytes;
+  log.reads.appended_bytes += bytes;
   if (log.pending.empty()) return lazy_.erase(uid), void();
   busy_.insert(uid);
   links_.turns.want();

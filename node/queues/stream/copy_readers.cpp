@@ -31,7 +31,7 @@ void CopyReaders::on_read(LogIndex entry, BlockRef block, const Result<void>& re
 void CopyReaders::on_chunk(LogIndex entry, const Chunk& chunk, std::string_view messages) {
   // The new chunks in the cache must have no gap.
   if (readers_.all().empty()) return readers_.cache().trim();
-  readers_.budget().published(messages.size());
+  readers_.budget().published(messages.size(), readers_.all().size());
   // Copying a larger chunk would hold the loop. The readers get it from disc, within the budget.
   constexpr std::size_t kCopiedBytesMax = 2 << 20;
   if (messages.size() > kCopiedBytesMax)

@@ -109,7 +109,7 @@ void StreamQueue::log_chunk(Chunk chunk, CachedChunk kept, std::size_t bytes) {
   newest_.segment_bytes = (chunk.segment ? 0 : newest_.segment_bytes) + bytes;
   last_ = log_.append(encode_chunk(chunk), {kept.block->data() + kept.from, bytes}, kept.block);
   next_ = chunk.end();
-  readers_.budget().published(bytes);
+  readers_.budget().published(bytes, readers_.all().size());
   if (!readers_.all().empty())
     readers_.cache().append(last_,
                             {chunk.first, chunk.count, chunk.ms, std::move(kept.block), kept.from});
@@ -316,6 +316,7 @@ void StreamQueue::serve_requests() {
 void StreamQueue::pump() {
   is_pump_wanted_ = false;
   if (over()) return;
+  if (had_its_turn()) readers_.budget().refill();
   const bool has_readers = !paused_ && !readers_.all().empty();
   const bool serves = (has_readers || requests_.wait()) && log_.surely_leads();  // see on_durable
   if (serves && requests_.wait()) serve_requests();
@@ -332,8 +333,7 @@ void StreamQueue::pump() {
 void StreamQueue::serve_readers() {
   idle_since_ = host_.wall_ms();
   lent_.lend(index_->next());
-  if (readers_.serve(durable_)) want_pump();
-  if (readers_.budget().awaited()) want_timer();
+  if (readers_.serve(durable_) || had_its_turn()) want_pump();
 }
 
 void StreamQueue::want_pump() {
@@ -341,11 +341,9 @@ void StreamQueue::want_pump() {
   host_.want_pump(*this);
 }
 
-/// Sets the timer to fire soon if readers of old messages are waiting for budget, and otherwise
-/// when the oldest segment expires.
+/// Without more urgent work, the timer fires when the oldest segment expires.
 void StreamQueue::want_timer() {
   const Millis now = host_.steady_ms();
-  if (readers_.budget().awaited()) return host_.want_timer(*this, now + 1);
   if (lent_.due() != 0) return host_.want_timer(*this, std::max(lent_.due(), now + 1));
   if (requests_.groups.has_work() && requests_.groups.waits_until() > now)
     return host_.want_timer(*this, requests_.groups.waits_until());
@@ -359,7 +357,7 @@ void StreamQueue::want_timer() {
 
 void StreamQueue::on_timer() {
   if (over()) return;
-  if (readers_.budget().refill() || requests_.wait() || lent_.due() != 0) want_pump();
+  if (requests_.wait() || lent_.due() != 0) want_pump();
   if (follower_) follower_->advance();
   drop_old();
   want_timer();

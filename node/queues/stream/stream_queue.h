@@ -55,6 +55,7 @@ class StreamQueue final : public ServedQueue {
   Peeked look(Position from, const std::function<void(const Delivery&)>& show) override;
 
   void pump() override;
+  bool had_its_turn() const override { return readers_.budget().awaited(); }
   void on_timer() override;
   void on_durable(LogIndex up_to) override;
   void on_read(LogIndex entry, BlockRef block, Result<void> result) override;

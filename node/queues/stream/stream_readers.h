@@ -47,6 +47,7 @@ class StreamReaders {
   ChunkCache& cache() { return cache_; }
   const ChunkCache& cache() const { return cache_; }
   ReadBudget& budget() { return budget_; }
+  const ReadBudget& budget() const { return budget_; }
 
   /// Gives the next readers a share of the entries up to `committed`. Returns true if another turn
   /// may deliver more.

@@ -275,7 +275,7 @@ void StreamRoute::pump() {
   if (copy_ && (is_recalled || !copy_->pump())) fall_back();
   for (const HolderId holder : draining_) report_if_moved(subscriptions_.at(holder));
   if (copy_ && copy_->readers().budget().awaited() && refill_at_ == 0)
-    routes_.want_timer(weak_from_this(), refill_at_ = now() + 1);
+    routes_.want_timer(weak_from_this(), refill_at_ = now());  // It fires in the next turn.
   want_check();
 }
 

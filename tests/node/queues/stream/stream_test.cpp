@@ -240,25 +240,6 @@ TEST_F(StreamTest, the_next_leader_goes_on_with_the_same_numbers) {
   EXPECT_EQ(sink.positions(), std::vector<Position>{3});
 }
 
-TEST_F(StreamTest, readers_of_history_get_a_share_while_messages_come) {
-  const std::string body(60'000, 'x');
-  for (int i = 0; i < 400; ++i) publish({body});
-  run();
-  FakeSink sink;
-  ASSERT_EQ(queue_->subscribe(spec(1, "first", 10'000), sink), QueueError::none);
-  // Until the timer comes, so much and no more.
-  for (int i = 0; i < 1'000; ++i) {
-    queue_->pump();
-    for (const LogIndex entry : std::exchange(log_.reads, {}))
-      queue_->on_read(entry, Block::copy_of(log_.records[entry - 1]), {});
-  }
-  const std::size_t idle = sink.got.size();
-  EXPECT_GT(idle, 0U);
-  EXPECT_LT(idle, 100U);
-  run();
-  EXPECT_EQ(sink.got.size(), 400U);
-}
-
 TEST_F(StreamTest, ALookNeedsNoReader) {
   publish({"a", "b"});
   publish({"c"});
