@@ -326,6 +326,39 @@ def test_a_surviving_node_of_the_former_primary_takes_no_clients(bed):
         refuses_clients(bed, host, "former primary")
 
 
+@case(2, second_site=1, joined=False, oracle=False, weight=6)
+def test_a_standby_follows_and_fences_a_primary_whose_host_was_replaced(bed):
+    def has_lag_metric():
+        with bed["s1"].network(), urllib.request.urlopen("http://127.0.0.1:15692/metrics") as page:
+            return b"warren_standby_lag_messages" in page.read()
+
+    bed.ctl("s1", "enable", "rabbitmq_prometheus", tool="rabbitmq-plugins")
+    follow(bed, "s1", ("n1",))
+    caught_up(bed, "s1")
+    bed.join("n2", "n1")
+    bed.await_votes("n1", "n2")
+    bed.ctl("n1", "stop_app")
+    bed.ctl("n1", "reset")
+    bed.power_off("n1")
+    until(lambda: status(bed, "s1")["members"] == [f"n2:{PORT}"], "the standby knows the new host")
+
+    bed.power_off("n2", "s1")
+    bed.start("s1")
+    shows(standby(bed, "s1", "status").stdout, f"^Members of the primary: n2:{PORT}$", "^Lag: unknown",
+          "the lag is unknown")
+    eq((status(bed, "s1")["lag_messages"], has_lag_metric()), (None, False))
+    bed.start("n2")
+    channel = bed.channel("n2", confirm=True)
+    channel.queue_declare("orders", durable=True)
+    publish(channel, "orders", ["one"])
+    caught_up(bed, "s1")
+    until(has_lag_metric, "the lag is known again")
+    shows(standby(bed, "s1", "promote", code=70).text, "still answers")
+    standby(bed, "s1", "promote", "--force")
+    until(lambda: status(bed, "n2")["role"] == "fenced", "the former primary is fenced")
+    eq(bed.drain("s1", "orders"), ["one"])
+
+
 @case(1, second_site=1, oracle=False, weight=3)
 def test_bad_input_changes_nothing(bed):
     def port_is_open():
@@ -370,6 +403,7 @@ def test_bad_input_changes_nothing(bed):
     caught_up(bed, "s1")
     rotated = standby(bed, "n1", "credential", "--rotate").stdout
     until(lambda: "wrong credential" in status(bed, "s1")["error"], "the old credential is refused")
+    shows(standby(bed, "s1", "promote", code=70).text, "another credential", "--force")
     follow(bed, "s1", ("n1",), credential=rotated)
     caught_up(bed, "s1")
     eq(status(bed, "s1")["copied_messages"], 0, "messages copied again")

@@ -22,12 +22,28 @@ std::string standby_time_text(std::int64_t wall_ms) {
                      fmt::gmtime(static_cast<std::time_t>(wall_ms / 1000)), wall_ms % 1000);
 }
 
+bool has_figure_at(const json::value& status, std::string_view key) {
+  const json::value* figure = find_at(status, key);
+  return figure != nullptr && figure->is_number();
+}
+
 std::string standby_lag_text(const json::value& status) {
-  const json::value* seconds = find_at(status, "lag_seconds");
-  const std::int64_t messages = number_at(status, "lag_messages");
-  if (seconds == nullptr || !seconds->is_number())
-    return fmt::format("no complete copy yet, {} messages", messages);
-  return fmt::format("{:.1f} s, {} messages", seconds->to_number<double>(), messages);
+  const bool has_copy = has_figure_at(status, "lag_seconds");
+  const std::string age =
+      has_copy ? fmt::format("{:.1f} s", find_at(status, "lag_seconds")->to_number<double>())
+               : "no complete copy yet";
+  if (has_figure_at(status, "lag_messages"))
+    return fmt::format("{}, {} messages", age, number_at(status, "lag_messages"));
+  return has_copy ? fmt::format("unknown (the copy is {} old)", age)
+                  : fmt::format("unknown ({})", age);
+}
+
+/// Each address has a space in front.
+std::string standby_addresses_text(const json::value& status, std::string_view key) {
+  std::string text;
+  for (const json::value& address : items_at(status, key))
+    text += " " + std::string(address.as_string());
+  return text;
 }
 
 bool is_true_at(const json::value& object, std::string_view key) {
@@ -91,19 +107,21 @@ void show_standby_status(std::ostream& out, const json::value& status) {
   out << fmt::format("Role: {}\nEpoch: {}\n", role, number_at(status, "epoch"));
   if (const std::int64_t port = number_at(status, "port"); port != 0)
     out << "Port: " << port << "\n";
-  std::string addresses;
-  for (const json::value& address : items_at(status, "addresses"))
-    addresses += " " + std::string(address.as_string());
+  const std::string addresses = standby_addresses_text(status, "addresses");
   if (find_at(status, "primary") == nullptr)
     show_standbys_of_primary(out, status);
   else
     out << fmt::format("Primary: {} at{}\n", text_at(status, "primary"), addresses);
   if (role == "standby") {
+    if (const std::string members = standby_addresses_text(status, "members"); !members.empty())
+      out << "Members of the primary:" << members << "\n";
     out << fmt::format("Link: {}\nLag: {}\n", text_at(status, "link"), standby_lag_text(status));
     if (const std::int64_t complete = number_at(status, "complete_until_ms"); complete != 0)
       out << "Complete up to: " << standby_time_text(complete) << "\n";
-    out << fmt::format("Queues: {}, of which {} are behind\n", number_at(status, "queues"),
-                       number_at(status, "queues_behind"));
+    out << "Queues: " << number_at(status, "queues");
+    if (has_figure_at(status, "queues_behind"))
+      out << fmt::format(", of which {} are behind", number_at(status, "queues_behind"));
+    out << "\n";
     if (const json::value* fitness = find_at(status, "fitness"))
       show_standby_fitness(out, *fitness);
   }

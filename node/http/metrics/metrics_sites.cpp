@@ -30,9 +30,10 @@ void put_following(MetricsText& text, const boost::json::object& status, const s
     text.one("warren_standby_lag_seconds", Metric::gauge,
              "Age of the newest state of the primary that this standby holds completely",
              lag->to_number<double>(), label);
-  text.one("warren_standby_lag_messages", Metric::gauge,
-           "Messages that are known to be on the primary and not yet on this standby",
-           static_cast<double>(number_at(status, "lag_messages")), label);
+  if (const auto* lag = status.if_contains("lag_messages"); lag != nullptr && lag->is_number())
+    text.one("warren_standby_lag_messages", Metric::gauge,
+             "Messages that are known to be on the primary and not yet on this standby",
+             lag->to_number<double>(), label);
 }
 
 void put_followers(MetricsText& text, const boost::json::object& status, const std::string& label) {

@@ -10,7 +10,8 @@ export interface Backup {
 interface Lag {
   /** Null until the first copy is complete. */
   lag_seconds?: number | null;
-  lag_messages?: number;
+  /** Null while the primary or one of its queues does not answer. */
+  lag_messages?: number | null;
 }
 
 export interface Standby extends Lag {
@@ -28,10 +29,11 @@ const FAR_BEHIND_S = 60;
 
 const messages = (number: number | undefined) => `${count(number)} ${number === 1 ? "message" : "messages"}`;
 
-const lagText = (lag: Lag) =>
-  lag.lag_seconds == null
-    ? "the first copy is not complete"
-    : `${duration(lag.lag_seconds * 1000)} and ${messages(lag.lag_messages)} behind`;
+function lagText(lag: Lag): string {
+  if (lag.lag_seconds == null) return "the first copy is not complete";
+  const missing = lag.lag_messages == null ? "an unknown number of messages" : messages(lag.lag_messages);
+  return `${duration(lag.lag_seconds * 1000)} and ${missing} behind`;
+}
 
 const isFarBehind = (lag: Lag) => (lag.lag_seconds ?? 0) > FAR_BEHIND_S;
 

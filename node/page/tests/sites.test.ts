@@ -28,6 +28,7 @@ test("only a backup that is older than the alert allows is a problem", () => {
 test("a standby shows its lag, and never shows an unknown lag as zero", () => {
   assert.equal(standbyText(standby({})), "this cluster follows east: 200 ms and 1 message behind");
   assert.match(standbyText(standby({ link: "copying", lag_seconds: null })), /first copy is not complete/);
+  assert.match(standbyText(standby({ lag_messages: null })), /an unknown number of messages behind/);
   assert.deepEqual(problems(standby({})), []);
   assert.deepEqual(problems(standby({ lag_seconds: 120 })), ["This standby is 2 min and 1 message behind"]);
   assert.deepEqual(problems(standby({ link: "connecting", error: "timed out" })), [

@@ -113,6 +113,13 @@ json::object fitness_report(const Comparison& comparison) {
     unknown.emplace_back(
         "the primary has not reported its compatibility level, plugins, listeners and room; it "
         "may run an older version");
+  if (!comparison.knows_lag)
+    unknown.emplace_back(
+        "the lag is unknown, because the primary or one of its queues does not answer");
+  if (!comparison.knows_members)
+    unknown.emplace_back(
+        "the primary has not reported its members, and may run an older version; run 'standby "
+        "follow' again when its hosts change");
   if (comparison.own.empty()) unknown.emplace_back("this cluster's nodes have not answered yet");
   for (const std::string& name : texts_in(comparison.own, "silent"))
     unknown.emplace_back(fmt::format("node {} does not answer, or runs an older version", name));

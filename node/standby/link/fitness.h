@@ -19,6 +19,8 @@ struct Comparison {
   std::optional<metadata::CompatLevel> primary_level{};
   json::object own{}, primary{};  ///< profiles; empty while they are unknown
   bool has_complete_copy{false};
+  bool knows_lag{true};
+  bool knows_members{true};  ///< of the primary
 };
 
 /// The field `fitness` of `standby status`.

@@ -49,16 +49,17 @@ void FitnessWatch::take_primary(const json::object& profile) {
     env_.propose(std::move(commands), [](const auto&) {});
 }
 
-json::object FitnessWatch::report(bool has_complete_copy) const {
+json::object FitnessWatch::report(bool has_complete_copy, bool knows_lag) const {
   const metadata::Catalogue& catalogue = env_.catalogue();
   return fitness_report({catalogue.cluster().level, level_of_primary(catalogue), own_,
                          primary_.empty() ? profile_of_primary(catalogue) : primary_,
-                         has_complete_copy});
+                         has_complete_copy, knows_lag,
+                         !members_of(catalogue, catalogue.cluster().site.peer_id).empty()});
 }
 
 json::array FitnessWatch::warnings() const {
   if (env_.catalogue().cluster().site.role != metadata::SiteRole::standby) return {};
-  const json::object all = report(true);
+  const json::object all = report(true, true);
   json::array lines = array_in(all, "problems");
   for (const json::value& line : array_in(all, "unknown")) lines.push_back(line);
   return lines;

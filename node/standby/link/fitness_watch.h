@@ -20,7 +20,7 @@ class FitnessWatch {
   /// The cluster's role or its primary has changed.
   void forget_primary() { primary_.clear(); }
   /// See fitness_report().
-  json::object report(bool has_complete_copy) const;
+  json::object report(bool has_complete_copy, bool knows_lag) const;
   /// The differences and the unknowns, as warnings for a promotion or a switchover.
   json::array warnings() const;
 

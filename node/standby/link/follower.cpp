@@ -1,6 +1,7 @@
 #include "node/standby/link/follower.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -50,6 +51,7 @@ void Follower::fetch_definitions(Millis began, Millis took) {
                  if (auto taken = definitions_.take(page->bytes); !taken)
                    return hooks_.failed(taken.error());
                  level_ = metadata::parse_compat_level(text_in(page->fields, "level"));
+                 members_ = addresses_in(page->fields);
                  const Millis sum = took + static_cast<Millis>(number_in(page->fields, "took_ms"));
                  flag_in(page->fields, "more") ? fetch_definitions(began, sum)
                                                : apply_definitions(began, sum);
@@ -67,11 +69,17 @@ void Follower::apply_definitions(Millis began, Millis took) {
     puller_.pump();
   };
   const bool has_new_level = level_ && level_ != taken_level_;
-  commit_all(env_, has_new_level ? take_level(env_.catalogue(), *level_) : Commands(),
+  Commands records = members_ == recorded_members_
+                         ? Commands()
+                         : record_members_of_primary(env_.catalogue(), members_);
+  if (has_new_level)
+    std::ranges::move(take_level(env_.catalogue(), *level_), std::back_inserter(records));
+  commit_all(env_, std::move(records),
              [this, alive = std::weak_ptr(alive_), applied](const Result<void>& result) {
                if (alive.expired()) return;
                if (!result) return applied(result);
                taken_level_ = level_;
+               recorded_members_ = members_;
                definitions_.in_step() ? applied({}) : definitions_.apply(applied);
              });
 }

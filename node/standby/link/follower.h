@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "node/standby/link/conversation.h"
 #include "node/standby/link/definition_mirror.h"
@@ -39,6 +40,8 @@ class Follower {
   const QueuePuller& queues() const { return puller_; }
   /// When the last request was sent that the primary has answered.
   Millis answered_until() const { return answered_until_; }
+  /// Whether the primary has reported on all its queues, so that the puller's figures hold.
+  bool knows_lag() const { return puller_.known_until() != kNever && changes_problem_.empty(); }
   /// Why something cannot be copied; "" if everything can.
   std::string problem() const;
 
@@ -61,6 +64,8 @@ class Follower {
   Poll definitions_poll_, changes_poll_, profile_poll_;
   /// The primary's level as it was reported last, and as this cluster has taken it.
   std::optional<metadata::CompatLevel> level_, taken_level_;
+  /// The same for the addresses of its members.
+  std::vector<std::string> members_, recorded_members_;
   json::value since_;
   Millis answered_until_{kNever};
   std::string definitions_problem_, changes_problem_;

@@ -18,12 +18,15 @@ PeerConnection::PeerConnection(SiteEnv& env, std::string address, const std::str
     if (auto taken = conversation_.on_frame(std::move(frame)); !taken) fail(taken.error());
   };
   channel_ = env.dial(*parsed, key, {on_frame, [this](const Error& why) { fail(why); }});
-  conversation_.ask("hello", encode_hello(hello_of(env.catalogue().cluster())),
-                    [this](const Result<Body>& answer) {
-                      auto hello = answer ? decode_hello(*answer) : Result<Hello>(answer.error());
-                      if (!hello) return fail(hello.error());
-                      hello_ = std::move(*hello);
-                    });
+  greet(env.catalogue().cluster());
+}
+
+void PeerConnection::greet(const metadata::ClusterDef& own) {
+  conversation_.ask("hello", encode_hello(hello_of(own)), [this](const Result<Body>& answer) {
+    auto hello = answer ? decode_hello(*answer) : Result<Hello>(answer.error());
+    if (!hello) return fail(hello.error());
+    hello_ = std::move(*hello);
+  });
 }
 
 void PeerConnection::fail(const Error& why) {

@@ -23,6 +23,8 @@ class PeerConnection {
   const Hello* hello() const { return hello_ && !failure_ ? &*hello_ : nullptr; }
   /// The first failure, with the address in front; null while there is none.
   const Error* failure() const { return failure_ ? &*failure_ : nullptr; }
+  /// Exchanges greetings again. hello() changes when the answer arrives.
+  void greet(const metadata::ClusterDef& own);
   void fail(const Error& why);
 
  private:

@@ -12,15 +12,15 @@
 namespace warren::standby {
 namespace {
 
-constexpr std::string_view kStandbyRecord = "cluster_", kLevelRecord = "primary_level",
+constexpr std::string_view kClusterRecord = "cluster_", kLevelRecord = "primary_level",
                            kProfileRecord = "primary_profile";
 
 std::string record_name(std::string_view kind) {
   return std::string(broker::kStandbyRecordPrefix).append(kind);
 }
 
-std::string record_name_of(const std::string& standby_id) {
-  return record_name(kStandbyRecord) + to_hex(standby_id);
+std::string record_name_of(const std::string& cluster_id) {
+  return record_name(kClusterRecord) + to_hex(cluster_id);
 }
 
 /// The names and values of the records of a kind. An operator may have changed a value.
@@ -39,6 +39,12 @@ std::vector<std::pair<std::string, json::object>> records_of(const metadata::Cat
 
 metadata::Command put_record(std::string name, const json::object& value) {
   return metadata::PutParameter{{"", "", std::move(name), json::serialize(value)}};
+}
+
+json::object record_of_cluster(const metadata::Catalogue& catalogue, const std::string& id) {
+  for (auto& [name, value] : records_of(catalogue, kClusterRecord))
+    if (name == record_name_of(id)) return std::move(value);
+  return {};
 }
 
 /// A record about the primary holds only for the copy during which it was made.
@@ -61,7 +67,7 @@ Commands put_record_of_primary(const metadata::Catalogue& catalogue, std::string
 
 std::vector<KnownStandby> known_standbys(const metadata::Catalogue& catalogue) {
   std::vector<KnownStandby> known;
-  for (const auto& [name, value] : records_of(catalogue, kStandbyRecord))
+  for (const auto& [name, value] : records_of(catalogue, kClusterRecord))
     if (const auto id = from_hex(text_in(value, "id"));
         id && !id->empty() && number_in(value, "epoch") == catalogue.cluster().site.epoch)
       known.push_back({*id, text_in(value, "name"), texts_in(value, "addresses")});
@@ -76,18 +82,59 @@ Commands record_standby(const metadata::Catalogue& catalogue, const KnownStandby
                                           {"name", standby.name},
                                           {"epoch", epoch},
                                           {"addresses", to_json_array(standby.addresses)}})};
+  const metadata::SiteDef& site = catalogue.cluster().site;
+  const std::string unfenced = site.fencing ? record_name_of(site.peer_id) : "";
   std::size_t kept = 1;
-  for (const auto& [name, value] : records_of(catalogue, kStandbyRecord))
-    if (name != own_name && (number_in(value, "epoch") != epoch || ++kept > kKnownStandbysMax))
+  for (const auto& [name, value] : records_of(catalogue, kClusterRecord))
+    if (name != own_name && name != unfenced &&
+        (number_in(value, "epoch") != epoch || ++kept > kKnownStandbysMax))
       commands.emplace_back(metadata::DeleteParameter{"", "", name});
   return commands;
 }
 
 Commands forget_standbys(const metadata::Catalogue& catalogue, const std::string& id) {
   Commands commands;
-  for (const auto& [name, value] : records_of(catalogue, kStandbyRecord))
+  for (const auto& [name, value] : records_of(catalogue, kClusterRecord))
     if (id.empty() || name == record_name_of(id))
       commands.emplace_back(metadata::DeleteParameter{"", "", name});
+  return commands;
+}
+
+std::vector<std::string> addresses_in(const json::object& fields) {
+  std::vector<std::string> addresses = texts_in(fields, "addresses");
+  std::erase_if(addresses, [](const std::string& text) { return !parse_address(text); });
+  addresses.resize(std::min(addresses.size(), kAddressesMax));
+  return addresses;
+}
+
+std::vector<std::string> members_of(const metadata::Catalogue& catalogue, const std::string& id) {
+  return addresses_in(record_of_cluster(catalogue, id));
+}
+
+std::vector<std::string> addresses_of(const metadata::Catalogue& catalogue, const std::string& id) {
+  const metadata::SiteDef& site = catalogue.cluster().site;
+  std::vector<std::string> all;
+  const auto add = [&all](const std::string& address) {
+    if (std::ranges::count(all, address) == 0) all.push_back(address);
+  };
+  if (id == site.peer_id) std::ranges::for_each(site.addresses, add);
+  std::ranges::for_each(members_of(catalogue, id), add);
+  return all;
+}
+
+/// The other fields of the record exist only if that cluster has once followed this one.
+Commands record_members_of_primary(const metadata::Catalogue& catalogue,
+                                   const std::vector<std::string>& addresses) {
+  const metadata::SiteDef& site = catalogue.cluster().site;
+  const bool follows = site.role == metadata::SiteRole::standby;
+  if (addresses.empty() || (!follows && !site.fencing)) return {};
+  json::object record = record_of_cluster(catalogue, site.peer_id);
+  if (addresses_in(record) == addresses) return {};
+  record["addresses"] = to_json_array(addresses);
+  const std::string own_name = record_name_of(site.peer_id);
+  Commands commands{site_command(site), put_record(own_name, record)};
+  for (const auto& [name, value] : records_of(catalogue, kClusterRecord))
+    if (follows && name != own_name) commands.emplace_back(metadata::DeleteParameter{"", "", name});
   return commands;
 }
 

@@ -52,6 +52,8 @@ class QueuePuller {
   /// Starts the work that is due.
   void pump();
 
+  /// The primary has reported all queues and their changes up to this time.
+  Millis known_until() const { return std::min(listed_until_, defined_until_); }
   /// Every queue has been read at or after this time, or has not changed since its last read.
   Millis current_until() const { return additions_.earliest(known_until()); }
   /// The same, and the removals up to this time have been applied.
@@ -101,7 +103,6 @@ class QueuePuller {
   };
   using JobRef = std::shared_ptr<Job>;
 
-  Millis known_until() const { return std::min(listed_until_, defined_until_); }
   Mirror* mirror_of(const Item& item);
   bool wants_read(metadata::QueueUid original, const Mirror& mirror) const;
   bool may_apply(const Removals& removals) const;

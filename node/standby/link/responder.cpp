@@ -2,13 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "node/queues/stream/stream_follower.h"
-#include "node/standby/link/credential.h"
 #include "node/standby/link/queue_puller.h"
 
 namespace warren::standby {
@@ -23,21 +21,12 @@ Done as_empty_answer(Reply reply) {
   };
 }
 
-std::vector<std::string> addresses_in(const Body& request) {
-  std::vector<std::string> addresses = texts_in(request.fields, "addresses");
-  std::erase_if(addresses, [](const std::string& text) { return !parse_address(text); });
-  addresses.resize(std::min(addresses.size(), kAddressesMax));
-  return addresses;
-}
-
 /// Otherwise this node would confirm messages as soon as a second node returns.
 void fence_node_if_succeeded(SiteEnv& env, const Body& greeting) {
   const auto peer = decode_hello(greeting);
   if (!peer) return;
-  auto fenced = fenced_by(env.catalogue().cluster(), *peer, {});
+  auto fenced = fenced_by(env.catalogue().cluster(), *peer, members_of(env.catalogue(), peer->id));
   if (!fenced || *fenced == env.catalogue().cluster().site) return;
-  for (KnownStandby& standby : known_standbys(env.catalogue()))
-    if (standby.id == peer->id) fenced->addresses = std::move(standby.addresses);
   env.fence_this_node(*fenced);
 }
 
@@ -76,6 +65,7 @@ void Responder::serve(const std::string& method, const Body& request, Reply repl
   if (method == "hello") return hello(request, reply);
   if (!peer_) return reply(make_error(Errc::invalid_argument, "a connection begins with hello"));
   if (method == "fence") return fence(*peer_, request, std::move(reply));
+  if (method == "members") return members(*peer_, request, reply);
   if (auto readable = check_readable(); !readable) return reply(readable.error());
   if (method == "definitions") return definitions(*peer_, request, std::move(reply));
   if (method == "profile") return env_.profile(std::move(reply));
@@ -111,22 +101,34 @@ void Responder::hello(const Body& request, const Reply& reply) {
   reply(encode_hello(hello_of(env_.catalogue().cluster())));
 }
 
+/// The answer does not wait for the commit, because the primary repeats the request.
+void Responder::members(const Hello& peer, const Body& request, const Reply& reply) {
+  const SiteDef& site = env_.catalogue().cluster().site;
+  if (peer.id == site.peer_id && (site.fencing || peer.epoch >= site.epoch))
+    commit_all(env_, record_members_of_primary(env_.catalogue(), addresses_in(request.fields)),
+               [](const Result<void>&) {});
+  reply(Body{});
+}
+
 /// A standby is recorded before it gets any definition. So a node that starts later asks every
 /// cluster that can be promoted.
 void Responder::definitions(const Hello& peer, const Body& request, Reply reply) {
-  KnownStandby standby{peer.id, peer.name, addresses_in(request)};
+  KnownStandby standby{peer.id, peer.name, addresses_in(request.fields)};
   Commands record = standby == recorded_ ? Commands() : record_standby(env_.catalogue(), standby);
-  const auto with_level = [&env = env_, reply = std::move(reply)](Result<Body> page) {
-    if (page) page->fields["level"] = compat_level_name(env.catalogue().cluster().level);
+  const auto send_page = [&env = env_, reply = std::move(reply)](Result<Body> page) {
+    if (page) {
+      page->fields["level"] = compat_level_name(env.catalogue().cluster().level);
+      page->fields["addresses"] = to_json_array(env.own_addresses());
+    }
     reply(std::move(page));
   };
   commit_all(env_, std::move(record),
              [this, alive = std::weak_ptr(alive_), standby = std::move(standby),
-              with_level](const Result<void>& result) {
+              send_page](const Result<void>& result) {
                if (alive.expired()) return;
-               if (!result) return with_level(result.error());
+               if (!result) return send_page(result.error());
                recorded_ = standby;
-               feed_.next_page(with_level);
+               feed_.next_page(send_page);
              });
 }
 
@@ -198,12 +200,12 @@ void Responder::hand_over(const Body& request, Reply reply) {
   ++site.epoch;
   // Addresses that an operator gave for this peer earlier are better than guessed ones.
   if (site.addresses.empty() || flag_in(request.fields, "given"))
-    site.addresses = addresses_in(request);
+    site.addresses = addresses_in(request.fields);
   change_site(env_, std::move(site), as_empty_answer(std::move(reply)));
 }
 
 void Responder::fence(const Hello& peer, const Body& request, Reply reply) {
-  auto site = fenced_by(env_.catalogue().cluster(), peer, addresses_in(request));
+  auto site = fenced_by(env_.catalogue().cluster(), peer, addresses_in(request.fields));
   if (!site) return reply(site.error());
   if (*site == env_.catalogue().cluster().site) return reply(Body{});
   change_site(env_, std::move(*site), as_empty_answer(std::move(reply)));

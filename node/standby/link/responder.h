@@ -1,6 +1,6 @@
 #pragma once
-// Answers the requests of another cluster on one connection: those of a standby, and that of a
-// successor. The other cluster has proved the credential. Pure.
+// Answers the requests of another cluster on one connection: those of a standby, of a successor
+// and of a primary. The other cluster has proved the credential. Pure.
 
 #include <cstdint>
 #include <functional>
@@ -29,6 +29,7 @@ class Responder {
  private:
   Result<void> check_readable() const;
   void hello(const Body& request, const Reply& reply);
+  void members(const Hello& peer, const Body& request, const Reply& reply);
   void definitions(const Hello& peer, const Body& request, Reply reply);
   void changes(const Hello& peer, const Body& request, Reply reply);
   void read(const Body& request, Reply reply);

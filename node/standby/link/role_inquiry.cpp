@@ -9,11 +9,9 @@ RoleInquiry::RoleInquiry(SiteEnv& env) : env_(env), ticked_at_(env.steady_ms()) 
   const metadata::SiteDef& site = env.catalogue().cluster().site;
   if (site.passive() || site.key.empty()) return;
   for (KnownStandby& standby : known_standbys(env.catalogue())) {
-    // The addresses at which this cluster once followed the other one are known to work.
-    if (standby.id == site.peer_id && !site.addresses.empty()) standby.addresses = site.addresses;
-    Question& question = open_.emplace_back(Question{std::move(standby)});
-    for (const std::string& address : question.standby.addresses)
-      question.probes.push_back({address});
+    standby.addresses = addresses_of(env.catalogue(), standby.id);
+    auto search = std::make_unique<PeerSearch>(env, standby.id, PeerSearch::Options());
+    const Question& question = open_.emplace_back(Question{std::move(standby), std::move(search)});
     env.log().info(LogArea::cluster, "standby: asking '{}' whether it has been promoted",
                    question.standby.name);
   }
@@ -44,20 +42,11 @@ bool RoleInquiry::tick() {
 
 /// A failed address is tried again, because the other cluster may be starting too.
 bool RoleInquiry::is_answered(Question& question) {
-  constexpr Millis kAskAgainMs = 250;
-  const metadata::ClusterDef& own = env_.catalogue().cluster();
   bool answered = false;
-  for (Probe& probe : question.probes) {
-    if (probe.connection && probe.connection->failure() != nullptr) {
-      probe.connection.reset();
-      probe.dial_at = env_.steady_ms() + kAskAgainMs;
-    }
-    if (!probe.connection && env_.steady_ms() >= probe.dial_at)
-      probe.connection = std::make_unique<PeerConnection>(env_, probe.address, own.site.key);
-    const Hello* other = probe.connection ? probe.connection->hello() : nullptr;
-    if (other == nullptr || other->id != question.standby.id) continue;
+  while (const auto found = question.search->tick(question.standby.addresses)) {
     answered = true;
-    if (fenced_by(own, *other, {})) successor_ = Successor{*other, question.standby.addresses};
+    if (fenced_by(env_.catalogue().cluster(), *found->hello(), {}))
+      successor_ = Successor{*found->hello(), question.standby.addresses};
   }
   return answered;
 }

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "node/standby/link/peer_connection.h"
 #include "node/standby/link/peer_records.h"
+#include "node/standby/link/peer_search.h"
 
 namespace warren::standby {
 
@@ -27,14 +27,9 @@ class RoleInquiry {
   void heard_from(const std::string& id);
 
  private:
-  struct Probe {
-    std::string address;
-    std::unique_ptr<PeerConnection> connection{};
-    Millis dial_at{0};
-  };
   struct Question {
     KnownStandby standby;
-    std::vector<Probe> probes{};
+    std::unique_ptr<PeerSearch> search;
   };
   struct Successor {
     Hello hello;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "node/standby/link/responder.h"
 
@@ -14,6 +15,9 @@ using metadata::SiteDef;
 using metadata::SiteRole;
 
 constexpr Millis kRedialMs = 300;
+constexpr Millis kHeadStartMs = 300;
+constexpr Millis kBriefConnectionMs = 30'000;
+constexpr Millis kLeaderSilenceMs = 5000;
 constexpr Millis kRecordEveryMs = 60'000;
 constexpr Millis kUnsureMaxMs = 10'000;
 
@@ -23,10 +27,14 @@ constexpr Millis kUnsureMaxMs = 10'000;
 
 bool SiteDriver::tick(bool leads) {
   notice_change();
-  if (std::exchange(leads_, leads) != leads) disconnect();
+  if (std::exchange(leads_, leads) != leads) {
+    disconnect();
+    watches_.clear();
+  }
   const bool dials = leads && (site().role == SiteRole::standby ||
                                (site().role == SiteRole::primary && site().fencing));
-  if (dials && !committing_ && !site().addresses.empty()) keep_connected();
+  if (dials && !committing_) keep_connected();
+  if (leads && site().role == SiteRole::primary) watch_standbys();
   if (follower_) follower_->tick();
   if (leads && site().role == SiteRole::standby) {
     record_progress();
@@ -47,9 +55,10 @@ void SiteDriver::notice_change() {
   revision_ = site().revision;
   revision_seen_at_ = env_.steady_ms();
   disconnect();
-  errors_.assign(site().addresses.size(), "");
-  next_address_ = failures_ = 0;
-  dial_at_ = 0;
+  watches_.clear();
+  errors_.clear();
+  avoided_address_.clear();
+  connected_at_ = 0;
   complete_until_ms_ = current_until_ms_ = site().complete_until_ms;
   equal_until_ms_ = 0;
   leaders_progress_.clear();
@@ -67,31 +76,53 @@ void SiteDriver::disconnect() {
   switchover_.reset();
   follower_.reset();
   connection_.reset();
-  greeted_ = false;
+  search_.reset();
 }
 
 void SiteDriver::keep_connected() {
   if (connection_ && connection_->failure() != nullptr) {
-    const std::string why = connection_->failure()->text;
-    if (std::exchange(errors_[next_address_], why) != why)
-      env_.log().warning(LogArea::cluster, "standby: no link to '{}' at {}", site().peer_name, why);
+    note_failure(connection_->address(), *connection_->failure());
+    const bool was_brief = env_.steady_ms() - connected_at_ < kBriefConnectionMs;
+    avoided_address_ = was_brief ? connection_->address() : "";
     disconnect();
-    next_address_ = (next_address_ + 1) % errors_.size();
-    if (++failures_ % errors_.size() == 0) dial_at_ = env_.steady_ms() + kRedialMs;
   }
-  if (!connection_ && env_.steady_ms() >= dial_at_)
-    connection_ =
-        std::make_unique<PeerConnection>(env_, site().addresses[next_address_], site().key);
-  if (follower_ && follower_->answered_until() != kNever && failures_ != 0) {
-    failures_ = 0;
-    errors_.assign(errors_.size(), "");
-  }
-  const Hello* other = connection_ ? connection_->hello() : nullptr;
-  if (other == nullptr || std::exchange(greeted_, true)) return;
-  if (other->id != site().peer_id)
-    return connection_->fail(make_error(
-        Errc::conflict, fmt::format("this is a node of another cluster, '{}'", other->name)));
-  site().role == SiteRole::standby ? greeted_as_standby(*other) : fence();
+  if (!connection_ && env_.steady_ms() - connected_at_ >= kRedialMs) search();
+  if (follower_ && follower_->answered_until() != kNever) errors_.clear();
+}
+
+void SiteDriver::search() {
+  const bool follows = site().role == SiteRole::standby;
+  if (!search_)
+    search_ = std::make_unique<PeerSearch>(
+        env_, site().peer_id,
+        PeerSearch::Options{follows ? kHeadStartMs : 0, kRedialMs,
+                            std::bind_front(&SiteDriver::note_failure, this)});
+  std::vector<std::string> addresses = addresses_of(env_.catalogue(), site().peer_id);
+  std::erase_if(errors_,
+                [&](const auto& error) { return std::ranges::count(addresses, error.first) == 0; });
+  if (const auto avoided = std::ranges::find(addresses, avoided_address_);
+      avoided != addresses.end())
+    std::rotate(addresses.begin(), avoided + 1, addresses.end());
+  connection_ = search_->tick(addresses);
+  if (!connection_) return;
+  search_.reset();
+  connected_at_ = env_.steady_ms();
+  follows ? greeted_as_standby(*connection_->hello()) : fence();
+}
+
+void SiteDriver::note_failure(const std::string& address, const Error& why) {
+  if (std::exchange(errors_[address], why.text) != why.text)
+    env_.log().warning(LogArea::cluster, "standby: no link to '{}' at {}", site().peer_name,
+                       why.text);
+}
+
+void SiteDriver::watch_standbys() {
+  const std::vector<KnownStandby> known = known_standbys(env_.catalogue());
+  std::erase_if(watches_, [&known](const auto& watch) {
+    return std::ranges::count(known, watch.first, &KnownStandby::id) == 0;
+  });
+  for (const KnownStandby& standby : known)
+    watches_.try_emplace(standby.id, env_, standby.id).first->second.tick();
 }
 
 void SiteDriver::greeted_as_standby(const Hello& other) {
@@ -106,7 +137,8 @@ void SiteDriver::greeted_as_standby(const Hello& other) {
   env_.log().info(LogArea::cluster, "standby: following '{}' at {}", other.name,
                   connection_->address());
   const auto report = [this] {
-    json::object lag{{"lag_messages", follower_->queues().figures().lag_messages}};
+    json::object lag;
+    if (follower_->knows_lag()) lag["lag_messages"] = follower_->queues().figures().lag_messages;
     if (complete_until_ms_ != 0)
       lag["lag_ms"] = std::max<Millis>(0, env_.wall_ms() - current_until_ms_);
     return lag;
@@ -175,14 +207,19 @@ void SiteDriver::become_incomplete() {
 
 json::object SiteDriver::progress() const {
   const bool current = revision_ == site().revision;
-  if (!leads_ && current && !leaders_progress_.empty()) return leaders_progress_;
+  if (!leads_ && current && !leaders_progress_.empty() &&
+      env_.steady_ms() - leader_heard_at_ < kLeaderSilenceMs)
+    return leaders_progress_;
   const auto figures =
       follower_ && current ? follower_->queues().figures() : QueuePuller::Figures();
   const std::int64_t complete = current ? complete_until_ms_ : site().complete_until_ms;
   const bool linked = current && follower_ && follower_->answered_until() != kNever;
   std::string error = linked ? follower_->problem() : "";
-  for (const std::string& one : errors_)
-    if (current && !linked && !one.empty()) error += (error.empty() ? "" : "; ") + one;
+  for (const auto& [address, text] : errors_)
+    if (current && !linked) error += (error.empty() ? "" : "; ") + text;
+  const auto if_known = [is_known = linked && follower_->knows_lag()](std::uint64_t figure) {
+    return is_known ? json::value(figure) : json::value();
+  };
   return {{"revision", site().revision},
           {"link", !linked         ? "connecting"
                    : complete == 0 ? "copying"
@@ -191,9 +228,9 @@ json::object SiteDriver::progress() const {
           {"complete_until_ms", complete},
           {"current_until_ms", current && complete != 0 ? current_until_ms_ : complete},
           {"equal_until_ms", current ? equal_until_ms_ : 0},
-          {"lag_messages", figures.lag_messages},
+          {"lag_messages", if_known(figures.lag_messages)},
           {"queues", linked ? figures.queues : env_.catalogue().queue_count()},
-          {"queues_behind", figures.queues_behind},
+          {"queues_behind", if_known(figures.queues_behind)},
           {"copied_messages", figures.copied_messages},
           {"copied_bytes", figures.copied_bytes}};
 }
@@ -203,13 +240,16 @@ json::object SiteDriver::fitness() const {
   if (const json::value* of_leader = now.if_contains("fitness");
       of_leader && of_leader->is_object())
     return of_leader->get_object();
-  return fitness_.report(number_in(now, "complete_until_ms") != 0);
+  const json::value* lag = now.if_contains("lag_messages");
+  return fitness_.report(number_in(now, "complete_until_ms") != 0,
+                         lag != nullptr && lag->is_number());
 }
 
 void SiteDriver::take_progress(const json::object& progress) {
   notice_change();
   if (leads_ || number_in(progress, "revision") != site().revision) return;
   leaders_progress_ = progress;
+  leader_heard_at_ = env_.steady_ms();
   complete_until_ms_ = static_cast<std::int64_t>(number_in(progress, "complete_until_ms"));
   current_until_ms_ = static_cast<std::int64_t>(number_in(progress, "current_until_ms"));
 }
@@ -237,9 +277,7 @@ void SiteDriver::promote(bool force, Answer answer) {
         metadata::site_refusal(site()) + ". If that cluster is lost for good, add --force"));
   if (auto may = check_idle_standby("promote"); !may) return answer(may.error());
   if (force) return promote_now(std::move(answer));
-  failures_ = std::min<std::size_t>(failures_, 1);  // every address is tried once more
-  dial_at_ = 0;
-  promotion_ = Promotion{env_.steady_ms(), std::move(answer)};
+  promotion_ = Promotion{std::make_unique<PromotionCheck>(env_), std::move(answer)};
 }
 
 void SiteDriver::advance_promotion() {
@@ -249,14 +287,9 @@ void SiteDriver::advance_promotion() {
   if (!promotion_ || committing_) return;
   if (!leads_ || site().role != SiteRole::standby)
     return refuse(Errc::unavailable, "the cluster's leader or role has changed; try again");
-  if (follower_ && follower_->answered_until() > promotion_->asked)
-    return refuse(
-        Errc::conflict,
-        fmt::format("the primary '{}' still answers. 'standby switchover' swaps the roles "
-                    "without a loss; 'standby promote --force' takes over at once",
-                    site().peer_name));
-  const bool all_failed = !follower_ && failures_ > errors_.size();
-  if (!all_failed && env_.steady_ms() - promotion_->asked < kPromoteWaitMs) return;
+  const auto is_lost = promotion_->check->tick(follower_ ? follower_->answered_until() : kNever);
+  if (!is_lost) return refuse(is_lost.error().code, is_lost.error().text);
+  if (!*is_lost) return;
   if (complete_until_ms_ == 0)
     return refuse(Errc::conflict,
                   "this standby has no complete copy of its primary; add --force to go on with "
@@ -311,7 +344,9 @@ void SiteDriver::advance_swap() {
   }
   if (!leads_) return end_swap(make_error(Errc::unavailable, "the cluster's leader has changed"));
   if (!follower_) {
-    if (failures_ < errors_.size() && now < swap.options.catch_up_until) return;
+    const bool have_all_failed =
+        errors_.size() >= addresses_of(env_.catalogue(), site().peer_id).size();
+    if (!have_all_failed && now < swap.options.catch_up_until) return;
     return end_swap(make_error(
         Errc::unavailable, "a switchover needs both clusters, and the primary does not answer (" +
                                text_in(progress(), "error") +

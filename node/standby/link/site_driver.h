@@ -1,19 +1,19 @@
 #pragma once
 // The metadata's leader runs this class to deal with the other cluster: a standby follows its
-// primary, a promoted cluster fences its predecessor, and both carry out the operator's commands.
-// Pure.
+// primary, a primary watches its standbys, and a promoted cluster fences its predecessor. The class
+// also carries out the operator's commands. Pure.
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "node/standby/link/fitness_watch.h"
 #include "node/standby/link/follower.h"
-#include "node/standby/link/peer_connection.h"
+#include "node/standby/link/promotion_check.h"
+#include "node/standby/link/standby_watch.h"
 #include "node/standby/link/switchover.h"
 
 namespace warren::standby {
@@ -21,8 +21,6 @@ namespace warren::standby {
 /// Owner: the loop's thread. Every node has one; only the leader's is active.
 class SiteDriver {
  public:
-  /// A promotion waits this long for a sign of life from the primary.
-  static constexpr Millis kPromoteWaitMs = 2000;
   using Answer = std::function<void(Result<json::object>)>;
 
   explicit SiteDriver(SiteEnv& env) : env_(env) {}
@@ -46,7 +44,7 @@ class SiteDriver {
 
  private:
   struct Promotion {
-    Millis asked{0};
+    std::unique_ptr<PromotionCheck> check;
     Answer answer;
   };
   struct Swap {
@@ -61,6 +59,9 @@ class SiteDriver {
   void notice_change();
   void disconnect();
   void keep_connected();
+  void search();
+  void note_failure(const std::string& address, const Error& why);
+  void watch_standbys();
   void greeted_as_standby(const Hello& other);
   void fence();
   void commit(metadata::SiteDef next, Done done = {});
@@ -76,13 +77,15 @@ class SiteDriver {
   FitnessWatch fitness_{env_};
   std::optional<std::uint64_t> revision_;  ///< of the role that the members below belong to
   Millis revision_seen_at_{0};
-  bool leads_{false}, committing_{false}, greeted_{false};
+  bool leads_{false}, committing_{false};
+  std::unique_ptr<PeerSearch> search_;
   std::unique_ptr<PeerConnection> connection_;
   std::unique_ptr<Follower> follower_;
   std::unique_ptr<Switchover> switchover_;
-  std::size_t next_address_{0}, failures_{0};
-  Millis dial_at_{0}, record_at_{0};
-  std::vector<std::string> errors_;  ///< the last one of each address
+  std::map<std::string, StandbyWatch> watches_;  ///< by the id of the standby
+  std::string avoided_address_;  ///< its connection was brief, so the next search begins behind it
+  Millis connected_at_{0}, record_at_{0}, leader_heard_at_{0};
+  std::map<std::string, std::string> errors_;  ///< the last one of each address
   std::int64_t complete_until_ms_{0}, current_until_ms_{0}, equal_until_ms_{0};  ///< wall times
   json::object leaders_progress_;
   std::optional<Promotion> promotion_;

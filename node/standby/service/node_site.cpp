@@ -167,11 +167,30 @@ json::object NodeSite::describe(bool count) {
           {"suspects", std::move(suspects)}};
 }
 
-void NodeSite::tell_members(const json::object& news, transport::PeerCaller::AllDone done) {
+bool NodeSite::lacks_ports() const {
+  return std::ranges::any_of(catalogue().members(), [this](const auto& entry) {
+    return !entry.second.witness && entry.first != app_.group()->self().value &&
+           !ports_.contains(entry.second.name);
+  });
+}
+
+void NodeSite::take_ports(const json::object& news) {
+  const json::value* ports = news.if_contains("ports");
+  if (ports == nullptr || !ports->is_object()) return;
+  for (const auto& [id, member] : catalogue().members())
+    if (const auto told = standby::number_in(ports->get_object(), member.name);
+        told != 0 && id != app_.group()->self().value)
+      ports_[member.name] = static_cast<std::uint16_t>(told);
+}
+
+void NodeSite::tell_members(json::object news, transport::PeerCaller::AllDone done) {
   std::vector<std::string> names;
   for (const auto& [id, member] : catalogue().members())
     if (!member.witness && id != app_.group()->self().value) names.push_back(member.name);
   if (names.empty()) return node_.loop().post(guarded([done = std::move(done)] { done({}); }));
+  json::object& ports = news["ports"].emplace_object();
+  for (const auto& [name, told] : ports_) ports[name] = told;
+  ports[node_.settings().node_name] = port();
   node_.cluster().ask_members(
       names, "standby_member", news, node_.settings().cluster.status_timeout_ms,
       guarded([this, done = std::move(done)](std::vector<transport::NodeAnswer> answers) {

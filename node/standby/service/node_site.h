@@ -46,7 +46,12 @@ class NodeSite final : public standby::SiteEnv {
   void complete_fence();
   NodeProfile& node_profile() { return profile_; }
   /// Calls standby_member on the other members that serve clients.
-  void tell_members(const boost::json::object& news, transport::PeerCaller::AllDone done);
+  void tell_members(boost::json::object news, transport::PeerCaller::AllDone done);
+  /// Whether own_addresses() has to guess the port of some member.
+  bool lacks_ports() const;
+  /// Takes the members' ports from the news of another member, so that every node reports the same
+  /// addresses.
+  void take_ports(const boost::json::object& news);
 
   // ---- standby::SiteEnv
   Millis steady_ms() const override;

@@ -16,7 +16,9 @@ StandbyList::Entry& StandbyList::put(const std::string& id, const boost::json::o
   entry.lag_ms.reset();
   if (report.contains("lag_ms"))
     entry.lag_ms = static_cast<Millis>(standby::number_in(report, "lag_ms"));
-  entry.lag_messages = standby::number_in(report, "lag_messages");
+  entry.lag_messages.reset();
+  if (report.contains("lag_messages"))
+    entry.lag_messages = standby::number_in(report, "lag_messages");
   entry.heard_at = now;
   return entry;
 }
@@ -32,7 +34,8 @@ boost::json::array StandbyList::take_news() {
   boost::json::array news;
   for (auto& [id, entry] : entries_) {
     if (!std::exchange(entry.is_news, false)) continue;
-    boost::json::object row{{"id", id}, {"name", entry.name}, {"lag_messages", entry.lag_messages}};
+    boost::json::object row{{"id", id}, {"name", entry.name}};
+    if (entry.lag_messages) row["lag_messages"] = *entry.lag_messages;
     if (entry.lag_ms) row["lag_ms"] = *entry.lag_ms;
     news.emplace_back(std::move(row));
   }
@@ -53,7 +56,8 @@ boost::json::array StandbyList::rows(Millis now) const {
     boost::json::object row{{"name", entry.name},
                             {"connected", connected},
                             {"lag_seconds", nullptr},
-                            {"lag_messages", entry.lag_messages}};
+                            {"lag_messages", nullptr}};
+    if (connected && entry.lag_messages) row["lag_messages"] = *entry.lag_messages;
     if (entry.lag_ms)
       row["lag_seconds"] =
           (static_cast<double>(*entry.lag_ms) + static_cast<double>(connected ? 0 : silence)) /

@@ -29,7 +29,7 @@ class StandbyList {
   struct Entry {
     std::string name;
     std::optional<Millis> lag_ms;
-    std::uint64_t lag_messages{0};
+    std::optional<std::uint64_t> lag_messages;
     Millis heard_at{0};
     bool is_news{false};
   };

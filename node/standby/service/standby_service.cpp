@@ -145,7 +145,10 @@ void StandbyService::share() {
     news["progress"] = now.driver.progress();
   if (news.contains("progress") && site.role == SiteRole::standby)
     news["progress"].as_object()["fitness"] = now.driver.fitness();
-  if (news.empty()) return;
+  // The answers name the members' ports, which a primary's leader announces to its standbys.
+  const bool needs_ports = now.env.app().group()->leads() && now.env.lacks_ports() &&
+                           !standby::known_standbys(now.env.catalogue()).empty();
+  if (news.empty() && !needs_ports) return;
   now.sharing = true;
   now.env.tell_members(news, [&now](const auto&) { now.sharing = false; });
 }
@@ -153,6 +156,7 @@ void StandbyService::share() {
 json::object StandbyService::member(const json::object& news) {
   Run& now = *run();
   if (standby::flag_in(news, "look")) tick();
+  now.env.take_ports(news);
   now.standbys.add_news(standby::array_in(news, "standbys"), now.env.steady_ms());
   if (const json::value* progress = news.if_contains("progress");
       progress != nullptr && progress->is_object())
@@ -182,6 +186,8 @@ json::object StandbyService::status() {
   status["primary"] = site.peer_name;
   status["addresses"] = standby::to_json_array(site.addresses);
   if (site.role == SiteRole::fenced) return status;
+  status["members"] =
+      standby::to_json_array(standby::members_of(now->env.catalogue(), site.peer_id));
   const json::object progress = now->driver.progress();
   for (const auto& field : progress) status[field.key()] = field.value();
   status.erase("revision");

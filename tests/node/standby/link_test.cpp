@@ -81,6 +81,13 @@ struct Sites {
     answer.reset();
     return [this](Result<json::object> result) { answer = std::move(result); };
   }
+  /// Promotes `b` without force, and returns the reason of a refusal or "".
+  std::string promote_b() {
+    b.driver->promote(false, keep_answer());
+    run(PromotionCheck::kWaitMs + 200);
+    if (!answer) return "no answer";
+    return *answer ? "" : answer->error().text;
+  }
   void switch_to_b() {
     b.driver->switchover({{}, false, false, time.now() + 60'000}, keep_answer());
   }
@@ -176,7 +183,7 @@ TEST_P(StandbyLinkSeeds, TheStandbyAlwaysHasWhatItClaimsAlsoOfMessagesThatMove) 
   sites.a.reachable = false;
   sites.a.cut();
   sites.b.driver->promote(false, sites.keep_answer());
-  sites.run(SiteDriver::kPromoteWaitMs + 200);
+  sites.run(PromotionCheck::kWaitMs + 200);
   ASSERT_TRUE(sites.answer && *sites.answer);
   sites.expect_kept(sites.b, static_cast<Millis>(number_in(**sites.answer, "complete_until_ms")));
 
@@ -335,6 +342,96 @@ TEST(StandbyLink, ANewLeaderOfAStandbyKnowsThePluginsOfALostPrimary) {
   ASSERT_TRUE(sites.answer && *sites.answer);
   EXPECT_THAT(texts_in(**sites.answer, "warnings"),
               testing::ElementsAre(testing::HasSubstr("plugin rabbitmq_mqtt")));
+}
+
+TEST(StandbyLink, AStandbyFollowsAndFencesAPrimaryWhoseHostsWereReplaced) {
+  Sites sites(1);
+  sites.b.reachable = false;
+  sites.b.cut();
+  sites.a.hosts = {"a", "a2"};
+  sites.run(2000);
+  sites.a.hosts = {"a2"};
+  sites.b.fail_over();
+  sites.a.queue("in").publish("one");
+  sites.run(2000);
+  expect_equal_sites(sites);
+  EXPECT_THAT(members_of(sites.b.catalogue(), sites.b.site().peer_id),
+              testing::ElementsAre("a2:26672"));
+  sites.b.driver->promote(true, sites.keep_answer());
+  sites.run(1000);
+  EXPECT_EQ(sites.a.site().role, SiteRole::fenced);
+}
+
+TEST(StandbyLink, APrimaryAnnouncesItselfToAStandbyThatKnowsNoneOfItsHosts) {
+  Sites sites(1);
+  sites.a.hosts = {"a2"};
+  sites.a.fail_over();
+  sites.a.queue("in").publish("one");
+  sites.run(3000);
+  expect_equal_sites(sites);
+}
+
+TEST(StandbyLink, APromotionAsksAllHostsAtOnce) {
+  Sites sites(1);
+  for (int n = 0; n < 20; ++n) sites.a.hosts.push_back("a" + std::to_string(n));
+  sites.run(1000);
+  sites.a.hosts = {"a19"};
+  sites.b.reachable = false;
+  sites.b.cut();
+  EXPECT_THAT(sites.promote_b(), testing::HasSubstr("still answers"));
+}
+
+TEST(StandbyLink, APromotionIsRefusedWhileAPrimaryRunsThatCannotBeCopied) {
+  Sites sites(1);
+  sites.a.must(metadata::PutCluster{{"", "", {"compat_level_4_3"}}});
+  sites.a.cut();
+  EXPECT_THAT(sites.promote_b(), testing::HasSubstr("still answers"));
+  metadata::SiteDef rotated = sites.a.site();
+  ++rotated.revision;
+  rotated.key.assign(kKeyBytes, 'r');
+  sites.a.must(site_command(rotated));
+  sites.a.cut();
+  EXPECT_THAT(sites.promote_b(), testing::HasSubstr("another credential"));
+}
+
+TEST(StandbyLink, ARunningPrimaryFencesItselfIfAnOlderStandbyCannotFindIt) {
+  Sites sites(1);
+  sites.b.exchanges_members = false;
+  sites.b.hosts = {"b2"};
+  sites.run(1000);
+  sites.a.hosts = {"a2"};
+  sites.a.cut();
+  EXPECT_EQ(sites.promote_b(), "");
+  sites.run(2 * StandbyWatch::kIntervalMs);
+  EXPECT_EQ(sites.a.site().role, SiteRole::fenced);
+}
+
+TEST(StandbyLink, AStandbySaysThatAnOlderPrimaryDoesNotReportItsMembers) {
+  Sites sites(1);
+  sites.a.exchanges_members = sites.b.exchanges_members = false;
+  sites.b.fail_over();
+  for (const auto& command : forget_standbys(sites.b.catalogue())) sites.b.must(command);
+  sites.a.queue("in").publish("one");
+  sites.run(2000);
+  expect_equal_sites(sites);
+  EXPECT_THAT(texts_in(sites.b.driver->fitness(), "unknown"),
+              testing::ElementsAre(testing::HasSubstr("its members")));
+}
+
+TEST(StandbyLink, TheLagAndTheFitnessAreUnknownWithoutThePrimaryOrTheOwnLeader) {
+  Sites sites(1);
+  SiteDriver member(sites.b);
+  member.take_progress(sites.b.driver->progress());
+  EXPECT_EQ(member.progress().at("lag_messages"), 0);
+  EXPECT_EQ(sites.b.driver->fitness().at("fit"), true);
+  sites.a.reachable = false;
+  sites.a.cut();
+  sites.run(6000);
+  for (const SiteDriver* driver : {&member, sites.b.driver.get()}) {
+    EXPECT_TRUE(driver->progress().at("lag_messages").is_null());
+    EXPECT_TRUE(driver->progress().at("queues_behind").is_null());
+    EXPECT_TRUE(driver->fitness().at("fit").is_null());
+  }
 }
 
 metadata::Command put_retained(const std::string& topic, std::uint64_t revision,

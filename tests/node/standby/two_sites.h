@@ -68,6 +68,7 @@ struct ModelQueue {
 class ModelSite final : public SiteEnv {
  public:
   ModelSite(Timeline& time, const std::string& name) : time_(time), name_(name) {
+    hosts.push_back(name);
     must(metadata::PutCluster{{std::string(16, name.front()), name, {"compat_level", "standby"}}});
     metadata::PutVhost vhost;
     vhost.def.name = "/";
@@ -77,6 +78,9 @@ class ModelSite final : public SiteEnv {
 
   ModelSite* other{nullptr};
   bool reachable{true};
+  /// A connection to any other host gets neither an answer nor an error.
+  std::vector<std::string> hosts;
+  bool exchanges_members{true};  ///< false imitates the answers of version 0.5.0
   unsigned fault_percent{0};
   Millis one_way_ms{50};
   /// The connection ends when the cluster is asked for this, so that the answer is lost.
@@ -115,7 +119,9 @@ class ModelSite final : public SiteEnv {
   const metadata::Catalogue& catalogue() const override { return catalogue_; }
   std::uint64_t catalogue_version() const override { return version_; }
   bool in_majority() const override { return true; }
-  std::vector<std::string> own_addresses() const override { return {name_ + ":26672"}; }
+  std::vector<std::string> own_addresses() const override {
+    return normal_addresses(hosts).value();
+  }
   Logger& log() override { return log_; }
 
   void in_slices(std::function<bool()> step) override {
@@ -159,12 +165,14 @@ class ModelSite final : public SiteEnv {
       });
     });
   }
-  std::unique_ptr<Channel> dial(const Address&, const std::string& key,
+  std::unique_ptr<Channel> dial(const Address& address, const std::string& key,
                                 Channel::Events events) override {
     const auto wire = std::make_shared<Wire>(*other, std::move(events));
     wires_.push_back(wire);
     other->wires_.push_back(wire);
-    if (!other->reachable || key != other->site().key) wire->end();
+    wire->ended = std::ranges::count(other->hosts, address.host) == 0;
+    if (!other->reachable) wire->end();
+    if (key != other->site().key) wire->end(Errc::unauthenticated);
     return std::make_unique<WireEnd>(wire);
   }
 
@@ -184,18 +192,26 @@ class ModelSite final : public SiteEnv {
                 });
               },
               [this](const std::string& method, const Body& body, Reply reply) {
-                responder.serve(method, body, std::move(reply));
+                serve(method, body, std::move(reply));
                 if (method == far.cut_after) later([this] { end(); });
               }) {}
 
+    void serve(const std::string& method, const Body& body, Reply reply) {
+      if (far.exchanges_members) return responder.serve(method, body, std::move(reply));
+      if (method == "members") return reply(make_error(Errc::conflict, "not a primary"));
+      responder.serve(method, body, [reply = std::move(reply)](Result<Body> answer) {
+        if (answer) answer->fields.erase("addresses");
+        reply(std::move(answer));
+      });
+    }
     void later(const std::function<void()>& work) {
       far.time_.at(far.time_.now() + far.one_way_ms, [self = shared_from_this(), work] { work(); });
     }
-    void end() {
+    void end(Errc code = Errc::unavailable) {
       if (std::exchange(ended, true)) return;
-      later([this] {
+      later([this, code] {
         responder.thaw();
-        if (!abandoned) events.closed(make_error(Errc::unavailable, "cut"));
+        if (!abandoned) events.closed(make_error(code, "cut"));
       });
     }
 

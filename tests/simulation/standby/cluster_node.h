@@ -53,6 +53,7 @@ class ClusterNode final : public broker::BrokerEnv, private Logger {
   const int slot;
   const raft::NodeId id;
   const std::string name;
+  std::string host{name};  ///< at which the other cluster reaches the node
   std::uint64_t life{0};   ///< changes with each start and stop
   std::size_t applied{0};  ///< changes of the catalogue
   std::unique_ptr<broker::Broker> broker;

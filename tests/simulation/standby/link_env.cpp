@@ -112,7 +112,7 @@ std::unique_ptr<standby::Channel> LinkEnv::dial(const standby::Address& address,
   const auto near = std::make_shared<End>(node_, std::move(events));
   std::shared_ptr<End> far;
   for (ClusterNode& node : node_.site.other->nodes)
-    if (node_.site.can_dial && node.name == address.host && node.up() && node.role().key == key)
+    if (node_.site.can_dial && node.host == address.host && node.up() && node.role().key == key)
       far = node.link->accept();
   near->connect(far);
   if (far) far->connect(near);

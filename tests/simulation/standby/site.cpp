@@ -63,7 +63,7 @@ void Site::stop_all() {
 std::vector<std::string> Site::addresses() const {
   std::vector<std::string> all;
   all.reserve(nodes.size());
-  for (const ClusterNode& node : nodes) all.push_back(node.name + ":26672");
+  for (const ClusterNode& node : nodes) all.push_back(node.host + ":26672");
   return all;
 }
 

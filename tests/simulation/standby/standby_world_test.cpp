@@ -66,6 +66,26 @@ class TwoSites {
     settle();
   }
 
+  /// No address that the operator has typed stays valid, and only the stored members remain.
+  void run_with_replaced_hosts() {
+    pass(1'000'000);
+    follow(b_);
+    settle();
+    replace_hosts(a_);
+    replace_hosts(b_);
+    a_.can_dial = false;
+    restart_after_idle_time();
+    settle();
+    expect_refused_promotion(b_);
+    a_.can_dial = true;
+    switch_over();
+    settle();
+    replace_hosts(b_);
+    replace_hosts(a_);
+    promote_after_loss_of(b_);
+    bring_back(b_);
+  }
+
   struct Peaks {
     Millis lag_ms{0};
     std::size_t bytes_in_flight{0};
@@ -186,6 +206,34 @@ class TwoSites {
     });
   }
 
+  /// In half of the runs, the other cluster is down meanwhile.
+  void replace_hosts(Site& site) {
+    if (world_.prng.chance(1, 2)) site.other->stop_all();
+    for (ClusterNode& node : site.nodes) {
+      node.stop(true);
+      node.host += "x";
+      node.start();
+      pass(world_.prng.between(1'000, 1'000'000));
+    }
+    heal();
+    await("members-are-known", [&site] {
+      const auto known =
+          standby::members_of(site.other->catalogue(), site.catalogue().cluster().id);
+      return known == site.addresses() ? "" : "the other cluster has outdated addresses";
+    });
+    settle();
+  }
+
+  void expect_refused_promotion(Site& site) {
+    const auto refusal = std::make_shared<std::string>();
+    site.leader()->link->driver().promote(false, [refusal](const auto& outcome) {
+      if (!outcome) *refusal = outcome.error().text;
+    });
+    pass(3'000'000);
+    if (refusal->find("still answers") == std::string::npos)
+      throw Violation{"one-primary", "the promotion has not found the primary: " + *refusal};
+  }
+
   /// Nodes fail and the clusters switch over while the messages of the inert queue expire.
   void activate() {
     Site& site = primary();
@@ -300,6 +348,12 @@ TEST(StandbySimulation, SwitchoversLoseNothingAndAPromotionOnlyWhatItReports) {
     sites.run();
     EXPECT_GT(sites.promises().confirmed.size(), 50U) << "seed " << seed;
     EXPECT_TRUE(!has_only_short_slices(seed) || sites.reads_ahead() > 0) << "seed " << seed;
+  });
+}
+
+TEST(StandbySimulation, TheClustersFindAndFenceEachOtherAfterAllHostsAreReplaced) {
+  run_seeds(6, 200, [](World& world, std::uint64_t seed) {
+    TwoSites(world, seed).run_with_replaced_hosts();
   });
 }
 
