@@ -20,7 +20,7 @@ std::vector<metadata::QueueUid> ReadScheduler::run() {
       serve(reader);
       reads.loader->release_used();
       if (reads.loader->load(std::bind_front(on_loaded_, reader.uid),
-                             load_bytes(is_contested_, reads.appended_bytes)))
+                             load_bytes(is_contested_, readers_.size(), reads.appended_bytes)))
         reads.appended_bytes = 0;
     } else if (!reads.loader->is_loading()) {
       ++reads.turns_waited;
@@ -34,10 +34,11 @@ std::vector<metadata::QueueUid> ReadScheduler::run() {
   return unfinished;
 }
 
-std::size_t ReadScheduler::load_bytes(bool is_contested, std::uint64_t appended_bytes) {
-  constexpr std::uint64_t kLeast = kContestedBytes / 8, kMost = kBytesPerTurn / 8,
-                          kCatchUpFactor = 2;
-  return is_contested ? std::min(kLeast + kCatchUpFactor * appended_bytes, kMost) : kMost;
+std::size_t ReadScheduler::load_bytes(bool is_contested, std::size_t queues,
+                                      std::uint64_t appended_bytes) {
+  constexpr std::uint64_t kMost = kBytesPerTurn / 8, kCatchUpFactor = 2;
+  const std::uint64_t share = kContestedBytes / std::clamp<std::size_t>(queues, 2, 8);
+  return is_contested ? std::min(share + kCatchUpFactor * appended_bytes, kMost) : kMost;
 }
 
 void ReadScheduler::serve(const Reader& reader) {

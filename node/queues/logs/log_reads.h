@@ -54,9 +54,11 @@ class ReadScheduler {
   /// Serves the queues that have waited longest. Returns the queues that the next turn must add
   /// again.
   std::vector<metadata::QueueUid> run();
-  /// The size of a queue's next load from disc. It is small while clients compete for the node, but
-  /// it grows with the queue's log, so that the readers of a backlog gain on its publishers.
-  static std::size_t load_bytes(bool is_contested, std::uint64_t appended_bytes);
+  /// The size of a queue's next load from disc. While clients compete for the node, the `queues` of
+  /// a turn share its budget. The share grows with the queue's log, so that the readers of a
+  /// backlog gain on its publishers.
+  static std::size_t load_bytes(bool is_contested, std::size_t queues,
+                                std::uint64_t appended_bytes);
 
  private:
   /// Entries stay in memory until their queues have processed them.

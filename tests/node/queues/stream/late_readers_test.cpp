@@ -74,9 +74,10 @@ TEST_F(LateReadersTest, AllReadersGainOnAHeavyPublisher) {
 
 TEST(LateReadersLoadTest, AContestedLoadIsSmallButExceedsTheGrowthOfTheLog) {
   using queue_logs::ReadScheduler;
-  EXPECT_LT(ReadScheduler::load_bytes(true, 100), 40'000U);
-  EXPECT_GT(ReadScheduler::load_bytes(true, 200'000), 400'000U);
-  EXPECT_EQ(ReadScheduler::load_bytes(true, 1 << 30), ReadScheduler::load_bytes(false, 0));
+  EXPECT_LT(ReadScheduler::load_bytes(true, 50, 100), 40'000U);
+  EXPECT_GT(ReadScheduler::load_bytes(true, 1, 100), 100'000U);
+  EXPECT_GT(ReadScheduler::load_bytes(true, 50, 200'000), 400'000U);
+  EXPECT_EQ(ReadScheduler::load_bytes(true, 1, 1 << 30), ReadScheduler::load_bytes(false, 1, 0));
 }
 
 }  // namespace
