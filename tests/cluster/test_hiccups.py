@@ -145,7 +145,7 @@ def test_consumers_keep_their_jobs_places_and_queues_while_their_node(bed, silen
             others[queue].expect(["meanwhile"])
             others[queue].acknowledge_all()
         for queue in queues_of("exclusive"):
-            with closes(403, "exclusive"):
+            with closes(541, "in exclusive use through a node that does not answer"):
                 Subscriber(bed, "n2", queue)
     bed.until_running(ALL, ALL)
 
@@ -183,7 +183,7 @@ def expect_moved_jobs(pairs):
 
 @case(oracle=False, weight=10, conf=ENDLESS_GRACE, steady=False)
 def test_a_policy_or_the_end_of_the_process_frees_jobs_before_the_grace(bed):
-    bed.ctl("n1", "set_policy", "urgent", "^urgent", json.dumps({"consumer-grace": 1000}))
+    bed.ctl("n1", "set_policy", "urgent", "^urgent", json.dumps({"consumer-disconnected-timeout": 1000}))
     urgent, usual = workers_on_n3_and_n2(bed, "urgent"), workers_on_n3_and_n2(bed, "usual")
     bed["n3"].pause()
     expect_moved_jobs(urgent)
