@@ -64,7 +64,7 @@ def test_QUE_22_clients_see_but_a_pause_when_the_leader(bed, strike):
     check(not late, "marked as redelivered though published later:", late[:5])
 
 
-@case(weight=10, oracle=False, steady=False)
+@case(weight=10, oracle=False, steady=False, conf="warren.consumer_grace = 1000\n")
 def test_I14_a_leader_that_was_asleep_delivers_nothing(bed):
     """Its client's acknowledgement asks for the next message, which somebody else has had by then."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
@@ -79,8 +79,8 @@ def test_I14_a_leader_that_was_asleep_delivers_nothing(bed):
     bed[first].pause()
     channel.basic_ack(got[0][1])
     other = next(name for name in ALL if name != first)
-    rest = bed.drain(other, "q")
-    check(set(str(i) for i in range(1, 20)) <= set(rest), rest)
+    rest = set()
+    until(lambda: rest.update(bed.drain(other, "q")) or len(rest) == 20, "all messages after the grace", last=lambda: rest)
     bed[first].resume()
     channel.connection.process_data_events(2)  # time is the subject
     eq([body for body, _ in got], [b"0"])
