@@ -1,12 +1,50 @@
 #pragma once
 // The particular failures that callers branch on. No caller recognises an error by its text.
+// Include this header only from .cpp files, so that a new cause recompiles little.
+
+#include <string>
 
 #include "base/result.h"
 
 namespace warren {
 
+/// The numbers are neither stored nor sent.
 enum class Cause : int {
   unspecified = 0,
+
+  // Nodes and their connections
+  port_closed,          ///< the host, or a firewall before it, has refused the connection
+  other_node_answered,  ///< the address belongs to another node
+  put_back_in_time,     ///< this process was resumed from a snapshot of its machine
+  app_not_running,
+  app_running,
+  node_not_offline,  ///< the command needs a node whose broker is stopped
+  join_to_itself,
+  join_target_unreachable,
+
+  // Rights
+  backend_pending,  ///< a remote login backend has not answered yet
+  backend_failed,   ///< access is refused only because that backend is unavailable
+  topic_refused,
+
+  // Objects and their definitions
+  no_such_user,
+  no_such_vhost,
+  in_use,
+  not_empty,
+  queue_unreachable,
+  invalid_queue_property,  ///< the queue's type does not allow the property
+  validation_failed,       ///< the text has RabbitMQ's heading already
+  invalid_json,
+
+  // Resources
+  no_memory,
+  load_refused_by_alarm,  ///< the load has ended, and adds no message later
+  being_read,             ///< the entry is on its way from the disc
 };
+
+/// Rebuilds the error of a control call or of a peer's refusal. Those carry only a code and a text
+/// in every release, so this is the one place that derives a cause from a text.
+Error received_error(Errc code, std::string text);
 
 }  // namespace warren

@@ -1,6 +1,7 @@
 #include "node/access/access.h"
 
 #include "base/assert.h"
+#include "base/error_cause.h"
 #include "node/access/limit_names.h"
 
 #include <fmt/format.h>
@@ -133,10 +134,12 @@ Result<void> Access::require_topic(const Identity& who, std::string_view vhost,
                  : can_use_topic(who, vhost, exchange, routing_key, permission, context);
   if (!granted) return pending_error();
   if (*granted) return {};
-  return refusal_error(
+  Error refusal = refusal_error(
       who.remote.get(),
       fmt::format("access to topic '{}' in exchange '{}' in vhost '{}' refused for user '{}'",
                   routing_key, permission_name(exchange), vhost, who.name));
+  if (!is_backend_failure(refusal)) refusal.cause = Cause::topic_refused;
+  return refusal;
 }
 
 std::vector<std::string> Access::tags(const Identity& who) const {

@@ -3,29 +3,25 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/error_cause.h"
+
 namespace warren::access {
 
-namespace {
-
-constexpr std::string_view kPendingText = "the authorisation backend has not answered yet";
-constexpr std::string_view kFailedText = ", because a login backend is unavailable";
-
-}  // namespace
-
-Error pending_error() { return make_error(Errc::unavailable, std::string(kPendingText)); }
-
-bool is_pending(const Error& error) {
-  return error.code == Errc::unavailable && error.text == kPendingText;
+Error pending_error() {
+  return make_error(Errc::unavailable, "the authorisation backend has not answered yet",
+                    Cause::backend_pending);
 }
+
+bool is_pending(const Error& error) { return error.cause == Cause::backend_pending; }
 
 Error refusal_error(const RemoteLogin* remote, std::string text) {
-  if (remote != nullptr && remote->has_failed()) text += kFailedText;
-  return make_error(Errc::permission_denied, std::move(text));
+  if (remote == nullptr || !remote->has_failed())
+    return make_error(Errc::permission_denied, std::move(text));
+  return make_error(Errc::permission_denied, text + ", because a login backend is unavailable",
+                    Cause::backend_failed);
 }
 
-bool is_backend_failure(const Error& error) {
-  return error.code == Errc::permission_denied && error.text.ends_with(kFailedText);
-}
+bool is_backend_failure(const Error& error) { return error.cause == Cause::backend_failed; }
 
 RemoteLogin::RemoteLogin(std::weak_ptr<RemoteBackend> backend, RemoteUser user,
                          const LoginOrigin& origin)

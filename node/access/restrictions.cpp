@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json/value.hpp>
 
+#include "base/error_cause.h"
 #include "base/json_text.h"
 
 namespace warren::access {
@@ -54,7 +55,8 @@ Result<void> check_parameter_limit(const std::string& component, std::int64_t li
   if (added.empty() || present + std::ssize(added) <= limit) return {};
   return make_error(
       Errc::exhausted,
-      fmt::format("Validation failed\n\ncomponent {} is limited to {}", component, limit));
+      fmt::format("Validation failed\n\ncomponent {} is limited to {}", component, limit),
+      Cause::validation_failed);
 }
 
 }  // namespace

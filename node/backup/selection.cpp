@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/error_cause.h"
 #include "node/access/patterns.h"
 #include "node/backup/definition_lists.h"
 #include "node/backup/json_fields.h"
@@ -59,7 +60,8 @@ void Selection::narrow(json::value& document) const {
 
 Result<> Selection::check_found(const json::value& narrowed) const {
   if (vhost_ && list_field(narrowed, "vhosts").empty())
-    return make_error(Errc::not_found, "Virtual host '" + *vhost_ + "' does not exist");
+    return make_error(Errc::not_found, "Virtual host '" + *vhost_ + "' does not exist",
+                      Cause::no_such_vhost);
   if (!pattern_) return {};
   for (const auto& [name, definition] : declared_queues(narrowed))
     if (takes(name)) return {};

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/error_cause.h"
 #include "node/broker/attribution.h"
 #include "node/broker/memory/object_costs.h"
 #include "node/broker/publish_holds.h"
@@ -140,7 +141,8 @@ Error Caller::error_of(QueueError refused, const metadata::QueueDef& def) const 
                         queue + " in exclusive use through a node that does not answer");
     case QueueError::no_memory:
       return make_error(Errc::exhausted,
-                        "the node that leads " + queue + " has no memory for another consumer");
+                        "the node that leads " + queue + " has no memory for another consumer",
+                        Cause::no_memory);
     case QueueError::home_down: return unreachable_error(broker_, asker(), def);
     case QueueError::in_use: return make_error(Errc::conflict, queue + " in use");
     case QueueError::not_empty: return make_error(Errc::conflict, queue + " not empty");

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "base/error_cause.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
@@ -87,7 +88,7 @@ Result<void> may_change_binding(Broker& broker, const Asker& asker, const metada
 Error unreachable_error(const Broker& broker, const Asker& asker, const metadata::QueueDef& def) {
   const bool exists = broker.catalogue().find_queue(def.uid) != nullptr;
   return make_error(exists && asker.is_application ? Errc::unavailable : Errc::not_found,
-                    broker.home_down_text(def));
+                    broker.home_down_text(def), Cause::queue_unreachable);
 }
 
 Result<void> may_use_queue(const Broker& broker, const Asker& asker,

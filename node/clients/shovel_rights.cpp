@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "base/error_cause.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/clients/topic_rights.h"
@@ -109,7 +110,8 @@ Result<void> may_set_shovel_end(Broker& broker, const Asker& asker, const End& e
     if (access::is_pending(allowed.error())) return allowed;
     return make_error(Errc::invalid_argument,
                       fmt::format("Validation failed\n\n{}, so the URI needs a user and a password",
-                                  allowed.error().text));
+                                  allowed.error().text),
+                      Cause::validation_failed);
   }
   return {};
 }
@@ -128,7 +130,8 @@ Result<void> may_set_shovel(Broker& broker, const Asker& asker, const metadata::
       return make_error(
           Errc::invalid_argument,
           fmt::format("Validation failed\n\nuser \"{}\" may not connect to vhost \"{}\"",
-                      asker.who.name, vhost));
+                      asker.who.name, vhost),
+          Cause::validation_failed);
   }
   if (broker.access().has_tag(asker.who, "administrator")) return {};
   if (auto allowed = may_set_shovel_end(broker, asker, definition->source); !allowed)

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/error_cause.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
 #include "node/broker/routing/mqtt_bindings.h"
@@ -163,7 +164,8 @@ Result<void> may_forward_topics(Broker& broker, const Asker& asker, std::string_
   return make_error(Errc::permission_denied,
                     fmt::format("access to topic '#' in exchange '{}' in vhost '{}' refused for "
                                 "user '{}': forwarded messages may have any routing key",
-                                exchange, vhost, asker.who.name));
+                                exchange, vhost, asker.who.name),
+                    Cause::topic_refused);
 }
 
 bool has_topic_permissions(const Broker& broker, const access::Identity& who,

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/error_cause.h"
+
 namespace warren::cluster_access {
 
 void commit_all(ClusterAccess& env, std::vector<metadata::Command> commands, Done done) {
@@ -67,7 +69,7 @@ Result<void> failure_in(const json::object& object) {
   Errc code = Errc::invalid_argument;
   while (code != Errc::internal && name != errc_name(code))
     code = static_cast<Errc>(static_cast<int>(code) + 1);
-  return make_error(code, text_in(object, "text"));
+  return received_error(code, text_in(object, "text"));
 }
 
 }  // namespace warren::cluster_access

@@ -1,5 +1,6 @@
 #include "node/runtime/cluster_service.h"
 
+#include "base/error_cause.h"
 #include "base/net/address_book.h"
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/duties.h"
@@ -99,7 +100,7 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   events.on_stranger = [this](const std::string& name) { lifecycle_->roster().heard_from(name); };
   events.on_refused = [this](raft::NodeId peer, const Error& why) {
     if (why.code == Errc::already_exists) end_copy(peer, why.text);
-    if (why.code == Errc::conflict && why.text.find(transport::kPutBack) != std::string::npos) lifecycle_->begin_new_run(true);
+    if (why.cause == Cause::put_back_in_time) lifecycle_->begin_new_run(true);
     if (why.code != Errc::conflict) return;
     // A node that has founded a cluster under a member's name may know no peers. It asks whoever has asked it.
     for (const metadata::MemberDef& member : state().members)

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/error_cause.h"
 #include "base/table_json.h"
 #include "node/message/text_properties.h"
 #include "node/shovel/value_checks.h"
@@ -149,7 +150,8 @@ Result<Definition> read_definition(std::string_view vhost, std::string_view name
                                    const json::value& value, const Defaults& defaults) {
   if (const auto faults = faults_of(name, value); !faults.empty())
     return make_error(Errc::invalid_argument,
-                      fmt::format("Validation failed\n\n{}", fmt::join(faults, "\n")));
+                      fmt::format("Validation failed\n\n{}", fmt::join(faults, "\n")),
+                      Cause::validation_failed);
   const auto& all = value.get_object();
   Definition out;
   out.vhost = vhost;

@@ -5,19 +5,17 @@
 #include <string>
 #include <string_view>
 
+#include "base/error_cause.h"
 #include "cluster/replica/records.h"
 
 namespace warren::replica {
 namespace {
 
-constexpr std::string_view kBeingRead = "being read";
 constexpr std::size_t kEntriesPerJob = 1'024;
 
 }  // namespace
 
-bool is_being_read(const Error& error) {
-  return error.code == Errc::unavailable && error.text == kBeingRead;
-}
+bool is_being_read(const Error& error) { return error.cause == Cause::being_read; }
 
 Result<raft::Entry> EntryLoader::get(const storage::Store& store, Request request) {
   const std::pair key(request.log_uid, request.index);
@@ -32,7 +30,7 @@ Result<raft::Entry> EntryLoader::get(const storage::Store& store, Request reques
   }
   store_ = &store;
   if (!is_loading() && missed_.size() < kEntriesPerJob) missed_.push_back(std::move(request));
-  return make_error(Errc::unavailable, std::string(kBeingRead));
+  return make_error(Errc::unavailable, "being read", Cause::being_read);
 }
 
 bool EntryLoader::load(std::function<void()> wake, std::size_t bytes) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/error_cause.h"
 #include "cluster/transport/calls/async_call.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "cluster/transport/sockets/tls.h"
@@ -16,6 +17,12 @@ namespace {
 
 Millis epoch_ms(std::chrono::system_clock::time_point time = std::chrono::system_clock::now()) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
+}
+
+/// gRPC reports the system's error only as text.
+Cause cause_of_failed_connect(const std::string& why) {
+  return why.find("Connection refused") != std::string::npos ? Cause::port_closed
+                                                             : Cause::unspecified;
 }
 
 }  // namespace
@@ -127,7 +134,8 @@ void DialAttempt::try_next_wire(const std::string& why) {
                     "(rabbitmqctl -n {} status on its host) and that no firewall closes the port{}",
                     request_.node_name, request_.host, candidate_.at.port, candidate_.at.address,
                     last == std::string::npos ? why : why.substr(last + 2), request_.node_name,
-                    tls_remedy(why)));
+                    tls_remedy(why)),
+        cause_of_failed_connect(why));
   }
   if (++wire_ < wires_.size() && may_have_connected(why)) return start();
   fail(first_failure_);
@@ -155,7 +163,8 @@ void DialAttempt::ask_for_port(const std::shared_ptr<Session>& session) {
                   "check that {} names the right host in /etc/hosts or the DNS of {}, and that "
                   "the node was not renamed",
                   request_.host, session->port, session->address, session->proved.server.node_name,
-                  request_.node_name, request_.host, own_host()));
+                  request_.node_name, request_.host, own_host()),
+      Cause::other_node_answered);
   async_call(session, "locate_node", {{"name", request_.node_name}},
              std::max<Millis>(epoch_ms(deadline_) - epoch_ms(), 1), kAnswerBytesMax,
              [self = shared_from_this(), absent](const CallOutcome& call) {

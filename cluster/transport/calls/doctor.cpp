@@ -7,6 +7,7 @@
 #include <chrono>
 #include <future>
 
+#include "base/error_cause.h"
 #include "base/net/address_book.h"
 #include "cluster/transport/calls/async_call.h"
 #include "cluster/transport/calls/dial.h"
@@ -186,7 +187,7 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
       case Errc::unsupported: fail_at("versions", why.text); break;
       case Errc::conflict: fail_at("cluster", why.text); break;
       case Errc::unavailable:
-        fail_at(why.text.find(" is node ") != std::string::npos ? "node" : "port", why.text);
+        fail_at(why.cause == Cause::other_node_answered ? "node" : "port", why.text);
         break;
       case Errc::timeout: fail_at("port", why.text); break;
       default: fail_at("cookie", why.text); break;

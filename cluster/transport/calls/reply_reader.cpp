@@ -1,5 +1,6 @@
 #include "cluster/transport/calls/reply_reader.h"
 
+#include "base/error_cause.h"
 #include "base/json_limits.h"
 #include "cluster/transport/calls/call_args.h"
 
@@ -47,7 +48,8 @@ bool ReplyReader::take_plain(const control::v1::CallReply& reply, const OnRow& o
     failure_.code = code >= 1 && code <= static_cast<unsigned>(Errc::internal)
                         ? static_cast<Errc>(code)
                         : Errc::internal;
-    failure_.text = reply.error().text().empty() ? errc_name(failure_.code) : reply.error().text();
+    const std::string& text = reply.error().text();
+    failure_ = received_error(failure_.code, text.empty() ? errc_name(failure_.code) : text);
   }
   return !failed();
 }

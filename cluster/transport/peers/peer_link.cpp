@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/error_cause.h"
 #include "base/net/address_book.h"
 #include "cluster/transport/auth/crypto.h"
 
@@ -121,10 +122,7 @@ PeerState PeerLink::state() const {
   if (out_) state.address = fmt::format("{}:{}", out_->session().address, out_->session().port);
   if (out_) state.version = out_->session().proved.version;
   if (!up_) state.last_error = refusals_.last.text;
-  // As dial_attempt.cpp words them; a host that does not answer is "unavailable", too.
-  state.ended = !up_ && refusals_.last.code == Errc::unavailable &&
-                (refusals_.last.text.find(": Connection refused") != std::string::npos ||
-                 refusals_.last.text.find("no node of that name runs on its host") != std::string::npos);
+  state.ended = !up_ && (refusals_.last.cause == Cause::port_closed || refusals_.last.cause == Cause::other_node_answered);
   for (std::size_t lane = 0; lane < kLanes; ++lane)
     state.unsent_bytes[lane] = unsent_on_both(static_cast<Lane>(lane));
   return state;

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <mutex>
 
+#include "base/error_cause.h"
 #include "cluster/transport/sockets/grpc_wire.h"
 #include "proto/control.grpc.pb.h"
 
@@ -65,7 +66,7 @@ grpc::Status to_status(const Error& error) {
 }
 
 Error from_status(const grpc::Status& status) {
-  return make_error(errc_of_status(status.error_code()), status.error_message());
+  return received_error(errc_of_status(status.error_code()), status.error_message());
 }
 
 std::string peer_address(const std::string& peer) {

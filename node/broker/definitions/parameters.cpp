@@ -1,5 +1,6 @@
 #include "node/broker/definitions/parameters.h"
 
+#include "base/error_cause.h"
 #include "node/access/access.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/federation_checks.h"
@@ -84,7 +85,8 @@ Result<metadata::Command> make_put_parameter(const metadata::Catalogue& catalogu
   if (federates && unknown == UnknownComponents::refuse) {
     const auto faults = federation_faults(parameter, *value);
     if (faults.empty()) return metadata::Command(metadata::PutParameter{parameter});
-    return make_error(Errc::invalid_argument, fmt::format("Validation failed\n\n{}", fmt::join(faults, "\n")));
+    return make_error(Errc::invalid_argument, fmt::format("Validation failed\n\n{}", fmt::join(faults, "\n")),
+                      Cause::validation_failed);
   }
   const std::string_view missing = missing_for(parameter.component);
   const bool is_known = federates || !missing.empty();

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/error_cause.h"
 #include "node/broker/broker.h"
 
 namespace warren::broker {
@@ -15,8 +16,10 @@ constexpr std::uint64_t kBindingCost = 900;
 constexpr std::uint64_t kQueueStateCost = 6'000;  // of a replicated queue that has been used
 
 Error no_memory_for(const Broker& broker, std::string_view kind, std::string_view reason) {
-  return make_error(Errc::exhausted, fmt::format("node '{}' has no memory for another {}: {}",
-                                                 broker.options().node_name, kind, reason));
+  return make_error(Errc::exhausted,
+                    fmt::format("node '{}' has no memory for another {}: {}",
+                                broker.options().node_name, kind, reason),
+                    Cause::no_memory);
 }
 
 /// `margin` may be taken beyond the share. The estimates leave out names and arguments, so the size

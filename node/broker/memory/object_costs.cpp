@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/error_cause.h"
 #include "node/broker/broker.h"
 
 namespace warren::broker {
@@ -17,12 +18,11 @@ Result<void> check_object_room(const Client& client, std::string_view kind, std:
                     fmt::format("node '{}' has no memory for another {}: its connections, channels "
                                 "and consumers take {} of {} MiB",
                                 client.broker().options().node_name, kind, account.used() >> 20,
-                                account.share() >> 20));
+                                account.share() >> 20),
+                    Cause::no_memory);
 }
 
-bool is_lack_of_memory(const Error& error) {
-  return error.code == Errc::exhausted && error.text.find("has no memory") != std::string::npos;
-}
+bool is_lack_of_memory(const Error& error) { return error.cause == Cause::no_memory; }
 
 void count_objects(Client& client, std::int64_t cost) {
   MemoryCharge& objects = client.memory.objects;

@@ -1,5 +1,6 @@
 #include "node/broker/policies/queue_arguments.h"
 
+#include "base/error_cause.h"
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/equivalence.h"
@@ -87,7 +88,8 @@ Result<void> check_properties(const QueueDef& def) {
   if (def.type == QueueType::classic || wrong == nullptr) return {};
   return make_error(Errc::invalid_argument,
                     fmt::format("invalid property '{}' for queue '{}' in vhost '{}'", wrong,
-                                def.name, def.vhost));
+                                def.name, def.vhost),
+                    Cause::invalid_queue_property);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <deque>
 #include <set>
 
+#include "base/error_cause.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/publish_holds.h"
@@ -50,7 +51,7 @@ class LeaderAnswerSink final : public transport::CallSink {
       std::exchange(then_, nullptr)(LeaderAnswer{std::move(letters_), result.get_object()});
   }
   void fail(Errc code, std::string text) override {
-    if (then_) std::exchange(then_, nullptr)(make_error(code, std::move(text)));
+    if (then_) std::exchange(then_, nullptr)(received_error(code, std::move(text)));
   }
   bool closed() const override { return !then_; }
   Millis deadline_ms() const override { return 0; }

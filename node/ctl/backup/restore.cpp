@@ -346,7 +346,8 @@ Result<> Restore::carry_out(backup::InputFile& file, backup::FrameReader& frames
   return make_error(done.error().code,
                     done.error().text +
                         "\nThe restore is not complete. The same command goes on "
-                        "where this one stopped, and loads no message twice.");
+                        "where this one stopped, and loads no message twice.",
+                    done.error().cause);
 }
 
 Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& frames) {

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <ostream>
 
+#include "base/error_cause.h"
 #include "base/json_text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/help.h"
@@ -13,11 +14,8 @@
 namespace warren::ctl {
 namespace {
 
-constexpr std::string_view kAppNotRunning = "app_not_running:";
-constexpr std::string_view kAppRunning = "app_running:";
-
 bool app_objects(const Error& error) {
-  return error.text.starts_with(kAppNotRunning) || error.text.starts_with(kAppRunning);
+  return error.cause == Cause::app_not_running || error.cause == Cause::app_running;
 }
 
 std::string value_text(const json::value& value) {
@@ -209,17 +207,17 @@ int exit_code_of(const Command& command, const Error& error) {
       (error.code == Errc::not_found || error.code == Errc::conflict)) {
     return kExitUsage;
   }
-  if (error.code == Errc::not_found && error.text.starts_with("User ")) return kExitNoUser;
+  if (error.cause == Cause::no_such_user) return kExitNoUser;
   // As RabbitMQ 3.10.8 answers: a join to itself is a defect to it, all else about members a refusal.
-  if (error.text.starts_with("cannot_cluster_node_with_itself")) return kExitSoftware;
-  if (error.text.starts_with("online_node_offline_flag")) return kExitUsage;
+  if (error.cause == Cause::join_to_itself) return kExitSoftware;
+  if (error.cause == Cause::node_not_offline) return kExitUsage;
   if (command.group == Group::cluster && error.code != Errc::timeout && error.code != Errc::internal &&
       (command.name == "join_cluster" || command.name == "reset"))
     return kExitUnavailable;
   if (command.name == "reset" && error.code == Errc::conflict) return kExitUnavailable;
   if (error.code == Errc::timeout || error.code == Errc::cancelled) return kExitTempFail;
   if (error.code == Errc::unsupported) return kExitUsage;
-  if (command.has(kVhostFirst) && error.text.starts_with("Virtual host ")) return kExitData;
+  if (command.has(kVhostFirst) && error.cause == Cause::no_such_vhost) return kExitData;
   if (command.has(kCheck)) return kExitUnavailable;
   switch (error.code) {
     case Errc::invalid_argument:
@@ -234,7 +232,7 @@ int exit_code_of(const Command& command, const Error& error) {
 int print_error(Context& context, const Invocation& invocation, const Error& error) {
   std::ostream& err = context.world.err;
   if (app_objects(error)) {
-    const bool running = error.text.starts_with(kAppRunning);
+    const bool running = error.cause == Cause::app_running;
     const std::string_view program = program_name(kCtl);
     return usage_error(
         context, invocation,
@@ -245,13 +243,13 @@ int print_error(Context& context, const Invocation& invocation, const Error& err
             running ? "stop_app" : "start_app"));
   }
   constexpr std::string_view kUnreachable = "target_unreachable: ";
-  if (error.text.starts_with(kUnreachable) && invocation.globals.formatter != "json") {
+  if (error.cause == Cause::join_target_unreachable && invocation.globals.formatter != "json") {
     const std::size_t end = error.text.find(": ", kUnreachable.size());
     return print_unreachable(context, invocation,
                              error.text.substr(kUnreachable.size(), end - kUnreachable.size()),
                              make_error(error.code, error.text.substr(std::min(end + 2, error.text.size()))));
   }
-  if (error.text.starts_with("online_node_offline_flag"))
+  if (error.cause == Cause::node_not_offline)
     return usage_error(context, invocation, "Error: this command requires the target node to be stopped.");
   if (invocation.globals.formatter == "json") {
     err << json_text(json::object{{"result", "error"},

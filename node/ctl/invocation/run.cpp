@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "base/error_cause.h"
 #include "base/json_text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/help.h"
@@ -25,7 +26,8 @@ int check_json_arguments(Context& context, const Invocation& invocation) {
     return print_error(context, invocation,
                        make_error(Errc::invalid_argument,
                                   fmt::format("JSON decoding error. The {} is not JSON: {}",
-                                              spec.name, invocation.text(spec.name + "_text"))));
+                                              spec.name, invocation.text(spec.name + "_text")),
+                                  Cause::invalid_json));
   }
   return kExitOk;
 }

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <set>
 
+#include "base/error_cause.h"
 #include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/diagnostics.h"
@@ -47,7 +48,8 @@ int refuse_stopped_app(Context& context, const Invocation& invocation) {
   const json::value* yes = find_at(*running, "result");
   if (yes != nullptr && yes->is_bool() && yes->get_bool()) return kExitOk;
   return print_error(context, invocation,
-                     make_error(Errc::unavailable, "app_not_running: the broker is stopped"));
+                     make_error(Errc::unavailable, "app_not_running: the broker is stopped",
+                                Cause::app_not_running));
 }
 
 std::string numbers(const json::array& listeners) {

@@ -25,14 +25,7 @@ struct ApiCaller {
 
 /// Answers with an error of Topology. For a queue that exists but cannot be reached, the protocols
 /// report not_found, whereas the API answers 503.
-inline void fail_change(Call& call, const Error& error) {
-  const auto* queue = call.serving() && error.code == Errc::not_found
-                          ? call.broker().catalogue().find_queue(call.at("vhost"), call.at("name"))
-                          : nullptr;
-  if (queue != nullptr && error.text == call.broker().home_down_text(*queue))
-    return call.fail(make_error(Errc::unavailable, error.text));
-  call.fail(error);
-}
+void fail_change(Call& call, const Error& error);
 
 /// Calls `change` with a Topology and the callback to pass to it. An error becomes the request's
 /// answer, and a success goes to `then`.

@@ -1,5 +1,6 @@
 #include "node/http/handlers/dead_letters.h"
 
+#include "base/error_cause.h"
 #include "base/json_text.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/audited_call.h"
@@ -33,7 +34,7 @@ class SendBackAnswer final : public transport::CallSink {
     call_->respond(std::move(response));
   }
   void fail(Errc code, std::string text) override {
-    call_->fail(make_error(code, std::move(text)));
+    call_->fail(received_error(code, std::move(text)));
   }
   bool closed() const override { return call_->answered() && lines_.expired(); }
   Millis deadline_ms() const override { return 0; }

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <initializer_list>
 
+#include "base/error_cause.h"
+
 namespace warren::http {
 
 namespace {
@@ -33,7 +35,7 @@ ApiRefusal refusal_for_missing(const Request& request, const Error& error) {
 ApiRefusal refusal_for_invalid(const Request& request, const Error& error) {
   const bool validated = is_request_for(
       request, "PUT", {"policies", "operator-policies", "parameters", "vhost-limits"});
-  if (!validated || error.text.starts_with(kValidationFailed))
+  if (!validated || error.cause == Cause::validation_failed)
     return {400, "bad_request", error.text};
   return {400, "bad_request", fmt::format("{}{}\n", kValidationFailed, error.text)};
 }

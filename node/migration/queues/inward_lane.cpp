@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/error_cause.h"
 #include "node/migration/mqtt/session_queues.h"
 #include "node/queues/queue/queue_api.h"
 
@@ -75,7 +76,7 @@ void InwardLane::on_loaded(const Result<Loaded>& loaded) {
   }
   if (!loaded) {
     if (is_running()) error_ = loaded.error().text;
-    if (!asks_position_ && loaded.error().text.find(kAlarmRefusal) == std::string::npos)
+    if (!asks_position_ && loaded.error().cause != Cause::load_refused_by_alarm)
       first_is_in_doubt_ = true;
     asks_position_ = true;
     retry_at_ = context_.env.steady_ms() + kRetryMs;

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/error_cause.h"
 #include "cluster/metadata/session_queues.h"
 #include "node/broker/attribution.h"
 #include "node/protocols/stomp/headers.h"
@@ -150,7 +151,7 @@ void DestinationQueues::bind(const Destination& destination, const std::string& 
     Refusal refusal = refusal_of(bound.error());
     // RabbitMQ checks the topic permission of /topic/ by itself, and names no reply code then.
     if (connection_.frame().find("destination")->starts_with("/topic/") &&
-        bound.error().text.find("access to topic '") != std::string::npos)
+        bound.error().cause == Cause::topic_refused)
       refusal.detail = bound.error().text;
     done(refusal);
   });

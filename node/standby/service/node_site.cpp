@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/error_cause.h"
 #include "node/bridges/bridges.h"
 #include "node/net/client_ports.h"
 #include "node/runtime/node.h"
@@ -62,7 +63,7 @@ std::string not_quiet(const std::vector<transport::NodeAnswer>& answers, std::ui
         return "node " + one.node_name + " of the primary still has clients or messages under way";
       continue;
     }
-    if (!one.answer && one.answer.error().text.starts_with("app_not_running")) continue;
+    if (!one.answer && one.answer.error().cause == Cause::app_not_running) continue;
     for (const auto& other : answers)
       if (other.answer && other.answer->result.is_object() &&
           std::ranges::count(standby::texts_in(other.answer->result.get_object(), "suspects"),

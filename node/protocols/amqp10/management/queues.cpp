@@ -2,6 +2,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/error_cause.h"
 #include "node/clients/topology.h"
 #include "node/protocols/amqp10/management/resources.h"
 #include "node/wire/amqp10/message/from_basic.h"
@@ -98,7 +99,7 @@ void describe_reply_queue(const Call& call, const std::string& name) {
 
 /// A wrong argument is a conflict, but a property that the queue type lacks is a bad request.
 int status_of_refused_queue(const Error& error) {
-  if (error.text.starts_with("invalid property")) return 400;
+  if (error.cause == Cause::invalid_queue_property) return 400;
   return error.code == Errc::conflict || error.code == Errc::invalid_argument ? 409 : 400;
 }
 
