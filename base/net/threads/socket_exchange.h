@@ -55,6 +55,7 @@ struct SocketExchange {
   Input input;
   Output output;
   bool is_closed{false};
+  bool keeps_connection{false};  ///< see ThreadedSocket::keep_connection_at_close()
 
   // These flags keep a connection from being in a mailbox twice.
   std::atomic<bool> is_posted_to_thread{false};

@@ -54,7 +54,8 @@ SocketPump::Outcome SocketPump::step() {
 
 void SocketPump::close() {
   is_closed_ = true;
-  ::shutdown(descriptor_, SHUT_RDWR);
+  // The loop has set this flag before it asked for the close, so no lock is needed.
+  if (!exchange.keeps_connection) ::shutdown(descriptor_, SHUT_RDWR);
   ::close(descriptor_);
   const std::lock_guard guard(exchange.lock);
   buffers_.waiting_bytes -= std::exchange(exchange.input.memory, 0);

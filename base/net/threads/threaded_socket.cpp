@@ -150,6 +150,11 @@ void ThreadedSocket::dispatch(SocketPump& pump) {
   if (has_sent && exchange.owner != nullptr) std::exchange(self.on_sent_, nullptr)();
 }
 
+void ThreadedSocket::keep_connection_at_close() {
+  const std::lock_guard guard(pump_->exchange.lock);
+  pump_->exchange.keeps_connection = true;
+}
+
 void ThreadedSocket::close() {
   const std::shared_ptr<SocketPump> pump = std::exchange(pump_, nullptr);
   if (!pump) return;

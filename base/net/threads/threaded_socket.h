@@ -68,8 +68,10 @@ class ThreadedSocket {
   /// when the socket has become full or has failed.
   void when_sent(std::function<void()> then);
 
-  /// For socket options and poll() only.
+  /// For socket options, poll() and dup() only.
   int descriptor() const;
+  /// Lets the connection outlive close() for as long as a duplicate of the descriptor is open.
+  void keep_connection_at_close();
   /// Drops the callbacks. The thread sends as much output as the socket accepts at once, and then
   /// closes the socket.
   void close();

@@ -263,9 +263,11 @@ Result<> DirectIn::read_frames(std::vector<LaneFrame>& frames) {
 void DirectIn::read() {
   if (stream_ == nullptr) return;
   std::vector<LaneFrame> frames;
+  const bool was_unused = !connection_.has_received();
   const Result<> decoded = read_frames(frames);
   // Without a byte, the peer has either not written yet, or abandoned the connection for gRPC.
   if (!connection_.has_received()) return decoded ? read_on() : close();
+  if (was_unused) stream_->on_direct_used(connection_.descriptor());
   if (!decoded) return stream_->direct_broke(decoded.error().text);
   if (stream_->take_frames(std::move(frames))) read_on();
 }

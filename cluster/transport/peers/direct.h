@@ -34,6 +34,7 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
   void connect(Session& session, std::uint64_t number, std::function<void(bool)> done);
   /// Schedules a write, because the stream has frames to send.
   void write_soon();
+  int descriptor() { return connection_.descriptor(); }
   void close();
 
  private:

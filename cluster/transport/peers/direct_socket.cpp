@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <array>
 #include <cerrno>
@@ -50,11 +51,13 @@ void DirectSocket::establish(std::shared_ptr<net::TlsFilter> tls,
   if (threads == nullptr || !socket_.is_open()) return;
   threaded_ =
       std::make_unique<net::ThreadedSocket>(*threads, socket_, std::move(tls_), std::move(codec));
+  threaded_->keep_connection_at_close();
 }
 
 void DirectSocket::close() {
   boost::system::error_code ignored;
-  socket_.close(ignored);
+  // Asio's close() would leave a descriptor that has a duplicate in the epoll set.
+  if (socket_.is_open()) ::close(socket_.release(ignored));
   threaded_.reset();
 }
 
@@ -80,9 +83,7 @@ Result<bool> DirectSocket::flush() {
   return true;
 }
 
-void DirectSocket::limit_backlog(int bytes) {
-  hold_back(threaded_ ? threaded_->descriptor() : socket_.native_handle(), bytes);
-}
+void DirectSocket::limit_backlog(int bytes) { hold_back(descriptor(), bytes); }
 
 Result<> DirectSocket::read(std::span<char> buffer, const TakeText& take) {
   const ssize_t count = ::recv(socket_.native_handle(), buffer.data(), buffer.size(), MSG_DONTWAIT);

@@ -31,7 +31,8 @@ class DirectSocket {
   void establish(std::shared_ptr<net::TlsFilter> tls, std::unique_ptr<StreamCodec> codec = nullptr);
   /// If this is not null, it replaces begin_write() and flush(), and read_chunks() replaces read().
   net::ThreadedSocket* threaded() { return threaded_.get(); }
-  /// The callbacks that are waiting are dropped.
+  int descriptor() { return threaded_ ? threaded_->descriptor() : socket_.native_handle(); }
+  /// The callbacks that are waiting are dropped. A Lifeline may keep the connection open.
   void close();
 
   /// Takes the bytes of `message`, and leaves it empty. Requires: the last write is flushed.

@@ -2,12 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <utility>
-
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
-#include "base/error_cause.h"
 #include "base/net/address_book.h"
 #include "cluster/transport/auth/crypto.h"
 
@@ -58,6 +56,7 @@ void PeerLink::close(const std::string& why, bool tell) {
   out_ = nullptr;
   in_ = nullptr;
   outboxes_ = {};
+  end_evidence.close();
 }
 
 void PeerLink::send(Traffic traffic, Lane lane, Rope frame, const replica::FrameOrder& order) {
@@ -122,7 +121,7 @@ PeerState PeerLink::state() const {
   if (out_) state.address = fmt::format("{}:{}", out_->session().address, out_->session().port);
   if (out_) state.version = out_->session().proved.version;
   if (!up_) state.last_error = refusals_.last.text;
-  state.ended = !up_ && (refusals_.last.cause == Cause::port_closed || refusals_.last.cause == Cause::other_node_answered);
+  state.ended = !up_ && end_evidence.is_conclusive();
   for (std::size_t lane = 0; lane < kLanes; ++lane)
     state.unsent_bytes[lane] = unsent_on_both(static_cast<Lane>(lane));
   return state;
@@ -139,6 +138,7 @@ void PeerLink::loop_has(const PeerEvent& event) {
 
 void PeerLink::end_silence(Millis now, Millis limit) {
   const std::lock_guard guard(lock_);
+  if (!up_) end_evidence.tick_while_down();
   if (up_) keep_grpc_alive(now);
   if (up_) out_->retry_direct(now);
   move_to_direct();
@@ -151,8 +151,8 @@ void PeerLink::end_silence(Millis now, Millis limit) {
 void PeerLink::keep_grpc_alive(Millis now) {
   constexpr Millis kKeepalivesPerLimit = 5;
   const bool apart = out_->carrier(Traffic::metadata) != out_->carrier(Traffic::queues);
-  if (!apart || now - keepalive_at_ < core_->options.silence_ms / kKeepalivesPerLimit) return;
-  keepalive_at_ = now;
+  if (!apart || now - outbox_of(Carrier::grpc).keepalive_at < core_->options.silence_ms / kKeepalivesPerLimit) return;
+  outbox_of(Carrier::grpc).keepalive_at = now;
   send_keepalive();
 }
 
@@ -288,6 +288,7 @@ void PeerLink::note_clock(Millis skew_ms) {
 void PeerLink::refused(const Error& why) {
   const Millis now = core_->clock.steady_ms();
   ++refusals_.count;
+  end_evidence.on_dial_failed(why);
   // "Too often" says nothing new: what was refused before it does.
   if (why.code == Errc::exhausted && needs_operator(refusals_.last.code)) return;
   const bool news = why.text != refusals_.last.text;
@@ -338,6 +339,7 @@ Result<> PeerLink::attach(const std::shared_ptr<InStream>& stream, const v1::Str
   if (open.port() > 0 && open.port() <= 65535) port_ = static_cast<std::uint16_t>(open.port());
   if (core_->options.addresses) core_->options.addresses->note_caller(name, {address, port_});
   in_ = stream;
+  end_evidence.on_peer_called();
   silence_.begin(open.metadata_over_grpc());
   reading_ = false;
   stream->accept(answer);
@@ -375,6 +377,7 @@ void PeerLink::out_accepted(OutStream* stream, std::uint64_t incarnation) {
   incarnation_ = incarnation;
   out_incarnation_ = incarnation;
   out_ready_ = true;
+  end_evidence.on_peer_reached();
   backoff_ms_ = 0;
   refusals_.last = {Errc::internal, ""};
   maybe_up();

@@ -12,6 +12,7 @@
 
 #include "cluster/transport/auth/direct_greeting.h"
 #include "cluster/transport/peers/direct_move.h"
+#include "cluster/transport/peers/end_evidence.h"
 #include "cluster/transport/peers/peer_core.h"
 #include "cluster/transport/peers/peer_streams.h"
 
@@ -69,6 +70,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void in_broke(InStream* stream, const std::string& why);
 
   std::mutex& lock() { return lock_; }
+  /// The streams report their direct connections here, with the lock held.
+  EndEvidence end_evidence;
 
  private:
   /// The frames that wait for one carrier.
@@ -77,6 +80,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     std::array<std::size_t, kLanes> in_flight{};
     bool writing{false};
     bool keepalive_due{false};
+    Millis keepalive_at{0};
     std::unique_ptr<DirectMove> move;  ///< of gRPC, while a direct connection waits for its traffic
 
     bool empty() const { return waiting.empty() && !keepalive_due; }
@@ -120,7 +124,6 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::shared_ptr<OutStream> out_;
   bool out_ready_{false};
   std::array<Outbox, kCarriers> outboxes_;  ///< empty unless the pair is up
-  Millis keepalive_at_{0};
   std::shared_ptr<InStream> in_;
   bool reading_{false};
   std::size_t untaken_{0};

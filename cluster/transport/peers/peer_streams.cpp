@@ -119,7 +119,9 @@ void OutStream::connect_spare(std::function<void()> then) {
       const std::lock_guard guard(self->link_->lock());
       if (self->cancelled_) return;
       self->is_spare_ready_ = taken;
-      if (!taken) {
+      if (taken) {
+        self->link_->end_evidence.on_sending_over(self->spare_->descriptor());
+      } else {
         self->end_direct();
         self->plan_retry();
       }
@@ -229,6 +231,11 @@ void InStream::take_direct(std::shared_ptr<DirectIn> direct) {
   end_direct();  // an attempt that the peer has abandoned
   direct_ = std::move(direct);
   if (link_->in_frames(this, {}, std::nullopt)) read();
+}
+
+void InStream::on_direct_used(int descriptor) {
+  const std::lock_guard guard(link_->lock());
+  if (!cancelled_ && !ended_) link_->end_evidence.on_receiving_over(descriptor);
 }
 
 bool InStream::take_frames(std::vector<LaneFrame> frames) {

@@ -139,6 +139,8 @@ class InStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::By
 
   // ---- by the direct connection, on the loop, without the lock
   void take_direct(std::shared_ptr<DirectIn> direct);
+  /// The first bytes have arrived, so the peer holds its end of this connection as a Lifeline.
+  void on_direct_used(int descriptor);
   /// Answers whether more are wanted now.
   bool take_frames(std::vector<LaneFrame> frames);
   void direct_broke(const std::string& why);

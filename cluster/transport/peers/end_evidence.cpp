@@ -1,0 +1,19 @@
+#include "cluster/transport/peers/end_evidence.h"
+
+#include "base/error_cause.h"
+
+namespace warren::transport {
+
+/// Later failures do not withdraw the finding. The host may have gone, or a new process may be
+/// starting there.
+void EndEvidence::on_dial_failed(const Error& why) {
+  if (why.cause == Cause::port_closed || why.cause == Cause::other_node_answered)
+    has_left_port_ = true;
+}
+
+void EndEvidence::close() {
+  own_.release();
+  peers_.release();
+}
+
+}  // namespace warren::transport
