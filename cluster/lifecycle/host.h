@@ -69,7 +69,7 @@ class Host {
   /// Sets the members with which this node keeps streams. The list may include this node.
   virtual void set_peers(const std::vector<metadata::MemberDef>& members) = 0;
   virtual bool is_connected(raft::NodeId peer) const = 0;
-  /// Whether the peer's host refuses connections to its port.
+  /// Whether the peer's host has closed its connection in order, and refuses new ones.
   virtual bool has_process_ended(raft::NodeId peer) const = 0;
   /// Calls these members at once. `done` runs within `limit`.
   virtual void ask_members(const std::vector<std::string>& names, const std::string& method,

@@ -1,6 +1,7 @@
 #pragma once
 // The table of what follows from a member's silence, and of the wait that precedes each reaction.
 // Suspicion may only cause what can be undone. Everything else needs proof or a long wait.
+// README.md lists all actions, including those that need no wait.
 
 #include <algorithm>
 
@@ -11,6 +12,7 @@ namespace warren::membership {
 enum class Reaction {
   give_up_sessions,    ///< requests to the member fail instead of waiting for it
   release_deliveries,  ///< the messages that its consumers hold go to other consumers
+  publish_wills,       ///< its MQTT clients count as lost
   cancel_consumers,    ///< its consumers, and the consumers of its queues, are cancelled
   delete_queues,       ///< its exclusive and transient queues are deleted
 };
@@ -30,6 +32,7 @@ constexpr Millis wait_before(Reaction reaction, const SilenceLimits& limits) {
   switch (reaction) {
     case Reaction::give_up_sessions: return limits.suspect_max_ms;
     case Reaction::release_deliveries: return limits.consumer_grace_ms;
+    case Reaction::publish_wills: return std::max(limits.suspect_max_ms, limits.consumer_grace_ms);
     case Reaction::cancel_consumers:
     case Reaction::delete_queues: break;
   }

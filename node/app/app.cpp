@@ -267,6 +267,7 @@ void App::on_pipe_frame(raft::NodeId peer, const std::string* frame) {
 void App::on_peer_up(raft::NodeId peer, std::uint64_t) {
   if (!group_ || down_) return;
   group_->on_peer_up(peer);
+  broker_->clients().owners().silent_members.on_connected(peer.value);
   broker_->pipes().on_peer_up(peer.value);
   members_changed();  // the peer's queue copies may vote again
 }
@@ -280,7 +281,10 @@ void App::on_peer_down(raft::NodeId peer) {
 void App::on_node_down(raft::NodeId peer, bool process_ended) {
   if (!broker_ || down_) return;
   broker_->pipes().on_node_down(peer.value, process_ended);
-  if (process_ended) broker_->clients().owners().peer_queues.begin_sweep(peer.value);
+  if (process_ended) {
+    broker_->clients().owners().silent_members.on_process_ended(peer.value);
+    broker_->clients().owners().peer_queues.begin_sweep(peer.value);
+  }
   loop_.want_turn();
 }
 

@@ -21,6 +21,7 @@
 #include "node/app/queue_placement.h"
 #include "node/bridges/bridges.h"
 #include "node/broker/groups_owner.h"
+#include "node/broker/owners/local_owners.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/adopt.h"
 #include "node/queues/logs/journal.h"
@@ -91,6 +92,9 @@ void App::start(std::function<void(Result<void>)> done) {
   stores_ = std::make_unique<queue_logs::StoredQueues>(store(), *journal_, queue_groups_.get(),
                                                        storage_.pages());
   broker_ = std::make_unique<broker::Broker>(*this, std::move(options));
+  broker_->clients().owners().silent_members.set_limits({settings_.cluster.suspect_max_ms,
+                                                         settings_.queues.consumer_grace_ms,
+                                                         settings_.cluster.net_ticktime_ms});
   resources_.memory.resize(memory_parts());
   log_.info(LogArea::general, "memory is budgeted: limit={} watermark={} max_message_size={}",
             resources_.monitor.memory_total(), resources_.monitor.memory_limit(),

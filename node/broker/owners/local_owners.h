@@ -7,6 +7,7 @@
 #include "node/broker/owners/owner_announcer.h"
 #include "node/broker/owners/owner_clock.h"
 #include "node/broker/owners/peer_queues.h"
+#include "node/broker/owners/silent_members.h"
 
 namespace warren::broker {
 
@@ -30,6 +31,7 @@ struct LocalOwners {
   OwnerClock clock;
   OwnerAnnouncer announcer;
   PeerQueues peer_queues;
+  SilentMembers silent_members;
 };
 
 }  // namespace warren::broker

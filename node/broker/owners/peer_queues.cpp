@@ -17,8 +17,11 @@ constexpr std::size_t kForgottenPerSlice = 16;
 constexpr Millis kPausedTickMs = 2'000;
 /// The other members open their sessions within this time after an absence.
 constexpr Millis kRecentAbsenceMs = 60'000;
+
 /// The queues of a silent member stay this long while this node has a majority.
-constexpr Millis kAbsentQueuesKeptMs = 60'000;
+Millis absent_queues_kept_ms(Broker& broker) {
+  return broker.clients().owners().silent_members.wait_before(membership::Reaction::delete_queues);
+}
 
 /// Returns the queue that a command other than DeclareQueue is about, or null.
 const metadata::QueueDef* subject_of(const metadata::Catalogue& catalogue,
@@ -213,7 +216,7 @@ void PeerQueues::note_absence() {
 // ---- the end of a session -----------------------------------------------------------------------
 
 void PeerQueues::forget(std::uint64_t member) {
-  sweeps_[member] = {.waits_until = broker_.env().running_ms() + kAbsentQueuesKeptMs};
+  sweeps_[member] = {.waits_until = broker_.env().running_ms() + absent_queues_kept_ms(broker_)};
   // An older release would refuse the publishes for queues that it has deleted meanwhile.
   if (!broker_.catalogue().has_flag(kLocalOwnersFlag)) begin_sweep(member);
 }
@@ -223,7 +226,7 @@ void PeerQueues::begin_due_sweeps() {
   std::vector<std::uint64_t> due;
   for (auto& [member, sweep] : sweeps_) {
     if (!sweep.waits_until) continue;
-    if (broker_.env().lacks_majority()) sweep.waits_until = now + kAbsentQueuesKeptMs;
+    if (broker_.env().lacks_majority()) sweep.waits_until = now + absent_queues_kept_ms(broker_);
     if (now >= *sweep.waits_until || broker_.catalogue().find_member(member) == nullptr)
       due.push_back(member);
   }

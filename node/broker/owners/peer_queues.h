@@ -29,7 +29,7 @@ class PeerQueues {
   Taken take(std::uint64_t member, const metadata::Command& command);
   void on_notice(std::uint64_t member, const metadata::ChangeClientState& notice);
   /// Call when the session with the member has ended. Its queues stay, so that their messages are
-  /// kept, until it has announced its queues again, is dead, or has been away for a minute.
+  /// kept, until it has announced its queues again, is dead, or has been away for net_ticktime.
   void forget(std::uint64_t member);
   /// Removes the queues of the member's ended session now, in slices.
   void begin_sweep(std::uint64_t member);

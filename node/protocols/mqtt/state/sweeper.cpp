@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/broker/broker.h"
+#include "node/broker/owners/local_owners.h"
 #include "node/protocols/mqtt/state/sessions.h"
 
 namespace warren::broker::mqtt_state {
@@ -160,8 +161,10 @@ bool Sweeper::step_offline(const metadata::ClientState& state) {
 
 bool Sweeper::is_dead(std::uint64_t member) const {
   if (!leads_since_ || broker_.steady_ms() - *leads_since_ < kLeaderSettlesMs) return false;
-  return broker_.catalogue().find_member(member) == nullptr ||
-         broker_.env().dead_for_ms(member) >= kWillGraceMs;
+  if (broker_.catalogue().find_member(member) == nullptr) return true;
+  const Millis silent_ms = broker_.env().dead_for_ms(member);
+  return silent_ms >= kWillGraceMs && broker_.clients().owners().silent_members.is_due(
+                                          membership::Reaction::publish_wills, member, silent_ms);
 }
 
 bool Sweeper::awaits_clients_of(std::uint64_t member) const {
