@@ -123,3 +123,22 @@ def test_keepalived_moves_the_clients_of_a_failed_node(bed, fault):
     # A lost host resets no connection. The next holder does that when the client sends something.
     clients = Clients(bed, VIRTUAL_ADDRESS, "orders", heartbeat=5 if fault is lost_host else 0)
     check_recovery(bed, [clients], fault, holder_of_address(bed))
+
+
+@case(names=(*NODES, "client", "proxy"), start=False, oracle=False, long=True, alone=True)
+def test_a_short_stall_of_all_nodes_ends_no_session(bed):
+    form_cluster(bed)
+    start_haproxy(bed, "proxy")
+    start_keepalived(bed)
+    holder_of_address(bed)
+    with bed["client"].network():
+        connections = [pika.BlockingConnection(pika.ConnectionParameters(address))
+                       for address in (bed["proxy"].address, VIRTUAL_ADDRESS)]
+    for name in NODES:
+        bed[name].pause()
+    time.sleep(3.5)
+    for name in NODES:
+        bed[name].resume()
+    for connection in connections:
+        connection.sleep(1)
+        connection.channel().queue_declare("orders", durable=True)

@@ -52,6 +52,7 @@ def test_a_node_with_a_hung_disc_is_named_and_does_not_count(bed):
         shows(problems["node_not_counted"][0]["reason"], evidence)
         shows(bed.metrics("n1"), rf'warren_member_uncounted{{member="{sick}",reason="hung_disc"}} 1',
               rf'warren_sick_delay_seconds{{member="{sick}",peer="",symptom="syncs"}} [1-9]')
+        until(lambda: get(bed, "n3", "health/checks/ready-to-serve-clients", code=503), "n3 is not ready")
         for path in ("health/checks/ready-to-serve-clients", "health/checks/is-in-service",
                      "aliveness-test/%2F", "healthchecks/node"):
             get(bed, "n3", path, code=503)

@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "base/json_text.h"
+#include "cluster/membership/readiness.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
@@ -97,7 +98,10 @@ void check_in_service(const CallRef& call) {
 
 void check_ready(const CallRef& call) {
   if (call->broker().catalogue().cluster().site.passive()) return check_in_service(call);
-  if (!fails_without(call, membership::Ability::serve_clients)) check_alive(call);
+  const auto& group = *call->app().group();
+  if (const auto reason = membership::why_not_ready(group.table()))
+    return failed(call, "this node " + std::string(reason_text(*reason)), {});
+  group.outvoted() ? check_alive(call) : check_passes(call);
 }
 
 void check_port_listener(const CallRef& call) {

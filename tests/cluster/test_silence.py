@@ -1,0 +1,105 @@
+"""Only the end of a process destroys its queues at once, and a slow disc costs a node no clients."""
+
+import contextlib
+import re
+
+from harness import case, check, eq, limping, until
+from test_http import PLUGIN, get
+from test_lost_entries import said_by
+
+# No wait of these tests is long enough for silence alone to delete a queue.
+PATIENT = "net_ticktime = 3600\n"
+THREADS = "warren.io_threads = 1\n"
+READY = "health/checks/ready-to-serve-clients"
+QUEUES = {"work": {}, "inbox": {"exclusive": True}}
+
+
+def fill_queues_of_n3(bed):
+    channel = bed.channel("n3", confirm=True)
+    for queue, properties in QUEUES.items():
+        channel.queue_declare(queue, **properties)
+        channel.basic_publish("", queue, "kept")
+    return channel
+
+
+@contextlib.contextmanager
+def new_log_lines(bed, name, text):
+    """Waits at the end of the block until the node has logged the text once more."""
+    before = said_by(bed[name]).count(text)
+    yield
+    until(lambda: said_by(bed[name]).count(text) > before, f"{name} logs '{text}'")
+
+
+@case(weight=12, oracle=False, steady=False, conf=PATIENT, long={"one_port", "one_peer"}, table={
+    "reset": "tcp dport != 5672 reject with tcp reset",
+    "icmp": "tcp dport != 5672 reject",
+    "one_port": "tcp dport 25672 reject with tcp reset",
+    "one_peer": "ip saddr {n1} ip protocol tcp reject with tcp reset"})
+def test_a_firewall_that_rejects_deletes_no_queue(bed, rule):
+    channel = fill_queues_of_n3(bed)
+    rule = rule.format(n1=bed["n1"].address)
+    bed.shell("n3", "echo 0 > /proc/sys/net/ipv4/icmp_ratemask")  # Each packet gets its refusal.
+    with new_log_lines(bed, "n1", "node rabbit@n3 is down"), \
+            new_log_lines(bed, "n1", "Connection refused"), \
+            new_log_lines(bed, "n3", "peer down: peer=rabbit@n1"):
+        bed.shell("n3", "nft 'add table ip wall; "
+                        "add chain ip wall in { type filter hook input priority 0; }; "
+                        f"add rule ip wall in iifname eth0 {rule}'")
+    channel.connection.sleep(1.5)  # A wrong verdict would need half a second.
+    bed.shell("n3", "nft delete table ip wall")
+    bed.until_running(("n1", "n2", "n3"), ("n1", "n2", "n3"))
+    until(lambda: bed.channel("n3").queue_declare("later"), "n3 has applied all earlier changes")
+    for queue in QUEUES:
+        eq(channel.basic_get(queue)[2], b"kept")
+    for host in bed:
+        check("the process of node" not in said_by(host), host.tail())
+
+
+def kill_after_a_long_pause(bed):
+    with new_log_lines(bed, "n1", "peer down: peer=rabbit@n3"):
+        bed["n3"].pause()
+    bed["n3"].kill()
+
+
+def check_end(bed, end):
+    fill_queues_of_n3(bed)
+    end(bed)
+    for name in ("n1", "n2"):
+        bed.await_log(name, "the process of node rabbit@n3 has ended")
+    until(lambda: bed.rows("n1", "list_queues", "name") == [], "the queues are deleted")
+
+
+@case(weight=6, oracle=False, steady=False, conf=PATIENT, table={
+    "kill": lambda bed: bed["n3"].kill(), "stop": lambda bed: bed["n3"].stop(),
+    "kill_after_a_long_pause": kill_after_a_long_pause})
+def test_the_end_of_a_process_is_proven(bed, end):
+    check_end(bed, end)
+
+
+@case(weight=10, oracle=False, steady=False, conf=PATIENT + THREADS)
+def test_the_end_of_a_process_is_proven_with_io_threads(bed):
+    check_end(bed, kill_after_a_long_pause)
+
+
+def wait_of_sync_ms(bed, name):
+    """Returns 0 unless the node regards its own disc as hung."""
+    found = re.search(r"a sync has waited for (\d+) ms", bed.ctl(name, "node_health_check", code=None).text)
+    return int(found[1]) if found else 0
+
+
+@case(start=False, weight=25, oracle=False, steady=False)
+def test_a_node_stays_ready_with_slow_syncs_and_when_all_discs_hang(bed):
+    for host in bed:
+        host.start(env={**bed.slow_disc(), **PLUGIN})
+    for name in ("n2", "n3"):
+        bed.join(name, "n1")
+    bed.await_votes("n1", "n2", "n3")
+    with limping.slow_disc(bed["n3"], sync_ms=3000):
+        until(lambda: wait_of_sync_ms(bed, "n3"), "the disc of n3 misses its deadline", pause=0.3)
+        get(bed, "n3", READY)
+    with contextlib.ExitStack() as faults:
+        for host in bed:
+            faults.enter_context(limping.slow_disc(host, sync_ms=limping.HUNG_MS))
+        for host in bed:
+            until(lambda: wait_of_sync_ms(bed, host.name) > 10_000, "the disc hangs for long", pause=0.5)
+            get(bed, host.name, READY)
