@@ -1,4 +1,4 @@
-foreach(room config message wire/amqp091 wire/mqtt shovel access backup broker/routing queues/queue queues/stream queues/references queues/pipe queues/group
+foreach(room config message wire/amqp091 wire/mqtt shovel access backup broker/routing queues/queue queues/stream queues/references queues/pipe queues/handover queues/group
         queues broker/policies broker/definitions broker clients protocols/amqp091 wire/stomp protocols/stomp
         protocols/mqtt/state protocols/mqtt
         wire/amqp10/types wire/amqp10/client wire/amqp10/message wire/amqp10/filter wire/amqp10 protocols/amqp10/management protocols/amqp10

@@ -5,7 +5,7 @@
 
 #include "node/message/return_counts.h"
 #include "node/queues/group/leader_gets.h"
-#include "node/queues/group/pending_returns.h"
+#include "node/queues/handover/pending_returns.h"
 
 namespace warren::broker {
 

@@ -1,4 +1,4 @@
-#include "node/queues/group/pending_returns.h"
+#include "node/queues/handover/pending_returns.h"
 
 #include <map>
 #include <utility>
