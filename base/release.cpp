@@ -17,6 +17,7 @@ constexpr FeatureFlag kFlags[] = {
     {"compat_level", stable, "the cluster and its queues may follow the defaults of RabbitMQ 4.2"},
     {"compat_level_4_3", stable, "the cluster and its queues may follow the behaviour of RabbitMQ 4.3"},
     {"connection_queues", stable, "queues named by the server that end with their connection need no majority"},
+    {"consumer_grace", stable, "a queue logs which nodes have consumers, so that they keep their messages when its leader changes"},
     {"copy_digests", stable, "the copies of a queue compare their state, and one that differs is rebuilt"},
     {"copy_repair", stable, "a damaged copy of a queue is repaired from the other copies"},
     {"data_stamps", stable, "a node whose data went back in time is detected before it leads or votes"},

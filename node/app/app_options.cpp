@@ -69,7 +69,10 @@ broker::BrokerOptions broker_options(const config::Settings& settings, const App
         policy.vhost_pattern,
         metadata::PolicyDef{"", policy.name, policy.queue_pattern, policy.apply_to, policy.definition, 0, true});
   options.queue.flow_bytes = sizes.journal_bytes;
-  options.queue.holders_wait_ms = settings.queues.consumer_grace_ms;
+  options.queue.holders_wait_ms = settings.queues.holders_wait_ms.value_or(options.queue.holders_wait_ms);
+  options.queue.consumer_grace_ms = settings.queues.consumer_grace_ms;
+  options.queue.suspect_max_ms = settings.cluster.suspect_max_ms;
+  options.queue.net_ticktime_ms = settings.cluster.net_ticktime_ms;
   options.queue.share_bytes = sizes.uncommitted_bytes;
   options.queue.resident_bytes_max = sizes.queue_memory;
   options.queues_memory = sizes.queues_memory;

@@ -284,6 +284,12 @@ void Broker::end_turn() {
   flow_.begin_turn();
 }
 
+std::vector<std::uint64_t> Broker::member_ids() const {
+  std::vector<std::uint64_t> ids;
+  for (const auto& [id, member] : catalogue().members()) ids.push_back(id);
+  return ids;
+}
+
 void Broker::tick() {
   queues_.tick();
   flow_.fairness().tick();

@@ -302,6 +302,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
   void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }
   bool suspects(std::uint64_t member) const override { return env_.suspects(member); }
+  Millis silence_ms(std::uint64_t member) const override { return env_.dead_for_ms(member); }
+  std::vector<std::uint64_t> member_ids() const override;
   bool lacks_majority() const override { return env_.lacks_majority(); }
   bool is_ending(metadata::QueueUid uid) const override { return queue_deleter_.state(uid) != QueueDeleter::State::open; }
   void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) override;

@@ -287,8 +287,8 @@ Result<void> Subscriptions::get(std::string_view queue_name, bool no_ack,
 }
 
 /// A get first waits for the memory of the message that it expects. If a larger one comes for which
-/// the node has no memory, it goes back, and the get is repeated. For that, the queue must not have
-/// removed it. A request without a connection limits its own answer.
+/// the node has no memory, it goes back, and the get is repeated.
+/// A request without a connection limits its own answer.
 void Subscriptions::ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool no_ack,
                               std::function<void(const Result<Got>&)> done) {
   DeliveryRoom& room = caller_.broker().clients().rooms().deliveries();
@@ -300,17 +300,10 @@ void Subscriptions::ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool 
     };
     return;
   }
-  constexpr std::uint64_t kLargestMessagesInShare = 8;
-  const Broker& broker = caller_.broker();
-  const bool is_small_node = broker.memory().account(MemoryUse::deliveries).share() <
-                             kLargestMessagesInShare * broker.options().max_message_size;
-  const bool may_go_back =
-      !no_ack ||
-      (client != nullptr && (room.is_short() || (is_small_node && room.gets().are_many())));
   remember_got_from(queue);  // also with no-ack, as release() must end a waiting get
   queue->get(
-      get_holder_, !may_go_back,
-      [this, alive = caller_.alive(), no_ack, may_go_back, queue, client, expected, &room,
+      get_holder_, no_ack,
+      [this, alive = caller_.alive(), no_ack, queue, client, expected, &room,
        ticket = room.gets().open(expected), done = std::move(done)](const GetResult& got) {
         *ticket = {};
         if (alive.expired()) return;
@@ -329,12 +322,12 @@ void Subscriptions::ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool 
           return done(Got{});
         }
         const std::span<const Position> position(&got.delivery->position, 1);
-        if (may_go_back && client != nullptr && size > expected &&
+        if (client != nullptr && size > expected &&
             !client->has_memory_for(size, got.delivery->block->get())) {
           waiting_get_ = [this, queue, no_ack, done] { ask_queue(queue, no_ack, done); };
           return queue->settle(get_holder_, position, Settle::unseen);
         }
-        if (no_ack && may_go_back) queue->settle(get_holder_, position, Settle::ack);
+        if (no_ack) queue->settle(get_holder_, position, Settle::ack);
         caller_.count_delivery(def.type, no_ack ? &MessageCounts::get_no_ack : &MessageCounts::get);
         const std::uint64_t tag = note(*queue, get_holder_, *got.delivery, no_ack, false);
         done(Got{&*got.delivery, tag, got.remaining, def.type, def.level});

@@ -187,6 +187,7 @@ QueueSettings queues(const Config& c) {
   out.stamp_time = stamp("set_header_timestamp");
   out.stamp_node = stamp("set_header_routing_node");
   out.consumer_grace_ms = c.get_int("warren.consumer_grace");
+  if (c.is_given("warren.consumer_grace")) out.holders_wait_ms = out.consumer_grace_ms;
   out.queue_memory = c.get_int("warren.queue_memory");
   out.queues_memory = c.get_int("warren.queues_memory");
   out.uncommitted_bytes = maybe_int(c, "warren.uncommitted_bytes").value_or(0);

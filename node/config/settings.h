@@ -98,7 +98,8 @@ struct QueueSettings {
   std::uint16_t default_consumer_prefetch{0};  ///< 0: unlimited
   std::optional<bool> stamp_time;              ///< set: put the time on messages; true: overwrite
   std::optional<bool> stamp_node;              ///< the same for the routing node
-  std::int64_t consumer_grace_ms{1000};
+  std::int64_t consumer_grace_ms{15000};
+  std::optional<std::int64_t> holders_wait_ms;  ///< the grace, if the operator has set it
   std::int64_t queue_memory{16 << 20}, queues_memory{256 << 20};
   std::int64_t uncommitted_bytes{0};  ///< 0: a part of StorageSettings::journal_bytes
 };

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/handover/homed_queue.h"
+
 namespace warren::broker {
 
 namespace {
@@ -69,13 +71,15 @@ void Queues::put(const metadata::SharedQueueDef& kept) {
   if (const auto remote = remotes_.find(def.uid); remote != remotes_.end()) {
     if (!def.moves()) return;
     const auto former = remotes_.extract(remote).mapped();
+    proxies_.consumed.erase({former->def().home, def.uid});
     add_group(kept);
     links_.owner.reachable_changed();
     return former->on_replaced();
   }
   if (def.moves()) return add_group(kept);
   if (is_home(def)) return make_local(kept);
-  remotes_.emplace(def.uid, links_.pipes.remote(kept));
+  ProxyHost& host = *this;
+  remotes_.emplace(def.uid, std::make_shared<HomedQueue>(kept, host, links_.pipes.remote(kept)));
 }
 
 void Queues::make_local(const metadata::SharedQueueDef& def) {
@@ -90,6 +94,7 @@ void Queues::make_local(const metadata::SharedQueueDef& def) {
 }
 
 void Queues::drop(const metadata::QueueDef& def) {
+  proxies_.consumed.erase({def.home, def.uid});
   if (const auto remote = remotes_.extract(def.uid); !remote.empty()) remote.mapped()->on_deleted();
   leaderships_.lost(def.uid);
   links_.pipes.queue_deleted(def, served_.contains(def.uid));
@@ -151,17 +156,20 @@ void Queues::begin_pumps() {
 void Queues::go_on() {
   dead_letters_.answer();
   leaderships_.go_on();
+  if (contacts_.announce_ends(served_)) links_.owner.want_turn();
+  if (!proxies_.soon.empty()) note_running();
   waiting_.go_on(steady_ms());
-  for (const auto uid : std::exchange(soon_, {}))
+  for (const auto uid : std::exchange(proxies_.soon, {}))
     if (const auto queue = group(uid)) (void)queue->tick();
 }
 
 void Queues::want_tick_soon(metadata::QueueUid uid) {
-  soon_.insert(uid);
+  proxies_.soon.insert(uid);
   links_.owner.want_turn();
 }
 
 void Queues::pump() {
+  pump_proxies();
   pumps_.running.swap(pumps_.due);
   for (const auto& queue : pumps_.running) {
     queue->pump();
@@ -175,12 +183,15 @@ void Queues::pump() {
 }
 
 Millis Queues::next_timer() const {
-  const Millis served = timers_.next(), routes = stream_routes_.next_timer();
-  return served == 0 || routes == 0 ? std::max(served, routes) : std::min(served, routes);
+  Millis next = 0;
+  for (const Millis at : {timers_.next(), proxies_.timers.next(), stream_routes_.next_timer()})
+    if (at != 0 && (next == 0 || at < next)) next = at;
+  return next;
 }
 
 void Queues::on_time(Millis now) {
   stream_routes_.on_time(now);
+  for (const metadata::QueueUid uid : proxies_.timers.take_due(now)) want_proxy_pump(uid, 0);
   for (const metadata::QueueUid uid : timers_.take_due(now))
     if (const auto queue = served(uid)) {
       queue->on_timer();

@@ -20,6 +20,7 @@
 #include "node/queues/group/leaderless_queues.h"
 #include "node/queues/group/leaderships.h"
 #include "node/queues/group/waiting_queues.h"
+#include "node/queues/node_contacts.h"
 #include "node/queues/pipe/pipes.h"
 #include "node/queues/queue/queue.h"
 #include "node/queues/queue/queue_stores.h"
@@ -29,6 +30,8 @@
 #include "node/queues/timers.h"
 
 namespace warren::broker {
+
+class HomedQueue;
 
 /// Invariants: 1. served() holds the catalogue's queues that exist only on this node, and those
 /// that this node leads; 2. each queue is in one of three tables: replicated, remote, or only
@@ -86,7 +89,9 @@ class Queues final : public QueueHost,
   // ---- turns and time, in this order within a turn
   void begin_pumps();
   void go_on();
-  bool wants_pump() const { return !pumps_.due.empty() || stream_routes_.wants_pump(); }
+  bool wants_pump() const {
+    return !pumps_.due.empty() || !proxies_.pumped.empty() || stream_routes_.wants_pump();
+  }
   void pump();
   /// Timers; next_timer() = when to call again, 0 = no timer.
   void on_time(Millis now);
@@ -156,8 +161,16 @@ class Queues final : public QueueHost,
     links_.owner.unused(queue.def().uid);
   }
   bool is_silent(std::uint64_t member) const override {
-    return !links_.pipes.answers(member) || suspects(member);
+    return is_disconnected(member) || (member != links_.self && suspects(member));
   }
+  bool is_disconnected(std::uint64_t member) const override {
+    return member != links_.self && !links_.pipes.answers(member);
+  }
+  Millis silence_ms(std::uint64_t member) const override { return links_.owner.silence_ms(member); }
+  std::optional<std::uint64_t> member_of(HolderId holder) const override {
+    return holder < kHoldersPerSession ? links_.self : contacts_.member_of(holder);
+  }
+  Millis default_grace_ms() const override { return links_.options.consumer_grace_ms; }
   bool refuses_client(const PublishBatch& batch, std::span<const RecordRef> records) const override;
   QueuePages* pages() override { return links_.stores.pages(); }
   void figures_changed(metadata::QueueUid uid) override {
@@ -181,26 +194,40 @@ class Queues final : public QueueHost,
                  Attachment attachment) override;
   void on_who_leads(pipe::MemberId member, metadata::QueueUid uid) override;
   void on_session_lost(pipe::MemberId member) override;
+  void on_session_opened(pipe::MemberId member, std::uint64_t incarnation, HolderId first) override;
+  void note_running() override { contacts_.note_running(steady_ms()); }
+  void on_session_changed(pipe::MemberId member) override;
+  void on_process_ended(pipe::MemberId member) override;
+  // ---- ProxyHost
+  void want_proxy_pump(metadata::QueueUid uid, Millis at) override;
+  void note_consumed(const metadata::QueueDef& def) override;
+  void attach(std::uint64_t leader, metadata::QueueUid uid, std::uint64_t term,
+              Attachment attachment) override;
+  Millis consumer_grace_ms(const metadata::QueueDef& def) const override;
+  Millis cancel_after_ms() const override;
+  MemoryAccount* delivery_account() override {
+    return &links_.node_memory.account(MemoryUse::deliveries);
+  }
+  const std::uint64_t& pauses() const override { return contacts_.pauses(); }
   // ---- GroupQueueHost
   Origin origin() const override { return {links_.self, links_.pipes.incarnation(), 0}; }
   bool is_overdue(metadata::QueueUid uid, Millis since) const override;
   bool suspects(std::uint64_t member) const override { return links_.owner.suspects(member); }
   void ask_who_leads(metadata::QueueUid uid) override;
   WaitingQueues& waiting_queues() override { return waiting_; }
-  void go_on_at(std::uint64_t leader, metadata::QueueUid uid, std::uint64_t term,
-                std::uint64_t first) override;
   void waiting_for_leader(std::int64_t bytes) override;
   void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to,
                       std::uint64_t term, Millis pause) override {
     links_.owner.leader_changed(def, from, to, term, pause);
   }
-  void want_ticks(metadata::QueueUid uid) override { ticking_.insert(uid); }
+  void want_ticks(metadata::QueueUid uid) override { proxies_.ticking.insert(uid); }
   void want_tick_soon(metadata::QueueUid uid) override;
   void leader_lost(metadata::QueueUid uid) override { leaderless_.add(uid); }
   void leader_found(metadata::QueueUid uid, Millis pause) override;
   void reachable_changed() override { links_.owner.reachable_changed(); }
   // ---- LeadershipHost
   std::vector<pipe::MemberId> heard() const override;
+  std::vector<pipe::MemberId> possibly_alive() const override;
   void tell_leads(metadata::QueueUid uid, std::uint64_t term) override {
     links_.pipes.tell_leads(uid, term);
   }
@@ -211,6 +238,9 @@ class Queues final : public QueueHost,
   void want_leadership_turn() override { links_.owner.want_turn(); }
 
   std::shared_ptr<GroupQueue> group(metadata::QueueUid uid) const;
+  std::shared_ptr<QueueProxy> proxy(metadata::QueueUid uid) const;
+  std::vector<std::shared_ptr<HomedQueue>> consumed_at(pipe::MemberId home) const;
+  void pump_proxies();
   WaitingQueues::Links waiting_links();
   void add_group(const metadata::SharedQueueDef& def);
   void drop_group(const metadata::QueueDef& def);
@@ -234,15 +264,24 @@ class Queues final : public QueueHost,
   DeadLetters dead_letters_{*this, links_.owner, links_.clock, links_.log};
   MemoryBudget budget_;  // declared before the queues, whose destructors use it
   StreamRoutes stream_routes_;
+  NodeContacts contacts_;
   Served served_;
-  std::map<metadata::QueueUid, std::shared_ptr<pipe::RemoteQueue>> remotes_;
+  std::map<metadata::QueueUid, std::shared_ptr<HomedQueue>> remotes_;
   std::map<metadata::QueueUid, std::shared_ptr<GroupQueue>> groups_;
   LeaderlessQueues leaderless_{links_.self};
   WaitingQueues waiting_{waiting_links()};
-  std::set<metadata::QueueUid> ticking_;  // the subset of groups_ that is waiting for something
-  std::set<metadata::QueueUid> soon_;     // the subset of ticking_ that is due in the next turn
+  /// The proxies in remotes_ and groups_ that wait for an event.
+  struct WaitingProxies {
+    std::set<metadata::QueueUid> ticking;
+    std::set<metadata::QueueUid> soon;       // the subset of `ticking` that is due in the next turn
+    std::vector<metadata::QueueUid> pumped;  // in this turn
+    Timers timers;
+    std::set<std::pair<pipe::MemberId, metadata::QueueUid>>
+        consumed;  // they follow their home's sessions
+  };
+  WaitingProxies proxies_;
   struct Round {
-    metadata::QueueUid ticked{0}, shrunk{0};  // of ticking_, of served_
+    metadata::QueueUid ticked{0}, shrunk{0};  // of proxies_.ticking, of served_
     QueueReview review;
   };
   Round came_to_;  // where the last tick stopped

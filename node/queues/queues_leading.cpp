@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/membership/silence.h"
 #include "cluster/raft/quorum.h"
+#include "node/queues/handover/homed_queue.h"
 #include "node/queues/queues.h"
 #include "node/queues/stream/stream_queue.h"
 #include "node/queues/stream/stream_route.h"
@@ -149,6 +151,10 @@ std::vector<pipe::MemberId> Queues::heard() const {
   return members;
 }
 
+std::vector<pipe::MemberId> Queues::possibly_alive() const {
+  return contacts_.possibly_alive(links_.owner.member_ids());
+}
+
 void Queues::tell_serves(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term) {
   member == links_.self ? on_serves(member, uid, term)
                         : links_.pipes.tell_serves(member, uid, term);
@@ -156,10 +162,13 @@ void Queues::tell_serves(pipe::MemberId member, metadata::QueueUid uid, std::uin
 
 void Queues::on_attach(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term,
                        Attachment attachment) {
-  leaderships_.on_attach(member, uid, term, std::move(attachment));
+  if (term != 0) return leaderships_.on_attach(member, uid, term, std::move(attachment));
+  if (const auto queue = served(uid); queue && !queue->def().moves())
+    apply_report(*queue, member, std::move(attachment));
 }
 
 void Queues::on_session_lost(pipe::MemberId member) {
+  contacts_.note_session_lost(member);
   leaderships_.on_session_lost(member);
   lost_sessions_.emplace_back(member, 0);
 }
@@ -186,6 +195,64 @@ void Queues::on_who_leads(pipe::MemberId member, metadata::QueueUid uid) {
   if (const std::uint64_t term = leaderships_.term(uid); term != 0)
     return links_.pipes.tell_leads(uid, term, member);
   links_.stores.hurry(uid);
+}
+
+// ---- consumers across sessions ------------------------------------------------------------------
+
+std::shared_ptr<QueueProxy> Queues::proxy(metadata::QueueUid uid) const {
+  if (auto replicated = group(uid)) return replicated;
+  const auto found = remotes_.find(uid);
+  return found == remotes_.end() ? nullptr : found->second;
+}
+
+void Queues::note_consumed(const metadata::QueueDef& def) {
+  if (!def.moves()) proxies_.consumed.emplace(def.home, def.uid);
+}
+
+std::vector<std::shared_ptr<HomedQueue>> Queues::consumed_at(pipe::MemberId home) const {
+  std::vector<std::shared_ptr<HomedQueue>> queues;
+  for (auto at = proxies_.consumed.lower_bound({home, 0});
+       at != proxies_.consumed.end() && at->first == home; ++at)
+    if (const auto found = remotes_.find(at->second); found != remotes_.end())
+      queues.push_back(found->second);
+  return queues;
+}
+
+void Queues::on_session_opened(pipe::MemberId member, std::uint64_t incarnation, HolderId first) {
+  if (contacts_.has_restarted(member, incarnation)) on_process_ended(member);
+  contacts_.note_session(member, incarnation, first);
+}
+
+void Queues::on_session_changed(pipe::MemberId member) {
+  for (const auto& queue : consumed_at(member)) queue->on_session_changed();
+}
+
+void Queues::on_process_ended(pipe::MemberId member) {
+  if (!contacts_.note_ended(member)) return;
+  for (const auto& queue : consumed_at(member)) queue->on_process_ended();
+  links_.owner.want_turn();
+}
+
+Millis Queues::consumer_grace_ms(const metadata::QueueDef& def) const {
+  return links_.owner.settings_for(def).consumer_grace_ms.value_or(default_grace_ms());
+}
+
+Millis Queues::cancel_after_ms() const {
+  const QueueOptions& options = links_.options;
+  return wait_before(membership::Reaction::cancel_consumers,
+                     {options.suspect_max_ms, options.consumer_grace_ms, options.net_ticktime_ms});
+}
+
+void Queues::want_proxy_pump(metadata::QueueUid uid, Millis at) {
+  at == 0 ? proxies_.pumped.push_back(uid) : proxies_.timers.set(uid, at);
+  links_.owner.want_turn();
+}
+
+void Queues::pump_proxies() {
+  if (proxies_.pumped.empty()) return;
+  note_running();
+  for (const metadata::QueueUid uid : std::exchange(proxies_.pumped, {}))
+    if (const auto queue = proxy(uid)) queue->pump();
 }
 
 // ---- queues without a leader --------------------------------------------------------------------
@@ -244,11 +311,7 @@ void Queues::on_leads(pipe::MemberId member, metadata::QueueUid uid, std::uint64
     attachment = found->second->on_leads(member, term, way);
     if (route && attachment) route->inherit(attachment->holdings);
   }
-  if (!attachment) return;
-  if (member == links_.self)
-    leaderships_.on_attach(member, uid, term, std::move(*attachment));
-  else
-    links_.pipes.attach(member, uid, term, *attachment);
+  if (attachment) attach(member, uid, term, std::move(*attachment));
 }
 
 void Queues::on_serves(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term) {
@@ -262,9 +325,8 @@ std::uint64_t Queues::leader_of(metadata::QueueUid uid) const {
   return found == groups_.end() ? 0 : found->second->leader();
 }
 
-void Queues::go_on_at(std::uint64_t leader, metadata::QueueUid uid, std::uint64_t term,
-                      std::uint64_t first) {
-  Attachment attachment{links_.pipes.incarnation(), first, {}};
+void Queues::attach(std::uint64_t leader, metadata::QueueUid uid, std::uint64_t term,
+                    Attachment attachment) {
   if (leader == links_.self)
     leaderships_.on_attach(leader, uid, term, std::move(attachment));
   else
@@ -279,6 +341,7 @@ void Queues::waiting_for_leader(std::int64_t bytes) {
 }
 
 void Queues::tick() {
+  note_running();
   tell_lead_news();
   leaderless_.log_progress(links_.log, groups_.size(), steady_ms());
   waiting_.tick(steady_ms());
@@ -289,18 +352,19 @@ void Queues::tick() {
   budget_.recent().sweep();
   release_departures();
   constexpr std::size_t kAtOnce = 2'000;
-  for (std::size_t n = std::min(kAtOnce, ticking_.size()); n > 0 && !ticking_.empty(); --n) {
-    const auto next = ticking_.upper_bound(came_to_.ticked);
-    came_to_.ticked = next == ticking_.end() ? *ticking_.begin() : *next;
-    const auto queue = group(came_to_.ticked);
-    if (!queue || !queue->tick()) ticking_.erase(came_to_.ticked);
+  for (std::size_t n = std::min(kAtOnce, proxies_.ticking.size());
+       n > 0 && !proxies_.ticking.empty(); --n) {
+    const auto next = proxies_.ticking.upper_bound(came_to_.ticked);
+    came_to_.ticked = next == proxies_.ticking.end() ? *proxies_.ticking.begin() : *next;
+    const auto queue = proxy(came_to_.ticked);
+    if (!queue || !queue->tick()) proxies_.ticking.erase(came_to_.ticked);
   }
   // Only the first queues of a tick may ask for their leaders, so the next tick begins with others.
   constexpr std::size_t kShift = 64;
   if (waiting_.may_ask_idly()) return;
-  auto next = ticking_.upper_bound(came_to_.ticked);
-  for (std::size_t n = 0; n < kShift && !ticking_.empty(); ++n, ++next) {
-    if (next == ticking_.end()) next = ticking_.begin();
+  auto next = proxies_.ticking.upper_bound(came_to_.ticked);
+  for (std::size_t n = 0; n < kShift && !proxies_.ticking.empty(); ++n, ++next) {
+    if (next == proxies_.ticking.end()) next = proxies_.ticking.begin();
     came_to_.ticked = *next;
   }
 }

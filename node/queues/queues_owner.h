@@ -54,6 +54,9 @@ class QueuesOwner {
   virtual void left(metadata::QueueUid uid) = 0;
   /// Whether the member has been silent for too long, even if its streams are still open.
   virtual bool suspects(std::uint64_t member) const = 0;
+  /// As BrokerEnv::dead_for_ms.
+  virtual Millis silence_ms(std::uint64_t member) const = 0;
+  virtual std::vector<std::uint64_t> member_ids() const = 0;
   /// Member `to` serves the queue from `term` on, `pause` after this node lost contact with `from`.
   virtual void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to,
                               std::uint64_t term, Millis pause) = 0;

@@ -494,8 +494,8 @@ def test_TRU_3_what_has_no_effect_is_said(env):
     path.write_text(json.dumps({"parameters": [{"vhost": v, "component": kind, "name": "s", "value": {}}]}))
     has(env.ctl("import_definitions", path).err, f"{kind} 's' is kept without effect")
     eq([r["name"] for r in env.rows("list_parameters", vhost=v)], ["s"])
-    has(env.ctl("set_policy", "-p", v, "p", ".*", '{"consumer-disconnected-timeout": 1}').err,
-        "consumer-disconnected-timeout has no effect")
+    has(env.ctl("set_policy", "-p", v, "--apply-to", "exchanges", "p", ".*", '{"x-message-deduplication": true}').err,
+        "x-message-deduplication has no effect")
     eq(env.ctl("set_policy", "-p", v, "p", ".*", '{"max-length": 5}').err, "")
 
 

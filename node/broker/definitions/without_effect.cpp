@@ -79,9 +79,7 @@ std::string line_about(const metadata::PolicyDef& policy) {
   std::vector<std::string> lines;
   for (const auto& entry : *definition) {
     const std::string_view key(entry.key());
-    if (key == "consumer-disconnected-timeout" ||
-        (key == "x-message-deduplication" && policy.apply_to == "exchanges"))
-      keys.push_back(key);
+    if (key == "x-message-deduplication" && policy.apply_to == "exchanges") keys.push_back(key);
     if (key == "confirm-after" && entry.value().is_string())
       if (std::string line = line_about_confirms(entry.value().get_string()); !line.empty())
         lines.push_back(std::move(line));

@@ -151,6 +151,8 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
   QueueSettings out;
   out.consumer_timeout_ms = merged.integer(queue_argument("x-consumer-timeout"));
   if (out.consumer_timeout_ms == 0) out.consumer_timeout_ms.reset();
+  out.consumer_grace_ms = number(merged.policy("consumer-disconnected-timeout"));
+  if (out.consumer_grace_ms) out.consumer_grace_ms = std::min(*out.consumer_grace_ms, kExpiryMaxMs);
   if (queue.type == QueueType::stream) {
     out.retention = effective_retention(queue, {policy, operator_policy});
     return out;

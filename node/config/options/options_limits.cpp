@@ -37,7 +37,7 @@ const std::vector<OptionSpec>& limit_options() {
        .unit = "ms",
        .infinity = true,
        .state = OptionState::accepted,
-       .doc = "See `warren.suspect_max`."},
+       .doc = "See `warren.consumer_grace`."},
       {.key = "cluster_queue_limit",
        .type = integer,
        .default_text = "1000000",

@@ -252,11 +252,12 @@ const std::vector<OptionSpec>& warren_options() {
               "(`default_consumer_prefetch` of advanced.config.)"},
       {.key = "warren.consumer_grace",
        .type = duration,
-       .default_text = "1000",
+       .default_text = "15000",
        .max = 600000,
        .unit = "ms",
-       .doc = "How long a queue's new leader waits until the other nodes have reported which messages their consumers "
-              "hold. The messages of a node that reports later may be delivered again."},
+       .doc = "How long the consumers of a silent node keep their messages, and their place as the single active or "
+              "exclusive consumer. If it is set, a queue's new leader also waits this long, instead of one second, "
+              "until the nodes that it hears have reported which messages their consumers hold."},
       {.key = "warren.command_timeout",
        .type = duration,
        .min = 100,

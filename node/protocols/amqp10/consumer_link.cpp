@@ -255,14 +255,14 @@ void ConsumerLink::flush() {
 void ConsumerLink::ask_for_end_of_stream() {
   asking_ = true;
   const auto done = [this, alive = std::weak_ptr(alive_),
-                     asked_at = events_](const broker::GetResult& got) {
+                     asked_at = events_](const broker::LeaderReply& got) {
     if (alive.expired() || sink_ == nullptr) return;
     asking_ = false;
     if (got.error == broker::QueueError::unsupported) return;
-    const bool remains = got.error == broker::QueueError::none && got.remaining != 0;
+    const bool remains = got.error == broker::QueueError::none && !got.is_at_end;
     asked_at != events_ || remains ? want_flush() : answer(true);
   };
-  sink_->queue().get(sink_->holder(), true, done);
+  sink_->queue().request(sink_->holder(), broker::EndQuery{}, done);
 }
 
 /// The answer follows the deliveries that the queue has sent before, also from another node.

@@ -80,6 +80,7 @@ void MqttDeliveries::consume(const Source& source, const Done& done, Attempt att
   ConsumerSpec spec;
   spec.tag = mqtt_consumer_tag(source);
   spec.no_ack = !source.acknowledged;
+  spec.is_sole = source.shared_filter.empty();
   if (subscriptions_.has(spec.tag)) return done({});
   const auto* def =
       context_.broker().catalogue().find_queue(context_.caller.vhost_name(), source.queue);

@@ -9,6 +9,7 @@
 #include "base/drop_done.h"
 #include "base/free_memory.h"
 #include "node/queues/group/group_queue.h"
+#include "node/queues/handover/client_consumers.h"
 
 namespace warren::broker {
 
@@ -89,7 +90,9 @@ void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records
 
 void GroupQueue::send(Sending& sending) {
   if (!serving_) return;
-  if (sending.sequence != awaited_) host_.go_on_at(leader_, def_->uid, term_, sending.sequence);
+  if (sending.sequence != awaited_)  // The publishes in between have their answers.
+    host_.attach(leader_, def_->uid, term_,
+                 {host_.origin().incarnation, sending.sequence, {}, {}, false});
   awaited_ = sending.sequence + 1;
   const PublishBatchRef batch =
       numbered_copy(*sending.batch, *this, host_.origin(), sending.sequence);
@@ -161,7 +164,7 @@ void GroupQueue::wait_for_turn() {
   };
   if (!waiting_.empty() || (!outbox_.all.empty() && is_single(outbox_.all.back())))
     enter_line(QueueTurn::single);
-  else if (!outbox_.all.empty() || !relays_.empty())
+  else if (!outbox_.all.empty() || (consumers_ && !consumers_->empty()))
     enter_line(QueueTurn::bulk);
 }
 

@@ -5,8 +5,7 @@
 
 #include "base/lazy_container.h"
 #include "node/queues/group/waiting_queues.h"
-#include "node/queues/pipe/pipes.h"
-#include "node/queues/queue/held.h"
+#include "node/queues/handover/queue_proxy.h"
 #include "node/queues/queue/queue_api.h"
 
 #include <boost/container/deque.hpp>
@@ -20,13 +19,9 @@
 
 namespace warren::broker {
 
-class PendingReturns;
-
 /// What such a queue needs of its broker.
-class GroupQueueHost {
+class GroupQueueHost : public ProxyHost {
  public:
-  virtual ~GroupQueueHost() = default;
-  virtual Millis steady_ms() const = 0;
   /// This node as publishers are known by: sequence 0.
   virtual Origin origin() const = 0;
   /// Whether clients have waited long enough for a queue that has had no leader `since` then.
@@ -36,14 +31,10 @@ class GroupQueueHost {
   /// Asks all members who leads, which also hurries the election.
   virtual void ask_who_leads(metadata::QueueUid uid) = 0;
   virtual WaitingQueues& waiting_queues() = 0;
-  /// The next publish that the leader gets is number `first`: those left out have their answers.
-  virtual void go_on_at(std::uint64_t leader, metadata::QueueUid uid, std::uint64_t term, std::uint64_t first) = 0;
   /// So many bytes more, or fewer, wait for a leader or for their turn.
   virtual void waiting_for_leader(std::int64_t bytes) = 0;
   /// The queue is served by `to` since `term`, `pause` after this node lost `from`.
   virtual void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) = 0;
-  /// Calls GroupQueue::tick() now and then, until it says that it has nothing left to wait for.
-  virtual void want_ticks(metadata::QueueUid uid) = 0;
   /// Calls GroupQueue::tick() with the next turn.
   virtual void want_tick_soon(metadata::QueueUid uid) = 0;
   /// The queue is not served from now on.
@@ -54,16 +45,9 @@ class GroupQueueHost {
   virtual void reachable_changed() = 0;
 };
 
-/// The way to a leader.
-struct LeaderWay {
-  std::shared_ptr<QueueEndpoint> queue;
-  std::shared_ptr<pipe::RemoteQueue> remote;  ///< the pipe at the end of that way; null when this node leads
-};
-
-/// Invariants: 1. outbox_ holds every publish without an answer, in the order of their numbers; 2. a delivery is in its
-/// holder's ring from when the client gets it until it is settled; 3. a client hears each answer once, and nothing of a
-/// change of leader but a pause.
-class GroupQueue final : public QueueEndpoint, private Publisher {
+/// Invariants: 1. outbox_ holds every publish without an answer, in the order of their numbers; 2. a client hears each
+/// answer once, and nothing of a change of leader but a pause.
+class GroupQueue final : public QueueProxy, private Publisher {
  public:
   GroupQueue(metadata::SharedQueueDef def, GroupQueueHost& host);
   ~GroupQueue() override;
@@ -83,8 +67,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   void on_deposed(std::uint64_t self) {
     if (leader_ == self) lose_leader();
   }
-  /// Now and then. False: there is nothing to wait for.
-  bool tick();
+  bool tick() override;
   void on_deleted();
 
   // ---- as WaitingQueues::Links
@@ -100,15 +83,11 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   Millis leaderless_ms() const { return serving_ ? 0 : host_.steady_ms() - since_; }
 
   // ---- QueueEndpoint
-  const metadata::QueueDef& def() const override { return *def_; }
-  const metadata::SharedQueueDef& kept_def() const { return def_; }
   bool reachable() const override { return !given_up_ || !host_.is_overdue(def_->uid, since_); }
   void publish(PublishBatch& batch, std::span<const RecordRef> records) override;
   void subscribe(ConsumerSpec spec, ConsumerSink& sink, std::function<void(QueueError)> done) override;
-  void unsubscribe(HolderId holder, std::function<void()> done) override;
-  void resume(HolderId holder) override;
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
-  void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {}) override;
+  void request(HolderId holder, const LeaderRequest& request, const OnReply& done) override;
   void release(HolderId holder) override;
   void purge(std::function<void(Asked<std::uint64_t>)> done) override;
   void ask_settled(std::function<void(Asked<bool>)> done) override;
@@ -127,39 +106,6 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
     std::vector<RecordRef> records;
     PublishBatchRef sent;              ///< ours, under way to the leader
     bool is_parked{false};             ///< it waits out an outage, and the batch's watcher counts its bytes
-  };
-  /// Stands between the leader and a channel.
-  class Relay final : public ConsumerSink {
-   public:
-    explicit Relay(GroupQueue& queue) : queue_(queue) {}
-    bool can_take() const override { return queue_.remembers_more() && sink->can_take(); }
-    std::uint64_t room() const override { return sink->room(); }
-    bool has_memory_for(std::size_t bytes, const Block* block) override {
-      return sink->has_memory_for(bytes, block);
-    }
-    void deliver(const Delivery& delivery) override;
-    void cancelled() override { queue_.lose_leader(); }
-    void activated() override;
-    void deactivated() override;
-    void starts_at(Position position) override { next = position; }
-
-    std::optional<ConsumerSpec> spec;  ///< nothing: only holds deliveries
-    ConsumerSink* sink{nullptr};
-    std::function<void(QueueError)> asked;  ///< of a subscribe without an answer
-    HeldRing held;
-    Position next{0};         ///< behind the last delivery; 0 = none came
-    bool active{false};       ///< the single active consumer, as the last leader said that had it, or the exclusive one
-    bool told_active{false};  ///< this leader did
-
-   private:
-    GroupQueue& queue_;
-  };
-  /// The end of a delivery, or of all that a holder has (position 0).
-  struct Ending {
-    HolderId holder;
-    Position position;
-    Settle how;
-    std::string headers{};
   };
   /// Waits for a leader until the queue is given up.
   struct Waiting {
@@ -180,46 +126,24 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   void leave_line();
   void wait_for_turn();
   void answer(Sending& sending, std::span<const std::uint32_t> rejected);
-  void lose_leader();
-  void leave_way();
-  void attach_consumer(HolderId holder, Relay& relay);
-  ConsumerSink* forget_consumer(HolderId holder, Relay& relay);
-  bool is_stream() const { return def_->type == metadata::QueueType::stream; }
-  Relay& relay_of(HolderId holder);
-  void drop_if_idle(HolderId holder);
-  void forget_at_lost(HolderId holder);
+  void lose_leader() override;
+  void leave_way(bool drains = false);
+  /// Calls `send(on_answer)` when a leader serves, and again at the next leader if that one is lost.
+  template <class Answer, class Send>
+  void send_to_leader(HolderId holder, Send send, std::function<void(const Answer&)> done);
   void wait(std::function<void()> again, std::function<void()> give_up, HolderId holder = 0);
   template <class T>
   void ask(void (QueueEndpoint::*question)(std::function<void(Asked<T>)>), std::function<void(Asked<T>)> done);
-  /// Acknowledgements are remembered until the group has them; who gets ahead of it by too many waits.
-  bool remembers_more() const { return settled_.size() + asked_.settled.size() + asked_.returns_weight < kSettledMost; }
-  /// What a client acknowledged, got without acknowledging, or rejected.
-  void remember_settled(Position position, std::uint32_t body_bytes, HolderId holder = 0);
-  /// Calls `add(PendingReturns&)`, unless the queue keeps no returns.
-  template <class Add>
-  void remember_returns(const Add& add);
-  void reject_again();
-  void ask_for_settled();
-  void forget_asked();
   void fail_publishes();
-  void answer_subscribes();
   std::int64_t bytes_of(const Sending& sending) const;
   Sending* sending_from(std::uint64_t sequence);
 
-  const metadata::SharedQueueDef def_;
   GroupQueueHost& host_;
-  std::uint64_t leader_{0}, term_{0};
   std::uint64_t served_by_{0};  ///< last
-  LeaderWay way_;
-  bool attached_{false};  ///< the leader has heard, or will hear, of our clients
-  bool serving_{false};   ///< and takes what we send
-  bool out_of_touch_{false};  ///< it did, and its session has ended
+  bool out_of_touch_{false};  ///< the leader served, and its session has ended
   bool given_up_{false};
-  bool deleted_{false};
   bool sending_again_{false};
-  bool had_consumer_{false};
   QueueTurn turn_{QueueTurn::none};
-  std::uint64_t epoch_{0};  ///< grows with each leader won or lost: later answers of a former one mean nothing
   Millis since_;            ///< without a leader
   Millis asked_who_leads_{0};
 
@@ -234,20 +158,6 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
     bool is_replaying{false};  ///< the publishes of an outage are being sent, one slice in each turn
   };
   Outbox outbox_;
-  LazyContainer<std::map<HolderId, std::unique_ptr<Relay>>> relays_;
-  static constexpr std::size_t kSettledMost = 1 << 17;
-  std::vector<Holding> settled_;   ///< done with, and perhaps only the leader knows
-  struct Question {
-    std::vector<Holding> settled;  ///< the same, and the leader is to say when the group has them
-    Millis forget_at{0};           ///< these, since the leader cannot say it; 0 = it can
-    bool open{false};
-    std::shared_ptr<PendingReturns> returns;  ///< null = none; they know which of them the question covers
-    std::size_t returns_weight{0};            ///< PendingReturns::weight()
-    bool in_doubt{false};          ///< since the last ask_settled(), a leader may have ignored a settlement
-    Position inherited_below{0};   ///< clients may hold such deliveries of a former leader or session
-  };
-  Question asked_;
-  LazyContainer<std::vector<Ending>> endings_;  ///< told the leader, who still listens to others, that a client has them: untrue since
   Queued<Waiting> waiting_;
 };
 

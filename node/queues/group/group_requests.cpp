@@ -3,21 +3,52 @@
 #include <utility>
 
 #include "node/queues/group/group_queue.h"
+#include "node/queues/handover/client_consumers.h"
 
 namespace warren::broker {
+
+template <class Answer, class Send>
+void GroupQueue::send_to_leader(HolderId holder, Send send,
+                                std::function<void(const Answer&)> done) {
+  Answer failure{};
+  failure.error = deleted_ ? QueueError::gone : QueueError::home_down;
+  if (deleted_) return done(failure);
+  const auto wait_for_leader = [this, holder, send, done, failure] {
+    wait([this, holder, send, done] { send_to_leader(holder, send, done); },
+         [done, failure] { done(failure); }, holder);
+  };
+  if (!check_session() || !is_ready_for_requests()) return wait_for_leader();
+  send([this, done, wait_for_leader](const Answer& answer) {
+    if (answer.error != QueueError::home_down || deleted_) return done(answer);
+    lose_leader();
+    wait_for_leader();
+  });
+}
 
 template <class T>
 void GroupQueue::ask(void (QueueEndpoint::*question)(std::function<void(Asked<T>)>),
                      std::function<void(Asked<T>)> done) {
-  if (deleted_) return done({T{}, QueueError::gone});
-  const auto again = [this, question, done] { ask(question, done); };
-  const auto give_up = [done] { done({T{}, QueueError::home_down}); };
-  if (!is_ready_for_requests()) return wait(again, give_up);
-  ((*way_.queue).*question)([this, done, again, give_up](Asked<T> answer) {
-    if (answer.error != QueueError::home_down || deleted_) return done(std::move(answer));
-    lose_leader();
-    wait(again, give_up);
-  });
+  send_to_leader<Asked<T>>(
+      0, [this, question](const auto& on_answer) { ((*way_.queue).*question)(on_answer); },
+      std::move(done));
+}
+
+void GroupQueue::get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) {
+  send_to_leader(
+      holder,
+      [this, holder, no_ack](const auto& on_answer) { consumers().get(holder, no_ack, on_answer); },
+      std::move(done));
+}
+
+void GroupQueue::request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
+  send_to_leader<LeaderReply>(
+      holder,
+      [this, holder, request](const auto& on_answer) {
+        way_.queue->request(holder, request, on_answer);
+      },
+      [this, done](const LeaderReply& reply) {
+        done(deleted_ ? LeaderReply{QueueError::gone} : reply);
+      });
 }
 
 void GroupQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
@@ -29,7 +60,7 @@ void GroupQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
 /// has delivered the messages and answered. A caller that needs this certainty asks right after its
 /// settlement.
 void GroupQueue::ask_settled(std::function<void(Asked<bool>)> done) {
-  const bool is_certain = !std::exchange(asked_.in_doubt, false) && serving_;
+  const bool is_certain = !(consumers_ && consumers_->take_doubt()) && serving_;
   ask<bool>(&QueueEndpoint::ask_settled,
             [this, is_certain, epoch = epoch_, done = std::move(done)](Asked<bool> answer) {
               answer.value = answer.value && is_certain && epoch == epoch_;

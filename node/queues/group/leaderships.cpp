@@ -6,6 +6,22 @@
 
 namespace warren::broker {
 
+namespace {
+
+/// A client may have got a returned message again, so all other claims go first.
+void put_returns_last(std::vector<Holding>& holdings) {
+  std::stable_partition(holdings.begin(), holdings.end(),
+                        [](const Holding& holding) { return holding.holder % kHoldersPerSession != kReturned; });
+}
+
+}  // namespace
+
+void apply_report(ServedQueue& queue, pipe::MemberId member, Attachment report) {
+  put_returns_last(report.holdings);
+  queue.reclaim(member, report.holdings);
+  queue.resume_node(member, report.subscribers);
+}
+
 void Leaderships::won(metadata::QueueUid uid, std::uint64_t term) {
   Led& led = led_[uid];
   led = {};
@@ -22,11 +38,18 @@ void Leaderships::on_attach(pipe::MemberId member, metadata::QueueUid uid, std::
   const auto found = led_.find(uid);
   if (found == led_.end() || found->second.term != term) return;
   Led& led = found->second;
+  if (attachment.first == 0) return led.served ? apply_report(*led.queue, member, std::move(attachment)) : void();
+  if (led.served && !attachment.reports_consumers) return led.queue->expect_from(member, attachment.incarnation, attachment.first);
   if (led.served && attachment.holdings.empty() && !led.attached.contains(member)) {
+    led.queue->resume_node(member, attachment.subscribers);
     led.queue->expect_from(member, attachment.incarnation, attachment.first);
     return host_.tell_serves(member, uid, term);
   }
   led.awaited.erase(member);
+  if (led.queue) {
+    put_returns_last(attachment.holdings);
+    led.late[member] = 0;
+  }
   led.attached[member] = std::move(attachment);
   led.served ? admit_attached(uid, led) : serve_if_ready(uid);
 }
@@ -36,9 +59,10 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
   if (found == led_.end() || found->second.queue || !found->second.awaited.empty()) return;
   Led& led = found->second;
   std::vector<Holding> holdings;
-  Subscribers subscribers;
+  NodeReports reports;
   for (auto& [member, attachment] : led.attached) {
-    subscribers.add(attachment.subscribers);
+    reports.reported.emplace_back(member, attachment.subscribers);
+    reports.had_consumer |= attachment.subscribers.ever;
     const auto theirs = std::exchange(attachment.holdings, {});
     holdings.insert(holdings.end(), theirs.begin(), theirs.end());
   }
@@ -48,8 +72,10 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
   if (!led.queue) return lost(uid);
   // A node that is heard and has not answered in time may have consumers.
   const auto answered = [&led](pipe::MemberId member) { return led.attached.contains(member); };
-  subscribers.ever = (subscribers.ever || led.queue->remembers_consumer()) && std::ranges::all_of(host_.heard(), answered);
-  if (led.queue->take_over(std::move(holdings), subscribers)) return serve(uid, led);
+  reports.missing = host_.possibly_alive();
+  std::erase_if(reports.missing, answered);
+  reports.had_consumer = (reports.had_consumer || led.queue->remembers_consumer()) && std::ranges::all_of(host_.heard(), answered);
+  if (led.queue->take_over(std::move(holdings), std::move(reports))) return serve(uid, led);
   taken_over_.insert(uid);
   host_.want_leadership_turn();
 }
@@ -93,16 +119,19 @@ void Leaderships::serve(metadata::QueueUid uid, Led& led) {
 /// node's consumers can subscribe and get the same messages again.
 void Leaderships::admit_attached(metadata::QueueUid uid, Led& led) {
   constexpr std::size_t kStep = 2'048;
-  for (auto& [member, attachment] : led.attached) {
-    std::vector<Holding>& holdings = attachment.holdings;
-    if (holdings.empty()) continue;
-    const std::size_t count = std::min(holdings.size(), kStep);
-    led.queue->reclaim(std::span(holdings).last(count));
-    holdings.resize(holdings.size() - count);
-    if (holdings.empty()) continue;
-    taken_over_.insert(uid);
-    return host_.want_leadership_turn();
+  for (; !led.late.empty(); led.late.erase(led.late.begin())) {
+    auto& [member, applied] = *led.late.begin();
+    const Attachment& attachment = led.attached.at(member);
+    const std::size_t count = std::min(attachment.holdings.size() - applied, kStep);
+    led.queue->reclaim(member, std::span(attachment.holdings).subspan(applied, count));
+    applied += count;
+    if (applied < attachment.holdings.size()) {
+      taken_over_.insert(uid);
+      return host_.want_leadership_turn();
+    }
+    led.queue->resume_node(member, attachment.subscribers);
   }
+  led.late.rest();
   const std::uint64_t term = led.term;
   const auto attached = std::exchange(led.attached, {});
   for (const auto& [member, attachment] : attached)
@@ -115,6 +144,7 @@ void Leaderships::on_session_lost(pipe::MemberId member) {
   std::vector<metadata::QueueUid> ready;
   for (auto& [uid, led] : led_) {
     if (led.attached.contains(member)) led.attached.erase(member);
+    led.late.erase(member);
     if (led.served) continue;
     led.awaited.erase(member);
     ready.push_back(uid);

@@ -22,6 +22,8 @@ class LeadershipHost {
   virtual Millis steady_ms() const = 0;
   /// Members with whom a session stands, and that are not suspected of being dead.
   virtual std::vector<pipe::MemberId> heard() const = 0;
+  /// The members, except for those whose processes are known to have ended.
+  virtual std::vector<pipe::MemberId> possibly_alive() const { return heard(); }
   virtual void tell_leads(metadata::QueueUid uid, std::uint64_t term) = 0;
   virtual void tell_serves(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term) = 0;
   /// The queue on the ledger of this member's copy, before ServedQueue::take_over; null when this node leads no longer.
@@ -34,8 +36,11 @@ class LeadershipHost {
   virtual void want_leadership_turn() = 0;
 };
 
+/// Applies a report that says nothing about publishes, and gets no answer.
+void apply_report(ServedQueue& queue, pipe::MemberId member, Attachment report);
+
 /// Invariants: a member in `awaited` has not attached; a queue is taken over when nobody is awaited any more, or after
-/// `holders_wait_ms`: the messages of a member that is not heard by then are ready again, until it reclaims them.
+/// `holders_wait_ms`: the queue keeps the messages of a member that is not heard by then for the grace.
 /// A member that is still attaching to
 /// other queues gets more time. The queue is served when the take-over is done, step by step.
 class Leaderships {
@@ -70,6 +75,7 @@ class Leaderships {
     Millis until{0};
     LazyContainer<std::set<pipe::MemberId>> awaited;
     LazyContainer<std::map<pipe::MemberId, Attachment>> attached;
+    LazyContainer<std::map<pipe::MemberId, std::size_t>> late;  ///< of those, the ones that missed the take-over, and their applied holdings
     std::shared_ptr<ServedQueue> queue;  ///< once nobody is awaited
     bool served{false};
   };

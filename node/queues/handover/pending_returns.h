@@ -1,6 +1,6 @@
 #pragma once
 // The returns of this node's clients that a replicated queue may not have committed yet, and their
-// rejections that count a failure or add headers. Pure. Owned by a GroupQueue.
+// rejections that count a failure or add headers. Pure. Owned by PendingSettlements.
 
 #include <cstddef>
 #include <cstdint>

@@ -76,6 +76,11 @@ class QueueGroups::Log final : public broker::QueueLog {
     if (!takes_marks_) takes_marks_ = all_.owner_->catalogue().has_flag("delivery_marks");
     return takes_marks_;
   }
+  bool takes_roster() override {
+    if (shared_ && !takes_roster_)
+      takes_roster_ = takes_marks() && all_.owner_->catalogue().has_flag("consumer_grace");
+    return shared_ && takes_roster_;
+  }
   /// A leader that gives up its vote steps down when that change is committed.
   bool is_handing_over() const override {
     const raft::Core* core = all_.replica_->core(uid_);
@@ -145,7 +150,7 @@ class QueueGroups::Log final : public broker::QueueLog {
   broker::LogIndex last_;
   std::uint64_t bytes_{0};
   bool shared_{true};
-  bool takes_marks_{false};
+  bool takes_marks_{false}, takes_roster_{false};
 };
 
 }  // namespace warren::queue_logs

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/part_records.h"
 
 namespace warren::broker::pipe {
@@ -195,7 +196,7 @@ void ClientSide::get(metadata::QueueUid uid, HolderId holder, bool no_ack,
   out.num(id);
   out.num(uid);
   out.num(holder);
-  out.u8(no_ack ? 1 : 0);
+  out.u8(static_cast<std::uint8_t>(no_ack && link_.takes_hand_over() ? GetMode::node_settles : GetMode::client_settles));
 }
 
 void ClientSide::fail_requests(const std::vector<std::uint64_t>& ids, QueueError error) {
@@ -236,18 +237,20 @@ void ClientSide::tell_alarms(const std::string& node, const std::vector<std::str
 void ClientSide::cancel_consumers(const std::vector<HolderId>& holders) {
   for (const HolderId holder : holders) {
     const auto found = consumers_.find(holder);
-    if (found == consumers_.end() || found->second.stage == Stage::asked) continue;  // it hears it as the answer
-    found->second.take_rest(holder);
-    const Consumer gone = std::move(found->second);
+    if (found == consumers_.end() || found->second.awaits_answer) continue;  // it hears it as the answer
+    ConsumerSink* const sink = found->second.sink;
     consumers_.erase(found);
-    gone.stage == Stage::leaving ? gone.left() : gone.sink->cancelled();
+    sink->cancelled();
   }
 }
 
 void ClientSide::on_deleted(const metadata::QueueDef& queue) {
   absent_.on_queue_deleted(queue.uid);
   // The peer has begun a new session, in which it announces the queue again and answers its publishes.
-  if (queue.own && reachable_ && !link_.open()) return;
+  if (queue.own && reachable_ && !link_.open()) {
+    cancel_consumers(consumers_.ids_of(queue.uid));
+    return fail_requests(requests_.ids_of(queue.uid), QueueError::gone);
+  }
   const Lifespan lifespan = lifespan_of(queue);
   const bool ends_with_peer = lifespan == Lifespan::transient && reachable_ && !link_.agreed();
   if (ends_with_peer)
@@ -269,18 +272,15 @@ void ClientSide::refuse(metadata::QueueUid uid) {
   forget(uid);
 }
 
-void ClientSide::leave(metadata::QueueUid uid) {
+void ClientSide::leave(metadata::QueueUid uid, bool drains) {
   unanswered_.each_of(uid, [this](Unanswered& entry, Part& part) {
     entry.batch->lost = true;
     answer_part(entry, part, {});
   });
   tell_answered();
-  std::vector<std::function<void()>> left;
   std::set<HolderId> holders;
   for (const HolderId holder : consumers_.ids_of(uid)) {
-    Consumer& consumer = consumers_.at(holder);
-    consumer.take_rest(holder);
-    if (consumer.stage == Stage::leaving) left.push_back(std::move(consumer.left));
+    if (drains && !consumers_.at(holder).awaits_answer) continue;
     holders.insert(holder);
     consumers_.erase(holder);
   }
@@ -293,13 +293,13 @@ void ClientSide::leave(metadata::QueueUid uid) {
     out.num(uid);
     out.num(holder);
   }
-  for (const auto& done : left) done();
   fail_requests(requests_.ids_of(uid), QueueError::home_down);
 }
 
 void ClientSide::attach(metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment) {
   if (!reachable_) return;
-  Out out = op(link_.takes_version(5) ? Op::attach_counted : link_.second() ? Op::attach_active : Op::attach);
+  const bool takes_counts = link_.takes_hand_over() || link_.takes_version(5);
+  Out out = op(takes_counts ? Op::attach_counted : link_.second() ? Op::attach_active : Op::attach);
   out.num(uid);
   out.num(term);
   out.num(attachment.first);
@@ -308,8 +308,10 @@ void ClientSide::attach(metadata::QueueUid uid, std::uint64_t term, const Attach
   out.num(attachment.subscribers.active);
   out.num(attachment.subscribers.count);
   out.num(attachment.subscribers.again);
-  out.u8(attachment.subscribers.ever ? 1 : 0);
-  if (link_.takes_version(5))  // kUnknownCounts becomes 0, which takes one byte
+  const int flags = (attachment.subscribers.ever ? kEverConsumed : 0) | (attachment.subscribers.is_draining ? kIsDraining : 0) |
+                    (attachment.reports_consumers ? 0 : kOnlyPublishes);
+  out.u8(static_cast<std::uint8_t>(link_.takes_hand_over() ? flags : flags & kEverConsumed));
+  if (takes_counts)  // kUnknownCounts becomes 0, which takes one byte
     for (const Holding& holding : attachment.holdings) out.num(holding.counts + 1U);
 }
 
@@ -422,16 +424,15 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
     case Op::cancelled: {
       const HolderId holder = in.num();
       if (!in.ok()) return false;
-      const auto found = consumers_.find(holder);
-      if (found == consumers_.end()) return true;
-      found->second.take_rest(found->first);
-      const Consumer gone = std::move(found->second);
-      consumers_.erase(found);
-      if (gone.stage == Stage::leaving)
-        gone.left();
-      else
-        gone.sink->cancelled();
+      consumers_.find(holder) == consumers_.end() ? EarlierHome(*this).fail_query(holder, QueueError::home_down)
+                                                  : cancel_consumers({holder});
       return true;
+    }
+    case Op::notice: {
+      const auto found = consumers_.find(in.num());
+      const std::string_view notice = in.text();
+      if (in.ok() && found != consumers_.end()) found->second.sink->on_notice(notice);
+      return in.ok();
     }
     default: return false;
   }

@@ -38,6 +38,7 @@ class ClientSide {
   void resume(HolderId holder);
   void get(metadata::QueueUid uid, HolderId holder, bool no_ack,
            std::function<void(const GetResult&)> done);
+  void send_request(metadata::QueueUid uid, HolderId holder, const LeaderRequest& asked, const OnReply& done);
   void settle(metadata::QueueUid uid, HolderId holder, std::span<const Position> positions, Settle how,
               std::string_view headers = {});
   void release(metadata::QueueUid uid, HolderId holder);
@@ -49,8 +50,8 @@ class ClientSide {
   void refuse(metadata::QueueUid uid);
 
   /// Another member leads the queue now: publishes are answered as lost, requests with home_down, and the consumers
-  /// are let go of without a word.
-  void leave(metadata::QueueUid uid);
+  /// are let go of without a word. With `drains`, they still get the deliveries that are on their way.
+  void leave(metadata::QueueUid uid, bool drains);
   void attach(metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment);
   void ask_who_leads(metadata::QueueUid uid);
 
@@ -67,40 +68,23 @@ class ClientSide {
   void on_loss(Loss loss);
   /// Tells the peer how much it may deliver, if that has changed.
   void tell_delivery_limits();
-  /// Gives buffered deliveries to sinks that can take again.
-  void pump();
   /// The publishes that wait for a node that was given up are counted by their watcher instead.
   std::size_t unanswered_bytes() const { return reachable_ ? unanswered_.bytes() : 0; }
   std::size_t consumers() const { return consumers_.size(); }
 
  private:
+  friend class EarlierHome;
+
   using Part = PublishPart;
   using Unanswered = UnansweredBlocks::Entry;
-  struct Buffered {
-    Position position;
-    std::uint32_t delivery_count, failed_count;
-    bool redelivered;
-    PinnedBlock block;
-    const char* record;
-    static Buffered of(const Delivery& delivery, MemoryAccount* account);
-    Delivery delivery(HolderId holder) const;
-  };
-  enum class Stage : std::uint8_t { asked, attached, leaving };
-  struct Consumer {
+  /// The flow of one consumer in this session. Its sink takes every delivery that arrives.
+  struct Flow {
     metadata::QueueUid uid;
     ConsumerSink* sink;
-    Stage stage{Stage::asked};
-    bool no_ack;
-    std::deque<Buffered> buffered;
-    std::size_t owed{0};             ///< taken, and not yet given back as credit
-    std::uint64_t came{0}, allowed{ConsumerSink::kNoLimit};  ///< deliveries, as the home node counts them
-    bool stream{false};              ///< it never delivers the same again by itself
-    Millis crowded_since{0};         ///< the channel's shared prefetch leaves no room for what is buffered; 0 = it does
-    std::function<void()> left;      ///< of unsubscribe
-    DeliveryPermits::Permit permit;
-    bool left_at_home{false};        ///< no more deliveries are on their way
-    bool takes() const;
-    void take_rest(HolderId holder);
+    std::uint64_t deliveries{0}, bytes{0};  ///< that have arrived
+    Grant granted{};
+    DeliveryPermits::Permit permit{};
+    bool awaits_answer{true};  ///< to subscribe or unsubscribe, which also tells the sink of an end
   };
   struct Request {
     metadata::QueueUid uid;
@@ -126,15 +110,7 @@ class ClientSide {
   bool on_lost(In& in);
   bool on_deliver(Op op, In& in, const BlockRef& block);
   bool on_wants(In& in);
-  void pay_credit(Consumer& consumer, HolderId holder);
-  void take(Consumer& consumer, const Delivery& delivery);
-  void give_back(Consumer& consumer, HolderId holder);
-  void look_for_room(Consumer& consumer, HolderId holder);
-  void give_back_late();
-  void owe(Consumer& consumer, HolderId holder, std::size_t record_bytes);
-  /// Tells the home node what the channel's shared prefetch leaves, `exactly` or when it has used half of what it knows of.
-  void allow(Consumer& consumer, HolderId holder, bool exactly);
-  void finish_leaving(HolderId holder);
+  void renew_grant(HolderId holder, Flow& flow, bool is_urgent = false);
   void fail_requests(const std::vector<std::uint64_t>& ids, QueueError error);
   void cancel_consumers(const std::vector<HolderId>& holders);
 
@@ -154,9 +130,7 @@ class ClientSide {
 
   std::uint64_t next_request_{1};
   OpenRequests<Request> requests_;
-  ByQueue<Consumer> consumers_;
-  std::vector<HolderId> resumed_;
-  std::set<HolderId> crowded_;
+  ByQueue<Flow> consumers_;
   DeliveryPermits permits_{link_, host_};
   KeptRecords kept_records_;
 };

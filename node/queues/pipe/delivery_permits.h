@@ -24,13 +24,12 @@ class DeliveryPermits {
   bool tell_limits();
   /// The window that the peer keeps for a consumer whose full window is `most`.
   std::size_t window(std::size_t most) const;
-  /// Sends a wanted permit if the sink has memory for it. A sink that refuses resumes later.
-  void grant(Permit& permit, HolderId holder, ConsumerSink& sink);
+  /// Returns the size of a wanted permit if the sink has memory for it, and otherwise 0. A sink
+  /// that refuses resumes later.
+  std::size_t grant(Permit& permit, ConsumerSink& sink);
   void on_loss() { told_ = {}; }
 
  private:
-  void send(Op op, std::uint64_t first, std::uint64_t second);
-
   Link& link_;
   PipeHost& host_;
   DeliveryLimits told_;  // in this session

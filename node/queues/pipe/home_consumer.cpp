@@ -3,14 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/home_side.h"
 
 namespace warren::broker::pipe {
 
 bool HomeConsumer::can_take() const {
   const std::size_t window = side_.allowance() == 0 ? room_ : std::min(room_, side_.allowance());
-  return used_ < window && delivered_ < allowed_ && !awaits_permit_ &&
-         (may_pass_full_link_ || side_.link_has_room(holder_));
+  return delivered_bytes_ - granted_.freed_bytes < window && delivered_ < granted_.deliveries &&
+         !awaits_permit_ && (may_pass_full_link_ || side_.link_has_room(holder_));
 }
 
 bool HomeConsumer::has_memory_for(std::size_t bytes, const Block*) {
@@ -22,6 +23,11 @@ bool HomeConsumer::has_memory_for(std::size_t bytes, const Block*) {
   permit_ = 0;
   side_.write_wants(holder_, bytes);
   return false;
+}
+
+void HomeConsumer::set_grant(const Grant& grant) {
+  granted_ = {grant.deliveries, std::min(grant.freed_bytes, delivered_bytes_)};
+  if (grant.permit != 0) permit(grant.permit);
 }
 
 void HomeConsumer::permit(std::size_t bytes) {
@@ -37,11 +43,13 @@ void HomeConsumer::deliver(const Delivery& delivery) {
   ++delivered_;
   may_pass_full_link_ = false;
   permit_ = 0;
-  used_ += delivery.message.record_size() + kDeliveryCost;
+  delivered_bytes_ += delivery.message.record_size() + kDeliveryCost;
   side_.write_delivery(uid_, holder_, delivery);
 }
 
 void HomeConsumer::cancelled() { side_.write_cancelled(holder_); }  // the end of this object
+
+void HomeConsumer::on_notice(std::string_view notice) { side_.write_notice(holder_, notice); }
 
 void HomeConsumer::activated() { side_.write_active(holder_, true); }
 
@@ -109,14 +117,21 @@ void HomeSide::write_wants(HolderId holder, std::size_t bytes) {
   out.num(bytes);
 }
 
-bool HomeSide::on_permit(In& in) {
-  HolderId holder = 0;
-  if (!take_holder(in, holder)) return false;
-  const std::uint64_t bytes = in.num();
+void HomeSide::write_notice(HolderId holder, std::string_view notice) {
+  if (!link_.takes_hand_over()) return EarlierClient(*this).write_notice(holder, notice);
+  Out out = op(Op::notice);
+  out.num(holder);
+  out.text(notice);
+}
+
+bool HomeSide::on_grant(Op op, In& in) {
+  const auto [holder, grant] =
+      op == Op::grant ? std::pair<HolderId, Grant>{in.num(), {in.num(), in.num(), in.num()}}
+                      : EarlierClient(*this).take_grant(op, in);
   const auto found = consumers_.find(holder);
   if (!in.ok() || found == consumers_.end()) return in.ok();
-  found->second->permit(bytes);
-  peer_memory_.permitted.insert(holder);
+  found->second->set_grant(grant);
+  if (grant.permit != 0) peer_memory_.permitted.insert(holder);
   resume(holder, *found->second);
   return true;
 }

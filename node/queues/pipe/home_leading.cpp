@@ -40,7 +40,10 @@ bool HomeSide::on_attach(In& in, Op op) {
     if (!take_holder(in, subscribers.active)) return false;
     subscribers.count = static_cast<std::uint32_t>(in.num(kPositionsMax));
     subscribers.again = static_cast<std::uint32_t>(in.num(subscribers.count));
-    subscribers.ever = in.u8() != 0;
+    const std::uint8_t flags = in.u8();
+    subscribers.ever = (flags & kEverConsumed) != 0;
+    subscribers.is_draining = (flags & kIsDraining) != 0;
+    attachment.reports_consumers = (flags & kOnlyPublishes) == 0;
   }
   if (op == Op::attach_counted)
     for (Holding& holding : attachment.holdings)

@@ -5,6 +5,7 @@
 
 #include "cluster/metadata/catalogue.h"
 #include "node/message/added_headers.h"
+#include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/publish_part.h"
 
 namespace warren::broker::pipe {
@@ -277,6 +278,7 @@ bool HomeSide::on_subscribe(In& in) {
     const auto found = consumers_.find(holder);
     if (found == consumers_.end() || found->second->request() != request)
       return answer(request, QueueError::gone);  // given up meanwhile
+    if (queue && EarlierClient(*this).serve_query(*queue, request, holder, spec)) return;
     HomeConsumer& sink = *found->second;
     QueueError error = queue ? queue->subscribe(spec, sink) : missing(uid);
     if (error == QueueError::consumer_silent && !link_.takes_version(6)) error = QueueError::exclusive_use;
@@ -296,12 +298,12 @@ bool HomeSide::on_get(In& in) {
   const metadata::QueueUid uid = in.num();
   HolderId holder = 0;
   if (!take_holder(in, holder)) return false;
-  const bool no_ack = in.u8() != 0;
+  const auto mode = static_cast<GetMode>(in.u8());
   if (!in.ok()) return false;
-  in_session(uid, [this, request, uid, holder, no_ack](const std::shared_ptr<ServedQueue>& queue) {
+  in_session(uid, [this, request, uid, holder, mode](const std::shared_ptr<ServedQueue>& queue) {
     if (!queue) return answer(request, missing(uid));
     used_.insert(uid);
-    queue->get(mapped(holder), no_ack, [this, request, uid, session = session_](const GetResult& got) {
+    EarlierClient::get(*queue, mapped(holder), mode, [this, request, uid, session = session_](const GetResult& got) {
       if (session != session_) return;
       std::string value;
       Out out(value);
@@ -330,7 +332,34 @@ bool HomeSide::on_settle(In& in, bool with_headers) {
     headers = {};
   }
   // Nothing is held in a queue that is not known, and nothing of it was delivered.
-  if (auto queue = host_.local_queues().local_queue(uid)) queue->settle(mapped(holder), positions, how, headers);
+  const auto queue = host_.local_queues().local_queue(uid);
+  if (queue && !EarlierClient::take_place_report(*queue, mapped(holder), positions, headers))
+    queue->settle(mapped(holder), positions, how, headers);
+  return true;
+}
+
+bool HomeSide::on_request(In& in) {
+  const std::uint64_t id = in.num();
+  const metadata::QueueUid uid = in.num();
+  HolderId holder = 0;
+  if (!take_holder(in, holder)) return false;
+  const LeaderRequest request = take_request(in);
+  if (!in.ok()) return false;
+  const auto done = [this, id, session = session_](const LeaderReply& reply) {
+    if (session != session_ || id == 0) return;
+    std::string value;
+    Out out(value);
+    out.u8(reply.is_at_end ? 1 : 0);
+    out.text(reply.facts);
+    answer(id, reply.error, value);
+  };
+  // Requests go only to a leader that has said that it serves, so they never wait for their queue.
+  if (const auto queue = host_.local_queues().local_queue(uid)) {
+    used_.insert(uid);
+    queue->request(mapped(holder), request, done);
+  } else {
+    done({missing(uid)});
+  }
   return true;
 }
 
@@ -406,7 +435,8 @@ bool HomeSide::on_op(Op op, In& in) {
   switch (op) {
     case Op::subscribe: return on_subscribe(in);
     case Op::get: return on_get(in);
-    case Op::permit: return on_permit(in);
+    case Op::request: return on_request(in);
+    case Op::grant: case Op::credit: case Op::allow: case Op::permit: return on_grant(op, in);
     case Op::delivery_limits: return on_delivery_limits(in);
     case Op::settle:
     case Op::settle_with: return on_settle(in, op == Op::settle_with);
@@ -427,27 +457,6 @@ bool HomeSide::on_op(Op op, In& in) {
       if (auto queue = host_.local_queues().local_queue(uid)) queue->unsubscribe(mapped(holder));
       consumers_.erase(holder);
       answer(request, QueueError::none);
-      return true;
-    }
-    case Op::credit: {
-      const metadata::QueueUid uid = in.num();
-      HolderId holder = 0;
-      if (!take_holder(in, holder)) return false;
-      const std::uint64_t bytes = in.num();
-      const auto found = consumers_.find(holder);
-      if (!in.ok() || found == consumers_.end()) return in.ok();
-      found->second->credit(bytes);
-      if (auto queue = host_.local_queues().local_queue(uid)) queue->resume(mapped(holder));
-      return true;
-    }
-    case Op::allow: {
-      HolderId holder = 0;
-      if (!take_holder(in, holder)) return false;
-      const std::uint64_t deliveries = in.num();
-      const auto found = consumers_.find(holder);
-      if (!in.ok() || found == consumers_.end()) return in.ok();
-      found->second->allow(deliveries);
-      resume(holder, *found->second);
       return true;
     }
     case Op::release: {
@@ -490,7 +499,11 @@ void HomeSide::on_loss(Loss) {
   ++session_;
   host_.local_queues().on_session_lost(peer_);
   for (const auto uid : std::exchange(used_, {}))
-    if (auto queue = host_.local_queues().local_queue(uid)) queue->release_range(base_, base_ + (HolderId{1} << kHolderBits));
+    if (auto queue = host_.local_queues().local_queue(uid)) {
+      queue->suspend_node(peer_, base_);
+      // A node of an earlier release cancels the consumers of a queue without replicas.
+      if (!link_.takes_hand_over() && !queue->def().moves()) queue->forget_node(peer_);
+    }
   consumers_.clear();
   starved_.holders.clear();
   peer_memory_.limits = {};

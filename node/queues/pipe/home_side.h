@@ -29,19 +29,19 @@ class HomeConsumer final : public ConsumerSink {
   HomeConsumer(HomeSide& side, metadata::QueueUid uid, HolderId holder, std::size_t window, std::uint64_t request)
       : side_(side), uid_(uid), holder_(holder), request_(request), room_(window) {}
   bool can_take() const override;
-  std::uint64_t room() const override { return allowed_ - std::min(allowed_, delivered_); }
+  std::uint64_t room() const override { return granted_.deliveries - std::min(granted_.deliveries, delivered_); }
   bool has_memory_for(std::size_t bytes, const Block* block) override;
   void deliver(const Delivery& delivery) override;
   void cancelled() override;
   void activated() override;
   void deactivated() override;
+  void on_notice(std::string_view notice) override;
   void starts_at(Position position) override { begin_ = position; }
   Position begin() const { return begin_; }  ///< of a stream's consumer; 0 = it is not told
   metadata::QueueUid uid() const { return uid_; }
   std::uint64_t request() const { return request_; }  ///< the one that has subscribed it
-  /// The client took that much.
-  void credit(std::size_t bytes) { used_ -= std::min(used_, bytes); }
-  void allow(std::uint64_t deliveries) { allowed_ = deliveries; }
+  const Grant& granted() const { return granted_; }
+  void set_grant(const Grant& grant);
   /// The client's node has memory for a message of this size. 0 only ends the wait for a permit.
   void permit(std::size_t bytes);
   /// Call periodically. Returns true if a permit has lapsed, because no message has used it since the last call.
@@ -57,8 +57,9 @@ class HomeConsumer final : public ConsumerSink {
   metadata::QueueUid uid_;
   HolderId holder_;  ///< as the peer names it
   std::uint64_t request_;
-  std::size_t room_, used_{0};
-  std::uint64_t delivered_{0}, allowed_{kNoLimit};
+  std::size_t room_;
+  std::uint64_t delivered_{0}, delivered_bytes_{0};
+  Grant granted_;
   Position begin_{0};
   std::size_t permit_{0};
   bool awaits_permit_{false}, is_permit_old_{false};
@@ -124,10 +125,13 @@ class HomeSide {
   std::size_t allowance() const { return peer_memory_.limits.allowance; }
   void write_wants(HolderId holder, std::size_t bytes);
   void write_cancelled(HolderId holder);
+  void write_notice(HolderId holder, std::string_view notice);
   void write_active(HolderId holder, bool active);
   void settled(std::uint64_t id, PublishBatch& batch);
 
  private:
+  friend class EarlierClient;
+
   using Work = std::function<void(const std::shared_ptr<ServedQueue>&)>;
   struct Parked {
     Work work;
@@ -154,7 +158,8 @@ class HomeSide {
   /// Whether the uid names a subscription of this node that is gone or about to go. `queue` is null if there is none.
   bool has_ended(metadata::QueueUid uid, const ServedQueue* queue) const;
   bool on_subscribe(In& in);
-  bool on_permit(In& in);
+  bool on_grant(Op op, In& in);
+  bool on_request(In& in);
   bool on_delivery_limits(In& in);
   void resume(HolderId holder, const HomeConsumer& consumer);
   void resume_starved();
@@ -172,7 +177,7 @@ class HomeSide {
   void announce_some();
   void tell_reasons();
 
-  static constexpr unsigned kHolderBits = 40;
+  static constexpr unsigned kHolderBits = std::countr_zero(kHoldersPerSession);
 
   MemberId peer_;
   Link& link_;

@@ -56,6 +56,14 @@ class LocalQueues {
   virtual void on_who_leads(MemberId, metadata::QueueUid) {}
   /// The session with that member has ended: what it attached with does not hold.
   virtual void on_session_lost(MemberId) {}
+  /// A session has opened with this run of the member's process. Its holders begin at `first`.
+  virtual void on_session_opened(MemberId, std::uint64_t /*incarnation*/, HolderId /*first*/) {}
+  /// The member's queues have become reachable or unreachable, or a new session has begun.
+  virtual void on_session_changed(MemberId) {}
+  /// The member's process has ended, with its clients and its transient queues.
+  virtual void on_process_ended(MemberId) {}
+  /// Precedes each frame and each tick, so that a pause of this process is noticed.
+  virtual void note_running() {}
 };
 
 /// How much a node may be sent for its consumers. 0 means that only PipeOptions sets a limit.

@@ -15,7 +15,7 @@ constexpr std::size_t kWholeBytesMax = references::kBodyBytesMax + (256 << 10);
 constexpr std::size_t kPinnedFactorMax = 4;
 
 std::uint8_t version_of(const Frame& hello) {
-  return !hello.second ? 1 : !hello.third ? 2 : !hello.fourth ? 3 : !hello.fifth ? 4 : !hello.sixth ? 5 : 6;
+  return !hello.second ? 1 : !hello.third ? 2 : !hello.fourth ? 3 : !hello.fifth ? 4 : !hello.sixth ? 5 : !hello.seventh ? 6 : 7;
 }
 
 }  // namespace
@@ -97,7 +97,7 @@ void Link::hello(bool ask, Millis now) {
   if (transport_ == nullptr) return;
   Frame frame = frame_of(FrameKind::hello);
   frame.ask = ask;
-  frame.second = frame.third = frame.fourth = frame.fifth = frame.sixth = true;
+  frame.second = frame.third = frame.fourth = frame.fifth = frame.sixth = frame.seventh = true;
   if (ask) asked_at_ = now;
   told_ = received_;
   transport_->send(peer_, encode_frame(frame));

@@ -86,7 +86,6 @@ class Link {
   bool open() const { return opened_; }
   /// The same, and the stream that stands now has carried both hellos.
   bool agreed() const { return agreed_; }
-  bool has_work() const { return !pending_.empty() || next_ < outbox_.size(); }
   std::size_t retained_bytes() const { return retained_ + pending_.size(); }
   /// The number of the frame that out() begins, and whether the peer has confirmed such a frame.
   std::uint64_t next_frame() const { return first_seq_ + outbox_.size(); }
@@ -95,6 +94,8 @@ class Link {
   bool second() const { return version_ >= 2; }
   /// The peer of this session is known to take the operations of this version, from 3 on.
   bool takes_version(unsigned version) const { return opened_ && version_ >= version; }
+  /// The peer's last hello has offered version 7. Otherwise the forms of earlier_releases.h apply.
+  bool takes_hand_over() const { return version_ >= 7; }
   std::uint64_t peer_incarnation() const { return known_.incarnation; }
   std::uint64_t session() const { return me_.session; }
 

@@ -125,6 +125,7 @@ struct Pipes::Peer final : LinkUser {
       case Op::deliver_again:
       case Op::forget_kept:
       case Op::wants:
+      case Op::notice:
       case Op::lost:
       case Op::leads:
       case Op::serves:
@@ -198,14 +199,18 @@ struct Pipes::Peer final : LinkUser {
     alarms_of.clear();
     memory_room = told_room = kPlentyOfRoom;
     since = all.host_.pipe_now();
+    if (loss == Loss::restarted) all.host_.local_queues().on_process_ended(id);
+    all.host_.local_queues().on_session_changed(id);
   }
 
   void on_open() override {
+    all.host_.local_queues().on_session_opened(id, link.peer_incarnation(), all.next_slot_ * kHoldersPerSession);
     home.on_open(all.next_slot_++);
     absent.on_session(link.peer_incarnation());
     client.on_open();
     client.tell_alarms(all.node_, all.alarms_);
     all.host_.own_wanted(id, true);
+    all.host_.local_queues().on_session_changed(id);
   }
 
   /// The peer's answers to one slice bring about the turn for the next.
@@ -271,6 +276,7 @@ Pipes::Peer& Pipes::peer(MemberId id) {
 
 void Pipes::on_frame(MemberId id, std::string_view bytes) {
   if (transport_ == nullptr) return;
+  host_.local_queues().note_running();
   peer(id).link.on_frame(bytes, host_.pipe_now());
   host_.want_pipe_turn();
 }
@@ -292,10 +298,12 @@ void Pipes::on_peer_down(MemberId id) {
 void Pipes::on_node_down(MemberId id, bool process_ended) {
   if (process_ended) peer(id).absent.on_peer_ended();
   peer(id).link.on_node_down();
+  if (process_ended) host_.local_queues().on_process_ended(id);
   host_.want_pipe_turn();
 }
 
 void Pipes::tick() {
+  host_.local_queues().note_running();
   const Millis now = host_.pipe_now();
   own_told_.give_up(now, [this](MemberId id) { return host_.suspects(id); });
   for (auto& [id, p] : peers_) {
@@ -311,7 +319,6 @@ void Pipes::tick() {
     p->client.tell_delivery_limits();
     p->replay_some();
     p->home.tick(now);
-    p->client.pump();
     p->home.end_turn();
     p->link.tick(now);
   }
@@ -447,10 +454,7 @@ std::uint64_t Pipes::least_memory_room() const {
 }
 
 void Pipes::pump() {
-  for (auto& [id, p] : peers_) {
-    p->replay_some();
-    p->client.pump();
-  }
+  for (auto& [id, p] : peers_) p->replay_some();
 }
 
 void Pipes::flush() {

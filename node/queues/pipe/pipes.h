@@ -20,7 +20,7 @@ namespace warren::broker::pipe {
 
 class Pipes;
 
-/// A queue that lives on another node. Kept alive by channels, like a local one.
+/// The way to a queue on another node. A QueueProxy stands between it and the channels.
 class RemoteQueue final : public QueueEndpoint {
  public:
   RemoteQueue(metadata::SharedQueueDef def, ClientSide& side, const Backlog& absent)
@@ -42,6 +42,10 @@ class RemoteQueue final : public QueueEndpoint {
   }
   void resume(HolderId holder) override { side_.resume(holder); }
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
+  void request(HolderId holder, const LeaderRequest& request, const OnReply& done) override {
+    if (!deleted_) return side_.send_request(def_->uid, holder, request, done);
+    if (done) done({QueueError::gone});
+  }
   void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {}) override {
     if (!deleted_) side_.settle(def_->uid, holder, positions, how, headers);
   }
@@ -66,9 +70,10 @@ class RemoteQueue final : public QueueEndpoint {
     on_deleted();
   }
   /// Of a queue with several copies: see ClientSide.
-  void leave() { side_.leave(def_->uid); }
+  void leave(bool drains = false) { side_.leave(def_->uid, drains); }
+  const Link& link() const { return side_.link(); }
   /// Whether the queue's node is told Holding::counts, and knows kReturned.
-  bool takes_counts() const { return side_.link().takes_version(5); }
+  bool takes_counts() const { return link().takes_hand_over() || link().takes_version(5); }
 
  private:
   template <class T, class Read>
@@ -100,8 +105,8 @@ class Pipes {
   /// Our stream to the peer stands (again), or is broken. A break alone loses nothing.
   void on_peer_up(MemberId peer);
   void on_peer_down(MemberId peer);
-  /// The node is given up (CNS-27): what its clients hold here returns to the queues, our consumers
-  /// there are cancelled, what waits there is refused. It is back with the next sign of it.
+  /// The session with the node ends, and what waits there is refused. It is back with the next sign of it.
+  /// Unless `process_ended`, the consumers on both sides keep their rights for a while.
   /// Publishes to its subscribers are confirmed instead, and if `process_ended` those to all its transient queues.
   void on_node_down(MemberId peer, bool process_ended = false);
   /// Every 50 ms or so.
@@ -148,7 +153,7 @@ class Pipes {
   void set_memory_room(std::uint64_t bytes);
   /// The least that a peer has told of itself. It is huge while all peers have plenty.
   std::uint64_t least_memory_room() const;
-  /// Hands buffered deliveries to sinks that can take again: early in a turn.
+  /// Sends the next publishes that were kept for absent nodes: early in a turn.
   void pump();
   /// Sends what there is to send: the end of a turn.
   void flush();

@@ -19,7 +19,7 @@ std::uint64_t In::num() {
 
 namespace {
 
-constexpr std::uint8_t kAsk = 1, kMore = 2, kSecond = 4, kThird = 8, kFourth = 16, kFifth = 32, kSixth = 64;  // others are ignored
+constexpr std::uint8_t kAsk = 1, kMore = 2, kSecond = 4, kThird = 8, kFourth = 16, kFifth = 32, kSixth = 64, kSeventh = 128;
 
 }  // namespace
 
@@ -31,7 +31,7 @@ std::string encode_frame(const Frame& frame) {
   out.u8(static_cast<std::uint8_t>(frame.kind));
   out.u8(static_cast<std::uint8_t>((frame.ask ? kAsk : 0) | (frame.more ? kMore : 0) | (frame.second ? kSecond : 0) |
                                    (frame.third ? kThird : 0) | (frame.fourth ? kFourth : 0) | (frame.fifth ? kFifth : 0) |
-                                   (frame.sixth ? kSixth : 0)));
+                                   (frame.sixth ? kSixth : 0) | (frame.seventh ? kSeventh : 0)));
   out.fixed(frame.from.incarnation);
   out.num(frame.from.session);
   out.fixed(frame.about.incarnation);
@@ -63,6 +63,7 @@ std::optional<Frame> decode_frame(std::string_view bytes) {
   frame.fourth = (flags & kFourth) != 0;
   frame.fifth = (flags & kFifth) != 0;
   frame.sixth = (flags & kSixth) != 0;
+  frame.seventh = (flags & kSeventh) != 0;
   frame.payload = in.raw(in.remaining());
   if (frame.kind != FrameKind::data && !frame.payload.empty()) return std::nullopt;
   if (frame.kind == FrameKind::data && frame.seq == 0) return std::nullopt;
@@ -121,7 +122,7 @@ void put_consumer(Out& out, const ConsumerSpec& spec) {
   out.num(spec.holder);
   out.text(spec.tag);
   out.u8(static_cast<std::uint8_t>((spec.no_ack ? 1 : 0) | (spec.exclusive ? 2 : 0) | (spec.again ? 4 : 0) |
-                                   (spec.stream_protocol ? 8 : 0)));
+                                   (spec.stream_protocol ? 8 : 0) | (spec.settled_by_node ? 16 : 0) | (spec.is_sole ? 32 : 0)));
   out.num(static_cast<std::uint32_t>(spec.priority));
   out.num(spec.prefetch);
   out.text(spec.arguments.encode());
@@ -139,6 +140,8 @@ ConsumerSpec take_consumer(In& in, bool* has_bad_arguments) {
   spec.exclusive = (flags & 2) != 0;
   spec.again = (flags & 4) != 0;
   spec.stream_protocol = (flags & 8) != 0;
+  spec.settled_by_node = (flags & 16) != 0;
+  spec.is_sole = (flags & 32) != 0;
   spec.priority = static_cast<std::int32_t>(in.num(UINT32_MAX));
   spec.prefetch = static_cast<std::uint32_t>(in.num(UINT32_MAX));
   auto arguments = FieldTable::decode(in.text());
@@ -152,6 +155,28 @@ ConsumerSpec take_consumer(In& in, bool* has_bad_arguments) {
   spec.user = in.text();
   spec.connection = in.num();
   return spec;
+}
+
+/// A request begins with its index in LeaderRequest.
+void put_request(Out& out, const LeaderRequest& request) {
+  out.num(request.index());
+  if (const auto* query = std::get_if<FactsQuery>(&request)) {
+    out.u8(static_cast<std::uint8_t>((query->reference ? 1 : 0) | (query->sets_fence ? 2 : 0)));
+    if (query->reference) out.text(*query->reference);
+  } else if (const auto* place = std::get_if<PlaceReport>(&request)) {
+    out.text(place->report);
+    put_positions(out, place->held);
+  }
+}
+
+LeaderRequest take_request(In& in) {
+  const std::uint64_t index = in.num(std::variant_size_v<LeaderRequest> - 1);
+  if (index == 1) return EndQuery{};
+  if (index == 2) return PlaceReport{std::string(in.text()), take_positions(in)};
+  const std::uint8_t flags = in.u8();
+  FactsQuery query{.sets_fence = (flags & 2) != 0};
+  if ((flags & 1) != 0) query.reference.emplace(in.text());
+  return query;
 }
 
 void put_delivery_head(Out& out, const Delivery& delivery) {

@@ -96,6 +96,7 @@ struct Frame {
   bool fourth{false};      ///< hello: and those of version 4
   bool fifth{false};       ///< hello: and those of version 5
   bool sixth{false};       ///< hello: and those of version 6
+  bool seventh{false};     ///< hello: and those of version 7
 };
 
 std::string encode_frame(const Frame& frame);
@@ -111,21 +112,23 @@ enum class Op : std::uint8_t {
   publish = 2,      ///< uid, n or 0 = every record of the block, n x (number, offset)
   subscribe = 3,    ///< request, uid, consumer
   unsubscribe = 4,  ///< request, uid, holder
-  credit = 5,       ///< uid, holder, bytes
-  get = 6,          ///< request, uid, holder, no_ack
+  credit = 5,       ///< before version 7: uid, holder, bytes
+  get = 6,          ///< request, uid, holder, GetMode
   settle = 7,       ///< uid, holder, how, positions
   release = 8,      ///< uid, holder
   ask = 9,          ///< request, uid, what
   publish_next = 10,  ///< uid, number, then as publish: to a queue with several copies
   attach = 11,      ///< uid, term, number of the first publish to come, holdings
   who_leads = 12,   ///< uid
-  attach_active = 13,  ///< version 2: as attach, then Subscribers: active (0 = not here), count, again, ever
-  allow = 14,       ///< version 2: holder, how many deliveries it may get in all since it subscribed
+  attach_active = 13,  ///< version 2: as attach, then Subscribers: active (0 = not here), count, again, ReportFlags
+  allow = 14,       ///< versions 2 to 6: holder, how many deliveries it may get in all since it subscribed
   same_block = 15,  ///< version 3: as block, without bytes: those of the last block in this message
   settle_with = 16, ///< as settle, then the headers to add; needs the feature flag compat_level
   attach_counted = 17,  ///< version 5: as attach_active, then the counts of each holding
   publish_unconfirmed = 18,  ///< version 6: as publish_next, for a client that has asked for no confirm
-  permit = 19,      ///< version 6: holder, bytes: its next delivery may have this size
+  permit = 19,      ///< only version 6: holder, bytes: its next delivery may have this size
+  grant = 28,       ///< version 7: holder, Grant
+  request = 29,     ///< version 7: request or 0, uid, holder, LeaderRequest
   // both ways
   reply = 20,       ///< token, record: a direct reply
   reply_known = 21, ///< request, token
@@ -151,6 +154,23 @@ enum class Op : std::uint8_t {
   deliver_kept = 41,   ///< as deliver; the receiver keeps the record under the next number, from 0
   deliver_again = 42,  ///< holder, the head of a delivery, the number of a kept record
   forget_kept = 43,
+  notice = 44,  ///< version 7: holder, bytes for ConsumerSink::on_notice
+};
+
+enum class GetMode : std::uint8_t {
+  client_settles = 0,
+  removed = 1,       ///< before version 7: nobody settles the message
+  node_settles = 2,  ///< version 7
+};
+
+/// Only the first of these is sent before version 7.
+enum ReportFlags : std::uint8_t { kEverConsumed = 1, kIsDraining = 2, kOnlyPublishes = 4 };
+
+/// All that a consumer's node allows the home node. The totals count from the subscription.
+struct Grant {
+  std::uint64_t deliveries{ConsumerSink::kNoLimit};  ///< it may get so many in total
+  std::uint64_t freed_bytes{0};  ///< so many have left its window
+  std::uint64_t permit{0};       ///< answers Op::wants: the next delivery may have this size
 };
 
 /// Whether the operation hands the records of the preceding block to a queue.
@@ -175,6 +195,9 @@ std::vector<Holding> take_holdings(In& in);
 void put_consumer(Out& out, const ConsumerSpec& spec);
 /// Arguments that are no valid table fail `in`, or set `*has_bad_arguments` if that is given.
 ConsumerSpec take_consumer(In& in, bool* has_bad_arguments = nullptr);
+
+void put_request(Out& out, const LeaderRequest& request);
+LeaderRequest take_request(In& in);
 
 /// Position and flags. The record follows as it stands.
 void put_delivery_head(Out& out, const Delivery& delivery);

@@ -17,6 +17,7 @@ Consumer& Consumers::add(ConsumerSpec spec, ConsumerSink& sink, Holder& holder) 
   c.sink = &sink;
   c.holder = &holder;
   holder.consumer = &c;
+  has_news_ = true;
   c.waiting = single_active_ && (expected_ != 0 ? c.spec.holder != expected_ : !order_.empty());
   order_.push_back(std::move(owned));
   renew(c);
@@ -71,6 +72,7 @@ void Consumers::activate_next() {
     if (best == nullptr || (by_priority_ && c->spec.priority > best->spec.priority)) best = c.get();
   if (best == nullptr) return;
   best->waiting = false;
+  has_news_ = true;
   renew(*best);
   best->sink->activated();
 }

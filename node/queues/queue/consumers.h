@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 namespace warren::broker {
@@ -92,6 +93,11 @@ class Consumers {
   /// How many messages consumers would take at once, as far as prefetch tells; at most `limit`.
   std::uint64_t capacity(std::uint64_t limit) const;
   const Consumer* active() const;
+  /// The consumer that left last, if it was noted and no other has come.
+  const FormerConsumer* former() const { return empty() ? former_.get() : nullptr; }
+  void note_former(FormerConsumer former) { former_ = std::make_unique<FormerConsumer>(std::move(former)); }
+  /// Returns whether a consumer has subscribed or become active since the previous call.
+  bool take_news() { return std::exchange(has_news_, false); }
   void check_invariants() const;
 
  private:
@@ -111,9 +117,11 @@ class Consumers {
   bool single_active_;
   bool by_priority_;
   bool preempts_;
+  bool has_news_{false};
   HolderId expected_{0};
   std::vector<std::unique_ptr<Consumer>> order_;  ///< by subscription
   std::vector<Round> rounds_;
+  std::unique_ptr<FormerConsumer> former_;
   Round* first_{nullptr};  ///< the highest round with anybody in it
 };
 

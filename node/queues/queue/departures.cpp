@@ -79,8 +79,12 @@ bool Departures::over_length(std::uint64_t extra_count, std::uint64_t extra_byte
     extra_count += dead_letters_.count();
     extra_bytes += dead_letters_.bytes();
   }
+  // The size of the withheld messages is not known, and clients may hold them.
+  const bool knows_bytes =
+      state_.withheld.empty() || state_.settings->overflow != Overflow::drop_head;
   return exceeds(state_.ready.count() + extra_count, state_.settings->max_length) ||
-         exceeds(state_.ready_bytes + extra_bytes, state_.settings->max_length_bytes);
+         (knows_bytes &&
+ exceeds(state_.ready_bytes + extra_bytes, state_.settings->max_length_bytes));
 }
 
 Departures::Step Departures::enforce_length() {
@@ -103,7 +107,7 @@ Departures::Step Departures::enforce_length() {
 
 Departures::Returning Departures::returning(const Consumers& consumers) const {
   Returning together;
-  together.limited = !state_.quorum && state_.settings->overflow == Overflow::drop_head &&
+  together.limited = !state_.quorum && state_.withheld.empty() && state_.settings->overflow == Overflow::drop_head &&
                      (state_.settings->max_length || state_.settings->max_length_bytes);
   if (!together.limited) return together;
   together.awaited.count = consumers.capacity(state_.ready.count());

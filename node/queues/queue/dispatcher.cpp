@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/queues/queue/delivery/transit_holder.h"
+#include "node/queues/queue/grace/awaited_nodes.h"
+#include "node/queues/queue/grace/roster_keeper.h"
 
 namespace warren::broker {
 
@@ -15,6 +16,14 @@ Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settin
       enqueuer_(state_, departures_, dead_letters_),
       consumers_(settings->single_active, state_.quorum, state_.weighted || state_.ranked),
       last_used_(host.steady_ms()) {}
+
+Dispatcher::~Dispatcher() = default;
+
+AwaitedNodes& Dispatcher::awaited() {
+  if (!awaited_) awaited_ = std::make_unique<AwaitedNodes>(*this);
+  state_.wants_pump = true;
+  return *awaited_;
+}
 
 // ---- messages come ------------------------------------------------------------------------------
 
@@ -30,7 +39,8 @@ TakeOver::Holders Dispatcher::holder_calls() {
 }
 
 bool Dispatcher::take_over(TakeOver& rest) {
-  if (!rest.begun()) expect_subscribers(rest.subscribers());
+  state_.leads = true;
+  if (!rest.begun() && awaited().expect(rest.reports())) rest.withhold_unclaimed();
   if (!rest.step(state_, dead_letters_, holder_calls())) return false;
   enqueuer_.begin_reading();
   state_.wants_pump = true;
@@ -52,15 +62,15 @@ void Dispatcher::drop_holder_if_idle(HolderId id) {
 }
 
 QueueError Dispatcher::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
-  if (spec.again && leading_ && leading_->consumers_again != 0) --leading_->consumers_again;
-  if (shuts_out(spec)) return why_shut_out();
-  if (leading_) leading_->exclusive_expected = 0;
+  const bool is_shut_out = shuts_out(spec);
+  if (awaited_ && (spec.again || !is_shut_out)) awaited().note_subscription(spec);
+  if (is_shut_out) return why_shut_out();
   Holder& holder = holder_of(spec.holder);
   if (holder.consumer != nullptr) return QueueError::in_use;
   state_.had_consumer = true;
-  if (leading_ && leading_->consumers_expected != 0) --leading_->consumers_expected;
   last_used_ = state_.host.steady_ms();
   consumers_.add(std::move(spec), sink, holder);
+  if (awaited_) awaited_->reconcile();
   state_.window.consumers_changed();
   state_.ledger.pager().set_active(true);
   state_.wants_pump = true;
@@ -78,8 +88,8 @@ void Dispatcher::unsubscribe(HolderId id) {
 void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
   last_used_ = state_.host.steady_ms();
   state_.window.consumers_changed();
-  if (leading_ && consumers_.empty())
-    leading_->former_consumer = std::make_unique<FormerConsumer>(FormerConsumer{
+  if (state_.leads && consumers_.empty())
+    consumers_.note_former({
         consumer.spec.tag, consumer.spec.channel_name, cancelled, state_.host.wall_ms()});
   if (consumers_.empty()) state_.ledger.pager().set_active(false);
   state_.wants_pump = true;  // for the next single active consumer and the expiry timer
@@ -120,7 +130,7 @@ bool Dispatcher::deliver_stretch() {
   Position p = head.first;
   Position auto_first = p;  // auto-acknowledged, not yet removed from the ledger
   std::uint64_t auto_bytes = 0;
-  std::uint64_t bytes = 0, no_ack = 0;
+  std::uint64_t bytes = 0, no_ack = 0, with_ack = 0;
   Tally kept_gone;  // persistent ones among them
   bool dead = false;
   Consumer* c = nullptr;
@@ -141,7 +151,7 @@ bool Dispatcher::deliver_stretch() {
     d.log_offset = static_cast<std::uint32_t>(m.body().data() - data);
     counts ? c->sink->deliver(CountedDelivery(d, state_.ledger.failures(p))) : c->sink->deliver(d);
     bytes += body;
-    if (c->spec.no_ack) {
+    if (c->spec.removes_on_delivery()) {
       ++no_ack;
       auto_bytes += body;
       if (logged && (state_.all_kept || m.persistent())) kept_gone.add(1, body);
@@ -149,7 +159,9 @@ bool Dispatcher::deliver_stretch() {
       if (auto_first < p) state_.ledger.remove_span(run_id, auto_first, p - auto_first, auto_bytes);
       auto_first = p + 1;
       auto_bytes = 0;
-      const Held held = state_.held_of(m, p, head.level, logged);
+      Held held = state_.held_of(m, p, head.level, logged);
+      held.auto_ack = c->spec.no_ack;
+      with_ack += c->spec.no_ack ? 0 : 1;
       c->holder->hold(held, state_.now_steady);
       unacked_.hold(held);
     }
@@ -165,7 +177,7 @@ bool Dispatcher::deliver_stretch() {
     state_.window.note_delivered(n);
     state_.ready_bytes -= bytes;
     state_.counters().deliver_no_ack += no_ack;
-    state_.counters().deliver += n - no_ack;
+    state_.counters().deliver += with_ack;
     if (head.returned) state_.counters().redeliver += n;
     if (kept_gone.count != 0) state_.persistent.sub(kept_gone.count, kept_gone.bytes);
     if (auto_first < p) state_.ledger.remove_span(run_id, auto_first, p - auto_first, auto_bytes);
@@ -185,11 +197,14 @@ bool Dispatcher::pump() {
   state_.now_wall = state_.host.wall_ms();
   state_.now_steady = state_.host.steady_ms();
   returns_.pump();
+  if (awaited_) awaited_->reconcile();
+  if (awaited_ && awaited_->empty()) awaited_.reset();
   state_.had_its_turn = !returns_.empty();
   if (state_.ledger.failed()) return serve_gets(), false;
   const bool all_read = enqueuer_.read_backlog(*this);
   if (state_.settings->passive) return state_.wants_pump;
   if (state_.auto_delete && !consumers_.empty()) state_.log_had_consumer();
+  RosterKeeper(*this).enter_consumers();
   if (DelaySchedule* delayed = enqueuer_.delayed()) {
     if (all_read) delayed->pump();  // an unread message may be the first that is due
     return state_.wants_pump;
@@ -207,8 +222,7 @@ bool Dispatcher::pump() {
   }
   if (departures_.ttl_active()) {
     bound |= departures_.expire_heads() == Step::bound;
-    if (state_.ready.empty() && unacked_.count == 0 && dead_letters_.count() == 0 &&
-        state_.retries.empty())
+    if (state_.waiting_count() == 0 && unacked_.count == 0 && dead_letters_.count() == 0)
       state_.ledger.no_expiration();
   }
   bound |=
@@ -222,7 +236,8 @@ bool Dispatcher::pump() {
 /// limit must then not drop what that consumer would already have, and a message with a TTL of 0
 /// must not expire at the end of the turn.
 bool Dispatcher::deliver_ready() {
-  if (!returns_.empty()) return consumers_.any_listed();
+  if (!returns_.empty() || (awaited_ && awaited_->delays_deliveries())) return consumers_.any_listed();
+  RosterKeeper(*this).enter_consumers();
   while (!state_.paused && !state_.ready.empty() && consumers_.next() != nullptr)
     if (!deliver_stretch()) return true;
   return false;
@@ -269,6 +284,7 @@ void Dispatcher::serve_gets() {
 }
 
 bool Dispatcher::try_get(PendingGet& get) {
+  if (awaited_ && awaited_->delays_deliveries()) return false;
   GetResult result;
   // A message with a TTL of 0 can go only to a consumer, never to basic.get.
   if (departures_.ttl_active() && consumers_.next() == nullptr) departures_.end_grace();
@@ -286,25 +302,22 @@ bool Dispatcher::try_get(PendingGet& get) {
   const ReadyIndex::Head head = state_.ready.head();
   Cursor& cursor = state_.cursor_of(head.level);
   Run* run = state_.ledger.open(cursor, head.first);
+  RosterKeeper(*this).enter_holder(get.holder);
   if (run == nullptr || state_.window.open(state_, nullptr, *run, head) <= head.first) return false;
   state_.window.note_delivered(1);
   const BlockRef block = run->block;
   const MessageView m(block->data() + run->base + cursor.offset);
-  const Held held = state_.held_of(m, head.first, head.level, run->logged());
+  Held held = state_.held_of(m, head.first, head.level, run->logged());
+  held.auto_ack = get.no_ack;
+  held.by_get = true;
   CountedDelivery d({get.holder, head.first, m, &block, head.returned}, state_.ledger.failures(head.first));
   d.log_entry = run->entry_of_offsets();
   d.log_offset = static_cast<std::uint32_t>(m.body().data() - block->data()) - run->base;
   state_.ready.consume(head, 1);
   state_.ready_bytes -= held.body_bytes;
   if (head.returned) ++state_.counters().redeliver;
-  if (get.no_ack) {
-    ++state_.counters().get_no_ack;
-    if (held.persistent) state_.persistent.sub(1, held.body_bytes);
-    state_.ledger.remove(head.first, held.body_bytes);
-  } else {
-    if (!is_transit_holder(get.holder)) ++state_.counters().get;
-    hold(get.holder, held);
-  }
+  if (!get.no_ack) ++state_.counters().get;
+  hold(get.holder, held);
   result.delivery = d;
   if (departures_.ttl_active())
     departures_.expire_heads();  // expired messages are not counted as remaining
@@ -358,7 +371,8 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
     const std::optional<Held> held = holder.held.take(p);
     if (!held) continue;
     unacked_.let_go(*held);
-    ++(is_transit_holder(id) ? state_.counters().get_no_ack : state_.counters().ack);
+    QueueCounters& counters = state_.counters();
+    ++(!held->auto_ack ? counters.ack : held->by_get ? counters.get_no_ack : counters.deliver_no_ack);
     if (held->persistent) state_.persistent.sub(1, held->body_bytes);
     if (acked.end != p || acked_logged != held->logged) {
       state_.ledger.remove_range(acked.first, acked.end, acked_bytes);
@@ -380,13 +394,12 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
 }
 
 void Dispatcher::release(HolderId id, Settle how) {
-  consumers_.give_up(id, id + 1);
-  if (leading_ && leading_->exclusive_expected == id) leading_->exclusive_expected = 0;
   std::erase_if(gets_, [&](const PendingGet& get) { return get.holder == id; });
   const auto it = holders_.find(id);
   if (it == holders_.end()) return;
   const auto consumer = consumers_.remove(id);
-  returns_.release(std::move(it->second.held), how);
+  // The node of a consumer without acknowledgements has settled all that the client has seen.
+  returns_.release(std::move(it->second.held), consumer && consumer->spec.no_ack ? Settle::unseen : how);
   holders_.erase(it);
   holders_.rest();
   state_.wants_pump = true;
@@ -394,9 +407,7 @@ void Dispatcher::release(HolderId id, Settle how) {
 }
 
 void Dispatcher::release_range(HolderId first, HolderId end) {
-  consumers_.give_up(first, end);
-  if (leading_ && leading_->exclusive_expected >= first && leading_->exclusive_expected < end)
-    leading_->exclusive_expected = 0;
+  if (awaited_) awaited_->give_up_place(first, end);
   state_.wants_pump = true;
   std::erase_if(gets_,
                 [&](const PendingGet& get) { return get.holder >= first && get.holder < end; });
@@ -410,6 +421,7 @@ void Dispatcher::release_range(HolderId first, HolderId end) {
 std::uint64_t Dispatcher::purge() {
   catch_up();
   returns_.finish_for_purge();
+  release_withheld(state_);
   state_.retries.wake_all(state_.ready);
   const std::uint64_t removed = state_.ready.count();
   state_.wants_pump = true;
@@ -458,11 +470,12 @@ void Dispatcher::let_go_of_purged(std::size_t most) {
 void Dispatcher::close(QueueError why) {
   std::vector<ConsumerSink*> sinks;
   for (const auto& c : consumers_.all()) sinks.push_back(c->sink);
-  while (!consumers_.empty()) consumers_.remove(consumers_.all().back()->spec.holder);
+  consumers_.forget(0, ~HolderId{0});  // No waiting consumer may hear that it is active.
   holders_.clear();
   returns_.clear();
   state_.ready.clear();
   state_.retries.clear();
+  state_.withheld.clear();
   purged_.reset();
   auto gets = std::move(gets_);
   gets_.clear();

@@ -20,10 +20,12 @@
 
 namespace warren::broker {
 
+class AwaitedNodes;
+
 /// The timestamp property in encoded properties (flags and values); nothing when absent.
 std::optional<std::uint64_t> timestamp_property(std::string_view props);
 
-/// Invariants: 1. every live message is in exactly one of: ready, waiting for a retry, held by one
+/// Invariants: 1. every live message is in exactly one of: ready, withheld, waiting for a retry, held by one
 /// holder, in the ReturnBacklog, dying; 2. the sums of ready, unacknowledged and persistent
 /// messages add up what these hold; 3. nothing is delivered whose delivery could be forgotten
 /// (DeliveryWindow).
@@ -31,6 +33,7 @@ class Dispatcher final : public LiveSource {
  public:
   Dispatcher(const metadata::QueueDef& def, const KeptSettings& settings, QueueHost& host,
              Ledger& ledger, QueueEndpoint& queue);
+  ~Dispatcher() override;
 
   // ---- messages come
   /// See Enqueuer::publish.
@@ -42,8 +45,9 @@ class Dispatcher final : public LiveSource {
   /// Like recovered(), for a replica's ledger with messages held by clients. Does one bounded step,
   /// and returns false if more remain.
   bool take_over(TakeOver& rest);
-  /// See ServedQueue::reclaim.
-  void reclaim(std::span<const Holding> holdings) { reclaim_deliveries(state_, holdings, holder_calls()); }
+  /// The nodes whose consumers are expected back. The object lasts until the next pump at least.
+  AwaitedNodes& awaited();
+  bool awaits_nodes() const { return awaited_ != nullptr; }
 
   // ---- consumers
   QueueError subscribe(ConsumerSpec spec, ConsumerSink& sink);
@@ -102,10 +106,6 @@ class Dispatcher final : public LiveSource {
   QueueDepth depth() const;
   Consumers& consumers() { return consumers_; }
   void fill(QueueStats& stats);
-  /// The consumer that left last. Kept only for replicated queues.
-  const FormerConsumer* former_consumer() const {
-    return leading_ && consumers_.empty() ? leading_->former_consumer.get() : nullptr;
-  }
   std::vector<ConsumerInfo> consumer_infos() const;
   std::uint64_t reader_run() const { return state_.cursors[0].run_id; }
   void live_in(Position first, Position end, std::vector<Range>& out) override;
@@ -113,6 +113,8 @@ class Dispatcher final : public LiveSource {
 
  private:
   friend class QueueLoader;  // node/queues/contents
+  friend class AwaitedNodes;
+  friend class RosterKeeper;
 
   using Step = Departures::Step;
   struct PendingGet {
@@ -132,17 +134,8 @@ class Dispatcher final : public LiveSource {
   void drop_holder_if_idle(HolderId id);
   void release(HolderId holder, Settle how);
   void consumer_left(const Consumer& consumer, bool cancelled);
-  void expect_subscribers(const Subscribers& subscribers);
-  bool expects_exclusive() const {
-    return leading_ && leading_->exclusive_expected != 0 &&
-           state_.host.steady_ms() < leading_->active_expected_until;
-  }
-  bool expects_consumers() const {
-    return leading_ && (leading_->consumers_expected != 0 || leading_->consumers_again != 0);
-  }
-  std::uint64_t consumer_count() const {
-    return consumers_.size() + (leading_ ? leading_->consumers_again : 0);
-  }
+  bool expects_consumers() const;
+  std::uint64_t consumer_count() const;
   bool shuts_out(const ConsumerSpec& spec) const;
   QueueError why_shut_out() const;
   void end_if_unused();
@@ -157,17 +150,7 @@ class Dispatcher final : public LiveSource {
   LazyContainer<std::map<HolderId, Holder>> holders_;
   std::list<PendingGet> gets_;
 
-  struct Leading {
-    Millis active_expected_until{0};
-    HolderId exclusive_expected{0};  ///< the former leader's exclusive consumer
-    /// The number of consumers still expected to resubscribe. Until they do, the queue does not
-    /// count as unused and drops nothing that they would have taken.
-    std::uint32_t consumers_expected{0};
-    std::uint32_t consumers_again{
-        0};  ///< those that clients consider subscribed, which are counted
-    std::unique_ptr<FormerConsumer> former_consumer;
-  };
-  std::unique_ptr<Leading> leading_;  ///< only for a replicated queue
+  std::unique_ptr<AwaitedNodes> awaited_;  ///< null while no node is awaited
 
   Unacknowledged unacked_;
   ReturnBacklog returns_{state_, departures_, dead_letters_, consumers_, unacked_};

@@ -3,6 +3,7 @@
 
 #include "base/bytes.h"
 #include "node/queues/queue/dispatcher.h"
+#include "node/queues/queue/grace/awaited_nodes.h"
 
 namespace warren::broker {
 
@@ -11,10 +12,9 @@ namespace warren::broker {
 Millis Dispatcher::next_timer() {
   const Millis now = state_.host.steady_ms();
   Millis at = departures_.next_expiry(now);
-  if (state_.settings->expires_ms && consumers_.empty())
+  if (state_.settings->expires_ms && consumer_count() == 0)
     at = std::min(at, std::max(last_used_, expiry_told_) + *state_.settings->expires_ms);
-  if (consumers_.expects() || expects_consumers())
-    at = std::min(at, leading_->active_expected_until);
+  if (awaited_) at = std::min(at, awaited_->next_due());
   at = std::min(at, dead_letters_.next_retry());
   if (const DelaySchedule* delayed = enqueuer_.delayed()) at = std::min(at, delayed->next_due(now));
   if (!state_.retries.empty())
@@ -24,13 +24,7 @@ Millis Dispatcher::next_timer() {
 
 void Dispatcher::on_timer() {
   const Millis now = state_.host.steady_ms();
-  if (consumers_.expects() && now >= leading_->active_expected_until)
-    consumers_.give_up(0, ~HolderId{0});
-  if (expects_consumers() && now >= leading_->active_expected_until) {
-    leading_->consumers_expected = leading_->consumers_again = 0;
-    end_if_unused();
-  }
-  if (state_.settings->expires_ms && consumers_.empty() &&
+  if (state_.settings->expires_ms && consumer_count() == 0 &&
       now >= std::max(last_used_, expiry_told_) + *state_.settings->expires_ms) {
     expiry_told_ = now;  // once per period
     state_.host.want_delete(state_.queue, "unused for longer than x-expires");
@@ -44,39 +38,26 @@ void Dispatcher::settings_changed(bool new_lease) {
   dead_letters_.retry_now();
 }
 
-/// The consumers of the former leader are about to subscribe again.
-void Dispatcher::expect_subscribers(const Subscribers& subscribers) {
-  constexpr Millis kActiveExpected = 3'000;  // the time allowed for resubscribing
-  state_.leads = true;
-  consumers_.expect(subscribers.active);
-  leading_ = std::make_unique<Leading>();
-  leading_->active_expected_until = state_.host.steady_ms() + kActiveExpected;
-  if (!state_.quorum && !state_.settings->single_active)
-    leading_->exclusive_expected = subscribers.active;
-  // An auto-delete queue is deleted only if no consumer is known to remain and none arrives from a
-  // node that has not reported yet.
-  state_.had_consumer = subscribers.ever && subscribers.count == 0;
-  leading_->consumers_expected = state_.auto_delete && state_.had_consumer ? 1 : subscribers.count;
-  leading_->consumers_again = subscribers.again;
-  // The consumers may have lost their node. Most client libraries reconnect within this time.
-  constexpr Millis kReconnect = 10'000;
-  if (state_.had_consumer && state_.ledger.marks().latest().had_consumer)
-    leading_->active_expected_until = state_.host.steady_ms() + kReconnect;
+bool Dispatcher::expects_consumers() const { return awaited_ && awaited_->expects_consumers(); }
+
+std::uint64_t Dispatcher::consumer_count() const {
+  return consumers_.size() + (awaited_ ? awaited_->consumer_count() : 0);
 }
 
 /// An exclusive consumer excludes all others, including those that are expected to resubscribe.
 bool Dispatcher::shuts_out(const ConsumerSpec& spec) const {
   if (state_.quorum) return false;
-  if (expects_exclusive() && spec.holder != leading_->exclusive_expected) return true;
+  if (awaited_ && awaited_->shuts_out(spec)) return true;
   if (!spec.exclusive) return !consumers_.empty() && consumers_.all().front()->spec.exclusive;
-  return state_.settings->single_active || (spec.again ? consumers_.size() : consumer_count()) != 0;
+  return state_.settings->single_active || !consumers_.empty();
 }
 
 QueueError Dispatcher::why_shut_out() const {
   const auto is_silent = [this](const auto& consumer) {
     return consumer->spec.node != 0 && state_.host.is_silent(consumer->spec.node);
   };
-  const bool will_pass = !consumers_.empty() && std::ranges::all_of(consumers_.all(), is_silent);
+  const bool will_pass = (!consumers_.empty() || (awaited_ && awaited_->has_absent())) &&
+                         std::ranges::all_of(consumers_.all(), is_silent);
   return will_pass ? QueueError::consumer_silent : QueueError::exclusive_use;
 }
 
@@ -87,7 +68,7 @@ void Dispatcher::end_if_unused() {
 }
 
 bool Dispatcher::life_is_over() const {
-  if (!consumers_.empty() || expects_consumers() || state_.settings->passive) return false;
+  if (consumer_count() != 0 || expects_consumers() || state_.settings->passive) return false;
   if (state_.auto_delete && state_.had_consumer) return !state_.settings->inert;
   return state_.settings->expires_ms && !dead_letters_.is_held_up() &&
          state_.host.steady_ms() >= last_used_ + *state_.settings->expires_ms;
@@ -100,7 +81,7 @@ void Dispatcher::touched() {
 // ---- listings -----------------------------------------------------------------------------------
 
 QueueDepth Dispatcher::depth() const {
-  std::uint64_t ready = state_.ready.count() + state_.retries.size() + returns_.returning();
+  std::uint64_t ready = state_.waiting_count() + returns_.returning();
   // Messages over the limit are dropped at the end of this turn, so they are not counted now.
   if (state_.settings->overflow == Overflow::drop_head && state_.settings->max_length &&
       *state_.settings->max_length >= 0)
@@ -122,7 +103,7 @@ Peeked Dispatcher::show(Position p, bool returned,
 }
 
 void Dispatcher::fill(QueueStats& stats) {
-  stats.ready = state_.ready.count() + state_.retries.size();
+  stats.ready = state_.waiting_count();
   stats.unacked = unacked_.count + dead_letters_.count();
   stats.ready_bytes = state_.ready_bytes;
   stats.unacked_bytes = unacked_.bytes + dead_letters_.bytes();
@@ -228,6 +209,7 @@ void Dispatcher::live_in(Position first, Position end, std::vector<Range>& out) 
   state_.ready.each_in(first, end, [&](const Range& r) { out.push_back(r); });
   dead_letters_.positions_in(first, end, out);
   state_.retries.each_in(first, end, add);
+  state_.withheld.each(first, end, [&](const Range& r) { out.push_back(r); });
   returns_.each_in(first, end, [&](const Held& held) { add(held.position); });
   for (const auto& [id, holder] : holders_)
     holder.held.each_in(first, end, [&](const Held& held) { add(held.position); });
@@ -243,6 +225,7 @@ void Dispatcher::check_invariants() const {
   };
   state_.ready.each([&](unsigned, const Range& r, bool) { add(r.first, r.end); });
   state_.retries.each_in(0, ~Position{0}, [&](Position p) { add(p, p + 1); });
+  state_.withheld.each([&](const Range& r) { add(r.first, r.end); });
   Unacknowledged unacked;
   const auto add_held = [&](const Held& held) {
     add(held.position, held.position + 1);
@@ -264,7 +247,7 @@ void Dispatcher::check_invariants() const {
   };
   WARREN_ASSERT(same(unacked, unacked_) && same(unacked.logged, unacked_.logged) &&
                 same(unacked.persistent, unacked_.persistent));
-  WARREN_ASSERT(!state_.ready.empty() || !state_.retries.empty() || state_.ready_bytes == 0);
+  WARREN_ASSERT(state_.waiting_count() != 0 || state_.ready_bytes == 0);
   const RunTable& runs = state_.ledger.runs();
   std::uint64_t total = 0;
   for (std::uint64_t id = runs.front_id(); id < runs.end_id(); ++id) {

@@ -205,7 +205,9 @@ Position Ledger::deliverable_end(const Run& run, unsigned level) const {
 }
 
 void Ledger::replace_marks(const DeliveryMarks& marks) {
-  const bool only_rises = marks.is_plain() && marks_.latest().is_plain() && marks.all >= marks_.latest().all;
+  const DeliveryMarks& before = marks_.latest();
+  const bool only_rises = marks.higher.empty() && before.higher.empty() && marks.all >= before.all &&
+                          marks.had_consumer == before.had_consumer && marks.roster == before.roster;
   marks_.replace(append_record(only_rises ? codec::encode_watermark(marks.all) : codec::encode_marks(marks), {}, nullptr), marks);
 }
 

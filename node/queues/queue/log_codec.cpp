@@ -137,23 +137,34 @@ ReturnedMessages take_counts(ByteReader& in, Position from) {
 }
 
 enum HeadFlags : std::uint8_t { kAnyExpiration = 1, kFurtherMarks = 2 };
+enum MarksFlags : std::uint8_t { kHadConsumer = 1, kHasRoster = 2 };
 
 /// Writes everything except DeliveryMarks::all.
 void put_further_marks(std::string& out, const DeliveryMarks& marks) {
-  put(out, marks.had_consumer ? 1 : 0);
+  put(out, (marks.had_consumer ? kHadConsumer : 0) | (marks.roster.empty() ? 0 : kHasRoster));
   put(out, marks.higher.size());
   for (const auto& [scope, position] : marks.higher) {
     put(out, scope);
     put(out, position);
   }
+  if (!marks.roster.empty()) put(out, marks.roster.size());
+  for (const auto& [member, roles] : marks.roster) {
+    put(out, member);
+    put(out, roles);
+  }
 }
 
 void take_further_marks(ByteReader& in, DeliveryMarks& marks) {
-  marks.had_consumer = (take(in) & 1) != 0;
+  const std::uint64_t flags = take(in);
+  marks.had_consumer = (flags & kHadConsumer) != 0;
   for (std::uint64_t left = take(in); left > 0 && in.ok(); --left) {
     const std::uint64_t scope = take(in), position = take(in);
     if (scope > DeliveryMarks::kPositions || position >= kPositionLimit || !marks.raise(static_cast<unsigned>(scope), position))
       in.fail();
+  }
+  for (std::uint64_t left = (flags & kHasRoster) != 0 ? take(in) : 0; left > 0 && in.ok(); --left) {
+    const std::uint64_t member = take(in), roles = take(in);
+    if (roles > UINT8_MAX || !marks.roster.emplace(member, static_cast<std::uint8_t>(roles)).second) in.fail();
   }
 }
 

@@ -18,6 +18,9 @@ struct QueueOptions {
   std::uint64_t flow_bytes{64ULL << 20};   ///< of the node, in flight to logs and members before publishers wait
   std::uint64_t share_bytes{0};            ///< of those, for one member or without a leader; 0: an eighth; at most half
   std::int64_t holders_wait_ms{1'000};     ///< a new leader's, until nodes have said what their clients hold
+  std::int64_t suspect_max_ms{3'000};      ///< these three are membership::SilenceLimits
+  std::int64_t consumer_grace_ms{15'000};
+  std::int64_t net_ticktime_ms{60'000};
   std::uint32_t removals_per_turn{8192};   ///< runs, or stretches of messages, that a purge lets go of in one turn
   std::uint32_t returns_per_turn{2048};    ///< messages that are returned or rejected in one turn
 };

@@ -4,6 +4,8 @@
 
 #include "cluster/raft/mutant.h"
 #include "node/queues/queue/accounting/queue_watch.h"
+#include "node/queues/queue/grace/awaited_nodes.h"
+#include "node/queues/queue/grace/roster_keeper.h"
 
 namespace warren::broker {
 
@@ -296,12 +298,16 @@ void Queue::shrink_if_idle() {
 }
 
 void Queue::review(ReviewReads& reads) {
-  if (!over() && !take_over_ && QueueWatch(dispatcher_).review(reads)) note_change();
+  if (over() || take_over_) return;
+  if (ledger_.marks().is_durable()) RosterKeeper(dispatcher_).remove_departed();
+  if (QueueWatch(dispatcher_).review(reads)) note_change();
 }
 
 void Queue::close_delivery_window() {
   QueueState& state = dispatcher_.state();
-  if (!over() && !take_over_) state.window.close(state);
+  if (over() || take_over_) return;
+  RosterKeeper(dispatcher_).remove_departed();
+  state.window.close(state);
 }
 
 void Queue::on_dead_letter(Position position, bool accepted) {
@@ -394,20 +400,38 @@ void Queue::recovered() {
   after();
 }
 
-bool Queue::take_over(std::vector<Holding> holdings, Subscribers subscribers) {
+bool Queue::take_over(std::vector<Holding> holdings, NodeReports reports) {
   if (over()) return true;
-  if (!take_over_) take_over_ = std::make_unique<TakeOver>(std::move(holdings), subscribers);
+  if (!take_over_) take_over_ = std::make_unique<TakeOver>(std::move(holdings), std::move(reports));
   if (!dispatcher_.take_over(*take_over_)) return false;
   take_over_.reset();
   after();
   return true;
 }
 
-void Queue::reclaim(std::span<const Holding> holdings) {
-  if (over() || settings_->passive) return;
+void Queue::suspend_node(std::uint64_t member, HolderId first) {
+  if (over()) return release_range(first, first + kHoldersPerSession);
+  dispatcher_.awaited().suspend(member, first, take_over_ != nullptr);
+  after();
+}
+
+void Queue::resume_node(std::uint64_t member, const Subscribers& subscribers) {
+  if (over() || !dispatcher_.awaits_nodes()) return;
+  dispatcher_.awaited().resume(member, subscribers);
+  after();
+}
+
+void Queue::forget_node(std::uint64_t member) {
+  if (over() || !dispatcher_.awaits_nodes()) return;
+  dispatcher_.awaited().note_ended(member);
+  after();
+}
+
+void Queue::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
+  if (over() || settings_->passive || holdings.empty()) return;
   // Only a ready message can be reclaimed, and these may still be on their way back.
   for (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty();) returns.pump();
-  dispatcher_.reclaim(holdings);
+  dispatcher_.awaited().reclaim(member, holdings);
   after();
 }
 

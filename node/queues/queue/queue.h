@@ -55,7 +55,7 @@ class Queue final : public ServedQueue {
   QueueStats stats() const override;
   std::vector<ConsumerInfo> consumers() const override;
   /// Null while there are consumers, or when none has left since this member serves the queue.
-  const FormerConsumer* former_consumer() const { return dispatcher_.former_consumer(); }
+  const FormerConsumer* former_consumer() const { return dispatcher_.consumers().former(); }
   /// The number of messages that are kept until the dead letter targets have them.
   std::uint64_t dead_letters() const { return dispatcher_.dead_letters().count(); }
   bool looked_at() override {
@@ -100,7 +100,7 @@ class Queue final : public ServedQueue {
   Result<void> replay(LogIndex index, std::string_view record, const BlockRef& block);
   void recovered();
   /// Takes over from the replica's ledger.
-  bool take_over(std::vector<Holding> holdings, Subscribers subscribers) override;
+  bool take_over(std::vector<Holding> holdings, NodeReports reports) override;
   void expect_from(std::uint64_t member, std::uint64_t incarnation, std::uint64_t first) override {
     if (!over()) ledger_.repeats().producers().expect(member, incarnation, first);
   }
@@ -112,11 +112,14 @@ class Queue final : public ServedQueue {
   friend class QueueLoader;  // these two are in node/queues/contents
   friend class ServedContents;
 
+  void suspend_node(std::uint64_t member, HolderId first) override;
+  void reclaim(std::uint64_t member, std::span<const Holding> holdings) override;
+  void resume_node(std::uint64_t member, const Subscribers& subscribers) override;
+  void forget_node(std::uint64_t member) override;
   void shrink_if_idle() override;
   void review(ReviewReads& reads) override;
   void retry_dead_letters() override;
   void close_delivery_window() override;
-  void reclaim(std::span<const Holding> holdings) override;
   bool remembers_consumer() const override { return ledger_.marks().latest().had_consumer; }
   void after();
   void after_read();

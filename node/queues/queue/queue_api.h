@@ -22,6 +22,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 namespace warren::broker {
@@ -37,8 +38,10 @@ inline constexpr Position kLostLead = Position{1} << 30;
 /// Under whom deliveries are held until settled: one per consumer, one per channel for basic.get.
 /// Unique in the node's life.
 using HolderId = std::uint64_t;
+/// A leader puts the number of a session in front of the holders of another node. A session has this many.
+inline constexpr HolderId kHoldersPerSession = HolderId{1} << 40;
 /// Holds what clients of a node rejected, until its node tells a new leader so. The largest that the pipe carries.
-inline constexpr HolderId kRejected = (HolderId{1} << 40) - 1;
+inline constexpr HolderId kRejected = kHoldersPerSession - 1;
 /// Holds what they returned, unless the log has that return already or another client has the message by now.
 inline constexpr HolderId kReturned = kRejected - 1;
 
@@ -71,7 +74,9 @@ class ConsumerSink {
   /// null. If not, can_take() is false until the sink calls QueueEndpoint::resume. Requires:
   /// can_take().
   virtual bool has_memory_for(std::size_t /*bytes*/, const Block* /*block*/) { return true; }
-  /// Takes one message. Requires: can_take(). Must not call back into the queue.
+  /// The bytes of the deliveries that a pipe has brought, and that still wait for the client.
+  virtual std::size_t buffered_bytes() const { return 0; }
+  /// Takes one message. Requires: can_take(), unless a pipe brings it. Must not call back into the queue.
   virtual void deliver(const Delivery& delivery) = 0;
   /// The queue cancelled the consumer (deleted, home node lost); the holder is gone already.
   virtual void cancelled() = 0;
@@ -81,6 +86,8 @@ class ConsumerSink {
   virtual void deactivated() {}
   /// The consumer of a stream begins there, or with what comes behind. Within subscribe().
   virtual void starts_at(Position) {}
+  /// The leader of a stream has sent an encoded LoanNotice. It keeps its place among the deliveries.
+  virtual void on_notice(std::string_view) {}
 };
 
 struct ConsumerSpec {
@@ -89,8 +96,10 @@ struct ConsumerSpec {
   bool no_ack{false};
   bool exclusive{false};
   bool again{false};               ///< a former leader had it
-  bool stream_protocol{false};     ///< it reads whole chunks, or makes a request (stream_requests.h)
+  bool stream_protocol{false};     ///< it reads whole chunks, or joins a group (stream_requests.h)
   bool outlasts_outage{false};     ///< it waits for a leader for as long as the queue exists
+  bool settled_by_node{false};     ///< with no_ack: the queue keeps each delivery until the client's node settles it
+  bool is_sole{false};             ///< the queue belongs to its client, so consumers on absent nodes are obsolete
   std::int32_t priority{0};
   std::uint32_t prefetch{0};       ///< 0 = no limit
   FieldTable arguments;
@@ -98,6 +107,8 @@ struct ConsumerSpec {
   std::string user;
   std::uint64_t connection{0};
   std::uint64_t node{0};           ///< member id of the client's node, 0 = this one
+
+  bool removes_on_delivery() const { return no_ack && !settled_by_node; }
 };
 
 enum class Settle : std::uint8_t {
@@ -134,20 +145,23 @@ struct Subscribers {
   std::uint32_t count{0};  ///< that will subscribe
   std::uint32_t again{0};  ///< of them, those whose clients have been told that they consume
   bool ever{false};        ///< there has been one
-  void add(const Subscribers& more) {
-    if (more.active != 0) active = more.active;
-    count += more.count;
-    again += more.again;
-    ever = ever || more.ever;
-  }
+  bool is_draining{false};  ///< deliveries of the former leader are still arriving, and a second report follows
+};
+
+/// The consumers of all nodes, as a new leader knows them when it takes a queue over.
+struct NodeReports {
+  std::vector<std::pair<std::uint64_t, Subscribers>> reported{};  ///< by member
+  std::vector<std::uint64_t> missing{};  ///< the members that have not reported, and may be alive
+  bool had_consumer{false};
 };
 
 /// What a node tells the new leader of a queue about its clients.
 struct Attachment {
   std::uint64_t incarnation{0};  ///< of the node
-  std::uint64_t first{1};        ///< number of the first publish that it will send
+  std::uint64_t first{1};        ///< number of the first publish that it will send; 0 = no news of publishes
   std::vector<Holding> holdings;
   Subscribers subscribers{};
+  bool reports_consumers{true};  ///< false: only `first` has a meaning
 };
 
 /// Of a look at a message that stays where it is. Reading: its bytes are on their way; ask again.
@@ -239,6 +253,27 @@ struct Asked {
   QueueError error{QueueError::none};
 };
 
+/// Asks a stream for its StreamFacts, as of all that its leader has accepted so far.
+struct FactsQuery {
+  std::optional<std::string> reference{};  ///< whose offset and sequence are wanted; "" stands for all
+  bool sets_fence{false};                  ///< needs the feature flag publisher_fences
+};
+/// Is answered when a reader has been given all messages that its stream has now.
+struct EndQuery {};
+/// Tells a stream's leader about a reader that another copy serves. It has no answer.
+struct PlaceReport {
+  std::string report;            ///< an encoded LoanReport
+  std::vector<Position> held{};  ///< the reader's deliveries, when its place is given back
+};
+using LeaderRequest = std::variant<FactsQuery, EndQuery, PlaceReport>;
+
+struct LeaderReply {
+  QueueError error{QueueError::none};
+  bool is_at_end{false};  ///< answers an EndQuery
+  std::string facts{};    ///< answers a FactsQuery
+};
+using OnReply = std::function<void(const LeaderReply&)>;
+
 /// A queue as channels see it. Order: calls from one channel take effect in call order.
 /// Answers: a queue that lives here gives them at once, inside the call, but what speaks of durability (purge,
 /// ask_settled) when it is true; a remote one later, and with QueueError::home_down when its node is lost before it answered.
@@ -266,9 +301,12 @@ class QueueEndpoint {
   /// The sink can take again.
   virtual void resume(HolderId holder) = 0;
   /// One message for basic.get, to be settled under `holder`; `done` may be called at once.
-  /// A stream hands out no message. If `holder` is one of its readers, it answers with `remaining` 0 once that reader
-  /// has been given all messages of this moment. Any other holder, and an older leader, get `unsupported`.
+  /// With `no_ack`, the caller acknowledges it on behalf of its client, and only the counters differ.
   virtual void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) = 0;
+  /// Only a stream answers these. release(holder) withdraws the request. `done` is empty for a PlaceReport.
+  virtual void request(HolderId /*holder*/, const LeaderRequest&, const OnReply& done) {
+    if (done) done({QueueError::unsupported});
+  }
   /// Ends deliveries held by `holder`; unknown positions are ignored (idempotent).
   /// `headers` are encoded pairs that the messages keep, also as dead letters (node/message/added_headers.h). Only
   /// quorum queues take them, and only with the feature flag compat_level.
@@ -311,6 +349,8 @@ class QueueLog {
   virtual bool surely_leads() { return true; }
   /// Whether every copy can read a record of codec::Kind::marks.
   virtual bool takes_marks() { return false; }
+  /// Whether every copy can read DeliveryMarks::roster.
+  virtual bool takes_roster() { return false; }
   /// Whether this member is passing its leadership to another one.
   virtual bool is_handing_over() const { return false; }
   /// Appends one record: `head` then `tail` (kept alive by `keep`). Gives its index at once.
@@ -397,8 +437,16 @@ class QueueHost {
   virtual void want_delete(QueueEndpoint& queue, std::string_view reason) = 0;
   /// Whether the cluster serves no clients, and these records come from one. The queue must refuse them.
   virtual bool refuses_client(const PublishBatch&, std::span<const RecordRef>) const { return false; }
-  /// Whether another member does not answer, so that its consumers are probably about to be cancelled.
+  /// Whether another member does not answer.
   virtual bool is_silent(std::uint64_t /*member*/) const { return false; }
+  /// How long a suspected member has been silent; 0 if it is not suspected.
+  virtual Millis silence_ms(std::uint64_t /*member*/) const { return 0; }
+  /// Whether the connection to another member is broken, so that its process may turn out to have ended.
+  virtual bool is_disconnected(std::uint64_t /*member*/) const { return false; }
+  /// The member whose client the holder is; nothing if its session has ended. Holder 0 belongs to this node.
+  virtual std::optional<std::uint64_t> member_of(HolderId holder) const { return holder / kHoldersPerSession; }
+  /// How long the consumers of a silent node keep their rights, unless a policy says otherwise.
+  virtual Millis default_grace_ms() const { return 0; }
   /// Where unlogged bodies may go; null = they stay in memory. Outlives the queue.
   virtual QueuePages* pages() { return nullptr; }
 };

@@ -58,6 +58,7 @@ struct QueueSettings {
   bool single_active{false};
   std::optional<std::int64_t> delivery_limit;  ///< >= 0; nothing = as often as it takes
   std::optional<std::int64_t> consumer_timeout_ms;
+  std::optional<std::int64_t> consumer_grace_ms;  ///< nothing = the node's setting applies
   std::optional<std::int64_t> stuck_after_ms;  ///< 0 = the queue is never reported as stuck
   bool dead_letter_at_least_once{false};  ///< only with a dead letter exchange
   bool marks_dead{false};  ///< the log says which messages are kept as dead letters

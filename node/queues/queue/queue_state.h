@@ -73,6 +73,8 @@ struct QueueState {
     if (ranked) return ranked_priority(m);
     return weighted ? m.priority() : static_cast<std::uint8_t>(level_of(m.priority()));
   }
+  /// The messages that count as ready, although some of them cannot be delivered yet.
+  std::uint64_t waiting_count() const { return ready.count() + retries.size() + withheld.count(); }
   ReadyIndex empty_index() const;
   /// The reader of a level. The reference lasts until the next call.
   Cursor& cursor_of(unsigned level) {
@@ -132,10 +134,12 @@ struct QueueState {
 
   ReadyIndex ready;
   RetryDelays retries;
+  IntervalSet
+      withheld;  ///< a former leader may have delivered these to a node that has not reported
   DeliveryWindow window;
   std::vector<Cursor> cursors;   ///< see cursor_of()
   Cursor side;                   ///< for messages that are not at a head
-  std::uint64_t ready_bytes{0};  ///< the bodies in `ready` and in `retries`
+  std::uint64_t ready_bytes{0};  ///< the bodies in `ready`, `retries` and `withheld`
   Tally persistent;
   const Millis served_since{host.wall_ms()};
   std::unique_ptr<QueueHistory> kept_history;  ///< null: nothing has happened

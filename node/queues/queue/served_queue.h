@@ -25,10 +25,26 @@ struct ReviewReads {
   }
 };
 
+/// The calls that tell a queue of nodes that are out of touch. See grace/README.md.
+class AbsenceListener {
+ public:
+  virtual ~AbsenceListener() = default;
+  /// The session whose holders begin at `first` has ended, but its node may be alive. The sinks are
+  /// not called again. The node's consumers keep their messages and their places for the grace.
+  virtual void suspend_node(std::uint64_t member, HolderId first) = 0;
+  /// Applies the holdings of a node that has reported late, or in a new session. A message that
+  /// another client has by now stays with that client. Order: those of kReturned come last.
+  virtual void reclaim(std::uint64_t member, std::span<const Holding> holdings) = 0;
+  /// Completes such a report. The messages that the node has not claimed never reached a client.
+  virtual void resume_node(std::uint64_t member, const Subscribers& subscribers) = 0;
+  /// The member's process has ended, so nothing is kept for it any longer.
+  virtual void forget_node(std::uint64_t member) = 0;
+};
+
 /// Every method answers within the call, unless the answer depends on durability. After
 /// on_deleted() or on_deposed(), every call does nothing but still answers. Owner: the queue's
 /// thread.
-class ServedQueue : public QueueEndpoint {
+class ServedQueue : public QueueEndpoint, public AbsenceListener {
  public:
   virtual QueueError subscribe(ConsumerSpec spec, ConsumerSink& sink) = 0;
   void subscribe(ConsumerSpec spec, ConsumerSink& sink,
@@ -109,12 +125,8 @@ class ServedQueue : public QueueEndpoint {
   /// Resumes where the former leader stopped, one bounded step at a time. Returns false if it must
   /// be called again. `holdings`, passed with the first call, are the deliveries that clients still
   /// hold, under their holder ids on this node; holder 0 marks acknowledged deliveries.
-  /// `subscribers` describes the consumers that will resubscribe.
-  virtual bool take_over(std::vector<Holding> holdings, Subscribers subscribers) = 0;
+  virtual bool take_over(std::vector<Holding> holdings, NodeReports reports) = 0;
   bool take_over(std::vector<Holding> holdings = {}) { return take_over(std::move(holdings), {}); }
-  /// Applies the holdings of a node that has reported after the take-over, as far as their messages
-  /// still wait for a redelivery. A message that another client has by now stays with that client.
-  virtual void reclaim(std::span<const Holding>) {}
   /// Announces that `member` will resend its unanswered publishes, from sequence number `first` on.
   virtual void expect_from(std::uint64_t member, std::uint64_t incarnation,
                            std::uint64_t first) = 0;

@@ -20,11 +20,22 @@ void restore_sums(QueueState& state) {
   if (state.persistent.count != 0) state.history().account.initial = state.persistent.count;
 }
 
-void make_ready(QueueState& state, Range range) {
+/// Says what becomes of the messages below the watermark.
+enum class Delivered : std::uint8_t {
+  recover,
+  withhold,
+  release,  ///< they were withheld, so all of them count as delivered
+};
+
+void make_ready(QueueState& state, Range range, Delivered delivered = Delivered::recover) {
   const DeliveryMarks& marks = state.ledger.marks().latest();
   const auto add = [&](unsigned level, Position first, Position end) {
-    const Position split = std::clamp(marks.of(level), first, end);
-    if (first < split) state.ready.recover(level, Range{first, split});
+    const Position split =
+        delivered == Delivered::release ? end : std::clamp(marks.of(level), first, end);
+    if (delivered == Delivered::withhold)
+      state.withheld.insert(first, split);
+    else if (first < split)
+      state.ready.recover(level, Range{first, split});
     if (split < end) state.ready.push(level, split, end);
   };
   if (state.top_level == 0) return add(0, range.first, range.end);
@@ -104,18 +115,19 @@ void restore_counts(QueueState& state, const Holding& holding) {
     state.ledger.set_failures(holding.position, {holding.counts, 0});
 }
 
-}  // namespace
-
-void restore_messages(QueueState& state, const IntervalSet& live) {
-  restore_sums(state);
+void place_messages(QueueState& state, const IntervalSet& live, Delivered delivered) {
   IntervalSet ready = live;
   RequeuedStretches at_back;
   const ReturnTable& returned = state.ledger.returned();
-  for (auto run = returned.next_from(0); run; run = returned.next_from(run->end())) {
+  const auto next_run = [&](Position from) {
+    const Range rest = live.next_from(from);
+    return rest.end == 0 ? std::nullopt : returned.next_from(rest.first);
+  };
+  for (auto run = next_run(0); run; run = next_run(run->end())) {
     const codec::Returns& returns = run->returns;
     if (keep_their_places(state, returns)) continue;
     ready.erase(run->first, run->end());
-    const bool waits = returns.until > state.host.wall_ms();
+    const bool waits = delivered == Delivered::recover && returns.until > state.host.wall_ms();
     for (Position p = run->first; p < run->end(); ++p)
       if (waits)
         state.retries.add(p, returns.until, logged_level_of(state, p));
@@ -125,25 +137,56 @@ void restore_messages(QueueState& state, const IntervalSet& live) {
         state.ready.put_back(logged_level_of(state, p), p);
   }
   while (!at_back.empty()) restore_at_back(state, at_back);
-  ready.each([&](const Range& range) { make_ready(state, range); });
+  ready.each([&](const Range& range) { make_ready(state, range, delivered); });
+}
+
+bool waits_for_redelivery(const QueueState& state, Position p) {
+  const auto at = state.ready.next_from(p);
+  return at && at->first == p && at->returned && !at->behind;
+}
+
+}  // namespace
+
+void restore_messages(QueueState& state, const IntervalSet& live) {
+  restore_sums(state);
+  place_messages(state, live, Delivered::recover);
+}
+
+void release_withheld(QueueState& state) {
+  if (state.withheld.empty()) return;
+  place_messages(state, std::exchange(state.withheld, {}), Delivered::release);
+  state.wants_pump = true;
+}
+
+bool is_known_return(const QueueState& state, const Holding& holding) {
+  if (!is_held_as(holding, kReturned)) return false;
+  const codec::Returns logged = state.ledger.failures(holding.position);
+  return logged.count > holding.counts || logged.dead();
 }
 
 void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
                         const TakeOver::Holders& holders) {
-  const std::uint64_t waiting = state.ready.count() + state.retries.size();
+  const bool is_transient = state.ledger.log() == nullptr;
+  if (!is_transient && !state.ledger.is_copy()) return;
   IntervalSet taken;
   std::vector<Position> settled;
   for (const Holding& holding : holdings) {
     const Position p = holding.position;
-    if (is_held_as(holding, kReturned) || taken.contains(p) ||
-        !state.ledger.recorded().live.contains(p))
-      continue;
+    if (taken.contains(p) || (!is_transient && !state.ledger.recorded().live.contains(p))) continue;
     // Before such a gap, a lost copy may have had another message at this position.
     if (state.ledger.next() - p >= kLostLead) continue;
-    const auto at = state.ready.next_from(p);
-    if (!at || at->first != p || !at->returned || at->behind) continue;
-    taken.insert(p, p + 1);
-    holders.hold(holding.holder, check_out(state, holding, taken.count() == waiting));
+    if (state.withheld.contains(p)) {
+      restore_counts(state, holding);
+      if (is_known_return(state, holding)) continue;
+      state.withheld.erase(p, p + 1);
+    } else if (!is_held_as(holding, kReturned) && waits_for_redelivery(state, p)) {
+      taken.insert(p, p + 1);
+    } else {
+      continue;
+    }
+    Held held = check_out(state, holding, taken.count() == state.waiting_count());
+    held.persistent = held.logged = !is_transient;
+    holders.hold(holding.holder, held);
     if (holding.holder == 0) settled.push_back(p);
   }
   state.ready.take_returned(taken);
@@ -175,9 +218,7 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
   }
   if (!settled.empty()) holders.acknowledge(0, settled);
   for (; !returns_.empty() && steps < kStep; returns_.pop_back(), ++steps) {
-    const codec::Returns logged = state.ledger.failures(returns_.back().position);
-    if (logged.count <= returns_.back().counts && !logged.dead())
-      hold_again(state, returns_.back(), holders);
+    if (!is_known_return(state, returns_.back())) hold_again(state, returns_.back(), holders);
   }
   for (; steps < kStep; ++steps) {
     const auto run = state.ledger.returned().next_from(returned_ + 1);
@@ -191,6 +232,8 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
     not_ready_.insert(p, p + 1);
     if (returns.dead())
       die_again(state, dead_letters, p, returns);
+    else if (due && withholds_)
+      state.withheld.insert(p, p + 1);
     else if (returns.before != 0)
       note_at_back(at_back_, returns.before, p);
     else if (due)
@@ -211,7 +254,7 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
       piece.end = held.first;
     }
     if (piece.first >= piece.end) continue;
-    make_ready(state, piece);
+    make_ready(state, piece, withholds_ ? Delivered::withhold : Delivered::recover);
     if (state.top_level != 0) steps += piece.end - piece.first - 1;  // message by message
   }
   return false;

@@ -31,10 +31,12 @@ class TakeOver {
     std::function<void(HolderId, std::span<const Position>)> acknowledge;
   };
 
-  TakeOver(std::vector<Holding> holdings, const Subscribers& subscribers)
-      : holdings_(std::move(holdings)), subscribers_(subscribers) {}
+  TakeOver(std::vector<Holding> holdings, NodeReports reports)
+      : holdings_(std::move(holdings)), reports_(std::move(reports)) {}
 
-  const Subscribers& subscribers() const { return subscribers_; }
+  const NodeReports& reports() const { return reports_; }
+  /// Withholds the unclaimed messages that may have been delivered. Call before the first step.
+  void withhold_unclaimed() { withholds_ = true; }
   bool begun() const { return begun_; }
   /// Returns true when every message has its place.
   bool step(QueueState& state, DeadLetterSender& dead_letters, const Holders& holders);
@@ -47,17 +49,24 @@ class TakeOver {
   void hold_again(QueueState& state, const Holding& holding, const Holders& holders);
 
   std::vector<Holding> holdings_;
-  Subscribers subscribers_;
+  NodeReports reports_;
   std::vector<Holding> returns_;  ///< those of kReturned, which yield to all other holdings
   RequeuedStretches at_back_;
   bool begun_{false};
+  bool withholds_{false};
   std::size_t looked_at_{0};  ///< of the holdings
   IntervalSet not_ready_;     ///< held, dying, or waiting for a retry
   Position returned_{0};      ///< the returned messages up to here have their places
   Position next_{0};          ///< from here on nothing is ready yet
 };
 
-/// See ServedQueue::reclaim.
+/// Makes the withheld messages ready, in the places that a take-over would have given them.
+void release_withheld(QueueState& state);
+
+/// Whether the holding is a return that the queue has already carried out.
+bool is_known_return(const QueueState& state, const Holding& holding);
+
+/// Gives withheld and returned messages back to their holders. See ServedQueue::reclaim.
 void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
                         const TakeOver::Holders& holders);
 

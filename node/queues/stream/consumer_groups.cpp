@@ -29,6 +29,8 @@ void ConsumerGroups::join(const ConsumerSpec& spec, ConsumerSink& sink) {
   member.joined_ms = group_argument(spec, kJoinedArgument);
   member.partition = group_argument(spec, kPartitionArgument);
   member.may_be_active = spec.again && member.notices.empty();
+  if (member.may_be_active && !groups_.contains(member.group)) kept_.insert(member.group);
+  if (!member.notices.empty()) kept_.erase(member.group);
   awaited_.erase(spec.holder);
   groups_[member.group].emplace(member.joined_ms, spec.holder);
   changed_.insert(member.group);
@@ -71,11 +73,35 @@ void ConsumerGroups::cancel_all() {
     if (member.sink != nullptr) member.sink->cancelled();
 }
 
+bool ConsumerGroups::keep_places(HolderId first, HolderId end) {
+  bool has_active = false;
+  for (auto at = members_.lower_bound(first); at != members_.end() && at->first < end; ++at) {
+    if (at->second.notices.empty()) continue;
+    kept_.insert(at->second.group);
+    has_active = true;
+  }
+  return has_active;
+}
+
+bool ConsumerGroups::awaits(std::uint64_t node, Millis now) const {
+  const auto found = silent_nodes_.find(node);
+  return found != silent_nodes_.end() && now < found->second;
+}
+
+Millis ConsumerGroups::next_due(Millis now) const {
+  if (now < waits_until_) return waits_until_;
+  Millis due = now;
+  for (const auto& [node, until] : silent_nodes_) due = std::max(due, until);
+  return due;
+}
+
 void ConsumerGroups::pump(Millis now, Millis wall_ms) {
   if (now < waits_until_ || !awaited_.empty()) return;
+  if (next_due(now) == now) kept_.clear();
   std::erase_if(changed_, [&](const std::string& name) {
     const auto group = groups_.find(name);
-    return group == groups_.end() || settle_roles(group->second, wall_ms);
+    return group == groups_.end() ||
+           (!kept_.contains(name) && settle_roles(group->second, wall_ms));
   });
 }
 

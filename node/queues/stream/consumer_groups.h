@@ -26,9 +26,17 @@ class ConsumerGroups {
   void release_range(HolderId first, HolderId end);
   void cancel_all();
 
+  /// Keeps the places of the active members in [first, end) vacant while a node is awaited. Returns
+  /// false if there is no such member.
+  bool keep_places(HolderId first, HolderId end);
+  /// The silent node may have active members until this steady time.
+  void await_node(std::uint64_t node, Millis until) { silent_nodes_[node] = until; }
+  bool awaits(std::uint64_t node, Millis now) const;
+  void stop_awaiting(std::uint64_t node) { silent_nodes_.erase(node); }
+
   bool has_work() const { return !changed_.empty(); }
-  /// The steady time before which pump() does nothing.
-  Millis waits_until() const { return waits_until_; }
+  /// The steady time at which a wait of pump() ends. It is not after `now` if there is none.
+  Millis next_due(Millis now) const;
   void pump(Millis now, Millis wall_ms);
 
  private:
@@ -52,6 +60,8 @@ class ConsumerGroups {
   std::map<std::string, Order> groups_;
   std::set<std::string> changed_;
   std::set<HolderId> awaited_;  ///< they hold notices, and their groups are not known yet
+  std::map<std::uint64_t, Millis> silent_nodes_;
+  std::set<std::string> kept_;  ///< the groups whose active member may be on one of those nodes
   Millis waits_until_{0};
   Position last_notice_{0};
 };

@@ -20,7 +20,7 @@ void EndWaiters::answer(const HasReached& has_reached) {
     due.push_back(std::move(waiter->second.done));
     waiters_.erase(waiter);
   }
-  for (const Done& done : due) done({});
+  for (const Done& done : due) done({.is_at_end = true});
 }
 
 void EndWaiters::release_range(HolderId first, HolderId end, QueueError error) {
@@ -28,7 +28,7 @@ void EndWaiters::release_range(HolderId first, HolderId end, QueueError error) {
   for (auto at = waiters_.lower_bound(first); at != waiters_.end() && at->first < end;
        at = waiters_.erase(at))
     due.push_back(std::move(at->second.done));
-  for (const Done& done : due) done({std::nullopt, 1, error});
+  for (const Done& done : due) done({error});
 }
 
 }  // namespace warren::broker

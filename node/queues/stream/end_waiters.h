@@ -12,7 +12,7 @@ namespace warren::broker {
 /// Each question is answered once, and a reader has at most one. Owner: the stream.
 class EndWaiters {
  public:
-  using Done = std::function<void(const GetResult&)>;
+  using Done = OnReply;
   using HasReached = std::function<bool(HolderId reader, Position end)>;
 
   bool empty() const { return waiters_.empty(); }

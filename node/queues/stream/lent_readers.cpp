@@ -3,9 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/queues/stream/entry_pack.h"
-#include "node/queues/stream/stream_requests.h"
-
 namespace warren::broker {
 
 namespace {
@@ -14,8 +11,7 @@ constexpr Millis kBetweenNoticesMs = 100;
 constexpr int kListenersTried = 16;
 
 void send_loan_notice(const StreamReader& reader, const LoanNotice& notice) {
-  const BlockRef block = make_carrier(kLeaderAnswer, {}, encode_loan_notice(notice), 0);
-  reader.sink->deliver({reader.spec.holder, kLoanPosition, MessageView(block->data()), &block});
+  reader.sink->on_notice(encode_loan_notice(notice));
 }
 
 }  // namespace

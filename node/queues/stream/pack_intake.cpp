@@ -21,11 +21,10 @@ std::uint64_t PackIntake::newest_fence(std::string_view reference, const StreamI
   return appended != fences_.end() ? appended->second : index.fences().find(reference).value_or(0);
 }
 
-std::optional<std::string> PackIntake::fence(const FieldTable& query, const StreamIndex& index,
+std::optional<std::string> PackIntake::fence(const FactsQuery& query, const StreamIndex& index,
                                              Millis now) {
-  const FieldValue* asked = query.find(kQueryArgument);
-  if (asked == nullptr || query.find(kFenceArgument) == nullptr) return std::nullopt;
-  const auto reference = asked->as_string();
+  if (!query.sets_fence) return std::nullopt;
+  const auto& reference = query.reference;
   if (!reference || reference->empty() || reference->size() > kMaxNameBytes) return std::nullopt;
   std::erase_if(fences_,
                 [&](const auto& each) { return index.fences().find(each.first) >= each.second; });

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "node/queues/queue/queue_api.h"
 #include "node/queues/stream/stream_index.h"
 
 namespace warren::broker {
@@ -26,7 +27,7 @@ class PackIntake {
   std::optional<Decision> admit(const MessageView& record, const StreamIndex& index, Position next);
   /// Returns the log record of the fence that a query asks for, which the caller must append. From
   /// then on, packs of that reference are refused if their fence limit is below `now`.
-  std::optional<std::string> fence(const FieldTable& query, const StreamIndex& index, Millis now);
+  std::optional<std::string> fence(const FactsQuery& query, const StreamIndex& index, Millis now);
 
  private:
   /// The highest publishing id in a pack that may not be committed yet.

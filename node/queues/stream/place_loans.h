@@ -1,6 +1,6 @@
 #pragma once
 // The messages with which a stream's leader lends the place of a reader to that reader's node. They
-// travel as deliveries and settlements of the reader, and need the feature flag `body_references`.
+// travel as notices and as PlaceReport, and need the feature flag `body_references`.
 
 #include <cstdint>
 #include <optional>
@@ -10,10 +10,6 @@
 #include "node/queues/stream/stream_reader.h"
 
 namespace warren::broker {
-
-/// No message has this position. A delivery with it is a LoanNotice, and a settlement that begins
-/// with it has a LoanReport as its headers.
-inline constexpr Position kLoanPosition = 0;
 
 /// The place of a reader, which means the same in every copy of the stream.
 struct LoanedPlace {
@@ -34,8 +30,7 @@ struct LoanNotice {
   std::optional<LoanedPlace> place{};  ///< if set, the node serves the reader from here on
 };
 
-/// The reader's node sends this to the leader. The further positions of the settlement are
-/// deliveries that the reader holds when its place is given back.
+/// The reader's node sends this to the leader.
 struct LoanReport {
   enum class Kind : std::uint8_t { request, progress, give_back };
   Kind kind{Kind::request};

@@ -14,10 +14,27 @@ const StreamReader* StreamQueue::find_reader(HolderId holder) const {
   return served == readers_.all().end() ? nullptr : &served->second;
 }
 
-void StreamQueue::get(HolderId holder, bool, std::function<void(const GetResult&)> done) {
-  if (over() || find_reader(holder) == nullptr)
-    return done({std::nullopt, 0, over() ? over_ : QueueError::unsupported});
-  requests_.ends.add(holder, index_->next(), std::move(done));
+void StreamQueue::get(HolderId, bool, std::function<void(const GetResult&)> done) {
+  done({std::nullopt, 0, over() ? over_ : QueueError::unsupported});
+}
+
+void StreamQueue::request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
+  if (over()) return done ? done({over_}) : void();
+  if (const auto* place = std::get_if<PlaceReport>(&request)) {
+    if (const auto report = decode_loan_report(place->report))
+      lent_.on_report(holder, *report, place->held);
+    idle_since_ = host_.wall_ms();
+  } else if (const auto* query = std::get_if<FactsQuery>(&request)) {
+    if (closed_) return done({QueueError::gone});
+    if (auto fence = taken_.packs.fence(*query, *index_, host_.wall_ms())) {
+      last_ = log_.append(std::move(*fence), {}, nullptr);
+      requests_.queries.note_fence(host_.steady_ms());
+    }
+    requests_.queries.add(holder, *query, done, last_);
+  } else {
+    if (find_reader(holder) == nullptr) return done({QueueError::unsupported});
+    requests_.ends.add(holder, index_->next(), done);
+  }
   want_pump();
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/queues/stream/entry_pack.h"
 #include "node/queues/stream/stream_requests.h"
 
 namespace warren::broker {
@@ -23,10 +22,9 @@ std::map<std::string, std::uint64_t, std::less<>> numbers_asked(const TrackedNum
 
 }  // namespace
 
-void StreamQueries::add(const ConsumerSpec& spec, ConsumerSink& sink, LogIndex appended) {
-  Query& query = waiting_[spec.holder] = {&sink, appended, std::nullopt};
-  if (const FieldValue* asked = spec.arguments.find(kQueryArgument))
-    if (const auto reference = asked->as_string()) query.reference.emplace(*reference);
+void StreamQueries::add(HolderId holder, const FactsQuery& query, const OnReply& done,
+                        LogIndex appended) {
+  waiting_[holder] = {done, appended, query.reference};
 }
 
 void StreamQueries::release_range(HolderId first, HolderId end) {
@@ -37,7 +35,7 @@ void StreamQueries::answer(const StreamIndex& index, LogIndex committed, Positio
                            Millis now, Millis steady_ms) {
   for (auto at = waiting_.begin(); at != waiting_.end();) {
     const Query& query = at->second;
-    if (query.after > committed || !query.sink->can_take()) {
+    if (query.after > committed) {
       ++at;
       continue;
     }
@@ -55,19 +53,14 @@ void StreamQueries::answer(const StreamIndex& index, LogIndex committed, Positio
       const auto least_age = static_cast<std::uint64_t>(steady_ms - fenced_at_);
       facts.now_ms = std::max(static_cast<std::uint64_t>(now), facts.fence_ms + least_age);
     }
-    const BlockRef block = make_carrier(kLeaderAnswer, {}, encode_facts(facts), 0);
-    Delivery delivery;
-    delivery.holder = at->first;
-    delivery.position = kNoticePositions;
-    delivery.message = MessageView(block->data());
-    delivery.block = &block;
-    query.sink->deliver(delivery);
-    at = waiting_.erase(at);
+    const auto answered = waiting_.extract(at);
+    answered.mapped().done({.facts = encode_facts(facts)});
+    at = waiting_.upper_bound(answered.key());
   }
 }
 
-void StreamQueries::cancel_all() {
-  while (!waiting_.empty()) waiting_.extract(waiting_.begin()).mapped().sink->cancelled();
+void StreamQueries::fail_all(QueueError why) {
+  while (!waiting_.empty()) waiting_.extract(waiting_.begin()).mapped().done({why});
 }
 
 }  // namespace warren::broker

@@ -9,11 +9,10 @@
 
 namespace warren::broker {
 
-/// A query is a subscription that gets one delivery, a kLeaderAnswer.
 class StreamQueries {
  public:
   /// The answer waits until `appended`, the leader's newest log entry, is committed.
-  void add(const ConsumerSpec& spec, ConsumerSink& sink, LogIndex appended);
+  void add(HolderId holder, const FactsQuery& query, const OnReply& done, LogIndex appended);
   /// Call when a fence is set, and when the leader takes over the fences of former leaders.
   void note_fence(Millis steady_ms) { fenced_at_ = steady_ms; }
   void release_range(HolderId first, HolderId end);
@@ -21,11 +20,11 @@ class StreamQueries {
   /// `last_chunk` is the first position of the newest committed chunk.
   void answer(const StreamIndex& index, LogIndex committed, Position last_chunk, Millis now,
               Millis steady_ms);
-  void cancel_all();
+  void fail_all(QueueError why);
 
  private:
   struct Query {
-    ConsumerSink* sink{nullptr};
+    OnReply done;
     LogIndex after{0};
     std::optional<std::string> reference;  ///< "" stands for all
   };

@@ -21,6 +21,7 @@ StreamQueue::StreamQueue(metadata::QueueDef def, const QueueSettings& settings, 
                          MemoryBudget& memory)
     : def_(std::move(def)),
       retention_(settings.retention),
+      grace_ms_(settings.consumer_grace_ms),
       host_(host),
       log_(log),
       index_(std::move(index)),
@@ -165,6 +166,7 @@ void StreamQueue::drop_old() {
 
 void StreamQueue::apply_settings(QueueSettings settings) {
   retention_ = settings.retention;
+  grace_ms_ = settings.consumer_grace_ms;
   if (over()) return;
   drop_old();
   want_timer();
@@ -174,15 +176,6 @@ void StreamQueue::apply_settings(QueueSettings settings) {
 
 QueueError StreamQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   if (over() || closed_) return over() ? over_ : QueueError::gone;
-  if (spec.stream_protocol && spec.arguments.find(kQueryArgument) != nullptr) {
-    if (auto fence = taken_.packs.fence(spec.arguments, *index_, host_.wall_ms())) {
-      last_ = log_.append(std::move(*fence), {}, nullptr);
-      requests_.queries.note_fence(host_.steady_ms());
-    }
-    requests_.queries.add(spec, sink, last_);
-    want_pump();
-    return QueueError::none;
-  }
   if (spec.stream_protocol && spec.arguments.find(kGroupArgument) != nullptr) {
     requests_.groups.join(spec, sink);
     want_pump();
@@ -248,13 +241,7 @@ void StreamQueue::resume(HolderId holder) {
 }
 
 void StreamQueue::settle(HolderId holder, std::span<const Position> positions, Settle,
-                         std::string_view headers) {
-  if (!positions.empty() && positions.front() == kLoanPosition && !headers.empty()) {
-    if (const auto report = decode_loan_report(headers))
-      lent_.on_report(holder, *report, positions.subspan(1));
-    idle_since_ = host_.wall_ms();
-    return want_pump();
-  }
+                         std::string_view) {
   if (lent_.all().contains(holder))
     counters_.ack += positions.size();  // The node has sent them before it got the place.
   else if (readers_.all().contains(holder))
@@ -274,17 +261,38 @@ void StreamQueue::release_range(HolderId first, HolderId end) {
   if (requests_.wait() || !lent_.all().empty() || readers_.cache().awaits_turn()) want_pump();
 }
 
-bool StreamQueue::take_over(std::vector<Holding> holdings, Subscribers) {
+bool StreamQueue::take_over(std::vector<Holding> holdings, NodeReports reports) {
   for (const Holding& holding : holdings)
     if (holding.holder != 0 && holding.position >= kNoticePositions)
       requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
-  reclaim(holdings);
+  for (const std::uint64_t member : reports.missing)
+    if (host_.silence_ms(member) != 0) requests_.groups.await_node(member, end_of_grace(member));
+  reclaim(0, holdings);
   return true;
 }
 
+Millis StreamQueue::end_of_grace(std::uint64_t member) const {
+  return host_.steady_ms() - host_.silence_ms(member) +
+         grace_ms_.value_or(host_.default_grace_ms());
+}
+
+/// A reader goes on from its own position, so only the active members of groups have rights.
+void StreamQueue::suspend_node(std::uint64_t member, HolderId first) {
+  if (requests_.groups.keep_places(first, first + kHoldersPerSession))
+    requests_.groups.await_node(member, end_of_grace(member));
+  release_range(first, first + kHoldersPerSession);
+}
+
+void StreamQueue::forget_node(std::uint64_t member) {
+  requests_.groups.stop_awaiting(member);
+  if (requests_.wait()) want_pump();
+}
+
 /// The deliveries count towards the prefetch of their readers. A node may report them twice.
-void StreamQueue::reclaim(std::span<const Holding> holdings) {
+void StreamQueue::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
   for (const Holding& holding : holdings) {
+    if (holding.position >= kNoticePositions && requests_.groups.awaits(member, host_.steady_ms()))
+      requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
     if (holding.holder == 0 || holding.position >= kNoticePositions ||
         lent_.all().contains(holding.holder))
       continue;
@@ -345,8 +353,8 @@ void StreamQueue::want_pump() {
 void StreamQueue::want_timer() {
   const Millis now = host_.steady_ms();
   if (lent_.due() != 0) return host_.want_timer(*this, std::max(lent_.due(), now + 1));
-  if (requests_.groups.has_work() && requests_.groups.waits_until() > now)
-    return host_.want_timer(*this, requests_.groups.waits_until());
+  if (requests_.groups.has_work() && requests_.groups.next_due(now) > now)
+    return host_.want_timer(*this, requests_.groups.next_due(now));
   if (follower_ && follower_->has_outgoing())
     return host_.want_timer(*this, now + StreamFollower::kCheckMs);
   if (retention_.max_age_ms < 0 || index_->segments().size() < 2) return;
@@ -382,7 +390,7 @@ void StreamQueue::end(QueueError why) {
     if (ConsumerSink* sink = readers_.remove(readers_.all().begin()->first).sink) sink->cancelled();
   readers_.cache().close();
   lent_.cancel_all();
-  requests_.queries.cancel_all();
+  requests_.queries.fail_all(why);
   requests_.groups.cancel_all();
 }
 

@@ -41,7 +41,8 @@ class StreamQueue final : public ServedQueue {
   void unsubscribe(HolderId holder) override { release_range(holder, holder + 1); }
   void resume(HolderId holder) override;
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
-  /// Any kind of settlement only frees room in the reader's prefetch. See also place_loans.h.
+  void request(HolderId holder, const LeaderRequest& request, const OnReply& done) override;
+  /// Any kind of settlement only frees room in the reader's prefetch.
   void settle(HolderId holder, std::span<const Position> positions, Settle how,
               std::string_view headers = {}) override;
   void release_range(HolderId first, HolderId end) override;
@@ -64,8 +65,7 @@ class StreamQueue final : public ServedQueue {
   void close() override { closed_ = true; }
   void on_deleted() override;
   void on_deposed() override;
-  bool take_over(std::vector<Holding> holdings, Subscribers subscribers) override;
-  void reclaim(std::span<const Holding> holdings) override;
+  bool take_over(std::vector<Holding> holdings, NodeReports reports) override;
   void expect_from(std::uint64_t member, std::uint64_t incarnation, std::uint64_t first) override {
     taken_.producers.expect(member, incarnation, first);
   }
@@ -105,6 +105,10 @@ class StreamQueue final : public ServedQueue {
     PublishBatchRef batch;
   };
 
+  void suspend_node(std::uint64_t member, HolderId first) override;
+  void reclaim(std::uint64_t member, std::span<const Holding> holdings) override;
+  void resume_node(std::uint64_t member, const Subscribers&) override { forget_node(member); }
+  void forget_node(std::uint64_t member) override;
   void shrink_if_idle() override;
   void append(PublishBatch& batch, std::span<const RecordRef> records);
   void log_chunk(Chunk chunk, CachedChunk kept, std::size_t bytes);
@@ -117,6 +121,7 @@ class StreamQueue final : public ServedQueue {
   }
   void serve_requests();
   void serve_readers();
+  Millis end_of_grace(std::uint64_t member) const;
   /// Finds a reader, whichever node serves it.
   const Reader* find_reader(HolderId holder) const;
   bool has_reached(const Reader& reader, Position end) const;
@@ -133,6 +138,7 @@ class StreamQueue final : public ServedQueue {
 
   const metadata::QueueDef def_;
   StreamRetention retention_;
+  std::optional<Millis> grace_ms_;  ///< as a policy sets it
   QueueHost& host_;
   QueueLog& log_;
   const std::shared_ptr<const StreamIndex> index_;

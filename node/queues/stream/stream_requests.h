@@ -1,6 +1,6 @@
 #pragma once
-// The requests that the stream protocol makes of a stream's leader, and the answers. They travel as
-// records and subscriptions, so pipes and changes of leader treat them like all others.
+// The records and arguments with which the stream protocol stores offsets and joins groups, and
+// the answer to a FactsQuery.
 
 #include <cstdint>
 #include <map>
@@ -15,14 +15,11 @@ namespace warren::broker {
 // The formats of records that are never stored in a stream, and never reach a client.
 inline constexpr NativeFormat kOffsetRequest{4};  ///< section: StoredOffset
 inline constexpr NativeFormat kWrappedChunk{5};   ///< body: the ordinary records of a chunk
-inline constexpr NativeFormat kLeaderAnswer{6};   ///< body: StreamFacts, LoanNotice, or a role
+inline constexpr NativeFormat kLeaderAnswer{
+    6};  ///< body: a role, or an answer to an earlier release
 
 // The arguments of a subscription with ConsumerSpec::stream_protocol.
 inline constexpr std::string_view kSinceMsArgument = "x-stream-since-ms";
-/// A reference, "" for all references, or false for none.
-inline constexpr std::string_view kQueryArgument = "x-stream-query";
-/// A query with this argument sets a fence for its reference. It needs the flag `publisher_fences`.
-inline constexpr std::string_view kFenceArgument = "x-stream-fence";
 inline constexpr std::string_view kGroupArgument = "x-stream-group";
 inline constexpr std::string_view kPartitionArgument = "x-stream-partition";
 inline constexpr std::string_view kJoinedArgument = "x-stream-joined-ms";

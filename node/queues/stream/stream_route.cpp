@@ -17,8 +17,7 @@ constexpr std::size_t kHeldPerReport = 1 << 15;
 constexpr int kReconciledPerTurn = 256;
 
 bool reads_messages(const ConsumerSpec& spec) {
-  return !spec.stream_protocol || (spec.arguments.find(kQueryArgument) == nullptr &&
-                                   spec.arguments.find(kGroupArgument) == nullptr);
+  return !spec.stream_protocol || spec.arguments.find(kGroupArgument) == nullptr;
 }
 
 }  // namespace
@@ -30,12 +29,11 @@ std::uint64_t StreamRoute::Subscription::room() const {
   return std::max<std::uint64_t>(client->room(), stage == Stage::local ? 1 : 0);
 }
 
+void StreamRoute::Subscription::on_notice(std::string_view bytes) {
+  if (const auto notice = decode_loan_notice(bytes)) route.on_notice(*this, *notice);
+}
+
 void StreamRoute::Subscription::deliver(const Delivery& delivery) {
-  if (delivery.position == kLoanPosition) {
-    if (const auto notice = decode_loan_notice(delivery.message.body()))
-      route.on_notice(*this, *notice);
-    return;
-  }
   if (!reader.spec.no_ack) reader.held.add(held_at(delivery.position));
   route.known_end_ = std::max(route.known_end_, delivery.position + 1);
   client->deliver(delivery);
@@ -125,24 +123,24 @@ void StreamRoute::forget(HolderId holder) {
 
 void StreamRoute::resume(HolderId holder) {
   const Subscription* subscription = find(holder);
-  if (subscription == nullptr || subscription->stage != Stage::local)
-    return leader_->resume(holder);
+  leader_->resume(holder);
+  if (subscription == nullptr || subscription->stage != Stage::local) return;
   copy_->readers().resume(holder);
   want_pump();
 }
 
 /// The leader knows the end of the stream, and answers when the reports have reached it.
-void StreamRoute::get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) {
+void StreamRoute::request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
   if (Subscription* subscription = find(holder)) {
     report_if_moved(*subscription);
     draining_.insert(holder);
   }
-  leader_->get(holder, no_ack,
-               [weak = weak_from_this(), holder, done = std::move(done)](const GetResult& got) {
-                 if (const auto route = weak.lock(); route && route->draining_.contains(holder))
-                   route->draining_.erase(route->draining_.find(holder));
-                 done(got);
-               });
+  leader_->request(holder, request,
+                   [weak = weak_from_this(), holder, done](const LeaderReply& reply) {
+                     if (const auto route = weak.lock(); route && route->draining_.contains(holder))
+                       route->draining_.erase(route->draining_.find(holder));
+                     done(reply);
+                   });
 }
 
 void StreamRoute::settle(HolderId holder, std::span<const Position> positions, Settle how,
@@ -209,11 +207,10 @@ void StreamRoute::report(Subscription& subscription, LoanReport::Kind kind,
   const LoanedPlace place = LoanedPlace::of(reader);
   subscription.reported = {place, reader.held.size()};
   const QueueCounters counts = std::exchange(unreported_, {});
-  std::vector<Position> positions(1 + held.size(), kLoanPosition);
-  std::ranges::copy(held, positions.begin() + 1);
-  leader_->settle(subscription.holder, positions, Settle::ack,
-                  encode_loan_report({kind, place, reader.held.size(), counts.deliver,
-                                      counts.deliver_no_ack, counts.ack}));
+  const LoanReport news{kind,      place, reader.held.size(), counts.deliver, counts.deliver_no_ack,
+                        counts.ack};
+  leader_->request(subscription.holder,
+                   PlaceReport{encode_loan_report(news), {held.begin(), held.end()}}, {});
 }
 
 void StreamRoute::report_if_moved(Subscription& subscription) {

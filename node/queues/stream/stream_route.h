@@ -34,7 +34,10 @@ class StreamRoute final : public QueueEndpoint, public std::enable_shared_from_t
                  std::function<void(QueueError)> done) override;
   void unsubscribe(HolderId holder, std::function<void()> done) override;
   void resume(HolderId holder) override;
-  void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
+  void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override {
+    leader_->get(holder, no_ack, std::move(done));
+  }
+  void request(HolderId holder, const LeaderRequest& request, const OnReply& done) override;
   void settle(HolderId holder, std::span<const Position> positions, Settle how,
               std::string_view headers = {}) override;
   void release(HolderId holder) override;
@@ -77,6 +80,8 @@ class StreamRoute final : public QueueEndpoint, public std::enable_shared_from_t
       return client->has_memory_for(bytes, block);
     }
     void deliver(const Delivery& delivery) override;
+    std::size_t buffered_bytes() const override { return client->buffered_bytes(); }
+    void on_notice(std::string_view bytes) override;
     void cancelled() override;
     void starts_at(Position position) override { client->starts_at(position); }
 

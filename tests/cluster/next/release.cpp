@@ -20,6 +20,7 @@ constexpr FeatureFlag kFlags[] = {
     {"compat_level", stable, ""},
     {"compat_level_4_3", stable, ""},
     {"connection_queues", stable, ""},
+    {"consumer_grace", stable, ""},
     {"copy_digests", stable, ""},
     {"copy_repair", stable, ""},
     {"data_stamps", stable, ""},

@@ -64,7 +64,10 @@ class PageAreaTest : public testing::Test {
   }
   std::string get() {
     std::optional<std::string> got;
-    queue->get(1, true, [&](const broker::GetResult& r) { got = r.delivery ? r.delivery->message.body() : ""; });
+    queue->get(1, true, [&](const broker::GetResult& r) {
+      got = r.delivery ? r.delivery->message.body() : "";
+      if (r.delivery) queue->settle(1, {&r.delivery->position, 1}, broker::Settle::ack);
+    });
     until([&] {
       queue->pump();
       return got.has_value();

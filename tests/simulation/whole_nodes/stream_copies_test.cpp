@@ -126,8 +126,8 @@ class EventReader final : public broker::ConsumerSink {
   }
   /// Sets `count` to the number of messages that the reader has when it is told of the end.
   void drain(std::size_t& count) {
-    stream_->get(holder_, false, [this, &count](const broker::GetResult& got) {
-      EXPECT_TRUE(got.error == broker::QueueError::none && got.remaining == 0);
+    stream_->request(holder_, broker::EndQuery{}, [this, &count](const broker::LeaderReply& got) {
+      EXPECT_TRUE(got.error == broker::QueueError::none && got.is_at_end);
       count = offsets.size();
     });
   }

@@ -43,7 +43,7 @@ class GroupMember::State final : public broker::ConsumerSink,
   bool can_take() const override { return true; }
   void deliver(const broker::Delivery& delivery) override {
     later([notice = delivery.position, active = delivery.message.body() == "1"](State& state) {
-      state.on_notice(notice, active);
+      state.on_role(notice, active);
     });
   }
   void cancelled() override {
@@ -53,7 +53,7 @@ class GroupMember::State final : public broker::ConsumerSink,
  private:
   enum class Role : std::uint8_t { inactive, active, stepping_down };
 
-  void on_notice(broker::Position notice, bool active) {
+  void on_role(broker::Position notice, bool active) {
     notices_.push_back(notice);
     if (role_ == Role::inactive && !active) return give_up_notices();
     if (role_ != (active ? Role::inactive : Role::active)) return;

@@ -38,6 +38,12 @@ std::size_t first_pack(std::span<const PublishedEntry> entries) {
   return n;
 }
 
+Result<StreamFacts> facts_of(const broker::LeaderReply& reply) {
+  if (reply.error != broker::QueueError::none) return query_failure(reply.error);
+  if (auto facts = broker::decode_facts(reply.facts)) return std::move(*facts);
+  return make_error(Errc::unavailable, "the answer of the stream's leader is damaged");
+}
+
 }  // namespace
 
 class StreamHandle::State final : public broker::Publisher,
@@ -91,7 +97,7 @@ class StreamHandle::State final : public broker::Publisher,
     if (!has_fences()) return packs.resend();
     if (fenced || !packs.awaits_resend()) return false;
     if (!checked_.insert(reference).second) return packs.take_news_of_refusal();
-    ask(FieldValue(reference),
+    ask({reference},
         [this, reference, asked_ms = link.clock->steady_ms()](const Result<StreamFacts>& facts) {
           checked_.erase(reference);
           const auto held = named.find(reference);
@@ -112,29 +118,24 @@ class StreamHandle::State final : public broker::Publisher,
     const auto packs = named.find(reference);
     if (packs != named.end() && packs->second.held_bytes() != 0)
       return done(make_error(Errc::unavailable, "the stream has not stored earlier messages"));
-    if (!fences || !has_fences()) return ask(FieldValue(reference), done);
+    if (!fences || !has_fences()) return ask({reference}, done);
     const auto note_fence = [this, reference, done](Result<StreamFacts> facts) {
       if (facts) note_own_fence(reference, facts->fence_ms);
       done(std::move(facts));
     };
-    ask(FieldValue(reference), note_fence, true);
+    ask({reference, true}, note_fence);
   }
 
-  void ask(FieldValue reference, const QueryDone& done, bool fences = false) {
+  void ask(const broker::FactsQuery& query, const QueryDone& done) {
     const broker::HolderId holder = link.next_holder();
-    Query& query = queries_.try_emplace(holder, *this, done).first->second;
-    broker::ConsumerSpec spec;
-    spec.holder = holder;
-    spec.no_ack = spec.stream_protocol = true;
-    spec.arguments.set(std::string(broker::kQueryArgument), std::move(reference));
-    if (fences) spec.arguments.set(std::string(broker::kFenceArgument), FieldValue(true));
-    link.queue->subscribe(
-        std::move(spec), query, [weak = weak_from_this(), holder](broker::QueueError error) {
-          const auto self = weak.lock();
-          if (!self || error == broker::QueueError::none) return;
-          if (const auto at = self->queries_.find(holder); at != self->queries_.end())
-            at->second.finish(query_failure(error));
-        });
+    queries_[holder].done = done;
+    link.queue->request(holder, query,
+                        [weak = weak_from_this(), holder](const broker::LeaderReply& reply) {
+                          const auto self = weak.lock();
+                          if (!self || !self->queries_.contains(holder)) return;
+                          self->queries_.at(holder).answer.emplace(facts_of(reply));
+                          self->wake();
+                        });
   }
 
   void close() {
@@ -157,19 +158,7 @@ class StreamHandle::State final : public broker::Publisher,
     bool last{true};
     std::function<void(bool)> done;
   };
-  struct Query final : broker::ConsumerSink {
-    Query(State& of, QueryDone then) : state(of), done(std::move(then)) {}
-    bool can_take() const override { return true; }
-    void deliver(const broker::Delivery& delivery) override {
-      if (auto facts = broker::decode_facts(delivery.message.body())) return finish(*facts);
-      finish(make_error(Errc::unavailable, "the answer of the stream's leader is damaged"));
-    }
-    void cancelled() override { finish(query_failure(broker::QueueError::gone)); }
-    void finish(Result<StreamFacts> result) {
-      if (!answer) answer.emplace(std::move(result));
-      state.wake();
-    }
-    State& state;
+  struct Query {
     QueryDone done;
     std::optional<Result<StreamFacts>> answer;
   };
@@ -309,9 +298,8 @@ void StreamHandle::query_and_fence(std::string_view reference, QueryDone done) {
 }
 
 void StreamHandle::stats(QueryDone done) {
-  state_->after_writes([state = state_.get(), done = std::move(done)](bool) {
-    state->ask(FieldValue(false), done);
-  });
+  state_->after_writes(
+      [state = state_.get(), done = std::move(done)](bool) { state->ask({}, done); });
 }
 
 }  // namespace warren::stream_protocol

@@ -71,6 +71,7 @@ Position QueueWatch::oldest_position() const {
   constexpr Position kNone = ~Position{0};
   const auto ready = state_.ready.empty() ? std::nullopt : state_.ready.next_from(0);
   Position oldest = ready ? ready->first : kNone;
+  if (!state_.withheld.empty()) oldest = std::min(oldest, state_.withheld.front().first);
   for (const auto& [id, holder] : dispatcher_.holders())
     if (!holder.held.empty()) oldest = std::min(oldest, holder.held.lowest());
   // The other places have no index by position. The messages of a run have arrived together.

@@ -54,10 +54,16 @@ void AppendedMarks::raise(LogIndex index, unsigned scope, Position to) {
 
 void AppendedMarks::replace(LogIndex index, const DeliveryMarks& marks) {
   const auto is_lowered = [&marks](const auto& mark) { return marks.of(mark.first) < mark.second; };
-  if (marks.all < latest_.all || std::ranges::any_of(*latest_.higher, is_lowered)) reset({});
+  const auto gains_rights = [this](const auto& node) {
+    return (node.second & ~latest_.roles_of(node.first) & ~kHasConsumers) != 0;
+  };
+  if (marks.all < latest_.all || std::ranges::any_of(*latest_.higher, is_lowered) ||
+      std::ranges::any_of(*marks.roster, gains_rights))
+    reset({});
   raise(index, DeliveryMarks::kAll, marks.all);
   for (const auto& [scope, position] : marks.higher) raise(index, scope, position);
   latest_.had_consumer = marks.had_consumer;
+  latest_.roster = marks.roster;
 }
 
 void AppendedMarks::on_durable(LogIndex up_to) {
@@ -67,7 +73,8 @@ void AppendedMarks::on_durable(LogIndex up_to) {
 
 std::size_t AppendedMarks::memory_bytes() const {
   constexpr std::size_t kMapNodeBytes = 48;
-  return pending_.memory_bytes() + (latest_.higher.size() + durable_.higher.size()) * kMapNodeBytes;
+  return pending_.memory_bytes() +
+         (latest_.higher.size() + durable_.higher.size() + latest_.roster.size()) * kMapNodeBytes;
 }
 
 }  // namespace warren::broker

@@ -11,6 +11,10 @@
 
 namespace warren::broker {
 
+/// The members whose clients use a queue, each with a set of these bits. The bits are stored.
+using Roster = std::map<std::uint64_t, std::uint8_t>;
+inline constexpr std::uint8_t kHasConsumers = 1, kMayHoldMessages = 2, kHasActiveConsumer = 4;
+
 /// A message may have been delivered only if its position is below the watermark of its priority
 /// level. The scope of a watermark is such a level, kPositions or kAll.
 struct DeliveryMarks {
@@ -21,11 +25,16 @@ struct DeliveryMarks {
   Position all{0};                                       ///< the watermark of every scope
   LazyContainer<std::map<unsigned, Position>> higher{};  ///< the scopes that are beyond `all`
   bool had_consumer{false};                              ///< set only for an auto-delete queue
+  LazyContainer<Roster> roster{};                        ///< needs the feature flag consumer_grace
 
   Position of(unsigned scope) const {
     if (higher.empty()) return all;
     const auto found = higher.find(scope);
     return found == higher.end() ? all : found->second;
+  }
+  std::uint8_t roles_of(std::uint64_t member) const {
+    const auto found = roster.find(member);
+    return found == roster.end() ? 0 : found->second;
   }
   /// Returns false if the watermark was there already.
   bool raise(unsigned scope, Position to);
@@ -34,7 +43,7 @@ struct DeliveryMarks {
   /// The highest watermark of any scope.
   Position reserved_below() const;
   /// Whether `all` says everything, so that a node without the flag delivery_marks can read it.
-  bool is_plain() const { return higher.empty() && !had_consumer; }
+  bool is_plain() const { return higher.empty() && !had_consumer && roster.empty(); }
   bool operator==(const DeliveryMarks&) const = default;
 };
 
@@ -50,7 +59,8 @@ class AppendedMarks {
 
   /// Notes that the record at `index` raises a watermark.
   void raise(LogIndex index, unsigned scope, Position to);
-  /// Notes that the record at `index` replaces all marks. A lower watermark applies at once.
+  /// Notes that the record at `index` replaces all marks. A lower watermark applies at once. If
+  /// a node may hold messages from now on, all deliveries wait for the record.
   void replace(LogIndex index, const DeliveryMarks& marks);
   void on_durable(LogIndex up_to);
 

@@ -7,8 +7,9 @@
 namespace warren::broker {
 namespace {
 
-metadata::Command policy(std::string definition) {
+metadata::Command policy(std::string definition, std::string apply_to = "all") {
   metadata::PutPolicy put;
+  put.def.apply_to = std::move(apply_to);
   put.def.vhost = "/";
   put.def.name = "p";
   put.def.definition = std::move(definition);
@@ -27,9 +28,10 @@ TEST(WithoutEffect, NamesTheKeysOfAPolicyThatDoNothing) {
       policy(R"({"max-length":5,"federation-upstream":"up"})"),
       policy(R"({"max-length":5,"consumer-disconnected-timeout":1000})"),
       policy(R"({"max-length":5,"delayed-retry-min":1000})"),
+      policy(R"({"x-message-deduplication":true})", "exchanges"),
   };
   EXPECT_EQ(without_effect(commands),
-            Lines{"policy 'p': consumer-disconnected-timeout has no effect in this release"});
+            Lines{"policy 'p': x-message-deduplication has no effect in this release"});
 }
 
 TEST(WithoutEffect, SaysWhatAWeakerConfirmMeans) {

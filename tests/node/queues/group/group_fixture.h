@@ -27,6 +27,8 @@ class FakeGroup {
     explicit Log(FakeGroup& group) : group_(group) {}
     bool replicated() const override { return true; }
     bool surely_leads() override { return !group_.in_doubt; }
+    bool takes_marks() override { return group_.has_roster; }
+    bool takes_roster() override { return group_.has_roster; }
     LogIndex append(std::string head, std::string_view tail, BlockRef) override {
       head.append(tail);
       return add(std::move(head));
@@ -103,6 +105,7 @@ class FakeGroup {
   bool in_doubt{false};  ///< another may lead by now
   bool awaits_more_discs{false};  ///< a commit is not enough for a confirm, and those discs never answer
   bool is_stream{false};
+  bool has_roster{false};  ///< the feature flags delivery_marks and consumer_grace
   Position disputed{~Position{0}};  ///< see QueueStores::LedLog
   std::unique_ptr<Log> log;
 

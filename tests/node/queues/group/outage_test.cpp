@@ -47,6 +47,7 @@ class OutageTest : public GroupTest {
     pass(11'000);
     pass(11'000);
   }
+  void outlast_grace() { pass(broker(2).options().queue.consumer_grace_ms); }
   void heal() {
     for (const MemberId other : {2, 3}) join(1, other);
     run();
@@ -325,7 +326,7 @@ TEST_F(OutageTest, AReturningNodeKeepsTheDeliveriesThatNoOtherClientHasTaken) {
     cut_off();
     for (const MemberId other : {2, 3}) give_up(other, 1);
     if (leader_changes) elect(2);
-    run();
+    outlast_grace();
     TestClient& other = client_on(3);
     other.send(1, amqp::BasicGet{0, "q", false});
     for (int n = 0; n < 2; ++n) ack(client_, ++tag);
@@ -353,6 +354,7 @@ TEST_F(OutageTest, ThousandsOfReclaimedDeliveriesReturnWhenTheirClientLeaves) {
   }
   cut_off();
   give_up(2, 1);
+  outlast_grace();
   ASSERT_EQ(stats().ready, sent.size());
   heal();
   EXPECT_EQ(bodies(client_.receive()), Texts{});
@@ -402,6 +404,7 @@ TEST_F(OutageTest, TheExclusiveConsumerOfASilentNodeClosesTheConnectionsOfOthers
   for (const MemberId member : {2, 3})
     EXPECT_EQ(closed_with({ask(client_on(member), consumer_of("q", true))}), 541);
   give_up(2, 1);
+  outlast_grace();
   EXPECT_EQ(ask(client_on(3), consumer_of("q", true)).id(), amqp::BasicConsumeOk::kId);
 }
 

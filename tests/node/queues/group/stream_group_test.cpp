@@ -1,5 +1,7 @@
 // Streams as clients of several nodes see them while the leader changes.
 
+#include "node/queues/stream/place_loans.h"
+#include "node/queues/stream/stream_requests.h"
 #include "tests/node/queues/group/group_fixture.h"
 
 namespace warren::broker::test {
@@ -148,6 +150,100 @@ TEST_F(StreamGroupTest, automatic_acknowledgement_is_refused_and_a_nack_acknowle
   run();
   EXPECT_TRUE(reader.receive().empty());
   EXPECT_EQ(stats().counters.ack, 1U);
+}
+
+/// The parameter says whether the nodes use the forms of release 0.5.0.
+class StreamRequestsTest : public StreamGroupTest, public testing::WithParamInterface<bool> {
+ protected:
+  struct Reader final : ConsumerSink {
+    bool can_take() const override { return true; }
+    void deliver(const Delivery& delivery) override {
+      bodies.emplace_back(delivery.message.body());
+    }
+    void on_notice(std::string_view bytes) override { notice = decode_loan_notice(bytes); }
+    void cancelled() override {}
+    std::vector<std::string> bodies;
+    std::optional<LoanNotice> notice;
+  };
+  StreamRequestsTest() {
+    net_.speaks_version_6 = GetParam();
+    for (const MemberId other : {2, 3}) join(1, other);
+    publish(client_on(2), "q", "a");
+    run();
+  }
+  void join_group(MemberId member, Reader& reader) {
+    ConsumerSpec spec;
+    spec.holder = broker(member).next_holder();
+    spec.stream_protocol = true;
+    spec.arguments.set(std::string(kGroupArgument), FieldValue(std::string("group")));
+    broker(member).queues().endpoint(uid_)->subscribe(spec, reader, [](QueueError) {});
+    run();
+  }
+  void silence_first() {
+    for (const MemberId other : {2, 3}) {
+      part(1, other);
+      node(other).env->suspected.insert(1);
+      give_up(other, 1);
+    }
+  }
+  Reader first_, second_;
+  std::vector<LeaderReply> replies_;
+  OnReply note_{[this](const LeaderReply& reply) { replies_.push_back(reply); }};
+};
+
+INSTANTIATE_TEST_SUITE_P(Releases, StreamRequestsTest, testing::Bool());
+
+TEST_P(StreamRequestsTest, AQueryIsRepeatedAtTheNextLeader) {
+  broker(1).queues().endpoint(uid_)->request(5, FactsQuery{"publisher", true}, note_);
+  settle();
+  EXPECT_TRUE(replies_.empty()) << "its fence is not committed";
+  elect(3);
+  run();
+  ASSERT_EQ(replies_.size(), 1U);
+  const StreamFacts facts = decode_facts(replies_.front().facts).value_or(StreamFacts{});
+  EXPECT_EQ(facts.next_offset, 1U);
+  EXPECT_NE(facts.fence_ms, 0U);
+}
+
+TEST_P(StreamRequestsTest, AReaderHearsOfTheEndAndIsLentItsPlace) {
+  const auto leader = broker(1).pipes().remote(broker(1).queues().endpoint(uid_)->def(), 2);
+  ConsumerSpec spec;
+  spec.holder = 5;
+  spec.prefetch = 10;
+  spec.arguments.set("x-stream-offset", FieldValue(std::string("first")));
+  leader->subscribe(spec, first_, [](QueueError) {});
+  leader->request(5, EndQuery{}, note_);
+  run();
+  ASSERT_EQ(replies_.size(), 1U);
+  EXPECT_TRUE(replies_.front().is_at_end);
+  leader->request(5, PlaceReport{encode_loan_report({LoanReport::Kind::request})}, {});
+  run();
+  EXPECT_EQ(first_.notice.value_or(LoanNotice{}).place.value_or(LoanedPlace{}).wanted, 2U);
+  EXPECT_EQ(first_.bodies, std::vector<std::string>{"a"});
+}
+
+TEST_P(StreamRequestsTest, TheActiveMemberOfAGroupKeepsItsPlaceForTheGrace) {
+  join_group(1, first_);
+  join_group(3, second_);
+  for (const bool leader_changes : {false, true}) {
+    silence_first();
+    if (leader_changes) elect(3);
+    run();
+    pass(10'000);
+    for (const MemberId other : {2, 3}) join(1, other);
+    pass(1'000);
+    pass(20'000);
+    EXPECT_EQ(first_.bodies, std::vector<std::string>{"1"});
+    EXPECT_EQ(std::ranges::count(second_.bodies, "1"), 0);
+  }
+}
+
+TEST_P(StreamRequestsTest, TheNextMemberOfAGroupIsActiveAfterTheGrace) {
+  join_group(1, first_);
+  join_group(3, second_);
+  silence_first();
+  pass(15'000);
+  EXPECT_EQ(second_.bodies, std::vector<std::string>{"1"});
 }
 
 }  // namespace

@@ -24,6 +24,7 @@ class FakeNet {
     void send(raft::NodeId to, std::string frame) override {
       if (!net_.up(self_, to.value)) return;
       if (net_.first_release != 0) net_.age(self_, to.value, frame);
+      if (net_.speaks_version_6) frame[2] = static_cast<char>(frame[2] & 0x7f);
       net_.wires_[{self_, to.value}].push_back(std::move(frame));
     }
     void drop_unsent(raft::NodeId to) override { net_.wires_[{self_, to.value}].clear(); }
@@ -52,6 +53,7 @@ class FakeNet {
   /// A node that speaks, and is spoken to, as the first release; what it would not understand is counted.
   MemberId first_release{0};
   int second_sent{0};
+  bool speaks_version_6{false};  ///< every node takes the others for release 0.5.0
   void age(MemberId from, MemberId to, std::string& frame) {
     constexpr char kSecond = 4;
     const auto seen = pipe::decode_frame(frame);
@@ -253,8 +255,8 @@ class ClusterTest : public BrokerTest {
     for (const auto& command : history_) static_cast<void>(broker(id).commit(command, false));
     settle();
   }
-  void give_up(MemberId who, MemberId whom) {
-    broker(who).pipes().on_node_down(whom);
+  void give_up(MemberId who, MemberId whom, bool process_ended = false) {
+    broker(who).pipes().on_node_down(whom, process_ended);
     settle();
   }
   bool deliver_one() {
@@ -374,6 +376,7 @@ class ClusterTest : public BrokerTest {
         answered = true;
         more = got.delivery.has_value();
         if (more) all.emplace_back(got.delivery->message.body());
+        if (more) queue->settle(got.delivery->holder, {&got.delivery->position, 1}, Settle::ack);
       });
       if (!answered) settle();
       EXPECT_TRUE(answered);

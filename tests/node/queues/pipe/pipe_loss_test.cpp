@@ -114,7 +114,7 @@ TEST_F(JournalPipeLossTest, CLU28_TheNextSessionDoesNotWaitForFramesOfTheLast) {
   EXPECT_EQ(drain(2, "q"), Bodies{"m4"});
 }
 
-TEST_F(JournalPipeLossTest, ANodeGivenUpCancelsItsConsumers) {
+TEST_F(JournalPipeLossTest, TheEndOfTheHomesProcessCancelsItsConsumers) {
   consume(c, "q", "tag");
   settle();
   c.receive();
@@ -122,6 +122,8 @@ TEST_F(JournalPipeLossTest, ANodeGivenUpCancelsItsConsumers) {
   settle();
   EXPECT_TRUE(c.receive().empty()) << "a broken stream alone is no loss";
   give_up(1, 2);
+  EXPECT_TRUE(c.receive().empty()) << "a silent node may return";
+  give_up(1, 2, true);
   const auto told = c.receive();
   ASSERT_EQ(told.size(), 1U);
   EXPECT_EQ(told[0].id(), amqp::BasicCancel::kId);
@@ -214,7 +216,7 @@ TEST_F(PipeLossTest, WhatADeadClientsNodeHeldReturns) {
   kill(1);
   settle();
   EXPECT_EQ(unacked_on(2, "q"), 2U) << "a broken stream alone is no loss";
-  give_up(2, 1);
+  give_up(2, 1, true);
   EXPECT_EQ(unacked_on(2, "q"), 0U);
   EXPECT_EQ(broker(2).queue("/", "q")->depth(), (QueueDepth{2, 0}));
 }
@@ -273,7 +275,7 @@ TEST_F(PipeLossTest, AHomeThatHadGivenUsUpTakesABlockOnce) {
   bool cancelled = false;
   const auto told = c.receive();
   for (const auto& r : told) cancelled |= r.id() == amqp::BasicCancel::kId;
-  EXPECT_TRUE(cancelled);
+  EXPECT_FALSE(cancelled);
   confirms.take(told);
   EXPECT_EQ(confirms.open(), 0U);
   EXPECT_EQ(drain(2, "q"), Bodies{"m1"});

@@ -8,7 +8,6 @@ namespace {
 
 class PipeRefusalTest : public ClusterTest {
  protected:
-  /// The client consumes from a transient queue, so the end of the session would cancel it.
   PipeRefusalTest() : client_(client_on(1, cancel_notify())) {
     queue_on(2, "passing", false);
     consume(client_, "passing", "tag");
@@ -38,10 +37,15 @@ class PipeRefusalTest : public ClusterTest {
     last = pipe::encode_frame(frame);
     settle();
   }
+  std::uint64_t session() {
+    return broker(1).pipes().remote(broker(1).endpoint("/", "passing")->def())->link().session();
+  }
   bool survives(const std::string& bytes) {
+    const std::uint64_t before = session();
     send_before_publish(bytes);
     const auto received = client_.receive();
-    return received.size() == 1 && bodies(received) == std::vector<std::string>{"behind"};
+    return session() == before && received.size() == 1 &&
+           bodies(received) == std::vector<std::string>{"behind"};
   }
 
   static constexpr std::uint64_t kRequest = 9'999;
@@ -102,7 +106,7 @@ TEST_F(PipeRefusalTest, AnUnknownOutcomeRequeuesItsMessage) {
 
 TEST_F(PipeRefusalTest, BytesThatCannotBeReadEndTheSession) {
   EXPECT_FALSE(survives("\x7f"));
-  EXPECT_TRUE(broker(2).queue("/", "passing")->consumers().empty());
+  EXPECT_EQ(unacked_on(2, "passing"), 1U) << "the next session has the publish and the consumer";
 }
 
 }  // namespace

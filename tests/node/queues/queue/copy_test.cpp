@@ -660,7 +660,8 @@ TEST_F(ClassicCopyTest, TheExclusiveConsumerComesBackToANewLeader) {
   group_ = std::make_unique<GroupLog>(applied_);
   queue_ = std::make_unique<Queue>(def_, settings_, host_, *group_, here_.machine.lead(2, applied_),
                                    budget_, options_);
-  ASSERT_TRUE(queue_->take_over({}, {.active = 5, .count = 1, .again = 1, .ever = true}));
+  ASSERT_TRUE(queue_->take_over(
+      {}, {.reported = {{0, {.active = 5, .count = 1, .again = 1}}}, .had_consumer = true}));
   ConsumerSpec other;
   other.holder = 6;
   FakeSink sink, own;

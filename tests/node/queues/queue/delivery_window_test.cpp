@@ -178,6 +178,25 @@ TEST_F(DeliveryWindowTest, AnAutoDeleteQueueRemembersItsConsumerInTheCheckpoint)
   EXPECT_TRUE(served().remembers_consumer());
 }
 
+TEST_F(DeliveryWindowTest, TheRosterOutlastsIdleTimeCheckpointsAndRestarts) {
+  begin();
+  log_->has_roster = true;
+  publish_numbered(0, 2);
+  consume(1, prefetch(2));
+  run();
+  stay_idle();
+  reports_.missing = {0};
+  for (int restarts = 0; restarts < 2; ++restarts) {
+    checkpoint();
+    crash();
+  }
+  const FakeSink& other = consume(kHoldersPerSession + 1, prefetch(2));
+  advance(options_.consumer_grace_ms - 1);
+  EXPECT_TRUE(other.got.empty());
+  advance(1);
+  EXPECT_EQ(other.got.size(), 2U);
+}
+
 /// Runs with even seeds have no crashes, so their marks must be exact.
 TEST_F(DeliveryWindowTest, NoMessageIsDeliveredTwiceWithoutTheMark) {
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {

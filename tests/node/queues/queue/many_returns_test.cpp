@@ -52,7 +52,7 @@ TEST_F(ManyReturnsTest, AReturningNodeReclaimsMessagesThatAreStillOnTheirWayBack
   queue_->release(1);
   const auto body_bytes = static_cast<std::uint32_t>(std::to_string(kHeld - 1).size());
   const std::vector<Holding> holdings{{1, kHeld, body_bytes}};
-  static_cast<ServedQueue&>(*queue_).reclaim(holdings);
+  static_cast<ServedQueue&>(*queue_).reclaim(0, holdings);
   const FakeSink& sink = consume(2);
   run();
   EXPECT_EQ(sink.positions().size(), kHeld);

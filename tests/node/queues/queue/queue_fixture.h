@@ -30,6 +30,7 @@ class FakeLog final : public QueueLog {
   bool shared() const override { return copy == nullptr; }
   bool alone() const override { return copy != nullptr; }
   bool takes_marks() override { return has_marks; }
+  bool takes_roster() override { return has_roster; }
   LogIndex append(std::string head, std::string_view tail, BlockRef) override {
     ++appends;
     head.append(tail);
@@ -96,6 +97,7 @@ class FakeLog final : public QueueLog {
   LogIndex last{0}, durable{0}, covers{0};
   std::deque<LogIndex> reads;
   bool has_marks{false};  ///< the feature flag delivery_marks
+  bool has_roster{false};  ///< the feature flag consumer_grace, in a group of several
   int appends{0}, lazy{0}, checkpoints{0};
   std::unique_ptr<FakeCopy> copy;  ///< null: a journal
 
@@ -295,7 +297,7 @@ class QueueTest : public ::testing::Test {
   }
   void lead_copy() {
     queue_ = std::make_unique<Queue>(def_, settings_, host_, *log_, log_->lead(), budget_, options_);
-    while (!queue_->take_over()) {
+    while (!queue_->take_over({}, reports_)) {
     }
     queue_->check_invariants();
   }
@@ -416,6 +418,7 @@ class QueueTest : public ::testing::Test {
         got_position_ = r.delivery->position;
         got_redelivered_ = r.delivery->redelivered;
         got_remaining_ = r.remaining;
+        if (no_ack) queue_->settle(holder, {&got_position_, 1}, Settle::ack);
       }
     });
     run();
@@ -427,6 +430,7 @@ class QueueTest : public ::testing::Test {
 
   metadata::QueueDef def_;
   QueueSettings settings_;
+  NodeReports reports_;  ///< for the next leader
   QueueOptions options_;
   MemoryBudget budget_;
   FakeHost host_;

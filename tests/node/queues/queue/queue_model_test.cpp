@@ -432,6 +432,7 @@ class Model : public Publisher, public QueueHost {
       --gets_;
       if (r.delivery) {
         delivered(*r.delivery, kGetter, no_ack, &get_held_);
+        if (no_ack) queue_->settle(kGetter, {&r.delivery->position, 1}, Settle::ack);
         if (r.remaining < count(At::ready)) note_unseen_deaths();
         EXPECT_EQ(r.remaining, count(At::ready));
       } else {

@@ -34,6 +34,7 @@ class QueuePaging : public QueueTest {
     std::optional<std::string> got;
     queue_->get(99, true, [&](const GetResult& r) {
       if (r.delivery) got = std::string(r.delivery->message.body());
+      if (r.delivery) queue_->settle(99, {&r.delivery->position, 1}, Settle::ack);
     });
     for (int step = 0; step < 10 && !got; ++step) {
       turn();

@@ -17,10 +17,11 @@ class ManyReadersTest : public StreamTest {
       return has_room;
     }
     void deliver(const Delivery&) override { ++deliveries; }
+    void on_notice(std::string_view) override { ++notices; }
     void cancelled() override {}
 
     std::size_t& questions;
-    std::size_t deliveries{0};
+    std::size_t deliveries{0}, notices{0};
     bool has_room{true};
   };
 
@@ -64,14 +65,13 @@ TEST_F(ManyReadersTest, AReaderWithoutRoomIsNotVisitedUntilItResumes) {
 TEST_F(ManyReadersTest, ARequestedPlaceIsLentWhenItsReaderResumes) {
   add_readers(false);
   for (HolderId holder = 1; holder <= kReaders; ++holder)
-    queue_->settle(holder, {&kLoanPosition, 1}, Settle::ack,
-                   encode_loan_report({LoanReport::Kind::request}));
+    queue_->request(holder, PlaceReport{encode_loan_report({LoanReport::Kind::request})}, {});
   run();
   questions_ = 0;
   sinks_.back().has_room = true;
   queue_->resume(kReaders);
   run();
-  EXPECT_EQ(sinks_.back().deliveries, 1U) << "the notice with the place";
+  EXPECT_EQ(sinks_.back().notices, 1U);
   EXPECT_LT(questions_, 10U);
 }
 

@@ -195,10 +195,11 @@ TEST_F(StreamTest, nothing_is_read_that_the_group_has_not) {
 }
 
 TEST_F(StreamTest, AReaderIsToldWhenItHasReachedTheEndOfTheMomentOfItsQuestion) {
-  std::vector<std::pair<std::uint32_t, QueueError>> answers;
+  std::vector<std::pair<bool, QueueError>> answers;
   const auto ask = [&](HolderId holder) {
-    queue_->get(holder, true,
-                [&](const GetResult& got) { answers.emplace_back(got.remaining, got.error); });
+    queue_->request(holder, EndQuery{}, [&](const LeaderReply& got) {
+      answers.emplace_back(got.is_at_end, got.error);
+    });
     run();
   };
   publish({"a", "b"});
@@ -220,10 +221,10 @@ TEST_F(StreamTest, AReaderIsToldWhenItHasReachedTheEndOfTheMomentOfItsQuestion) 
   ASSERT_EQ(queue_->subscribe(spec(3, "first"), sink), QueueError::none);
   ask(3);
   lead();
-  EXPECT_EQ(answers, (decltype(answers){{0, QueueError::none},
-                                        {0, QueueError::unsupported},
-                                        {1, QueueError::none},
-                                        {1, QueueError::home_down}}));
+  EXPECT_EQ(answers, (decltype(answers){{true, QueueError::none},
+                                        {false, QueueError::unsupported},
+                                        {false, QueueError::none},
+                                        {false, QueueError::home_down}}));
 }
 
 TEST_F(StreamTest, the_next_leader_goes_on_with_the_same_numbers) {

@@ -1,0 +1,305 @@
+#include "node/queues/handover/client_consumers.h"
+
+#include <algorithm>
+
+namespace warren::broker {
+
+namespace {
+
+using ConsumerState = ClientConsumer::State;
+
+/// A leader commits an acknowledgement, or is deposed, long before this has passed.
+constexpr Millis kSettledKeptMs = 3'000;
+constexpr Millis kDrainMaxMs = 5'000, kDrainCheckMs = 50;
+
+}  // namespace
+
+ClientConsumer* ClientConsumers::find(HolderId holder) {
+  const auto found = all_.find(holder);
+  return found == all_.end() ? nullptr : &found->second;
+}
+
+ClientConsumer& ClientConsumers::consumer_of(HolderId holder) {
+  return all_.try_emplace(holder, *this, proxy_, holder).first->second;
+}
+
+void ClientConsumers::drop_if_idle(HolderId holder) {
+  if (const auto found = all_.find(holder); found != all_.end() && found->second.is_idle())
+    all_.erase(found);
+}
+
+template <class F>
+void ClientConsumers::each(const F& visit) {
+  for (auto at = all_.begin(); at != all_.end();) {
+    const HolderId holder = at->first;
+    visit(at->second);
+    at = all_.upper_bound(holder);
+  }
+}
+
+// ---- from the clients ---------------------------------------------------------------------------
+
+ClientConsumer& ClientConsumers::add(ConsumerSpec spec, ConsumerSink& sink,
+                                     ClientConsumer::OnAnswer done) {
+  if (all_.empty()) checked_pauses_ = pauses_;
+  ClientConsumer& consumer = consumer_of(spec.holder);
+  consumer.subscribe(std::move(spec), sink, std::move(done));
+  return consumer;
+}
+
+/// An answer that has waited through a pause of this node may be outdated, so the get is repeated.
+void ClientConsumers::get(HolderId holder, bool no_ack,
+                          std::function<void(const GetResult&)> done) {
+  proxy_.way_.queue->get(
+      holder, no_ack,
+      [this, holder, no_ack, pauses = pauses_, done = std::move(done)](const GetResult& got) {
+        if (got.delivery && proxy_.way_.remote && pauses != pauses_) {
+          send_settlement(holder, {&got.delivery->position, 1}, Settle::unseen, {});
+          return proxy_.get(holder, no_ack, done);
+        }
+        if (got.delivery) consumer_of(holder).hold(*got.delivery);
+        done(got);
+      });
+}
+
+/// The ways to former leaders still point to the consumer, and must not call it when it has ended.
+void ClientConsumers::withdraw(HolderId holder) {
+  if (former_) former_->release(holder);
+  if (!proxy_.attached_ && proxy_.way_.queue) proxy_.way_.queue->release(holder);
+}
+
+void ClientConsumers::withdraw_all() {
+  for (const auto& [holder, consumer] : all_) withdraw(holder);
+}
+
+void ClientConsumers::release(HolderId holder) {
+  withdraw(holder);
+  auto gone = all_.extract(holder);
+  HeldRing held = gone ? gone.mapped().release() : HeldRing();
+  if (!held.empty() && !is_stream() && !proxy_.deleted_) {
+    const bool fails = proxy_.def().level >= metadata::CompatLevel::v4_3;
+    const std::size_t before = settlements_.weight();
+    settlements_.returns().add_all(std::move(held), fails ? Settle::failed : Settle::requeue,
+                                   proxy_.serving_);
+    note_remembered(before);
+  }
+  if (proxy_.serving_)
+    proxy_.way_.queue->release(holder);
+  else if (gone && proxy_.attached_)
+    deferred_.push_back({holder});
+}
+
+// ---- settlements --------------------------------------------------------------------------------
+
+void ClientConsumers::send_settlement(HolderId holder, std::span<const Position> positions,
+                                      Settle how, std::string_view headers) {
+  if (proxy_.serving_)
+    proxy_.way_.queue->settle(holder, positions, how, headers);
+  else if (proxy_.attached_ && !positions.empty())
+    deferred_.push_back({holder, {positions.begin(), positions.end()}, how, std::string(headers)});
+}
+
+void ClientConsumers::note_remembered(std::size_t weight_before) {
+  constexpr std::size_t kStep = PendingSettlements::kWorthAsking;
+  if (weight_before == 0) host_.want_ticks(proxy_.def_->uid);
+  if (weight_before / kStep != settlements_.weight() / kStep)
+    host_.want_proxy_pump(proxy_.def_->uid, 0);
+}
+
+/// Requires: the consumers have sent their acknowledgements, so that the answer covers them.
+void ClientConsumers::ask_for_confirmation() {
+  if (awaits_confirmation_ || settlements_.weight() == 0 || !proxy_.check_session()) return;
+  awaits_confirmation_ = true;
+  settlements_.mark_asked();
+  proxy_.way_.queue->ask_settled([this, epoch = proxy_.epoch_](const Asked<bool>& answer) {
+    if (epoch != proxy_.epoch_) return;
+    if (answer.error == QueueError::home_down) return proxy_.lose_leader();
+    if (answer.value) return forget_confirmed();
+    forget_at_ = host_.steady_ms() + kSettledKeptMs;
+  });
+}
+
+void ClientConsumers::forget_confirmed() {
+  const bool was_full = !settlements_.has_room();
+  settlements_.forget_asked();
+  awaits_confirmation_ = false;
+  forget_at_ = 0;
+  if (settlements_.weight() >= PendingSettlements::kWorthAsking)
+    host_.want_proxy_pump(proxy_.def_->uid, 0);
+  if (was_full) each([](ClientConsumer& consumer) { consumer.resume(); });
+}
+
+// ---- changes of leader --------------------------------------------------------------------------
+
+bool ClientConsumers::begin_drain(const LeaderWay& next) {
+  const bool was_draining = former_ != nullptr;
+  end_drain();
+  const auto& current = proxy_.way_.remote;
+  if (was_draining || !proxy_.serving_ || is_stream() || !current || !answers(*current))
+    return false;
+  if (next.remote &&
+      (&next.remote->link() == &current->link() || !next.remote->link().takes_hand_over()))
+    return false;
+  for (auto& [holder, consumer] : all_)
+    if (consumer.begin_drain()) former_ = current;
+  if (!former_) return false;
+  const Millis now = host_.steady_ms();
+  drain_until_ = now + std::min(kDrainMaxMs, host_.consumer_grace_ms(proxy_.def()) / 2);
+  want_pump_at(0, now + kDrainCheckMs);
+  return true;
+}
+
+/// A deposed leader cancels its consumers behind all of its deliveries.
+void ClientConsumers::note_drained() {
+  drain_until_ = 0;
+  host_.want_proxy_pump(proxy_.def_->uid, 0);
+}
+
+void ClientConsumers::end_drain() {
+  if (!former_) return;
+  std::exchange(former_, nullptr)->leave();
+  for (auto& [holder, consumer] : all_) consumer.detach(ConsumerState::draining);
+}
+
+void ClientConsumers::on_leader_lost() {
+  const auto& remote = proxy_.way_.remote;
+  keeps_buffers_ &= !is_stream() && (!remote || answers(*remote)) && checked_pauses_ == pauses_;
+  if (!detached_since_) detached_since_ = host_.steady_ms();
+  deferred_.clear();
+  settlements_.unmark_asked();
+  awaits_confirmation_ = is_checking_rights_ = false;
+  forget_at_ = 0;
+  for (auto& [holder, consumer] : all_) consumer.detach(ConsumerState::attached);
+}
+
+void ClientConsumers::report(Attachment& attachment) {
+  // A leader of an earlier release withholds nothing for a node that reports late.
+  keeps_buffers_ &= !proxy_.way_.remote || proxy_.way_.remote->link().takes_hand_over();
+  for (const auto& [holder, consumer] : all_) consumer.report_held(attachment.holdings);
+  report_waiting(attachment);
+  settlements_.claim(!proxy_.way_.remote || proxy_.way_.remote->takes_counts(),
+                     attachment.holdings);
+}
+
+/// Reports the consumers that have yet to subscribe, and their buffers once those are complete.
+void ClientConsumers::report_waiting(Attachment& attachment) {
+  attachment.subscribers.ever = had_consumer_;
+  attachment.subscribers.is_draining = owes_report_ = former_ != nullptr;
+  for (auto& [holder, consumer] : all_) {
+    if (!keeps_buffers_ && consumer.state() == ConsumerState::detached) consumer.give_back();
+    consumer.report_subscription(attachment.subscribers);
+    consumer.report_buffered(attachment.holdings);
+  }
+  for (const Holding& holding : attachment.holdings)
+    inherited_below_ = std::max(inherited_below_, holding.position + 1);
+}
+
+/// Any of these calls may bring about the loss of the leader.
+void ClientConsumers::on_served() {
+  const std::uint64_t epoch = proxy_.epoch_;
+  const auto leader = proxy_.way_.queue;
+  checked_pauses_ = pauses_;
+  for (const Deferred& one : std::exchange(deferred_, {}))
+    one.positions.empty() ? leader->release(one.holder)
+                          : leader->settle(one.holder, one.positions, one.how, one.headers);
+  if (epoch == proxy_.epoch_) settlements_.repeat(*leader);
+  if (epoch == proxy_.epoch_ && !former_) resubscribe();
+  host_.want_ticks(proxy_.def_->uid);
+}
+
+void ClientConsumers::resubscribe() {
+  if (owes_report_) {
+    Attachment rest{0, 0, {}};
+    report_waiting(rest);
+    host_.attach(proxy_.leader_, proxy_.def_->uid, proxy_.term_, std::move(rest));
+  }
+  const Millis now = host_.steady_ms();
+  const Millis detached_ms = now - std::exchange(detached_since_, std::nullopt).value_or(now);
+  keeps_buffers_ = true;
+  each([this, detached_ms, epoch = proxy_.epoch_](ClientConsumer& consumer) {
+    if (epoch != proxy_.epoch_ || consumer.state() != ConsumerState::detached) return;
+    // The leader counts the grace from the start of a silence, which was before this node noticed.
+    if (consumer.buffered_bytes() != 0 && detached_ms > host_.consumer_grace_ms(proxy_.def()) / 2)
+      consumer.give_back();
+    consumer.attach();
+  });
+}
+
+/// After a pause of this process, the deliveries in its sockets and buffers may belong to others.
+/// They are still its own if the leader answers a new question in the same session.
+void ClientConsumers::check_rights() {
+  if (!proxy_.serving_ || has_rights() || std::exchange(is_checking_rights_, true)) return;
+  proxy_.way_.queue->ask_depth(
+      [this, epoch = proxy_.epoch_, pauses = pauses_](const Asked<QueueDepth>& answer) {
+        if (answer.error == QueueError::home_down && epoch == proxy_.epoch_) proxy_.lose_leader();
+        if (epoch != proxy_.epoch_) return;
+        is_checking_rights_ = false;
+        checked_pauses_ = pauses;
+        each([](ClientConsumer& consumer) { consumer.resume(); });
+      });
+}
+
+// ---- ends ---------------------------------------------------------------------------------------
+
+void ClientConsumers::answer_subscriptions(bool may_wait) {
+  each([may_wait](ClientConsumer& consumer) { consumer.answer_in_outage(may_wait); });
+}
+
+void ClientConsumers::cancel_all() {
+  each([](ClientConsumer& consumer) { consumer.end(QueueError::home_down); });
+}
+
+void ClientConsumers::flush_buffers() {
+  for (auto& [holder, consumer] : all_) consumer.flush_buffer();
+}
+
+void ClientConsumers::abandon(QueueError why) {
+  end_drain();
+  for (auto& [holder, consumer] : all_) consumer.forget_held();
+  settlements_ = {};
+  each([why](ClientConsumer& consumer) { consumer.end(why); });
+}
+
+// ---- turns and time -----------------------------------------------------------------------------
+
+void ClientConsumers::want_pump(HolderId holder) {
+  if (due_.empty()) host_.want_proxy_pump(proxy_.def_->uid, 0);
+  due_.push_back(holder);
+}
+
+void ClientConsumers::want_pump_at(HolderId holder, Millis at) {
+  timers_.emplace(at, holder);
+  host_.want_proxy_pump(proxy_.def_->uid, timers_.begin()->first);
+}
+
+void ClientConsumers::pump() {
+  const Millis now = host_.steady_ms();
+  const auto is_draining = [](const auto& one) {
+    return one.second.state() == ConsumerState::draining;
+  };
+  if (former_ &&
+      (now >= drain_until_ || !answers(*former_) || std::ranges::none_of(all_, is_draining))) {
+    end_drain();
+    if (proxy_.serving_) resubscribe();
+  }
+  while (!timers_.empty() && timers_.begin()->first <= now)
+    due_.push_back(timers_.extract(timers_.begin()).value().second);
+  if (former_ && timers_.empty()) timers_.emplace(now + kDrainCheckMs, 0);
+  if (!timers_.empty()) host_.want_proxy_pump(proxy_.def_->uid, timers_.begin()->first);
+  if (!due_.empty()) check_rights();
+  for (const HolderId holder : std::exchange(due_, {}))
+    if (ClientConsumer* consumer = find(holder)) consumer->pump(now);
+  if (settlements_.weight() >= PendingSettlements::kWorthAsking) ask_for_confirmation();
+}
+
+bool ClientConsumers::tick() {
+  if (forget_at_ != 0 && host_.steady_ms() >= forget_at_) forget_confirmed();
+  pump();
+  ask_for_confirmation();
+  if (awaits_confirmation_ || settlements_.weight() != 0) return true;
+  settlements_ = {};
+  for (auto& [holder, consumer] : all_) consumer.shrink();
+  return false;
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,121 @@
+#pragma once
+// The consumers that this node's clients have on one queue, and the reports with which they move to
+// the next leader or session. Pure. Owner: a QueueProxy.
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/queues/handover/client_consumer.h"
+#include "node/queues/handover/pending_settlements.h"
+#include "node/queues/handover/queue_proxy.h"
+
+namespace warren::broker {
+
+class ClientConsumers {
+ public:
+  explicit ClientConsumers(QueueProxy& proxy) : proxy_(proxy), host_(proxy.proxy_host_) {}
+
+  bool empty() const { return all_.empty(); }
+  ClientConsumer* find(HolderId holder);
+  /// The consumer begins detached.
+  ClientConsumer& add(ConsumerSpec spec, ConsumerSink& sink, ClientConsumer::OnAnswer done);
+  /// Requires: the leader serves.
+  void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done);
+  void release(HolderId holder);
+  /// Returns whether a leader may have ignored a settlement since the previous call.
+  bool take_doubt() { return std::exchange(is_in_doubt_, false); }
+
+  // ---- changes of leader, in this order
+  /// Call before the way changes to `next`. Returns true if the consumers stay on the current way
+  /// until its last deliveries have arrived.
+  bool begin_drain(const LeaderWay& next);
+  void on_leader_lost();
+  /// Takes the consumers off the queue that this node has led.
+  void withdraw_all();
+  void report(Attachment& attachment);
+  void on_served();
+
+  /// See ClientConsumer::answer_in_outage.
+  void answer_subscriptions(bool may_wait);
+  /// Ends all subscriptions while there is no leader. The clients keep what they hold.
+  void cancel_all();
+  /// See ClientConsumer::flush_buffer.
+  void flush_buffers();
+  /// Also forgets the deliveries and settlements, because the queue or its process has ended.
+  void abandon(QueueError why);
+
+  void pump();
+  /// Returns false if no further tick is needed.
+  bool tick();
+
+ private:
+  friend class ClientConsumer;
+
+  /// A settlement, or without positions a release, between a report and the leader's answer.
+  struct Deferred {
+    HolderId holder;
+    std::vector<Position> positions{};
+    Settle how{Settle::requeue};
+    std::string headers{};
+  };
+
+  bool is_stream() const { return proxy_.def_->type == metadata::QueueType::stream; }
+  /// Whether the deliveries that arrive are known to belong to this node.
+  bool has_rights() const { return proxy_.serving_ && checked_pauses_ == pauses_; }
+  bool answers(const pipe::RemoteQueue& way) const {
+    return !host_.is_silent(way.link().peer().value);
+  }
+  void check_rights();
+  ClientConsumer& consumer_of(HolderId holder);
+  void drop_if_idle(HolderId holder);
+  /// Calls `visit` for each consumer that still exists when its turn comes.
+  template <class F>
+  void each(const F& visit);
+  void withdraw(HolderId holder);
+  void send_settlement(HolderId holder, std::span<const Position> positions, Settle how,
+                       std::string_view headers);
+  void remember(const Held& held, Settle how, const PendingReturns::Headers& headers) {
+    const std::size_t before = settlements_.weight();
+    settlements_.add(held, how, headers, proxy_.serving_);
+    note_remembered(before);
+  }
+  void note_remembered(std::size_t weight_before);
+  void ask_for_confirmation();
+  void forget_confirmed();
+  void note_drained();
+  void end_drain();
+  void report_waiting(Attachment& attachment);
+  void resubscribe();
+  void want_pump(HolderId holder);
+  void want_pump_at(HolderId holder, Millis at);
+
+  QueueProxy& proxy_;
+  ProxyHost& host_;
+  std::map<HolderId, ClientConsumer> all_;
+  std::vector<HolderId> due_;
+  std::set<std::pair<Millis, HolderId>> timers_;  ///< holder 0 stands for the drain
+  std::vector<Deferred> deferred_;
+
+  PendingSettlements settlements_;
+  Millis forget_at_{0};          ///< set if the leader is too old to confirm the settlements
+  Position inherited_below_{0};  ///< clients may hold such deliveries of a former leader or session
+
+  std::shared_ptr<pipe::RemoteQueue> former_;  ///< the way that is being drained
+  Millis drain_until_{0};
+  std::optional<Millis> detached_since_;
+  const std::uint64_t& pauses_{host_.pauses()};
+  std::uint64_t checked_pauses_{pauses_};
+
+  bool awaits_confirmation_{false};
+  bool is_checking_rights_{false};
+  bool owes_report_{false};   ///< the leader has been told of a drain
+  bool keeps_buffers_{true};  ///< no leader can have given the buffered messages away
+  bool is_in_doubt_{false};
+  bool had_consumer_{false};
+};
+
+}  // namespace warren::broker
