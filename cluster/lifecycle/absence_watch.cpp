@@ -62,12 +62,9 @@ void AbsenceWatch::react(const metadata::MemberDef& member, Absence& absence) {
 
 /// Returns true once for each inquiry that supports the transport's evidence.
 bool AbsenceWatch::confirm_end(const metadata::MemberDef& member, Absence& absence) {
-  constexpr Millis kOthersNoticeMs = 450;
   const raft::NodeId node(member.id);
   const Millis now = host_.now();
-  if (now - absence.since < kOthersNoticeMs || host_.is_connected(node) ||
-      !host_.has_process_ended(node))
-    return false;
+  if (host_.is_connected(node) || !host_.has_process_ended(node)) return false;
   if (!absence.inquiry || now >= absence.inquiry->repeat_at)
     absence.inquiry = ask_who_hears(member.name);
   if (!absence.inquiry->nobody_hears) return false;
@@ -77,7 +74,7 @@ bool AbsenceWatch::confirm_end(const metadata::MemberDef& member, Absence& absen
 
 /// A member that does not answer in time raises no objection.
 std::shared_ptr<AbsenceWatch::Inquiry> AbsenceWatch::ask_who_hears(const std::string& name) {
-  constexpr Millis kPatienceMs = 500;
+  constexpr Millis kPatienceMs = 500, kSoonMs = 100;
   std::set<std::string> others = heard_members(*host_.member());
   others.erase(env_.self_name());
   others.erase(name);
@@ -88,8 +85,10 @@ std::shared_ptr<AbsenceWatch::Inquiry> AbsenceWatch::ask_who_hears(const std::st
     return brief && brief->hears && brief->hears->contains(name);
   };
   host_.ask_members({others.begin(), others.end()}, "node_brief", {}, kPatienceMs,
-                    [inquiry, hears](const Host::Answers& briefs) {
+                    [inquiry, hears, soon = host_.now() + kSoonMs](const Host::Answers& briefs) {
                       inquiry->nobody_hears = std::ranges::none_of(briefs, hears);
+                      // The other member may be about to notice the end.
+                      if (!inquiry->nobody_hears) inquiry->repeat_at = soon;
                     });
   return inquiry;
 }
