@@ -157,7 +157,6 @@ void Queues::go_on() {
   dead_letters_.answer();
   leaderships_.go_on();
   if (contacts_.announce_ends(served_)) links_.owner.want_turn();
-  if (!proxies_.soon.empty()) note_running();
   waiting_.go_on(steady_ms());
   for (const auto uid : std::exchange(proxies_.soon, {}))
     if (const auto queue = group(uid)) (void)queue->tick();

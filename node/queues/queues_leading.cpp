@@ -341,7 +341,6 @@ void Queues::waiting_for_leader(std::int64_t bytes) {
 }
 
 void Queues::tick() {
-  note_running();
   tell_lead_news();
   leaderless_.log_progress(links_.log, groups_.size(), steady_ms());
   waiting_.tick(steady_ms());

@@ -239,7 +239,7 @@ void ClientConsumer::pump(Millis now) {
        buffer_.pop())
     hand_over(buffer_.front(), true);
   wants_pump_ = false;
-  send_acknowledgements();
+  pace_acknowledgements(now);
   const bool is_crowded = has_work && !buffer_.empty() && sink_->room() == 0 && !spec_.no_ack &&
                           !all_.is_stream() &&
                           (!proxy_.way_.remote || proxy_.way_.remote->link().second());
@@ -252,6 +252,21 @@ void ClientConsumer::pump(Millis now) {
     give_back();
   }
   if (has_work) proxy_.way_.queue->resume(spec_.holder);
+}
+
+/// Each batch wakes the leader's node, so a steady flow of single messages is acknowledged in
+/// periods.
+void ClientConsumer::pace_acknowledgements(Millis now) {
+  constexpr Millis kPeriodMs = 25;
+  constexpr std::size_t kPromptBatches = 2, kLargeBatch = 512;
+  if (auto_acknowledged_.empty()) return;
+  if (now >= period_ends_) {
+    period_ends_ = now + kPeriodMs;
+    batches_in_period_ = 0;
+  }
+  if (batches_in_period_++ == kPromptBatches) all_.want_pump_at(spec_.holder, period_ends_);
+  if (batches_in_period_ <= kPromptBatches || auto_acknowledged_.size() >= kLargeBatch)
+    send_acknowledgements();
 }
 
 /// Without a leader they are not sent, because the next report has them.

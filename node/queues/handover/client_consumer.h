@@ -61,6 +61,7 @@ class ClientConsumer final : public ConsumerSink {
   void forget_held() { held_.clear(); }
 
   void pump(Millis now);
+  void send_acknowledgements();
   void shrink();
 
   // ---- from the leader
@@ -82,7 +83,7 @@ class ClientConsumer final : public ConsumerSink {
   void on_subscribed(QueueError error);
   /// `is_kept`: the queue has the message until it is settled.
   void hand_over(const Delivery& delivery, bool is_kept);
-  void send_acknowledgements();
+  void pace_acknowledgements(Millis now);
   void want_pump();
 
   ClientConsumers& all_;
@@ -92,7 +93,9 @@ class ClientConsumer final : public ConsumerSink {
   OnAnswer on_answer_;  ///< set until a leader has answered the subscription
   DeliveryBuffer buffer_;
   HeldRing held_;
-  std::vector<Position> auto_acknowledged_;  ///< in this turn
+  std::vector<Position> auto_acknowledged_;  ///< not sent yet
+  Millis period_ends_{0};
+  std::uint32_t batches_in_period_{0};
   Position next_{0};        ///< follows the last delivery to the client; 0 = none came
   std::uint64_t term_{0};   ///< of the leader that it last subscribed at
   Millis give_back_at_{0};  ///< set while a shared prefetch limit leaves no room for the buffer

@@ -106,9 +106,10 @@ void ClientConsumers::note_remembered(std::size_t weight_before) {
     host_.want_proxy_pump(proxy_.def_->uid, 0);
 }
 
-/// Requires: the consumers have sent their acknowledgements, so that the answer covers them.
 void ClientConsumers::ask_for_confirmation() {
   if (awaits_confirmation_ || settlements_.weight() == 0 || !proxy_.check_session()) return;
+  for (auto& [holder, consumer] : all_)
+    consumer.send_acknowledgements();  // The answer must cover them.
   awaits_confirmation_ = true;
   settlements_.mark_asked();
   proxy_.way_.queue->ask_settled([this, epoch = proxy_.epoch_](const Asked<bool>& answer) {
@@ -294,7 +295,6 @@ void ClientConsumers::pump() {
 
 bool ClientConsumers::tick() {
   if (forget_at_ != 0 && host_.steady_ms() >= forget_at_) forget_confirmed();
-  pump();
   ask_for_confirmation();
   if (awaits_confirmation_ || settlements_.weight() != 0) return true;
   settlements_ = {};

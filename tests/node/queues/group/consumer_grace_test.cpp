@@ -388,6 +388,17 @@ TEST_F(HandOverTest, AConsumerOfASilentHomeIsCancelledAfterTheTickTime) {
   EXPECT_EQ(told.front().id(), amqp::BasicCancel::kId);
 }
 
+TEST_F(HandOverTest, ASteadyFlowOfAutoAckIsSettledInPeriods) {
+  begin(GracePlot::without_replicas);
+  TestClient& worker = worker_on(1, {0, true});
+  for (int n = 0; n < 10; ++n) submit({"a"});
+  EXPECT_EQ(worker.receive().size(), 10U);
+  EXPECT_EQ(unacked_on(2, "q"), 8U);
+  ClusterTest::pass(25);
+  EXPECT_EQ(unacked_on(2, "q"), 0U);
+  EXPECT_EQ(broker(2).queue("/", "q")->stats().counters.deliver_no_ack, 10U);
+}
+
 TEST_F(HandOverTest, AutoAckLosesNothingOnTheWireOfAnEarlierRelease) {
   net_.speaks_version_6 = true;
   isolate(1);
