@@ -240,7 +240,8 @@ TEST(BodyReferencesTest, TheReadersOfAStreamShareTheBodiesOfTheirNodesCopy) {
   for (std::size_t n = 0; n < kMessages; ++n)
     EXPECT_TRUE(first[n].data() == second[n].data()) << "message " << n << " is there twice";
   const references::LinkCounts& counts = counts_of(site.machine(0));
-  EXPECT_GT(counts.sent(Purpose::delivery), 0U) << "the declaring node does not lead";
+  EXPECT_NE(declaring.broker().queues().served(stream->def().uid), nullptr)
+      << "the declaring node does not lead";
   EXPECT_LT(counts.sent(Purpose::delivery) + counts.sent(Purpose::missing_bodies), kBytes);
   for (const auto& [holder, reader] : readers) stream->release(holder);
 }

@@ -24,7 +24,11 @@ class Qos2CompletionTest : public StateCluster {
     settle();
   }
 
+  /// The cut outlasts the grace, so the queue takes the delivery back.
   void cut() {
+    BrokerOptions options = broker(1).options();
+    options.queue.consumer_grace_ms = 0;
+    broker(1).change_options(options);
     part(1, 2);
     give_up(1, 2);
     give_up(2, 1);
