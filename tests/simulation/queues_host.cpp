@@ -300,6 +300,11 @@ void Queues::Host::watch_peers() {
     since = kGivenUp;
     broker->pipes().on_node_down(peer.value);
   }
+  std::erase_if(absent_since, [this](const auto& absent) {
+    const bool is_removed = absent.second == kGivenUp && broker->catalogue().find_member(absent.first.value) == nullptr;
+    if (is_removed) broker->pipes().on_node_down(absent.first.value, true);
+    return is_removed;
+  });
 }
 
 // ---- the catalogue --------------------------------------------------------------------------------------
