@@ -30,6 +30,7 @@ constexpr auto kWireForms = [] {
   using enum WireForm::Place;
   return std::to_array<WireForm>({
       {app_not_running, {}, start, "app_not_running:"},
+      {app_not_running, Errc::permission_denied, end, "its application is stopped or starting"},
       {app_running, {}, start, "app_running:"},
       {node_not_offline, {}, start, "online_node_offline_flag"},
       {join_to_itself, {}, start, "cannot_cluster_node_with_itself"},

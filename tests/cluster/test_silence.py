@@ -71,7 +71,7 @@ def check_end(bed, end):
 
 @case(weight=6, oracle=False, steady=False, conf=PATIENT, table={
     "kill": lambda bed: bed["n3"].kill(), "stop": lambda bed: bed["n3"].stop(),
-    "kill_after_a_long_pause": kill_after_a_long_pause})
+    "stop_app": lambda bed: bed.ctl("n3", "stop_app"), "kill_after_a_long_pause": kill_after_a_long_pause})
 def test_the_end_of_a_process_is_proven(bed, end):
     check_end(bed, end)
 

@@ -5,9 +5,10 @@
 namespace warren::transport {
 
 /// Later failures do not withdraw the finding. The host may have gone, or a new process may be
-/// starting there.
+/// starting there. A stopped application has lost its clients and transient queues, too.
 void EndEvidence::on_dial_failed(const Error& why) {
-  if (why.cause == Cause::port_closed || why.cause == Cause::other_node_answered)
+  if (why.cause == Cause::port_closed || why.cause == Cause::other_node_answered ||
+      why.cause == Cause::app_not_running)
     has_left_port_ = true;
 }
 
