@@ -35,13 +35,10 @@ Millis AwaitedNodes::silent_since(std::uint64_t member) const {
 
 bool AwaitedNodes::expect(const NodeReports& reports) {
   const DeliveryMarks& logged = state_.ledger.marks().latest();
-  // The log may lag behind. No missing node has rights beside a consumer that is known to be the
-  // active one, or an exclusive place beside any other consumer.
-  unsigned outdated = 0;
-  for (const auto& [member, consumers] : reports.reported) {
-    if (consumers.active != 0) outdated |= kMayHoldMessages | kHasActiveConsumer;
-    if (consumers.again != 0 && !state_.settings->single_active) outdated |= kHasActiveConsumer;
-  }
+  // The log may lag behind. No missing node has an exclusive consumer beside any other consumer.
+  const bool has_others =
+      std::ranges::any_of(reports.reported, [](const auto& n) { return n.second.again != 0; });
+  const unsigned outdated = has_others && !state_.settings->single_active ? kHasActiveConsumer : 0U;
   for (const std::uint64_t member : reports.missing) {
     const unsigned roles = logged.roles_of(member) & ~outdated;
     if (roles == 0) continue;
@@ -263,8 +260,12 @@ bool AwaitedNodes::shuts_out(const ConsumerSpec& spec) const {
 }
 
 bool AwaitedNodes::delays_deliveries() const {
-  return !state_.withheld.empty() && now() < proof_until_ &&
-         std::ranges::any_of(nodes_, [this](const auto& n) {
+  if (state_.withheld.empty()) return false;
+  const auto& present = queue_.consumers_.all();
+  if (state_.settings->single_active ||
+      (!present.empty() && has_sole_place(state_, *present.front())))
+    return true;
+  return now() < proof_until_ && std::ranges::any_of(nodes_, [this](const auto& n) {
            return n.second.may_hold_withheld && state_.host.is_disconnected(n.first);
          });
 }

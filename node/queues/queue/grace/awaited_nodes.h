@@ -41,7 +41,8 @@ class AwaitedNodes {
   bool has_absent() const;
   /// Whether the new consumer of a classic queue conflicts with an awaited one.
   bool shuts_out(const ConsumerSpec& spec) const;
-  /// Whether the withheld messages are likely to be released at once, so that none should overtake.
+  /// Whether no message may overtake the withheld ones, because the queue has a sole consumer or
+  /// they are likely to be released at once.
   bool delays_deliveries() const;
   /// Adds the roles that the log must keep for the awaited nodes.
   void add_roles(Roster& roster) const;

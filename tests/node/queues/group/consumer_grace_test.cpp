@@ -353,6 +353,20 @@ TEST_F(HandOverTest, ADeposedLeaderActivatesNoWaitingConsumer) {
   EXPECT_EQ(bodies(active.receive()), Texts{"a"});
 }
 
+TEST_F(HandOverTest, AFormerActiveConsumerFinishesItsJobsAndTheOrderHolds) {
+  begin(GracePlot::leader_is_silent, single_active());
+  TestClient& leaving = worker_on(1, {1});
+  TestClient& next = worker_on(3, {1});
+  submit({"a", "b", "c"});
+  leaving.send(1, amqp::BasicCancel{"worker", true});
+  run();
+  fall_silent();
+  ack(next, 1);
+  submit({"d"});
+  come_back();
+  EXPECT_EQ(bodies(next.receive()), (Texts{"b", "c"}));
+}
+
 TEST_F(HandOverTest, NoMessageOvertakesThoseOfAKilledLeader) {
   begin(GracePlot::leader_is_silent);
   worker_on(1, {});
