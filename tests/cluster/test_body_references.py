@@ -78,7 +78,8 @@ def test_a_body_crosses_the_network_twice_with_clients_on_the_other_nodes(bed, k
     reader.expect(publish(bed, "n2", reader))
     times = transfers_since(bed, before)
     check(2 <= times["all"] < 2.6, times)
-    check(1 <= times["forwarding"] < 1.2 and 1 <= times["replication"] and 0 < times["delivery"] < 0.4, times)
+    check(1 <= times["forwarding"] < 1.2 and 1 <= times["replication"] and times["delivery"] < 0.4, times)
+    check(times["delivery"] > 0 or kind == "stream", times)  # The reader's own copy delivers a stream.
     check(abs(sum(times.values()) - 2 * times["all"]) < 0.1, "the purposes do not add up:", times)
 
 
@@ -103,4 +104,4 @@ def test_a_backlog_is_read_from_the_local_copy_after_a_restart_of_all_nodes(bed,
     before = sent(bed)
     Reader(bed, next(name for name in ALL if name != leader), queues, kind).expect(bodies)
     times = transfers_since(bed, before)
-    check(times["delivery"] > 0 and times["all"] < 0.9, times)
+    check((times["delivery"] > 0 or kind == "stream") and times["all"] < 0.9, times)
