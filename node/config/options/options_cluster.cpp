@@ -47,7 +47,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .max = 1000000,
        .unit = "s",
        .scope = OptionScope::cluster,
-       .doc = "How long the exclusive and transient queues of a node that does not answer are kept. If its process has "
+       .doc = "How long the consumers and the exclusive and transient queues of a node that does not answer are kept. If its process has "
               "ended, they are deleted at once."},
       {.key = "cluster_formation.peer_discovery_backend",
        .default_text = "classic_config",
