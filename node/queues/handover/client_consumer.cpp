@@ -181,10 +181,11 @@ void ClientConsumer::report_held(std::vector<Holding>& holdings) const {
   held_.each([&](const Held& held) { holdings.push_back(holding_of(spec_.holder, held)); });
 }
 
-void ClientConsumer::report_buffered(std::vector<Holding>& holdings) const {
+void ClientConsumer::report_waiting(Attachment& attachment) const {
+  report_subscription(attachment.subscribers);
   if (state_ != State::detached) return;
   buffer_.each([&](const Delivery& one) {
-    holdings.push_back(holding_of(spec_.holder, held_by_client(one)));
+    attachment.holdings.push_back(holding_of(spec_.holder, held_by_client(one)));
   });
 }
 

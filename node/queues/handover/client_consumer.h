@@ -46,9 +46,9 @@ class ClientConsumer final : public ConsumerSink {
   /// Moves a consumer that is in the state `from` to `detached`.
   void detach(State from);
   bool begin_drain();
-  void report_subscription(Subscribers& subscribers) const;
   void report_held(std::vector<Holding>& holdings) const;
-  void report_buffered(std::vector<Holding>& holdings) const;
+  /// Adds the subscription and the buffer of a consumer that waits for a leader.
+  void report_waiting(Attachment& attachment) const;
   /// Empties the buffer, and tells a leader that may know of its deliveries.
   void give_back();
   /// Gives a consumer without acknowledgements its whole buffer, even if its connection is full.
@@ -80,6 +80,7 @@ class ClientConsumer final : public ConsumerSink {
  private:
   bool is_served() const { return state_ == State::attached || state_ == State::leaving; }
   bool ends_with_leader() const;
+  void report_subscription(Subscribers& subscribers) const;
   void on_subscribed(QueueError error);
   /// `is_kept`: the queue has the message until it is settled.
   void hand_over(const Delivery& delivery, bool is_kept);

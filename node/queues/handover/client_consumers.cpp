@@ -188,8 +188,7 @@ void ClientConsumers::report_waiting(Attachment& attachment) {
   attachment.subscribers.is_draining = owes_report_ = former_ != nullptr;
   for (auto& [holder, consumer] : all_) {
     if (!keeps_buffers_ && consumer.state() == ConsumerState::detached) consumer.give_back();
-    consumer.report_subscription(attachment.subscribers);
-    consumer.report_buffered(attachment.holdings);
+    consumer.report_waiting(attachment);
   }
   for (const Holding& holding : attachment.holdings)
     inherited_below_ = std::max(inherited_below_, holding.position + 1);
