@@ -32,8 +32,13 @@ class Tenant(Site):
         until_count(self.ch, "q", 1)
 
     def hold(self):
+        """Returns when the limit holds on every node. Each node reads the limits once a second."""
+        self.ch.declare("probe", durable=True)
         self.put(f"vhost-limits/{self.vhost}/max-stored-bytes", {"value": 0})
         until(lambda: self.get(f"queues/{self.vhost}/q").get("held"), "the hold")
+        peers = self.env.suite.nodes.joined if self.node is self.env.suite.nodes.running.get("main") else []
+        for node in (self.node, *peers):
+            until(lambda: http_publish(self, "probe", node)[0] == 503, "the hold on every node")
 
     def until_a_publisher_waits(self):
         until(lambda: [row["publisher_count"] for row in held_queues(self)] == [1], "a publisher waits")
@@ -290,8 +295,6 @@ def test_a_bridge_to_a_held_queue_waits_and_loses_nothing(env, connect):
     env.undo(lambda: site.node.http("DELETE", f"/api/vhosts/{site.vhost}"))
     connect(site, source)
     site.hold()
-    for node in env.suite.nodes.joined:  # The bridge can run on a node that applies the limit later.
-        until(lambda: http_publish(site, node=node)[0] == 503, "the hold on every node")
     drain(site.ch, "q")
     sent = [str(number) for number in range(50)]
     for body in sent:
