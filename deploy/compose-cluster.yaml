@@ -14,7 +14,7 @@ x-broker: &broker
 
 x-environment: &environment
   RABBITMQ_ERLANG_COOKIE: ${RABBITMQ_ERLANG_COOKIE:?set it to a long secret that only these nodes know}
-  # The old cookie, while the cookie is being changed (docs/maintenance.md).
+  # The old cookie, while the cookie is being changed (docs/operate/maintenance.md).
   RABBITMQ_ERLANG_COOKIE_PREVIOUS: ${RABBITMQ_ERLANG_COOKIE_PREVIOUS:-}
   RABBITMQ_DEFAULT_USER: ${RABBITMQ_DEFAULT_USER:-guest}
   RABBITMQ_DEFAULT_PASS: ${RABBITMQ_DEFAULT_PASS:-guest}

@@ -1,4 +1,4 @@
-# Two brokers and a witness. Either broker goes on when the other dies (docs/witness.md):
+# Two brokers and a witness. Either broker goes on when the other dies (docs/operate/witness.md):
 #
 #   export RABBITMQ_ERLANG_COOKIE=$(openssl rand -hex 32)       # keep it: all nodes need the same
 #   docker compose -f deploy/compose-witness.yaml up -d
@@ -14,7 +14,7 @@ x-broker: &broker
 
 x-environment: &environment
   RABBITMQ_ERLANG_COOKIE: ${RABBITMQ_ERLANG_COOKIE:?set it to a long secret that only these nodes know}
-  # The old cookie, while the cookie is being changed (docs/maintenance.md).
+  # The old cookie, while the cookie is being changed (docs/operate/maintenance.md).
   RABBITMQ_ERLANG_COOKIE_PREVIOUS: ${RABBITMQ_ERLANG_COOKIE_PREVIOUS:-}
   RABBITMQ_DEFAULT_USER: ${RABBITMQ_DEFAULT_USER:-guest}
   RABBITMQ_DEFAULT_PASS: ${RABBITMQ_DEFAULT_PASS:-guest}

@@ -30,7 +30,7 @@ jobs:
         run: |
           version=${GITHUB_REF_NAME#v}
           grep -F "project(warren VERSION $version " CMakeLists.txt
-          grep -Fx "## $version" docs/changelog.md
+          grep -Fx "## $version" docs/reference/changelog.md
           echo "VERSION=$version" >> "$GITHUB_ENV"
       - name: Build the packages
         run: |
@@ -67,5 +67,5 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: |
           gh release create "$GITHUB_REF_NAME" --draft --title "Warren $VERSION" \
-            --notes "See the [changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/changelog.md)." \
+            --notes "See the [changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/reference/changelog.md)." \
             build/warren_*.deb warren_*.deb build/warren-*.tar.gz build/warren-*.rpm warren_*_image.tar.gz

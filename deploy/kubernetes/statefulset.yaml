@@ -70,7 +70,7 @@ spec:
                 secretKeyRef:
                   name: warren
                   key: cookie
-            # The secret has this key only while the cookie is being changed (docs/maintenance.md).
+            # The secret has this key only while the cookie is being changed (docs/operate/maintenance.md).
             - name: RABBITMQ_ERLANG_COOKIE_PREVIOUS
               valueFrom:
                 secretKeyRef:

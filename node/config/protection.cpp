@@ -90,7 +90,7 @@ std::string fault_of_unread(const Config& config, const UnreadSetting& setting,
         matches_any(kTokenOptionsWithoutRisk, key.substr(kTokens.size())))
       return {};
     return "this server does not have this setting, and tokens would be checked without it. "
-           "docs/tokens.md lists the settings";
+           "docs/operate/tokens.md lists the settings";
   }
   if (key.starts_with("auth_ldap.") && std::ranges::count(known_auth_backends(config), "ldap") > 0)
     return "the LDAP backend has no such setting, and would check logins without it";

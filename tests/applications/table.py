@@ -1,4 +1,4 @@
-"""Reads and writes the table of results in docs/failover.md."""
+"""Reads and writes the table of results in docs/develop/failover.md."""
 
 import collections
 import re
@@ -7,7 +7,7 @@ from applications import COMMANDS
 from events import EVENTS, HICCUPS
 from harness import TOP
 
-PAGE = TOP / "docs" / "failover.md"
+PAGE = TOP / "docs/develop/failover.md"
 WARREN, RABBITMQ = "Warren", "RabbitMQ"
 Counts = collections.namedtuple("Counts", "lost doubled stuck")
 

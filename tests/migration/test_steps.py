@@ -29,7 +29,7 @@ def definitions_of(node):
 
 def test_the_commands_of_the_manual_move_a_queue_in_and_back(bed):
     declare(bed.old, "orders", 5)
-    page = (nodes.ROOT / "docs" / "migration.md").read_text().replace("http://old:15672", bed.old.url)
+    page = (nodes.ROOT / "docs/operate/migration.md").read_text().replace("http://old:15672", bed.old.url)
     for command in re.findall(r"^rabbitmqctl migrate (.*)", page.partition("## What a message keeps")[0],
                               re.M):
         output = bed.migrate(*command.split(), login=False)

@@ -1,5 +1,5 @@
 // Permanent losses: discs with their data, and hosts that never return. The simulated nodes react
-// as the real ones do, and the operator follows docs/recovery.md.
+// as the real ones do, and the operator follows docs/repair/recovery.md.
 #include <algorithm>
 #include <set>
 #include <utility>

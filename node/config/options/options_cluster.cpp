@@ -22,9 +22,9 @@ const std::vector<OptionSpec>& cluster_options() {
        .default_text = "ignore",
        .choices = "ignore|pause_minority|autoheal|pause_if_all_down",
        .doc = "The behaviour of a node without a majority: keep its clients (`ignore`, `pause_if_all_down`), [close their "
-              "connections](failover.md#clients-of-a-node-that-is-cut-off) (`pause_minority`), or, as one of two "
-              "disc nodes, [go on alone](clustering.md#two-disc-nodes) (`autoheal`). If it is not set, a "
-              "[pod](kubernetes.md#probes-and-the-stop-hook) accepts no new clients."},
+              "connections](../develop/failover.md#clients-of-a-node-that-is-cut-off) (`pause_minority`), or, as one of two "
+              "disc nodes, [go on alone](../operate/clustering.md#two-disc-nodes) (`autoheal`). If it is not set, a "
+              "[pod](../operate/kubernetes.md#probes-and-the-stop-hook) accepts no new clients."},
       {.key = "cluster_partition_handling.pause_if_all_down.recover",
        .type = choice,
        .choices = "ignore|autoheal",
@@ -132,12 +132,12 @@ const std::vector<OptionSpec>& cluster_options() {
        .unit = "ms",
        .infinity = true,
        .doc = "How long the first of the listed nodes waits for a majority of them to answer before it [founds a "
-              "cluster](clustering.md#peer-discovery) anyway. Use `infinity` if the nodes start in parallel."},
+              "cluster](../operate/clustering.md#peer-discovery) anyway. Use `infinity` if the nodes start in parallel."},
       {.key = "warren.replace_lost_identity",
        .type = boolean,
        .default_text = "false",
        .doc = "Whether an empty node that finds its name in the cluster of its peers [replaces that "
-              "member](kubernetes.md#a-pod-loses-its-volume) by itself, if every queue can do without it."},
+              "member](../operate/kubernetes.md#a-pod-loses-its-volume) by itself, if every queue can do without it."},
       {.key = "cluster_formation.internal_lock_retries",
        .type = integer,
        .default_text = "10",

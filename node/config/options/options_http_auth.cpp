@@ -48,7 +48,7 @@ const std::vector<OptionSpec>& http_auth_options() {
        .secret = true,
        .doc = "Password of the key in `auth_http.ssl_options.keyfile`."},
       {.key = "auth_http.ssl_options.$name",
-       .doc = "An option of [TLS to other services](outgoing-tls.md).",
+       .doc = "An option of [TLS to other services](../operate/outgoing-tls.md).",
        .example = "auth_http.ssl_options.cacertfile = /etc/rabbitmq/ca.pem"},
       {.key = "auth_http.ssl_options.$name.$name",
        .doc = "The same for the lists `versions` and `ciphers`.",

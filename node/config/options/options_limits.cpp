@@ -126,7 +126,7 @@ const std::vector<OptionSpec>& limit_options() {
        .default_text = "true",
        .needs_restart = false,
        .doc = "When this node's disc or memory nears its alarm, the publishers of the largest growing queues are "
-              "[held back](resources.md#runaway-queues), and the others go on."},
+              "[held back](../repair/resources.md#runaway-queues), and the others go on."},
       {.key = "warren.alarm_scope",
        .type = choice,
        .default_text = "cluster",
@@ -134,7 +134,7 @@ const std::vector<OptionSpec>& limit_options() {
        .needs_restart = false,
        .scope = OptionScope::cluster,
        .doc = "The publishers that an alarm blocks: all in the cluster, or [only those that need the "
-              "node](resources.md#alarms-that-stop-only-one-node)."},
+              "node](../repair/resources.md#alarms-that-stop-only-one-node)."},
       {.key = "queue_leader_locator",
        .type = choice,
        .default_text = "client-local",
@@ -344,7 +344,7 @@ const std::vector<OptionSpec>& limit_options() {
        .example = "definitions.https.url = https://config.example/definitions.json"},
       {.key = "definitions.tls.password", .secret = true, .doc = "Password of the key in `definitions.tls.keyfile`."},
       {.key = "definitions.tls.$name",
-       .doc = "An option of [TLS to other services](outgoing-tls.md), for `definitions.https.url`.",
+       .doc = "An option of [TLS to other services](../operate/outgoing-tls.md), for `definitions.https.url`.",
        .example = "definitions.tls.cacertfile = /etc/rabbitmq/ca.pem"},
       {.key = "definitions.tls.$name.$name",
        .doc = "The same for the lists `versions` and `ciphers`.",

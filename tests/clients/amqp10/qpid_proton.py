@@ -1,4 +1,4 @@
-"""Qpid Proton's Python client, and the program of docs/amqp10.md."""
+"""Qpid Proton's Python client, and the program of docs/develop/amqp10.md."""
 
 import pathlib
 import re
@@ -106,7 +106,7 @@ def unknown_virtual_host():
 
 
 def first_program():
-    page = (HERE.parents[2] / "docs" / "amqp10.md").read_text()
+    page = (HERE.parents[2] / "docs/develop/amqp10.md").read_text()
     program, output = re.search(r"```python\n(.*?)```\s*```text\n(.*?)```", page, re.S).groups()
     program = program.replace("5672", str(PORT)).replace("/hello", "/proton-hello")
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60)

@@ -1,4 +1,4 @@
-"""Paho and Mosquitto's clients with each version of MQTT, and the program of docs/mqtt.md."""
+"""Paho and Mosquitto's clients with each version of MQTT, and the program of docs/develop/mqtt.md."""
 
 import os
 import pathlib
@@ -47,7 +47,7 @@ def mosquitto(version):
 
 
 def first_program():
-    page = (HERE.parents[2] / "docs" / "mqtt.md").read_text()
+    page = (HERE.parents[2] / "docs/develop/mqtt.md").read_text()
     program, output = re.search(r"```python\n(.*?)```\s*```text\n(.*?)```", page, re.S).groups()
     equal(output_of(sys.executable, "-c", program.replace("1883", str(PORT))), output)
 

@@ -1,4 +1,4 @@
-"""stomp.py with each version of the protocol, and the program of docs/stomp.md."""
+"""stomp.py with each version of the protocol, and the program of docs/develop/stomp.md."""
 
 import os
 import pathlib
@@ -37,7 +37,7 @@ def round_trip(kind, ack):
 
 
 def first_program():
-    page = (HERE.parents[2] / "docs" / "stomp.md").read_text()
+    page = (HERE.parents[2] / "docs/develop/stomp.md").read_text()
     program, output = re.search(r"```python\n(.*?)```\s*```text\n(.*?)```", page, re.S).groups()
     done = subprocess.run([sys.executable, "-c", program.replace("61613", str(PORT))], capture_output=True,
                           text=True, timeout=60)

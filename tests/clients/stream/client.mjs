@@ -59,7 +59,7 @@ await test("stream: a super stream with single active consumers", async () => {
 });
 
 await test("stream: the first program of the manual", async () => {
-  const page = readFileSync(new URL("../../../docs/stream-protocol.md", import.meta.url), "utf-8");
+  const page = readFileSync(new URL("../../../docs/develop/stream-protocol.md", import.meta.url), "utf-8");
   const [, program, output] = page.match(/```js\n(.*?)```\s*```text\n(.*?)```/s);
   const options = { cwd: fileURLToPath(new URL(".", import.meta.url)), encoding: "utf-8", timeout: 60000 };
   equal(execFileSync("node", ["--input-type=module", "-e", program.replace("5552", port)], options), output);

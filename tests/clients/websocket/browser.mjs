@@ -39,8 +39,8 @@ await test("ws: no compression, ping and a clean close", async () => {
   equal((await once(socket, "close"))[0], 1000);
 });
 
-await test("the program of docs/websocket.md", async () => {
-  const program = /```js\n(.*?)```/s.exec(read("../../../docs/websocket.md"))[1];
+await test("the program of docs/develop/websocket.md", async () => {
+  const program = /```js\n(.*?)```/s.exec(read("../../../docs/develop/websocket.md"))[1];
   const message = page.waitForEvent("console", (line) => line.text().startsWith("MESSAGE"));
   await page.addScriptTag({ content: program.replace("ws://localhost:15674/ws", urls.stomp) });
   ok((await message).text().includes("\n\nHello, world"));

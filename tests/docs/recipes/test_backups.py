@@ -1,4 +1,4 @@
-"""The recipes of docs/backup.md that use `rabbitmqctl backup`."""
+"""The recipes of docs/operate/backup.md that use `rabbitmqctl backup`."""
 
 import shutil
 
@@ -9,13 +9,13 @@ from test_recipes import BODIES, fill, follow, has_messages
 @case(names=("a",), weight=3)
 def test_backup_and_the_bad_night(bed):
     fill(bed, "a")
-    shows(follow(bed, "backup.md", "Make a backup"), "The file is intact", "^/\torders\tclassic\t3\t")
-    shows(follow(bed, "backup.md", "Back up a stopped node"), "3 messages of 1 queue")
+    shows(follow(bed, "operate/backup.md", "Make a backup"), "The file is intact", "^/\torders\tclassic\t3\t")
+    shows(follow(bed, "operate/backup.md", "Back up a stopped node"), "3 messages of 1 queue")
     bed.ctl("a", "purge_queue", "orders")
-    follow(bed, "backup.md", "Restore one queue beside")
+    follow(bed, "operate/backup.md", "Restore one queue beside")
     eq((bed.drain("a", "orders"), bed.drain("a", "orders.restored")), ([], BODIES))
     bed["a"].kill()
     shutil.rmtree(bed["a"].lib / "mnesia")
     bed.start("a")
-    shows(follow(bed, "backup.md", "Restore a lost cluster"), "^orders\t3$")
+    shows(follow(bed, "operate/backup.md", "Restore a lost cluster"), "^orders\t3$")
     has_messages(bed, "a")

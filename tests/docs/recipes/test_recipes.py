@@ -111,20 +111,20 @@ def survives_loss_of_a(bed, members):
 @case(names=ABC, conf=CONF, weight=10)
 def test_restarts_and_nodes_that_come_back(bed):
     fill_all_copies(bed, "b")
-    follow(bed, "maintenance.md", "Restart a node")
+    follow(bed, "operate/maintenance.md", "Restart a node")
     bed["c"].kill()
     bed.until_running(("a",), {"a", "b"}, 60)
-    follow(bed, "recovery.md", "1. ")
+    follow(bed, "repair/recovery.md", "1. ")
     bed.power_off("b", "c")
     has_no_majority(bed, "a")
-    follow(bed, "recovery.md", "2. ")
+    follow(bed, "repair/recovery.md", "2. ")
     bed.start("c")
     bed.ctl("c", "await_online_quorum_plus_one", tool="rabbitmq-upgrade")
     for host in ABC:
         bed[host].stop()
     bed.start("a", wait=False)
     logs(bed, "a", "waiting for the cluster's metadata")
-    follow(bed, "recovery.md", "3. ")
+    follow(bed, "repair/recovery.md", "3. ")
     bed["a"].wait_ready()
     has_messages(bed, "a")
 
@@ -132,7 +132,7 @@ def test_restarts_and_nodes_that_come_back(bed):
 @case(names=ABC, conf=CONF, weight=5)
 def test_remove_a_node(bed):
     fill_all_copies(bed, "c")
-    follow(bed, "maintenance.md", "Remove a node")
+    follow(bed, "operate/maintenance.md", "Remove a node")
     has_members(bed, {"a", "b"})
     has_messages(bed, "a")
 
@@ -142,7 +142,7 @@ def test_one_of_two_is_down(bed):
     fill_all_copies(bed, "b")
     bed["b"].kill()
     has_no_majority(bed, "a")
-    shows(follow(bed, "recovery.md", "4. "), r"orders\s+down")
+    shows(follow(bed, "repair/recovery.md", "4. "), r"orders\s+down")
     bed.ctl("a", "add_user", "kevin", "secret")
     bed.start("b")
     has_messages(bed, "a")
@@ -153,7 +153,7 @@ def test_one_of_two_is_lost(bed):
     fill_all_copies(bed, "b")
     bed["b"].kill()
     has_no_majority(bed, "a")
-    follow(bed, "recovery.md", "5. ")
+    follow(bed, "repair/recovery.md", "5. ")
     has_members(bed, {"a"})
     has_messages(bed, "a")
 
@@ -168,7 +168,7 @@ def test_both_went_on_alone(bed):
         until(lambda h=host: bed.ctl(h, "go_on_alone"), f"{host} goes on alone", 60)
     bed.heal()
     until(lambda: any("inconsistent_cluster" in host.tail(200000) for host in bed), "the refusal", 60)
-    follow(bed, "recovery.md", "6. ")
+    follow(bed, "repair/recovery.md", "6. ")
     bed.until_running("ab", {"a", "b"}, 60)
     if tokens := re.findall(r"--token (\w+)", bed.ctl("a", "force_recover", "--dry-run", code=None).text):
         bed.ctl("a", "force_recover", "--token", tokens[-1], code=None)  # the recipe's last sentence
@@ -180,15 +180,15 @@ def test_the_majority_is_lost_and_a_node_turns_up_again(bed):
     fill_all_copies(bed, "b")
     bed.power_off("b", "c")
     has_no_majority(bed, "a")
-    shows(follow(bed, "recovery.md", "7. "), "would be removed")
+    shows(follow(bed, "repair/recovery.md", "7. "), "would be removed")
     has_members(bed, {"a"})
     has_messages(bed, "a")
     # With the short wait, b would found a cluster of its own if a were slow to answer.
     (bed["b"].etc / "rabbitmq.conf").write_text("")
-    follow(bed, "recovery.md", "8. ")
+    follow(bed, "repair/recovery.md", "8. ")
     bed.until_running("ab", {"a", "b"}, 60)
     logs(bed, "b", "the former store is kept in")
-    exported = follow(bed, "recovery.md", "11. ")
+    exported = follow(bed, "repair/recovery.md", "11. ")
     eq(re.findall(r'"payload":"(\w+)"', exported), BODIES)
     eq((bed["b"].lib / "messages.jsonl").read_text().count("\n"), len(BODIES))
 
@@ -198,7 +198,7 @@ def test_the_lost_nodes_have_formed_a_cluster_again(bed):
     fill_all_copies(bed, "b")
     bed.power_off("b", "c")
     has_no_majority(bed, "a")
-    follow(bed, "recovery.md", "7. ")
+    follow(bed, "repair/recovery.md", "7. ")
     has_members(bed, {"a"})
     bed.split(("a",), ("b", "c"))
     bed.start("b", "c")
@@ -207,7 +207,7 @@ def test_the_lost_nodes_have_formed_a_cluster_again(bed):
     fill(bed, "b", bodies=["only there"])
     bed.heal()
     until(lambda: any("wrong cluster" in host.tail(200000) for host in bed), "the refusal", 60)
-    follow(bed, "recovery.md", "12. ")
+    follow(bed, "repair/recovery.md", "12. ")
     has_members(bed, set(ABC))
     eq(bed.drain("c", "orders"), BODIES)
     eq(bed.drain("c", "orders.other"), [*BODIES, "only there"])
@@ -226,19 +226,19 @@ def test_an_empty_node_has_founded_a_second_cluster(bed):
     bed.start("b", "c")
     logs(bed, "a", "second cluster")
     until(lambda: not bed["a"].answers(), "a stops serving")
-    follow(bed, "recovery.md", "13. ")
+    follow(bed, "repair/recovery.md", "13. ")
     has_members(bed, set(ABC))
     eq(bed.drain("c", "orders"), [*BODIES, "only there"])
 
 
 @case(names=("a", "b"), joined=False, conf=CONF, weight=5)
 def test_only_a_ram_node_is_left(bed):
-    follow(bed, "ram-nodes.md", "Add or change one")
+    follow(bed, "operate/ram-nodes.md", "Add or change one")
     until(lambda: bed.status("a")["ram_nodes"] == ["rabbit@b"], "b is a RAM node", 60)
     fill(bed, "b")
     bed["a"].kill()
     has_no_majority(bed, "b")
-    follow(bed, "recovery.md", "9. ")
+    follow(bed, "repair/recovery.md", "9. ")
     has_messages(bed, "b", [])
 
 
@@ -253,7 +253,7 @@ def test_one_queue_has_lost_its_majority(bed):
     until(lambda: "has no leader" in bed.ctl("a", "explain", "queue", "orders", code=None).text,
           "the queue has no leader", 60)
     bed.until_running(("a",), {"a", "d", "e"}, 60)
-    follow(bed, "recovery.md", "10. ")
+    follow(bed, "repair/recovery.md", "10. ")
     has_messages(bed, "d")
 
 
@@ -261,7 +261,7 @@ def test_one_queue_has_lost_its_majority(bed):
 def test_replace_a_dead_node(bed):
     join_three_and_fill(bed)
     bed["c"].kill()
-    follow(bed, "replace-node.md", "1. ")
+    follow(bed, "repair/replace-node.md", "1. ")
     survives_loss_of_a(bed, "abd")
 
 
@@ -271,26 +271,26 @@ def test_replace_a_dead_node_under_its_name(bed):
     bed["c"].kill()
     shutil.rmtree(bed["c"].lib / "mnesia")
     bed.start("c")
-    follow(bed, "replace-node.md", "2. ")
+    follow(bed, "repair/replace-node.md", "2. ")
     survives_loss_of_a(bed, "abc")
 
 
 @case(names=(*ABC, "d"), joined=False, conf=CONF, weight=10)
 def test_replace_a_running_node(bed):
     join_three_and_fill(bed)
-    follow(bed, "replace-node.md", "3. ")
+    follow(bed, "repair/replace-node.md", "3. ")
     survives_loss_of_a(bed, "abd")
 
 
 @case(names=("a",), weight=3)
 def test_backup_and_restore(bed):
     fill(bed, "a")
-    follow(bed, "backup.md", "Save the definitions")
-    follow(bed, "backup.md", "Save a node's data")
+    follow(bed, "operate/backup.md", "Save the definitions")
+    follow(bed, "operate/backup.md", "Save a node's data")
     bed.ctl("a", "delete_queue", "orders")
-    follow(bed, "backup.md", "Restore the definitions")
+    follow(bed, "operate/backup.md", "Restore the definitions")
     has_messages(bed, "a", [])
-    follow(bed, "backup.md", "Restore a node's data")
+    follow(bed, "operate/backup.md", "Restore a node's data")
     has_messages(bed, "a")
 
 
@@ -298,7 +298,8 @@ def test_backup_and_restore(bed):
 def test_every_recipe_is_followed(bed):
     followed = re.findall(r'(?:follow\(bed, |steps_of\()"(.*?)", "(.*?)"\)', "".join(
         path.read_text() for path in pathlib.Path(__file__).parent.glob("test_*.py")))
-    for page in (TOP / "docs").glob("*.md"):
-        for heading in sections(page.name):
-            check(any(name == page.name and heading.startswith(begin) for name, begin in followed),
-                  f"no test follows '{heading}' of {page.name}")
+    for path in (TOP / "docs").glob("*/*.md"):
+        page = f"{path.parent.name}/{path.name}"
+        for heading in sections(page):
+            check(any(name == page and heading.startswith(begin) for name, begin in followed),
+                  f"no test follows '{heading}' of {page}")

@@ -13,7 +13,7 @@ import jsonschema
 import node
 import pika
 
-API = json.loads((pathlib.Path(__file__).resolve().parents[3] / "docs/openapi.json").read_text())
+API = json.loads((pathlib.Path(__file__).resolve().parents[3] / "docs/reference/openapi.json").read_text())
 OPERATIONS = [(method.upper(), path, operation) for path, item in API["paths"].items()
               for method, operation in item.items()]
 # Every object is called "x". These are the values that the document cannot supply.

@@ -1,4 +1,4 @@
-// What people see: `rabbitmqctl environment` and docs/configuration.md.
+// What people see: `rabbitmqctl environment` and docs/reference/configuration.md.
 
 #include "node/config/listing.h"
 
@@ -38,7 +38,7 @@ TEST(ListingTest, NamesTheSourceOfEveryValue) {
 }
 
 TEST(ListingTest, CommittedPageIsCurrent) {
-  const std::string path = std::string{WARREN_SOURCE_DIR} + "/docs/configuration.md";
+  const std::string path = std::string{WARREN_SOURCE_DIR} + "/docs/reference/configuration.md";
   if (std::getenv("WARREN_UPDATE_DOCS") != nullptr) std::ofstream{path} << configuration_page();
   std::ifstream in{path};
   std::ostringstream committed;
