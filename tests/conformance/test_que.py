@@ -3,6 +3,7 @@
 from amqp_wire import Typed
 from harness import (ChannelClosed, bodies, case, closes_channel, closes_connection, count, drain,
                      eq, has, match, until, until_count)
+from remote_queues import LOCAL
 
 QQ = {"x-queue-type": "quorum"}
 
@@ -632,14 +633,27 @@ def test_QUE_32_delete_cancels_consumers_and_bindings(env):
 @case()
 def test_QUE_32_confirms_in_flight_are_settled(env):
     """asked RabbitMQ 3.10.8: messages to a queue that is deleted meanwhile are acked."""
+    acked, _ = publish_across_deletion(env, LOCAL)
+    eq(len(acked), 500)
+
+
+@case()
+def test_publishes_to_a_deleted_queue_are_answered_wherever_it_is_led(env):
+    """A node refuses the publishes that a leader on another node has not answered before the deletion."""
+    acked, nacked = publish_across_deletion(env, {})
+    eq(sorted([*acked, *nacked]), list(range(1, 501)))
+    eq([number for number in nacked if number > 251], [], "refusals after the deletion")
+
+
+def publish_across_deletion(env, arguments):
     ch, q = env.ch(), env.name()
-    ch.declare(q, durable=True)
+    ch.declare(q, arguments, durable=True)
     ch.confirm()
     for i in range(500):
         ch.publish("", q, props={"delivery_mode": 2})
         if i == 250:
             env.ch().delete(q)
-    eq(len(ch.wait_confirms()[0]), 500)
+    return ch.wait_confirms()
 
 
 @case()
