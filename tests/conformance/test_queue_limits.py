@@ -55,8 +55,10 @@ def test_unacked_messages_do_not_expire_until_requeued(env):
     ch = env.ch()
     dead, args = dead_target(ch, **{"x-message-ttl": 200})
     q = ch.declare(exclusive=True, arguments=args).queue
+    tag = ch.consume(q)  # A basic.get could come after the message has expired.
     ch.publish("", q, "held")
-    m = until(lambda: ch.get(q), "message")
+    m = ch.delivery()
+    ch.cancel(tag)
     ch.publish("", q, "other")
     until_count(ch, dead, 1)
     eq(ch.get(dead, no_ack=True).body, b"other")

@@ -202,9 +202,10 @@ def test_a_lost_destination_queue_loses_nothing(env):
     shovels.start("s", src_queue="a", dest_queue="b", reconnect_delay=1)
     shovels.runs("s")
     shovels.ch.delete("b")
-    shovels.fill("a", range(10))
-    until(lambda: shovels.row("s")["state"] == "terminated", "it stops")
-    has(shovels.row("s")["reason"], "the queue is gone")
+    for number in range(10):  # The shovel stops for only a second, and ten confirms can take longer.
+        shovels.ch.publish("", "a", str(number), PERSISTENT)
+    stopped = until(lambda: (row := shovels.row("s"))["state"] == "terminated" and row, "it stops")
+    has(stopped["reason"], "the queue is gone")
     shovels.runs("s")
     shovels.arrived("b", 10)
 

@@ -20,7 +20,7 @@ def _stream(env, messages=10, arguments=None):
     return q, ch
 
 
-def _read(env, q, at, prefetch=10, quiet=0.3, expected=0, **arguments):
+def _read(env, q, at, prefetch=10, quiet=0.3, expected=1, **arguments):
     """Channel, tag and deliveries of a reader that acknowledges nothing.
 
     The first `expected` deliveries are awaited. After them, a pause of `quiet` seconds ends the reading.
@@ -31,7 +31,7 @@ def _read(env, q, at, prefetch=10, quiet=0.3, expected=0, **arguments):
     got = ch.deliveries(expected)
     while True:
         try:
-            got.append(ch.delivery(timeout=quiet if got else 2))
+            got.append(ch.delivery(timeout=quiet))
         except WaitTimeout:
             return ch, got
 
@@ -44,7 +44,7 @@ def _numbers(got):
 def test_reading_removes_nothing(env):
     q, ch = _stream(env)
     for _ in range(2):
-        _, got = _read(env, q, "first", prefetch=100)
+        _, got = _read(env, q, "first", prefetch=100, expected=10)
         eq(_numbers(got), list(range(10)))
         eq([m.headers["x-stream-offset"] for m in got], list(range(10)))
         eq({m.redelivered for m in got}, {False})
@@ -58,7 +58,7 @@ STARTS = {"first": ("first", range(10)), "last": ("last", [9]), "number": (4, ra
 @case(table=STARTS)
 def test_readers_begin_where_they_say(env, start):
     q, _ = _stream(env)
-    _, got = _read(env, q, start[0], prefetch=100)
+    _, got = _read(env, q, start[0], prefetch=100, expected=len(start[1]))
     eq(_numbers(got), list(start[1]))
 
 
@@ -112,7 +112,7 @@ def test_a_rejection_makes_room(env, refuse):
 @case()
 def test_an_acknowledgement_makes_room(env):
     q, _ = _stream(env)
-    ch, got = _read(env, q, "first", prefetch=3)
+    ch, got = _read(env, q, "first", prefetch=3, expected=3)
     eq(_numbers(got), [0, 1, 2])
     ch.ack(got[2].delivery_tag)
     eq(_numbers([ch.delivery()]), [3])
@@ -159,16 +159,17 @@ def test_a_filter_is_applied_exactly(env):
     for value in ("eu", "us", "eu", None):
         ch.publish_confirmed("", q, value or "none",
                              {"headers": {"x-stream-filter-value": value} if value else {}})
-    _, got = _read(env, q, "first", **{"x-stream-filter": "eu"})
+    _, got = _read(env, q, "first", expected=2, **{"x-stream-filter": "eu"})
     eq([m.body for m in got], [b"eu", b"eu"])
-    _, got = _read(env, q, "first", **{"x-stream-filter": ["us"], "x-stream-match-unfiltered": True})
+    _, got = _read(env, q, "first", expected=2,
+                   **{"x-stream-filter": ["us"], "x-stream-match-unfiltered": True})
     eq([m.body for m in got], [b"us", b"none"])
 
 
 @case(oracle=False, reason="3.10.8 shows its table only")
 def test_the_tool_shows_a_stream(env):
     q, _ = _stream(env, 3)
-    _read(env, q, "next", quiet=0)
+    _read(env, q, "next", expected=0)
     shown = env.ctl("--silent", "--formatter", "json", "stream_status", q, tool="rabbitmq-streams").out
     writers = [row for row in json.loads(shown) if row["role"] == "writer"]
     eq([(row["committed_offset"], row["first_offset"]) for row in writers], [(2, 0)])
