@@ -57,7 +57,7 @@ def test_probes_need_no_login(env, check):
     eq(ask(env.node, "GET", "/api/health/checks/alarms", authorization="")[0], 401)
 
 
-@case()
+@case(heavy=True)  # It moves the leaders of all queues.
 def test_paths_of_a_single_purpose(env):
     node = get(env.node, "/api/overview")["node"]
     rows = get(env.node, f"/api/auth/attempts/{node}")
