@@ -1,7 +1,10 @@
 """Only the end of a process destroys its queues at once, and a slow disc costs a node no clients."""
 
 import contextlib
+import ctypes
+import os
 import re
+import socket
 
 from harness import case, check, eq, limping, until
 from test_http import PLUGIN, get
@@ -53,6 +56,41 @@ def test_a_firewall_that_rejects_deletes_no_queue(bed, rule):
         eq(channel.basic_get(queue)[2], b"kept")
     for host in bed:
         check("the process of node" not in said_by(host), host.tail())
+
+
+def close_in_order(host, peer):
+    """Sends a FIN on each of the node's connections with the peer, as a proxy does when it exits."""
+    pidfd_getfd = 438
+    pid, = host.servers()
+    process = os.pidfd_open(pid)
+    for number in os.listdir(f"/proc/{pid}/fd"):
+        copy = ctypes.CDLL(None).syscall(pidfd_getfd, process, int(number), 0)
+        if copy < 0:
+            continue
+        with contextlib.suppress(OSError), socket.fromfd(copy, socket.AF_INET6, socket.SOCK_STREAM) as one:
+            name = one.getpeername()
+            if isinstance(name, tuple) and str(name[0]).removeprefix("::ffff:") == peer.address:
+                one.shutdown(socket.SHUT_WR)
+        os.close(copy)
+    os.close(process)
+
+
+@case(weight=8, oracle=False, conf=PATIENT)
+def test_a_node_that_another_member_hears_has_not_ended(bed):
+    channel = fill_queues_of_n3(bed)
+    for name, peer in (("n1", "n3"), ("n3", "n1")):
+        bed.shell(name, "nft 'add table ip wall; "
+                        "add chain ip wall in { type filter hook input priority 0; }; "
+                        f"add rule ip wall in ip saddr {bed[peer].address} tcp flags == syn "
+                        "reject with tcp reset'")
+    with new_log_lines(bed, "n1", "Connection refused"):
+        close_in_order(bed["n3"], bed["n1"])
+    channel.connection.sleep(2)  # A wrong verdict would need half a second.
+    check("the process of node" not in said_by(bed["n1"]), bed["n1"].tail())
+    for queue in QUEUES:
+        eq(channel.basic_get(queue)[2], b"kept")
+    bed["n3"].kill()  # This shows n1 nothing new, so only the objection of n2 has stood in the way.
+    bed.await_log("n1", "the process of node rabbit@n3 has ended")
 
 
 def kill_after_a_long_pause(bed):
