@@ -14,7 +14,8 @@ This page lists every route below `/api`. [The management HTTP API](http-api.md)
 rates and the behaviour in a cluster. [`openapi.json`](openapi.json) describes the same routes in
 OpenAPI 3.0, for API browsers and generators of clients.
 
-The column *tag* names the [tag](../operate/access.md#add-an-operator) that the user needs. `administrator` includes
+The column *tag* names the [tag](../operate/access.md#add-an-operator) that the user needs.
+`administrator` includes
 all tags, and `monitoring` and `policymaker` include `management`. A route for `anybody` needs no login.
 The column *takes* names the body and the [query parameters](#query-parameters). A *list* is an array, or a
 [Page](#page) if the request asks for one."""

@@ -1,4 +1,4 @@
-"""One packet costs little: the limits of docs/reference/limits.md, and files that cannot be read to their end."""
+"""One packet costs little: the limits of the manual, and files that cannot be read to their end."""
 
 import os
 import socket

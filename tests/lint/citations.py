@@ -35,5 +35,5 @@ def judges_examples_right():
     wrong = ("// (FED-7)", "def test_A10_14_links", "def test_a_cut_and_SBY_8_more", "TEST(Lag, CLU24_a)",
              "TEST_F(Places,\n       D4_ANode)", "see features.md", "def test_and_5_more", '"row 5: a queue"',
              "// Rows 10 to 12 and 15: links")
-    right = ("UTF-8 and CRC-32", "TEST(Text, UTF8_is_checked)", "old.test_CLU_16_cut(bed)", "docs/operate/backup.md")
+    right = ("UTF-8 and CRC-32", "TEST(Text, UTF8_is_checked)", "old.test_CLU_16_cut(bed)", "docs/backup.md")
     return all(bool(find(text, {"backup.md"})) == (text in wrong) for text in wrong + right)
