@@ -114,6 +114,19 @@ def test_auto_ack_consumers_of_each_protocol_miss_nothing_over_a_cut_link(bed):
     await_empty_queues(bed, "n2")
 
 
+@case(oracle=False, weight=10, conf="warren.consumer_grace = 1000\n", steady=False)
+def test_an_auto_ack_consumer_misses_nothing_in_a_cut_beyond_the_grace(bed):
+    publisher = bed.channel("n1", confirm=True)
+    publisher.queue_declare("q", durable=True, arguments=QUORUM)
+    bed.await_copies("n1")
+    subscriber = Subscriber(bed, "n3", "q", auto_ack=True)
+    with cut_off(bed, "n3"):
+        publish(publisher, "q", JOBS)
+        time.sleep(SILENCE_S)
+    until(lambda: set(subscriber.bodies()) == set(JOBS), "all messages arrive", last=subscriber.bodies)
+    await_empty_queues(bed, "n1")
+
+
 @case(oracle=False, weight=12, table={"stalls": stalled, "is_cut_off": cut_off}, steady=False)
 def test_consumers_keep_their_jobs_places_and_queues_while_their_node(bed, silence):
     """The workers are on n3, which leads one queue of each kind. n1 leads the others."""
