@@ -4,6 +4,8 @@
 
 #include <iterator>
 
+#include "base/assert.h"
+
 namespace warren::config {
 
 namespace {
@@ -59,6 +61,41 @@ void append_option(std::string& out, const OptionSpec& spec) {
   out += " |\n";
 }
 
+constexpr const char* kCommonKeys[] = {
+    "listeners.tcp.default",
+    "listeners.ssl.default",
+    "ssl_options.certfile",
+    "ssl_options.keyfile",
+    "ssl_options.cacertfile",
+    "management.tcp.port",
+    "default_user",
+    "default_pass",
+    "load_definitions",
+    "warren.compat_level",
+    "vm_memory_high_watermark.relative",
+    "disk_free_limit.absolute",
+    "max_message_size",
+    "heartbeat",
+    "consumer_timeout",
+    "cluster_formation.peer_discovery_backend",
+    "cluster_partition_handling",
+    "node_tags.zone",
+    "warren.min_confirm_discs",
+    "log.file.level",
+};
+
+void append_common_options(std::string& out) {
+  out +=
+      "## Common settings\n\nMost installations need only these keys. `$name` and `$num` stand for "
+      "a name and a number of your own.\n↻ marks a key that can be changed while the node runs.\n\n"
+      "| key | default | value | meaning |\n|---|---|---|---|\n";
+  for (const char* key : kCommonKeys) {
+    const OptionSpec* spec = find_option(key);
+    WARREN_ASSERT(spec != nullptr && spec->state == OptionState::active);
+    append_option(out, *spec);
+  }
+}
+
 /// Lists the variables and keys without effect, one in each row.
 void append_without_effect(std::string& out) {
   out +=
@@ -77,11 +114,16 @@ void append_without_effect(std::string& out) {
 
 constexpr const char* kIntroduction = R"(# Configuration
 
-Nothing has to be configured: without any setting a node listens on port 5672 of all interfaces, is called
-`rabbit@<short host name>` and keeps its data in `/var/lib/rabbitmq` (or in `~/.local/share/warren` where it may not
-write there). This page is generated from the program's own tables. `rabbitmqctl environment` shows every effective value
-of a running node and where it came from. The [settings without effect](#settings-without-effect) are listed at the end.
+To change a setting, put a line `key = value` into `/etc/rabbitmq/rabbitmq.conf` and restart the node. `rabbitmqctl environment` shows every
+effective value and where it came from.
 
+Without any setting, a node listens on port 5672 of all interfaces, is called `rabbit@<short host name>` and keeps its data in
+`/var/lib/rabbitmq` (or in `~/.local/share/warren` where it may not write there). This page is generated from the program's own tables.
+The [settings without effect](#settings-without-effect) are listed at the end.
+
+)";
+
+constexpr const char* kSourcesOfValues = R"(
 ## Where values come from
 
 1. **Variables** named `RABBITMQ_…`. An empty one counts as unset.
@@ -121,6 +163,8 @@ std::vector<ListedSetting> list_settings(const Config& config) {
 
 std::string configuration_page() {
   std::string out = kIntroduction;
+  append_common_options(out);
+  out += kSourcesOfValues;
   const auto to = std::back_inserter(out);
   out += "## Variables\n\nAll begin with `RABBITMQ_`.\n\n";
   out += "| variable | default | meaning |\n|---|---|---|\n";
@@ -129,10 +173,7 @@ std::string configuration_page() {
     fmt::format_to(to, "| `{}` | {} | {} |\n", spec.name, escaped(spec.default_text),
                    escaped(spec.doc));
   }
-  out += "\n## Keys of `rabbitmq.conf`\n\n";
-  out +=
-      "`$name` and `$num` stand for a name and a number of your own. ↻ marks a key that can be "
-      "changed while the node runs.\n";
+  out += "\n## Keys of `rabbitmq.conf`\n";
   for (const auto& group : option_groups()) {
     fmt::format_to(to, "\n### {}\n\n| key | default | value | meaning |\n|---|---|---|---|\n",
                    group.title);
