@@ -20,6 +20,13 @@ def on_config(config: dict[str, Any]) -> None:
     config["nav"] = ["README.md", *sections]
 
 
+def on_files(files: Any, **_: object) -> None:
+    """Leaves out symbolic links, from whose folder the links of their pages lead nowhere."""
+    for page in list(files.documentation_pages()):
+        if pathlib.Path(page.abs_src_path).is_symlink():
+            files.remove(page)
+
+
 def on_page_markdown(markdown: str, **_: object) -> str:
     """Replaces each link to a file outside the manual with that file's path."""
     return re.sub(r"\[([^\]]+)\]\(\.\./\.\./([^)#]+)[^)]*\)", r"\1 (`\2` in the source tree)", markdown)
