@@ -4,18 +4,31 @@ import re
 
 import sources
 
-# The short run gives these suites the following arguments, and leaves out those with None.
+
+def without(*patterns):
+    """The arguments with which a GoogleTest program leaves out the matching tests."""
+    return ["--gtest_filter=-" + ":".join(patterns)]
+
+
+# The short run gives these jobs the following arguments, and leaves out those with None.
 # Every other suite and program runs whole.
 SHORT_RUN = {
     "tests/cluster": ["--sample"],
     "tests/conformance/three_nodes": None,
     "tests/conformance/without_io_threads": None,
     "tests/deploy": ["archive", "shallow", "linters", "servers", "short_run", "package", "same_size"],
-    "tests/docs/recipes": ["-k", "replace_a_dead_node$|backup_and_restore|every_recipe"],
+    "tests/docs/recipes": ["-k", "replace_a_dead_node$|backup_and_restore|newcomer|every_recipe"],
     "tests/install": ["tree", "main_job", "other_systems", "manifests", "unit", "timer", "cache", "service"],
     "tests/migration": ["-j", "1", "-k", "commands_of_the_manual|messages_arrive_as"],
     "mutant_gate_test": None,
     "queue_gate_test": None,
+    # These are the largest searches over seeds, queues and bytes. Each program keeps its other tests.
+    "crowd_test": without("CrowdTest.*"),
+    "migration_simulation_test": without("MigrationSimulation.*"),
+    "node_simulation_test": without("*/Classic*", "*/Competing*", "*/*Consumer", "StreamCopies*"),
+    "simulation_test": without("*UnderRandomFaults", "*InRoughWorlds", "*.ZON_*", "*.BAK_*", "*.WIT_*"),
+    "standby_simulation_test": without("*.Switchovers*"),
+    "storage_tests": without("Disc*.Cuts*", "*.SurvivesFlushes*", "SmallNeighboursTest.*"),
 }
 
 # These jobs only compute: they read no real clock and open no port. They run at the lowest priority, on the
