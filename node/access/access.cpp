@@ -113,8 +113,8 @@ Result<void> Access::require_vhost(const Identity& who, std::string_view vhost) 
   const auto granted = who.remote ? who.remote->allows_vhost(vhost) : can_access_vhost(who, vhost);
   if (!granted) return pending_error();
   if (*granted) return {};
-  return make_error(Errc::permission_denied,
-                    fmt::format("access to vhost '{}' refused for user '{}'", vhost, who.name));
+  return refusal_error(who.remote.get(),
+                       fmt::format("access to vhost '{}' refused for user '{}'", vhost, who.name));
 }
 
 Result<void> Access::require(const Identity& who, std::string_view vhost, Permission permission,

@@ -21,7 +21,9 @@
 #include "node/app/queue_placement.h"
 #include "node/bridges/bridges.h"
 #include "node/broker/groups_owner.h"
+#include "node/broker/memory/client_rooms.h"
 #include "node/broker/owners/local_owners.h"
+#include "node/config/protocol_settings.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/adopt.h"
 #include "node/queues/logs/journal.h"
@@ -108,6 +110,8 @@ void App::start(std::function<void(Result<void>)> done) {
   };
   broker_->access().logins().watch_catalogue(
       {freshness_for_logins, std::bind_front(&App::await_freshness, this)});
+  if (const auto& protocols = identity_.protection.protocols)
+    broker_->clients().rooms().requests().set_limit(protocols->outage_wait_ms);
   install_mqtt_sessions(*broker_, identity_.protection.protocols.get(), [this] {
     const raft::Core* core = group_->replica().core(kMetadataGroup);
     return core != nullptr && core->effective();

@@ -81,12 +81,15 @@ bool Caller::may_retry(const Error& error, const Attempt& attempt) const {
   // A call that needs more answers than the login can cache would be retried forever.
   if (access::is_pending(error))
     return who_.remote && attempt.answers < static_cast<int>(access::RemoteLogin::kAnswersMax);
-  return error.code == Errc::not_found && may_catch_up(attempt);
+  return (error.code == Errc::not_found && may_catch_up(attempt)) ||
+         outage_wait.admits(error, attempt);
 }
 
 void Caller::retry(const Error& error, Attempt attempt, Retry again) const {
   if (is_held(error)) return wait_for_hold(*this, std::exchange(held_by_, 0), std::move(again));
-  if (!access::is_pending(error)) return catch_up(attempt, std::move(again));
+  if (error.code == Errc::not_found && may_catch_up(attempt))
+    return catch_up(attempt, std::move(again));
+  if (!access::is_pending(error)) return outage_wait.repeat_later(error, attempt, std::move(again));
   ++attempt.answers;
   who_.remote->when_answered([attempt, alive = alive(), again = std::move(again)] {
     if (!alive.expired()) again(attempt);
@@ -99,10 +102,9 @@ Error Caller::held_error(metadata::QueueUid queue) {
 }
 
 Error final_error(const Caller& caller, const Error& error, const Attempt& attempt) {
-  if (access::is_backend_failure(error) && caller.asker().is_application)
-    return make_error(Errc::unavailable, error.text);
-  if (error.code != Errc::not_found || !attempt.in_vain || !caller.asker().is_application)
-    return error;
+  const FaultContext context{caller.asker().is_application, attempt.in_vain};
+  if (response_to(error, context) == FaultResponse::close_channel) return error;
+  if (error.code != Errc::not_found) return make_error(Errc::unavailable, error.text, error.cause);
   return make_error(Errc::unavailable,
                     "no_majority: this node cannot ask the cluster, and knows " + error.text);
 }

@@ -5,11 +5,13 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "node/broker/trace.h"
 #include "node/clients/client_session.h"
+#include "node/clients/outage_wait.h"
 #include "node/clients/rights.h"
 
 namespace warren::broker {
@@ -21,6 +23,10 @@ struct Attempt {
   bool awaits_lease{false};  ///< the next catch-up waits for BrokerEnv::freshness instead
   int waited{0};             ///< how often the call has waited for the deletion of a queue
   int answers{0};            ///< how many answers of a remote backend the call has waited for
+
+  bool is_optional{false};               ///< a failure does no harm, so it waits for no outage
+  std::size_t kept_bytes{0};             ///< the size of the arguments that a wait keeps in memory
+  std::optional<Millis> outage_since{};  ///< when the call first met an outage
 };
 
 /// Owner: the protocol. No callback is made after close() or destruction.
@@ -82,10 +88,11 @@ class Caller {
   }
   void catch_up(Attempt attempt, Retry again) const;
   /// Whether the call may succeed later: a name is unknown and the node may be behind, a
-  /// permission check is pending, or a connection's message goes to a held queue.
+  /// permission check is pending, a connection's message goes to a held queue, or
+  /// OutageWait::admits().
   bool may_retry(const Error& error, const Attempt& attempt) const;
-  /// Calls `again` once the node has caught up or the backend has answered, or once the hold may
-  /// have ended. Requires: may_retry().
+  /// Calls `again` once the node has caught up or the backend has answered, or once the hold or
+  /// the outage may have ended. Requires: may_retry().
   void retry(const Error& error, Attempt attempt, Retry again) const;
   /// Returns the error of a message that must wait for this held queue: exhausted.
   Error held_error(metadata::QueueUid queue);
@@ -101,6 +108,8 @@ class Caller {
   Error error_of(QueueError refused, const metadata::QueueDef& def) const;
   /// "queue 'q' in vhost 'v'".
   std::string where(std::string_view kind, std::string_view name) const;
+
+  OutageWait outage_wait{*this};
 
  private:
   bool is_held(const Error& error) const { return held_by_ != 0 && error.code == Errc::exhausted; }

@@ -7,8 +7,27 @@
 
 #include "node/broker/memory/client_rooms.h"
 #include "node/broker/memory/object_costs.h"
+#include "node/clients/login_step.h"
 
 namespace warren::broker {
+
+namespace {
+
+/// Waits for the answer of the client's remote backend. A failure is not remembered, so that the
+/// next check asks again.
+void check_vhost_access(const Client& client, const std::weak_ptr<char>& alive,
+                        const std::string& vhost, const ClientSession::Done& done) {
+  const Result<void> allowed = client.broker().access().require_vhost(client.who(), vhost);
+  if (!allowed && access::is_pending(allowed.error()))
+    return client.who().remote->when_answered([&client, alive, vhost, done] {
+      if (!alive.expired()) check_vhost_access(client, alive, vhost, done);
+    });
+  if (allowed || !access::is_backend_failure(allowed.error())) return done(allowed);
+  client.who().remote->forget_refusals();
+  done(make_error(Errc::unavailable, allowed.error().text, allowed.error().cause));
+}
+
+}  // namespace
 
 ClientSession::ClientSession(Broker& broker, SessionDriver& driver, PeerInfo peer,
                              const ProtocolNames& protocol, Millis login_ms)
@@ -39,16 +58,17 @@ void ClientSession::log_in(std::string_view mechanism, const access::SaslClaim& 
     if (known->token || broker().catalogue().find_user(known->name) != nullptr) return done({});
   }
   // A client inside this node needs no password, but a backend may have its permissions.
-  broker().access().logins().log_in(known ? access::SaslClaim{known->name, std::nullopt} : claim,
-                                    origin(vhost), broker().wall_ms() / 1000,
-                                    [this, alive = std::weak_ptr(alive_), claimed = claim.user,
-                                     done = std::move(done)](Result<access::Identity> who) {
-                                      if (alive.expired() || over_) return;
-                                      if (!peer().known)
-                                        return done(take_login(claimed, std::move(who)));
-                                      if (who) who_ = std::move(*who);
-                                      done({});
-                                    });
+  auto ask = [this, asked = known ? access::SaslClaim{known->name, std::nullopt} : claim,
+              from = origin(vhost)](const access::LoginChain::Done& answer) {
+    if (!over_) broker().access().logins().log_in(asked, from, broker().wall_ms() / 1000, answer);
+  };
+  auto take = [this, claimed = claim.user, done = std::move(done)](Result<access::Identity> who) {
+    if (over_) return;
+    if (!peer().known) return done(take_login(claimed, std::move(who)));
+    if (who) who_ = std::move(*who);
+    done({});
+  };
+  RepeatedLoginStep<access::Identity>{*this, alive_, std::move(ask), std::move(take)}.run();
 }
 
 Result<void> ClientSession::take_login(const std::string& claimed, Result<access::Identity> who) {
@@ -85,11 +105,14 @@ void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
   if (runtime == nullptr)
     return done(make_error(Errc::not_found, fmt::format("vhost {} not found", vhost)));
   if (auto allowed = broker().access().require_vhost(who_, vhost); !allowed) {
-    if (!access::is_pending(allowed.error())) return done(std::move(allowed));
-    return who_.remote->when_answered([this, alive = std::weak_ptr(alive_), vhost, done] {
-      if (alive.expired() || over_) return;
-      enter_vhost(vhost, done);
-    });
+    if (!is_outage(allowed.error())) return done(std::move(allowed));
+    auto ask = [this, vhost](const Done& answer) {
+      check_vhost_access(*this, alive_, vhost, answer);
+    };
+    auto take = [this, vhost, done](const Result<void>& checked) {
+      if (!over_) checked ? enter_vhost(vhost, done) : done(checked);
+    };
+    return RepeatedLoginStep<void>{*this, alive_, std::move(ask), std::move(take)}.run();
   }
   if (auto room = broker().clients().admit_connection(*runtime, user()); !room)
     return done(std::move(room));
@@ -107,13 +130,17 @@ void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
 }
 
 void ClientSession::renew_secret(std::string_view secret, Done done) {
-  broker().access().logins().renew(
-      who_, secret, origin({}), broker().wall_ms() / 1000,
-      [this, alive = std::weak_ptr(alive_), done = std::move(done)](Result<access::Identity> next) {
-        if (alive.expired() || over_) return;
-        Result<void> taken = take_secret(std::move(next));
-        if (!alive.expired()) done(std::move(taken));
-      });
+  auto ask = [this, kept = std::string(secret)](const access::LoginChain::Done& answer) {
+    if (!over_)
+      broker().access().logins().renew(who_, kept, origin({}), broker().wall_ms() / 1000, answer);
+  };
+  auto take = [this, alive = std::weak_ptr(alive_),
+               done = std::move(done)](Result<access::Identity> next) {
+    if (over_) return;
+    Result<void> taken = take_secret(std::move(next));
+    if (!alive.expired()) done(std::move(taken));
+  };
+  RepeatedLoginStep<access::Identity>{*this, alive_, std::move(ask), std::move(take)}.run();
 }
 
 Result<void> ClientSession::take_secret(Result<access::Identity> next) {

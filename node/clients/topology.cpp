@@ -21,6 +21,8 @@ Topology::Done<> as_made(const Topology::Done<bool>& done) {
   };
 }
 
+std::size_t kept_size(const FieldTable& arguments) { return arguments.encode().size(); }
+
 }  // namespace
 
 template <class T, class Again>
@@ -30,23 +32,38 @@ void Topology::fail_or_retry(const Error& error, Attempt attempt, const Done<T>&
   caller_.retry(error, attempt, again);
 }
 
+/// Handles an answer of the cluster or of a queue, which a catch-up would not change. All
+/// operations are idempotent, so one whose outcome is unknown may be repeated.
+template <class T>
+void Topology::fail_or_wait(const Error& error, Attempt attempt, const Done<T>& done,
+                            const Caller::Retry& again) {
+  attempt.in_vain = false;
+  if (!caller_.outage_wait.admits(error, attempt)) return done(error);
+  caller_.retry(error, attempt, again);
+}
+
 template <class T, class Again>
 void Topology::nothing_to_delete(Attempt attempt, const Done<T>& done, const Again& again) {
   if (caller_.may_catch_up(attempt)) return caller_.catch_up(attempt, again);
   if (!attempt.in_vain) return done(Result<T>());
-  done(make_error(Errc::unavailable,
-                  "no_majority: this node does not know the object and cannot ask the cluster; "
-                  "nothing was changed"));
+  fail_or_wait(
+      make_error(Errc::unavailable,
+                 "no_majority: this node does not know the object and cannot ask the cluster; "
+                 "nothing was changed"),
+      attempt, done, again);
 }
 
-void Topology::apply(const metadata::Command& command, Done<> done) {
+void Topology::apply(const metadata::Command& command, Attempt attempt, Done<> done,
+                     Caller::Retry again) {
   const bool deletes = std::holds_alternative<metadata::DeleteExchange>(command);
   apply_as(caller_.broker(), caller_.actor(), command,
-           [alive = caller_.alive(), deletes, done = std::move(done)](const Result<void>& result) {
+           [this, alive = caller_.alive(), deletes, attempt, done = std::move(done),
+            again = std::move(again)](const Result<void>& result) {
              if (alive.expired()) return;
              // If another client has deleted the object first, the deletion counts as a success.
              const bool gone = deletes && !result && result.error().code == Errc::not_found;
-             done(gone ? Result<void>() : result);
+             if (result || gone) return done({});
+             fail_or_wait(result.error(), attempt, done, again);
            });
 }
 
@@ -54,12 +71,12 @@ void Topology::apply(const metadata::Command& command, Done<> done) {
 
 void Topology::declare_exchange(const metadata::ExchangeDef& def, const Done<bool>& done,
                                 Attempt attempt) {
+  attempt.kept_bytes = kept_size(def.arguments);
+  const auto again = [=, this](Attempt next) { declare_exchange(def, done, next); };
   const auto exists = may_declare_exchange(caller_.broker(), caller_.asker(), def);
-  if (!exists)
-    return fail_or_retry(exists.error(), attempt, done,
-                         [=, this](Attempt next) { declare_exchange(def, done, next); });
+  if (!exists) return fail_or_retry(exists.error(), attempt, done, again);
   if (*exists) return done(false);
-  apply(metadata::DeclareExchange{def}, as_made(done));
+  apply(metadata::DeclareExchange{def}, attempt, as_made(done), again);
 }
 
 void Topology::delete_exchange(const std::string& name, bool if_unused, const Done<>& done,
@@ -70,20 +87,22 @@ void Topology::delete_exchange(const std::string& name, bool if_unused, const Do
     return fail_or_retry(allowed.error(), attempt, done, again);
   if (caller_.broker().catalogue().find_exchange(vhost, name) == nullptr)
     return nothing_to_delete(attempt, done, again);
-  apply(metadata::DeleteExchange{vhost, name, if_unused}, done);
+  apply(metadata::DeleteExchange{vhost, name, if_unused}, attempt, done, again);
 }
 
 void Topology::bind(const metadata::BindingDef& def, const Done<>& done, Attempt attempt) {
+  attempt.kept_bytes = kept_size(def.arguments);
+  const auto again = [=, this](Attempt next) { bind(def, done, next); };
   if (auto allowed = may_bind(caller_.broker(), caller_.asker(), def); !allowed)
-    return fail_or_retry(allowed.error(), attempt, done,
-                         [=, this](Attempt next) { bind(def, done, next); });
-  apply(metadata::Bind{def}, done);
+    return fail_or_retry(allowed.error(), attempt, done, again);
+  apply(metadata::Bind{def}, attempt, done, again);
 }
 
 void Topology::unbind(const metadata::BindingDef& def, const Done<>& done, Attempt attempt) {
   const auto allowed = may_unbind(caller_.broker(), caller_.asker(), def);
-  if (allowed) return apply(metadata::Unbind{def}, done);
+  attempt.kept_bytes = kept_size(def.arguments);
   const auto again = [=, this](Attempt next) { unbind(def, done, next); };
+  if (allowed) return apply(metadata::Unbind{def}, attempt, done, again);
   const auto& catalogue = caller_.broker().catalogue();
   const bool has_ends =
       catalogue.find_exchange(def.vhost, def.source) != nullptr &&
@@ -117,9 +136,11 @@ bool Topology::wait_for_end(const QueueDeclaration& queue, const Done<bool>& don
       broker.queue_deleter().judges(def->uid) && (!elsewhere || attempt.waited < kOften);
   if (state == QueueDeleter::State::open && !judged) return false;
   if (state == QueueDeleter::State::stuck) {
-    done(make_error(caller_.asker().is_application ? Errc::unavailable : Errc::conflict,
-                    caller_.where("queue", def->name) +
-                        " is being deleted, and the cluster has no majority to agree to it"));
+    fail_or_wait(
+        make_error(caller_.asker().is_application ? Errc::unavailable : Errc::conflict,
+                   caller_.where("queue", def->name) +
+                       " is being deleted, and the cluster has no majority to agree to it"),
+        attempt, done, [=, this](Attempt next) { declare_queue(queue, done, next); });
     return true;
   }
   ++attempt.waited;
@@ -135,13 +156,13 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
   if (const ClientSession* connection = caller_.connection())
     caller_.broker().clients().owners().peer_queues.make_room(queue.def.vhost, queue.def.name,
                                                               connection->owner_stamp);
+  attempt.kept_bytes = kept_size(queue.def.arguments);
   if (wait_for_end(queue, done, attempt)) return;
+  const auto again = [=, this](Attempt next) { declare_queue(queue, done, next); };
   metadata::QueueDef def = queue.def;
   def.level = level_of_new_queue(def.level, caller_.broker().catalogue().cluster());
   const auto existing = may_declare_queue(caller_.broker(), caller_.asker(), def, queue.generated);
-  if (!existing)
-    return fail_or_retry(existing.error(), attempt, done,
-                         [=, this](Attempt next) { declare_queue(queue, done, next); });
+  if (!existing) return fail_or_retry(existing.error(), attempt, done, again);
   if (*existing) {
     (*existing)->touched();
     return done(false);
@@ -152,11 +173,12 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
         !ok)
       return done(make_error(Errc::internal, ok.error().text));
   if (find_stranded_queue(caller_.broker(), def) == nullptr)
-    return apply(metadata::DeclareQueue{std::move(def)}, as_made(done));
+    return apply(metadata::DeclareQueue{std::move(def)}, attempt, as_made(done), again);
   delete_stranded_queue(caller_.broker(), def,
                         [=, this, alive = caller_.alive()](const Result<void>& deleted) {
                           if (alive.expired()) return;
-                          deleted ? declare_queue(queue, done, attempt) : done(deleted.error());
+                          if (deleted) return again(attempt);
+                          fail_or_wait(deleted.error(), attempt, done, again);
                         });
 }
 
@@ -182,23 +204,28 @@ void Topology::delete_queue(const std::string& name, DeleteIf condition,
                     "by {} queues",
                     caller_.where("queue", name), condition.unused ? "if-unused" : "if-empty",
                     metadata::queue_type_name(type))));
-  delete_queue_as(caller_.broker(), caller_.actor(), queue, condition,
-                  [this, alive = caller_.alive(), queue, done](const QueueDeletion& end) {
-                    if (alive.expired()) return;
-                    if (end.refused != QueueError::none)
-                      return done(caller_.error_of(end.refused, queue->def()));
-                    if (!end.result) return done(end.result.error());
-                    done(std::uint64_t{end.messages});
-                  });
+  // An attempt with an unknown outcome may have deleted the queue. A new one of that name stays.
+  const auto again_if_same = [this, again, done, uid = queue->def().uid](Attempt next) {
+    if (caller_.broker().catalogue().find_queue(uid) != nullptr) return again(next);
+    done(std::uint64_t{0});
+  };
+  auto ended = [=, this, alive = caller_.alive()](const QueueDeletion& end) {
+    if (alive.expired()) return;
+    if (end.refused != QueueError::none)
+      return fail_or_wait(caller_.error_of(end.refused, queue->def()), attempt, done,
+                          again_if_same);
+    if (!end.result) return fail_or_wait(end.result.error(), attempt, done, again_if_same);
+    done(std::uint64_t{end.messages});
+  };
+  delete_queue_as(caller_.broker(), caller_.actor(), queue, condition, std::move(ended));
 }
 
 void Topology::purge(const std::string& name, const Done<std::uint64_t>& done, Attempt attempt) {
   if (auto serves = check_primary(caller_.broker().catalogue()); !serves)
     return done(serves.error());
+  const auto again = [=, this](Attempt next) { purge(name, done, next); };
   const auto found = caller_.readable_queue(name);
-  if (!found)
-    return fail_or_retry(found.error(), attempt, done,
-                         [=, this](Attempt next) { purge(name, done, next); });
+  if (!found) return fail_or_retry(found.error(), attempt, done, again);
   const auto& queue = *found;
   if (queue->def().type == metadata::QueueType::stream)
     return done(
@@ -206,10 +233,11 @@ void Topology::purge(const std::string& name, const Done<std::uint64_t>& done, A
   if (const auto allowed = check_unprotected(caller_.broker(), queue->def()); !allowed)
     return done(allowed.error());
   purge_as(caller_.broker(), caller_.actor(), *queue,
-           [this, alive = caller_.alive(), queue, done](const Asked<std::uint64_t>& removed) {
+           [=, this, alive = caller_.alive()](const Asked<std::uint64_t>& removed) {
              if (alive.expired()) return;
              if (removed.error != QueueError::none)
-               return done(caller_.error_of(removed.error, queue->def()));
+               return fail_or_wait(caller_.error_of(removed.error, queue->def()), attempt, done,
+                                   again);
              done(removed.value);
            });
 }

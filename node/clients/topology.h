@@ -12,8 +12,8 @@ namespace warren::broker {
 
 /// Owner: the object that owns the Caller. Each `done` is called once, synchronously or later,
 /// unless the Caller has been closed. An operation retries itself if a name is unknown while the
-/// node may be behind, or if a permission check is pending. `attempt` holds the state of these
-/// retries.
+/// node may be behind, if a permission check is pending, or while it waits for an outage to pass.
+/// `attempt` holds the state of these retries.
 /// Errors: those of rights.h and of the catalogue.
 class Topology final {
  public:
@@ -48,7 +48,10 @@ class Topology final {
   template <class T, class Again>
   void nothing_to_delete(Attempt attempt, const Done<T>& done, const Again& again);
   bool wait_for_end(const QueueDeclaration& queue, const Done<bool>& done, Attempt attempt);
-  void apply(const metadata::Command& command, Done<> done);
+  template <class T>
+  void fail_or_wait(const Error& error, Attempt attempt, const Done<T>& done,
+                    const Caller::Retry& again);
+  void apply(const metadata::Command& command, Attempt attempt, Done<> done, Caller::Retry again);
 
   Caller& caller_;
 };

@@ -175,7 +175,8 @@ ProtocolSettings make_protocol_settings(const Config& config) {
           config.get_string("web_stomp.ws_frame") == "binary",
           config.get_bool("web_stomp.use_http_auth"),
           config.get_bool("management.websocket"),
-          stream_settings(config, node)};
+          stream_settings(config, node),
+          config.get_int("warren.outage_wait")};
 }
 
 }  // namespace warren::config

@@ -63,6 +63,7 @@ struct ProtocolSettings {
   bool web_stomp_binary{false}, web_stomp_http_auth{false};
   bool management_websocket{true};
   StreamSettings stream;
+  std::int64_t outage_wait_ms{0};  ///< for all protocols
 };
 
 /// Cannot fail, because load_config has checked every value.

@@ -15,6 +15,7 @@ from issuer import HttpsIssuer
 from test_amqp10_management import Management
 from test_http import ask, get
 from test_http_login import log_in
+from timers import NO_OUTAGE_WAIT
 
 NEW = dict(node="own", oracle=False, reason="the rules are those of RabbitMQ 4.2, or our own")
 ANN = dict(user="ann", password="pw")
@@ -25,7 +26,8 @@ class Site:
     `denied`. It holds back all answers while `released` is not set."""
 
     def __init__(self, env, name, settings="auth_backends.1 = http\nauth_backends.2 = internal\n",
-                 protocols=False, advanced=None):
+                 protocols=False, advanced=None, outage_wait=False):
+        settings += "" if outage_wait or env.oracle else NO_OUTAGE_WAIT
         self.denied, self.tags, self.released = {"private"}, "management policymaker", threading.Event()
         self.released.set()
         plugins = ["rabbitmq_management", "rabbitmq_shovel"]

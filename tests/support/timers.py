@@ -5,6 +5,8 @@ STEADY = {"warren.suspect_min": 3000, "warren.fsync_transfer": 2000, "warren.sta
 # A timer must stay below these settings, so a test that chooses one of them keeps the shipped timer.
 BOUNDS = {"warren.suspect_min": ("suspect_max", "force_boot_wait", "replica_replace_after"),
           "warren.fsync_transfer": ("fsync_deadline",)}
+# With this line, a request that meets an outage gets at once the error that it would get after its wait.
+NO_OUTAGE_WAIT = "warren.outage_wait = 0\n"
 
 
 def steady_conf(own_conf, other_release=False):

@@ -42,6 +42,7 @@ void ClientRooms::tick() {
   bodies_.review(is_short);
   deliveries_.review(is_short);
   if (is_short && broker_.alarms().any()) review_transactions(broker_);
+  requests_.tick();
 }
 
 Millis ClientRooms::next_timer() const {

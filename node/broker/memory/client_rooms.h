@@ -6,16 +6,19 @@
 
 #include "node/broker/memory/body_room.h"
 #include "node/broker/memory/delivery_room.h"
+#include "node/broker/memory/waiting_requests.h"
 
 namespace warren::broker {
 
 /// Owner: the broker's ClientTable.
 class ClientRooms {
  public:
-  explicit ClientRooms(Broker& broker) : broker_(broker), bodies_(broker), deliveries_(broker) {}
+  explicit ClientRooms(Broker& broker)
+      : broker_(broker), bodies_(broker), deliveries_(broker), requests_(broker) {}
 
   BodyRoom& bodies() { return bodies_; }
   DeliveryRoom& deliveries() { return deliveries_; }
+  WaitingRequests& requests() { return requests_; }
   /// The most that the node reads from a connection at once. A client that must wait keeps that
   /// much in memory, so the size shrinks as the connections grow in number.
   std::size_t read_limit() const;
@@ -34,6 +37,7 @@ class ClientRooms {
   Broker& broker_;
   BodyRoom bodies_;
   DeliveryRoom deliveries_;
+  WaitingRequests requests_;
 };
 
 }  // namespace warren::broker

@@ -258,6 +258,13 @@ const std::vector<OptionSpec>& warren_options() {
        .doc = "How long the consumers of a silent node keep their messages, and their place as the single active or "
               "exclusive consumer. If it is set, a queue's new leader also waits this long, instead of one second, "
               "until the nodes that it hears have reported which messages their consumers hold."},
+      {.key = "warren.outage_wait",
+       .type = duration,
+       .default_text = "60000",
+       .max = 3600000,
+       .unit = "ms",
+       .doc = "How long a client's request waits for a majority, a queue or a login backend before it fails. "
+              "With 0, it fails without that wait."},
       {.key = "warren.command_timeout",
        .type = duration,
        .min = 100,

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "node/broker/broker.h"
+#include "node/broker/memory/client_rooms.h"
 #include "node/broker/publish_holds.h"
 
 namespace warren::http {
@@ -34,6 +35,9 @@ void put_outage_messages(MetricsText& text, const broker::UnconfirmedPublishes::
 
 void put_holds(MetricsText& text, broker::Broker& broker) {
   put_outage_messages(text, broker.alarms().holds().unconfirmed().counts());
+  text.one("warren_outage_waiting_requests", Metric::gauge,
+           "Logins and requests of clients that wait on this node for an outage to pass",
+           static_cast<double>(broker.clients().rooms().requests().size()));
   constexpr std::size_t kQueuesMax = 100;
   const broker::PublishHolds& holds = broker.alarms().holds();
   auto all = holds.list();

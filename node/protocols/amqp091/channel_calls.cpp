@@ -16,8 +16,12 @@ void ChannelCalls::want_flush() {
 }
 
 Caller::Retry ChannelCalls::make_again() {
-  return [this, alive = alive(), id = std::exchange(call_id_, 0),
-          arguments = std::string(call_arguments_), resume = suspend()](Attempt attempt) {
+  return repetition_of(std::exchange(call_id_, 0), std::string(call_arguments_));
+}
+
+Caller::Retry ChannelCalls::repetition_of(MethodId id, std::string arguments) {
+  return [this, alive = alive(), id, arguments = std::move(arguments),
+          resume = suspend()](Attempt attempt) {
     attempt_ = attempt;
     make_(id, arguments);
     if (alive.expired()) return;
@@ -32,10 +36,25 @@ bool ChannelCalls::look_again() {
   return true;
 }
 
+bool ChannelCalls::retries(const Error& failure) {
+  if (call_id_ == 0) return false;
+  attempt_.kept_bytes = call_arguments_.size();
+  if (!may_retry(failure, attempt_)) return false;
+  retry(failure, attempt_, make_again());
+  return true;
+}
+
+void ChannelCalls::fail_or_wait(const Error& failure, KeptCall call) {
+  call.attempt.kept_bytes = call.arguments.size();
+  if (!outage_wait.admits(failure, call.attempt)) return error(failure, call.id);
+  retry(failure, call.attempt, repetition_of(call.id, std::move(call.arguments)));
+}
+
 void ChannelCalls::error(ReplyCode code, std::string text, MethodId method) {
   if (code == ReplyCode::not_found) {
-    if (look_again()) return;
-    Error missing = final_error(*this, make_error(Errc::not_found, std::move(text)), attempt_);
+    Error missing = make_error(Errc::not_found, std::move(text));
+    if (retries(missing)) return;
+    missing = final_error(*this, missing, attempt_);
     if (missing.code != Errc::not_found) code = ReplyCode::internal_error;
     text = std::move(missing.text);
   }
@@ -48,7 +67,7 @@ void ChannelCalls::error(ReplyCode code, std::string text, MethodId method) {
 }
 
 void ChannelCalls::error(const Error& e, MethodId method) {
-  if (call_id_ != 0 && may_retry(e, attempt_)) return retry(e, attempt_, make_again());
+  if (retries(e)) return;
   ReplyCode code = ReplyCode::internal_error;
   switch (final_error(*this, e, {}).code) {
     case Errc::not_found: code = ReplyCode::not_found; break;

@@ -55,6 +55,15 @@ class ChannelCalls : public Caller {
   void error(amqp::ReplyCode code, std::string text, amqp::MethodId method);
   /// If Caller::may_retry holds, the call is retried instead of failing.
   void error(const Error& error, amqp::MethodId method);
+  /// A copy of a call whose result comes after end().
+  struct KeptCall {
+    amqp::MethodId id{0};
+    std::string arguments;
+    Attempt attempt;
+  };
+  KeptCall keep_call() const { return {call_id_, std::string(call_arguments_), attempt_}; }
+  /// Like error(), but the call can wait for an outage even after end().
+  void fail_or_wait(const Error& failure, KeptCall call);
   /// Later frames wait until the returned function has been called (once).
   std::function<void()> suspend();
   /// Handles a name that is unknown here but may be known to another member: waits until this node
@@ -67,6 +76,9 @@ class ChannelCalls : public Caller {
   /// Returns a function that repeats the current call. Call that function once. Later frames wait
   /// until then.
   Retry make_again();
+  Retry repetition_of(amqp::MethodId id, std::string arguments);
+  /// Returns true if the current call will be repeated.
+  bool retries(const Error& failure);
 
   Session& session_;
   const Make make_;

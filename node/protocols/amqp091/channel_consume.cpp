@@ -123,7 +123,7 @@ void ChannelDeliveries::on_consume(std::string_view arguments) {
   spec.exclusive = method.exclusive;
   spec.outlasts_outage = true;
   spec.arguments = std::move(*table);
-  const auto done = [this, tag, no_wait = method.no_wait,
+  const auto done = [this, tag, no_wait = method.no_wait, call = channel_.keep_call(),
                      resume = channel_.suspend()](const Result<void>& result) {
     amqp::BasicConsumeOk ok;
     ok.consumer_tag = tag;
@@ -131,7 +131,7 @@ void ChannelDeliveries::on_consume(std::string_view arguments) {
         (result.error().code == Errc::conflict || result.error().code == Errc::exhausted))
       channel_.error(ReplyCode::not_allowed, result.error().text, amqp::BasicConsume::kId);
     else if (!result)
-      channel_.error(result.error(), amqp::BasicConsume::kId);
+      channel_.fail_or_wait(result.error(), call);
     else if (!no_wait &&
              subscriptions_.has(tag))  // otherwise the client already knows of the cancel
       channel_.reply(ok);
@@ -171,9 +171,10 @@ void ChannelDeliveries::on_get(std::string_view arguments) {
   if (!channel_.read(arguments, method)) return;
   std::string name(method.queue);
   if (!names_.resolve_name(name, method.kId)) return;
-  const auto done = [this, resume = channel_.suspend()](const Result<Subscriptions::Got>& got) {
+  const auto done = [this, call = channel_.keep_call(),
+                     resume = channel_.suspend()](const Result<Subscriptions::Got>& got) {
     if (!got)
-      channel_.error(got.error(), amqp::BasicGet::kId);
+      channel_.fail_or_wait(got.error(), call);
     else if (got->delivery == nullptr)
       channel_.reply(amqp::BasicGetEmpty{});
     else

@@ -153,6 +153,8 @@ std::optional<AmqpError> Session::open_vhost(std::string_view vhost) {
   const auto answer =
       answer_of([&](Done done) { enter_vhost(std::string(vhost), std::move(done)); });
   if (!answer) return std::nullopt;
+  if (!*answer && access::is_backend_failure(answer->error()))
+    return AmqpError{ReplyCode::internal_error, answer->error().text};
   if (!*answer) return AmqpError{ReplyCode::not_allowed, answer->error().text};
   const Millis interval = Millis{connection_.heartbeat_s()} * 1000;
   timers_.end_step();

@@ -260,10 +260,11 @@ void Connection::on_open(const Open& open) {
 
 /// Sends no frame, as RabbitMQ does. A close frame would need an open frame before it, after which
 /// libraries take the connection for established and try to restore it without end. That is
-/// right only for a lack of memory, which passes.
+/// right only for a lack of memory or a failing login backend, which pass.
 void Connection::refuse_open(const Error& error) {
   if (state_ != State::opening) return;
-  if (broker::is_lack_of_memory(error)) return fail(fault_of(error));
+  if (broker::is_lack_of_memory(error) || access::is_backend_failure(error))
+    return fail(fault_of(error));
   state_ = State::closing;
   framing_lost_ = true;
   timers_.expect_within(broker().steady_ms(), kRefusedOpenWaitMs);

@@ -123,8 +123,10 @@ void ConsumerLink::subscribe(broker::Attempt attempt) {
   };
   const auto queue = caller().readable_queue(queue_);
   if (!queue) return retry_or_fail(queue.error(), attempt, again);
-  const auto done = [this, is_wanted](const Result<void>& subscribed) {
+  const auto done = [this, is_wanted, attempt, again](const Result<void>& subscribed) {
     if (!is_wanted()) return;
+    if (!subscribed && broker::is_outage(subscribed.error()))
+      return retry_or_fail(subscribed.error(), attempt, again);
     // Here a denial means that the queue has an exclusive consumer.
     if (!subscribed && subscribed.error().code == Errc::permission_denied)
       return fail(make_fault(condition::kResourceLocked, subscribed.error().text));

@@ -90,10 +90,10 @@ void Link::fail(const Fault& fault) {
 }
 
 void Link::fail(const Error& error) {
-  if (error.code == Errc::permission_denied) return session_.fail(fault_of(error));
   // Libraries recover a connection that was forced to close, but not a link that was refused.
-  if (error.code == Errc::unavailable || error.code == Errc::timeout)
+  if (broker::is_outage(error))
     return session_.connection().fail(make_fault(condition::kForced, error.text));
+  if (error.code == Errc::permission_denied) return session_.fail(fault_of(error));
   fail(fault_of(error));
 }
 
@@ -108,7 +108,8 @@ void Link::stop(const Then& done) {
   leave([&session = session_, queue = std::exchange(own_queue_, {}), done] {
     if (queue.empty()) return done();
     // If this fails, the queue goes with the connection.
-    session.topology().delete_queue(queue, {}, [done](const Result<std::uint64_t>&) { done(); });
+    session.topology().delete_queue(queue, {}, [done](const Result<std::uint64_t>&) { done(); },
+                                    {.is_optional = true});
   });
 }
 

@@ -54,7 +54,7 @@ class ConnectCheck : public std::enable_shared_from_this<ConnectCheck> {
   Result<void> may_store_session() const {
     auto allowed = require(Permission::write, Kind::exchange, context_.options.exchange);
     for (const std::string& queue : wanted_.queues)
-      if (!allowed && !access::is_pending(allowed.error()))
+      if (!allowed && !is_outage(allowed.error()))
         allowed = require(Permission::read, Kind::queue, queue);
     return allowed;
   }

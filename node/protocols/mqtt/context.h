@@ -53,6 +53,7 @@ struct MqttContext {
 };
 
 inline mqtt::Reason mqtt_reason_of(const Error& error) {
+  if (access::is_backend_failure(error)) return mqtt::Reason::server_unavailable;
   switch (error.code) {
     case Errc::permission_denied: return mqtt::Reason::not_authorized;
     case Errc::exhausted: return mqtt::Reason::quota_exceeded;

@@ -86,12 +86,16 @@ void MqttDeliveries::consume(const Source& source, const Done& done, Attempt att
       context_.broker().catalogue().find_queue(context_.caller.vhost_name(), source.queue);
   auto consumer = std::make_unique<Consumer>(*this, source, def == nullptr ? 0 : def->uid);
   consumer->of_qos0_queue = def != nullptr && routing::is_mqtt_qos0_queue(*def);
+  const auto again = [this, source, done](Attempt next) { consume(source, done, next); };
+  const auto answered = [this, done, attempt, again](const Result<void>& result) {
+    if (result || !context_.caller.outage_wait.admits(result.error(), attempt)) return done(result);
+    context_.caller.retry(result.error(), attempt, again);
+  };
   const auto asked =
-      subscriptions_.subscribe(source.queue, std::move(spec), std::move(consumer), done);
+      subscriptions_.subscribe(source.queue, std::move(spec), std::move(consumer), answered);
   if (asked) return;
   if (!context_.caller.may_retry(asked.error(), attempt)) return done(asked);
-  context_.caller.retry(asked.error(), attempt,
-                        [this, source, done](Attempt next) { consume(source, done, next); });
+  context_.caller.retry(asked.error(), attempt, again);
 }
 
 void MqttDeliveries::cancel_shared(const std::string& filter, std::function<void()> done) {

@@ -154,6 +154,7 @@ bool MqttPublisher::must_wait(const Result<void>& routed, bool is_confirmed) {
   if (routed ? !writer_.needs_catch_up(attempt_, is_confirmed)
              : !context_.caller.may_retry(routed.error(), attempt_)) {
     attempt_.answers = 0;
+    if (routed) attempt_.outage_since.reset();
     return false;
   }
   retries_ = true;
@@ -373,7 +374,7 @@ void MqttPublisher::refuse(std::uint64_t answer_number, const Error& error) {
   const bool stays = reason == Reason::not_authorized
                          ? !context_.options.disconnect_on_unauthorized
                          : context_.version == mqtt::Version::v5 && answer_number != kNoAnswer;
-  if (!stays) return context_.fail(reason, error.text);
+  if (!stays || reason == Reason::server_unavailable) return context_.fail(reason, error.text);
   answer(answer_number, reason);
 }
 

@@ -109,6 +109,7 @@ void MqttSession::on_vhost_entered() {
   const mqtt::Connect& connect = opening_->connect;
   context_ = std::make_unique<MqttContext>(*this, options_, version_);
   MqttContext& context = *context_;
+  context.caller.outage_wait.set_blocking(kBriefWaitMs);
   const auto number = [&](PropertyId id, std::uint32_t otherwise) {
     return connect.properties.number(id).value_or(otherwise);
   };
@@ -199,6 +200,9 @@ void MqttSession::on_session_opened(bool present) {
   const std::unique_ptr<Opening> opening = std::move(opening_);
   mqtt::write_connack(output_, version_, Reason::success, present, opening->connack_properties);
   state_ = ClientState::running;
+  // A PINGREQ is not read while a request waits, and the client must not miss its answer.
+  context_->caller.outage_wait.set_blocking(keep_alive_s_ == 0 ? OutageWait::kNoOwnLimit
+                                                               : Millis{keep_alive_s_} * 500);
   owner_stamp = context_->handle.stamp();
   timers_.set_heartbeats(broker().steady_ms(), 0, Millis{keep_alive_s_} * 1500);
   if (present) subscriber().restore();

@@ -33,11 +33,6 @@ void require_group_rights(MqttContext& context, const std::string& queue,
   done({});
 }
 
-bool is_passing_fault(const Caller& caller, const Error& error) {
-  const Errc code = final_error(caller, error, {}).code;
-  return code == Errc::unavailable || code == Errc::timeout || is_lack_of_memory(error);
-}
-
 /// A resumed subscription has its arguments in the catalogue's order, which does not matter.
 bool is_same_binding(const MqttSubscription& a, const MqttSubscription& b) {
   return a.queue == b.queue &&
@@ -118,7 +113,7 @@ void MqttSubscriber::step_ended(const Result<void>& result) {
   work_->next_step = work_->steps.size();
   if (work_->type == PacketType::connect) return context_.fail(work_->code, result.error().text);
   // Libraries subscribe again after a reconnect, but not after a refusal.
-  if (is_passing_fault(context_.caller, result.error()))
+  if (is_outage(result.error()) || is_lack_of_memory(result.error()))
     return context_.fail(Reason::server_unavailable, result.error().text);
   // Before version 5.0, UNSUBACK cannot carry a refusal.
   if (work_->type == PacketType::unsubscribe && context_.version != mqtt::Version::v5)

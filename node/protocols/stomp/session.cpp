@@ -278,7 +278,8 @@ void Session::connect(bool implicit) {
              if (entered) return open(asked, implicit);
              broker().log().error(LogArea::connection, "STOMP connection {}: {}", name(),
                                   printable(entered.error().text));
-             if (broker::is_lack_of_memory(entered.error()))
+             if (broker::is_lack_of_memory(entered.error()) ||
+                 access::is_backend_failure(entered.error()))
                return refuse_connect(entered.error().text);
              refuse_connect(fmt::format("Virtual host '{}' access denied", asked.vhost));
            });

@@ -9,6 +9,7 @@ namespace warren::stream_protocol {
 
 Code code_of(const Error& error) {
   if (access::is_pending(error)) return Code::access_refused;
+  if (broker::is_outage(error)) return Code::stream_not_available;
   switch (error.code) {
     case Errc::not_found: return Code::stream_does_not_exist;
     case Errc::permission_denied: return Code::access_refused;
@@ -17,8 +18,6 @@ Code code_of(const Error& error) {
     case Errc::conflict:
     case Errc::exhausted:
     case Errc::unsupported: return Code::precondition_failed;
-    case Errc::unavailable:
-    case Errc::timeout:
     case Errc::cancelled: return Code::stream_not_available;
     default: return Code::internal_error;
   }

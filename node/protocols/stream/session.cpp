@@ -47,7 +47,9 @@ struct Session::Parts {
         admin(context),
         publishers(context),
         consumers(context),
-        queries(context) {}
+        queries(context) {
+    context.caller.outage_wait.set_blocking(broker::kBriefWaitMs);
+  }
 
   /// Ends the publishers and subscriptions of streams that are deleted or no longer permitted, and
   /// tells the client once for each stream.
@@ -326,7 +328,8 @@ void Session::tune() {
 
 void Session::open() {
   enter_vhost(std::string(current_.command.name), [this](const Result<void>& entered) {
-    if (!entered && broker::is_lack_of_memory(entered.error())) {
+    if (!entered && (broker::is_lack_of_memory(entered.error()) ||
+                     access::is_backend_failure(entered.error()))) {
       // A response has only a code, so a Close frame carries the reason.
       const std::string& why = entered.error().text;
       respond(std::move(

@@ -380,6 +380,9 @@ void Connection::on_disconnected(const std::string& why) {
 
 void Connection::close(const AmqpError& error) {
   if (state_ == ConnectionState::closing || state_ == ConnectionState::closed) return;
+  // Libraries take any close between start-ok and tune for a wrong password, and some then give up for good.
+  if (state_ == ConnectionState::start && (handler_.waits() || error.code == ReplyCode::internal_error))
+    output_.method(0, ConnectionTune{limits_.channel_max, limits_.frame_max, limits_.heartbeat_s});
   ConnectionClose method;
   const std::string text = reply_text(error);
   method.reply_code = static_cast<std::uint16_t>(error.code);

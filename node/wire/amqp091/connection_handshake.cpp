@@ -50,7 +50,8 @@ void Connection::on_start_ok(std::string_view arguments) {
   const Login login = handler_.login(method.mechanism, method.response.text, client_properties_);
   if (handler_.waits()) return;
   if (login.outcome != Login::Outcome::ok) {
-    const bool told = login.outcome == Login::Outcome::refused && client_can("authentication_failure_close");
+    const bool told = login.outcome == Login::Outcome::refused &&
+                      (login.code != ReplyCode::access_refused || client_can("authentication_failure_close"));
     client_properties_ = {};  // decoded they are many times as large as the frame
     if (!told) return refuse(login.text, limits_.untrusted_close_ms);
     return close({login.code, login.text, 0});

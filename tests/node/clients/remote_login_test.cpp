@@ -80,6 +80,17 @@ TEST_F(RemoteLoginTest, LateRefusalClosesWith403) {
   EXPECT_EQ(closed_with(client.receive()), 403);
 }
 
+TEST_F(RemoteLoginTest, ACloseDuringTheLoginComesAfterTune) {
+  TestClient& client = dial("ann");
+  client.connection().close({amqp::ReplyCode::connection_forced, "the node stops"});
+  answer_all();
+  const auto received = client.receive();
+  ASSERT_GE(received.size(), 2U);
+  EXPECT_EQ(received[0].id(), amqp::ConnectionTune::kId);
+  EXPECT_EQ(received[1].id(), amqp::ConnectionClose::kId);
+  EXPECT_FALSE(client.connection().trusted());
+}
+
 TEST_F(RemoteLoginTest, AnswerForAClientThatHasGoneIsDropped) {
   dial("ann").disconnect();
   answer_one();

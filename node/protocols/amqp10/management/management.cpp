@@ -59,7 +59,9 @@ Management::Management(broker::Caller& session, Renew renew)
     : caller_(*session.connection(), session.number()),
       topology_(caller_),
       session_alive_(session.alive()),
-      renew_(std::move(renew)) {}
+      renew_(std::move(renew)) {
+  caller_.outage_wait.set_blocking();
+}
 
 void Management::request(std::string_view payload, Done done) {
   if (payload.size() > kRequestBytesMax)

@@ -52,14 +52,15 @@ Response queue_not_found(const Call& call, std::string_view name) {
 
 void describe_existing(const Call& call, const std::string& name, broker::Attempt attempt = {}) {
   const auto queue = call.caller.broker().endpoint(call.caller.vhost_name(), name);
-  if (!queue && call.caller.may_catch_up(attempt))
-    return call.caller.catch_up(
-        attempt, [call, name](broker::Attempt next) { describe_existing(call, name, next); });
-  if (!queue && attempt.in_vain) {
+  if (!queue) {
     const Error missing = make_error(Errc::not_found, "no " + call.caller.where("queue", name));
-    return call.fail(final_error(call.caller, missing, attempt), 404);
+    if (call.caller.may_retry(missing, attempt))
+      return call.caller.retry(missing, attempt, [call, name](broker::Attempt next) {
+        describe_existing(call, name, next);
+      });
+    if (attempt.in_vain) return call.fail(final_error(call.caller, missing, attempt), 404);
+    return call.reply(queue_not_found(call, name));
   }
-  if (!queue) return call.reply(queue_not_found(call, name));
   queue->touched();
   queue->ask_depth(
       [call, queue, alive = call.caller.alive()](const broker::Asked<broker::QueueDepth>& depth) {

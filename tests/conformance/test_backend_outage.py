@@ -1,0 +1,95 @@
+"""Logins and requests wait for a failing login backend, and its failure never looks like a refusal."""
+
+import threading
+
+import amqp10_wire
+import mqtt_wire
+import stomp_wire
+import stream_wire
+from harness import case, closes_channel, closes_connection, eq, has, until
+from test_login_chain import ANN, NEW, Site
+
+FAILURE = (503, "")
+
+
+def _site_with_protocols(env, name, **more):
+    site = Site(env, name, protocols=True, **more)
+    until(lambda: site.node.http("GET", "/api/health/checks/protocol-listener/stream")[0] == 200, "the port")
+    return site
+
+
+def _fail(site, condition):
+    """Makes the backend fail the requests that meet the condition."""
+    working = site.service.answer
+    site.service.answer = lambda request: FAILURE if condition(request) else working(request)
+
+
+@case(**NEW)
+def test_every_protocol_outlasts_a_failure_of_each_question(env):
+    site, seen = _site_with_protocols(env, "blips", outage_wait=True), set()
+
+    def is_first(request):
+        question = (request.path, request.fields["username"])
+        return question not in seen and not seen.add(question)
+    _fail(site, is_first)
+    env.ch(user="amqp091", password="pw").declare("q", durable=True)
+    sender = amqp10_wire.connect(env).start(user="amqp10", password="pw")
+    eq(sender.publish(sender.sender("/queues/q"), amqp10_wire.message(b"m")).kind, "accepted")
+    device = site.client(mqtt_wire, "mqtt")
+    eq([device.connect("c", user="mqtt", password="pw").reason, device.subscribe({"news": 1})], [0, [1]])
+    stomp = site.client(stomp_wire, "stomp")
+    stomp.connect(login="stomp", passcode="pw")
+    stomp.call("SEND", {"destination": "/amq/queue/q"}, b"m")
+    stream = site.client(stream_wire, "stream")
+    eq([stream.open("/", "stream", "pw"), stream.create("s")], [1, 1])
+
+
+@case(**NEW)
+def test_a_request_waits_beside_other_channels_and_is_checked_afterwards(env):
+    site, is_back = Site(env, "waits-for-backend", outage_wait=True), threading.Event()
+    conn = env.conn(**ANN)
+    allowed, denied, other = conn.channel(), conn.channel(), conn.channel()
+    _fail(site, lambda _: not is_back.is_set())
+    site.asked()
+    allowed.send("queue.declare", queue="q")
+    denied.send("queue.declare", queue="private")
+    until(lambda: len(site.service.asked) >= 4, "the checks are repeated")
+    other.sync()
+    is_back.set()
+    allowed.wait("queue.declare-ok")
+    with closes_channel(403, "ACCESS_REFUSED"):
+        denied.dies()
+
+
+@case(**NEW)
+def test_a_login_that_cannot_be_checked_is_closed_only_after_tune(env):
+    site = Site(env, "after-tune", outage_wait=True)
+    _fail(site, lambda _: True)
+    clients = [env.wire(), env.wire()]
+    for client, capabilities in zip(clients, (None, {})):
+        client.start()
+        client.start_ok(**ANN, capabilities=capabilities)
+    for client in clients:
+        client.expect(0, "connection.tune")
+        client.tune_ok()
+        with closes_connection(541, "INTERNAL_ERROR - A login backend is unavailable"):
+            client.open_vhost()
+
+
+@case(**NEW)
+def test_a_failed_check_of_the_vhost_or_the_will_is_reported_as_an_outage(env):
+    site, failing = _site_with_protocols(env, "vhost-fails"), ["/vhost"]
+    _fail(site, lambda request: request.path in failing)
+    with closes_connection(541, "INTERNAL_ERROR - access to vhost"):
+        env.conn(**ANN)
+    eq(site.client(mqtt_wire, "mqtt").connect("c", **ANN).reason, 136)
+    stomp = site.client(stomp_wire, "stomp")
+    stomp.send("CONNECT", {"accept-version": "1.2", "login": "ann", "passcode": "pw"})
+    has(stomp.expect("ERROR").body.decode(), "a login backend is unavailable")
+    eq(site.client(stream_wire, "stream").open("/", "ann", "pw"), 15)
+
+    failing[:] = ["/resource"]
+    will = {"topic": "will", "payload": b"gone"}
+    eq(site.client(mqtt_wire, "mqtt").connect("c", will=will, **ANN).reason, 136)
+    stream = site.client(stream_wire, "stream")
+    eq([stream.open("/", "ann", "pw"), stream.create("s")], [1, 6])

@@ -1,0 +1,110 @@
+// The response to a fault, and requests that wait for a majority.
+#include "base/error_cause.h"
+#include "node/broker/memory/client_rooms.h"
+#include "node/clients/fault_response.h"
+#include "tests/node/broker/broker_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+TEST(FaultResponseTest, AnOutageWaitsWithinItsTimeAndMemoryAndThenClosesTheConnection) {
+  for (const Error& error : {make_error(Errc::unavailable, ""), make_error(Errc::timeout, ""),
+                             make_error(Errc::not_found, ""),
+                             make_error(Errc::permission_denied, "", Cause::backend_failed)}) {
+    EXPECT_EQ(response_to(error, {true, true, 1, true}), FaultResponse::wait);
+    EXPECT_EQ(response_to(error, {true, true, 0, true}), FaultResponse::close_connection);
+    EXPECT_EQ(response_to(error, {true, true, 1, false}), FaultResponse::close_connection);
+    EXPECT_EQ(response_to(error, {false, true, 1, true}), FaultResponse::close_channel);
+  }
+}
+
+TEST(FaultResponseTest, ARefusalNeverWaits) {
+  for (const Errc code : {Errc::not_found, Errc::permission_denied, Errc::unauthenticated,
+                          Errc::conflict, Errc::exhausted})
+    EXPECT_EQ(response_to(make_error(code, ""), {true, false, 1, true}),
+              FaultResponse::close_channel);
+}
+
+class OutageWaitTest : public BrokerTest {
+ protected:
+  static constexpr Millis kLimitMs = 20'000, kTickMs = 500;
+
+  OutageWaitTest() { requests().set_limit(kLimitMs); }
+  WaitingRequests& requests() { return broker_->clients().rooms().requests(); }
+  void pass(Millis time) {
+    for (sync(); time > 0; time -= kTickMs) {
+      env_.clock.advance(kTickMs);
+      broker_->tick();
+      sync();
+    }
+  }
+  void declare_without_majority(TestClient& client) {
+    env_.majority = false;
+    client.send(declare_frame(1, "q"));
+    pass(kLimitMs / 2);
+    EXPECT_TRUE(client.receive().empty());
+  }
+  bool has_queue() const { return broker_->catalogue().find_queue("/", "q") != nullptr; }
+};
+
+TEST_F(OutageWaitTest, OtherChannelsGoOnAndLaterFramesKeepTheirOrder) {
+  TestClient& client = connect({1, 2});
+  const auto memory = client.session().memory.objects.bytes();
+  declare_without_majority(client);
+  EXPECT_GT(client.session().memory.objects.bytes(), memory);
+  publish(client, "q", "behind the declaration");
+  EXPECT_EQ(call(client, 2, amqp::BasicQos{}).id(), amqp::BasicQosOk::kId);
+  env_.majority = true;
+  pass(kLimitMs);
+  EXPECT_EQ(ready("q"), 1U);
+  EXPECT_EQ(client.session().memory.objects.bytes(), memory);
+}
+
+TEST_F(OutageWaitTest, TheConnectionIsClosedAtTheLimit) {
+  TestClient& client = connect();
+  declare_without_majority(client);
+  pass(kLimitMs / 2 - kTickMs);
+  EXPECT_TRUE(client.receive().empty());
+  pass(kTickMs);
+  EXPECT_EQ(closed_with(client.receive()), 541);
+}
+
+TEST_F(OutageWaitTest, APermissionThatIsRevokedDuringTheWaitCounts) {
+  TestClient& client = connect();
+  declare_without_majority(client);
+  env_.majority = true;
+  apply(metadata::PutPermission{{"guest", "/", "", "", ""}});
+  pass(kLimitMs);
+  EXPECT_EQ(closed_with(client.receive()), 403);
+  EXPECT_FALSE(has_queue());
+}
+
+TEST_F(OutageWaitTest, TheRequestOfAClientThatHasLeftIsDropped) {
+  TestClient& client = connect();
+  declare_without_majority(client);
+  client.disconnect();
+  env_.majority = true;
+  pass(kLimitMs);
+  EXPECT_EQ(requests().size(), 0U);
+  EXPECT_FALSE(has_queue());
+}
+
+TEST_F(OutageWaitTest, ARepeatedDeletionSparesANewQueueOfTheSameName) {
+  TestClient& client = connect();
+  declare(client, "q");
+  env_.majority = false;
+  amqp::QueueDelete deletion;
+  deletion.queue = "q";
+  client.send(1, deletion);
+  sync();
+  ASSERT_EQ(requests().size(), 1U);
+  env_.majority = true;
+  apply(metadata::DeleteQueues{{uid("q")}});
+  declare(connect(), "q");
+  pass(kLimitMs);
+  EXPECT_EQ(client.receive().at(0).id(), amqp::QueueDeleteOk::kId);
+  EXPECT_TRUE(has_queue());
+}
+
+}  // namespace
+}  // namespace warren::broker::test
