@@ -16,10 +16,10 @@ from harness import TOP
 BUILD = pathlib.Path(os.environ.get("WARREN_BUILD_DIR", TOP / "build")).resolve() / "applications"
 PROGRAMS = pathlib.Path(__file__).resolve().parent / "programs"
 JARS = ":".join(f"/usr/share/java/{jar}.jar" for jar in ("amqp-client", "slf4j-api", "slf4j-simple"))
+JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-cp", f"{BUILD}:{JARS}"]
 COMMANDS = {
     "Celery": ["/usr/bin/python3", PROGRAMS / "celery_jobs.py"],
-    "Java client": ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
-                    "-cp", f"{BUILD}:{JARS}", "Jobs"],
+    "Java client": [*JAVA, "Jobs"],
     "Bunny": ["ruby", PROGRAMS / "bunny_jobs.rb"],
     "amqp-connection-manager": ["node", PROGRAMS / "connection_manager.mjs"],
     "Symfony Messenger": ["php", "-d", "include_path=/usr/share/php", PROGRAMS / "messenger.php"],
@@ -30,10 +30,11 @@ RESTART_DELAY_S = 2
 
 
 def prepare():
-    """Compiles the Java program, and fetches the npm packages once per checkout."""
-    compiled, source = BUILD / "Jobs.class", PROGRAMS / "Jobs.java"
-    if not compiled.exists() or compiled.stat().st_mtime < source.stat().st_mtime:
-        subprocess.run(["javac", "-proc:none", "-cp", JARS, "-d", BUILD, source], check=True)
+    """Compiles the Java programs, and fetches the npm packages once per checkout."""
+    for source in PROGRAMS.glob("*.java"):
+        compiled = BUILD / f"{source.stem}.class"
+        if not compiled.exists() or compiled.stat().st_mtime < source.stat().st_mtime:
+            subprocess.run(["javac", "-proc:none", "-cp", JARS, "-d", BUILD, source], check=True)
     if not (PROGRAMS / "node_modules" / ".package-lock.json").exists():
         subprocess.run(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=PROGRAMS, check=True)
 
