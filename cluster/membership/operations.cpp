@@ -1,5 +1,6 @@
 #include "cluster/membership/operations.h"
 
+#include "base/error_cause.h"
 #include "cluster/membership/survivor.h"
 #include "cluster/membership/witness_role.h"
 #include "cluster/raft/mutant.h"
@@ -23,6 +24,23 @@ Done explain_left(const std::string& self_name, Done done) {
   };
 }
 
+bool broker_was_stopped(const Result<json::value>& answer) {
+  return !answer && answer.error().cause == Cause::app_not_running;
+}
+
+/// Asks one member after the other to take this node off the list, until one's broker still runs.
+void leave_through_any(OperationsEnv& env, std::vector<std::string> members, const json::object& args, Millis limit,
+                       const OperationsEnv::Answer& done) {
+  if (members.empty())
+    return done(make_error(Errc::unavailable, "no_running_cluster_nodes: You cannot leave a cluster if no online "
+                                              "nodes are present; the last of them has just stopped"));
+  const std::string through = members.back();
+  members.pop_back();
+  env.ask(through, "member_leave", args, limit, [&env, members, args, limit, done](Result<json::value> answer) {
+    broker_was_stopped(answer) ? leave_through_any(env, members, args, limit, done) : done(std::move(answer));
+  });
+}
+
 }  // namespace
 
 // ---- steps that several operations share -------------------------------------------------------------
@@ -38,6 +56,9 @@ Done Operations::begin(std::string what, Done done) {
   return [this, done = std::move(done)](Result<std::string> result) {
     busy_ = false;
     doing_.clear();
+    // The tool would advise the operator to start this node, which has to be stopped.
+    if (!result && result.error().cause == warren::Cause::app_not_running)
+      result = make_error(Errc::unavailable, "the broker on the other node has just stopped; try again");
     done(std::move(result));
   };
 }
@@ -190,7 +211,17 @@ void Operations::leave(std::function<void(Result<void>)> done) {
 }
 
 void Operations::ask_off_list(const std::string& through, OperationsEnv::Answer done) {
-  env_.ask(through, "member_leave", {{"node_id", to_hex(env_.state().node_id)}}, options_.command_ms, std::move(done));
+  const json::object args{{"node_id", to_hex(env_.state().node_id)}};
+  env_.ask(through, "member_leave", args, options_.command_ms, [this, args, done = std::move(done)](Result<json::value> answer) {
+    if (!broker_was_stopped(answer)) return done(std::move(answer));
+    // The member has stopped since it was chosen, perhaps in order to leave too.
+    probe(others(), [this, args, done](const Views& views) {
+      std::vector<std::string> running;
+      for (const auto& view : views)
+        if (runs_here(view)) running.push_back(view.name);
+      leave_through_any(env_, std::move(running), args, options_.command_ms, done);
+    });
+  });
 }
 
 void Operations::leave_unlisted(const std::string& through, const std::function<void(Result<void>)>& done) {

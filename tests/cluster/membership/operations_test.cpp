@@ -5,6 +5,8 @@
 #include "cluster/membership/operations.h"
 #include "cluster/membership/rejoin.h"
 
+#include "base/error_cause.h"
+
 #include <gtest/gtest.h>
 
 #include <deque>
@@ -110,7 +112,7 @@ class World {
       view.members = at.app ? lists[at.disc.cluster_id] : at.disc.members;
       return json::value(to_json(view));
     }
-    if (!at.app) return make_error(Errc::unavailable, "stopped");
+    if (!at.app) return make_error(Errc::unavailable, "stopped", Cause::app_not_running);
     auto& list = lists[at.disc.cluster_id];
     if (method == "member_join") {
       auto request = join_request_from_json(args);
@@ -339,6 +341,28 @@ TEST_F(OperationsTest, CLU_07_ChangeOfTypeIsANewMemberOfTheSameName) {
   world.run();
   ASSERT_TRUE(outcome) << outcome.error().text;
   EXPECT_EQ(names(one), (std::set<std::string>{"rabbit@n1", "rabbit@n2 ram"}));
+}
+
+TEST_F(OperationsTest, AResetAsksAnotherMemberWhenTheChosenOneHasStopped) {
+  auto& one = single("rabbit@n1");
+  auto& two = single("rabbit@n2");
+  auto& three = single("rabbit@n3");
+  join(two, "rabbit@n1");
+  join(three, "rabbit@n1");
+  three.app = false;
+  for (const bool two_stays : {false, true}) {
+    one.app = two.app = true;
+    world.on_answer = [&](const std::string& method) {
+      if (method != "member_leave") return;
+      one.app = false;
+      two.app = two_stays;
+    };
+    three.operations.reset(false, [&](Result<std::string> result) { outcome = std::move(result); });
+    world.run();
+    ASSERT_EQ(outcome.has_value(), two_stays);
+    EXPECT_TRUE(two_stays || outcome.error().text.starts_with("no_running_cluster_nodes"));
+    EXPECT_EQ(names(two).contains("rabbit@n3"), !two_stays);
+  }
 }
 
 /// Whom it left may be reset next, and then nobody could tell the node that it is no member.
