@@ -172,6 +172,24 @@ def test_a_queue_that_is_not_durable_ends_with_its_connection(env, new):
 
 
 @rule(web=False)
+def test_a_late_send_does_not_bring_an_auto_delete_queue_back(env, new):
+    """asked RabbitMQ 3.10.8: only the first SEND of a connection declares its destination."""
+    vhost = env.vhost()
+    subscriber, sender = new().connect(host=vhost), new().connect(host=vhost)
+    queue = {"destination": "/queue/session", "auto-delete": "true"}
+    for _ in range(2):
+        subscriber.call("SUBSCRIBE", {**queue, "id": "s"})
+        sender.call("SEND", queue, "in time")
+        eq(subscriber.expect("MESSAGE").body, b"in time")
+        subscriber.call("UNSUBSCRIBE", {"id": "s"})
+        sender.call("SEND", queue, "during the deletion")
+        until(lambda: names(env, vhost) == [], "the end of the queue")
+        for client in (subscriber, sender):
+            client.call("SEND", {"destination": "/queue/session"}, "late")
+        eq(names(env, vhost), [])
+
+
+@rule(web=False)
 def test_a_transient_message_outlasts_its_sender(env, new):
     """RabbitMQ makes the queue exclusive, and drops the message with the connection."""
     client, name = new().connect(), env.name()

@@ -10,6 +10,15 @@
 
 namespace warren::stomp {
 
+namespace {
+
+/// An exclusive queue does not count, because it ends with its connection in any case.
+bool ends_with_subscribers(const metadata::QueueDef& def) {
+  return def.auto_delete && !def.exclusive;
+}
+
+}  // namespace
+
 bool is_durable_subscription(const Frame& frame) {
   return flag_of(frame, "durable", false) || flag_of(frame, "persistent", false);
 }
@@ -88,9 +97,12 @@ bool DestinationQueues::wants_private_queue(const std::string& name) const {
 }
 
 void DestinationQueues::declare_shared(const std::string& name, const Then& then) {
-  if (declared_.contains(name)) {
+  if (const auto declared = declared_.find(name); declared != declared_.end()) {
     const broker::Broker& broker = caller_.broker();
     const auto* known = broker.catalogue().find_queue(caller_.vhost_name(), name);
+    if (known != nullptr) declared->second = ends_with_subscribers(*known);
+    // A queue that a late SEND brought back would have no subscriber whose end deletes it.
+    if (declared->second && connection_.frame().command != "SUBSCRIBE") return then();
     if (known != nullptr &&
         caller_.broker().queue_deleter().state(known->uid) == broker::QueueDeleter::State::open)
       return then();
@@ -100,7 +112,8 @@ void DestinationQueues::declare_shared(const std::string& name, const Then& then
   def.durable = !def.exclusive && flag_of(connection_.frame(), "durable", true);
   declare_with_headers(std::move(def), [this, name, then] {
     if (declared_.size() >= kRememberedMax) declared_.clear();
-    declared_.insert(name);
+    const auto* made = caller_.broker().catalogue().find_queue(caller_.vhost_name(), name);
+    declared_[name] = made != nullptr && ends_with_subscribers(*made);
     then();
   });
 }

@@ -2,8 +2,8 @@
 // Declares and deletes the queues that a session's destinations name.
 
 #include <functional>
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "node/clients/topology.h"
@@ -56,7 +56,8 @@ class DestinationQueues {
   Connection& connection_;
   broker::Caller& caller_;
   broker::Topology topology_;
-  std::set<std::string> declared_;  // forgotten as a whole at kRememberedMax
+  /// Whether each declared queue ends with its subscribers. Forgotten as a whole at kRememberedMax.
+  std::map<std::string, bool> declared_;
   std::string created_;  // by the last declaration; empty if it was exclusive or existed already
   std::optional<Unconsumed> unconsumed_;  // from the declaration until its consumer has started
 };
