@@ -42,14 +42,42 @@ std::string uncounted_suffix(const MemberTable& table, const Standings& standing
   return text;
 }
 
+/// A group of one has no other member to wait for.
+bool shares_votes(const MemberTable& table, const raft::Config& config) {
+  return config.voters.size() > 1 && config.is_voter(table.self());
+}
+
+std::vector<const metadata::QueueDef*> critical_queues(const MemberTable& table,
+                                                       const Standings& standings) {
+  const std::vector self{table.self()};
+  // The few distinct memberships are judged first, because there may be very many queues.
+  std::set<raft::Config> critical;
+  for (const auto& [config, groups] : table.replica().shared().memberships())
+    if (config.voters == self ||
+        (shares_votes(table, config) && !queue_survival(table, standings, config, self).survives()))
+      critical.insert(config);
+  if (critical.empty()) return {};
+  // The only vote is critical if other replicas should vote too, or if this replica is leaving.
+  const auto should_share = [&](const metadata::QueueDef& def) {
+    return !def.has_copy(table.self().value) ||
+           (def.replicas.size() > 1 && !has_one_vote(def, table.catalogue()));
+  };
+  std::vector<const metadata::QueueDef*> queues;
+  for (const auto& [vhost, entry] : table.catalogue().vhosts())
+    entry.each_queue([&](const metadata::QueueDef& def) {
+      const raft::Core* core =
+          def.still_has_copy(table.self().value) ? table.replica().core(def.uid) : nullptr;
+      if (core == nullptr || !critical.contains(core->config())) return;
+      if (core->config().voters == self && !should_share(def)) return;
+      queues.push_back(&def);
+    });
+  return queues;
+}
+
 std::string critical_text(const MemberTable& table, const Standings& standings) {
   const std::vector self{table.self()};
-  // A group of one has no other member to wait for.
-  const auto shares_votes = [&](const raft::Config& config) {
-    return config.voters.size() > 1 && config.is_voter(table.self());
-  };
   if (const raft::Config config = table.metadata_config();
-      shares_votes(config) &&
+      shares_votes(table, config) &&
       !survival(config, standings, Ability::secure_metadata, self).survives()) {
     const Survival now = survival(config, standings, Ability::secure_metadata);
     return fmt::format(
@@ -58,33 +86,13 @@ std::string critical_text(const MemberTable& table, const Standings& standings) 
         now.able, now.voters, table.name(table.self()),
         uncounted_suffix(table, standings, config.voters));
   }
-  // The few distinct memberships are judged first, because there may be very many queues.
-  std::set<raft::Config> critical;
-  for (const auto& [config, groups] : table.replica().shared().memberships())
-    if (config.voters == self ||
-        (shares_votes(config) && !queue_survival(table, standings, config, self).survives()))
-      critical.insert(config);
-  if (critical.empty()) return "";
-  // The only vote is critical if other replicas should vote too, or if this replica is leaving.
-  const auto should_share = [&](const metadata::QueueDef& def) {
-    return !def.has_copy(table.self().value) ||
-           (def.replicas.size() > 1 && !has_one_vote(def, table.catalogue()));
-  };
-  std::size_t queues = 0;
-  const metadata::QueueDef* first = nullptr;
-  for (const auto& [vhost, entry] : table.catalogue().vhosts())
-    entry.each_queue([&](const metadata::QueueDef& def) {
-      const raft::Core* core =
-          def.still_has_copy(table.self().value) ? table.replica().core(def.uid) : nullptr;
-      if (core == nullptr || !critical.contains(core->config())) return;
-      if (core->config().voters == self && !should_share(def)) return;
-      if (++queues == 1) first = &def;
-    });
-  if (first == nullptr) return "";
+  const auto queues = critical_queues(table, standings);
+  if (queues.empty()) return "";
+  const metadata::QueueDef* first = queues.front();
   return fmt::format(
       "{} queues would lose their majority if node {} failed, among them '{}' in vhost '{}'; "
       "stopped in order, it hands its votes over first{}",
-      queues, table.name(table.self()), first->name, first->vhost,
+      queues.size(), table.name(table.self()), first->name, first->vhost,
       uncounted_suffix(table, standings, all_voting(first->replicas).voters));
 }
 
@@ -186,6 +194,10 @@ std::vector<std::string> uncounted_members(const MemberTable& table, const Stand
 
 std::string quorum_critical_text(const MemberTable& table) {
   return critical_text(table, table.standings());
+}
+
+std::vector<const metadata::QueueDef*> quorum_critical_queues(const MemberTable& table) {
+  return critical_queues(table, table.standings());
 }
 
 std::string rejoin_critical_text(const MemberTable& table) {

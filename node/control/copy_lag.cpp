@@ -230,6 +230,12 @@ std::string in_words(const AdminCall& call, Need need, const Lag& lag) {
   return fmt::format("without node {}, {} would have to wait: {}", self, whose, why);
 }
 
+/// Sends a row for a queue that fails a check.
+void name_queue(const AdminCall& call, const metadata::QueueDef& def) {
+  call.sink->row(
+      {{"vhost", def.vhost}, {"name", def.name}, {"type", metadata::queue_type_name(def.type)}});
+}
+
 /// Collects what this node and the others say.
 struct Asking {
   AdminCall call;
@@ -250,6 +256,9 @@ struct Asking {
 
   void arrived() {
     if (--missing > 0 || !call.goes_on()) return;
+    if (const auto* def = call.broker().catalogue().find_queue(lag.first);
+        def != nullptr && call.flag("name_queues"))
+      name_queue(call, *def);
     if (lag.waiting > 0) return done(in_words(call, question.need, lag));
     if (question.queue != 0) return done(lag.led == 0 ? "the queue has no leader" : "");
     // A health check does not fail because another node is busy; a command that waits asks again.
@@ -301,7 +310,14 @@ void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done) {
 
 void ask_quorum_critical(const AdminCall& call, Need need, LagAnswer done) {
   std::string why = membership::quorum_critical_text(call.app->group()->table());
-  why.empty() ? ask_lag(call, {need}, std::move(done)) : done(std::move(why));
+  if (why.empty()) return ask_lag(call, {need}, std::move(done));
+  if (call.flag("name_queues")) {
+    constexpr std::size_t kNamedMax = 100;
+    auto queues = membership::quorum_critical_queues(call.app->group()->table());
+    queues.resize(std::min(queues.size(), kNamedMax));
+    for (const metadata::QueueDef* def : queues) name_queue(call, *def);
+  }
+  done(std::move(why));
 }
 
 // ---- commands that wait -------------------------------------------------------------------------

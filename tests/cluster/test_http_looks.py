@@ -64,3 +64,13 @@ def test_copies_over_http(bed):
     until(lambda: node not in copies(), "it is gone")
     ask(bed, "n2", "POST", f"{path}/add", {"node": node}, code=204)
     until(lambda: node in copies(), "it is back")
+
+
+@case(env=PLUGIN, oracle=False)
+def test_the_quorum_critical_check_names_the_queues(bed):
+    queue_at(bed, "n1", "q", 1, {"x-queue-type": "quorum"})
+    bed.await_copies("n1")
+    bed.power_off("n3")
+    wanted = [{"name": "q", "readable_name": "queue 'q' in vhost '/'", "virtual_host": "/", "type": "quorum"}]
+    until(lambda: get(bed, "n2", "health/checks/node-is-quorum-critical", code=None).get("queues") == wanted,
+          "the check fails for the queue")

@@ -1,5 +1,7 @@
 // The health checks, and the aliveness test that older monitoring tools use.
 
+#include <fmt/format.h>
+
 #include <charconv>
 
 #include "base/json_text.h"
@@ -46,9 +48,20 @@ void check_alarms_of(const CallRef& call, const std::function<bool(const std::st
 }
 
 void check_by(const CallRef& call, const char* method) {
-  call->ask(call->node.settings().node_name, method, [call](const Result<json::value>& answer) {
-    if (answer) return check_passes(call);
-    failed(call, answer.error().text, {});
+  call->attempt(method, {{"name_queues", true}}, [call](const Call::Outcome& came) {
+    if (!came.error) return check_passes(call);
+    json::array queues;
+    for (const auto& row : came.rows) {
+      const std::string vhost(text_at(row.as_object(), "vhost"));
+      const std::string name(text_at(row.as_object(), "name"));
+      if (!watches(call, vhost)) continue;
+      queues.push_back(
+          json::object{{"name", name},
+                       {"readable_name", fmt::format("queue '{}' in vhost '{}'", name, vhost)},
+                       {"virtual_host", vhost},
+                       {"type", row.at("type")}});
+    }
+    failed(call, came.error->text, {{"queues", std::move(queues)}});
   });
 }
 

@@ -74,7 +74,8 @@ std::uint64_t number_at(const json::object& row, std::string_view column) {
 }
 
 json::object connection_details(std::string_view connection) {
-  json::object out{{"name", connection}};
+  // A shovel's connection within the node has no address, but typed clients require both fields.
+  json::object out{{"name", connection}, {"peer_host", ""}, {"peer_port", 0}};
   const std::string_view peer = connection.substr(0, connection.find(" -> "));
   const auto colon = peer.rfind(':');
   if (colon == std::string_view::npos) return out;

@@ -19,9 +19,9 @@ TEST(Rows, AConnectionsNameSaysWhoItIs) {
   EXPECT_EQ(connection_details("::1:40001 -> ::1:5672").at("peer_host"), "::1");
 }
 
-TEST(Rows, ANameOfAnotherShapeIsOnlyAName) {
+TEST(Rows, ANameOfAnotherShapeHasAnEmptyAddress) {
   for (const char* name : {"", "here", "here:", "here:there -> x", "a:99999 -> b:1", ":-> :"})
-    EXPECT_EQ(connection_details(name), json::value({{"name", name}})) << name;
+    EXPECT_EQ(connection_details(name), json::value({{"name", name}, {"peer_host", ""}, {"peer_port", 0}})) << name;
 }
 
 TEST(Rows, AChannelsNameHasItsConnections) {
@@ -59,7 +59,7 @@ TEST(Rows, ColumnsThatAreMissingOrOfAnotherTypeDoNoHarm) {
   const json::object strange = parsed(R"({"name":7,"vhost":null,"arguments":"x","node":[],"policy":3})").as_object();
   EXPECT_EQ(queue_json(strange).at("arguments"), json::object{});
   EXPECT_EQ(connection_json(strange).at("user_who_performed_action"), nullptr);
-  EXPECT_EQ(channel_json({}).at("connection_details"), parsed(R"({"name":""})"));
+  EXPECT_EQ(channel_json({}).at("connection_details"), parsed(R"({"name":"","peer_host":"","peer_port":0})"));
   EXPECT_EQ(consumer_json(strange).at("queue"), parsed(R"({"name":"","vhost":""})"));
   EXPECT_EQ(text_at(strange, "name"), "");
   EXPECT_EQ(number_at(parsed(R"({"n":-3})").as_object(), "n"), 0);
