@@ -18,6 +18,7 @@
 #include "node/control/rates.h"
 #include "node/control/row_mergers.h"
 #include "node/control/views/queue_account.h"
+#include "node/control/views/unserved_queues.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/runtime/compat_level.h"
 #include "node/stats/name_filter.h"
@@ -162,6 +163,7 @@ json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue,
 json::object down_row(Node& node, const metadata::QueueDef& def, const std::string& home) {
   json::object row = definition_row(node, def);
   row.insert({{"type", metadata::queue_type_name(def.type)}, {"node", home}, {"state", "down"}});
+  row["counts"] = "unknown";
   const App& app = *node.app();
   const auto& catalogue = app.broker().catalogue();
   Millis silent = -1;  // the shortest silence of a missing node, whose loss stopped the queue
@@ -244,6 +246,8 @@ void list_named(const AdminCall& call, const json::array& names) {
 }
 
 void list_queues(AdminCall& call) {
+  // In a larger cluster, the merger adds the estimates.
+  if (call.node.cluster().members().size() <= 1) call.sink = with_estimated_counts(call).sink;
   if (call.flag("offline"))  // the queues of silent members are added later
     return call.in_slices("list_queues", [walk = metadata::VhostWalk<>(call.vhosts())](
                                              const AdminCall& call) mutable {
@@ -393,6 +397,7 @@ void add_queue_methods(AdminTable& table) {
   table["list_queues"].awaits = Awaits::leaders;
   table["list_queues"].normalise = drop_online_with_offline;
   table["list_unresponsive_queues"] = reading(Needs::nothing, list_unresponsive_queues);
+  table["member_copy_counts"] = reading(Needs::app, member_copy_counts);
   table["list_queue_ranks"] =
       cluster_list(Needs::app_and_vhost, list_queue_ranks, merge_queue_ranks);
 }

@@ -69,7 +69,7 @@ class ClusterListing final : public transport::CallSink,
       self->charge_.set(0);
       json::object result;
       if (!self->silent_.empty()) result["silent_members"] = std::move(self->silent_);
-      self->call_.sink->done(result);
+      self->merger_->end(result);
       return false;
     });
   }

@@ -46,6 +46,8 @@ class RowMerger {
   }
   /// Does a small step of the work that follows the last row. Returns true while there is more.
   virtual bool finish() { return false; }
+  /// Ends the call, which may have another sink here than it had at first.
+  void end(const boost::json::object& result) { call_.sink->done(result); }
 
  protected:
   const AdminCall call_;

@@ -8,6 +8,7 @@
 #include "cluster/metadata/walk.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/cluster_listing.h"
+#include "node/control/views/unserved_queues.h"
 #include "node/stats/counter_sums.h"
 #include "node/stats/failover_rows.h"
 #include "node/stats/name_filter.h"
@@ -280,8 +281,9 @@ std::unique_ptr<RowMerger> concatenate_rows(const AdminCall& call) {
 
 std::unique_ptr<RowMerger> merge_queue_rows(const AdminCall& call) {
   const auto* names = call.args.if_contains("names");
-  if (names == nullptr || !names->is_array()) return std::make_unique<QueueMerger>(call);
-  return std::make_unique<NamedQueueMerger>(call, names->get_array());
+  if (names == nullptr || !names->is_array())
+    return std::make_unique<QueueMerger>(with_estimated_counts(call));
+  return std::make_unique<NamedQueueMerger>(with_estimated_counts(call), names->get_array());
 }
 
 std::unique_ptr<RowMerger> merge_queue_ranks(const AdminCall& call) {

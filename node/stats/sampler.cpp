@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "node/broker/client.h"
+#include "node/stats/copy_counts.h"
 
 namespace warren::server {
 
@@ -179,6 +180,12 @@ bool Sampler::look_at_states() {
   const auto& broker = node_.app()->broker();
   const auto* group = node_.app()->group();
   const auto& members = broker.catalogue().members();
+  const auto stand_in = [this](const metadata::QueueDef& def) {
+    const auto counts = stand_in_counts(*node_.app(), def);
+    if (!counts || queues_.rows().contains(def.uid)) return;
+    next_totals_.queues.figures.ready += counts->messages;
+    next_totals_.queues.figures.ready_bytes += counts->bytes;
+  };
   if (group == nullptr || std::none_of(members.begin(), members.end(), [&](const auto& member) {
         return raft::NodeId(member.first) != group->self() &&
                !group->standings().can(raft::NodeId(member.first), membership::Ability::run);
@@ -187,10 +194,13 @@ bool Sampler::look_at_states() {
     for (const auto& [name, vhost] : broker.catalogue().vhosts()) queues += vhost.queues.size();
     next_totals_.without_majority = broker.queues().leaderless().size();
     next_totals_.running = queues - std::min(queues, next_totals_.without_majority);
-    return false;
+    return next_totals_.without_majority != 0 &&
+           state_walk_.some(broker.catalogue(), &metadata::Vhost::queues, 64,
+                            [&](const auto&, const auto& def) { stand_in(def); });
   }
   return state_walk_.some(
       broker.catalogue(), &metadata::Vhost::queues, 64, [&](const auto&, const auto& def) {
+        stand_in(def);
         const std::uint64_t there = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
         if (def.moves() && there == 0)
           ++next_totals_.without_majority;
@@ -292,7 +302,10 @@ void Sampler::end_round() {
   if (const Durations* syncs = node_.app()->committer().sync_times())
     next_totals_.sync_s = syncs_.take({syncs, 1});
   node_track_.look(values_of(node_), seconds_, wall_ms_ / 1000);
+  const broker::QueueFigures of_copies = next_totals_.queues.figures;  // see look_at_states()
   next_totals_.queues = queues_.totals();
+  next_totals_.queues.figures.ready += of_copies.ready;
+  next_totals_.queues.figures.ready_bytes += of_copies.ready_bytes;
   // A queue deleted during the round may be missing from both the live and the former sums. A sum
   // may therefore lag, but it never decreases.
   for (std::size_t type = 0; type < former_queues_.size(); ++type) {

@@ -44,7 +44,9 @@ void UncountedQueues::look(const broker::Broker& broker, const metadata::QueueDe
   const std::uint64_t node = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
   const bool leaderless = def.moves() && node == 0;
   if (leaderless && absent_.empty() && def.uid >= new_from_) return;
-  if (leaderless || absent_.contains(node)) ++unavailable_[def.vhost];
+  if (!leaderless && !absent_.contains(node)) return;
+  ++unavailable_[def.vhost];
+  if (def.moves()) replicated_.push_back(def.uid);
 }
 
 }  // namespace warren::server

@@ -32,6 +32,8 @@ class UncountedQueues {
 
   /// The number of queues that nobody serves or that no answer covers, by virtual host.
   const std::map<std::string, std::uint64_t>& unavailable() const { return unavailable_; }
+  /// Those of them that may have a copy on another member.
+  const std::vector<metadata::QueueUid>& replicated() const { return replicated_; }
   bool leader_moved(const std::string& vhost) const { return all_moved_ || moved_.contains(vhost); }
   bool any_leader_moved() const { return !moved_.empty(); }
 
@@ -42,6 +44,7 @@ class UncountedQueues {
   metadata::QueueUid new_from_;
   std::optional<metadata::VhostWalk<>> walk_;
   std::map<std::string, std::uint64_t> unavailable_;
+  std::vector<metadata::QueueUid> replicated_;
   std::set<std::string> moved_;
   bool all_moved_{false};
 };

@@ -170,7 +170,8 @@ def test_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
     shows(bed.ctl("n1", "reset", code=None).text, "no_majority")
     bed.rate(0)
     bed.ctl("n1", "start_app")
-    until(lambda: bed.rows("n1", "list_queues", "messages") == [{"messages": 200}], "nothing is lost", 90)
+    until(lambda: bed.rows("n1", "list_queues", "messages", options=("--online",)) == [{"messages": 200}],
+          "nothing is lost", 90)
 
 
 @case(weight=25, oracle=False, table={kind: kind for kind in ("classic", "stream")},

@@ -277,7 +277,7 @@ def read_all(bed, away):
         eq(queues[f"q.{away}"]["arguments"], {"x-max-length": 10, **ONE_COPY})
         eq(set(by_name(read(bed, name, "queues/%2F"))), {f"q.{n}" for n in ALL})
         for n in ALL:
-            one = read(bed, name, f"queues/%2F/q.{n}")
+            one = read(bed, name, f"queues/%2F/q.{n}?columns=node,state")
             eq((one["node"], one["state"]), (bed[n].node, "down" if n == away else "running"))
         eq({row["node"] for row in read(bed, name, "connections")}, {bed[n].node for n in left})
         eq({row["node"] for row in read(bed, name, "channels")}, {bed[n].node for n in left})
@@ -293,7 +293,7 @@ def read_all(bed, away):
         vhost = read(bed, name, "vhosts/%2F")
         eq(set(vhost["cluster_state"]), {bed[n].node for n in left})
         if not bed.oracle:  # RabbitMQ leaves the queue that is down out of the total
-            eq((vhost.get("messages"), vhost["unavailable_queues"]), (None, 1))
+            eq((vhost["messages"], vhost["counts"], vhost["unavailable_queues"]), (2, "estimated", 1))
         read(bed, name, "connections/nobody", code=404)
         read(bed, name, "exchanges")
         read(bed, name, "bindings")

@@ -39,5 +39,5 @@ def test_the_first_node_leaves_its_queues_to_those_that_have_just_joined(bed):
     bed.ctl("n1", "stop_app")
     until(lambda: bed.ctl("n1", "reset"), "n1 leaves", 90)
     wanted = [{"name": queue, "messages": 1} for queue in sorted(queues)]
-    until(lambda: sorted(bed.rows("n2", "list_queues", "name", "messages"), key=str) == wanted,
-          "all queues with their messages")
+    until(lambda: sorted(bed.rows("n2", "list_queues", "name", "messages", options=("--online",)),
+                         key=str) == wanted, "all queues with their messages")

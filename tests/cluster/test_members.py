@@ -222,7 +222,7 @@ def test_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
         row, = bed.rows("n1", "list_queues", "state", "online")
         return row["state"], row["online"]
     until(lambda: state() == ("minority", [bed["n1"].node]), "it is seen", last=state)
-    eq(get(bed, "n1", "queues/%2F/q")["state"], "minority")
+    eq(get(bed, "n1", "queues/%2F/q?columns=state")["state"], "minority")
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)  # the queue already exists
     bed.channel("n1").queue_declare("q", passive=True)
     with closes(541, "has no leader"):

@@ -48,8 +48,8 @@ def test_pause_minority_sends_clients_to_the_majority(bed):
     stays.basic_publish("", "orders", "meanwhile", PERSISTENT)
     bed.heal()
     until(lambda: takes_clients(bed, "n3"), "n3 listens again")
-    until(lambda: bed.rows("n1", "list_queues", "messages_ready") == [{"messages_ready": 2}],
-          "the message that the client held is back")
+    until(lambda: bed.rows("n1", "list_queues", "messages_ready", options=("--online",))
+          == [{"messages_ready": 2}], "the message that the client held is back")
     eq(bed.drain("n3", "orders"), ["held", "meanwhile"])
 
 

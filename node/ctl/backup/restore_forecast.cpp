@@ -116,7 +116,8 @@ Result<RestoreForecast::Readings> RestoreForecast::read_queues(
       if (!waiting.retry(listed.error())) return listed.error();
     }
     for (const json::value& row : rows)
-      if (backup::field(row, "messages").is_number() && backup::text_field(row, "state") != "down")
+      if (backup::field(row, "messages").is_number() &&
+          backup::text_field(row, "state") != "down" && backup::text_field(row, "counts").empty())
         readings[{vhost, backup::text_field(row, "name")}] = {
             {backup::number_field(row, "messages"), backup::number_field(row, "message_bytes")},
             backup::number_field(backup::field(row, "message_stats"), "publish")};

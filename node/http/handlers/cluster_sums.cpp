@@ -5,6 +5,8 @@
 
 #include "node/control/admin_values.h"
 #include "node/control/await_leaders.h"
+#include "node/control/views/unserved_queues.h"
+#include "node/http/server/collector.h"
 #include "node/runtime/recovery_progress.h"
 #include "node/stats/counter_sums.h"
 #include "node/stats/sample_json.h"
@@ -85,15 +87,32 @@ void ClusterSums::ask(const CallRef& call, const Counts& counts, const Then& the
               reports.absent.emplace_back(text_at(*row, "name"));
           auto sums = std::make_shared<ClusterSums>(call, counts, args, std::move(nodes), reports);
           // Repeating the request is likely to find the leaders on their new nodes.
-          if (may_repeat && reports.absent.empty() && sums->uncounted_.any_leader_moved())
+          if (may_repeat && sums->uncounted_.any_leader_moved())
             return ask(call, counts, then, false);
           call->work("http list", [call, sums, then] {
             if (sums->uncounted_.step(call->broker())) return true;
-            then(sums);
+            add_estimates(sums, then);
             return false;
           });
         });
   });
+}
+
+void ClusterSums::add_estimates(const std::shared_ptr<ClusterSums>& sums, const Then& then) {
+  if (sums->uncounted_.replicated().empty()) return then(sums);
+  Call& call = *sums->call_;
+  const auto sink = std::make_shared<Collector>(call, [sums, then](const Collector& got) {
+    got.error ? sums->call_->fail(*got.error) : then(sums);
+  });
+  sink->on_row = [sums](const json::object& row) {
+    Estimate& sum = sums->estimates_[std::string(text_at(row, "vhost"))];
+    sum.messages += number_at(row, "messages");
+    sum.consumers += number_at(row, "consumers");
+  };
+  json::object known;
+  known["silent_members"] = server::strings_json(sums->absent_);
+  server::list_unserved_queues({call.node, call.node.app(), {}, sink},
+                               sums->uncounted_.replicated(), std::move(known));
 }
 
 ClusterSums::ClusterSums(CallRef call, Counts counts, json::object args, json::array nodes,
@@ -130,6 +149,11 @@ ClusterSums::Totals ClusterSums::complete(VhostTotals sums, const std::vector<st
     const auto found = uncounted_.unavailable().find(vhost);
     if (found != uncounted_.unavailable().end()) out.unavailable_queues += found->second;
     moved = moved || uncounted_.leader_moved(vhost);
+    const auto estimate = estimates_.find(vhost);
+    if (estimate == estimates_.end()) continue;
+    for (const char* key : {"messages", "messages_ready"})
+      out.lengths[key] = number_at(out.lengths, key) + estimate->second.messages;
+    out.consumers += estimate->second.consumers;
   }
   if (!absent_.empty())
     for (auto* counters : {&out.lengths, &out.traffic, &out.message_stats})
@@ -145,14 +169,18 @@ ClusterSums::Totals ClusterSums::complete(VhostTotals sums, const std::vector<st
   }
 
   if (out.unavailable_queues == 0 && !moved) return out;
+  out.is_exact = false;
+  const bool is_unknown = number_at(out.lengths, "messages") == 0;
   for (const auto& column : server::TotalColumns::lengths) {
-    out.lengths.erase(column.name);
+    if (is_unknown) out.lengths.erase(column.name);
     if (args_.contains("rates")) details_in(out.lengths, column.name).erase("rate");
   }
   return out;
 }
 
 void ClusterSums::explain_gaps(json::object& answer, const Totals& totals) const {
+  if (!totals.is_exact)
+    answer["counts"] = totals.lengths.contains("messages") ? "estimated" : "unknown";
   if (totals.unavailable_queues > 0) {
     answer["unavailable_queues"] = totals.unavailable_queues;
     // Queues without copies are also unavailable while their node is down, and no election helps.

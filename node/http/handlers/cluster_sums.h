@@ -1,10 +1,11 @@
 #pragma once
-// The totals of /overview and /vhosts. A total that would lack a queue, or count one twice, is left
-// out; the samples are those of the cluster's history that this node keeps.
+// The totals of /overview and /vhosts. Unavailable queues count with their best copies, and make a
+// total an estimate. The samples are those of the cluster's history that this node keeps.
 
 #include <boost/json.hpp>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -30,17 +31,19 @@ class ClusterSums {
 
   struct Totals : VhostTotals {
     std::uint64_t unavailable_queues{0};
+    bool is_exact{true};
   };
   Totals all() const;
   Totals of(const std::string& vhost) const;
 
   const boost::json::array& nodes() const { return nodes_; }  ///< the rows of list_nodes
   const NodeSums& sums() const { return sums_; }
-  /// Adds `unavailable_queues` and `absent_nodes` to an answer that lacks their figures.
+  /// Adds `counts`, `unavailable_queues` and `absent_nodes` to an answer that is not exact.
   void explain_gaps(boost::json::object& answer, const Totals& totals) const;
 
  private:
   static void ask(const CallRef& call, const Counts& counts, const Then& then, bool may_repeat);
+  static void add_estimates(const std::shared_ptr<ClusterSums>& sums, const Then& then);
   /// `whole` says that these are all virtual hosts, so the history includes deleted ones too.
   Totals complete(VhostTotals sums, const std::vector<std::string>& vhosts, bool whole) const;
 
@@ -51,6 +54,10 @@ class ClusterSums {
   const std::vector<std::string> absent_;
   NodeSums sums_;
   server::UncountedQueues uncounted_;
+  struct Estimate {
+    std::uint64_t messages{0}, consumers{0};
+  };
+  std::map<std::string, Estimate> estimates_;  ///< of the unavailable queues, by virtual host
 };
 
 }  // namespace warren::http

@@ -13,6 +13,7 @@
 #include "node/control/cluster_listing.h"
 #include "node/control/rates.h"
 #include "node/control/row_mergers.h"
+#include "node/control/views/unserved_queues.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
@@ -177,7 +178,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
       if (add_names() && portion_.size() < kPortion) return Next::more;
       if (portion_.empty()) return end(out);
       complete_ = true;
-      return ask_for_rows(wake) ? Next::later : Next::more;
+      return ask_for_rows(wake) || ask_for_estimates(wake) ? Next::later : Next::more;
     }
     const Place& place = portion_[at_++];
     complete_ = at_ < portion_.size();
@@ -222,8 +223,29 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
     server::list_other_members(
         {call_->node, call_->node.app(),
          call_->with_rates({{"all_vhosts", true}, {"names", std::move(names)}}),
-         collector(&QueueList::take_row, [wake](const Collector&) { wake(); })},
+         collector(&QueueList::take_row,
+                   [self = shared_from_this(), wake](const Collector&) {
+                     if (!self->call_->serving() || !self->ask_for_estimates(wake)) wake();
+                   })},
         "list_queues");
+    return true;
+  }
+
+  /// Returns true if no member has a row for some queues of the batch, so that copies are asked.
+  bool ask_for_estimates(const std::function<void()>& wake) {
+    std::vector<metadata::QueueUid> unserved;
+    for (const Place& place : portion_) {
+      if (rows_.contains(place)) continue;
+      const auto* def = catalogue().find_queue(place.vhost, place.name);
+      if (def != nullptr && !call_->broker().queues().served(def->uid))
+        unserved.push_back(def->uid);
+    }
+    if (unserved.empty()) return false;
+    json::object known;
+    known["silent_members"] = json::array(silent_.begin(), silent_.end());
+    const auto sink = collector(&QueueList::take_row, [wake](const Collector&) { wake(); });
+    server::list_unserved_queues({call_->node, call_->node.app(), {}, sink}, std::move(unserved),
+                                 std::move(known));
     return true;
   }
 

@@ -141,7 +141,7 @@ handlers:
 
   Queues:
     list_queues: {summary: Lists queues, returns: list of Queue, query: [rates]}
-    get_queue: {summary: Shows a queue, returns: Queue, query: [rates]}
+    get_queue: {summary: Shows a queue, returns: Queue, query: [rates, allow_unknown_counts]}
     put_queue: {summary: Declares a queue, body: QueueSettings, returns: created or updated}
     pause_queue: {summary: Pauses the deliveries of a queue}
     resume_queue: {summary: Resumes the deliveries of a queue}
@@ -293,6 +293,7 @@ query:
   node_stats_age: integer. Adds samples of a node's figures for this many seconds.
   node_stats_incr: integer. The seconds between samples of a node's figures.
   after: string. The value of `next` in the previous page.
+  allow_unknown_counts: boolean. Returns a queue whose counts are unknown, instead of the status 503.
   contains: string. Keeps the sessions whose client id contains this text.
   download: string. A file name under which a browser saves the answer.
   dry_run: boolean. Reports what would change, and changes nothing.
@@ -374,6 +375,7 @@ objects:
   Health:
     status: required ok|failed. The result of the check.
     reason: string. The cause of a failure.
+    queues: array of object. The queues that fail a check of queues.
   Limit:
     value: required integer. The limit.
   Login:
@@ -431,7 +433,9 @@ objects:
     arguments: object. The arguments of its declaration.
     effective_settings: array of object. The value and source of each setting. Lists of queues omit it.
     node: string. The node that serves the queue.
-    state: string. The queue's state. A queue that is `down` has no figures.
+    state: string. The queue's state.
+    counts: estimated|unknown. Present only while no leader gives the counts.
+    counted_on: string. The node whose copy gave the estimated counts.
     consumers: integer. The number of consumers.
     messages: integer. The sum of ready and unacknowledged messages.
     messages_ready: integer. The number of messages that wait for a consumer.

@@ -3,7 +3,6 @@
 #include "node/broker/definitions/definitions.h"
 #include "node/http/handlers/api_caller.h"
 #include "node/control/admin.h"
-#include "node/control/views/setting_sources.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/listing.h"
 #include "node/http/lists/rows.h"
@@ -46,28 +45,6 @@ static bool read_flag(const CallRef& call, const json::object& body, const char*
 }
 
 // ---- queues -------------------------------------------------------------------------------------
-
-void get_queue(const CallRef& call) {
-  const json::object which{{"vhost", call->at("vhost")}, {"name", call->at("name")}};
-  call->gather({"list_queues", call->with_rates(which)}, {"list_consumers", which},
-               [call](json::array rows, const json::array& consumers) {
-                 // While its lead moves, no node may answer for it, or one that sees no leader.
-                 if (rows.empty())
-                   if (const auto* def = call->broker().catalogue().find_queue(call->at("vhost"), call->at("name")))
-                     rows.push_back(server::down_row(call->node, *def, ""));
-                 if (rows.empty() || !rows[0].is_object()) return call->not_found();
-                 json::object row = queue_json(std::move(rows[0].get_object()));
-                 json::array details;
-                 for (const auto& consumer : consumers)
-                   if (consumer.is_object()) details.push_back(consumer_json(consumer.get_object()));
-                 row["consumer_details"] = std::move(details);
-                 if (const auto* def = call->broker().catalogue().find_queue(call->at("vhost"), call->at("name")))
-                   row["effective_settings"] = server::setting_sources(call->app(), *def);
-                 row["incoming"] = json::array{};
-                 row["deliveries"] = json::array{};
-                 call->ok(row);
-               });
-}
 
 void put_queue(const CallRef& call) {
   json::object body;

@@ -15,6 +15,7 @@
 #include "node/http/metrics/metrics_text.h"
 #include "node/http/metrics/object_columns.h"
 #include "node/queues/stream/stream_index.h"
+#include "node/stats/copy_counts.h"
 #include "node/stats/queue_samples.h"
 
 namespace warren::http {
@@ -28,6 +29,17 @@ bool any_wanted(const ObjectQuery& query, const Column<Row> (&columns)[N]) {
   return std::any_of(std::begin(columns), std::end(columns), [&](const auto& column) {
     return query.wants(column.of[0]) || query.wants(column.of[1]);
   });
+}
+
+template <class Row>
+double series_value(const Column<Row>& column, const Row& row) {
+  return column.value(row);
+}
+
+double series_value(const Column<QueueRow>& column, const QueueRow& row) {
+  const bool is_known =
+      !row.is_estimate || std::ranges::count(kEstimatedColumns, std::string_view(column.name)) != 0;
+  return is_known ? column.value(row) : kNone;
 }
 
 }  // namespace
@@ -48,6 +60,8 @@ struct ObjectMetrics::Parts {
   access::Patterns patterns{1};
   int phase{0};
   metadata::Walk<metadata::QueueUid> queue_walk{};
+  metadata::QueueUid last_leaderless{0};
+  std::vector<metadata::QueueUid> estimated{};  ///< ascending; a scrape has one row for each queue
   metadata::Walk<std::uint64_t> session_walk{};
   metadata::Walk<std::string> vhost_walk{};
   metadata::Walk<broker::QueueExchangeCounts::Key> pair_walk{};
@@ -60,15 +74,37 @@ struct ObjectMetrics::Parts {
   std::map<std::string, std::size_t> stream_lag_rows{};  ///< indexes in stream_lags, by the labels
   std::size_t column{0}, row{0};                         ///< the writing position
 
+  bool wants(const metadata::QueueDef& def) {
+    return !def.delays && query.in_vhost(def.vhost) &&
+           (query.queue.empty() || patterns.matches(query.queue, def.name));
+  }
+
+  bool read_leaderless_queue() {
+    const broker::Broker& broker = node.app()->broker();
+    const auto& leaderless = broker.queues().leaderless();
+    const auto next = leaderless.upper_bound(last_leaderless);
+    if (next == leaderless.end() || !any_wanted(query, kQueueColumns)) return false;
+    last_leaderless = *next;
+    const auto* def = broker.catalogue().find_queue(*next);
+    if (def == nullptr || !wants(*def)) return true;
+    const auto counts = server::stand_in_counts(*node.app(), *def);
+    if (!counts) return true;
+    QueueRow& added = queues.emplace_back();
+    added.labels = labels({{"vhost", def->vhost}, {"queue", def->name}});
+    added.stats.ready = counts->messages;
+    added.stats.ready_bytes = counts->bytes;
+    added.is_estimate = true;
+    estimated.push_back(def->uid);
+    return true;
+  }
+
   bool read_queues() {
     if (!any_wanted(query, kQueueColumns)) return false;
     return queue_walk.some(
         node.app()->broker().queues().served(), 4,
         [&](auto, const std::shared_ptr<broker::ServedQueue>& queue) {
           const auto& def = queue->def();
-          if (def.delays || !query.in_vhost(def.vhost) ||
-              (!query.queue.empty() && !patterns.matches(query.queue, def.name)))
-            return;
+          if (!wants(def) || std::ranges::binary_search(estimated, def.uid)) return;
           QueueRow row{labels({{"vhost", def.vhost}, {"queue", def.name}}), queue->stats()};
           if (const broker::QueueProgress& progress = row.stats.progress;
               progress.oldest_arrived_ms != 0)
@@ -179,7 +215,7 @@ struct ObjectMetrics::Parts {
     const std::string name = (own ? "" : query.prefix) + what.name;
     if (wanted && row == 0) MetricsText(out).family(name, what.type, what.help);
     for (std::size_t n = 0; wanted && n < kLines && row < rows.size(); ++n, ++row)
-      if (const double value = what.value(rows[row]); !std::isnan(value))
+      if (const double value = series_value(what, rows[row]); !std::isnan(value))
         MetricsText::line(out, name, rows[row].*what.labels, value);
     if (!wanted || row == rows.size()) ++column, row = 0;
     return true;
@@ -192,19 +228,20 @@ ObjectMetrics::~ObjectMetrics() = default;
 
 Next ObjectMetrics::next(std::string& out) {
   Parts& p = *parts_;
-  if (p.phase < 4 && (p.life.expired() || p.node.app() == nullptr)) return Next::end;
+  if (p.phase < 5 && (p.life.expired() || p.node.app() == nullptr)) return Next::end;
   bool more = false;
   switch (p.phase) {
-    case 0: more = p.read_queues(); break;
-    case 1: more = p.read_clients(); break;
-    case 2: more = p.read_exchanges(); break;
-    case 3: more = p.read_pairs(); break;
-    case 4: more = p.write(out, p.queues, kQueueColumns); break;
-    case 5: more = p.write(out, p.connections, kConnectionColumns); break;
-    case 6: more = p.write(out, p.channels, kChannelColumns); break;
-    case 7: more = p.write(out, p.exchanges, kExchangeColumns); break;
-    case 8: more = p.write(out, p.stream_lags, kStreamLagColumns); break;
-    case 9: more = p.write(out, p.pairs, kQueueExchangeColumns); break;
+    case 0: more = p.read_leaderless_queue(); break;
+    case 1: more = p.read_queues(); break;
+    case 2: more = p.read_clients(); break;
+    case 3: more = p.read_exchanges(); break;
+    case 4: more = p.read_pairs(); break;
+    case 5: more = p.write(out, p.queues, kQueueColumns); break;
+    case 6: more = p.write(out, p.connections, kConnectionColumns); break;
+    case 7: more = p.write(out, p.channels, kChannelColumns); break;
+    case 8: more = p.write(out, p.exchanges, kExchangeColumns); break;
+    case 9: more = p.write(out, p.stream_lags, kStreamLagColumns); break;
+    case 10: more = p.write(out, p.pairs, kQueueExchangeColumns); break;
     default: {  // rows are freed in steps too, since each owns strings
       constexpr std::size_t kFreed = 64;
       for (std::size_t n = 0; n < kFreed && !p.queues.empty(); ++n) p.queues.pop_back();

@@ -27,6 +27,7 @@ struct QueueRow {
   double segments{kNone};
   std::string info_labels{};
   double oldest_s{kNone};
+  bool is_estimate{false};  ///< the row is that of a copy, and has only kEstimatedColumns
 };
 struct ClientRow {
   std::string labels;
@@ -70,6 +71,10 @@ inline constexpr std::string_view kCoarse = "queue_coarse_metrics", kQueue = "qu
                                   kChannelExchange = "channel_exchange_metrics",
                                   kOwn = "warren_queue", kOwnChannel = "warren_channel",
                                   kDelivery = "queue_delivery_metrics";
+
+inline constexpr std::string_view kEstimatedColumns[] = {
+    "queue_messages", "queue_messages_ready", "queue_messages_bytes", "queue_messages_ready_bytes",
+    "warren_queue_counts_estimated"};
 
 inline const Column<QueueRow> kQueueColumns[] = {
     {"queue_messages_ready",
@@ -271,6 +276,11 @@ inline const Column<QueueRow> kQueueColumns[] = {
      "1 while the queue's messages are meant to wait",
      {kOwn, "warren_queue_parked"},
      [](Q q) { return q.stats.progress.parking == broker::Parking::none ? kNone : 1.0; }},
+    {"warren_queue_counts_estimated",
+     gauge,
+     "1 while the queue has no leader, and its counts are those of this node's copy",
+     {kOwn},
+     [](Q q) { return q.is_estimate ? 1.0 : kNone; }},
     {"warren_queue_replica_lag_entries",
      gauge,
      "Entries that the queue's slowest copy lacks",

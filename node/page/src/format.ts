@@ -8,6 +8,11 @@ export function count(value: number | null | undefined): string {
   return value == null || Number.isNaN(value) ? NONE : whole.format(value);
 }
 
+/** The ready messages of a queue or a virtual host, with a tilde before an estimate. */
+export function readyCount(of: { messages_ready?: number; counts?: string }): string {
+  return `${of.counts === "estimated" ? "~" : ""}${count(of.messages_ready)}`;
+}
+
 export function rate(value: number | null | undefined): string {
   if (value == null || Number.isNaN(value)) return NONE;
   if (value === 0) return "0";

@@ -9,8 +9,12 @@ export interface Rate {
 /** `publish` and `publish_details` and so on. */
 export type Stats = { [name: string]: number | Rate | undefined };
 
+/** Present while no leader gives the numbers of messages. */
+export type Counts = "estimated" | "unknown";
+
 /** Why totals lack figures. */
 export interface Gaps {
+  counts?: Counts;
   unavailable_queues?: number;
   /** Most of the unavailable queues are only waiting for their elections. */
   recovering?: boolean;
@@ -120,6 +124,8 @@ export interface Queue {
   consumers?: number;
   messages?: number;
   messages_details?: Rate;
+  counts?: Counts;
+  counted_on?: string;
   messages_ready?: number;
   messages_unacknowledged?: number;
   message_bytes?: number;

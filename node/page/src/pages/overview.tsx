@@ -1,7 +1,7 @@
 /** The overview page: a health verdict, the message rates and the nodes. */
 
 import { path } from "../api";
-import { count, rate, visible } from "../format";
+import { count, rate, readyCount, visible } from "../format";
 import { type Live, useLive } from "../live";
 import { isActive, type Migration, migrationFindings } from "../migration";
 import {
@@ -155,7 +155,7 @@ function Movement(props: { all: Live<Totals & Vhost> }) {
       />
       {unavailable && (
         <p class="faint">
-          The number of queued messages is unknown while {count(unavailable)}{" "}
+          The number of queued messages is {all.data?.counts ?? "unknown"} while {count(unavailable)}{" "}
           {unavailable === 1 ? "queue is" : "queues are"} unavailable.
         </p>
       )}
@@ -200,7 +200,7 @@ function Growing(props: { queues: Queue[] | undefined }) {
             cell: (one) => <Link to={["queues", one.vhost, one.name]}>{one.name}</Link>,
           },
           { id: "vhost", title: "Virtual host", cell: (one) => visible(one.vhost), wide: true },
-          { id: "queued", title: "Ready", cell: (one) => count(one.messages_ready), number: true },
+          { id: "queued", title: "Ready", cell: (one) => readyCount(one), number: true },
           { id: "growth", title: "More /s", cell: (one) => rate(one.messages_details?.rate), number: true },
           { id: "takers", title: "Consumers", cell: (one) => count(one.consumers), number: true },
         ]}

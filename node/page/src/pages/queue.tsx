@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { path, post, remove } from "../api";
 import { readArguments } from "../arguments";
-import { bytes, count, duration, visible } from "../format";
+import { bytes, count, duration, readyCount, visible } from "../format";
 import { useLive } from "../live";
 import type { Binding, Exchange, Explanation, Node, Queue, Stats } from "../model";
 import { Facts, Field, Fold, Form, Link, Missing, queueTone, State, Trouble } from "../parts/basics";
@@ -203,7 +203,7 @@ function Charts(props: { queue: Queue; at: number }) {
 
 export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
   const address = path(vhost, name);
-  const live = useLive<Queue>(`/queues${address}?${samplesQuery()}`, 1000);
+  const live = useLive<Queue>(`/queues${address}?allow_unknown_counts=true&${samplesQuery()}`, 1000);
   const bindings = useLive<Binding[]>(`/queues${address}/bindings`, 5000);
   const [tool, setTool] = useState<"publish" | "move" | null>(null);
   const queue = live.data;
@@ -253,13 +253,16 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
           )}
           {tool === "move" && <MoveForm from={[queue]} done={live.again} />}
           {queue.held && <p class="warn">▲ Publishers are held back: {visible(queue.held)}</p>}
+          {queue.counted_on && (
+            <p class="warn">▲ The counts are estimated from the copy on {queue.counted_on}.</p>
+          )}
           <LostDeadLetters queue={queue} />
           <Why address={address} away={isAway(queue)} />
           <Charts queue={queue} at={live.at} />
           <Facts
             of={[
               ["Type", queue.type],
-              ["Ready", count(queue.messages_ready)],
+              ["Ready", readyCount(queue)],
               ["Unacked", count(queue.messages_unacknowledged)],
               ["Size", bytes(queue.message_bytes)],
               ["Stored", bytes(queue.stored_bytes)],

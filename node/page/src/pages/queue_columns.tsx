@@ -1,6 +1,6 @@
 /** The columns available in the list of queues. */
 
-import { bytes, count, duration, rate, visible } from "../format";
+import { bytes, count, duration, rate, readyCount, visible } from "../format";
 import { type Queue, rateOf } from "../model";
 import { Link, queueTone, State } from "../parts/basics";
 import type { Column } from "../parts/table";
@@ -66,12 +66,12 @@ export const COLUMNS: QueueColumn[] = [
   {
     id: "messages_ready",
     title: "Ready",
-    cell: (queue) => count(queue.messages_ready),
+    cell: (queue) => readyCount(queue),
     by: (queue) => queue.messages_ready,
     number: true,
     width: "6em",
     narrow: "5em",
-    needs: "messages_ready",
+    needs: "messages_ready,counts",
   },
   {
     id: "messages_unacknowledged",

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { path, put, remove } from "../api";
-import { bytes, count, NONE, rate, visible } from "../format";
+import { bytes, count, NONE, rate, readyCount, visible } from "../format";
 import { useLive } from "../live";
 import { type Permission, rateOf, type Vhost } from "../model";
 import { Facts, Field, Fold, Form, Gauge, Link, Missing, State, Trouble } from "../parts/basics";
@@ -44,7 +44,7 @@ export function Vhosts() {
           {
             id: "ready",
             title: "Ready",
-            cell: (one) => count(one.messages_ready),
+            cell: (one) => readyCount(one),
             by: (one) => one.messages_ready,
             number: true,
           },
@@ -122,7 +122,7 @@ export function VhostPage({ names: [name = ""] }: PageProps) {
         <Facts
           of={[
             ["Description", one.description || "none"],
-            ["Ready", count(one.messages_ready)],
+            ["Ready", readyCount(one)],
             ["Unacked", count(one.messages_unacknowledged)],
             ["Publish", `${rate(rateOf(one.message_stats, "publish"))}/s`],
             ["Deliver", `${rate(rateOf(one.message_stats, "deliver_get"))}/s`],

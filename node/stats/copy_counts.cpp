@@ -1,0 +1,41 @@
+#include "node/stats/copy_counts.h"
+
+#include <algorithm>
+
+#include "node/queues/logs/copy_machine.h"
+
+namespace warren::server {
+
+std::optional<CopyCounts> copy_counts(App& app, metadata::QueueUid uid) {
+  auto& replica = app.group()->replica();
+  const raft::Core* core = replica.core(uid);
+  const auto* copy = dynamic_cast<const queue_logs::CopyMachine*>(replica.machine(uid));
+  if (core == nullptr || copy == nullptr) return std::nullopt;
+  CopyCounts counts{core->applied_index(), copy->messages()};
+  if (copy->is_stream()) {
+    counts.bytes = copy->size().stored;
+  } else if (const auto ledger = copy->ledger()) {
+    counts.bytes = ledger->recorded().tally.bytes;
+    for (const auto& [member, roles] : ledger->recorded().marks.roster)
+      if ((roles & broker::kHasConsumers) != 0) ++counts.consuming_nodes;
+  }
+  return counts;
+}
+
+std::optional<CopyCounts> stand_in_counts(App& app, const metadata::QueueDef& def) {
+  const auto& queues = app.broker().queues();
+  if (!def.moves() || def.delays || queues.served(def.uid)) return std::nullopt;
+  const std::uint64_t self = app.group()->self().value;
+  const auto runs = [&](std::uint64_t member) {
+    return member == self ||
+           app.group()->standings().can(raft::NodeId(member), membership::Ability::run);
+  };
+  if (const std::uint64_t leader = queues.leader_of(def.uid); leader != 0 && runs(leader))
+    return std::nullopt;
+  const auto first = std::ranges::find_if(def.replicas, runs);
+  if (first == def.replicas.end() || *first != self) return std::nullopt;
+  const auto counts = copy_counts(app, def.uid);
+  return counts && counts->messages != 0 ? counts : std::nullopt;
+}
+
+}  // namespace warren::server

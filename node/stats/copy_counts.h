@@ -1,0 +1,27 @@
+#pragma once
+// Reads the counts of a queue from this node's copy, for the time in which no leader gives them.
+// Owner: the loop's thread.
+
+#include <cstdint>
+#include <optional>
+
+#include "node/app/app.h"
+
+namespace warren::server {
+
+/// A copy may lack the last confirmed messages, so a count of 0 never proves that a queue is empty.
+struct CopyCounts {
+  std::uint64_t applied{0};  ///< the log index that the counts reflect
+  std::uint64_t messages{0}, bytes{0};
+  /// The log names the nodes that have consumers, but not the consumers themselves.
+  std::uint64_t consuming_nodes{0};
+};
+
+/// Returns nothing if this node has no open copy of the queue.
+std::optional<CopyCounts> copy_counts(App& app, metadata::QueueUid uid);
+
+/// The counts that this node's metrics show in place of an absent leader's. Only the first running
+/// node among the copies shows them, so that a sum over the nodes counts the queue once.
+std::optional<CopyCounts> stand_in_counts(App& app, const metadata::QueueDef& def);
+
+}  // namespace warren::server

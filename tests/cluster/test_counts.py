@@ -1,0 +1,95 @@
+"""A count that no leader can give is estimated from a copy or is an error, but is never shown as 0."""
+
+import urllib.request
+
+from harness import case, check, eq, shows, until
+from test_clients import ONE_COPY
+from test_http import ask, by_name, get, queue_at
+from traffic import PERSISTENT
+
+OURS = {"oracle": False, "weight": 15,
+        "env": {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_management,rabbitmq_prometheus"},
+        "conf": "collect_statistics_interval = 1000\nwarren.rebalance_after = infinity\n"}
+TYPES = ("classic", "quorum", "stream")
+QUORUM = {"x-queue-type": "quorum"}
+
+
+def await_applied(bed, queue, *names):
+    """Waits until these nodes have applied the whole log of a quorum queue."""
+    def applied():
+        rows = {row["Node Name"]: row for row in bed.rows(names[0], "quorum_status", queue)}
+        return {rows[bed[name].node][column] for name in names
+                for column in ("Last Log Index", "Last Applied")}
+    until(lambda: len(applied()) == 1, "the copies are equal", last=applied)
+
+
+def object_metrics(bed, name):
+    with bed[name].network():
+        return urllib.request.urlopen("http://127.0.0.1:15692/metrics/per-object", timeout=30).read().decode()
+
+
+@case(**OURS, steady=False)
+def test_a_full_queue_does_not_look_empty_while_its_leader_hangs(bed):
+    queue_at(bed, "n3", "q", 20, QUORUM).connection.close()
+    bed.await_copies("n3")
+    await_applied(bed, "q", "n1", "n2", "n3")
+    bed["n3"].pause()
+    eq(get(bed, "n1", "queues/%2F/q")["messages"], 20)
+    check(ask(bed, "n2", "DELETE", "queues/%2F/q?if-empty=true", code=None).status >= 400, "it is deleted")
+    until(lambda: "counts" not in get(bed, "n1", "queues/%2F/q"), "exact counts")
+    bed["n3"].resume()
+
+
+@case(4, ram=("n4",), **OURS)
+def test_the_last_copy_gives_the_counts_to_every_node(bed):
+    for kind in TYPES:
+        channel = queue_at(bed, "n3", kind, 10, {"x-queue-type": kind})
+    queue_at(bed, "n3", "empty", 0, QUORUM)
+    bed.await_copies("n3")
+    next(channel.consume("quorum"))
+    # A follower learns of a commit with the next entry, so only the last of these may be uncounted.
+    for kind in ("classic", "stream"):
+        channel.basic_publish("", kind, "x", PERSISTENT)
+    bed.await_complete("n1")
+    await_applied(bed, "quorum", "n1", "n2", "n3")
+    bed["n2"].pause()
+    bed.power_off("n3", "n2")
+
+    for name in ("n1", "n4"):
+        rows = by_name(get(bed, name, "queues"))
+        for kind in TYPES:
+            eq((rows[kind]["counts"], rows[kind]["counted_on"]), ("estimated", bed["n1"].node), kind)
+            check(rows[kind]["messages"] in (10, 11), rows[kind])
+        eq((rows["empty"]["counts"], rows["empty"].get("messages")), ("unknown", None))
+        total = sum(rows[kind]["messages"] for kind in TYPES)
+        overview, vhost = get(bed, name, "overview"), get(bed, name, "vhosts/%2F")
+        eq((overview["queue_totals"]["messages"], overview["counts"]), (total, "estimated"))
+        eq((vhost["messages"], vhost["counts"]), (total, "estimated"))
+        shows(bed.ctl(name, "list_queues", "name", "messages", "counts").text,
+              "quorum\t10\testimated", "empty\t\tunknown", "the counts of 3 are estimated")
+    one = get(bed, "n4", "queues/%2F/quorum")
+    eq([one[key] for key in ("messages", "message_bytes", "consumers", "counts")], [10, 10, 1, "estimated"])
+    ask(bed, "n1", "GET", "queues/%2F/empty", code=503)
+
+    until(lambda: f"\nrabbitmq_queue_messages {total}\n" in bed.metrics("n1"), "the node's sum")
+    series = {line.split("{")[0]: line.split()[-1] for line in object_metrics(bed, "n1").splitlines()
+              if 'queue="quorum"' in line}
+    eq([series.get(name) for name in ("rabbitmq_queue_messages", "warren_queue_counts_estimated",
+                                      "rabbitmq_queue_consumers")], ["10", "1", None])
+
+
+@case(**OURS)
+def test_a_queue_without_a_reachable_copy_is_an_error(bed):
+    queue_at(bed, "n3", "away", 5, ONE_COPY)
+    queue_at(bed, "n1", "here", 2, ONE_COPY)
+    bed.power_off("n3")
+    for query in ("", "?columns=name,messages", "?columns=consumers"):
+        shows(get(bed, "n1", "queues/%2F/away" + query, code=503)["reason"], "messages is unknown")
+    for query in ("?allow_unknown_counts=true", "?columns=state,counts"):
+        row = get(bed, "n1", "queues/%2F/away" + query)
+        eq((row["state"], row["counts"], row.get("messages")), ("down", "unknown", None))
+    vhost = get(bed, "n2", "vhosts/%2F")
+    eq((vhost["messages"], vhost["counts"], vhost["unavailable_queues"]), (2, "estimated", 1))
+    check(ask(bed, "n1", "DELETE", "queues/%2F/away?if-empty=true", code=None).status >= 400, "it is deleted")
+    bed.start("n3")
+    until(lambda: by_name(get(bed, "n1", "queues"))["away"].get("messages") == 5, "the queue is back")
