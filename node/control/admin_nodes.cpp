@@ -73,6 +73,7 @@ json::object totals(const AdminCall& call, const Sums& sums, const Rates& rates)
   rates.put(churn, NodeColumns::churn, values_of(call.node),
             rates.wanted() ? &rates.sampler()->node() : nullptr, RangeOf::msg_rates);
   return {{"vhosts", vhosts_json(call, sums, rates)},
+          {"leaderless", call.broker().queues().leaderless().size()},
           {"message_stats", std::move(stats)},
           {"churn_rates", std::move(churn)}};
 }

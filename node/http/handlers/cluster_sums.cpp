@@ -1,5 +1,6 @@
 #include "node/http/handlers/cluster_sums.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -65,6 +66,15 @@ void put_history(VhostTotals& totals, const std::vector<const Track*>& tracks,
   }
 }
 
+/// The time in which a handover normally ends, or becomes known to all members.
+constexpr Millis kHandoverMs = 100;
+
+bool reports_leaderless_queues(const json::value& node) {
+  const auto* totals = node.is_object() ? node.get_object().if_contains("totals") : nullptr;
+  return totals != nullptr && totals->is_object() &&
+         number_at(totals->get_object(), "leaderless") != 0;
+}
+
 }  // namespace
 
 void ClusterSums::gather(const CallRef& call, const Counts& counts, const Then& then) {
@@ -79,22 +89,26 @@ void ClusterSums::ask(const CallRef& call, const Counts& counts, const Then& the
     const server::UncountedQueues::Reports asked{
         {}, call->node.loop().wall_ms(), call->broker().catalogue().next_uid()};
     const json::object args = call->with_rates({});
-    call->gather(
-        {"list_nodes", args}, [call, counts, then, may_repeat, asked, args](json::array nodes) {
-          auto reports = asked;
-          for (const auto& node : nodes)
-            if (const auto* row = node.if_object(); row != nullptr && !row->contains("totals"))
-              reports.absent.emplace_back(text_at(*row, "name"));
-          auto sums = std::make_shared<ClusterSums>(call, counts, args, std::move(nodes), reports);
-          // Repeating the request is likely to find the leaders on their new nodes.
-          if (may_repeat && sums->uncounted_.any_leader_moved())
-            return ask(call, counts, then, false);
-          call->work("http list", [call, sums, then] {
-            if (sums->uncounted_.step(call->broker())) return true;
-            add_estimates(sums, then);
-            return false;
-          });
-        });
+    call->gather({"list_nodes", args}, [call, counts, then, may_repeat, asked,
+                                        args](json::array nodes) {
+      auto reports = asked;
+      for (const auto& node : nodes)
+        if (const auto* row = node.if_object(); row != nullptr && !row->contains("totals"))
+          reports.absent.emplace_back(text_at(*row, "name"));
+      auto sums = std::make_shared<ClusterSums>(call, counts, args, std::move(nodes), reports);
+      // Repeating the request is likely to find the leaders on their new nodes.
+      if (may_repeat && sums->uncounted_.any_leader_moved()) return ask(call, counts, then, false);
+      // A leader has stepped down, and this node has not heard of it, so a queue is missing.
+      if (may_repeat && reports.absent.empty() && call->broker().queues().leaderless().empty() &&
+          std::ranges::any_of(sums->nodes_, reports_leaderless_queues))
+        return call->node.cluster().after(kHandoverMs,
+                                          [call, counts, then] { ask(call, counts, then, false); });
+      call->work("http list", [call, sums, then] {
+        if (sums->uncounted_.step(call->broker())) return true;
+        add_estimates(sums, then);
+        return false;
+      });
+    });
   });
 }
 
