@@ -10,7 +10,7 @@ build_packages=(
   libgrpc++-dev protobuf-compiler-grpc protobuf-compiler libprotobuf-dev
   librocksdb-dev libssl-dev zlib1g-dev libnghttp2-dev libpcre2-dev libspdlog-dev libfmt-dev
   libzstd-dev libwslay-dev libcurl4-openssl-dev libldap-dev libjemalloc-dev libgtest-dev libgmock-dev
-  ca-certificates 'nodejs!node' 'npm!npm'
+  ca-certificates python3 'nodejs!node' 'npm!npm'
 )
 # deploy/up and tests/run prefer this compiler, because it builds faster. They use g++ where apt does not offer it.
 quick_compiler=clang++-19 quick_compiler_package=clang-19
@@ -25,6 +25,7 @@ ccache ccache
 mold mold
 node nodejs
 npm npm
+python3 python3
 protoc protobuf-compiler
 grpc_cpp_plugin grpc-plugins
 boost/url.hpp boost-devel

@@ -30,8 +30,15 @@ int main(int argc, char **argv) {
   *program++ = '\0';
   const char *root = path_in(folder, "../../lib", "warren"); /* The launcher is in libexec/warren. */
 
+#ifdef PYTHON_SCRIPT
+  /* Python finds its modules from its own path. The options keep it away from those of the system and the user. */
+  char *python = path_in(root, "python/bin", "python3");
+#define START python, python, "-I", "-S", "-B", "-Xutf8"
+#else
+#define START argv[0]
+#endif
   char *const options[] = {argv[0],   "--inhibit-cache", "--library-path", path_in(root, "libraries", ""),
-                           "--argv0", argv[0],           path_in(root, "programs", program)};
+                           "--argv0", START,             path_in(root, "programs", program)};
   char **words = calloc(sizeof options / sizeof *options + (size_t)argc, sizeof *words);
   if (!words) err(EX_OSERR, NULL);
   memcpy(mempcpy(words, options, sizeof options), argv + 1, (size_t)argc * sizeof *words);

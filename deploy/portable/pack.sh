@@ -4,20 +4,26 @@
 
 # Puts the libraries beside the programs, and a link to a launcher in the place of each program.
 bundle_libraries() {
-  local home=$stage/usr/lib/warren launchers=$stage/usr/libexec/warren name needed
+  local home=$stage/usr/lib/warren launchers=$stage/usr/libexec/warren name needed python_code
   mkdir -p "$home"/{programs,libraries,names} "$launchers"
   mv "$home"/{warren,warren-ctl} "$home/programs"
-  mapfile -t needed < <(ldd "$home"/programs/* | awk '$2 == "=>" { print $3 }' | sort -u)
+  /usr/bin/python3 -I -S -B "$top/deploy/portable/copy_python.py" "$stage/usr/sbin/rabbitmqadmin" "$home/python" \
+    > "$work/python_code"
+  mapfile -t python_code < "$work/python_code"
+  mapfile -t needed < <(ldd "$home"/programs/* "${python_code[@]}" | awk '$2 == "=>" { print $3 }' | sort -u)
   install -m 644 "${needed[@]}" "$home/libraries"
   install /lib64/ld-linux-x86-64.so.2 "$home/ld.so"
   cc -static -Os -s -Wall -Wextra -o "$launchers/warren" "$top/deploy/portable/launcher.c"
   cp "$launchers/warren" "$launchers/warren-ctl"
+  cc -static -Os -s -Wall -Wextra -DPYTHON_SCRIPT -o "$launchers/rabbitmqadmin" "$top/deploy/portable/launcher.c"
+  mv "$stage/usr/sbin/rabbitmqadmin" "$home/programs"
+  ln -s ../lib/warren/rabbitmqadmin "$stage/usr/sbin"
   mv "$home/scheduled-backup" "$launchers"
   ln -sr "$launchers"/* "$home"
   for name in "$stage"/usr/sbin/*; do
     [ ! -L "$name" ] || ln -s ../ld.so "$home/names/${name##*/}"
   done
-  add_licences "${needed[@]}"
+  add_licences "${needed[@]}" "${python_code[@]}"
 }
 
 # add_licences LIBRARY...: copies the licence of each library, and lists the source packages.

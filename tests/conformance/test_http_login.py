@@ -9,6 +9,7 @@ import sys
 from harness import case, eq, has, match, until
 from node import HTTP_TIMEOUT
 from test_http import ask, certificate, get
+from test_rabbitmqadmin import served_source
 
 JSON = {"content_type": "application/json"}
 
@@ -125,6 +126,7 @@ def admin(env, script, *words, code=0):
 def test_rabbitmqadmin_is_served_and_works(env):
     status, text = ask(env.node, "GET", "/cli/rabbitmqadmin", authorization="")
     eq(status, 200)
+    eq(text, served_source())
     script = env.node.folder / env.name("admin.py")
     script.write_text(text)
     vhost, queue = env.vhost(), env.name()
