@@ -450,22 +450,40 @@ TEST_F(HandOverTest, APlannedMoveMarksNoDeliveryThatIsStillOnTheWire) {
   EXPECT_EQ(stats().unacked, 3U);
 }
 
-TEST_F(HandOverTest, ANodeThatWakesAfterTheGraceDeliversNothingFromItsSockets) {
-  begin(GracePlot::leader_stays);
-  elapse(500);
-  TestClient& first = worker_on(1, {});
-  submit_up_to_the_wire({"a"});
-  const auto in_socket = std::exchange(net_.wire(2, 1), {});
-  node(1).alive = false;
-  TestClient& second = worker_on(3, {});
-  give_up(2, 1);
-  elapse(16'000);
-  ASSERT_EQ(bodies(second.receive()), Texts{"a"});
-  node(1).alive = true;
-  for (const std::string& frame : in_socket) broker(1).pipes().on_frame(2, frame);
+class LateWakeTest : public GraceFixture {
+ protected:
+  /// Returns a worker whose node has just read a delivery that another worker has got meanwhile.
+  TestClient& wake_after_the_grace(Wish wish) {
+    begin(GracePlot::leader_stays);
+    elapse(500);
+    TestClient& first = worker_on(1, wish);
+    submit_up_to_the_wire({"a"});
+    const auto in_socket = std::exchange(net_.wire(2, 1), {});
+    node(1).alive = false;
+    TestClient& second = worker_on(3, {});
+    give_up(2, 1);
+    elapse(16'000);
+    EXPECT_EQ(bodies(second.receive()), Texts{"a"});
+    node(1).alive = true;
+    for (const std::string& frame : in_socket) broker(1).pipes().on_frame(2, frame);
+    return first;
+  }
+};
+
+TEST_F(LateWakeTest, TheNodeDeliversNothingFromItsSockets) {
+  TestClient& worker = wake_after_the_grace({});
   elapse(1'000);
-  EXPECT_TRUE(first.receive().empty());
+  EXPECT_TRUE(worker.receive().empty());
   EXPECT_EQ(stats().consumers, 2U);
+}
+
+TEST_F(LateWakeTest, TheDeletionOfTheQueueFlushesNoOutdatedDelivery) {
+  TestClient& worker = wake_after_the_grace({.no_ack = true});
+  everywhere(metadata::DeleteQueues{{uid_}});
+  run();
+  const auto got = worker.receive();
+  ASSERT_EQ(got.size(), 1U);
+  EXPECT_EQ(got[0].frame.as<amqp::BasicCancel>().consumer_tag, "worker");
 }
 
 }  // namespace
