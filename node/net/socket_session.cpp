@@ -75,6 +75,11 @@ bool SocketSession::take_place(const std::string& address) {
                                  "{} connections have not logged in yet: new ones are refused, or replace one of the "
                                  "address with the most (the last one came from {})",
                                  shared_.strangers.size(), address);
+  // A client that waits for the check of its login would take a bare close for a wrong password.
+  if (broker::Client* waiting = (*gone)->client(); waiting != nullptr && (*gone)->session_->paused()) {
+    waiting->close(broker::CloseReason::out_of_memory, "too many connections are waiting for their login");
+    (*gone)->want_write();
+  }
   (*gone)->close();
   return !closed_;
 }

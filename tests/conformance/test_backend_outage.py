@@ -1,5 +1,6 @@
 """Logins and requests wait for a failing login backend, and its failure never looks like a refusal."""
 
+import socket
 import threading
 
 import amqp10_wire
@@ -74,6 +75,22 @@ def test_a_login_that_cannot_be_checked_is_closed_only_after_tune(env):
         client.tune_ok()
         with closes_connection(541, "INTERNAL_ERROR - A login backend is unavailable"):
             client.open_vhost()
+
+
+@case(**NEW)
+def test_a_waiting_login_that_loses_its_place_is_closed_only_after_tune(env):
+    site = Site(env, "evicted", "auth_backends.1 = http\nwarren.unauthenticated_connections = 16\n")
+    site.released.clear()
+    oldest = env.wire()
+    oldest.start()
+    oldest.start_ok(**ANN)
+    until(lambda: site.service.asked, "the login waits")
+    for _ in range(15):
+        env.wire().start()
+    with socket.create_connection(("127.0.0.1", site.node.port), source_address=("127.0.0.2", 0)):
+        oldest.expect(0, "connection.tune")
+        with closes_connection(320, "CONNECTION_FORCED - too many connections"):
+            oldest.expect(0, "connection.open-ok")
 
 
 @case(**NEW)
