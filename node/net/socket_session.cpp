@@ -458,11 +458,15 @@ void SocketSession::look_for_peer() {
     if (const auto written = threaded_->check_output(); !written) return drop(written.error().text);
   const bool is_held = session_->held_in_message();
   const broker::Client* known = client();
-  if (!is_held && (known == nullptr || known->flow.waits_since == 0 ||
-                   known->flow.last_reason != broker::WaitReason::body_memory))
+  // A client that has given up a waiting request would keep its deliveries until the outage ends.
+  const bool ends_at_close = is_held || (known != nullptr && session_->paused() &&
+                                         shared_.broker.clients().rooms().requests().has_request_of(known->id()));
+  if (!ends_at_close && (known == nullptr || known->flow.waits_since == 0 ||
+                         known->flow.last_reason != broker::WaitReason::body_memory))
     return;
   // A body that waits for memory may be complete in the socket, so only a reset ends its wait.
-  pollfd socket{threaded_ ? threaded_->descriptor() : socket_.native_handle(), is_held ? short{POLLRDHUP} : short{0}, 0};
+  pollfd socket{threaded_ ? threaded_->descriptor() : socket_.native_handle(),
+                ends_at_close ? short{POLLRDHUP} : short{0}, 0};
   if (::poll(&socket, 1, 0) == 1 && !(is_held && session_->peer_gone())) drop(kClosedByClient);
 }
 

@@ -7,7 +7,7 @@ import amqp10_wire
 import mqtt_wire
 import stomp_wire
 import stream_wire
-from harness import case, closes_channel, closes_connection, eq, has, until
+from harness import case, closes_channel, closes_connection, eq, has, until, until_count
 from test_login_chain import ANN, NEW, Site
 
 FAILURE = (503, "")
@@ -60,6 +60,25 @@ def test_a_request_waits_beside_other_channels_and_is_checked_afterwards(env):
     allowed.wait("queue.declare-ok")
     with closes_channel(403, "ACCESS_REFUSED"):
         denied.dies()
+
+
+@case(**NEW)
+def test_a_client_that_leaves_while_its_request_waits_frees_its_deliveries(env):
+    settings = "auth_backends.1 = internal\nauth_backends.2 = http\nwarren.outage_wait = 3600000\n"
+    site = _site_with_protocols(env, "leaves", settings=settings, outage_wait=True)
+    ch = env.ch()
+    ch.declare("q", durable=True)
+    ch.publish("", "q", "job")
+    worker = site.client(stomp_wire, "stomp")
+    worker.connect(login="ann", passcode="pw")
+    worker.call("SUBSCRIBE", {"destination": "/amq/queue/q", "id": "s", "ack": "client"})
+    worker.expect("MESSAGE")
+    _fail(site, lambda _: True)
+    site.asked()
+    worker.send("SEND", {"destination": "/queue/results"}, b"done")
+    until(lambda: len(site.service.asked) >= 2, "the check is repeated")
+    worker.shut()
+    until_count(ch, "q", 1)
 
 
 @case(**NEW)

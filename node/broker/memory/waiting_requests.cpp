@@ -30,6 +30,7 @@ void WaitingRequests::add(Client& client, Request request) {
   const Millis pause = std::min({waited / 2, request.limit_ms - waited, kRepeatPauseMaxMs});
   by_due_time_.emplace(now + std::max(pause, kRepeatPauseLeastMs),
                        Entry{client.id(), std::move(request)});
+  clients_.insert(client.id());
 }
 
 bool WaitingRequests::has_due(Millis now) const {
@@ -47,6 +48,7 @@ void WaitingRequests::tick() {
 
 void WaitingRequests::repeat_first() {
   auto entry = by_due_time_.extract(by_due_time_.begin());
+  clients_.erase(clients_.find(entry.mapped().client));
   Client* client = broker_.clients().find(entry.mapped().client);
   if (client == nullptr) return;
   Request& request = entry.mapped().request;

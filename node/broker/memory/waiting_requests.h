@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "base/clock.h"
 
@@ -37,6 +38,7 @@ class WaitingRequests {
   void add(Client& client, Request request);
   void tick();
   std::size_t size() const { return by_due_time_.size(); }
+  bool has_request_of(std::uint64_t client) const { return clients_.contains(client); }
 
  private:
   struct Entry {
@@ -50,6 +52,7 @@ class WaitingRequests {
   Broker& broker_;
   Millis limit_ms_{0};
   std::multimap<Millis, Entry> by_due_time_;
+  std::multiset<std::uint64_t> clients_;  ///< one element for each entry
 };
 
 }  // namespace warren::broker
