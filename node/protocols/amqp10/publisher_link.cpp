@@ -153,6 +153,7 @@ void PublisherLink::publish(std::string_view payload, DeliveryId id, broker::Att
   const Result<void> begun =
       routed ? writer.begin(message.props(), message.body_size(), message.native()) : routed;
   if (!begun) [[unlikely]] {
+    if (!owner) attempt.kept_bytes = payload.size();
     if (caller().may_retry(begun.error(), attempt))
       return caller().retry(begun.error(), attempt, publish_later(payload, id, owner));
     if (const Error error = final_error(caller(), begun.error(), attempt);
