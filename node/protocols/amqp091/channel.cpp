@@ -34,7 +34,7 @@ void Channel::make(MethodId id, std::string_view arguments) {
     case amqp::BasicQos::kId: return deliveries_.on_qos(arguments);
     case amqp::BasicRecover::kId:
     case amqp::BasicRecoverAsync::kId: return deliveries_.on_recover(id, arguments);
-    case amqp::QueueDeclare::kId: return topology_.on_queue_declare(arguments);
+    case amqp::QueueDeclare::kId: return topology_.on_queue_declare();
     case amqp::QueueDelete::kId: return topology_.on_queue_delete(arguments);
     case amqp::QueuePurge::kId: return topology_.on_queue_purge(arguments);
     case amqp::QueueBind::kId:

@@ -124,9 +124,9 @@ void ChannelTopology::on_exchange_bind(MethodId id, std::string_view arguments) 
 
 // ---- queues -------------------------------------------------------------------------------------
 
-void ChannelTopology::on_queue_declare(std::string_view arguments, int tried) {
+void ChannelTopology::declare_queue(const ChannelCalls::KeptCall& call, int tried) {
   amqp::QueueDeclare method;
-  if (!channel_.read(arguments, method)) return;
+  if (!channel_.read(call.arguments, method)) return;
   const MethodId id = method.kId;
   std::string name = clean(method.queue);
   const bool no_wait = method.no_wait;
@@ -140,7 +140,7 @@ void ChannelTopology::on_queue_declare(std::string_view arguments, int tried) {
       return channel_.error(channel_.error_of(QueueError::gone, (*queue)->def()), id);
     (*queue)->touched();  // x-expires
     last_queue_ = name;
-    return reply_declare(name, no_wait);
+    return reply_declare(call, name, no_wait);
   }
   auto table = FieldTable::decode(method.arguments.pairs);
   if (!table) return channel_.error(ReplyCode::syntax_error, "malformed arguments", id);
@@ -156,15 +156,15 @@ void ChannelTopology::on_queue_declare(std::string_view arguments, int tried) {
   const bool generated = name.empty();
   if (generated) name = channel_.broker().random_name("amq.gen-");
   def.name = name;
-  const auto declared = [this, name, no_wait, same = std::string(arguments),
+  const auto declared = [this, name, no_wait, call,
                          tried](const Result<bool>& made) {
     last_queue_ = name;
-    if (*made) return reply_declare(name, no_wait, true);
+    if (*made) return reply_declare(call, name, no_wait, true);
     // It takes a minute to learn whether an unresponsive node's queues will be deleted, so the
     // client waits only a few rounds.
     constexpr int kOften = 5;  // one second each, after the waits of Topology
     reply_declare(
-        name, no_wait, false, [this, same, tried] { on_queue_declare(same, tried + 1); },
+        call, name, no_wait, false, [this, call, tried] { declare_queue(call, tried + 1); },
         tried < kOften);
   };
   topology_.declare_queue({std::move(def), generated, tried == 0}, answer<bool>(id, declared));
@@ -194,7 +194,7 @@ void ChannelTopology::declare_reply_queue(const std::string& name, bool no_wait)
 
 /// `again`, if set, redeclares the queue when it turns out to be deleted. With `may_wait`, it is
 /// also used while that is undecided.
-void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool made,
+void ChannelTopology::reply_declare(const ChannelCalls::KeptCall& call, const std::string& name, bool no_wait, bool made,
                                     std::function<void()> again, bool may_wait) {
   if (no_wait) return;
   const auto answer = [this, name](const QueueDepth& depth) {
@@ -209,7 +209,7 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
       (made && queue->def().moves() && channel_.broker().queues().leader_of(queue->def().uid) == 0))
     return answer({});
   QueueEndpoint& endpoint = *queue;
-  endpoint.ask_depth([this, alive = channel_.alive(), queue, answer, again = std::move(again),
+  endpoint.ask_depth([this, alive = channel_.alive(), call, queue, answer, again = std::move(again),
                       may_wait, resume = channel_.suspend()](const Asked<QueueDepth>& depth) {
     if (alive.expired()) return;
     Broker& broker = channel_.broker();
@@ -232,6 +232,8 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
       answer(depth.value);
     else if (depth.error == QueueError::home_down && needs_no_counts)
       answer({});
+    else if (depth.error == QueueError::home_down)
+      channel_.fail_or_wait(channel_.error_of(depth.error, queue->def()), call);
     else if (depth.error == QueueError::gone && again && channel_.asker().is_application)
       channel_.error(ReplyCode::internal_error,
                      channel_.where("queue", queue->def().name) + " is still being deleted",

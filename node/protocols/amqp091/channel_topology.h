@@ -19,7 +19,7 @@ class ChannelTopology {
   void on_exchange_declare(std::string_view arguments);
   void on_exchange_delete(std::string_view arguments);
   void on_exchange_bind(amqp::MethodId id, std::string_view arguments);
-  void on_queue_declare(std::string_view arguments, int tried = 0);
+  void on_queue_declare() { declare_queue(channel_.keep_call(), 0); }
   void on_queue_bind(amqp::MethodId id, std::string_view arguments);
   void on_queue_purge(std::string_view arguments);
   void on_queue_delete(std::string_view arguments);
@@ -33,8 +33,9 @@ class ChannelTopology {
   Topology::Done<T> answer(amqp::MethodId id, Then then);
   void declare_reply_queue(const std::string& name, bool no_wait);
   /// `made` says that this call created the queue, which is then empty until it is served.
-  void reply_declare(const std::string& name, bool no_wait, bool made = false,
-                     std::function<void()> again = {}, bool may_wait = false);
+  void declare_queue(const ChannelCalls::KeptCall& call, int tried);
+  void reply_declare(const ChannelCalls::KeptCall& call, const std::string& name, bool no_wait,
+                     bool made = false, std::function<void()> again = {}, bool may_wait = false);
   void bind(const metadata::BindingDef& def, bool remove, amqp::MethodId id, bool no_wait);
 
   ChannelCalls& channel_;
