@@ -10,6 +10,6 @@ scrape_configs:
     scrape_interval: 60s
     metrics_path: /metrics/detailed
     params:
-      family: [queue_coarse_metrics, queue_consumer_count, ra_metrics, warren_queue_parked]
+      family: [queue_coarse_metrics, queue_consumer_count, ra_metrics, warren_queue_parked, warren_queue_counts_estimated]
     static_configs:
       - targets: ["n1:15692", "n2:15692", "n3:15692"]

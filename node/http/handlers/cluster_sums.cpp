@@ -184,9 +184,8 @@ ClusterSums::Totals ClusterSums::complete(VhostTotals sums, const std::vector<st
 
   if (out.unavailable_queues == 0 && !moved) return out;
   out.is_exact = false;
-  const bool is_unknown = number_at(out.lengths, "messages") == 0;
   for (const auto& column : server::TotalColumns::lengths) {
-    if (is_unknown) out.lengths.erase(column.name);
+    if (number_at(out.lengths, column.name) == 0) out.lengths.erase(column.name);
     if (args_.contains("rates")) details_in(out.lengths, column.name).erase("rate");
   }
   return out;

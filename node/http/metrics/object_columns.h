@@ -279,7 +279,7 @@ inline const Column<QueueRow> kQueueColumns[] = {
     {"warren_queue_counts_estimated",
      gauge,
      "1 while the queue has no leader, and its counts are those of this node's copy",
-     {kOwn},
+     {kOwn, "warren_queue_counts_estimated"},
      [](Q q) { return q.is_estimate ? 1.0 : kNone; }},
     {"warren_queue_replica_lag_entries",
      gauge,
