@@ -115,7 +115,8 @@ def test_an_exchange_link_keeps_its_upstream_queue_across_a_switchover(bed):
     federate(bed, "exchanges")
 
     def link_queues(host):
-        return [(row["name"], row["consumers"]) for row in bed.rows(host, "list_queues", "name", "consumers")]
+        return [(row["name"], row["consumers"])
+                for row in bed.rows(host, "list_queues", "--online", "name", "consumers")]
     until(lambda: runner(bed, "n1") == "n1", "the link runs on the primary")
     ((name, _),) = link_queues("n1")
     follow(bed, "s1", ("n1",))

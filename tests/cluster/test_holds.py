@@ -38,7 +38,8 @@ def leader(bed, host, queue):
 
 
 def until_messages(bed, host, queue, wanted):
-    until(lambda: {"name": queue, "messages": wanted} in bed.rows(host, "list_queues", "name", "messages"),
+    until(lambda: {"name": queue, "messages": wanted} in
+          bed.rows(host, "list_queues", "--online", "name", "messages"),
           f"{wanted} messages in {queue}")
 
 

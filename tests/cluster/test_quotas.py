@@ -74,4 +74,5 @@ def test_quotas_are_restored_from_a_backup_and_copied_to_a_standby(bed):
     caught_up(bed, "s1")
     for host in ("n1", "s1"):
         eq(values(host), wanted)
-        until(lambda h=host: bed.rows(h, "list_queues", "messages") == [{"messages": 50}], "all messages")
+        until(lambda h=host: bed.rows(h, "list_queues", "--online", "messages") == [{"messages": 50}],
+              "all messages")

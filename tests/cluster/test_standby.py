@@ -35,7 +35,8 @@ def caught_up(bed, host):
 
 
 def depths(bed, host):
-    return {row["name"]: row["messages"] for row in bed.rows(host, "list_queues", "name", "messages")}
+    return {row["name"]: row["messages"]
+            for row in bed.rows(host, "list_queues", "--online", "name", "messages")}
 
 
 def has_depths(bed, host, wanted):
