@@ -32,8 +32,8 @@ class ChannelTopology {
   template <class T, class Then>
   Topology::Done<T> answer(amqp::MethodId id, Then then);
   void declare_reply_queue(const std::string& name, bool no_wait);
-  /// `made` says that this call created the queue, which is then empty until it is served.
   void declare_queue(const ChannelCalls::KeptCall& call, int tried);
+  /// `made` says that this call created the queue, which is then empty until it is served.
   void reply_declare(const ChannelCalls::KeptCall& call, const std::string& name, bool no_wait,
                      bool made = false, std::function<void()> again = {}, bool may_wait = false);
   void bind(const metadata::BindingDef& def, bool remove, amqp::MethodId id, bool no_wait);
