@@ -41,12 +41,12 @@ constexpr std::size_t kShown = 10;  // list items named in a text
 /// there is an obstacle.
 void answer(const std::shared_ptr<transport::CallSink>& sink, std::string text,
             const std::vector<std::string>& reasons,
-            const std::vector<std::string>& ruled_out = {}, std::string_view notes = {}) {
+            const std::vector<std::string>* ruled_out = nullptr, std::string_view notes = {}) {
   for (const auto& reason : reasons) text += "\n- " + reason;
   text += notes;
   json::object out{
       {"ok", reasons.empty()}, {"text", std::move(text)}, {"reasons", strings_json(reasons)}};
-  if (!ruled_out.empty()) out["ruled_out"] = strings_json(ruled_out);
+  if (ruled_out != nullptr) out["ruled_out"] = strings_json(*ruled_out);
   sink->done(out);
 }
 
@@ -193,7 +193,7 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
       "queue '{}' in vhost '{}': {} ready, {} unacknowledged, {} consumers{}{}", queue.def().name,
       queue.def().vhost, stats.ready, stats.unacked, stats.consumers, copies,
       is_sound ? "; no problem found" : discs.warning);
-  answer(call.sink, std::move(text), why.reasons, why.ruled_out, notes);
+  answer(call.sink, std::move(text), why.reasons, &why.ruled_out, notes);
 }
 
 void explain_queue(AdminCall& call) {
@@ -305,7 +305,7 @@ void explain_stop_here(const AdminCall& call, std::string critical) {
   if (!metadata::has_witness(catalogue.members()) && placement::zones_of(catalogue.members()).empty())
     return answer(call.sink, text, reasons);
   gather_cluster_status(call, [sink = call.sink, self, text, reasons](const json::object& status) {
-    answer(sink, text, reasons, {}, layout_notes(status, self));
+    answer(sink, text, reasons, nullptr, layout_notes(status, self));
   });
 }
 
