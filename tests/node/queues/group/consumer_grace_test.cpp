@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "node/broker/memory/client_rooms.h"
 #include "tests/node/queues/group/group_fixture.h"
 #include "tests/support/seeds.h"
 
@@ -448,6 +449,22 @@ TEST_F(HandOverTest, APlannedMoveMarksNoDeliveryThatIsStillOnTheWire) {
   EXPECT_EQ(bodies(got), (Texts{"a", "b", "c"}));
   for (const Received& one : got) EXPECT_FALSE(one.frame.as<amqp::BasicDeliver>().redelivered);
   EXPECT_EQ(stats().unacked, 3U);
+}
+
+TEST_F(HandOverTest, ADeclarationWhoseAnswerIsLostWaitsForTheQueuesNode) {
+  begin(GracePlot::without_replicas);
+  submit({"a"});
+  broker(1).clients().rooms().requests().set_limit(60'000);
+  TestClient& client = client_on(1);
+  amqp::QueueDeclare passive;
+  passive.queue = "q";
+  passive.passive = true;
+  client.send(1, passive);
+  fall_silent();
+  ASSERT_TRUE(client.receive().empty());
+  come_back();
+  elapse(3'000);
+  EXPECT_EQ(client.receive().at(0).frame.as<amqp::QueueDeclareOk>().message_count, 1U);
 }
 
 class LateWakeTest : public GraceFixture {
