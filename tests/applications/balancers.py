@@ -2,7 +2,7 @@
 
 from events import NODES
 from harness import TOP, hosts, until
-from servers import command
+from servers import command, unpacked
 
 SHIPPED = TOP / "deploy" / "balancers"
 VIRTUAL_ADDRESS = f"{hosts.NETWORK}100"
@@ -20,6 +20,9 @@ def start_keepalived(bed):
                         f"install -m 644 -t /etc/keepalived '{SHIPPED}/keepalived.conf' && "
                         f"sed -i 's/=192.0.2.100$/={VIRTUAL_ADDRESS}/' /etc/keepalived/keepalived.conf && "
                         f"grep -q {VIRTUAL_ADDRESS} /etc/keepalived/keepalived.conf")
+        # The version in Debian 13 does not start without this file of its package.
+        for options in unpacked("keepalived").glob("etc/keepalived/keepalived.config-opts"):
+            bed.shell(name, f"install -m 644 -t /etc/keepalived '{options}'")
         bed[name].spawn(*command("keepalived"), "--dont-fork", "--log-console", "--no-syslog", "--vrrp",
                         log="keepalived.log")
     for name in NODES:

@@ -51,7 +51,9 @@ def install(path, text):
 
 
 def install_header(path, value):
-    install(path, f"inline int {path.stem}() {{ return {value}; }}\n")
+    guard = f"{path.stem.upper()}_H"
+    function = f"inline int {path.stem}() {{ return {value}; }}"
+    install(path, f"#ifndef {guard}\n#define {guard}\n{function}\n#endif\n")
 
 
 class SmallProject:

@@ -29,6 +29,8 @@ def output_of(folder, *words):
 def fetch(name, root):
     """Unpacks a server, and the libraries that this machine lacks for it."""
     packages = [name, *COMPANIONS.get(name, ())]
+    if name == "prometheus" and "promtool" in output_of(root, "apt-cache", "pkgnames", "promtool").split():
+        packages.append("promtool")  # Debian 13 has it in a package of its own.
     plan = output_of(root, "apt-get", "-q", "--simulate", "--no-install-recommends", "install", *packages)
     output_of(root, "apt-get", "-q", "download", *packages, *re.findall(r"^Inst (lib(?!js-)\S+)", plan, re.M))
     for package in list(root.glob("*.deb")):
