@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/feature_list.h"
 #include "cluster/membership/duties.h"
 #include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/node_tags.h"
@@ -145,7 +146,7 @@ void MemberChanges::announce_tags(Member& app) {
   const auto& tags = host_.options().node_tags;
   const auto& catalogue = app.catalogue();
   if ((tags.contains("zone") || tags.contains("az")) && !catalogue.cluster().id.empty() &&
-      !catalogue.has_flag(metadata::kZonesFlag) && !std::exchange(warned_of_flag_, true))
+      !catalogue.has_flag(Feature::node_zones) && !std::exchange(warned_of_flag_, true))
     env_.warn(
         "this node's zone has no effect until the feature flag is enabled: rabbitmqctl "
         "enable_feature_flag node_zones");
@@ -170,7 +171,7 @@ void MemberChanges::reconcile() {
   };
   const auto& catalogue = app->catalogue();
   const auto step =
-      catalogue.has_flag(metadata::kZonesFlag)
+      catalogue.has_flag(Feature::node_zones)
           ? membership::next_metadata_step(catalogue.members(), app->counted().config, app->self(),
                                            look, is_lost)
           : membership::next_step(catalogue.members(), app->counted().config, app->self(), look);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/feature_list.h"
 #include "cluster/metadata/zones.h"
 
 namespace warren::membership {
@@ -13,7 +14,7 @@ std::optional<metadata::PutMember> tag_announcement(std::uint64_t self,
                                                     const metadata::Catalogue& catalogue) {
   const metadata::MemberDef* member = catalogue.find_member(self);
   if (member == nullptr || std::ranges::equal(member->tags, tags) ||
-      !catalogue.has_flag(metadata::kZonesFlag))
+      !catalogue.has_flag(Feature::node_zones))
     return std::nullopt;
   metadata::PutMember put{.def = *member, .tags_only = true};
   put.def.tags = {tags.begin(), tags.end()};

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/feature_list.h"
 #include "cluster/membership/reconcile.h"
 #include "cluster/metadata/zones.h"
 #include "cluster/raft/quorum.h"
@@ -57,11 +58,11 @@ bool limits_voters(const std::map<std::uint64_t, metadata::MemberDef>& members) 
 }
 
 bool limits_voters(const metadata::Catalogue& catalogue) {
-  return catalogue.has_flag(metadata::kZonesFlag) && limits_voters(catalogue.members());
+  return catalogue.has_flag(Feature::node_zones) && limits_voters(catalogue.members());
 }
 
 Result<void> has_room_for_member(const metadata::Catalogue& catalogue) {
-  const bool limited = catalogue.has_flag(metadata::kZonesFlag);
+  const bool limited = catalogue.has_flag(Feature::node_zones);
   const std::size_t most = limited ? raft::kMaxLearners : raft::kMaxMembers;
   if (catalogue.members().size() < most) return {};
   return make_error(Errc::exhausted,

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/feature_list.h"
+
 namespace warren::membership {
 
 Result<void> may_be_witness(const std::string& name,
@@ -12,7 +14,7 @@ Result<void> may_be_witness(const std::string& name,
   const auto refused = [](const std::string& why) {
     return make_error(Errc::conflict, "cannot_be_witness: " + why);
   };
-  if (std::ranges::count(enabled_flags, metadata::kWitnessFlag) == 0)
+  if (!has_feature(enabled_flags, Feature::witness))
     return refused(
         "a witness needs the feature flag witness. Upgrade all nodes, then type 'rabbitmqctl "
         "enable_feature_flag witness'");

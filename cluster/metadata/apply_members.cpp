@@ -9,6 +9,8 @@
 #include <string>
 #include <utility>
 
+#include "base/feature_list.h"
+
 namespace warren::metadata {
 
 namespace {
@@ -77,7 +79,7 @@ Result<ClusterDef> merged(const ClusterDef& known, ClusterDef wanted) {
   std::set<std::string> flags(known.flags.begin(), known.flags.end());
   flags.insert(wanted.flags.begin(), wanted.flags.end());
   wanted.flags.assign(flags.begin(), flags.end());
-  if (wanted.level_chosen && !flags.contains(std::string(kCompatLevelFlag)))
+  if (wanted.level_chosen && !has_feature(wanted.flags, Feature::compat_level))
     return make_error(Errc::conflict, "the level can only be set when the feature flag compat_level is enabled");
   if (wanted.level_chosen && wanted.level > highest_level(wanted))
     return make_error(Errc::conflict, "the level 4.3 can only be set when the feature flag compat_level_4_3 is enabled");

@@ -2,9 +2,11 @@
 // The types that make up a row of the queue argument table. The rows are in argument_table.h.
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
+#include "base/feature.h"
 #include "cluster/metadata/types.h"
 
 namespace warren::metadata {
@@ -78,7 +80,7 @@ struct PolicyKey {
 /// compare therefore needs a feature flag: all members compare it as soon as the flag is enabled.
 struct Compared {
   QueueTypes types{0};
-  std::string_view since{};  ///< the feature flag; "" = the first release compares it
+  std::optional<Feature> since{};  ///< without a flag, the first release compares it
 };
 
 struct QueueArgument {

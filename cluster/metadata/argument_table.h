@@ -3,6 +3,7 @@
 // policies and the comparison with an existing queue all read these rows. An argument without a row
 // is kept, shown and ignored, as RabbitMQ does it.
 
+#include "base/feature_list.h"
 #include "cluster/metadata/argument_row.h"
 
 namespace warren::metadata {
@@ -131,7 +132,7 @@ inline constexpr QueueArgument kRows[] = {
     // but only an integer has an effect.
     {"x-consumer-timeout",              kEvery,      kAny,      {},            kLower,
      {"consumer-timeout", kEvery, kCount, "consumer timeout", Operators::lower}},
-    {"x-replicas",                      kEvery,      kCopies,   {kEvery, "compared_replicas"}, kArgument,
+    {"x-replicas",                      kEvery,      kCopies,   {kEvery, Feature::compared_replicas}, kArgument,
      {"replicas", kEvery, kCopies, "number of replicas (1 to 7)", Operators::decide}},
     {"x-quorum-target-group-size",      kEvery,      kAny,      {},            kArgument,
      {"target-group-size", kQuorum, kSize, "target group size", Operators::decide}},

@@ -83,9 +83,7 @@ const QueueDef* Catalogue::find_delay(std::string_view vhost, std::string_view e
   return in == nullptr ? nullptr : def_of(find_in(in->delays, exchange));
 }
 
-bool Catalogue::has_flag(std::string_view name) const {
-  return std::find(cluster_.flags.begin(), cluster_.flags.end(), name) != cluster_.flags.end();
-}
+bool Catalogue::has_flag(Feature flag) const { return has_feature(cluster_.flags, flag); }
 
 const MemberDef* Catalogue::find_member(std::uint64_t id) const {
   const auto at = members_.find(id);

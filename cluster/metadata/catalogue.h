@@ -2,6 +2,7 @@
 // The replicated catalogue: one pure, deterministic state machine. Commands go in (in log order,
 // the same on every node), results and effects come out. Holds no clock, thread or randomness.
 
+#include "base/feature.h"
 #include "base/result.h"
 #include "cluster/metadata/client_state.h"
 #include "cluster/metadata/shared_queue_def.h"
@@ -206,7 +207,7 @@ class Catalogue {
   /// The queue that holds the messages of a delayed exchange back.
   const QueueDef* find_delay(std::string_view vhost, std::string_view exchange) const;
   /// True when all members know what that feature flag stands for.
-  bool has_flag(std::string_view name) const;
+  bool has_flag(Feature flag) const;
   std::size_t queue_count() const { return queues_by_uid_.size(); }
   const QueueCountsByMember& queue_shares() const { return queue_shares_; }
   /// Above every uid that was ever given out.

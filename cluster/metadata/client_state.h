@@ -13,8 +13,6 @@
 
 namespace warren::metadata {
 
-inline constexpr std::string_view kClientStateFlag = "mqtt";
-
 /// The kinds of entries whose number a virtual host may limit.
 inline constexpr char kSessionEntry = 's', kRetainedEntry = 'r';
 
@@ -40,7 +38,7 @@ std::string full_client_state_text(std::string_view vhost, const EntryLimit& lim
 /// Changes several entries at once: first the erasures, then `put`. It fails with `conflict` unless
 /// each key in `expect` has that revision, where 0 means that the key is absent. It fails with
 /// `exhausted` if it would add an entry beyond one of its `limits`.
-/// Requires: the feature flag kClientStateFlag.
+/// Requires: the feature flag mqtt.
 struct ChangeClientState {
   std::string vhost;
   std::vector<std::pair<std::string, std::uint64_t>> expect{};

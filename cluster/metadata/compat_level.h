@@ -11,11 +11,6 @@ namespace warren::metadata {
 enum class CompatLevel : std::uint8_t { v3_10 = 0, v4_2 = 1, v4_3 = 2 };
 inline constexpr CompatLevel kNewestLevel = CompatLevel::v4_3;
 
-/// The feature flag without which every cluster and every queue has level 3.10.
-inline constexpr std::string_view kCompatLevelFlag = "compat_level";
-/// The feature flag that level 4.3 needs in addition.
-inline constexpr std::string_view kCompatLevel43Flag = "compat_level_4_3";
-
 constexpr const char* compat_level_name(CompatLevel level) {
   if (level == CompatLevel::v3_10) return "3.10";
   return level == CompatLevel::v4_2 ? "4.2" : "4.3";

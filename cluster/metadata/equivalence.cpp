@@ -106,9 +106,9 @@ BindingDef normalised(BindingDef def) {
 std::string print_argument(const FieldValue& value) { return std::visit(Printer{}, value.v); }
 
 bool is_compared(const QueueArgument& row, QueueType type, const ClusterDef& cluster) {
-  const std::string_view flag = row.compared.since;
+  const std::optional<Feature> flag = row.compared.since;
   return includes(row.compared.types, type) &&
-         (flag.empty() || std::ranges::count(cluster.flags, flag) > 0);
+         (!flag || has_feature(cluster.flags, *flag));
 }
 
 std::optional<std::string> find_inequivalence(const QueueDef& existing, const QueueDef& requested,

@@ -9,7 +9,6 @@
 
 namespace warren::metadata {
 
-inline constexpr std::string_view kInertFlag = "inert_queues";
 inline constexpr std::string_view kInertArgument = "x-warren-inert";
 
 inline bool is_inert(const FieldTable& arguments) {

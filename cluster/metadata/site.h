@@ -11,8 +11,6 @@
 
 namespace warren::metadata {
 
-inline constexpr std::string_view kStandbyFlag = "standby";
-
 enum class SiteRole : std::uint8_t {
   primary = 0,
   handing_over = 1,  ///< a primary that has stopped serving for a switchover to `peer_id`

@@ -156,13 +156,7 @@ struct ClusterDef {
 };
 
 /// The highest level that the cluster's feature flags allow.
-inline CompatLevel highest_level(const ClusterDef& cluster) {
-  const auto has = [&](std::string_view flag) {
-    return std::find(cluster.flags.begin(), cluster.flags.end(), flag) != cluster.flags.end();
-  };
-  if (!has(kCompatLevelFlag)) return CompatLevel::v3_10;
-  return has(kCompatLevel43Flag) ? CompatLevel::v4_3 : CompatLevel::v4_2;
-}
+CompatLevel highest_level(const ClusterDef& cluster);
 
 /// A new queue has the level that its declaration asks for, or the cluster's if that is higher.
 inline CompatLevel level_of_new_queue(CompatLevel asked, const ClusterDef& cluster) {

@@ -14,7 +14,6 @@
 
 namespace warren::metadata {
 
-inline constexpr const char* kWitnessFlag = "witness";
 /// The token of a data node that the other one has not checked yet. No node proposes this token.
 inline constexpr std::uint64_t kUncheckedToken = 1;
 

@@ -8,9 +8,6 @@
 
 namespace warren::metadata {
 
-/// Members record their tags, and the metadata's voters are limited, only when this flag is on.
-inline constexpr std::string_view kZonesFlag = "node_zones";
-
 /// The value of a member's tag, or "" if it has none. The result points into `member`.
 inline std::string_view tag_of(const MemberDef& member, std::string_view tag) {
   const auto found = member.tags.find(tag);

@@ -69,7 +69,7 @@ metadata::DeclareExchange own_exchange(const char* name) {
 
 void follow_flags(ClientPorts& ports, const broker::Broker& broker) {
   ports.follow_feature_flags(
-      [&broker](std::string_view flag) { return broker.catalogue().has_flag(flag); });
+      [&broker](Feature flag) { return broker.catalogue().has_flag(flag); });
 }
 
 }  // namespace

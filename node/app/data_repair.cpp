@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "base/feature_list.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/app/metadata_group.h"
 #include "storage/disc/disc_store.h"
@@ -16,8 +17,8 @@ DataRepair::DataRepair(replica::ReplicaNode& replica, storage::Store& store,
       store_(store),
       scrub_(storage::scrub_of(store)),
       log_budget_(replica::LogBudget::of(replica)),
-      bodies_(replica,
-              {[&owner] { return owner.catalogue().has_flag("named_bodies"); }, transport::sha256}),
+      bodies_(replica, {[&owner] { return owner.catalogue().has_flag(Feature::named_bodies); },
+                        transport::sha256}),
       copies_(replica, copy_links()),
       queues_({replica, copies_, loop, log, [&loop] { loop.want_turn(); }}) {}
 
@@ -32,18 +33,18 @@ replica::CopyRepair::Links DataRepair::copy_links() const {
   };
   return {scrub_,
           [](storage::GroupUid uid) { return uid != kMetadataGroup; },
-          [this] { return owner_.catalogue().has_flag(kCopyRepairFlag); },
+          [this] { return owner_.catalogue().has_flag(Feature::copy_repair); },
           holders,
           [this](storage::GroupUid uid) { return name_of(uid); },
-          [this] { return owner_.catalogue().has_flag("log_terms"); }};
+          [this] { return owner_.catalogue().has_flag(Feature::log_terms); }};
 }
 
 void DataRepair::tick() {
-  if (!shares_bodies_ && owner_.catalogue().has_flag("shared_bodies")) {
+  if (!shares_bodies_ && owner_.catalogue().has_flag(Feature::shared_bodies)) {
     shares_bodies_ = true;
     storage::share_bodies(store_);
   }
-  if (owner_.catalogue().has_flag("body_tables")) storage::order_bodies_by_arrival(store_);
+  if (owner_.catalogue().has_flag(Feature::body_tables)) storage::order_bodies_by_arrival(store_);
   log_budget_.enforce();
   bodies_.tick();
   copies_.tick();

@@ -15,9 +15,6 @@
 
 namespace warren::server {
 
-/// The feature flag behind which nodes ask each other for entries.
-inline constexpr const char* kCopyRepairFlag = "copy_repair";
-
 class DataRepair {
  public:
   /// Requires: `replica` has not loaded its groups yet. All references outlive this object.

@@ -1,5 +1,6 @@
 #include "node/app/metadata_group.h"
 
+#include "base/feature_list.h"
 #include "cluster/membership/majority.h"
 #include "cluster/metadata/leases.h"
 #include "cluster/replica/pacer.h"
@@ -50,7 +51,7 @@ replica::ReplicaOptions replica_options(const GroupOptions& options, const metad
   out.raft.election_ms = from.suspect_min_ms;
   out.raft.quorum_ms = 2 * from.suspect_min_ms;
   out.raft.max_append_bytes = static_cast<std::uint64_t>(from.append_bytes);
-  out.shares_bodies = [&owner] { return owner.catalogue().has_flag("shared_bodies"); };
+  out.shares_bodies = [&owner] { return owner.catalogue().has_flag(Feature::shared_bodies); };
   out.raft.quiet = true;
   out.raft.prompt_commit = true;
   out.pacing.holds_elections = true;  // until the broker can serve queues
@@ -97,7 +98,7 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
     return name.empty() ? fmt::format("{:x}", node.value) : name;
   };
   replica::ReplicaOptions replicas = replica_options(options_, links_.owner);
-  replicas.health = {[this] { return links_.owner.catalogue().has_flag("node_health"); },
+  replicas.health = {[this] { return links_.owner.catalogue().has_flag(Feature::node_health); },
                      options_.cluster_settings.demotion_period_ms, options_.processor_ms,
                      [this] { return links_.store.read_ms(); }, name_or_id};
   replica_ = std::make_unique<replica::ReplicaNode>(
@@ -111,7 +112,7 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
   repair_ = std::make_unique<DataRepair>(*replica_, links_.store, links_.owner, loop, links_.log);
   guard_ = std::make_unique<replica::RollbackGuard>(*replica_, replica::RollbackGuard::Links{
       [this] { return options_.disc_nodes ? options_.disc_nodes() : std::vector<raft::NodeId>(); },
-      [this] { return links_.owner.catalogue().has_flag("data_stamps"); },
+      [this] { return links_.owner.catalogue().has_flag(Feature::data_stamps); },
       [this] { return leader() != raft::kNoNode; }, queue_logs::adds_messages,
       name_or_id});
 }
@@ -126,7 +127,7 @@ void resize_groups(replica::ReplicaNode& groups, const config::MemorySizes& size
 
 std::unique_ptr<references::BodyLinks> MetadataGroup::make_body_links() {
   const auto is_enabled = [this] {
-    return links_.pipes != nullptr && links_.owner.catalogue().has_flag(references::kBodyReferencesFlag);
+    return links_.pipes != nullptr && links_.owner.catalogue().has_flag(Feature::body_references);
   };
   // Raft repeats what a lost frame has carried.
   const auto on_frame = [this](raft::NodeId peer, references::Traffic traffic, std::shared_ptr<const std::string> frame) {
@@ -230,6 +231,8 @@ void MetadataGroup::serve() {
   fence_.serve(members);
 }
 
+bool MetadataGroup::uses_leases() const { return links_.owner.catalogue().has_flag(Feature::metadata_leases); }
+
 bool MetadataGroup::may_be_behind() const { return !stopped_ && !(alone() && leads()); }
 
 void MetadataGroup::catch_up(std::function<void(bool)> done) {
@@ -286,7 +289,7 @@ void MetadataGroup::arm() {
 void MetadataGroup::tick() {
   if (stopped_) return;
   const Millis now = links_.loop.steady_ms();
-  replica_->pacer().set_all_nodes_pace(links_.owner.catalogue().has_flag("paced_recovery"));
+  replica_->pacer().set_all_nodes_pace(links_.owner.catalogue().has_flag(Feature::paced_recovery));
   replica_->tick();
   guard_->tick();
   watch_majority(now);

@@ -143,7 +143,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   void watch_majority(Millis now);
   std::unique_ptr<metadata::Leases> make_leases();
   std::unique_ptr<references::BodyLinks> make_body_links();
-  bool uses_leases() const { return links_.owner.catalogue().has_flag("metadata_leases"); }
+  bool uses_leases() const;
   bool majority_is_lost() const { return without_majority_ms() >= options_.cluster_settings.command_timeout_ms; }
 
   // ---- metadata::ProposerLink, FenceLink

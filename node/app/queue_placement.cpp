@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "base/json_text.h"
 #include "cluster/membership/majority.h"
 #include "cluster/membership/node_tags.h"
@@ -125,12 +126,11 @@ queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) co
 /// Whether this queue is to be replicated, which requires that all members support replication of
 /// its type.
 bool QueuePlacement::has_copies(const metadata::QueueDef& def) const {
-  const auto& flags = links_.broker.catalogue().cluster().flags;
-  const char* flag = def.type == metadata::QueueType::quorum   ? "replicated_queues"
-                     : def.type == metadata::QueueType::stream ? broker::kStreamFlag
-                                                               : "replicated_classic_queues";
-  return def.durable && !def.exclusive &&
-         std::find(flags.begin(), flags.end(), flag) != flags.end();
+  const Feature flag = def.type == metadata::QueueType::quorum ? Feature::replicated_queues
+                       : def.type == metadata::QueueType::stream
+                           ? Feature::replicated_streams
+                           : Feature::replicated_classic_queues;
+  return def.durable && !def.exclusive && links_.broker.catalogue().has_flag(flag);
 }
 
 /// A durable queue has copies on its home and on other disc nodes.

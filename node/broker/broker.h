@@ -129,9 +129,6 @@ struct VhostRuntime : std::enable_shared_from_this<VhostRuntime> {
   std::shared_ptr<ExchangeCounts> exchange_counts(std::string_view name);
 };
 
-/// Exchanges of type x-delayed-message can be declared: all members know what that means.
-inline bool delays_messages(const metadata::Catalogue& catalogue) { return catalogue.has_flag("delayed_messages"); }
-
 bool binding_exists(const metadata::Catalogue& catalogue, const metadata::BindingDef& def);
 
 /// Owner: one thread. Sessions and queues call in; nothing here blocks.

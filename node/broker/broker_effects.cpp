@@ -1,5 +1,6 @@
 // What the catalogue's changes do to the queues and routers of this node.
 
+#include "base/feature_list.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/owners/local_owners.h"
@@ -50,7 +51,7 @@ void Broker::replace(metadata::Catalogue next) {
 
 void Broker::bring_up() {
   booting_ = false;
-  delays_known_ = delays_messages(catalogue_);
+  delays_known_ = catalogue_.has_flag(Feature::delayed_messages);
   carry_out(catalogue_.everything(), false);  // what stood before is no event
   ask_own();
 }
@@ -204,7 +205,7 @@ void Broker::on(const metadata::MembersChanged&) {
   for (const auto& [name, listed] : catalogue_.vhosts())
     if (VhostRuntime* runtime = vhost(name); runtime != nullptr && std::exchange(runtime->site_revision, revision) != revision)
       on(metadata::PoliciesChanged{name});
-  if (delays_known_ || !delays_messages(catalogue_)) return;
+  if (delays_known_ || !catalogue_.has_flag(Feature::delayed_messages)) return;
   delays_known_ = true;
   for (const auto& [name, vhost] : catalogue_.vhosts()) on(metadata::PoliciesChanged{name});
 }

@@ -2,6 +2,7 @@
 // client. This node manages them alone and notifies the other nodes, without a disc write or a
 // majority.
 
+#include "base/feature_list.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
 #include "node/broker/owners/local_owners.h"
@@ -11,8 +12,6 @@
 namespace warren::broker {
 
 namespace {
-
-constexpr std::string_view kFlag = "connection_queues";
 
 Result<void> check_room(const metadata::Catalogue& catalogue, const metadata::QueueDef& def) {
   const auto* vhost = catalogue.find_vhost(def.vhost);
@@ -38,8 +37,8 @@ Result<void> check_unused(const metadata::Catalogue& catalogue,
 /// session.
 bool may_be_node_local(const metadata::Catalogue& catalogue, const metadata::QueueDef& def) {
   const bool unique = (!def.durable && def.name.starts_with("amq.gen-")) ||
-                      (routing::is_mqtt_session_queue(def) && catalogue.has_flag("mqtt"));
-  return def.exclusive && unique && catalogue.has_flag(kFlag);
+                      (routing::is_mqtt_session_queue(def) && catalogue.has_flag(Feature::mqtt));
+  return def.exclusive && unique && catalogue.has_flag(Feature::connection_queues);
 }
 
 }  // namespace
@@ -137,7 +136,7 @@ void Broker::end_own(std::vector<metadata::QueueUid>& uids) {
 // ---- with the other nodes -------------------------------------------------------
 
 void Broker::ask_own() {
-  if (catalogue_.has_flag(kFlag)) pipes_.ask_own();
+  if (catalogue_.has_flag(Feature::connection_queues)) pipes_.ask_own();
 }
 
 void Broker::own_wanted(pipe::MemberId member, bool opened) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/definitions/admission.h"
@@ -26,12 +27,10 @@ std::optional<metadata::Command> delay_for(const metadata::ExchangeDef& exchange
                                            const metadata::Catalogue& catalogue) {
   const routing::Holding holding = routing::holding_of(exchange);
   if (!holding.any()) return std::nullopt;
-  if (holding.delays && !catalogue.has_flag(routing::flag_of_type(routing::kDelayedType)))
+  if (holding.delays && !catalogue.has_flag(Feature::delayed_messages)) return std::nullopt;
+  if (holding.deduplicates && !catalogue.has_flag(Feature::message_deduplication))
     return std::nullopt;
-  if (holding.deduplicates &&
-      !catalogue.has_flag(routing::flag_of_type(routing::kDeduplicatingType)))
-    return std::nullopt;
-  if (holding.by_argument && !catalogue.has_flag(kExtendedArgumentsFlag)) return std::nullopt;
+  if (holding.by_argument && !catalogue.has_flag(Feature::extended_arguments)) return std::nullopt;
   metadata::QueueDef def;
   def.vhost = exchange.vhost;
   def.name = exchange.name;

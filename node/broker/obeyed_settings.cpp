@@ -3,6 +3,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "cluster/metadata/inert.h"
 #include "node/broker/broker.h"
 #include "node/broker/oversight/queue_protection.h"
@@ -42,10 +43,12 @@ QueueSettings obeyed_settings(const Broker& broker, const metadata::QueueDef& de
   if (settings.expires_ms && protecting_policy(def, policies) != nullptr)
     settings.expires_ms =
         ends_with_session(def, catalogue) ? std::nullopt : effective_settings(def, {}).expires_ms;
-  settings.deduplicates = settings.deduplicates && catalogue.has_flag("message_deduplication");
+  settings.deduplicates =
+      settings.deduplicates && catalogue.has_flag(Feature::message_deduplication);
   // An older member could read neither the time of a retry nor the mark of a dead letter.
-  if (!delays_messages(broker.catalogue())) settings.retry.reset();
-  settings.marks_dead = settings.dead_letter_exchange && delays_messages(broker.catalogue());
+  if (!broker.catalogue().has_flag(Feature::delayed_messages)) settings.retry.reset();
+  settings.marks_dead =
+      settings.dead_letter_exchange && broker.catalogue().has_flag(Feature::delayed_messages);
   if (metadata::is_inert(def, catalogue)) settings = inert_settings(std::move(settings));
   return catalogue.cluster().site.passive() ? passive_settings(std::move(settings)) : settings;
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "base/feature_list.h"
 #include "node/broker/policies/policy_definition.h"
 
 namespace warren::broker {
@@ -23,7 +24,7 @@ Result<bool> wants_all_copies(const Broker& broker, std::string_view headers) {
                       fmt::format("invalid x-confirm-after: one of {} is expected",
                                   fmt::join(kConfirmClasses, ", ")));
   if (said != "all-disc") return false;
-  if (!broker.catalogue().has_flag("replicated_classic_queues"))
+  if (!broker.catalogue().has_flag(Feature::replicated_classic_queues))
     return make_error(
         Errc::invalid_argument,
         "x-confirm-after 'all-disc' needs the feature flag replicated_classic_queues");

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "base/free_pages.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/delivery_headers.h"
@@ -24,7 +25,7 @@ constexpr std::size_t kManyQueues = 64;
 /// Whether the logs of several queues share records of this total size instead of copying them.
 bool is_shared(const Broker& broker, std::size_t bytes) {
   constexpr std::size_t kSharedFrom = 2048;
-  return bytes >= kSharedFrom && broker.catalogue().has_flag("shared_bodies");
+  return bytes >= kSharedFrom && broker.catalogue().has_flag(Feature::shared_bodies);
 }
 
 /// A batch becomes one log entry, which stays on disc as long as any of its messages. Messages of
@@ -77,10 +78,10 @@ Result<void> MessageWriter::begin_changed(std::string_view props, const NativeSe
   const Broker& broker = caller_.broker();
   const amqp::PropertiesScan& scan = checked_.scan();
   if (native != nullptr) {
-    if (!broker.catalogue().has_flag(kNativeMessagesFlag))
-      return make_error(
-          Errc::unsupported,
-          fmt::format("messages of this protocol need the feature flag {}", kNativeMessagesFlag));
+    if (!broker.catalogue().has_flag(Feature::native_messages))
+      return make_error(Errc::unsupported,
+                        fmt::format("messages of this protocol need the feature flag {}",
+                                    feature_name(Feature::native_messages)));
     if (native->bytes.size() > broker.options().max_message_size - open_.body_size)
       return make_error(Errc::invalid_argument,
                         "the message with its properties is larger than configured max size");

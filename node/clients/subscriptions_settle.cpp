@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "node/clients/subscriptions.h"
 
 namespace warren::broker {
@@ -21,7 +22,7 @@ void settle_in(QueueEndpoint& queue, const Broker& broker, HolderId holder,
   const bool quorum = def.type == metadata::QueueType::quorum;
   if (def.level >= metadata::CompatLevel::v4_3 && !is_stream(def))
     return queue.settle(holder, positions, how, quorum ? headers : std::string_view());
-  if (quorum && fails_at_every_level && broker.catalogue().has_flag(metadata::kCompatLevelFlag))
+  if (quorum && fails_at_every_level && broker.catalogue().has_flag(Feature::compat_level))
     return queue.settle(holder, positions, how, headers);
   queue.settle(holder, positions, is_rejection(how) ? Settle::reject : Settle::requeue);
 }

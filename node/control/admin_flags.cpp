@@ -1,5 +1,6 @@
 // Feature flags: listing them, and switching them on when every member knows them (CLU-25).
 
+#include "base/feature_list.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/runtime/compat_level.h"
@@ -56,7 +57,7 @@ void list_feature_flags(AdminCall& call) {
 bool awaits_restart(const Node& node) {
   if (node.app() == nullptr) return false;
   const auto& catalogue = node.app()->broker().catalogue();
-  if (catalogue.members().size() < 2 || !catalogue.has_flag("replicated_classic_queues")) return false;
+  if (catalogue.members().size() < 2 || !catalogue.has_flag(Feature::replicated_classic_queues)) return false;
   return std::ranges::any_of(catalogue.vhosts(), [](const auto& vhost) {
     return std::ranges::any_of(vhost.second.queues, [](const auto& queue) {
       const metadata::QueueDef& def = *queue.second;
@@ -87,7 +88,7 @@ void set_compat_level(AdminCall& call) {
   const auto level = metadata::parse_compat_level(call.text("level"));
   if (!level) return call.sink->fail(Errc::invalid_argument, "the level must be 3.10, 4.2 or 4.3");
   // A member of an earlier release must never see the command.
-  if (!call.broker().catalogue().has_flag(metadata::kCompatLevelFlag))
+  if (!call.broker().catalogue().has_flag(Feature::compat_level))
     return call.sink->fail(Errc::conflict, "the feature flag compat_level is not enabled");
   if (*level > highest_level(call.broker().catalogue().cluster()))
     return call.sink->fail(Errc::conflict, "the feature flag compat_level_4_3 is not enabled");

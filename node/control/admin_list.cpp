@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/feature_list.h"
 #include "cluster/metadata/walk.h"
 #include "node/broker/attribution.h"
 #include "node/broker/client.h"
@@ -323,7 +324,8 @@ void pause_queue(AdminCall& call) {
   if (!queue)
     return call.sink->fail(Errc::not_found,
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
-  const bool lasts = queue->def().moves() && call.broker().catalogue().has_flag("paused_queues");
+  const bool lasts =
+      queue->def().moves() && call.broker().catalogue().has_flag(Feature::paused_queues);
   if (lasts)
     return call.broker().apply(metadata::PauseQueue{queue->def().uid, paused},
                                [sink = call.sink](const Result<void>& result) {

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/feature_list.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/control/admin_values.h"
 #include "node/control/cluster_listing.h"
@@ -156,7 +157,7 @@ void with_stream_facts(
   if (!stream || !stream_protocol::is_readable_stream(stream->def()))
     return call.sink->fail(Errc::not_found, fmt::format("no stream '{}' in vhost '{}'",
                                                         call.text("stream"), call.vhost()));
-  if (!broker.catalogue().has_flag(stream_protocol::kStreamProtocolFlag))
+  if (!broker.catalogue().has_flag(Feature::stream_protocol))
     return call.sink->fail(Errc::unsupported, "the feature flag stream_protocol is not enabled");
   const auto handle = std::make_shared<StreamHandle>(stream_protocol::link_to(broker, stream));
   broker.clients().keep(handle);

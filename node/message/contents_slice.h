@@ -12,8 +12,6 @@
 
 namespace warren::broker {
 
-/// The feature flag that allows slices to be loaded.
-inline constexpr std::string_view kMessageRestoreFlag = "message_restore";
 /// One control call carries at most this many bytes of slices. A larger slice is sent in parts.
 inline constexpr std::size_t kLoadCallBytes = std::size_t{8} << 20;
 

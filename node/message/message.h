@@ -31,11 +31,9 @@ enum MessageFlags : std::uint8_t {
   kRemembered = 16,  ///< no message, but the key of one that left the queue of an exchange (QUE-37)
   kHasSource = 32,   ///< a MessageSource ends the record
   kAllCopies = 64,   ///< confirmed when every copy of the queue has it on disc (D5)
-  kHasNative = 128,  ///< a NativeSection follows the body; only with kNativeMessagesFlag
+  /// A NativeSection follows the body. A node without the feature flag native_messages takes it for damage.
+  kHasNative = 128,
 };
-
-/// The feature flag that allows kHasNative. A node without it takes such a record for damage.
-inline constexpr std::string_view kNativeMessagesFlag = "native_messages";
 
 /// The protocol whose encoding a native section holds. The numbers are stored; 0 is not valid.
 enum class NativeFormat : std::uint8_t { mqtt = 1, amqp10 = 2, stream_entries = 3 };
@@ -210,7 +208,7 @@ inline void set_arrival(char* record, std::uint64_t wall_ms) {
 }
 /// Adds the native section to the last record of the block, which begins at `record`.
 /// Requires: the record has room for its whole body and no section yet; the block has room for
-/// native_bytes(); the feature flag kNativeMessagesFlag is on, or the section is of another record.
+/// native_bytes(); the feature flag native_messages is on, or the section is of another record.
 inline void append_native(Block& block, char* record, const NativeSection& native) {
   RecordHeader h = MessageView(record).header();
   WARREN_ASSERT((h.flags & (kHasNative | kHasSource)) == 0 && native.format != NativeFormat{});

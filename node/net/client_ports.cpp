@@ -98,11 +98,11 @@ Result<void> ClientPorts::follow_plugins(std::set<std::string> enabled) {
   return opened_ && !paused_ && !failed_ ? listen() : Result<void>();
 }
 
-void ClientPorts::follow_feature_flags(const std::function<bool(std::string_view)>& is_enabled) {
+void ClientPorts::follow_feature_flags(const std::function<bool(Feature)>& is_enabled) {
   bool changed = false;
   for (const ClientProtocol& protocol : protocols_) {
-    const std::string& flag = protocol.feature_flag;
-    if (flag.empty() || flags_.contains(flag)) continue;
+    if (!protocol.feature_flag || flags_.contains(*protocol.feature_flag)) continue;
+    const Feature flag = *protocol.feature_flag;
     if (is_enabled(flag)) {
       flags_.insert(flag);
       changed = true;
@@ -110,7 +110,7 @@ void ClientPorts::follow_feature_flags(const std::function<bool(std::string_view
                waiting_.insert(protocol.name).second) {
       log_.warning(LogArea::general,
                    "the {} ports stay closed until the feature flag {} is enabled",
-                   protocol.purpose, flag);
+                   protocol.purpose, feature_name(flag));
     }
   }
   if (!changed || !opened_ || paused_ || failed_) return;
@@ -126,7 +126,7 @@ Result<void> ClientPorts::listen() {
     });
     failures_.erase(protocol.name);
     if (listens || !is_wanted(protocol)) continue;
-    if (!protocol.feature_flag.empty() && !flags_.contains(protocol.feature_flag)) continue;
+    if (protocol.feature_flag && !flags_.contains(*protocol.feature_flag)) continue;
     auto opened = listen_for(protocol);
     if (opened) continue;
     if (protocol.plugin.empty()) return opened;
@@ -143,8 +143,9 @@ Result<void> ClientPorts::check_ports_of(std::string_view plugin) const {
     std::string why;
     if (const auto failure = failures_.find(protocol.name); failure != failures_.end())
       why = failure->second;
-    else if (!protocol.feature_flag.empty() && !flags_.contains(protocol.feature_flag))
-      why = "they open when the feature flag " + protocol.feature_flag + " is enabled";
+    else if (protocol.feature_flag && !flags_.contains(*protocol.feature_flag))
+      why = fmt::format("they open when the feature flag {} is enabled",
+                        feature_name(*protocol.feature_flag));
     if (!why.empty())
       return make_error(Errc::io,
                         protocol.plugin + " is enabled, but its ports are closed: " + why);
@@ -162,9 +163,9 @@ Result<std::shared_ptr<const ClientProtocol>> ClientPorts::protocol_at(
     return make_error(Errc::not_found, "WebSocket is off (management.websocket)");
   if (!is_wanted(*found))
     return make_error(Errc::not_found, "the plugin " + found->plugin + " is not enabled");
-  if (!found->feature_flag.empty() && !flags_.contains(found->feature_flag))
+  if (const auto flag = found->feature_flag; flag && !flags_.contains(*flag))
     return make_error(Errc::unavailable,
-                      "the feature flag " + found->feature_flag + " is not enabled");
+                      fmt::format("the feature flag {} is not enabled", feature_name(*flag)));
   if (!opened_ || paused_) return make_error(Errc::unavailable, "this node takes no clients now");
   return std::make_shared<const ClientProtocol>(*found);
 }

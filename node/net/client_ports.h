@@ -35,7 +35,7 @@ class ClientPorts {
   /// disabled plugins. Errors: as open().
   Result<void> follow_plugins(std::set<std::string> enabled);
   /// Call periodically. Opens the ports of protocols whose feature flag has been enabled.
-  void follow_feature_flags(const std::function<bool(std::string_view)>& is_enabled);
+  void follow_feature_flags(const std::function<bool(Feature)>& is_enabled);
   /// Closes client connections until only `may_stay` are left.
   void send_away(const std::string& reason, std::size_t may_stay = 0);
   /// Call periodically. With `cluster_partition_handling = pause_minority`, a node in the minority
@@ -64,7 +64,7 @@ class ClientPorts {
   Logger& log_;
   const std::vector<ClientProtocol> protocols_;
   std::set<std::string> plugins_;
-  std::set<std::string> flags_;                  ///< the enabled feature flags that protocols need
+  std::set<Feature> flags_;                      ///< the enabled feature flags that protocols need
   std::set<std::string> waiting_;                ///< the protocols whose wait for a flag was logged
   std::map<std::string, std::string> failures_;  ///< by protocol: why its ports did not open
   std::vector<std::unique_ptr<Listener>> listeners_;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/feature.h"
 #include "node/clients/protocol.h"
 #include "node/config/settings.h"
 #include "node/net/tls.h"
@@ -18,7 +19,7 @@ struct ClientProtocol {
   std::vector<config::Listener> addresses;
   broker::MakeProtocol make;
   /// The ports stay closed until this feature flag is enabled; empty = none is needed.
-  std::string feature_flag{};
+  std::optional<Feature> feature_flag{};
   /// Where these are unset, the ports use the settings of the AMQP ports.
   std::optional<config::SocketSettings> sockets{};
   std::optional<config::TlsSettings> tls{};

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "node/app/data_repair.h"
 #include "node/queues/logs/group_members.h"
 #include "node/runtime/node.h"
@@ -149,7 +150,8 @@ std::vector<ContentComparison::Asked> ContentComparison::next_entries(
 
 void ContentComparison::step() {
   App* const app = node_.app();
-  if (app == nullptr || !reading_.expired() || !app->broker().catalogue().has_flag("copy_digests"))
+  if (app == nullptr || !reading_.expired() ||
+      !app->broker().catalogue().has_flag(Feature::copy_digests))
     return after(interval_);
   node_.loop().refresh();
   after(interval_);  // in case the app stops while the entries are being read

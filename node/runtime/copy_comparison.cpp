@@ -11,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/queues/logs/copy_audit.h"
 #include "node/queues/logs/extra_messages.h"
@@ -177,7 +178,7 @@ void CopyComparison::after(Millis ms) {
 void CopyComparison::step() {
   if (saving_.valid()) return await_saving();
   App* const app = node_.app();
-  if (app == nullptr || !app->broker().catalogue().has_flag("copy_digests")) {
+  if (app == nullptr || !app->broker().catalogue().has_flag(Feature::copy_digests)) {
     outvoted_.clear();
     differs_from_.clear();
     drop_next();

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/feature_list.h"
+
 namespace warren::transport {
 namespace {
 
@@ -54,7 +56,8 @@ Result<> EncryptionPolicy::check_client(const std::string& self, const PeerIdent
                   "encrypt its connection. {}",
                   self,
                   is_required ? std::string("RABBITMQ_CLUSTER_ENCRYPTION is 'required'")
-                              : fmt::format("the feature flag {} is enabled", kEncryptionFlag),
+                              : fmt::format("the feature flag {} is enabled",
+                                            feature_name(Feature::encrypted_links)),
                   client.node_name,
                   is_tool
                       ? "Upgrade the tool, or set RABBITMQ_CLUSTER_ENCRYPTION=optional on the node"

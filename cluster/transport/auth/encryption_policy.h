@@ -17,7 +17,6 @@ namespace warren::transport {
 /// From this protocol version on, TLS needs no certificate of the operator, and the proofs of the
 /// cookie cover the certificate that the server has shown.
 inline constexpr std::uint32_t kEncryptedVersion = 3;
-inline constexpr std::string_view kEncryptionFlag = "encrypted_links";
 
 enum class Wire : std::uint8_t { clear, tls };
 

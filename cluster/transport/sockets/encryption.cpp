@@ -4,6 +4,7 @@
 #include <array>
 #include <mutex>
 
+#include "base/feature_list.h"
 #include "cluster/transport/sockets/certificate_failure.h"
 #include "cluster/transport/sockets/tls_files.h"
 
@@ -84,7 +85,7 @@ std::optional<Error> certificate_failure() {
 
 void set_cluster_facts(const std::vector<std::string>& flags, bool has_other_members) {
   const std::lock_guard guard(shared_policy().lock);
-  shared_policy().policy.flag_enabled = std::ranges::count(flags, kEncryptionFlag) != 0;
+  shared_policy().policy.flag_enabled = has_feature(flags, Feature::encrypted_links);
   shared_policy().policy.has_other_members = has_other_members;
 }
 

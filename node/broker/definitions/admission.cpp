@@ -6,6 +6,7 @@
 #include <string_view>
 #include <variant>
 
+#include "base/feature_list.h"
 #include "base/json_limits.h"
 #include "cluster/metadata/inert.h"
 #include "node/access/limit_names.h"
@@ -50,7 +51,7 @@ class Admission {
   }
 
   Result<void> operator()(const metadata::PutPolicy& put) const {
-    if (catalogue_.has_flag(kExtendedArgumentsFlag)) return {};
+    if (catalogue_.has_flag(Feature::extended_arguments)) return {};
     const auto definition = parse_policy_definition(put.def.definition, put.def.is_operator);
     if (!definition) return {};
     for (const auto& entry : *definition)
@@ -78,7 +79,7 @@ class Admission {
     const routing::Holding holding = routing::holding_of(def);
     const bool own_header =
         holding.deduplicates && routing::key_header_of(def.arguments) != routing::kKeyHeader;
-    if ((holding.by_argument || own_header) && !catalogue_.has_flag(kExtendedArgumentsFlag))
+    if ((holding.by_argument || own_header) && !catalogue_.has_flag(Feature::extended_arguments))
       return needs_flag(
           fmt::format("delay or deduplication by the arguments of exchange '{}'", def.name));
     if (auto known = check_inert(def.name, def.arguments); !known) return known;
@@ -98,19 +99,19 @@ class Admission {
   /// A member of an earlier release would not enforce the limit.
   Result<void> check_quotas(const std::map<std::string, std::int64_t>& limits) const {
     for (const auto& [name, value] : limits)
-      if (access::needs_quotas_flag(name) && !catalogue_.has_flag(access::kQuotasFlag))
+      if (access::needs_quotas_flag(name) && !catalogue_.has_flag(Feature::quotas))
         return make_error(
             Errc::invalid_argument,
             fmt::format("the limit {} needs the feature flag {}, which is not enabled", name,
-                        access::kQuotasFlag));
+                        feature_name(Feature::quotas)));
     return {};
   }
   /// A member of an earlier release would ignore the mark.
   Result<void> check_inert(std::string_view name, const FieldTable& arguments) const {
-    if (!metadata::is_inert(arguments) || catalogue_.has_flag(metadata::kInertFlag)) return {};
-    return make_error(
-        Errc::invalid_argument,
-        fmt::format("'{}' is inert, which needs the feature flag {}", name, metadata::kInertFlag));
+    if (!metadata::is_inert(arguments) || catalogue_.has_flag(Feature::inert_queues)) return {};
+    return make_error(Errc::invalid_argument,
+                      fmt::format("'{}' is inert, which needs the feature flag {}", name,
+                                  feature_name(Feature::inert_queues)));
   }
   static Result<void> check_not_reserved(std::string_view vhost, std::string_view name) {
     if (!vhost.empty() || !is_migration_record(name)) return {};
@@ -120,7 +121,7 @@ class Admission {
   static Error needs_flag(const std::string& what) {
     return make_error(Errc::invalid_argument,
                       fmt::format("{} needs the feature flag {}, which is not enabled", what,
-                                  kExtendedArgumentsFlag));
+                                  feature_name(Feature::extended_arguments)));
   }
   static Error too_large(std::string_view what, std::string_view name) {
     return make_error(Errc::invalid_argument,

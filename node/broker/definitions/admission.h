@@ -10,9 +10,6 @@
 
 namespace warren::broker {
 
-/// The feature flag of LavinMQ's exchange arguments, and of policy keys that earlier releases lack.
-inline constexpr const char* kExtendedArgumentsFlag = "extended_arguments";
-
 /// The most bytes in the value of one parameter, or in the arguments of one object.
 inline constexpr std::size_t kObjectBytesMax = 10'000'000;
 

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <string_view>
 
+#include "base/feature_list.h"
+
 namespace warren::broker {
 namespace {
 
@@ -57,7 +59,7 @@ ImportedLevel imported_level(const boost::json::object& document,
   if (highest_level(cluster) < CompatLevel::v4_3) source = std::min(source, CompatLevel::v4_2);
   if (source == cluster.level) return {std::nullopt, source, {}};
   const char* const name = compat_level_name(source);
-  if (may_change && !cluster.level_chosen && catalogue.has_flag(metadata::kCompatLevelFlag) &&
+  if (may_change && !cluster.level_chosen && catalogue.has_flag(Feature::compat_level) &&
       is_unused_cluster(catalogue))
     return {source, source,
             fmt::format("this cluster is empty, so it takes the compatibility level {} of the "

@@ -6,8 +6,6 @@
 
 namespace warren::broker {
 
-/// A node without this feature flag would list the records.
-inline constexpr std::string_view kMigrationFlag = "migration";
 inline constexpr std::string_view kMigrationRecordPrefix = "warren_migration_";
 
 constexpr bool is_migration_record(std::string_view name) {

@@ -11,9 +11,6 @@
 
 namespace warren::broker {
 
-/// With this feature flag, all members stamp their queues and tolerate a queue of the same name.
-inline constexpr std::string_view kLocalOwnersFlag = "local_owners";
-
 /// A notice is a ChangeClientState that travels through the pipes, and is neither logged nor
 /// applied. Its `expect` holds pairs of a key and a number. A node ignores the keys that it does
 /// not know. The following keys belong to this folder, and all others to the ClientStateKeeper.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/feature_list.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
 #include "node/broker/owners/local_owners.h"
@@ -17,11 +18,11 @@ constexpr int kSlicesInFlight = 8;
 
 void OwnerAnnouncer::announce_all(std::uint64_t member) {
   const metadata::Catalogue& catalogue = broker_.catalogue();
-  if (!catalogue.has_flag("connection_queues") && !catalogue.has_flag(metadata::kClientStateFlag))
-    return;
+  if (!catalogue.has_flag(Feature::connection_queues) && !catalogue.has_flag(Feature::mqtt)) return;
   // A member of an older release ends the session if it hears of a queue whose name it has itself.
   // It sends all its queues before it answers the greeting, so such conflicts are settled by then.
-  const Stage first = catalogue.has_flag(kLocalOwnersFlag) ? Stage::client_ids : Stage::greeting;
+  const Stage first =
+      catalogue.has_flag(Feature::local_owners) ? Stage::client_ids : Stage::greeting;
   passes_[member] = {.number = ++last_number_, .stage = first, .opens_session = true};
   send_slices(member);
 }
@@ -74,7 +75,7 @@ std::vector<std::string> OwnerAnnouncer::next_slice(Pass& pass) {
 /// The member acknowledges this command. Without the feature flag it may not know notices, but it
 /// ignores the deletion of a queue that does not exist.
 std::string OwnerAnnouncer::end_of_slice() {
-  if (!broker_.catalogue().has_flag(metadata::kClientStateFlag))
+  if (!broker_.catalogue().has_flag(Feature::mqtt))
     return metadata::encode_command(metadata::DeleteQueue{"", "", 0});
   return metadata::encode_command(
       metadata::ChangeClientState{.vhost = "", .expect = {{kClockNotice, clock_.now()}}});
@@ -91,12 +92,12 @@ void OwnerAnnouncer::answered(std::uint64_t member, std::uint64_t number, bool t
   const Pass ended = passes_.extract(at).mapped();
   if (ended.repeats) announce_queues(member);
   const metadata::Catalogue& catalogue = broker_.catalogue();
-  if (ended.opens_session && catalogue.has_flag(kLocalOwnersFlag)) {
+  if (ended.opens_session && catalogue.has_flag(Feature::local_owners)) {
     const metadata::ChangeClientState notice{.vhost = "", .expect = {{kAnnouncedNotice, 0}}};
     broker_.pipes().tell_own_to(member, metadata::encode_command(notice), {});
   }
-  if (!ended.opens_session || catalogue.has_flag(kLocalOwnersFlag) ||
-      !catalogue.has_flag(metadata::kClientStateFlag))
+  if (!ended.opens_session || catalogue.has_flag(Feature::local_owners) ||
+      !catalogue.has_flag(Feature::mqtt))
     return;
   // The member has now given up its superseded queues. A third member of an older release may have
   // taken one of them in the place of this node's queue.

@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/feature_list.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
 #include "node/broker/owners/local_owners.h"
@@ -150,7 +151,7 @@ void PeerQueues::make_room(const std::string& vhost, const std::string& name, st
 
 void PeerQueues::remove(const metadata::QueueDef& def) {
   // A node without a majority must not end the subscribers of the healthy nodes when it returns.
-  if (awaits_sweep(def) && broker_.catalogue().has_flag(kLocalOwnersFlag) &&
+  if (awaits_sweep(def) && broker_.catalogue().has_flag(Feature::local_owners) &&
       !broker_.pipes().answers(def.home) && !broker_.env().lacks_majority())
     unrouted_[def.home].insert(def.uid);
   (void)apply(metadata::DeleteQueue{def.vhost, def.name, def.uid});
@@ -218,7 +219,7 @@ void PeerQueues::note_absence() {
 void PeerQueues::forget(std::uint64_t member) {
   sweeps_[member] = {.waits_until = broker_.env().running_ms() + absent_queues_kept_ms(broker_)};
   // An older release would refuse the publishes for queues that it has deleted meanwhile.
-  if (!broker_.catalogue().has_flag(kLocalOwnersFlag)) begin_sweep(member);
+  if (!broker_.catalogue().has_flag(Feature::local_owners)) begin_sweep(member);
 }
 
 void PeerQueues::begin_due_sweeps() {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/feature_list.h"
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "node/access/patterns.h"
@@ -200,18 +201,18 @@ Result<void> validate_policy(const metadata::PolicyDef& policy) {
 
 Result<void> check_policy_flags(const metadata::PolicyDef& policy,
                                 const metadata::Catalogue& catalogue) {
-  constexpr std::pair<const char*, const char*> kFlagOfKey[] = {
-      {"min-confirm-discs", "min_confirm_discs"},
-      {"member-placement-tag", "node_zones"},
-      {"protected", "queue_safeguards"},
-      {"stuck-after", "queue_safeguards"},
-      {"requeue-to", "requeue_to"}};
+  constexpr std::pair<const char*, Feature> kFlagOfKey[] = {
+      {"min-confirm-discs", Feature::min_confirm_discs},
+      {"member-placement-tag", Feature::node_zones},
+      {"protected", Feature::queue_safeguards},
+      {"stuck-after", Feature::queue_safeguards},
+      {"requeue-to", Feature::requeue_to}};
   for (const auto& [key, flag] : kFlagOfKey) {
     if (catalogue.has_flag(flag)) continue;
     const auto definition = parse_policy_definition(policy.definition, policy.is_operator);
     if (definition && definition->contains(key))
       return refused(
-          fmt::format("policy '{}': {} needs the feature flag {}", policy.name, key, flag));
+          fmt::format("policy '{}': {} needs the feature flag {}", policy.name, key, feature_name(flag)));
   }
   return {};
 }

@@ -1,6 +1,7 @@
 #include "node/broker/policies/queue_arguments.h"
 
 #include "base/error_cause.h"
+#include "base/feature_list.h"
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/equivalence.h"
@@ -157,11 +158,10 @@ Result<void> validate_queue_arguments(const QueueDef& def) {
 
 /// Members of an earlier release take a stream for a queue, and would delete a client's history.
 Result<void> check_type_available(const QueueDef& def, const metadata::ClusterDef& cluster) {
-  const auto& flags = cluster.flags;
-  if (def.type != QueueType::stream || std::find(flags.begin(), flags.end(), kStreamFlag) != flags.end()) return {};
+  if (def.type != QueueType::stream || has_feature(cluster.flags, Feature::replicated_streams)) return {};
   return make_error(Errc::invalid_argument,
                     fmt::format("cannot declare queue '{}' in vhost '{}' of type 'stream': the feature flag {} is not enabled",
-                                def.name, def.vhost, kStreamFlag));
+                                def.name, def.vhost, feature_name(Feature::replicated_streams)));
 }
 
 Result<void> validate_exchange_arguments(const metadata::ExchangeDef& def) {

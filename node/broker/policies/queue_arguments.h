@@ -26,8 +26,6 @@ Result<void> validate_queue_arguments(const metadata::QueueDef& def);
 /// Whether this release can make a queue of that type. Those that an earlier one made stay.
 /// Errors: invalid_argument (406), with the text.
 Result<void> check_type_available(const metadata::QueueDef& def, const metadata::ClusterDef& cluster);
-/// The feature flag of streams.
-inline constexpr const char* kStreamFlag = "replicated_streams";
 /// Errors: invalid_argument (406), with the text. The exchange's type is not looked at.
 Result<void> validate_exchange_arguments(const metadata::ExchangeDef& def);
 

@@ -1,5 +1,6 @@
 #include "node/broker/routing/exchange_types.h"
 
+#include "base/feature_list.h"
 #include "node/broker/routing/direct.h"
 #include "node/broker/routing/fanout.h"
 #include "node/broker/routing/federation_upstream.h"
@@ -75,24 +76,25 @@ constexpr std::array<ExchangeType, 10> kTypes{{
 }};
 
 bool routes(std::string_view type) {
-  return flag_of_type(type).empty() && std::ranges::find(kTypes, type, &ExchangeType::name) != kTypes.end();
+  return !flag_of_type(type) && std::ranges::find(kTypes, type, &ExchangeType::name) != kTypes.end();
 }
 
 }  // namespace
 
 std::span<const ExchangeType> exchange_types() { return kTypes; }
 
-std::string_view flag_of_type(std::string_view type) {
-  if (type == kDelayedType) return "delayed_messages";
-  if (type == kFederationUpstreamType) return metadata::kCompatLevelFlag;
-  return type == kDeduplicatingType ? "message_deduplication" : "";
+std::optional<Feature> flag_of_type(std::string_view type) {
+  if (type == kDelayedType) return Feature::delayed_messages;
+  if (type == kFederationUpstreamType) return Feature::compat_level;
+  if (type == kDeduplicatingType) return Feature::message_deduplication;
+  return std::nullopt;
 }
 
 Result<void> check_exchange_type(std::string_view type, std::span<const std::string> flags) {
-  const std::string_view flag = flag_of_type(type);
-  if (routes(type) || (!flag.empty() && std::find(flags.begin(), flags.end(), flag) != flags.end())) return {};
+  const std::optional<Feature> flag = flag_of_type(type);
+  if (routes(type) || (flag && has_feature(flags, *flag))) return {};
   std::string text = "unknown exchange type '" + std::string(type) + "'";
-  if (!flag.empty()) text += ": the feature flag '" + std::string(flag) + "' is not enabled";
+  if (flag) text += ": the feature flag '" + std::string(feature_name(*flag)) + "' is not enabled";
   return make_error(Errc::unsupported, std::move(text));
 }
 

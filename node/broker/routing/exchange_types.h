@@ -2,9 +2,11 @@
 // Which exchange types exist and what they demand of declarations and bindings. Pure functions;
 // the texts are for the client (406), the caller adds the reply code.
 
+#include "base/feature.h"
 #include "base/result.h"
 #include "cluster/metadata/types.h"
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -23,8 +25,8 @@ std::span<const ExchangeType> exchange_types();
 /// Is there such a type (EXC-02)? Those with a flag_of_type() exist where that is on.
 /// Errors: unsupported, with the text for the client.
 Result<void> check_exchange_type(std::string_view type, std::span<const std::string> flags);
-/// The flag that an exchange needs to have a queue of its own; "" = its type has none.
-std::string_view flag_of_type(std::string_view type);
+/// The flag that an exchange needs to have a queue of its own, if its type has one.
+std::optional<Feature> flag_of_type(std::string_view type);
 
 /// Checks the arguments that a type gives a meaning to.
 /// Errors: invalid_argument = 406: hash-header together with hash-property, an unknown

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/feature_list.h"
 #include "base/json_text.h"
 #include "base/release.h"
 #include "base/text.h"
@@ -28,11 +29,11 @@ constexpr std::size_t kBackupQueuesPerStep = 32;
 
 Result<> check_restorable(const metadata::Catalogue& catalogue) {
   if (auto primary = broker::check_primary(catalogue); !primary) return primary;
-  if (catalogue.has_flag(broker::kMessageRestoreFlag)) return {};
+  if (catalogue.has_flag(Feature::message_restore)) return {};
   return make_error(Errc::conflict,
                     fmt::format("a restore needs the feature flag {0}; when all nodes are "
                                 "upgraded, run 'rabbitmqctl enable_feature_flag {0}'",
-                                broker::kMessageRestoreFlag));
+                                feature_name(Feature::message_restore)));
 }
 
 json::object backup_facts(const AdminCall& call) {
@@ -44,8 +45,8 @@ json::object backup_facts(const AdminCall& call) {
                      {"cluster_name", call.broker().options().cluster_name},
                      {"product_version", release().version},
                      {"nodes", std::move(nodes)}};
-  facts["mqtt_state"] = catalogue.has_flag(metadata::kClientStateFlag);
-  facts["inert_queues"] = catalogue.has_flag(metadata::kInertFlag);
+  facts["mqtt_state"] = catalogue.has_flag(Feature::mqtt);
+  facts["inert_queues"] = catalogue.has_flag(Feature::inert_queues);
   if (const auto restorable = check_restorable(catalogue); !restorable)
     facts["restore_refusal"] = restorable.error().text;
   if (const auto run = broker::unfinished_restore(catalogue, call.text("restore")))
@@ -146,7 +147,7 @@ void activate_queue(AdminCall& call) {
   if (queue == nullptr)
     return call.sink->fail(Errc::not_found, (exchange ? "no delayed " : "no ") + object);
   const json::object not_inert{{"message", "The " + object + " is not inert"}};
-  if (!catalogue.has_flag(metadata::kInertFlag)) return call.sink->done(not_inert);
+  if (!catalogue.has_flag(Feature::inert_queues)) return call.sink->done(not_inert);
   call.broker().apply_all({metadata::Activate{call.vhost(), name, exchange}},
                           [sink = call.sink, not_inert](const Result<void>& result) {
                             if (result) return sink->done(json::object{});

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/feature_list.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/cluster_access/slice_loads.h"
 #include "node/control/contents/contents_call.h"
@@ -240,10 +241,10 @@ void add_contents_methods(AdminTable& table) {
   // A restore is audited once, when it begins, and not for each of its thousands of calls.
   table["load_contents"] =
       reading(Needs::app, [uploads = std::make_shared<SliceUploads>()](AdminCall& call) {
-        if (!call.broker().catalogue().has_flag(broker::kMessageRestoreFlag))
+        if (!call.broker().catalogue().has_flag(Feature::message_restore))
           return call.sink->fail(Errc::unsupported,
                                  fmt::format("loading messages needs the feature flag {}",
-                                             broker::kMessageRestoreFlag));
+                                             feature_name(Feature::message_restore)));
         std::make_shared<LoadContents>(std::move(call), uploads)->start();
       });
 }

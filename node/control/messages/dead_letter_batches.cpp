@@ -7,6 +7,7 @@
 #include <set>
 #include <span>
 
+#include "base/feature_list.h"
 #include "node/broker/definitions/admission.h"
 #include "node/control/messages/arrival.h"
 #include "node/control/messages/last_death.h"
@@ -146,9 +147,10 @@ class LetterSending final : public LetterWork {
     const auto taken = queue.browser().take(holder_, position(), [&](const broker::Delivery& one) {
       const broker::MessageSource source{uid_, one.position, one.message.timestamp_ms()};
       // Only nodes with the feature flag of delayed messages can read a source.
-      record = sent_back_record(
-          one.message, *death, static_cast<std::uint64_t>(broker.wall_ms()),
-          broker::delays_messages(broker.catalogue()) ? std::optional(source) : std::nullopt);
+      record = sent_back_record(one.message, *death, static_cast<std::uint64_t>(broker.wall_ms()),
+                                broker.catalogue().has_flag(Feature::delayed_messages)
+                                    ? std::optional(source)
+                                    : std::nullopt);
     });
     if (record) publish(*target, std::move(record));
     return taken != broker::Peeked::reading;

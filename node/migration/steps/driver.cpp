@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/migration_record.h"
 #include "node/message/contents_slice.h"
@@ -17,17 +18,12 @@ namespace warren::migration {
 
 namespace {
 
-/// A leader without this feature flag would move all virtual hosts.
-constexpr std::string_view kVhostsFlag = "migration_vhosts";
-/// A leader without this feature flag would drain all queues that have no consumer.
-constexpr std::string_view kGradualFlag = "migration_gradual";
-
-Result<void> require_flag(const metadata::Catalogue& catalogue, std::string_view flag) {
+Result<void> require_flag(const metadata::Catalogue& catalogue, Feature flag) {
   if (catalogue.has_flag(flag)) return {};
   return make_error(Errc::unavailable,
                     fmt::format("this needs the feature flag {}; upgrade all nodes, and run "
                                 "'rabbitmqctl enable_feature_flag all'",
-                                flag));
+                                feature_name(flag)));
 }
 
 /// Checks that nothing is left, and only then begins the phase `finishing`.
@@ -201,7 +197,7 @@ Result<void> Driver::check(const std::string& step) const {
   if (command_ || (migration_ && migration_->is_closing()))
     return make_error(Errc::conflict, "another step of the migration is running");
   if (step == "plan") return {};
-  for (const std::string_view flag : {broker::kMigrationFlag, broker::kMessageRestoreFlag})
+  for (const Feature flag : {Feature::migration, Feature::message_restore})
     if (auto enabled = require_flag(env_.catalogue(), flag); !enabled) return enabled;
   const std::string_view refusal =
       refusal_of_step(step, record_, env_.catalogue().queue_count() != 0);
@@ -227,7 +223,8 @@ Result<void> Driver::check_vhost(const std::string& step, const std::string& vho
                     scope.is_whole_broker() ? "all virtual hosts"
                                             : fmt::format("'{}'", fmt::join(scope.vhosts, "', '")),
                     vhost));
-  return require_flag(env_.catalogue(), kVhostsFlag);
+  // A leader without this feature flag would move all virtual hosts.
+  return require_flag(env_.catalogue(), Feature::migration_vhosts);
 }
 
 void Driver::command(const std::string& name, json::object args, const Answer& answer) {
@@ -240,7 +237,8 @@ void Driver::command(const std::string& name, json::object args, const Answer& a
       return answer(allowed.error());
   args["gradual"] = name.starts_with("start_gradual") || name.starts_with("plan_gradual");
   if (step == "start" && flag_in(args, "gradual"))
-    if (auto enabled = require_flag(env_.catalogue(), kGradualFlag); !enabled)
+    // A leader without this feature flag would drain all queues that have no consumer.
+    if (auto enabled = require_flag(env_.catalogue(), Feature::migration_gradual); !enabled)
       return answer(enabled.error());
   args["back"] = step == "plan_back";
   const bool force = flag_in(args, "force");

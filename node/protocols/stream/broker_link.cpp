@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/feature_list.h"
 #include "node/broker/broker.h"
 
 namespace warren::stream_protocol {
@@ -21,8 +22,8 @@ StreamLink link_to(broker::Broker& broker, std::shared_ptr<broker::QueueEndpoint
           &broker.env(),
           [&broker] { return broker.next_holder(); },
           later,
-          [&broker] { return broker.catalogue().has_flag(kPublisherFencesFlag); },
-          [&broker] { return broker.catalogue().has_flag(kOffsetOriginsFlag); }};
+          [&broker] { return broker.catalogue().has_flag(Feature::publisher_fences); },
+          [&broker] { return broker.catalogue().has_flag(Feature::offset_origins); }};
 }
 
 }  // namespace warren::stream_protocol

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/feature_list.h"
 #include "node/queues/logs/all_copies.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/log_reads.h"
@@ -73,12 +74,12 @@ class QueueGroups::Log final : public broker::QueueLog {
     return false;
   }
   bool takes_marks() override {
-    if (!takes_marks_) takes_marks_ = all_.owner_->catalogue().has_flag("delivery_marks");
+    if (!takes_marks_) takes_marks_ = all_.owner_->catalogue().has_flag(Feature::delivery_marks);
     return takes_marks_;
   }
   bool takes_roster() override {
     if (shared_ && !takes_roster_)
-      takes_roster_ = takes_marks() && all_.owner_->catalogue().has_flag("consumer_grace");
+      takes_roster_ = takes_marks() && all_.owner_->catalogue().has_flag(Feature::consumer_grace);
     return shared_ && takes_roster_;
   }
   /// A leader that gives up its vote steps down when that change is committed.

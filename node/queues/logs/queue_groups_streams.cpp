@@ -1,5 +1,6 @@
 // The parts of QueueGroups that concern only the copies of streams.
 
+#include "base/feature_list.h"
 #include "node/queues/logs/followed_stream.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/stream/stream_inspection.h"
@@ -30,7 +31,7 @@ void QueueGroups::connect_if_stream(metadata::QueueUid uid,
 
 std::shared_ptr<broker::StreamCopy> QueueGroups::open_stream_copy(metadata::QueueUid uid,
                                                                   std::uint64_t term) {
-  if (!owner_ || !owner_->catalogue().has_flag("body_references") ||
+  if (!owner_ || !owner_->catalogue().has_flag(Feature::body_references) ||
       replica_->core(uid) == nullptr || !stream(uid))
     return nullptr;
   const auto want_reads = [this, uid] {

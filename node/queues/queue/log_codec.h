@@ -28,7 +28,7 @@ enum class Kind : std::uint8_t {
   last_piece = 8,
   chunk = 9,       ///< these two only in streams (node/queues/stream)
   cut = 10,
-  loaded = 11,  ///< as sequenced, and the messages' failed deliveries; needs kMessageRestoreFlag
+  loaded = 11,  ///< as sequenced, and the messages' failed deliveries; needs the feature flag message_restore
   marks = 12,   ///< replaces the DeliveryMarks; needs the feature flag delivery_marks
 };
 

@@ -10,8 +10,6 @@
 
 namespace warren::references {
 
-inline constexpr std::string_view kBodyReferencesFlag = "body_references";
-
 /// A smaller body is sent in less time than it is looked up.
 inline constexpr std::size_t kBodyBytesMin = 2 << 10;
 /// A larger body could not be checked and put back into its frame within one turn.

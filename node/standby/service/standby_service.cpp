@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "node/message/contents_slice.h"
 #include "node/runtime/node.h"
 #include "node/standby/link/follow_request.h"
@@ -202,12 +203,12 @@ json::object StandbyService::status() {
 // ---- commands -----------------------------------------------------------------------------------
 
 Result<void> StandbyService::check_flags() {
-  for (const std::string_view flag : {metadata::kStandbyFlag, broker::kMessageRestoreFlag})
+  for (const Feature flag : {Feature::standby, Feature::message_restore})
     if (!run()->env.catalogue().has_flag(flag))
       return make_error(Errc::unavailable,
                         fmt::format("this needs the feature flag {0}; upgrade all nodes, and run "
                                     "'rabbitmqctl enable_feature_flag {0}'",
-                                    flag));
+                                    feature_name(flag)));
   return {};
 }
 

@@ -2,6 +2,7 @@
 
 #include "cluster/membership/feature_flags.h"
 
+#include "base/feature_list.h"
 #include "cluster/membership/node_view.h"
 
 #include <boost/json.hpp>
@@ -108,6 +109,13 @@ TEST(FeatureFlagsTest, CLU_25_AsJson) {
   EXPECT_EQ(*flag_view_from_json("n1", to_json(view)), view);
   for (const char* text : {"1", "{}", R"({"known":[],"required":[],"enabled":3})", R"({"known":[1],"required":[],"enabled":[]})"})
     EXPECT_FALSE(flag_view_from_json("n1", boost::json::parse(text))) << text;
+}
+
+TEST(FeatureFlagsTest, AFlagIsFoundByItsNameAmongThoseOfOtherReleases) {
+  const Names stored{"compat_level_4_3", "of_a_later_release", "witness"};
+  EXPECT_TRUE(has_feature(stored, Feature::compat_level_4_3));
+  EXPECT_TRUE(has_feature(stored, Feature::witness));
+  EXPECT_FALSE(has_feature(stored, Feature::compat_level));
 }
 
 /// This release's own table is sorted and its names are used once.

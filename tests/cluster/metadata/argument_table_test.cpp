@@ -11,7 +11,6 @@
 #include <string>
 #include <vector>
 
-#include "base/release.h"
 #include "cluster/metadata/equivalence.h"
 
 namespace warren::metadata {
@@ -20,7 +19,7 @@ namespace {
 std::vector<std::string_view> compared_on(QueueType type) {
   std::vector<std::string_view> names;
   for (const QueueArgument& row : queue_arguments())
-    if (row.compared.since.empty() && includes(row.compared.types, type)) names.push_back(row.name);
+    if (!row.compared.since && includes(row.compared.types, type)) names.push_back(row.name);
   return names;
 }
 
@@ -71,10 +70,6 @@ TEST(ArgumentTable, the_number_of_copies_is_compared_once_all_members_do) {
   EXPECT_FALSE(find_inequivalence(three, three, cluster));
 }
 
-bool is_flag(std::string_view name) {
-  return std::ranges::any_of(release().flags, [&](const auto& flag) { return flag.name == name; });
-}
-
 TEST(ArgumentTable, rows_are_whole) {
   std::set<std::string_view> names, keys;
   for (const QueueArgument& row : queue_arguments()) {
@@ -82,7 +77,6 @@ TEST(ArgumentTable, rows_are_whole) {
     EXPECT_TRUE(names.insert(row.name).second) << "two rows";
     EXPECT_EQ(find_queue_argument(row.name), &row);
     EXPECT_NE(row.types, 0);
-    EXPECT_TRUE(row.compared.since.empty() || is_flag(row.compared.since));
     EXPECT_EQ(row.compared.types & ~row.types, 0) << "compared where it is refused";
     const Values& values = row.values;
     EXPECT_TRUE((values.words.empty() && values.most == UINT64_MAX) || !values.refusal.empty());

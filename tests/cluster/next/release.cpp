@@ -3,87 +3,37 @@
 
 #include "base/release.h"
 
+#include "base/feature_list.h"
+
+#include <algorithm>
+#include <vector>
+
 namespace warren {
 
 namespace {
 
-using enum Stability;
-
-constexpr FeatureFlag kFlags[] = {
-#if !WARREN_TEST_EARLIER
-    {"body_references", stable, ""},
-    {"body_tables", stable, ""},
+std::vector<FeatureFlag> flags_of_release() {
+  std::vector<FeatureFlag> flags(kFeatureFlags.begin(), kFeatureFlags.end());
+#if WARREN_TEST_EARLIER
+  std::erase_if(flags, [](const FeatureFlag& flag) {
+    using enum Feature;
+    const std::array kept{delivery_marks, replicated_queues, shared_bodies, standby, witness};
+    return flag.stability != Stability::required && std::ranges::count(kept, flag.name, feature_name) == 0;
+  });
+#else
+  flags.push_back({"on_trial", Stability::experimental, "what the later release tries"});
+  flags.push_back({"written_anew", Stability::stable, "what the later release stores in another form"});
 #endif
-    {"classic_mirrored_queue_version", required, ""},
-#if !WARREN_TEST_EARLIER
-    {"compared_replicas", stable, ""},
-    {"compat_level", stable, ""},
-    {"compat_level_4_3", stable, ""},
-    {"connection_queues", stable, ""},
-    {"consumer_grace", stable, ""},
-    {"copy_digests", stable, ""},
-    {"copy_repair", stable, ""},
-    {"data_stamps", stable, ""},
-    {"delayed_messages", stable, ""},
-#endif
-    {"delivery_marks", stable, ""},
-    {"drop_unroutable_metric", required, ""},
-    {"empty_basic_get_metric", required, ""},
-#if !WARREN_TEST_EARLIER
-    {"encrypted_links", stable, ""},
-    {"extended_arguments", stable, ""},
-#endif
-    {"implicit_default_bindings", required, ""},
-    {"maintenance_mode_status", required, ""},
-#if !WARREN_TEST_EARLIER
-    {"inert_queues", stable, ""},
-    {"local_owners", stable, ""},
-    {"log_terms", stable, ""},
-    {"message_deduplication", stable, ""},
-    {"message_restore", stable, ""},
-    {"metadata_leases", stable, ""},
-    {"migration", stable, ""},
-    {"migration_gradual", stable, ""},
-    {"migration_vhosts", stable, ""},
-    {"min_confirm_discs", stable, ""},
-    {"on_trial", experimental, "what the later release tries"},
-    {"mqtt", stable, ""},
-    {"named_bodies", stable, ""},
-    {"native_messages", stable, ""},
-    {"node_health", stable, ""},
-    {"node_zones", stable, ""},
-    {"offset_origins", stable, ""},
-    {"paced_recovery", stable, ""},
-    {"paused_queues", stable, ""},
-    {"publisher_fences", stable, ""},
-    {"queue_safeguards", stable, ""},
-    {"stream_protocol", stable, ""},
-#endif
-    {"quorum_queue", required, ""},
-#if !WARREN_TEST_EARLIER
-    {"quotas", stable, ""},
-    {"replicated_classic_queues", stable, ""},
-#endif
-    {"replicated_queues", stable, ""},
-#if !WARREN_TEST_EARLIER
-    {"replicated_streams", stable, ""},
-    {"requeue_to", stable, ""},
-#endif
-    {"shared_bodies", stable, ""},
-    {"standby", stable, ""},
-    {"stream_queue", required, ""},
-    {"user_limits", required, ""},
-    {"virtual_host_metadata", required, ""},
-    {"witness", stable, ""},
-#if !WARREN_TEST_EARLIER
-    {"written_anew", stable, "what the later release stores in another form"},
-#endif
-};
-
-constexpr Release kRelease{WARREN_TEST_VERSION, WARREN_TEST_PROTOCOL_MIN, WARREN_TEST_PROTOCOL_MAX, kFlags};
+  std::ranges::sort(flags, {}, &FeatureFlag::name);
+  return flags;
+}
 
 }  // namespace
 
-const Release& release() { return kRelease; }
+const Release& release() {
+  static const auto* const flags = new std::vector<FeatureFlag>(flags_of_release());  // outlives all threads
+  static const Release made{WARREN_TEST_VERSION, WARREN_TEST_PROTOCOL_MIN, WARREN_TEST_PROTOCOL_MAX, *flags};
+  return made;
+}
 
 }  // namespace warren

@@ -1,6 +1,7 @@
 // Real sockets on a port that the system chooses, plain and with TLS, all on the test's thread: the
 // loop is polled, nothing sleeps.
 
+#include "base/feature_list.h"
 #include "node/net/client_ports.h"
 #include "node/net/listener.h"
 #include "tests/node/app/store_node.h"
@@ -422,13 +423,13 @@ TEST_P(SocketTest, PortsOfAProtocolWaitForItsFeatureFlag) {
   amqp091.addresses = {{"127.0.0.1", 0, false}};
   ClientProtocol other = amqp091;
   other.name = "other";
-  other.feature_flag = "native_messages";
+  other.feature_flag = Feature::native_messages;
   const config::Settings settings{};
   ClientPorts ports(settings, shared, node.broker().log(), {amqp091, other});
   ASSERT_TRUE(ports.open());
-  ports.follow_feature_flags([](std::string_view) { return false; });
+  ports.follow_feature_flags([](Feature) { return false; });
   EXPECT_EQ(ports.listeners().size(), 1U);
-  ports.follow_feature_flags([](std::string_view flag) { return flag == "native_messages"; });
+  ports.follow_feature_flags([](Feature flag) { return flag == Feature::native_messages; });
   ASSERT_EQ(ports.listeners().size(), 2U);
   EXPECT_EQ(ports.listeners()[1]->protocol().name, "other");
   ports.close();

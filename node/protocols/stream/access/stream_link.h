@@ -11,20 +11,15 @@
 
 namespace warren::stream_protocol {
 
-/// The feature flag without which no class of this folder may be used.
-inline constexpr std::string_view kStreamProtocolFlag = "stream_protocol";
-inline constexpr std::string_view kPublisherFencesFlag = "publisher_fences";
-inline constexpr std::string_view kOffsetOriginsFlag = "offset_origins";
-
 struct StreamLink {
   std::shared_ptr<broker::QueueEndpoint> queue;  ///< requires: broker::is_stream(queue->def())
   const Clock* clock{nullptr};                   ///< outlives every copy of the link
   std::function<broker::HolderId()> next_holder;
   /// Runs the function soon, and never inside the call.
   std::function<void(std::function<void()>)> later;
-  /// Whether kPublisherFencesFlag is enabled. An empty function means that it is not.
+  /// Whether the feature flag publisher_fences is enabled. An empty function means that it is not.
   std::function<bool()> has_fences{};
-  /// The same for kOffsetOriginsFlag.
+  /// The same for the feature flag offset_origins.
   std::function<bool()> has_offset_origins{};
 };
 

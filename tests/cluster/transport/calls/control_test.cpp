@@ -118,7 +118,7 @@ TEST_F(ControlTest, TheFlagEndsTheCallsOfClearTextSessionsThatItRefuses) {
   std::thread answerer([this] {
     const auto sink = handler_.held();
     EXPECT_TRUE(sink->row({{"line", 1}}));
-    set_cluster_facts({std::string(kEncryptionFlag)}, true);
+    set_cluster_facts({"encrypted_links"}, true);
     EXPECT_FALSE(sink->row({{"line", 2}}));
   });
   const auto running = (*node)->call("hang", {}, [](json::object) {}, 30'000);

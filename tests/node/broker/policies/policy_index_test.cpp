@@ -146,7 +146,7 @@ TEST_F(PolicyIndexTest, new_keys_and_arguments_wait_for_their_feature_flag) {
                                                 delayed};
   for (const auto& command : commands) EXPECT_FALSE(check_admission(command, catalogue_));
   EXPECT_TRUE(check_admission(policy(R"({"queue-version":2,"max-length":1})"), catalogue_));
-  change(metadata::PutCluster{{std::string(16, 'c'), "rabbit@a", {kExtendedArgumentsFlag}}});
+  change(metadata::PutCluster{{std::string(16, 'c'), "rabbit@a", {"extended_arguments"}}});
   for (const auto& command : commands) EXPECT_TRUE(check_admission(command, catalogue_));
 }
 
