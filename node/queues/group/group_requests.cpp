@@ -41,6 +41,10 @@ void GroupQueue::get(HolderId holder, bool no_ack, std::function<void(const GetR
 }
 
 void GroupQueue::request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
+  if (const auto* step_down = std::get_if<StepDown>(&request)) {
+    if (ClientConsumer* member = consumers().find(holder)) member->step_down(*step_down);
+    return;
+  }
   send_to_leader<LeaderReply>(
       holder,
       [this, holder, request](const auto& on_answer) {

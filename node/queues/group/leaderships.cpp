@@ -11,7 +11,7 @@ namespace {
 /// A client may have got a returned message again, so all other claims go first.
 void put_returns_last(std::vector<Holding>& holdings) {
   std::stable_partition(holdings.begin(), holdings.end(),
-                        [](const Holding& holding) { return holding.holder % kHoldersPerSession != kReturned; });
+                        [](const Holding& holding) { return holding.claim != Claim::returned; });
 }
 
 }  // namespace
@@ -67,7 +67,7 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
     holdings.insert(holdings.end(), theirs.begin(), theirs.end());
   }
   // One node's client may have acknowledged what another's still claims.
-  std::stable_partition(holdings.begin(), holdings.end(), [](const Holding& holding) { return holding.holder == 0; });
+  std::stable_partition(holdings.begin(), holdings.end(), [](const Holding& holding) { return holding.is_acknowledged(); });
   led.queue = host_.make_queue(uid, led.term, holdings);
   if (!led.queue) return lost(uid);
   // A node that is heard and has not answered in time may have consumers.
@@ -91,7 +91,7 @@ void Leaderships::void_disputed(metadata::QueueUid uid, Range now, std::vector<H
       return held.position >= range.first && held.position < range.end;
     });
   // The queue gives no position up to an acknowledged one again.
-  if (now.first != ~Position{0}) holdings.push_back({0, now.end + kLostLead, 0});
+  if (now.first != ~Position{0}) holdings.push_back(Holding::acknowledged(now.end + kLostLead, 0));
 }
 
 void Leaderships::go_on() {

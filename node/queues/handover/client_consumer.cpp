@@ -30,8 +30,8 @@ Held held_by_client(const Delivery& delivery) {
   return held;
 }
 
-Holding holding_of(HolderId holder, const Held& held) {
-  return {holder, held.position, held.body_bytes, held.counts};
+Holding holding_of(HolderId holder, const Held& held, Claim claim = Claim::held) {
+  return {holder, held.position, held.body_bytes, held.counts, claim};
 }
 
 }  // namespace
@@ -158,6 +158,20 @@ void ClientConsumer::deactivated() {
   if (state_ != State::holding) sink_->deactivated();
 }
 
+void ClientConsumer::on_role(RoleNotice notice) {
+  Held held{};
+  held.position = notice.number;
+  held_.add(held);
+  sink_->on_role(notice);
+}
+
+void ClientConsumer::step_down(const StepDown& request) {
+  for (const std::uint64_t number : request.notices) held_.take(number);
+  all_.tell_leader([holder = spec_.holder, request](QueueEndpoint& leader) {
+    leader.request(holder, request, {});
+  });
+}
+
 // ---- changes of leader --------------------------------------------------------------------------
 
 void ClientConsumer::detach(State from) {
@@ -178,7 +192,8 @@ void ClientConsumer::report_subscription(Subscribers& subscribers) const {
 }
 
 void ClientConsumer::report_held(std::vector<Holding>& holdings) const {
-  held_.each([&](const Held& held) { holdings.push_back(holding_of(spec_.holder, held)); });
+  const Claim claim = spec_.group ? Claim::role : Claim::held;
+  held_.each([&](const Held& held) { holdings.push_back(holding_of(spec_.holder, held, claim)); });
 }
 
 void ClientConsumer::report_waiting(Attachment& attachment) const {

@@ -37,6 +37,7 @@ class ClientConsumer final : public ConsumerSink {
   void resume();
   void hold(const Delivery& delivery);
   void settle(std::span<const Position> positions, Settle how, std::string_view headers);
+  void step_down(const StepDown& request);
   /// The client has gone. Returns the deliveries that it held.
   HeldRing release();
 
@@ -75,6 +76,7 @@ class ClientConsumer final : public ConsumerSink {
   void cancelled() override;
   void activated() override;
   void deactivated() override;
+  void on_role(RoleNotice notice) override;
   void starts_at(Position position) override { next_ = position; }
 
  private:
@@ -93,7 +95,7 @@ class ClientConsumer final : public ConsumerSink {
   ConsumerSink* sink_{nullptr};
   OnAnswer on_answer_;  ///< set until a leader has answered the subscription
   DeliveryBuffer buffer_;
-  HeldRing held_;
+  HeldRing held_;  ///< for a member of a group, the numbers of its notices
   std::vector<Position> auto_acknowledged_;  ///< not sent yet
   Millis period_ends_{0};
   std::uint32_t batches_in_period_{0};

@@ -83,20 +83,26 @@ void ClientConsumers::release(HolderId holder) {
                                    proxy_.serving_);
     note_remembered(before);
   }
-  if (proxy_.serving_)
-    proxy_.way_.queue->release(holder);
-  else if (gone && proxy_.attached_)
-    deferred_.push_back({holder});
+  if (proxy_.serving_ || gone)
+    tell_leader([holder](QueueEndpoint& leader) { leader.release(holder); });
 }
 
 // ---- settlements --------------------------------------------------------------------------------
 
+void ClientConsumers::tell_leader(LeaderCall call) {
+  if (proxy_.serving_)
+    call(*proxy_.way_.queue);
+  else if (proxy_.attached_)
+    deferred_.push_back(std::move(call));
+}
+
 void ClientConsumers::send_settlement(HolderId holder, std::span<const Position> positions,
                                       Settle how, std::string_view headers) {
-  if (proxy_.serving_)
-    proxy_.way_.queue->settle(holder, positions, how, headers);
-  else if (proxy_.attached_ && !positions.empty())
-    deferred_.push_back({holder, {positions.begin(), positions.end()}, how, std::string(headers)});
+  if (proxy_.serving_) return proxy_.way_.queue->settle(holder, positions, how, headers);
+  tell_leader([holder, how, kept = std::vector(positions.begin(), positions.end()),
+               added = std::string(headers)](QueueEndpoint& leader) {
+    leader.settle(holder, kept, how, added);
+  });
 }
 
 void ClientConsumers::note_remembered(std::size_t weight_before) {
@@ -199,9 +205,7 @@ void ClientConsumers::on_served() {
   const std::uint64_t epoch = proxy_.epoch_;
   const auto leader = proxy_.way_.queue;
   checked_pauses_ = pauses_;
-  for (const Deferred& one : std::exchange(deferred_, {}))
-    one.positions.empty() ? leader->release(one.holder)
-                          : leader->settle(one.holder, one.positions, one.how, one.headers);
+  for (const LeaderCall& call : std::exchange(deferred_, {})) call(*leader);
   if (epoch == proxy_.epoch_) settlements_.repeat(*leader);
   if (epoch == proxy_.epoch_ && !former_) resubscribe();
   host_.want_ticks(proxy_.def_->uid);

@@ -55,13 +55,7 @@ class ClientConsumers {
  private:
   friend class ClientConsumer;
 
-  /// A settlement, or without positions a release, between a report and the leader's answer.
-  struct Deferred {
-    HolderId holder;
-    std::vector<Position> positions{};
-    Settle how{Settle::requeue};
-    std::string headers{};
-  };
+  using LeaderCall = std::function<void(QueueEndpoint&)>;
 
   bool is_stream() const { return proxy_.def_->type == metadata::QueueType::stream; }
   /// Whether the deliveries that arrive are known to belong to this node.
@@ -76,6 +70,8 @@ class ClientConsumers {
   template <class F>
   void each(const F& visit);
   void withdraw(HolderId holder);
+  /// Without a leader the call is dropped, because the next report has its result.
+  void tell_leader(LeaderCall call);
   void send_settlement(HolderId holder, std::span<const Position> positions, Settle how,
                        std::string_view headers);
   void remember(const Held& held, Settle how, const PendingReturns::Headers& headers) {
@@ -98,7 +94,7 @@ class ClientConsumers {
   std::map<HolderId, ClientConsumer> all_;
   std::vector<HolderId> due_;
   std::set<std::pair<Millis, HolderId>> timers_;  ///< holder 0 stands for the drain
-  std::vector<Deferred> deferred_;
+  std::vector<LeaderCall> deferred_;              ///< made between a report and the leader's answer
 
   PendingSettlements settlements_;
   Millis forget_at_{0};          ///< set if the leader is too old to confirm the settlements

@@ -8,12 +8,12 @@
 namespace warren::broker {
 
 void PendingReturns::add(const Held& held, Settle how, const Headers& headers, bool sent) {
-  all_.push_back({{0, held.position, held.body_bytes, held.counts}, how, sent, headers});
+  all_.push_back({{kNodeHolder, held.position, held.body_bytes, held.counts}, how, sent, headers});
   count_weight(all_.size() - 1);
 }
 
 void PendingReturns::add_all(HeldRing held, Settle how, bool sent) {
-  weight_ += held.size() * (sizeof(Return) / sizeof(Holding));
+  weight_ += held.size() * (sizeof(Return) / kUnitBytes);
   released_.push_back({std::move(held), how, sent, all_.size()});
 }
 
@@ -24,8 +24,10 @@ void PendingReturns::list_released() {
   for (const Released& released : std::exchange(released_, {})) {
     for (; next < released.behind; ++next) all_.push_back(single[next]);
     released.held.each([&](const Held& held) {
-      all_.push_back(
-          {{0, held.position, held.body_bytes, held.counts}, released.how, released.sent, nullptr});
+      all_.push_back({{kNodeHolder, held.position, held.body_bytes, held.counts},
+                      released.how,
+                      released.sent,
+                      nullptr});
     });
   }
   for (; next < single.size(); ++next) all_.push_back(single[next]);
@@ -36,12 +38,12 @@ void PendingReturns::count_weight(std::size_t from) {
   if (from == 0) {
     weight_ = 0;
     for (const Released& released : released_)
-      weight_ += released.held.size() * (sizeof(Return) / sizeof(Holding));
+      weight_ += released.held.size() * (sizeof(Return) / kUnitBytes);
   }
   for (std::size_t i = from; i < all_.size(); ++i) {
     const Headers& headers = all_[i].headers;
     const bool is_first_user = headers && (i == 0 || all_[i - 1].headers != headers);
-    weight_ += (sizeof(Return) + (is_first_user ? headers->size() : 0)) / sizeof(Holding);
+    weight_ += (sizeof(Return) + (is_first_user ? headers->size() : 0)) / kUnitBytes;
   }
 }
 
@@ -77,7 +79,7 @@ void PendingReturns::claim(bool takes_counts, std::vector<Holding>& holdings) {
     std::erase_if(all_, [](const Return& one) { return one.sent && !is_rejection(one.how); });
   for (Return& one : all_) {
     if (!takes_counts && one.sent) one.how = Settle::reject;
-    one.holding.holder = takes_counts && !is_rejection(one.how) ? kReturned : kRejected;
+    one.holding.claim = is_rejection(one.how) ? Claim::rejected : Claim::returned;
     holdings.push_back(one.holding);
   }
   count_weight(0);
@@ -90,10 +92,10 @@ void PendingReturns::settle_claimed(QueueEndpoint& leader) {
   std::vector<Position> run;
   for (std::size_t i = 0; i < all.size(); ++i) {
     const Return& one = all[i];
-    if (one.holding.holder == 0) continue;
+    if (!one.holding.is_settled()) continue;
     run.push_back(one.holding.position);
     const Return* const next = i + 1 < all.size() ? &all[i + 1] : nullptr;
-    if (next != nullptr && next->holding.holder == one.holding.holder && next->how == one.how &&
+    if (next != nullptr && next->holding.is_settled() && next->how == one.how &&
         next->headers == one.headers)
       continue;
     leader.settle(one.holding.holder, run, one.how,

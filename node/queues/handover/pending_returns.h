@@ -25,7 +25,7 @@ class PendingReturns {
   /// Adds all deliveries of a holder that has gone, in constant time.
   void add_all(HeldRing held, Settle how, bool sent);
   bool empty() const { return all_.empty() && released_.empty(); }
-  /// The memory that they take, in units of one Holding.
+  /// The memory that they take, in units of kUnitBytes.
   std::size_t weight() const { return weight_; }
 
   /// Adds the holdings for a new leader. A leader that does not take counts hears only of the
@@ -41,8 +41,11 @@ class PendingReturns {
   void forget_asked();
 
  private:
+  /// A plain acknowledgement takes about this much, with the spare capacity of its list.
+  static constexpr std::size_t kUnitBytes = 24;
+
   struct Return {
-    Holding holding;  ///< its holder is 0 until it is claimed
+    Holding holding;  ///< it counts as held until it is claimed
     Settle how;
     bool sent;
     Headers headers;

@@ -22,7 +22,8 @@ class PendingSettlements {
   /// `is_sent`: a leader has been told.
   void add(const Held& held, Settle how, const PendingReturns::Headers& headers, bool is_sent) {
     if (how == Settle::ack || (how == Settle::reject && !headers))
-      plain_.push_back({how == Settle::ack ? 0 : kRejected, held.position, held.body_bytes});
+      plain_.push_back({held.position, held.body_bytes,
+                        how == Settle::ack ? Claim::acknowledged : Claim::rejected});
     else if (how != Settle::unseen)
       returns_.add(held, how, headers, is_sent);
   }
@@ -30,14 +31,16 @@ class PendingSettlements {
 
   void claim(bool takes_counts, std::vector<Holding>& holdings) {
     returns_.claim(takes_counts, holdings);
-    holdings.insert(holdings.end(), plain_.begin(), plain_.end());
+    for (const Plain& one : plain_)
+      holdings.push_back(
+          {kNodeHolder, one.position, one.body_bytes, Holding::kUnknownCounts, one.claim});
   }
   /// The leader holds the claimed rejections and returns until they are repeated.
   void repeat(QueueEndpoint& leader) {
     std::vector<Position> rejected;
-    for (const Holding& holding : plain_)
-      if (holding.holder == kRejected) rejected.push_back(holding.position);
-    if (!rejected.empty()) leader.settle(kRejected, rejected, Settle::reject);
+    for (const Plain& one : plain_)
+      if (one.claim == Claim::rejected) rejected.push_back(one.position);
+    if (!rejected.empty()) leader.settle(kNodeHolder, rejected, Settle::reject);
     returns_.settle_claimed(leader);
   }
 
@@ -57,7 +60,13 @@ class PendingSettlements {
   }
 
  private:
-  std::vector<Holding> plain_;  ///< acknowledgements, and rejections that count and add nothing
+  struct Plain {
+    Position position;
+    std::uint32_t body_bytes;
+    Claim claim;
+  };
+
+  std::vector<Plain> plain_;  ///< acknowledgements, and rejections that count and add nothing
   std::size_t asked_{0};
   PendingReturns returns_;
 };

@@ -109,7 +109,7 @@ bool ClientSide::on_deliver(Op op, In& in, const BlockRef& block) {
   ++flow.deliveries;
   flow.bytes += d.message.record_size() + kDeliveryCost;
   flow.permit.charge.clear();
-  EarlierHome::is_notice(d) ? flow.sink->on_notice(d.message.body()) : flow.sink->deliver(d);
+  if (link_.takes_hand_over() || !EarlierHome::pass_notice(d, *flow.sink)) flow.sink->deliver(d);
   renew_grant(d.holder, flow);
   return true;
 }
@@ -130,6 +130,7 @@ void ClientSide::send_request(metadata::QueueUid uid, HolderId holder, const Lea
 void ClientSide::settle(metadata::QueueUid uid, HolderId holder, std::span<const Position> positions,
                         Settle how, std::string_view headers) {
   if (!reachable_) return;
+  if (holder == kNodeHolder && !link_.takes_hand_over()) holder = EarlierHome(*this).holder_of_repeated(is_rejection(how));
   while (!positions.empty()) {
     const auto part = positions.first(std::min(positions.size(), kPositionsTogether));
     positions = positions.subspan(part.size());

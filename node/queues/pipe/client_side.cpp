@@ -298,21 +298,11 @@ void ClientSide::leave(metadata::QueueUid uid, bool drains) {
 
 void ClientSide::attach(metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment) {
   if (!reachable_) return;
-  const bool takes_counts = link_.takes_hand_over() || link_.takes_version(5);
-  Out out = op(takes_counts ? Op::attach_counted : link_.second() ? Op::attach_active : Op::attach);
+  if (!link_.takes_hand_over()) return EarlierHome(*this).send_report(uid, term, attachment);
+  Out out = op(Op::report);
   out.num(uid);
   out.num(term);
-  out.num(attachment.first);
-  put_holdings(out, attachment.holdings);
-  if (!link_.second()) return;
-  out.num(attachment.subscribers.active);
-  out.num(attachment.subscribers.count);
-  out.num(attachment.subscribers.again);
-  const int flags = (attachment.subscribers.ever ? kEverConsumed : 0) | (attachment.subscribers.is_draining ? kIsDraining : 0) |
-                    (attachment.reports_consumers ? 0 : kOnlyPublishes);
-  out.u8(static_cast<std::uint8_t>(link_.takes_hand_over() ? flags : flags & kEverConsumed));
-  if (takes_counts)  // kUnknownCounts becomes 0, which takes one byte
-    for (const Holding& holding : attachment.holdings) out.num(holding.counts + 1U);
+  put_report(out, attachment);
 }
 
 void ClientSide::ask_who_leads(metadata::QueueUid uid) {
@@ -432,6 +422,12 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
       const auto found = consumers_.find(in.num());
       const std::string_view notice = in.text();
       if (in.ok() && found != consumers_.end()) found->second.sink->on_notice(notice);
+      return in.ok();
+    }
+    case Op::role: {
+      const auto found = consumers_.find(in.num());
+      const RoleNotice notice{in.num(), in.u8() != 0};
+      if (in.ok() && found != consumers_.end()) found->second.sink->on_role(notice);
       return in.ok();
     }
     default: return false;

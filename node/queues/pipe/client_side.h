@@ -31,6 +31,7 @@ class ClientSide {
   // ---- for RemoteQueue; see QueueEndpoint
   bool reachable() const { return reachable_; }
   const Link& link() const { return link_; }
+  bool takes_counts() const { return link_.takes_hand_over() || link_.takes_version(5); }
   void publish(const metadata::QueueDef& queue, PublishBatch& batch, std::span<const RecordRef> records);
   void subscribe(const metadata::QueueDef& queue, ConsumerSpec spec, ConsumerSink& sink,
                  std::function<void(QueueError)> done);

@@ -14,6 +14,23 @@ namespace {
 /// Its value is the reference of the query, or false.
 constexpr const char* kQueryArgument = "x-stream-query";
 constexpr const char* kFenceArgument = "x-stream-fence";
+constexpr const char* kGroupArgument = "x-stream-group";
+constexpr const char* kPartitionArgument = "x-stream-partition";
+constexpr const char* kJoinedArgument = "x-stream-joined-ms";
+
+/// No message has this position. A delivery with it is a notice, and a settlement that begins with
+/// it has a PlaceReport as its headers.
+constexpr Position kLoanPosition = 0;
+constexpr HolderId kRejectedHolder = kHoldersPerSession - 1, kReturnedHolder = kRejectedHolder - 1;
+
+Claim claim_of(const Holding& holding) {
+  switch (holding.holder) {
+    case 0: return Claim::acknowledged;
+    case kRejectedHolder: return Claim::rejected;
+    case kReturnedHolder: return Claim::returned;
+    default: return holding.position >= kNoticePositions ? Claim::role : Claim::held;
+  }
+}
 
 void deliver_carrier(ConsumerSink& sink, Position position, std::string_view body) {
   const BlockRef block = make_carrier(kLeaderAnswer, {}, body, 0);
@@ -23,9 +40,46 @@ void deliver_carrier(ConsumerSink& sink, Position position, std::string_view bod
 }  // namespace
 
 void EarlierHome::adapt(ConsumerSpec& spec) {
+  if (const auto group = std::exchange(spec.group, nullptr)) {
+    spec.arguments.set(kGroupArgument, FieldValue(group->name));
+    spec.arguments.set(kPartitionArgument, FieldValue(group->partition));
+    spec.arguments.set(kJoinedArgument, FieldValue(group->joined_ms));
+  }
   if (!std::exchange(spec.settled_by_node, false)) return;
   spec.no_ack = false;
   spec.prefetch = 0;
+}
+
+bool EarlierHome::pass_notice(const Delivery& delivery, ConsumerSink& sink) {
+  const bool is_role =
+      delivery.position >= kNoticePositions && delivery.message.native().format == kLeaderAnswer;
+  if (is_role) sink.on_role({delivery.position, delivery.message.body() == "1"});
+  if (delivery.position == kLoanPosition) sink.on_notice(delivery.message.body());
+  return is_role || delivery.position == kLoanPosition;
+}
+
+HolderId EarlierHome::holder_of_repeated(bool is_rejected) const {
+  return is_rejected || !side_.takes_counts() ? kRejectedHolder : kReturnedHolder;
+}
+
+void EarlierHome::send_report(metadata::QueueUid uid, std::uint64_t term, Attachment report) {
+  for (Holding& holding : report.holdings)
+    if (holding.is_settled() && !holding.is_acknowledged())
+      holding.holder = holder_of_repeated(holding.claim == Claim::rejected);
+  const Op uncounted = side_.link().second() ? Op::attach_active : Op::attach;
+  const Op op = side_.takes_counts() ? Op::attach_counted : uncounted;
+  Out out = side_.op(op);
+  out.num(uid);
+  out.num(term);
+  out.num(report.first);
+  put_holdings(out, report.holdings);
+  if (op == Op::attach) return;
+  out.num(report.subscribers.active);
+  out.num(report.subscribers.count);
+  out.num(report.subscribers.again);
+  out.u8(report.subscribers.ever ? 1 : 0);
+  if (op == Op::attach_counted)
+    for (const Holding& holding : report.holdings) out.num(holding.counts + 1U);
 }
 
 void EarlierHome::send_grant(metadata::QueueUid uid, HolderId holder, const Grant& last,
@@ -49,6 +103,8 @@ void EarlierHome::send_request(metadata::QueueUid uid, HolderId holder,
     positions.insert(positions.begin(), kLoanPosition);
     return side_.settle(uid, holder, positions, Settle::ack, place->report);
   }
+  if (const auto* step_down = std::get_if<StepDown>(&request))
+    return side_.settle(uid, holder, step_down->notices, Settle::ack);
   side_.get(uid, holder, false, [done](const GetResult& got) {
     done({got.error, got.error == QueueError::none && got.remaining == 0});
   });
@@ -87,6 +143,39 @@ void EarlierHome::fail_query(HolderId holder, QueueError error) {
   if (const std::uint64_t id = side_.requests_.oldest_of(holder)) side_.fail_requests({id}, error);
 }
 
+void EarlierClient::adapt(ConsumerSpec& spec) {
+  const FieldValue* const name =
+      spec.stream_protocol ? spec.arguments.find(kGroupArgument) : nullptr;
+  if (name == nullptr) return;
+  const auto number = [&spec](const char* key) {
+    const FieldValue* const value = spec.arguments.find(key);
+    return value == nullptr ? -1 : value->as_int().value_or(-1);
+  };
+  spec.group = std::make_shared<const GroupMembership>(
+      GroupMembership{std::string(name->as_string().value_or("")), number(kPartitionArgument),
+                      number(kJoinedArgument)});
+}
+
+Attachment EarlierClient::take_report(Op op, In& in) {
+  Attachment report;
+  report.first = in.num();
+  report.holdings = take_holdings(in);
+  if (op != Op::attach) {
+    Subscribers& subscribers = report.subscribers;
+    subscribers.active = in.num(kHoldersPerSession - 1);
+    subscribers.count = static_cast<std::uint32_t>(in.num(kPositionsMax));
+    subscribers.again = static_cast<std::uint32_t>(in.num(subscribers.count));
+    subscribers.ever = in.u8() != 0;
+  }
+  for (Holding& holding : report.holdings) {
+    if (op == Op::attach_counted)
+      holding.counts = static_cast<std::uint32_t>(in.num(UINT32_MAX)) - 1U;
+    holding.claim = claim_of(holding);
+    if (holding.is_settled()) holding.holder = kNodeHolder;
+  }
+  return report;
+}
+
 std::pair<HolderId, Grant> EarlierClient::take_grant(Op op, In& in) const {
   if (op == Op::credit) (void)in.num();  // the queue
   const HolderId holder = in.num();
@@ -101,6 +190,10 @@ std::pair<HolderId, Grant> EarlierClient::take_grant(Op op, In& in) const {
 
 void EarlierClient::write_notice(HolderId holder, std::string_view notice) {
   deliver_carrier(*side_.consumers_.at(holder), kLoanPosition, notice);
+}
+
+void EarlierClient::write_role(HolderId holder, RoleNotice notice) {
+  deliver_carrier(*side_.consumers_.at(holder), notice.number, notice.is_active ? "1" : "0");
 }
 
 bool EarlierClient::serve_query(ServedQueue& queue, std::uint64_t request, HolderId holder,
@@ -121,12 +214,19 @@ bool EarlierClient::serve_query(ServedQueue& queue, std::uint64_t request, Holde
   return true;
 }
 
-bool EarlierClient::take_place_report(ServedQueue& queue, HolderId holder,
-                                      std::span<const Position> positions,
-                                      std::string_view headers) {
-  if (headers.empty() || positions.empty() || positions.front() != kLoanPosition) return false;
-  queue.request(holder, PlaceReport{std::string(headers), {positions.begin() + 1, positions.end()}},
-                {});
+bool EarlierClient::serve_settlement(ServedQueue& queue, HolderId holder,
+                                     std::span<const Position> positions, Settle how,
+                                     std::string_view headers) const {
+  if (positions.empty()) return false;
+  if (holder >= kReturnedHolder)
+    queue.settle(side_.mapped(kNodeHolder), positions, how, headers);
+  else if (positions.front() == kLoanPosition && !headers.empty())
+    queue.request(side_.mapped(holder),
+                  PlaceReport{std::string(headers), {positions.begin() + 1, positions.end()}}, {});
+  else if (positions.front() >= kNoticePositions && queue.def().type == metadata::QueueType::stream)
+    queue.request(side_.mapped(holder), StepDown{{positions.begin(), positions.end()}}, {});
+  else
+    return false;
   return true;
 }
 

@@ -51,6 +51,8 @@ void HomeConsumer::cancelled() { side_.write_cancelled(holder_); }  // the end o
 
 void HomeConsumer::on_notice(std::string_view notice) { side_.write_notice(holder_, notice); }
 
+void HomeConsumer::on_role(RoleNotice notice) { side_.write_role(holder_, notice); }
+
 void HomeConsumer::activated() { side_.write_active(holder_, true); }
 
 void HomeConsumer::deactivated() { side_.write_active(holder_, false); }
@@ -122,6 +124,14 @@ void HomeSide::write_notice(HolderId holder, std::string_view notice) {
   Out out = op(Op::notice);
   out.num(holder);
   out.text(notice);
+}
+
+void HomeSide::write_role(HolderId holder, RoleNotice notice) {
+  if (!link_.takes_hand_over()) return EarlierClient(*this).write_role(holder, notice);
+  Out out = op(Op::role);
+  out.num(holder);
+  out.num(notice.number);
+  out.u8(notice.is_active ? 1 : 0);
 }
 
 bool HomeSide::on_grant(Op op, In& in) {

@@ -272,6 +272,7 @@ bool HomeSide::on_subscribe(In& in) {
   const HolderId holder = spec.holder;
   spec.holder = mapped(holder);
   spec.node = peer_;
+  EarlierClient::adapt(spec);
   consumers_.emplace(holder, std::make_unique<HomeConsumer>(*this, uid, holder, options_.consumer_window, request));
   consumers_.at(holder)->charge.emplace(peer_memory_.charges, host_.consumer_account(), spec.connection);
   in_session(uid, [this, request, uid, holder, spec](const std::shared_ptr<ServedQueue>& queue) {
@@ -333,7 +334,7 @@ bool HomeSide::on_settle(In& in, bool with_headers) {
   }
   // Nothing is held in a queue that is not known, and nothing of it was delivered.
   const auto queue = host_.local_queues().local_queue(uid);
-  if (queue && !EarlierClient::take_place_report(*queue, mapped(holder), positions, headers))
+  if (queue && !EarlierClient(*this).serve_settlement(*queue, holder, positions, how, headers))
     queue->settle(mapped(holder), positions, how, headers);
   return true;
 }
@@ -441,9 +442,7 @@ bool HomeSide::on_op(Op op, In& in) {
     case Op::settle:
     case Op::settle_with: return on_settle(in, op == Op::settle_with);
     case Op::ask: return on_ask(in);
-    case Op::attach:
-    case Op::attach_active:
-    case Op::attach_counted: return on_attach(in, op);
+    case Op::report: case Op::attach: case Op::attach_active: case Op::attach_counted: return on_attach(in, op);
     case Op::who_leads: {
       const metadata::QueueUid uid = in.num();
       if (in.ok()) host_.local_queues().on_who_leads(peer_, uid);

@@ -36,6 +36,7 @@ class HomeConsumer final : public ConsumerSink {
   void activated() override;
   void deactivated() override;
   void on_notice(std::string_view notice) override;
+  void on_role(RoleNotice notice) override;
   void starts_at(Position position) override { begin_ = position; }
   Position begin() const { return begin_; }  ///< of a stream's consumer; 0 = it is not told
   metadata::QueueUid uid() const { return uid_; }
@@ -125,6 +126,7 @@ class HomeSide {
   std::size_t allowance() const { return peer_memory_.limits.allowance; }
   void write_wants(HolderId holder, std::size_t bytes);
   void write_cancelled(HolderId holder);
+  void write_role(HolderId holder, RoleNotice notice);
   void write_notice(HolderId holder, std::string_view notice);
   void write_active(HolderId holder, bool active);
   void settled(std::uint64_t id, PublishBatch& batch);

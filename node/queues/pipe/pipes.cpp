@@ -126,6 +126,7 @@ struct Pipes::Peer final : LinkUser {
       case Op::forget_kept:
       case Op::wants:
       case Op::notice:
+      case Op::role:
       case Op::lost:
       case Op::leads:
       case Op::serves:

@@ -72,8 +72,8 @@ class RemoteQueue final : public QueueEndpoint {
   /// Of a queue with several copies: see ClientSide.
   void leave(bool drains = false) { side_.leave(def_->uid, drains); }
   const Link& link() const { return side_.link(); }
-  /// Whether the queue's node is told Holding::counts, and knows kReturned.
-  bool takes_counts() const { return link().takes_hand_over() || link().takes_version(5); }
+  /// Whether the queue's node is told Holding::counts, and knows Claim::returned.
+  bool takes_counts() const { return side_.takes_counts(); }
 
  private:
   template <class T, class Read>

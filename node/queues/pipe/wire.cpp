@@ -118,17 +118,53 @@ std::vector<Holding> take_holdings(In& in) {
   return out;
 }
 
+void put_report(Out& out, const Attachment& report) {
+  const Subscribers& subscribers = report.subscribers;
+  out.num(report.first);
+  out.num(subscribers.active);
+  out.num(subscribers.count);
+  out.num(subscribers.again);
+  for (const bool flag : {subscribers.ever, subscribers.is_draining, report.reports_consumers}) out.u8(flag ? 1 : 0);
+  put_holdings(out, report.holdings);
+  for (const Holding& holding : report.holdings) {
+    out.num(holding.counts + 1U);  // kUnknownCounts becomes 0, which takes one byte.
+    out.num(static_cast<std::uint64_t>(holding.claim));
+  }
+}
+
+Attachment take_report(In& in) {
+  Attachment report;
+  Subscribers& subscribers = report.subscribers;
+  report.first = in.num();
+  subscribers.active = in.num(kHoldersPerSession - 1);
+  subscribers.count = static_cast<std::uint32_t>(in.num(kPositionsMax));
+  subscribers.again = static_cast<std::uint32_t>(in.num(subscribers.count));
+  for (bool* flag : {&subscribers.ever, &subscribers.is_draining, &report.reports_consumers}) *flag = in.u8() != 0;
+  report.holdings = take_holdings(in);
+  for (Holding& holding : report.holdings) {
+    holding.counts = static_cast<std::uint32_t>(in.num(UINT32_MAX)) - 1U;
+    holding.claim = static_cast<Claim>(in.num(static_cast<std::uint64_t>(Claim::role)));
+    if (holding.is_settled() != (holding.holder == kNodeHolder)) in.fail();
+  }
+  return report;
+}
+
 void put_consumer(Out& out, const ConsumerSpec& spec) {
   out.num(spec.holder);
   out.text(spec.tag);
   out.u8(static_cast<std::uint8_t>((spec.no_ack ? 1 : 0) | (spec.exclusive ? 2 : 0) | (spec.again ? 4 : 0) |
-                                   (spec.stream_protocol ? 8 : 0) | (spec.settled_by_node ? 16 : 0) | (spec.is_sole ? 32 : 0)));
+                                   (spec.stream_protocol ? 8 : 0) | (spec.settled_by_node ? 16 : 0) | (spec.is_sole ? 32 : 0) |
+                                   (spec.group ? 64 : 0)));
   out.num(static_cast<std::uint32_t>(spec.priority));
   out.num(spec.prefetch);
   out.text(spec.arguments.encode());
   out.text(spec.channel_name);
   out.text(spec.user);
   out.num(spec.connection);
+  if (!spec.group) return;
+  out.text(spec.group->name);
+  out.fixed(static_cast<std::uint64_t>(spec.group->partition));
+  out.fixed(static_cast<std::uint64_t>(spec.group->joined_ms));
 }
 
 ConsumerSpec take_consumer(In& in, bool* has_bad_arguments) {
@@ -154,6 +190,9 @@ ConsumerSpec take_consumer(In& in, bool* has_bad_arguments) {
   spec.channel_name = in.text();
   spec.user = in.text();
   spec.connection = in.num();
+  if ((flags & 64) != 0)
+    spec.group = std::make_shared<const GroupMembership>(
+        GroupMembership{std::string(in.text()), static_cast<std::int64_t>(in.fixed()), static_cast<std::int64_t>(in.fixed())});
   return spec;
 }
 
@@ -166,6 +205,8 @@ void put_request(Out& out, const LeaderRequest& request) {
   } else if (const auto* place = std::get_if<PlaceReport>(&request)) {
     out.text(place->report);
     put_positions(out, place->held);
+  } else if (const auto* step_down = std::get_if<StepDown>(&request)) {
+    put_positions(out, step_down->notices);
   }
 }
 
@@ -173,6 +214,7 @@ LeaderRequest take_request(In& in) {
   const std::uint64_t index = in.num(std::variant_size_v<LeaderRequest> - 1);
   if (index == 1) return EndQuery{};
   if (index == 2) return PlaceReport{std::string(in.text()), take_positions(in)};
+  if (index == 3) return StepDown{take_positions(in)};
   const std::uint8_t flags = in.u8();
   FactsQuery query{.sets_fence = (flags & 2) != 0};
   if ((flags & 1) != 0) query.reference.emplace(in.text());

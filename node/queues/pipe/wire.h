@@ -120,15 +120,16 @@ enum class Op : std::uint8_t {
   publish_next = 10,  ///< uid, number, then as publish: to a queue with several copies
   attach = 11,      ///< uid, term, number of the first publish to come, holdings
   who_leads = 12,   ///< uid
-  attach_active = 13,  ///< version 2: as attach, then Subscribers: active (0 = not here), count, again, ReportFlags
+  attach_active = 13,  ///< version 2: as attach, then Subscribers: active (0 = not here), count, again, ever
   allow = 14,       ///< versions 2 to 6: holder, how many deliveries it may get in all since it subscribed
   same_block = 15,  ///< version 3: as block, without bytes: those of the last block in this message
   settle_with = 16, ///< as settle, then the headers to add; needs the feature flag compat_level
-  attach_counted = 17,  ///< version 5: as attach_active, then the counts of each holding
+  attach_counted = 17,  ///< versions 5 and 6: as attach_active, then the counts of each holding
   publish_unconfirmed = 18,  ///< version 6: as publish_next, for a client that has asked for no confirm
   permit = 19,      ///< only version 6: holder, bytes: its next delivery may have this size
   grant = 28,       ///< version 7: holder, Grant
   request = 29,     ///< version 7: request or 0, uid, holder, LeaderRequest
+  report = 45,      ///< version 7: uid, term, Attachment
   // both ways
   reply = 20,       ///< token, record: a direct reply
   reply_known = 21, ///< request, token
@@ -155,6 +156,7 @@ enum class Op : std::uint8_t {
   deliver_again = 42,  ///< holder, the head of a delivery, the number of a kept record
   forget_kept = 43,
   notice = 44,  ///< version 7: holder, bytes for ConsumerSink::on_notice
+  role = 46,    ///< version 7: holder, RoleNotice
 };
 
 enum class GetMode : std::uint8_t {
@@ -162,9 +164,6 @@ enum class GetMode : std::uint8_t {
   removed = 1,       ///< before version 7: nobody settles the message
   node_settles = 2,  ///< version 7
 };
-
-/// Only the first of these is sent before version 7.
-enum ReportFlags : std::uint8_t { kEverConsumed = 1, kIsDraining = 2, kOnlyPublishes = 4 };
 
 /// All that a consumer's node allows the home node. The totals count from the subscription.
 struct Grant {
@@ -191,6 +190,8 @@ std::vector<Position> take_positions(In& in);
 
 void put_holdings(Out& out, std::span<const Holding> holdings);
 std::vector<Holding> take_holdings(In& in);
+void put_report(Out& out, const Attachment& report);
+Attachment take_report(In& in);
 
 void put_consumer(Out& out, const ConsumerSpec& spec);
 /// Arguments that are no valid table fail `in`, or set `*has_bad_arguments` if that is given.

@@ -40,10 +40,8 @@ inline constexpr Position kLostLead = Position{1} << 30;
 using HolderId = std::uint64_t;
 /// A leader puts the number of a session in front of the holders of another node. A session has this many.
 inline constexpr HolderId kHoldersPerSession = HolderId{1} << 40;
-/// Holds what clients of a node rejected, until its node tells a new leader so. The largest that the pipe carries.
-inline constexpr HolderId kRejected = kHoldersPerSession - 1;
-/// Holds what they returned, unless the log has that return already or another client has the message by now.
-inline constexpr HolderId kReturned = kRejected - 1;
+/// Stands for a node itself. It holds the claimed rejections and returns until the node has repeated them.
+inline constexpr HolderId kNodeHolder = 0;
 
 struct Delivery {
   HolderId holder{};
@@ -55,6 +53,19 @@ struct Delivery {
   std::uint32_t failed_count{0};    ///< those of the returns that were failures (Settle::failed)
   std::uint32_t log_offset{0};      ///< of the body, from the first message of its log entry
   std::uint64_t log_entry{0};       ///< 0 = the body is in no log entry, or its place is not known
+};
+
+/// A consumer's membership in a group of the stream protocol.
+struct GroupMembership {
+  std::string name;
+  std::int64_t partition{-1};  ///< the stream's index in its super stream, or -1
+  std::int64_t joined_ms{-1};  ///< wall time; it orders the members
+};
+
+/// Tells a member of such a group whether it is the active one. The member keeps the number until it steps down.
+struct RoleNotice {
+  std::uint64_t number{0};
+  bool is_active{false};
 };
 
 /// A channel's side of a consumer.
@@ -88,6 +99,8 @@ class ConsumerSink {
   virtual void starts_at(Position) {}
   /// The leader of a stream has sent an encoded LoanNotice. It keeps its place among the deliveries.
   virtual void on_notice(std::string_view) {}
+  /// Only for a consumer with ConsumerSpec::group. Must not call back into the queue.
+  virtual void on_role(RoleNotice) {}
 };
 
 struct ConsumerSpec {
@@ -96,7 +109,7 @@ struct ConsumerSpec {
   bool no_ack{false};
   bool exclusive{false};
   bool again{false};               ///< a former leader had it
-  bool stream_protocol{false};     ///< it reads whole chunks, or joins a group (stream_requests.h)
+  bool stream_protocol{false};     ///< it reads whole chunks, or joins a group
   bool outlasts_outage{false};     ///< it waits for a leader for as long as the queue exists
   bool settled_by_node{false};     ///< with no_ack: the queue keeps each delivery until the client's node settles it
   bool is_sole{false};             ///< the queue belongs to its client, so consumers on absent nodes are obsolete
@@ -107,6 +120,7 @@ struct ConsumerSpec {
   std::string user;
   std::uint64_t connection{0};
   std::uint64_t node{0};           ///< member id of the client's node, 0 = this one
+  std::shared_ptr<const GroupMembership> group{};  ///< if it is set, the consumer gets roles and no messages
 
   bool removes_on_delivery() const { return no_ack && !settled_by_node; }
 };
@@ -129,14 +143,30 @@ enum class QueueError : std::uint8_t {
   no_memory,        ///< the leader's node has no memory for another consumer of this connection
 };
 
+/// Says what has become of a delivery that a node reports.
+enum class Claim : std::uint8_t {
+  held,
+  acknowledged,
+  rejected,  ///< the node will repeat the rejection
+  returned,  ///< it will repeat the return, which yields to the log and to every other claim
+  role,      ///< the position is the number of a RoleNotice
+};
+
 /// A delivery that some client still holds, or has acknowledged or rejected lately, as its node tells a new leader.
 struct Holding {
   static constexpr std::uint32_t kUnknownCounts = ~std::uint32_t{0};
 
-  HolderId holder{0};  ///< 0 = acknowledged; see also kRejected and kReturned
+  HolderId holder{0};  ///< kNodeHolder if the delivery is settled
   Position position{0};
   std::uint32_t body_bytes{0};
   std::uint32_t counts{kUnknownCounts};  ///< the encoded ReturnCounts with which it was delivered
+  Claim claim{Claim::held};
+
+  static Holding acknowledged(Position position, std::uint32_t body_bytes) {
+    return {kNodeHolder, position, body_bytes, kUnknownCounts, Claim::acknowledged};
+  }
+  bool is_acknowledged() const { return claim == Claim::acknowledged; }
+  bool is_settled() const { return claim != Claim::held && claim != Claim::role; }
 };
 
 /// The consumers that a queue had under former leaders.
@@ -145,7 +175,7 @@ struct Subscribers {
   std::uint32_t count{0};  ///< that will subscribe
   std::uint32_t again{0};  ///< of them, those whose clients have been told that they consume
   bool ever{false};        ///< there has been one
-  bool is_draining{false};  ///< deliveries of the former leader are still arriving, and a second report follows
+  bool is_draining{false};  ///< deliveries of the former leader are still arriving, and another report follows
 };
 
 /// The consumers of all nodes, as a new leader knows them when it takes a queue over.
@@ -265,7 +295,11 @@ struct PlaceReport {
   std::string report;            ///< an encoded LoanReport
   std::vector<Position> held{};  ///< the reader's deliveries, when its place is given back
 };
-using LeaderRequest = std::variant<FactsQuery, EndQuery, PlaceReport>;
+/// A member of a group has stopped consuming. It has no answer.
+struct StepDown {
+  std::vector<std::uint64_t> notices;  ///< the numbers of its RoleNotices
+};
+using LeaderRequest = std::variant<FactsQuery, EndQuery, PlaceReport, StepDown>;
 
 struct LeaderReply {
   QueueError error{QueueError::none};
@@ -303,7 +337,7 @@ class QueueEndpoint {
   /// One message for basic.get, to be settled under `holder`; `done` may be called at once.
   /// With `no_ack`, the caller acknowledges it on behalf of its client, and only the counters differ.
   virtual void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) = 0;
-  /// Only a stream answers these. release(holder) withdraws the request. `done` is empty for a PlaceReport.
+  /// Only a stream answers these. release(holder) withdraws the request. `done` is empty if it has no answer.
   virtual void request(HolderId /*holder*/, const LeaderRequest&, const OnReply& done) {
     if (done) done({QueueError::unsupported});
   }

@@ -33,7 +33,7 @@ class AbsenceListener {
   /// not called again. The node's consumers keep their messages and their places for the grace.
   virtual void suspend_node(std::uint64_t member, HolderId first) = 0;
   /// Applies the holdings of a node that has reported late, or in a new session. A message that
-  /// another client has by now stays with that client. Order: those of kReturned come last.
+  /// another client has by now stays with that client. Order: the returns come last.
   virtual void reclaim(std::uint64_t member, std::span<const Holding> holdings) = 0;
   /// Completes such a report. The messages that the node has not claimed never reached a client.
   virtual void resume_node(std::uint64_t member, const Subscribers& subscribers) = 0;
@@ -124,7 +124,7 @@ class ServedQueue : public QueueEndpoint, public AbsenceListener {
   virtual bool remembers_consumer() const { return false; }
   /// Resumes where the former leader stopped, one bounded step at a time. Returns false if it must
   /// be called again. `holdings`, passed with the first call, are the deliveries that clients still
-  /// hold, under their holder ids on this node; holder 0 marks acknowledged deliveries.
+  /// hold, under their holder ids on this node, or have settled lately.
   virtual bool take_over(std::vector<Holding> holdings, NodeReports reports) = 0;
   bool take_over(std::vector<Holding> holdings = {}) { return take_over(std::move(holdings), {}); }
   /// Announces that `member` will resend its unanswered publishes, from sequence number `first` on.

@@ -98,18 +98,13 @@ Held check_out(QueueState& state, const Holding& holding, bool is_last) {
   return held;
 }
 
-/// The holders of another node have the number of its session in front.
-bool is_held_as(const Holding& holding, HolderId special) {
-  return (holding.holder & kRejected) == special;
-}
-
 /// The former leader may have delivered the message after a return that it did not commit. It may
 /// also have committed the failure of a rejection, which the client's node is going to repeat.
 void restore_counts(QueueState& state, const Holding& holding) {
-  if (holding.holder == 0 || holding.counts == Holding::kUnknownCounts) return;
+  if (holding.is_acknowledged() || holding.counts == Holding::kUnknownCounts) return;
   const std::uint32_t logged = state.ledger.failures(holding.position).count;
   const bool is_repeated =
-      is_held_as(holding, kRejected) &&
+      holding.claim == Claim::rejected &&
       ReturnCounts::decode(logged).returns == ReturnCounts::decode(holding.counts).returns;
   if (logged < holding.counts || (logged > holding.counts && is_repeated))
     state.ledger.set_failures(holding.position, {holding.counts, 0});
@@ -159,7 +154,7 @@ void release_withheld(QueueState& state) {
 }
 
 bool is_known_return(const QueueState& state, const Holding& holding) {
-  if (!is_held_as(holding, kReturned)) return false;
+  if (holding.claim != Claim::returned) return false;
   const codec::Returns logged = state.ledger.failures(holding.position);
   return logged.count > holding.counts || logged.dead();
 }
@@ -179,7 +174,7 @@ void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
       restore_counts(state, holding);
       if (is_known_return(state, holding)) continue;
       state.withheld.erase(p, p + 1);
-    } else if (!is_held_as(holding, kReturned) && waits_for_redelivery(state, p)) {
+    } else if (holding.claim != Claim::returned && waits_for_redelivery(state, p)) {
       taken.insert(p, p + 1);
     } else {
       continue;
@@ -187,10 +182,10 @@ void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
     Held held = check_out(state, holding, taken.count() == state.waiting_count());
     held.persistent = held.logged = !is_transient;
     holders.hold(holding.holder, held);
-    if (holding.holder == 0) settled.push_back(p);
+    if (holding.is_acknowledged()) settled.push_back(p);
   }
   state.ready.take_returned(taken);
-  if (!settled.empty()) holders.acknowledge(0, settled);
+  if (!settled.empty()) holders.acknowledge(kNodeHolder, settled);
 }
 
 void TakeOver::forget(HolderId first, HolderId end) {
@@ -210,13 +205,13 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
     state.ledger.skip(holding.position);
     if (live.contains(holding.position) && !not_ready_.contains(holding.position))
       restore_counts(state, holding);
-    if (is_held_as(holding, kReturned))
+    if (holding.claim == Claim::returned)
       returns_.push_back(holding);
     else
       hold_again(state, holding, holders);
-    if (holding.holder == 0) settled.push_back(holding.position);
+    if (holding.is_acknowledged()) settled.push_back(holding.position);
   }
-  if (!settled.empty()) holders.acknowledge(0, settled);
+  if (!settled.empty()) holders.acknowledge(kNodeHolder, settled);
   for (; !returns_.empty() && steps < kStep; returns_.pop_back(), ++steps) {
     if (!is_known_return(state, returns_.back())) hold_again(state, returns_.back(), holders);
   }

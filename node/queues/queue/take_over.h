@@ -50,7 +50,7 @@ class TakeOver {
 
   std::vector<Holding> holdings_;
   NodeReports reports_;
-  std::vector<Holding> returns_;  ///< those of kReturned, which yield to all other holdings
+  std::vector<Holding> returns_;  ///< they yield to all other holdings
   RequeuedStretches at_back_;
   bool begun_{false};
   bool withholds_{false};

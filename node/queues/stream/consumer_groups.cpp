@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "node/queues/stream/entry_pack.h"
 #include "node/queues/stream/stream_requests.h"
 
 namespace warren::broker {
@@ -14,20 +13,14 @@ namespace {
 /// A new leader gives all members this long to join again, so that no role changes needlessly.
 constexpr Millis kRejoinMs = 500;
 
-std::int64_t group_argument(const ConsumerSpec& spec, std::string_view name) {
-  const FieldValue* value = spec.arguments.find(name);
-  return value == nullptr ? -1 : value->as_int().value_or(-1);
-}
-
 }  // namespace
 
 void ConsumerGroups::join(const ConsumerSpec& spec, ConsumerSink& sink) {
   Member& member = members_[spec.holder];
   member.sink = &sink;
-  if (const FieldValue* name = spec.arguments.find(kGroupArgument))
-    member.group = name->as_string().value_or("");
-  member.joined_ms = group_argument(spec, kJoinedArgument);
-  member.partition = group_argument(spec, kPartitionArgument);
+  member.group = spec.group->name;
+  member.joined_ms = spec.group->joined_ms;
+  member.partition = spec.group->partition;
   member.may_be_active = spec.again && member.notices.empty();
   if (member.may_be_active && !groups_.contains(member.group)) kept_.insert(member.group);
   if (!member.notices.empty()) kept_.erase(member.group);
@@ -43,7 +36,7 @@ void ConsumerGroups::inherit(HolderId holder, Position notice, Millis now) {
   waits_until_ = now + kRejoinMs;
 }
 
-void ConsumerGroups::settle(HolderId holder, std::span<const Position> notices) {
+void ConsumerGroups::step_down(HolderId holder, std::span<const Position> notices) {
   const auto found = members_.find(holder);
   if (found == members_.end()) return;
   Member& member = found->second;
@@ -132,18 +125,12 @@ bool ConsumerGroups::settle_roles(const Order& group, Millis wall_ms) {
 bool ConsumerGroups::notify(HolderId holder, bool active, Millis wall_ms) {
   Member& member = members_.at(holder);
   if (!member.sink->can_take()) return false;
-  // The clock makes the position differ from those of former leaders.
+  // The clock makes the number differ from those of former leaders.
   last_notice_ = std::max(last_notice_ + 1, kNoticePositions + static_cast<Position>(wall_ms));
   member.notices.insert(last_notice_);
   member.may_be_active = false;
   member.told_inactive = !active;
-  const BlockRef block = make_carrier(kLeaderAnswer, {}, active ? "1" : "0", wall_ms);
-  Delivery delivery;
-  delivery.holder = holder;
-  delivery.position = last_notice_;
-  delivery.message = MessageView(block->data());
-  delivery.block = &block;
-  member.sink->deliver(delivery);
+  member.sink->on_role({last_notice_, active});
   return true;
 }
 

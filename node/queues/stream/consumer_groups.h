@@ -14,15 +14,16 @@
 
 namespace warren::broker {
 
-/// A member is a subscription that gets notices, "active" or "inactive", as deliveries. It settles
-/// them only when it has stepped down, so a new leader learns from the nodes who is active.
+/// A member keeps its RoleNotices until it has stepped down, so a new leader learns from the nodes
+/// which member is active.
 /// Invariant: a member is told "active" only while no other member of its group holds a notice.
 class ConsumerGroups {
  public:
+  /// Requires: spec.group is set.
   void join(const ConsumerSpec& spec, ConsumerSink& sink);
   /// The holder has this notice from a former leader, and will join again.
   void inherit(HolderId holder, Position notice, Millis now);
-  void settle(HolderId holder, std::span<const Position> notices);
+  void step_down(HolderId holder, std::span<const Position> notices);
   void release_range(HolderId first, HolderId end);
   void cancel_all();
 

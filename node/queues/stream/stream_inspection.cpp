@@ -24,6 +24,8 @@ void StreamQueue::request(HolderId holder, const LeaderRequest& request, const O
     if (const auto report = decode_loan_report(place->report))
       lent_.on_report(holder, *report, place->held);
     idle_since_ = host_.wall_ms();
+  } else if (const auto* step_down = std::get_if<StepDown>(&request)) {
+    requests_.groups.step_down(holder, step_down->notices);
   } else if (const auto* query = std::get_if<FactsQuery>(&request)) {
     if (closed_) return done({QueueError::gone});
     if (auto fence = taken_.packs.fence(*query, *index_, host_.wall_ms())) {

@@ -176,7 +176,7 @@ void StreamQueue::apply_settings(QueueSettings settings) {
 
 QueueError StreamQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   if (over() || closed_) return over() ? over_ : QueueError::gone;
-  if (spec.stream_protocol && spec.arguments.find(kGroupArgument) != nullptr) {
+  if (spec.group) {
     requests_.groups.join(spec, sink);
     want_pump();
     return QueueError::none;
@@ -246,8 +246,6 @@ void StreamQueue::settle(HolderId holder, std::span<const Position> positions, S
     counters_.ack += positions.size();  // The node has sent them before it got the place.
   else if (readers_.all().contains(holder))
     counters_.ack += readers_.settle(holder, positions);
-  else
-    requests_.groups.settle(holder, positions);
   want_pump();
 }
 
@@ -263,7 +261,7 @@ void StreamQueue::release_range(HolderId first, HolderId end) {
 
 bool StreamQueue::take_over(std::vector<Holding> holdings, NodeReports reports) {
   for (const Holding& holding : holdings)
-    if (holding.holder != 0 && holding.position >= kNoticePositions)
+    if (holding.claim == Claim::role)
       requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
   for (const std::uint64_t member : reports.missing)
     if (host_.silence_ms(member) != 0) requests_.groups.await_node(member, end_of_grace(member));
@@ -291,12 +289,10 @@ void StreamQueue::forget_node(std::uint64_t member) {
 /// The deliveries count towards the prefetch of their readers. A node may report them twice.
 void StreamQueue::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
   for (const Holding& holding : holdings) {
-    if (holding.position >= kNoticePositions && requests_.groups.awaits(member, host_.steady_ms()))
+    if (holding.claim == Claim::role && requests_.groups.awaits(member, host_.steady_ms()))
       requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
-    if (holding.holder == 0 || holding.position >= kNoticePositions ||
-        lent_.all().contains(holding.holder))
-      continue;
-    readers_.hold(holding.holder, holding.position);
+    if (holding.claim == Claim::held && !lent_.all().contains(holding.holder))
+      readers_.hold(holding.holder, holding.position);
   }
 }
 

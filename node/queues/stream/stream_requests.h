@@ -1,6 +1,5 @@
 #pragma once
-// The records and arguments with which the stream protocol stores offsets and joins groups, and
-// the answer to a FactsQuery.
+// The record with which the stream protocol stores an offset, and the answer to a FactsQuery.
 
 #include <cstdint>
 #include <map>
@@ -15,16 +14,13 @@ namespace warren::broker {
 // The formats of records that are never stored in a stream, and never reach a client.
 inline constexpr NativeFormat kOffsetRequest{4};  ///< section: StoredOffset
 inline constexpr NativeFormat kWrappedChunk{5};   ///< body: the ordinary records of a chunk
-inline constexpr NativeFormat kLeaderAnswer{
-    6};  ///< body: a role, or an answer to an earlier release
+inline constexpr NativeFormat kLeaderAnswer{6};   ///< only for earlier releases
 
-// The arguments of a subscription with ConsumerSpec::stream_protocol.
+/// An argument of a subscription with ConsumerSpec::stream_protocol.
 inline constexpr std::string_view kSinceMsArgument = "x-stream-since-ms";
-inline constexpr std::string_view kGroupArgument = "x-stream-group";
-inline constexpr std::string_view kPartitionArgument = "x-stream-partition";
-inline constexpr std::string_view kJoinedArgument = "x-stream-joined-ms";
 
-/// Answers and notices have positions from here on. No message reaches them.
+/// No message reaches this position. Notices are numbered from here on, because earlier releases
+/// take them as deliveries.
 inline constexpr std::uint64_t kNoticePositions = std::uint64_t{1} << 46;
 
 struct StoredOffset {

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "node/queues/queue/queue_stores.h"
-#include "node/queues/stream/stream_requests.h"
 
 namespace warren::broker {
 
@@ -15,10 +14,6 @@ constexpr Millis kFirstRetryMs = 1'000, kLongestRetryMs = 30'000;
 /// A pipe would divide a much longer settlement.
 constexpr std::size_t kHeldPerReport = 1 << 15;
 constexpr int kReconciledPerTurn = 256;
-
-bool reads_messages(const ConsumerSpec& spec) {
-  return !spec.stream_protocol || spec.arguments.find(kGroupArgument) == nullptr;
-}
 
 }  // namespace
 
@@ -70,7 +65,7 @@ const StreamReader& StreamRoute::reader_of(const Subscription& subscription) con
 
 void StreamRoute::inherit(std::span<const Holding> holdings) {
   for (const Holding& holding : holdings)
-    if (holding.position < kNoticePositions)
+    if (holding.claim == Claim::held)
       subscriptions_.try_emplace(holding.holder, *this, holding.holder)
           .first->second.reader.held.add(held_at(holding.position));
 }
@@ -78,8 +73,7 @@ void StreamRoute::inherit(std::span<const Holding> holdings) {
 void StreamRoute::subscribe(ConsumerSpec spec, ConsumerSink& sink,
                             std::function<void(QueueError)> done) {
   auto filter = parse_stream_filter(spec.arguments);
-  if (!filter || !reads_messages(spec))
-    return leader_->subscribe(std::move(spec), sink, std::move(done));
+  if (!filter || spec.group) return leader_->subscribe(std::move(spec), sink, std::move(done));
   const HolderId holder = spec.holder;
   Subscription& added = subscriptions_.try_emplace(holder, *this, holder).first->second;
   added.client = added.reader.sink = &sink;
@@ -131,10 +125,10 @@ void StreamRoute::resume(HolderId holder) {
 
 /// The leader knows the end of the stream, and answers when the reports have reached it.
 void StreamRoute::request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
-  if (Subscription* subscription = find(holder)) {
-    report_if_moved(*subscription);
-    draining_.insert(holder);
-  }
+  Subscription* const subscription = find(holder);
+  if (subscription == nullptr) return leader_->request(holder, request, done);
+  report_if_moved(*subscription);
+  draining_.insert(holder);
   leader_->request(holder, request,
                    [weak = weak_from_this(), holder, done](const LeaderReply& reply) {
                      if (const auto route = weak.lock(); route && route->draining_.contains(holder))

@@ -4,11 +4,9 @@
 #include <utility>
 #include <vector>
 
-#include "node/queues/stream/stream_requests.h"
-
 namespace warren::stream_protocol {
 
-/// The member keeps the leader's notices unsettled for as long as its client may be consuming.
+/// The member keeps the leader's notices for as long as its client may be consuming.
 class GroupMember::State final : public broker::ConsumerSink,
                                  public std::enable_shared_from_this<State> {
  public:
@@ -19,9 +17,8 @@ class GroupMember::State final : public broker::ConsumerSink,
     broker::ConsumerSpec spec;
     spec.holder = holder_;
     spec.stream_protocol = true;
-    spec.arguments.set(std::string(broker::kGroupArgument), std::string(name));
-    spec.arguments.set(std::string(broker::kPartitionArgument), std::int64_t{partition});
-    spec.arguments.set(std::string(broker::kJoinedArgument), std::int64_t{link_.clock->wall_ms()});
+    spec.group = std::make_shared<const broker::GroupMembership>(
+        broker::GroupMembership{std::string(name), partition, link_.clock->wall_ms()});
     link_.queue->subscribe(std::move(spec), *this,
                            [weak = weak_from_this()](broker::QueueError error) {
                              if (const auto self = weak.lock())
@@ -41,10 +38,9 @@ class GroupMember::State final : public broker::ConsumerSink,
   }
 
   bool can_take() const override { return true; }
-  void deliver(const broker::Delivery& delivery) override {
-    later([notice = delivery.position, active = delivery.message.body() == "1"](State& state) {
-      state.on_role(notice, active);
-    });
+  void deliver(const broker::Delivery&) override {}  // A ChunkReader gets the messages.
+  void on_role(broker::RoleNotice notice) override {
+    later([notice](State& state) { state.change_role(notice.number, notice.is_active); });
   }
   void cancelled() override {
     later([](State& state) { state.events_.ended(); });
@@ -53,7 +49,7 @@ class GroupMember::State final : public broker::ConsumerSink,
  private:
   enum class Role : std::uint8_t { inactive, active, stepping_down };
 
-  void on_role(broker::Position notice, bool active) {
+  void change_role(std::uint64_t notice, bool active) {
     notices_.push_back(notice);
     if (role_ == Role::inactive && !active) return give_up_notices();
     if (role_ != (active ? Role::inactive : Role::active)) return;
@@ -61,7 +57,7 @@ class GroupMember::State final : public broker::ConsumerSink,
     events_.changed(active);
   }
   void give_up_notices() {
-    link_.queue->settle(holder_, std::exchange(notices_, {}), broker::Settle::ack);
+    link_.queue->request(holder_, broker::StepDown{std::exchange(notices_, {})}, {});
   }
   /// The events keep their order, whatever order the link gives to its functions.
   void later(std::function<void(State&)> event) {
@@ -79,7 +75,7 @@ class GroupMember::State final : public broker::ConsumerSink,
   const broker::HolderId holder_;
   const Events events_;
   std::vector<std::function<void(State&)>> due_;
-  std::vector<broker::Position> notices_;
+  std::vector<std::uint64_t> notices_;
   Role role_{Role::inactive};
   bool closed_{false};
 };

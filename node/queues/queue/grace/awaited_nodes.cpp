@@ -96,7 +96,7 @@ void AwaitedNodes::suspend(std::uint64_t member, HolderId first, bool is_taking_
 bool AwaitedNodes::move_holding(const Node& node, const Holding& holding) {
   const HolderId named = holding.holder % kHoldersPerSession;
   // A settlement does not say which holder has made it.
-  const bool is_settled = named == 0 || named >= kReturned;
+  const bool is_settled = holding.is_settled();
   for (const HolderId session : node.sessions) {
     const HolderId first = is_settled ? session : session + named;
     const HolderId end = first + (is_settled ? kHoldersPerSession : 1);
@@ -120,10 +120,10 @@ void AwaitedNodes::reclaim(std::uint64_t member, std::span<const Holding> holdin
     if (node == nodes_.end() || is_known_return(state_, holding) ||
         !move_holding(node->second, holding))
       others.push_back(holding);
-    else if (holding.holder == 0)
+    else if (holding.is_acknowledged())
       acknowledged.push_back(holding.position);
   }
-  queue_.settle(0, acknowledged, Settle::ack);
+  queue_.settle(kNodeHolder, acknowledged, Settle::ack);
   reclaim_deliveries(state_, others, queue_.holder_calls());
 }
 

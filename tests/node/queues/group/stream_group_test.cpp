@@ -161,8 +161,15 @@ class StreamRequestsTest : public StreamGroupTest, public testing::WithParamInte
       bodies.emplace_back(delivery.message.body());
     }
     void on_notice(std::string_view bytes) override { notice = decode_loan_notice(bytes); }
+    void on_role(RoleNotice role) override {
+      roles.push_back(role.is_active);
+      held.notices.push_back(role.number);
+    }
     void cancelled() override {}
     std::vector<std::string> bodies;
+    std::vector<bool> roles;
+    StepDown held;
+    HolderId holder{0};
     std::optional<LoanNotice> notice;
   };
   StreamRequestsTest() {
@@ -171,11 +178,12 @@ class StreamRequestsTest : public StreamGroupTest, public testing::WithParamInte
     publish(client_on(2), "q", "a");
     run();
   }
-  void join_group(MemberId member, Reader& reader) {
+  void join_group(MemberId member, Reader& reader, std::int64_t partition = -1) {
     ConsumerSpec spec;
-    spec.holder = broker(member).next_holder();
+    spec.holder = reader.holder = broker(member).next_holder();
     spec.stream_protocol = true;
-    spec.arguments.set(std::string(kGroupArgument), FieldValue(std::string("group")));
+    spec.group = std::make_shared<const GroupMembership>(
+        GroupMembership{"group", partition, static_cast<std::int64_t>(member)});
     broker(member).queues().endpoint(uid_)->subscribe(spec, reader, [](QueueError) {});
     run();
   }
@@ -233,9 +241,22 @@ TEST_P(StreamRequestsTest, TheActiveMemberOfAGroupKeepsItsPlaceForTheGrace) {
     for (const MemberId other : {2, 3}) join(1, other);
     pass(1'000);
     pass(20'000);
-    EXPECT_EQ(first_.bodies, std::vector<std::string>{"1"});
-    EXPECT_EQ(std::ranges::count(second_.bodies, "1"), 0);
+    EXPECT_EQ(first_.roles, std::vector{true});
+    EXPECT_EQ(std::ranges::count(second_.roles, true), 0);
   }
+}
+
+TEST_P(StreamRequestsTest, TheNextMemberOfAGroupIsActiveWhenTheFormerHasSteppedDown) {
+  join_group(1, first_, 1);
+  join_group(3, second_, 1);
+  EXPECT_EQ(first_.roles, (std::vector{true, false}));
+  elect(3);
+  run();
+  pass(1'000);
+  EXPECT_EQ(std::ranges::count(second_.roles, true), 0);
+  broker(1).queues().endpoint(uid_)->request(first_.holder, first_.held, {});
+  run();
+  EXPECT_EQ(std::ranges::count(second_.roles, true), 1);
 }
 
 TEST_P(StreamRequestsTest, TheNextMemberOfAGroupIsActiveAfterTheGrace) {
@@ -243,7 +264,7 @@ TEST_P(StreamRequestsTest, TheNextMemberOfAGroupIsActiveAfterTheGrace) {
   join_group(3, second_);
   silence_first();
   pass(15'000);
-  EXPECT_EQ(second_.bodies, std::vector<std::string>{"1"});
+  EXPECT_EQ(second_.roles, std::vector{true});
 }
 
 }  // namespace

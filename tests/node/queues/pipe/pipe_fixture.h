@@ -60,7 +60,7 @@ class FakeNet {
     if (from == first_release) frame[2] = static_cast<char>(frame[2] & ~kSecond);
     if (to != first_release || !seen || seen->payload.empty()) return;
     const auto op = static_cast<pipe::Op>(seen->payload.front());
-    second_sent += op == pipe::Op::attach_active || op == pipe::Op::active;
+    second_sent += op == pipe::Op::attach_active || op == pipe::Op::report || op == pipe::Op::active;
   }
   std::deque<std::string>& wire(MemberId from, MemberId to) { return wires_[{from, to}]; }
   std::map<std::pair<MemberId, MemberId>, std::deque<std::string>>& wires() { return wires_; }

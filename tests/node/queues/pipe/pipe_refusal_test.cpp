@@ -78,7 +78,7 @@ TEST_F(PipeRefusalTest, UnknownRequestsAndAnswersLeaveTheSession) {
 
 TEST_F(PipeRefusalTest, ARefusedConsumerLeavesTheSession) {
   ConsumerSpec spec;
-  spec.holder = broker(2).queue("/", "passing")->consumers().at(0).spec.holder & kRejected;
+  spec.holder = broker(2).queue("/", "passing")->consumers().at(0).spec.holder % kHoldersPerSession;
   std::string repeated = operation(pipe::Op::subscribe, {kRequest, queue_uid()});
   pipe::Out out(repeated);
   pipe::put_consumer(out, spec);
@@ -94,7 +94,7 @@ TEST_F(PipeRefusalTest, AnUnknownOutcomeRequeuesItsMessage) {
   settle();
   client_.receive();
   const HolderId holder =
-      broker(2).queue("/", "passing")->consumers().at(0).spec.holder & kRejected;
+      broker(2).queue("/", "passing")->consumers().at(0).spec.holder % kHoldersPerSession;
   std::string unknown = operation(pipe::Op::settle_with, {queue_uid(), holder, 99});
   pipe::Out out(unknown);
   const Position first = 1;

@@ -116,7 +116,8 @@ TEST_F(CopyTest, ALeaderTakesOverAScatteredBacklogStepByStep) {
   }
   agree(1, codec::encode_remove(codec::Gone::settled, 4 * settled.size(), settled));
   std::vector<Holding> holdings;
-  for (Position p = 1; p <= kMessages; p += 10) holdings.push_back({p % 20 == 1 ? 5U : 0U, p, 4});
+  for (Position p = 1; p <= kMessages; p += 10)
+    holdings.push_back(p % 20 == 1 ? Holding{5, p, 4} : Holding::acknowledged(p, 4));
   EXPECT_GE(lead(2, holdings), 10) << "so many stretches in one turn would stop everybody else";
   EXPECT_EQ(queue_->stats().ready, kMessages / 2 - kMessages / 10);
   EXPECT_EQ(queue_->stats().unacked, kMessages / 20);
@@ -633,7 +634,7 @@ TEST_F(ClassicCopyTest, APositionIsNotGivenAgainByALeaderThatHearsNothingOfItsCl
   commit();
   queue_->on_deposed();
   std::vector<Holding> acknowledged;
-  for (const Position p : sink.positions()) acknowledged.push_back({0, p, 4});
+  for (const Position p : sink.positions()) acknowledged.push_back(Holding::acknowledged(p, 4));
   lead(3, acknowledged);
   EXPECT_EQ(queue_->stats().ready, 1U);
 }

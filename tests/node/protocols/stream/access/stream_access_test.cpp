@@ -579,7 +579,7 @@ TEST_F(StreamAccess, APartitionMovesOnlyAfterItsMemberHasSteppedDown) {
 
 TEST_F(StreamAccess, ANewLeaderWaitsForTheActiveMember) {
   constexpr HolderId kActive = 7;
-  ASSERT_TRUE(queue_->take_over({{kActive, kNoticePositions + 1, 0}}, {}));
+  ASSERT_TRUE(queue_->take_over({{kActive, kNoticePositions + 1, 0, 0, Claim::role}}, {}));
   const Member& other = join();
   host_.clock.advance(60'000);
   settle_all();
