@@ -46,9 +46,6 @@ std::vector<std::uint64_t> NodeContacts::possibly_alive(std::vector<std::uint64_
   return listed;
 }
 
-void NodeContacts::note_running(Millis now) {
-  constexpr Millis kPauseMs = 1'000;
-  if (now - std::exchange(ran_at_, now) >= kPauseMs) ++pauses_;
-}
+void NodeContacts::note_running(Millis now) { pauses_.note_gap(now - std::exchange(ran_at_, now)); }
 
 }  // namespace warren::broker

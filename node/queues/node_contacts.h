@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/queues/handover/pause_counts.h"
 #include "node/queues/queue/served_queue.h"
 
 namespace warren::broker {
@@ -32,9 +33,7 @@ class NodeContacts {
 
   /// Call several times a second, and before anything that reads pauses().
   void note_running(Millis now);
-  /// Counts the times at which this process stood still for so long that others may have given it
-  /// up.
-  const std::uint64_t& pauses() const { return pauses_; }
+  const PauseCounts& pauses() const { return pauses_; }
 
  private:
   struct Node {
@@ -46,7 +45,7 @@ class NodeContacts {
   std::map<std::uint64_t, metadata::QueueUid>
       announced_;  ///< the last queue that knows of each end
   Millis ran_at_{0};
-  std::uint64_t pauses_{0};
+  PauseCounts pauses_;
 };
 
 }  // namespace warren::broker

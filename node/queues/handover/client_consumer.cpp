@@ -126,8 +126,7 @@ void ClientConsumer::unsubscribe(std::function<void()> done) {
 
 void ClientConsumer::end(QueueError why) {
   // A client may delete a queue as empty while these are on their way.
-  if (why == QueueError::gone && all_.keeps_buffers_ && all_.checked_pauses_ == all_.pauses_)
-    flush_buffer();
+  if (why == QueueError::gone && all_.keeps_buffers_ && !all_.may_have_lapsed()) flush_buffer();
   give_back();
   const bool was_subscribed = std::exchange(state_, State::holding) != State::holding;
   const OnAnswer on_answer = std::exchange(on_answer_, nullptr);

@@ -41,7 +41,7 @@ void ClientConsumers::each(const F& visit) {
 
 ClientConsumer& ClientConsumers::add(ConsumerSpec spec, ConsumerSink& sink,
                                      ClientConsumer::OnAnswer done) {
-  if (all_.empty()) checked_pauses_ = pauses_;
+  if (all_.empty()) rights_.checked = lapses();
   ClientConsumer& consumer = consumer_of(spec.holder);
   consumer.subscribe(std::move(spec), sink, std::move(done));
   return consumer;
@@ -52,8 +52,8 @@ void ClientConsumers::get(HolderId holder, bool no_ack,
                           std::function<void(const GetResult&)> done) {
   proxy_.way_.queue->get(
       holder, no_ack,
-      [this, holder, no_ack, pauses = pauses_, done = std::move(done)](const GetResult& got) {
-        if (got.delivery && proxy_.way_.remote && pauses != pauses_) {
+      [this, holder, no_ack, known = lapses(), done = std::move(done)](const GetResult& got) {
+        if (got.delivery && proxy_.way_.remote && known != lapses()) {
           send_settlement(holder, {&got.delivery->position, 1}, Settle::unseen, {});
           return proxy_.get(holder, no_ack, done);
         }
@@ -151,7 +151,7 @@ bool ClientConsumers::begin_drain(const LeaderWay& next) {
     if (consumer.begin_drain()) former_ = current;
   if (!former_) return false;
   const Millis now = host_.steady_ms();
-  drain_until_ = now + std::min(kDrainMaxMs, host_.consumer_grace_ms(proxy_.def()) / 2);
+  drain_until_ = now + std::min(kDrainMaxMs, grace_ms() / 2);
   want_pump_at(0, now + kDrainCheckMs);
   return true;
 }
@@ -170,11 +170,11 @@ void ClientConsumers::end_drain() {
 
 void ClientConsumers::on_leader_lost() {
   const auto& remote = proxy_.way_.remote;
-  keeps_buffers_ &= !is_stream() && (!remote || answers(*remote)) && checked_pauses_ == pauses_;
+  keeps_buffers_ &= !is_stream() && (!remote || answers(*remote)) && !may_have_lapsed();
   if (!detached_since_) detached_since_ = host_.steady_ms();
   deferred_.clear();
   settlements_.unmark_asked();
-  awaits_confirmation_ = is_checking_rights_ = false;
+  awaits_confirmation_ = rights_.is_checking = false;
   forget_at_ = 0;
   for (auto& [holder, consumer] : all_) consumer.detach(ConsumerState::attached);
 }
@@ -204,7 +204,7 @@ void ClientConsumers::report_waiting(Attachment& attachment) {
 void ClientConsumers::on_served() {
   const std::uint64_t epoch = proxy_.epoch_;
   const auto leader = proxy_.way_.queue;
-  checked_pauses_ = pauses_;
+  rights_.checked = lapses();
   for (const LeaderCall& call : std::exchange(deferred_, {})) call(*leader);
   if (epoch == proxy_.epoch_) settlements_.repeat(*leader);
   if (epoch == proxy_.epoch_ && !former_) resubscribe();
@@ -223,22 +223,29 @@ void ClientConsumers::resubscribe() {
   each([this, detached_ms, epoch = proxy_.epoch_](ClientConsumer& consumer) {
     if (epoch != proxy_.epoch_ || consumer.state() != ConsumerState::detached) return;
     // The leader counts the grace from the start of a silence, which was before this node noticed.
-    if (consumer.buffered_bytes() != 0 && detached_ms > host_.consumer_grace_ms(proxy_.def()) / 2)
-      consumer.give_back();
+    if (consumer.buffered_bytes() != 0 && detached_ms > grace_ms() / 2) consumer.give_back();
     consumer.attach();
   });
+}
+
+void ClientConsumers::judge_pauses() {
+  const bool was_long = std::exchange(rights_.pauses, pauses_).long_ones != pauses_.long_ones;
+  if (was_long || grace_ms() < 2 * PauseCounts::kLongMs) ++rights_.lapses;
 }
 
 /// After a pause of this process, the deliveries in its sockets and buffers may belong to others.
 /// They are still its own if the leader answers a new question in the same session.
 void ClientConsumers::check_rights() {
-  if (!proxy_.serving_ || has_rights() || std::exchange(is_checking_rights_, true)) return;
+  // A short grace can end before the session with a silent leader does.
+  const Millis silence = proxy_.way_.remote && !is_stream() ? host_.silence_ms(proxy_.leader_) : 0;
+  if (silence != 0 && has_rights() && silence >= grace_ms()) ++rights_.lapses;
+  if (!proxy_.serving_ || has_rights() || std::exchange(rights_.is_checking, true)) return;
   proxy_.way_.queue->ask_depth(
-      [this, epoch = proxy_.epoch_, pauses = pauses_](const Asked<QueueDepth>& answer) {
+      [this, epoch = proxy_.epoch_, known = lapses()](const Asked<QueueDepth>& answer) {
         if (answer.error == QueueError::home_down && epoch == proxy_.epoch_) proxy_.lose_leader();
         if (epoch != proxy_.epoch_) return;
-        is_checking_rights_ = false;
-        checked_pauses_ = pauses;
+        rights_.is_checking = false;
+        rights_.checked = known;
         each([](ClientConsumer& consumer) { consumer.resume(); });
       });
 }

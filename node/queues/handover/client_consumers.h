@@ -59,7 +59,15 @@ class ClientConsumers {
 
   bool is_stream() const { return proxy_.def_->type == metadata::QueueType::stream; }
   /// Whether the deliveries that arrive are known to belong to this node.
-  bool has_rights() const { return proxy_.serving_ && checked_pauses_ == pauses_; }
+  bool has_rights() { return proxy_.serving_ && !may_have_lapsed(); }
+  bool may_have_lapsed() { return rights_.checked != lapses(); }
+  /// Counts the pauses and silences in which the grace may have ended.
+  std::uint64_t lapses() {
+    if (rights_.pauses.all != pauses_.all) judge_pauses();
+    return rights_.lapses;
+  }
+  void judge_pauses();
+  Millis grace_ms() const { return host_.consumer_grace_ms(proxy_.def()); }
   bool answers(const pipe::RemoteQueue& way) const {
     return !host_.is_silent(way.link().peer().value);
   }
@@ -103,11 +111,15 @@ class ClientConsumers {
   std::shared_ptr<pipe::RemoteQueue> former_;  ///< the way that is being drained
   Millis drain_until_{0};
   std::optional<Millis> detached_since_;
-  const std::uint64_t& pauses_{host_.pauses()};
-  std::uint64_t checked_pauses_{pauses_};
+  const PauseCounts& pauses_{host_.pauses()};
+  struct Rights {
+    PauseCounts pauses;  ///< those that have been judged
+    std::uint64_t lapses{0};
+    std::uint64_t checked{0};  ///< the leader has answered after so many lapses
+    bool is_checking{false};
+  } rights_{pauses_};
 
   bool awaits_confirmation_{false};
-  bool is_checking_rights_{false};
   bool owes_report_{false};   ///< the leader has been told of a drain
   bool keeps_buffers_{true};  ///< no leader can have given the buffered messages away
   bool is_in_doubt_{false};

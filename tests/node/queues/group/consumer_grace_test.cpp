@@ -37,6 +37,11 @@ class GraceFixture : public GroupTest {
     arguments.set("x-single-active-consumer", FieldValue(true));
     return arguments;
   }
+  void set_grace(Millis grace) {
+    everywhere(metadata::PutCluster{{std::string(16, 'c'), "rabbit@a", {"extended_arguments"}}});
+    const std::string keys = R"({"consumer-disconnected-timeout":)" + std::to_string(grace) + "}";
+    everywhere(metadata::PutPolicy{{"/", "short", ".*", "queues", keys, 0, false}});
+  }
   TestClient& worker_on(MemberId member, Wish wish) {
     TestClient& client = client_on(member, cancel_notify());
     ask(client, amqp::BasicQos{0, wish.prefetch, false});
@@ -141,9 +146,7 @@ TEST_P(ConsumerGraceTest, ASoleWorkerKeepsItsJobsBeyondTheGrace) {
 }
 
 TEST_P(ConsumerGraceTest, APolicyShortensTheGrace) {
-  everywhere(metadata::PutCluster{{std::string(16, 'c'), "rabbit@a", {"extended_arguments"}}});
-  everywhere(metadata::PutPolicy{
-      {"/", "short", ".*", "queues", R"({"consumer-disconnected-timeout":4000})", 0, false}});
+  set_grace(4'000);
   begin_with_busy_worker();
   TestClient& second = worker_on(3, {});
   fall_silent();
@@ -470,7 +473,7 @@ TEST_F(HandOverTest, ADeclarationWhoseAnswerIsLostWaitsForTheQueuesNode) {
 class LateWakeTest : public GraceFixture {
  protected:
   /// Returns a worker whose node has just read a delivery that another worker has got meanwhile.
-  TestClient& wake_after_the_grace(Wish wish) {
+  TestClient& wake_after_the_grace(Wish wish, Millis pause = 16'000) {
     begin(GracePlot::leader_stays);
     elapse(500);
     TestClient& first = worker_on(1, wish);
@@ -479,7 +482,7 @@ class LateWakeTest : public GraceFixture {
     node(1).alive = false;
     TestClient& second = worker_on(3, {});
     give_up(2, 1);
-    elapse(16'000);
+    elapse(pause);
     EXPECT_EQ(bodies(second.receive()), Texts{"a"});
     node(1).alive = true;
     for (const std::string& frame : in_socket) broker(1).pipes().on_frame(2, frame);
@@ -492,6 +495,13 @@ TEST_F(LateWakeTest, TheNodeDeliversNothingFromItsSockets) {
   elapse(1'000);
   EXPECT_TRUE(worker.receive().empty());
   EXPECT_EQ(stats().consumers, 2U);
+}
+
+TEST_F(LateWakeTest, AGraceBelowASecondAlsoEndsTheRightsOfThePausedNode) {
+  set_grace(400);
+  TestClient& worker = wake_after_the_grace({}, 500);
+  elapse(1'000);
+  EXPECT_TRUE(worker.receive().empty());
 }
 
 TEST_F(LateWakeTest, TheDeletionOfTheQueueFlushesNoOutdatedDelivery) {
