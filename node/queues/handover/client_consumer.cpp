@@ -238,7 +238,11 @@ void ClientConsumer::hand_over(const Delivery& delivery, bool is_kept) {
   sink_->deliver(delivery);
 }
 
-void ClientConsumer::hold(const Delivery& delivery) { held_.add(held_by_client(delivery)); }
+Holding ClientConsumer::hold(const Delivery& delivery) {
+  const Held held = held_by_client(delivery);
+  held_.add(held);
+  return holding_of(spec_.holder, held);
+}
 
 void ClientConsumer::resume() {
   if (!buffer_.empty()) return want_pump();

@@ -35,7 +35,7 @@ class ClientConsumer final : public ConsumerSink {
   void subscribe(ConsumerSpec spec, ConsumerSink& sink, OnAnswer done);
   void unsubscribe(std::function<void()> done);
   void resume();
-  void hold(const Delivery& delivery);
+  Holding hold(const Delivery& delivery);
   void settle(std::span<const Position> positions, Settle how, std::string_view headers);
   void step_down(const StepDown& request);
   /// The client has gone. Returns the deliveries that it held.

@@ -10,7 +10,7 @@ using ConsumerState = ClientConsumer::State;
 
 /// A leader commits an acknowledgement, or is deposed, long before this has passed.
 constexpr Millis kSettledKeptMs = 3'000;
-constexpr Millis kDrainMaxMs = 5'000, kDrainCheckMs = 50;
+constexpr Millis kDrainPeriodMs = 5'000, kDrainCheckMs = 50;
 
 }  // namespace
 
@@ -50,16 +50,23 @@ ClientConsumer& ClientConsumers::add(ConsumerSpec spec, ConsumerSink& sink,
 /// An answer that has waited through a pause of this node may be outdated, so the get is repeated.
 void ClientConsumers::get(HolderId holder, bool no_ack,
                           std::function<void(const GetResult&)> done) {
-  proxy_.way_.queue->get(
-      holder, no_ack,
-      [this, holder, no_ack, known = lapses(), done = std::move(done)](const GetResult& got) {
-        if (got.delivery && proxy_.way_.remote && known != lapses()) {
-          send_settlement(holder, {&got.delivery->position, 1}, Settle::unseen, {});
-          return proxy_.get(holder, no_ack, done);
-        }
-        if (got.delivery) consumer_of(holder).hold(*got.delivery);
-        done(got);
-      });
+  auto on_answer = [this, holder, no_ack, known = lapses(), epoch = proxy_.epoch_,
+                    done = std::move(done)](const GetResult& got) {
+    const bool is_from_former = epoch != proxy_.epoch_ && proxy_.attached_;
+    if (is_from_former) host_.want_proxy_pump(proxy_.def_->uid, 0);  // The drain may be complete.
+    if (!got.delivery)
+      return is_from_former && got.error == QueueError::home_down ? proxy_.get(holder, no_ack, done)
+                                                                  : done(got);
+    if ((proxy_.way_.remote || is_from_former) && known != lapses()) {
+      send_settlement(holder, {&got.delivery->position, 1}, Settle::unseen, {});
+      return proxy_.get(holder, no_ack, done);
+    }
+    const Holding holding = consumer_of(holder).hold(*got.delivery);
+    if (is_from_former)
+      tell_leader([this, holding](QueueEndpoint&) { send_further_report({holding}); });
+    done(got);
+  };
+  proxy_.way_.queue->get(holder, no_ack, std::move(on_answer));
 }
 
 /// The ways to former leaders still point to the consumer, and must not call it when it has ended.
@@ -149,16 +156,44 @@ bool ClientConsumers::begin_drain(const LeaderWay& next) {
     return false;
   for (auto& [holder, consumer] : all_)
     if (consumer.begin_drain()) former_ = current;
+  if (current->awaits_get()) former_ = current;
   if (!former_) return false;
   const Millis now = host_.steady_ms();
-  drain_until_ = now + std::min(kDrainMaxMs, grace_ms() / 2);
+  drain_ = {now + drain_period_ms(), now + drain_period_ms() / 5};
   want_pump_at(0, now + kDrainCheckMs);
   return true;
 }
 
+Millis ClientConsumers::drain_period_ms() const { return std::min(kDrainPeriodMs, grace_ms() / 2); }
+
+/// Each report restarts the new leader's wait, so a drain lasts as long as a slow link needs. The
+/// probe ends it even if the former leader does not know that it is deposed.
+void ClientConsumers::renew_drain(Millis now) {
+  drain_.renew_at = now + drain_period_ms() / 5;
+  if (!std::exchange(drain_.has_probe, true))
+    former_->ask_depth([this](const Asked<QueueDepth>&) { note_drained(); });
+  send_further_report();
+  proxy_.way_.queue->ask_depth([this, now, epoch = proxy_.epoch_](const Asked<QueueDepth>& answer) {
+    if (epoch != proxy_.epoch_ || answer.error != QueueError::none || !former_ ||
+        host_.steady_ms() >= drain_.until)
+      return;
+    drain_.until = now + drain_period_ms();
+    detached_since_ = now;
+  });
+}
+
+/// Requires: the leader serves.
+void ClientConsumers::send_further_report(std::vector<Holding> holdings) {
+  Attachment report{0, 0, std::move(holdings)};
+  report_waiting(report);
+  // Only the last report releases the unclaimed messages, and others may have been deferred.
+  report.subscribers.is_draining = owes_report_ = true;
+  host_.attach(proxy_.leader_, proxy_.def_->uid, proxy_.term_, std::move(report));
+}
+
 /// A deposed leader cancels its consumers behind all of its deliveries.
 void ClientConsumers::note_drained() {
-  drain_until_ = 0;
+  drain_.until = 0;
   host_.want_proxy_pump(proxy_.def_->uid, 0);
 }
 
@@ -288,11 +323,12 @@ void ClientConsumers::pump() {
   const auto is_draining = [](const auto& one) {
     return one.second.state() == ConsumerState::draining;
   };
-  if (former_ &&
-      (now >= drain_until_ || !answers(*former_) || std::ranges::none_of(all_, is_draining))) {
+  if (former_ && (now >= drain_.until || !answers(*former_) ||
+                  (std::ranges::none_of(all_, is_draining) && !former_->awaits_get()))) {
     end_drain();
     if (proxy_.serving_) resubscribe();
   }
+  if (former_ && proxy_.serving_ && now >= drain_.renew_at) renew_drain(now);
   while (!timers_.empty() && timers_.begin()->first <= now)
     due_.push_back(timers_.extract(timers_.begin()).value().second);
   if (former_ && timers_.empty()) timers_.emplace(now + kDrainCheckMs, 0);

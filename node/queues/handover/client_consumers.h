@@ -90,6 +90,9 @@ class ClientConsumers {
   void note_remembered(std::size_t weight_before);
   void ask_for_confirmation();
   void forget_confirmed();
+  Millis drain_period_ms() const;
+  void renew_drain(Millis now);
+  void send_further_report(std::vector<Holding> holdings = {});
   void note_drained();
   void end_drain();
   void report_waiting(Attachment& attachment);
@@ -109,7 +112,11 @@ class ClientConsumers {
   Position inherited_below_{0};  ///< clients may hold such deliveries of a former leader or session
 
   std::shared_ptr<pipe::RemoteQueue> former_;  ///< the way that is being drained
-  Millis drain_until_{0};
+  struct Drain {
+    Millis until{0};  ///< the new leader surely waits so long; 0 = all deliveries have arrived
+    Millis renew_at{0};
+    bool has_probe{false};  ///< the former leader has been asked a question
+  } drain_;
   std::optional<Millis> detached_since_;
   const PauseCounts& pauses_{host_.pauses()};
   struct Rights {

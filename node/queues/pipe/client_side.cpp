@@ -272,12 +272,23 @@ void ClientSide::refuse(metadata::QueueUid uid) {
   forget(uid);
 }
 
+bool ClientSide::is_get(std::uint64_t request) {
+  const HolderId holder = requests_.at(request).holder;
+  return holder != 0 && consumers_.find(holder) == consumers_.end();
+}
+
+bool ClientSide::awaits_get(metadata::QueueUid uid) {
+  return std::ranges::any_of(requests_.ids_of(uid), [this](std::uint64_t id) { return is_get(id); });
+}
+
 void ClientSide::leave(metadata::QueueUid uid, bool drains) {
   unanswered_.each_of(uid, [this](Unanswered& entry, Part& part) {
     entry.batch->lost = true;
     answer_part(entry, part, {});
   });
   tell_answered();
+  std::vector<std::uint64_t> failed = requests_.ids_of(uid);
+  if (drains) std::erase_if(failed, [this](std::uint64_t id) { return is_get(id); });
   std::set<HolderId> holders;
   for (const HolderId holder : consumers_.ids_of(uid)) {
     if (drains && !consumers_.at(holder).awaits_answer) continue;
@@ -285,7 +296,7 @@ void ClientSide::leave(metadata::QueueUid uid, bool drains) {
     consumers_.erase(holder);
   }
   // A get that is on its way still may find the queue led there again: nobody waits for what it brings.
-  for (const std::uint64_t id : requests_.ids_of(uid))
+  for (const std::uint64_t id : failed)
     if (const HolderId holder = requests_.at(id).holder; holder != 0) holders.insert(holder);
   for (const HolderId holder : holders) {
     if (!reachable_) break;
@@ -293,7 +304,7 @@ void ClientSide::leave(metadata::QueueUid uid, bool drains) {
     out.num(uid);
     out.num(holder);
   }
-  fail_requests(requests_.ids_of(uid), QueueError::home_down);
+  fail_requests(failed, QueueError::home_down);
 }
 
 void ClientSide::attach(metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment) {

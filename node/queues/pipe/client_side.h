@@ -51,8 +51,9 @@ class ClientSide {
   void refuse(metadata::QueueUid uid);
 
   /// Another member leads the queue now: publishes are answered as lost, requests with home_down, and the consumers
-  /// are let go of without a word. With `drains`, they still get the deliveries that are on their way.
+  /// are let go of without a word. With `drains`, they and the gets still receive the deliveries that are on their way.
   void leave(metadata::QueueUid uid, bool drains);
+  bool awaits_get(metadata::QueueUid uid);
   void attach(metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment);
   void ask_who_leads(metadata::QueueUid uid);
 
@@ -112,6 +113,7 @@ class ClientSide {
   bool on_deliver(Op op, In& in, const BlockRef& block);
   bool on_wants(In& in);
   void renew_grant(HolderId holder, Flow& flow, bool is_urgent = false);
+  bool is_get(std::uint64_t request);
   void fail_requests(const std::vector<std::uint64_t>& ids, QueueError error);
   void cancel_consumers(const std::vector<HolderId>& holders);
 

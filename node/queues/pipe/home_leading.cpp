@@ -42,7 +42,8 @@ bool HomeSide::on_attach(In& in, Op op) {
     // An acknowledgement stays valid if the session ends.
     if (!holding.is_acknowledged()) holding.holder = mapped(holding.holder);
   }
-  if (!attachment.holdings.empty() || subscribers.count != 0) used_.insert(uid);
+  if (!attachment.holdings.empty() || subscribers.count != 0 || subscribers.is_draining)
+    used_.insert(uid);
   host_.local_queues().on_attach(peer_, uid, term, std::move(attachment));
   return true;
 }

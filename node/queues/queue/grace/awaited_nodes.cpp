@@ -49,12 +49,13 @@ bool AwaitedNodes::expect(const NodeReports& reports) {
   }
   state_.had_consumer = reports.had_consumer;
   for (const auto& [member, consumers] : reports.reported) {
-    if (consumers.count == 0) continue;
-    state_.had_consumer = false;  // The first subscription sets it again.
+    if (consumers.count == 0 && !consumers.is_draining) continue;
+    if (consumers.count != 0) state_.had_consumer = false;  // The first subscription sets it again.
     Node& node = nodes_[member] = {consumers.is_draining ? Phase::draining : Phase::resubscribing,
                                    now(), consumers};
-    node.may_hold_withheld =
-        consumers.is_draining && (!state_.settings->single_active || consumers.active != 0);
+    const bool only_waits =
+        state_.settings->single_active && consumers.count != 0 && consumers.active == 0;
+    node.may_hold_withheld = consumers.is_draining && !only_waits;
     if (consumers.active != 0) set_place(node, consumers.active);
   }
   // A leader that had already been replaced may have activated a second consumer.

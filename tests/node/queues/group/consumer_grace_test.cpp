@@ -454,6 +454,56 @@ TEST_F(HandOverTest, APlannedMoveMarksNoDeliveryThatIsStillOnTheWire) {
   EXPECT_EQ(stats().unacked, 3U);
 }
 
+TEST_F(HandOverTest, APlannedMoveMarksNoDeliveryOnALinkThatIsSlowerThanTheGrace) {
+  set_grace(2'000);
+  begin(GracePlot::leader_stays);
+  TestClient& worker = worker_on(1, {});
+  submit_up_to_the_wire({"a", "b"});
+  net_.stalled = {2, 1};
+  elect(3);
+  TestClient& other = worker_on(3, {});
+  for (int steps = 0; steps < 80; ++steps) pass(100);
+  net_.stalled = {};
+  run();
+  const auto got = worker.receive();
+  EXPECT_EQ(bodies(got), (Texts{"a", "b"}));
+  for (const Received& one : got) EXPECT_FALSE(one.frame.as<amqp::BasicDeliver>().redelivered);
+  EXPECT_TRUE(other.receive().empty());
+}
+
+TEST_F(HandOverTest, APlannedMoveMarksNoAnswerToAGetThatIsStillOnTheWire) {
+  begin(GracePlot::leader_stays);
+  for (const MemberId next : {1, 3}) {
+    elect(2);
+    submit({"a"});
+    TestClient& getter = client_on(1);
+    net_.stalled = {2, 1};
+    getter.send(1, amqp::BasicGet{0, "q", true});
+    run();
+    ASSERT_EQ(stats().unacked, 1U);
+    elect(next);
+    run();
+    net_.stalled = {};
+    run();
+    EXPECT_FALSE(getter.receive().at(0).frame.as<amqp::BasicGetOk>().redelivered);
+    EXPECT_EQ(stats().ready + stats().unacked, 0U);
+  }
+}
+
+TEST_F(HandOverTest, AGetThatReachesOnlyTheDeposedLeaderGoesToTheNextOne) {
+  begin(GracePlot::leader_stays);
+  submit({"a"});
+  TestClient& getter = client_on(1);
+  net_.stalled = {1, 2};
+  getter.send(1, amqp::BasicGet{0, "q", false});
+  run();
+  elect(3);
+  run();
+  net_.stalled = {};
+  run();
+  EXPECT_EQ(getter.receive().at(0).body, "a");
+}
+
 TEST_F(HandOverTest, ADeclarationWhoseAnswerIsLostWaitsForTheQueuesNode) {
   begin(GracePlot::without_replicas);
   submit({"a"});

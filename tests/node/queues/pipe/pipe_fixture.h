@@ -54,6 +54,7 @@ class FakeNet {
   MemberId first_release{0};
   int second_sent{0};
   bool speaks_version_6{false};  ///< every node takes the others for release 0.5.0
+  std::pair<MemberId, MemberId> stalled{};  ///< the frames of this wire do not arrive for now
   void age(MemberId from, MemberId to, std::string& frame) {
     constexpr char kSecond = 4;
     const auto seen = pipe::decode_frame(frame);
@@ -261,7 +262,7 @@ class ClusterTest : public BrokerTest {
   }
   bool deliver_one() {
     for (auto& [ends, frames] : net_.wires()) {
-      if (frames.empty()) continue;
+      if (frames.empty() || ends == net_.stalled) continue;
       const std::string frame = std::move(frames.front());
       frames.pop_front();
       if (node(ends.second).alive) broker(ends.second).pipes().on_frame(ends.first, frame);
