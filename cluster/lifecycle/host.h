@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/defaults.h"
 #include "base/log.h"
 #include "base/scheduler.h"
 #include "cluster/lifecycle/member.h"
@@ -20,13 +21,13 @@ namespace warren::lifecycle {
 
 /// The settings of the same names in docs/configuration.md.
 struct Options {
-  Millis suspect_max_ms{3'000};
-  Millis net_ticktime_ms{60'000};
-  Millis connect_timeout_ms{2'000};
-  Millis status_timeout_ms{1'000};
-  Millis metadata_timeout_ms{30'000};
-  Millis stop_timeout_ms{30'000};
-  Millis force_boot_wait_ms{0};
+  Millis suspect_max_ms{defaults::kSuspectMaxMs};
+  Millis net_ticktime_ms{defaults::kNetTicktimeS * 1000};
+  Millis connect_timeout_ms{defaults::kConnectTimeoutMs};
+  Millis status_timeout_ms{defaults::kStatusTimeoutMs};
+  Millis metadata_timeout_ms{defaults::kMetadataTimeoutMs};
+  Millis stop_timeout_ms{defaults::kStopTimeoutMs};
+  Millis force_boot_wait_ms{defaults::kForceBootWaitMs};
   bool autoheal{false};
   bool returns_after_removal{false};  ///< see membership::Rejoin
   std::map<std::string, std::string> node_tags;
@@ -69,8 +70,9 @@ class Host {
   /// Sets the members with which this node keeps streams. The list may include this node.
   virtual void set_peers(const std::vector<metadata::MemberDef>& members) = 0;
   virtual bool is_connected(raft::NodeId peer) const = 0;
-  /// Whether the peer's host has closed its connection in order, and refuses new ones.
-  virtual bool has_process_ended(raft::NodeId peer) const = 0;
+  /// If the peer's host has closed its connection in order and refuses new ones, returns the
+  /// incarnation with which that process began. Otherwise returns 0.
+  virtual std::uint64_t ended_process(raft::NodeId peer) const = 0;
   /// Calls these members at once. `done` runs within `limit`.
   virtual void ask_members(const std::vector<std::string>& names, const std::string& method,
                            const boost::json::object& args, Millis limit,

@@ -4,6 +4,8 @@
 // steps and brings the answers. One operation at a time; each is safe to repeat after a crash.
 
 #include "base/clock.h"
+#include "base/defaults.h"
+#include "cluster/membership/departure.h"
 #include "cluster/membership/discovery.h"
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/recovery.h"
@@ -48,11 +50,11 @@ class OperationsEnv {
 };
 
 struct OperationsOptions {
-  Millis probe_ms{2'000};    ///< one question
-  Millis command_ms{30'000};  ///< a change of the membership, until the group has followed
-  Millis retry_ms{500};      ///< between two rounds of the first start
-  std::int64_t retries{10};  ///< rounds of the first start; negative = for ever
-  Millis founding_wait_ms{0};  ///< the founder's wait for silent peers; negative = for ever
+  Millis probe_ms{defaults::kConnectTimeoutMs};    ///< one question
+  Millis command_ms{defaults::kMetadataTimeoutMs};  ///< a change of the membership, until the group has followed
+  Millis retry_ms{defaults::kDiscoveryRetryIntervalMs};      ///< between two rounds of the first start
+  std::int64_t retries{defaults::kDiscoveryRetryLimit};  ///< rounds of the first start; negative = for ever
+  Millis founding_wait_ms{defaults::kFoundingWaitMs};  ///< the founder's wait for silent peers; negative = for ever
   std::function<Millis()> wall_ms{[] { return Millis{0}; }};  ///< dates the founding of a cluster
   bool replaces_lost_identity{false};  ///< see JoinRequest::takes_name
 };
@@ -89,6 +91,9 @@ class Operations {
   void form(PeerSource source, NodeType type, Done done);
   /// Asks all other members what they are. This node follows one that went on with it (survivor.h).
   void probe_members(std::function<void(std::vector<PeerAnswer>)> done) { probe(others(), std::move(done)); }
+  /// Whether the answer comes from a running broker of this node's cluster.
+  bool runs_here(const PeerAnswer& answer) const;
+  bool lists_us(const std::vector<metadata::MemberDef>& members) const;
   /// Asks the reachable members whether this node is still one. Errors: inconsistent_cluster.
   /// Takes over whom the list names now.
   void check_membership(Done done);
@@ -108,12 +113,6 @@ class Operations {
 
   Done begin(std::string what, Done done);
   void probe(const std::vector<std::string>& nodes, std::function<void(Views)> done);
-  void leave(std::function<void(Result<void>)> done);
-  /// A member does not list this node: gone only when the group says so.
-  void leave_unlisted(const std::string& through, const std::function<void(Result<void>)>& done);
-  /// Has `through` take this node off the list, and wait until its group has followed.
-  void ask_off_list(const std::string& through, OperationsEnv::Answer done);
-  void leave_as_voter(const std::string& through, std::function<void(Result<void>)> done);
   Result<void> begin_join(const std::string& cluster_id);
   Result<void> check_admission(const Admission& admission);
   /// What a node was that comes back under another id.
@@ -140,12 +139,11 @@ class Operations {
   void check_membership(int tries, std::string said_no, Done done);
   std::vector<std::string> others() const;
   FlagView own_flags() const;
-  bool runs_here(const PeerAnswer& answer) const;
-  bool lists_us(const std::vector<metadata::MemberDef>& members) const;
   Result<void> learn(std::vector<metadata::MemberDef> now);
 
   OperationsEnv& env_;
   OperationsOptions options_;
+  Departure departure_{env_, *this, options_.command_ms};
   bool busy_{false};
   bool interrupted_{false};
   std::string doing_;

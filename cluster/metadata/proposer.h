@@ -2,6 +2,7 @@
 // How changes of the catalogue reach the group's leader, whoever that is, and their answers come
 // back: gathers, numbers, forwards, sends again, gives up. Pure; both sides, as every member may lead.
 
+#include "base/defaults.h"
 #include "cluster/metadata/machine.h"
 #include "cluster/raft/types.h"
 
@@ -17,7 +18,7 @@ namespace warren::metadata {
 struct ProposerOptions {
   raft::NodeId self{};
   std::uint64_t incarnation{1};       ///< of this node; sequences begin anew with each
-  Millis timeout_ms{30'000};          ///< before a caller is told that it did not work
+  Millis timeout_ms{defaults::kMetadataTimeoutMs};          ///< before a caller is told that it did not work
   Millis resend_ms{1'000};            ///< without an answer: perhaps it was lost
   Millis retry_ms{50};                ///< after a refusal
   std::size_t batch_bytes{512 << 10};

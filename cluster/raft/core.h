@@ -4,6 +4,7 @@
 // Source: D. Ongaro, "Consensus: Bridging Theory and Practice" (the thesis); deviations in README.
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "base/prng.h"
 #include "base/result.h"
 #include "base/lazy_container.h"
@@ -80,10 +81,10 @@ class Liveness {
 struct Options {
   NodeId self{};
   std::uint64_t seed{1};
-  Millis election_ms{400};   ///< silence before a campaign; drawn from [x, 2x)
-  Millis lease_ms{300};      ///< a follower that heard its leader this recently supports no other
-  Millis heartbeat_ms{100};
-  Millis quorum_ms{800};     ///< a leader without contact to a majority for this long gives up
+  Millis election_ms{defaults::kSuspectMinMs};   ///< silence before a campaign; drawn from [x, 2x)
+  Millis lease_ms{defaults::kLeaseMs};      ///< a follower that heard its leader this recently supports no other
+  Millis heartbeat_ms{defaults::kPeerHeartbeatMs};
+  Millis quorum_ms{defaults::kSuspectMinMs * 2};     ///< a leader without contact to a majority for this long gives up
   Millis transfer_ms{500};   ///< a transfer that took longer, the heir's syncs aside, is called off
   /// Tell idle members at once how far is committed, not with the next heartbeat: for groups whose
   /// followers wait to apply what they proposed.
@@ -96,7 +97,7 @@ struct Options {
   /// The nodes, perhaps including this one, that may have forgotten a later term. As voters they acknowledge
   /// only entries that are already committed, and a leader does not count them towards its majority.
   std::vector<NodeId> abstainers{};
-  std::uint64_t max_append_bytes{1ULL << 20};
+  std::uint64_t max_append_bytes{defaults::kAppendBytes};
   InflightLimits inflight{};
   /// A member that lacks committed entries gets them through a smaller window, so that the entries
   /// of other groups do not wait behind them.

@@ -2,6 +2,7 @@
 // One group on one node: a core, its rows in the store, its state machine. Private to replica.
 // Owner: the ReplicaNode; everything here runs on its owner.
 
+#include "base/defaults.h"
 #include "base/log.h"
 #include "base/lazy_container.h"
 #include "cluster/raft/core.h"
@@ -46,11 +47,11 @@ struct GroupOptions {
   /// While this many bytes of entries wait for the node's disc, groups apply only what that disc has.
   std::uint64_t unsynced_bytes{16ULL << 20};
   std::size_t apply_per_turn{1'024};
-  std::size_t chunk_bytes{1ULL << 20};
+  std::size_t chunk_bytes{defaults::kSnapshotChunk};
   std::size_t chunks_inflight{4};  ///< of one snapshot; at most raft::kMaxChunksInFlight
   std::uint64_t pinned_bytes{16ULL << 20};  ///< of rows kept for a snapshot; with more, checkpoints wait until they are sent
   std::uint64_t transfer_bytes{32ULL << 20};  ///< of all snapshots this node sends, in memory
-  std::uint64_t rebuild_bytes_per_s{50ULL << 20};  ///< of snapshots for new copies of queues
+  std::uint64_t rebuild_bytes_per_s{defaults::kRebuildRate};  ///< of snapshots for new copies of queues
   Millis chunk_resend_ms{300};
   Millis transfer_give_up_ms{10'000};
   Millis transfer_silence_ms{1'000};  ///< who says nothing for this long holds no memory meanwhile

@@ -3,6 +3,7 @@
 // about the groups two nodes share. Owner: the replica node.
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "cluster/raft/core.h"
 #include "cluster/replica/frame.h"
 
@@ -20,9 +21,9 @@ namespace warren::replica {
 inline constexpr std::size_t kBacklogBytes = 64 << 10;
 
 struct LivenessOptions {
-  Millis heartbeat_ms{100};
-  Millis suspect_floor_ms{400};
-  Millis suspect_ceiling_ms{3'000};
+  Millis heartbeat_ms{defaults::kPeerHeartbeatMs};
+  Millis suspect_floor_ms{defaults::kSuspectMinMs};
+  Millis suspect_ceiling_ms{defaults::kSuspectMaxMs};
 };
 
 /// Estimates from the gaps between heartbeats when silence means death.

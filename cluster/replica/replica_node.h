@@ -4,6 +4,7 @@
 // and batches go out, in turns: what arrived together is written and sent together.
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "base/log.h"
 #include "cluster/replica/group.h"
 #include "cluster/replica/group_table.h"
@@ -36,10 +37,10 @@ struct ReplicaOptions {
   LivenessOptions liveness;
   PacingOptions pacing;
   HealthOptions health;
-  Millis stall_transfer_ms{500};   ///< a sync this long: hand leaderships to quicker discs
-  Millis stall_step_down_ms{2'000};  ///< and this long: give them up, stand for none
+  Millis stall_transfer_ms{defaults::kFsyncTransferMs};   ///< a sync this long: hand leaderships to quicker discs
+  Millis stall_step_down_ms{defaults::kFsyncDeadlineMs};  ///< and this long: give them up, stand for none
   Millis read_timeout_ms{2'000};
-  std::size_t max_unsent_bytes{64ULL << 20};  ///< to one peer; beyond it entries are dropped and sent again later
+  std::size_t max_unsent_bytes{defaults::kPeerWindow};  ///< to one peer; beyond it entries are dropped and sent again later
   std::size_t max_frame_bytes{4ULL << 20};
   /// True when all members understand frames with shared bodies; empty = they do not.
   std::function<bool()> shares_bodies{};

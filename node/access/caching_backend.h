@@ -11,6 +11,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "node/access/remote_backend.h"
 
 namespace warren::access {
@@ -18,7 +19,7 @@ namespace warren::access {
 class CachingBackend final : public RemoteBackend {
  public:
   struct Options {
-    Millis ttl_ms{15'000};
+    Millis ttl_ms{defaults::kAuthCacheTtlMs};
     bool keeps_refusals{false};       ///< failures are never kept
     std::size_t entries_max{50'000};  ///< beyond this number the oldest answer is forgotten
   };

@@ -2,6 +2,7 @@
 // Passwords as RabbitMQ stores them: base64(salt4 . hash(salt4 . password)). Pure; randomness is
 // handed in.
 
+#include "base/defaults.h"
 #include "base/result.h"
 
 #include <cstdint>
@@ -38,7 +39,7 @@ Result<void> check_password_hash(std::string_view algorithm, std::string_view st
 struct CredentialRule {
   enum class Kind : std::uint8_t { accept_everything, min_password_length, regexp };
   Kind kind{Kind::accept_everything};
-  std::size_t min_length{8};  ///< bytes
+  std::size_t min_length{defaults::kPasswordMinLength};  ///< bytes
   std::string pattern;
 };
 

@@ -2,6 +2,7 @@
 // Perl-compatible patterns of permissions, policies and validators: compiled once, kept by text,
 // bounded in number and in the work one match may take. Owner: one thread per instance.
 
+#include "base/defaults.h"
 #include "base/result.h"
 
 #include <cstddef>
@@ -14,7 +15,7 @@
 
 namespace warren::access {
 
-inline constexpr std::uint32_t kMatchLimit = 20000;       // steps; a hostile pattern ends in ~0.4 ms
+inline constexpr std::uint32_t kMatchLimit = defaults::kRegexMatchLimit;       // steps; a hostile pattern ends in ~0.4 ms
 inline constexpr std::uint32_t kSlower = 20;  // one that has once given up gets so many times fewer
 inline constexpr std::size_t kPatternsMax = 1024;         // compiled ones kept, least recent go
 inline constexpr std::size_t kPatternBytesMax = 64 * 1024;

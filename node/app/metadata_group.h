@@ -2,6 +2,7 @@
 // The catalogue's replica group on this node: the replica, the machine over the broker's catalogue, and the
 // proposer, driven by the loop. Alone in its cluster a node runs a group of one in the same way.
 
+#include "base/defaults.h"
 #include "base/scheduler.h"
 #include "cluster/membership/member_table.h"
 #include "cluster/metadata/fence.h"
@@ -40,7 +41,7 @@ struct GroupOptions {
   membership::Standings::Source reported;  ///< as in membership::MemberTable::Links
   Millis replace_after_ms{0};              ///< the same
   std::function<std::string(raft::NodeId)> name_of;  ///< members' names, for texts; "" = unknown
-  Millis timeout_ms{30'000};
+  Millis timeout_ms{defaults::kMetadataTimeoutMs};
   config::ClusterSettings cluster_settings;
   config::StorageSettings storage_settings;
   std::optional<config::MemorySizes> sizes;  ///< nothing: those of a node with much memory

@@ -3,6 +3,7 @@
 // the sessions that use them, wired together.
 
 #include "base/audit.h"
+#include "base/defaults.h"
 #include "base/log.h"
 #include "base/memory/node_memory.h"
 #include "cluster/metadata/freshness.h"
@@ -90,20 +91,20 @@ struct BrokerOptions {
   std::string product{"RabbitMQ"};   ///< what clients that look for a product name expect
   std::vector<std::string> mechanisms;  ///< of SASL, only these; empty = all that this server can
   std::string anonymous_user;        ///< "" = no ANONYMOUS
-  std::uint64_t max_message_size{134'217'728};
+  std::uint64_t max_message_size{defaults::kMaxMessageSize};
   std::uint64_t channel_max_per_node{0};          ///< 0 = none
   std::uint64_t max_connections{0};               ///< 0 = none
   std::uint64_t consumers_max_per_channel{0};     ///< 0 = none
   // Of the whole cluster; looked at before something new is asked for. Nothing = no limit.
   std::optional<std::uint64_t> queues_max, exchanges_max, vhosts_max;
   std::uint32_t default_prefetch{0};
-  std::size_t routes_per_channel{64};             ///< remembered, with the permission to publish there
+  std::size_t routes_per_channel{defaults::kPermissionCache};             ///< remembered, with the permission to publish there
   /// Unsent bytes of a connection above which its consumers get nothing, until half is sent. Large enough for few, big
   /// writes; small enough to stay in the second-level cache.
-  std::size_t output_bytes{512 << 10};
+  std::size_t output_bytes{defaults::kOutputBuffer};
   /// message_interceptors (PUB-16): set = stamp messages, true = also those that are stamped already.
   std::optional<bool> stamp_time, stamp_node;
-  Millis consumer_timeout_ms{1'800'000};          ///< 0 = never
+  Millis consumer_timeout_ms{defaults::kConsumerTimeoutMs};          ///< 0 = never
   std::string default_queue_type{"classic"};
   /// Each byte counts so many times against a fair share. The simulator's small messages fill the windows that way.
   std::uint64_t share_cost_factor{1};
@@ -111,7 +112,7 @@ struct BrokerOptions {
   bool node_alarm_scope{false};                   ///< an alarm blocks only its own node
   access::AccessOptions access;
   QueueOptions queue;
-  std::size_t queues_memory{64ULL << 20};         ///< bodies of all queues kept in memory
+  std::size_t queues_memory{defaults::kQueuesMemory};         ///< bodies of all queues kept in memory
 };
 
 /// Names and routing of one virtual host at run time.

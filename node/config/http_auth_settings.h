@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "base/result.h"
 #include "node/config/client_tls.h"
 
@@ -12,7 +13,8 @@ namespace warren::config {
 struct HttpAuthSettings {
   bool post{false};
   std::string user_url, vhost_url, resource_url, topic_url;
-  Millis request_timeout_ms{15'000}, connection_timeout_ms{15'000};
+  Millis request_timeout_ms{defaults::kAuthHttpRequestTimeoutMs},
+      connection_timeout_ms{defaults::kAuthHttpConnectionTimeoutMs};
   ClientTls tls;
 };
 

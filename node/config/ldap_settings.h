@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/defaults.h"
 #include "base/result.h"
 #include "node/config/client_tls.h"
 #include "node/config/ldap_query.h"
@@ -24,7 +25,7 @@ struct LdapSettings {
   enum class Encryption : std::uint8_t { none, tls, start_tls };
 
   std::vector<std::string> servers;
-  std::uint16_t port{389};
+  std::uint16_t port{defaults::kLdapPort};
   Encryption encryption{Encryption::none};
   ClientTls tls;
   std::size_t pool_size{1};

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/defaults.h"
 #include "base/result.h"
 
 namespace warren::config {
@@ -27,7 +28,7 @@ struct LoginStepSetting {
 struct LoginSettings {
   std::vector<LoginStepSetting> steps;
   std::vector<LoginStepSetting> http_steps;  ///< empty: the HTTP API uses `steps`
-  std::int64_t cache_ttl_ms{15'000};
+  std::int64_t cache_ttl_ms{defaults::kAuthCacheTtlMs};
   bool cache_refusals{false};
 };
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "base/result.h"
 #include "node/config/client_tls.h"
 
@@ -45,7 +46,7 @@ struct OAuthProviderSettings {
 
 struct OAuthSettings : ResourceServerSettings {
   bool require_expiry{false};
-  Millis key_refresh_ms{300'000};
+  Millis key_refresh_ms{defaults::kOauthKeyRefreshMs};
   std::vector<ResourceServerSettings> resource_servers;  ///< further audiences
   /// The top-level settings are the provider with the empty id.
   std::map<std::string, OAuthProviderSettings> providers;

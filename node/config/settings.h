@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/defaults.h"
 #include "base/log.h"
 #include "node/config/config.h"
 #include "node/config/formats/values.h"
@@ -25,32 +26,35 @@ struct TlsSettings {
   std::string ca_file, cert_file, key_file, key_password;
   bool verify_peer{false};
   bool fail_if_no_peer_cert{false};
-  int depth{2};  ///< intermediate certificates; the default of ssl_options.depth
+  int depth{defaults::kTlsDepth};  ///< intermediate certificates
   std::vector<std::string> versions;  ///< tlsv1.2, tlsv1.3; empty: both
   std::vector<std::string> ciphers;   ///< empty: OpenSSL's choice
   bool honor_cipher_order{true};
 };
 
 struct SocketSettings {
-  int backlog{128};
+  int backlog{defaults::kListenBacklog};
   bool nodelay{true};
   bool keepalive{false};
   std::optional<std::int64_t> send_buffer, receive_buffer;
 };
 
 struct ConnectionSettings {
-  std::uint16_t heartbeat_s{60};
-  std::uint32_t frame_max{131072};
-  std::uint32_t initial_frame_max{4096};
-  std::uint16_t channel_max{2047};
+  std::uint16_t heartbeat_s{defaults::kHeartbeatS};
+  std::uint32_t frame_max{defaults::kFrameMax};
+  std::uint32_t initial_frame_max{defaults::kInitialFrameMax};
+  std::uint16_t channel_max{defaults::kChannelMax};
   std::int64_t channel_max_per_node{kInfinity}, connection_max{kInfinity};
   std::int64_t consumer_max_per_channel{kInfinity};
-  std::int64_t handshake_timeout_ms{10000}, tls_handshake_timeout_ms{5000};
-  std::int64_t login_delay_ms{3000}, close_timeout_ms{30000};
+  std::int64_t handshake_timeout_ms{defaults::kHandshakeTimeoutMs};
+  std::int64_t tls_handshake_timeout_ms{defaults::kTlsHandshakeTimeoutMs};
+  std::int64_t login_delay_ms{defaults::kLoginDelayMs}, close_timeout_ms{defaults::kCloseTimeoutMs};
   bool proxy_protocol{false};
-  std::int64_t read_buffer{256 << 10}, output_buffer{512 << 10}, publish_window{1 << 20};
-  std::int64_t unauthenticated_connections{4096};
-  std::uint32_t session_max{64}, link_max{256};  ///< of AMQP 1.0, as the next two
+  std::int64_t read_buffer{defaults::kReadBuffer};
+  std::int64_t output_buffer{defaults::kOutputBuffer};
+  std::int64_t publish_window{defaults::kPublishWindow};
+  std::int64_t unauthenticated_connections{defaults::kUnauthenticatedConnections};
+  std::uint32_t session_max{defaults::kSessionMax}, link_max{defaults::kLinkMax};  ///< of AMQP 1.0, as the next two
   bool message_size_given{false};                ///< otherwise RabbitMQ 4's default applies
   bool anonymous_user_given{false};              ///< likewise
 };
@@ -66,16 +70,16 @@ struct AccessSettings {
   int cert_login_san_index{0};
   std::string password_hashing;  ///< rabbit_password_hashing_sha256, ...
   std::string password_check;    ///< accept_everything, min_password_length, password_regexp
-  int password_min_length{8};
+  int password_min_length{defaults::kPasswordMinLength};
   std::string password_regexp;
-  std::int64_t permission_cache{64}, regex_match_limit{20000};
+  std::int64_t permission_cache{defaults::kPermissionCache}, regex_match_limit{defaults::kRegexMatchLimit};
 };
 
 struct AlarmSettings {
   double memory_relative{0.4};
   std::optional<std::int64_t> memory_absolute;  ///< goes before the relative one
   std::optional<std::int64_t> memory_total;     ///< stands for the machine's memory
-  std::int64_t memory_interval_ms{1000};
+  std::int64_t memory_interval_ms{defaults::kMemoryMonitorIntervalMs};
   std::optional<std::int64_t> disk_absolute;  ///< neither of the two: after the size of the disc
   std::optional<double> disk_relative;        ///< set: times the machine's memory
   bool hold_runaway_queues{true};
@@ -83,32 +87,32 @@ struct AlarmSettings {
 };
 
 struct QueueSettings {
-  std::int64_t max_message_size{134217728};
-  std::int64_t consumer_timeout_ms{1800000};  ///< kInfinity: none
+  std::int64_t max_message_size{defaults::kMaxMessageSize};
+  std::int64_t consumer_timeout_ms{defaults::kConsumerTimeoutMs};  ///< kInfinity: none
   std::string leader_locator, default_type;
-  std::int64_t queue_limit{kInfinity}, exchange_limit{kInfinity}, vhost_limit{kInfinity};
-  int quorum_initial_size{3};
+  std::int64_t queue_limit{defaults::kClusterQueueLimit}, exchange_limit{kInfinity}, vhost_limit{kInfinity};
+  int quorum_initial_size{defaults::kQuorumInitialSize};
   bool relaxed_redeclaration{false};
-  int replicas{3};
-  std::int64_t replica_replace_after_ms{600000};  ///< 0 or kInfinity: never
-  std::int64_t rebalance_after_ms{60000};         ///< kInfinity: never
-  std::int64_t rebuild_rate{50 << 20};
+  int replicas{defaults::kReplicas};
+  std::int64_t replica_replace_after_ms{defaults::kReplicaReplaceAfterMs};  ///< 0 or kInfinity: never
+  std::int64_t rebalance_after_ms{defaults::kRebalanceAfterMs};         ///< kInfinity: never
+  std::int64_t rebuild_rate{defaults::kRebuildRate};
   std::string confirm_after;
-  std::int64_t min_confirm_discs{1};
+  std::int64_t min_confirm_discs{defaults::kMinConfirmDiscs};
   std::uint16_t default_consumer_prefetch{0};  ///< 0: unlimited
   std::optional<bool> stamp_time;              ///< set: put the time on messages; true: overwrite
   std::optional<bool> stamp_node;              ///< the same for the routing node
-  std::int64_t consumer_grace_ms{15000};
+  std::int64_t consumer_grace_ms{defaults::kConsumerGraceMs};
   std::optional<std::int64_t> holders_wait_ms;  ///< the grace, if the operator has set it
-  std::int64_t queue_memory{16 << 20}, queues_memory{256 << 20};
+  std::int64_t queue_memory{defaults::kQueueMemory}, queues_memory{defaults::kQueuesMemory};
   std::int64_t uncommitted_bytes{0};  ///< 0: a part of StorageSettings::journal_bytes
 };
 
 struct StorageSettings {
-  std::int64_t fsync_deadline_ms{2000}, fsync_transfer_ms{500};
-  std::int64_t journal_bytes{64 << 20};
-  std::int64_t write_buffer{16 << 20}, block_cache{64 << 20};
-  std::int64_t scrub_interval_ms{0};  ///< 0 = never
+  std::int64_t fsync_deadline_ms{defaults::kFsyncDeadlineMs}, fsync_transfer_ms{defaults::kFsyncTransferMs};
+  std::int64_t journal_bytes{defaults::kJournalBytes};
+  std::int64_t write_buffer{defaults::kStoreWriteBuffer}, block_cache{defaults::kStoreBlockCache};
+  std::int64_t scrub_interval_ms{defaults::kScrubIntervalMs};  ///< 0 = never
 };
 
 struct ClusterSettings {
@@ -120,22 +124,33 @@ struct ClusterSettings {
   std::string discovery;           ///< classic_config or dns
   std::vector<std::string> peers;  ///< rabbit@host
   std::string dns_hostname;
-  std::int64_t discovery_retry_limit{10}, discovery_retry_interval_ms{500};
+  std::int64_t discovery_retry_limit{defaults::kDiscoveryRetryLimit};
+  std::int64_t discovery_retry_interval_ms{defaults::kDiscoveryRetryIntervalMs};
   std::int64_t size_hint{0};  ///< 0: unknown
   std::string partition_handling;  ///< autoheal and pause_minority have an effect
   bool in_kubernetes{false};       ///< the backend of peer discovery is k8s
   bool minority_stops_listening{false};
   bool replace_lost_identity{false};
   std::map<std::string, std::string> cluster_tags, node_tags;
-  std::int64_t peer_heartbeat_ms{100}, suspect_min_ms{400}, suspect_max_ms{3000}, lease_ms{300};
-  std::int64_t net_ticktime_ms{60000};
-  std::int64_t connect_timeout_ms{2000}, clock_skew_max_ms{30000};
-  std::int64_t peer_window{32 << 20}, append_bytes{256 << 10}, snapshot_chunk{1 << 20}, rebuild_rate{50 << 20};
-  std::int64_t metadata_timeout_ms{30000}, command_timeout_ms{3000}, status_timeout_ms{1000};
-  std::int64_t demotion_period_ms{30000};
-  std::int64_t drain_spread_s{0}, stop_timeout_ms{30000};
+  std::int64_t peer_heartbeat_ms{defaults::kPeerHeartbeatMs};
+  std::int64_t suspect_min_ms{defaults::kSuspectMinMs};
+  std::int64_t suspect_max_ms{defaults::kSuspectMaxMs};
+  std::int64_t lease_ms{defaults::kLeaseMs};
+  /// The time for three rounds of an election, each of which can take twice `suspect_min_ms`.
+  std::int64_t election_rounds_ms() const { return 6 * suspect_min_ms; }
+  std::int64_t net_ticktime_ms{defaults::kNetTicktimeS * 1000};
+  std::int64_t connect_timeout_ms{defaults::kConnectTimeoutMs}, clock_skew_max_ms{defaults::kClockSkewMaxMs};
+  std::int64_t peer_window{defaults::kPeerWindow};
+  std::int64_t append_bytes{defaults::kAppendBytes};
+  std::int64_t snapshot_chunk{defaults::kSnapshotChunk};
+  std::int64_t rebuild_rate{defaults::kRebuildRate};
+  std::int64_t metadata_timeout_ms{defaults::kMetadataTimeoutMs};
+  std::int64_t command_timeout_ms{defaults::kSuspectMaxMs};
+  std::int64_t status_timeout_ms{defaults::kStatusTimeoutMs};
+  std::int64_t demotion_period_ms{defaults::kDemotionPeriodMs};
+  std::int64_t drain_spread_s{0}, stop_timeout_ms{defaults::kStopTimeoutMs};
   std::string on_leader_elected, on_leader_lost;  ///< lines for `sh -c`; empty: nothing is run
-  std::int64_t hook_timeout_ms{30000};
+  std::int64_t hook_timeout_ms{defaults::kHookTimeoutMs};
   std::string compat_level;  ///< 3.10, 4.2, 4.3
   std::map<std::string, bool> deprecated_features;
 };
@@ -171,8 +186,8 @@ struct HttpSettings {
   std::string rates_mode;
   bool disable_stats{false};
   std::vector<std::string> cors_origins;
-  std::int64_t cors_max_age_s{1800}, session_timeout_min{480};
-  std::int64_t sample_interval_ms{5000};
+  std::int64_t cors_max_age_s{defaults::kCorsMaxAgeS}, session_timeout_min{defaults::kLoginSessionTimeoutMin};
+  std::int64_t sample_interval_ms{defaults::kStatisticsIntervalMs};
   std::optional<std::uint16_t> metrics_port;  ///< nothing: only over TLS
   std::string metrics_address, metrics_path;
   std::optional<std::uint16_t> metrics_tls_port;

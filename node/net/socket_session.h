@@ -2,6 +2,7 @@
 // A client's socket: reads into the loop's one buffer, feeds the session, writes what it has to say.
 // An idle connection holds no buffer at all.
 
+#include "base/defaults.h"
 #include "base/net/socket.h"
 #include "base/net/threads/io_threads.h"
 #include "base/net/threads/threaded_socket.h"
@@ -28,7 +29,7 @@ namespace warren::server {
 
 class SocketSession;
 
-inline constexpr std::size_t kStrangersMax = 4096;
+inline constexpr std::size_t kStrangersMax = defaults::kUnauthenticatedConnections;
 inline constexpr Millis kStrangerPatience = 1'000;  ///< see base/shares.h
 
 /// What all sockets of a loop share. Owner: the loop.
@@ -41,10 +42,10 @@ struct SocketShared {
   bool out_of_descriptors{false};
   CertLogin cert_login{};
   bool proxy_protocol{false};  ///< every connection begins with a PROXY header
-  Millis tls_handshake_ms{5'000};  ///< for that and the PROXY header
+  Millis tls_handshake_ms{defaults::kTlsHandshakeTimeoutMs};  ///< for that and the PROXY header
   /// Sockets without an opened connection (warren.unauthenticated_connections).
   Shares<SocketSession*> strangers{kStrangersMax, kStrangerPatience};
-  std::size_t read_max{256 << 10};  ///< bytes read from a connection at once
+  std::size_t read_max{defaults::kReadBuffer};  ///< bytes read from a connection at once
   /// Bytes kept of the last read come first, the socket fills the rest.
   std::vector<char> buffer = std::vector<char>(256 << 10);
   std::vector<char> plain{};  ///< the same for decrypted bytes; empty without TLS

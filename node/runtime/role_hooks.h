@@ -3,6 +3,7 @@
 // ceases to be (CLU-29). Owner: the node's loop, which never waits for them.
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "base/log.h"
 #include "node/net/loop.h"
 #include "node/runtime/orphan_reaper.h"
@@ -36,7 +37,7 @@ class RoleTurns {
 
 struct RoleHookOptions {
   std::string elected, lost;  ///< lines for `sh -c`; "" = nothing is run
-  Millis longest_ms{30'000};  ///< then it is killed, with what it started
+  Millis longest_ms{defaults::kHookTimeoutMs};  ///< then it is killed, with what it started
 };
 
 class RoleHooks {
@@ -50,7 +51,7 @@ class RoleHooks {
  private:
   void begin(const std::map<std::string, std::string>& environment);
   void look();
-  void over(const std::string& how);
+  void over(const std::string& how, bool good = false);
 
   Loop& loop_;
   Logger& log_;

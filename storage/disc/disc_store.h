@@ -17,6 +17,7 @@
 
 namespace warren::storage {
 
+/// The offline tools use these sizes. A node derives its own from its memory limit.
 struct DiscOptions {
   /// The directory of the store; made when absent. One process at a time.
   std::string path;

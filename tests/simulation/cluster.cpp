@@ -44,7 +44,7 @@ Cluster::Cluster(World& world, Checker& checker, std::uint64_t seed, StoreKind s
   raft_.quiet = prng.chance(3, 4);
   raft_.prompt_commit = Prng(seed ^ 0x9209).chance(1, 2);
   raft_.inflight.count = prng.chance(1, 3) ? 4 : 256;
-  raft_.max_append_bytes = prng.chance(1, 3) ? 200 : 1 << 20;
+  raft_.max_append_bytes = prng.chance(1, 3) ? 200 : defaults::kAppendBytes;
   if (Prng(seed ^ 0x112).chance(1, 8)) raft_.max_uncommitted_bytes = 1'000;
   group_options_.checkpoint_entries = 5 + prng.below(60);
   group_options_.trailing_entries = prng.below(20);

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "cluster/raft/types.h"
 
 namespace warren::replica {
@@ -14,7 +15,7 @@ struct HealthOptions {
   /// Whether all nodes understand probes and reports. Until then only stalled syncs are noticed.
   std::function<bool()> is_enabled{};
   /// The first quiet period of a demoted node. With 0, findings demote no node.
-  Millis quiet_ms{30'000};
+  Millis quiet_ms{defaults::kDemotionPeriodMs};
   /// The processor time that the event loop's thread has used.
   std::function<Millis()> processor_ms{};
   /// The time that a read from the disc takes at present; 0 while nothing is read.

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/defaults.h"
 #include "base/release.h"
 #include "base/result.h"
 
@@ -83,7 +84,7 @@ Result<> check_cluster(const PeerIdentity& mine, const PeerIdentity& theirs);
 
 /// Clocks further apart than this are worth a warning; nothing depends on them but logs and times
 /// that people see.
-inline constexpr std::int64_t kClockSkewWarnMs = 30'000;
+inline constexpr std::int64_t kClockSkewWarnMs = defaults::kClockSkewMaxMs;
 /// What to say about two clocks, with both times; nothing when they are at most `close_ms` apart.
 std::optional<std::string> clock_warning(const std::string& node, std::int64_t wall_ms,
                                          const std::string& other, std::int64_t other_wall_ms,

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "base/log.h"
 #include "base/memory/memory_account.h"
 #include "base/result.h"
@@ -39,6 +40,10 @@ class RpcModule {
   /// Takes a connection that greeted as direct_greeting.h says. False: it proved nothing, and `fd` is
   /// still the caller's.
   virtual bool take_direct(int fd, std::string_view greeting) = 0;
+  /// Returns true if a peer has announced this new connection as its idle one. `fd` stays the caller's.
+  virtual bool watch_idle(int fd, const std::string& address, std::uint16_t port) = 0;
+  /// Bytes have arrived on a connection for which watch_idle() returned true.
+  virtual void unwatch_idle(const std::string& address, std::uint16_t port) = 0;
 };
 
 struct ControlServerOptions {
@@ -58,7 +63,7 @@ struct ControlServerOptions {
   std::function<void(std::vector<Cookie>)> on_cookies;
   std::vector<std::string> registry;  ///< for `locate_node`; empty: registry_directories()
   std::uint16_t default_port{25672};  ///< where `cluster_doctor` looks for nodes that are not told
-  Millis connect_timeout_ms{5'000};   ///< of the connections that `cluster_doctor` and `rotate_cookie` make
+  Millis connect_timeout_ms{defaults::kConnectTimeoutMs};   ///< of the connections that `cluster_doctor` and `rotate_cookie` make
   std::shared_ptr<net::AddressBook> addresses;  ///< for those connections; null: a book of its own
 };
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "base/result.h"
 #include "cluster/transport/auth/cookie.h"
 #include "cluster/transport/auth/handshake.h"
@@ -42,7 +43,7 @@ struct PeerCallerOptions {
   std::shared_ptr<net::AddressBook> addresses;  ///< null: nothing is remembered
   std::size_t answer_max_bytes{64u << 20};  ///< rows and result of one call; beyond it: exhausted
   std::size_t calls_max{1024};              ///< at once; beyond it: exhausted
-  Millis dial_deadline_ms{3'000};           ///< or the call's own, when that is less
+  Millis dial_deadline_ms{defaults::kConnectTimeoutMs};           ///< or the call's own, when that is less
   Millis session_idle_ms{300'000};
   std::size_t nodes_max{256};  ///< remembered with their sessions; beyond it, whom nobody called longest goes
 };

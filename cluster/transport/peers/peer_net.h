@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "base/log.h"
 #include "cluster/raft/types.h"
 #include "cluster/replica/transport.h"
@@ -72,7 +73,7 @@ struct PeerNetOptions {
   Millis redial_min_ms{20};
   Millis redial_max_ms{1'000};
   Millis refused_redial_max_ms{5'000};  ///< after a refusal that only an operator ends
-  Millis dial_deadline_ms{3'000};
+  Millis dial_deadline_ms{defaults::kConnectTimeoutMs};
   Millis clock_skew_ms{kClockSkewWarnMs};  ///< of a peer; beyond it a line warns
   /// Nothing on one of a peer's connections for so long, and its streams are given up; 0: only gRPC's pings, within 5 s. Requires: peers
   /// that always have something to say (heartbeats), and end_silent() again and again.
@@ -107,7 +108,7 @@ struct PeerState {
   std::uint32_t version{0};      ///< of the protocol on our stream to it; 0: there is none
   std::string address;           ///< of our stream to it, host:port
   std::string last_error;        ///< of the last attempt that failed; empty while up
-  bool ended{false};             ///< its host answers, and no process of the node runs there
+  bool ended{false};             ///< the process with `incarnation` has ended; see end_evidence.h
   Millis skew_ms{0};             ///< its clock less ours, at the last handshake
   std::uint64_t frames_sent{0}, bytes_sent{0}, frames_received{0}, bytes_received{0};
   std::array<std::uint64_t, kCarriers> bytes_sent_over{};  ///< bytes_sent, by Carrier

@@ -2,6 +2,8 @@
 
 #include "node/config/options/options.h"
 
+#include "node/config/options/default_text.h"
+
 namespace warren::config {
 
 const std::vector<OptionSpec>& access_options() {
@@ -91,7 +93,7 @@ const std::vector<OptionSpec>& access_options() {
        .doc = "Check of new passwords."},
       {.key = "credential_validator.min_length",
        .type = integer,
-       .default_text = "8",
+       .default_text = number_default<defaults::kPasswordMinLength>(),
        .max = 1024,
        .doc = "Minimum length, for `rabbit_credential_validator_min_password_length`."},
       {.key = "credential_validator.regexp", .doc = "Pattern, for `rabbit_credential_validator_password_regexp`."},
@@ -135,7 +137,7 @@ const std::vector<OptionSpec>& access_options() {
       {.key = "auth_cache.cached_backend.authz", .doc = "The backend behind the cache that has the permissions."},
       {.key = "auth_cache.cache_ttl",
        .type = duration,
-       .default_text = "15000",
+       .default_text = number_default<defaults::kAuthCacheTtlMs>(),
        .unit = "ms",
        .doc = "How long the cache remembers an answer."},
       {.key = "auth_cache.cache_refusals",

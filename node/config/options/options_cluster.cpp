@@ -2,6 +2,8 @@
 
 #include "node/config/options/options.h"
 
+#include "node/config/options/default_text.h"
+
 namespace warren::config {
 
 const std::vector<OptionSpec>& cluster_options() {
@@ -42,7 +44,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .doc = "See `warren.peer_heartbeat`."},
       {.key = "net_ticktime",
        .type = integer,
-       .default_text = "60",
+       .default_text = number_default<defaults::kNetTicktimeS>(),
        .min = 1,
        .max = 1000000,
        .unit = "s",
@@ -110,13 +112,13 @@ const std::vector<OptionSpec>& cluster_options() {
        .doc = "Kind of this node when it joins at first start."},
       {.key = "cluster_formation.discovery_retry_limit",
        .type = integer,
-       .default_text = "10",
+       .default_text = number_default<defaults::kDiscoveryRetryLimit>(),
        .min = 0,
        .infinity = true,
        .doc = "Attempts at discovery before the node gives up its start. Those during `warren.founding_wait` do not count."},
       {.key = "cluster_formation.discovery_retry_interval",
        .type = duration,
-       .default_text = "500",
+       .default_text = number_default<defaults::kDiscoveryRetryIntervalMs>(),
        .min = 10,
        .unit = "ms",
        .doc = "Time between two such attempts."},
@@ -127,7 +129,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .doc = "Expected number of nodes in the cluster."},
       {.key = "warren.founding_wait",
        .type = duration,
-       .default_text = "10000",
+       .default_text = number_default<defaults::kFoundingWaitMs>(),
        .max = 86400000,
        .unit = "ms",
        .infinity = true,
@@ -231,7 +233,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .doc = "All queues live in the one store."},
       {.key = "warren.min_confirm_discs",
        .type = integer,
-       .default_text = "1",
+       .default_text = number_default<defaults::kMinConfirmDiscs>(),
        .min = 1,
        .max = 7,
        .scope = OptionScope::cluster,

@@ -1,5 +1,6 @@
 // The options of the HTTP authentication backend.
 
+#include "node/config/options/default_text.h"
 #include "node/config/options/options.h"
 
 namespace warren::config {
@@ -32,14 +33,14 @@ const std::vector<OptionSpec>& http_auth_options() {
        .doc = "Address that decides the use of a routing key in a topic exchange."},
       {.key = "auth_http.request_timeout",
        .type = duration,
-       .default_text = "15000",
+       .default_text = number_default<defaults::kAuthHttpRequestTimeoutMs>(),
        .min = 1,
        .max = kHourMs,
        .unit = "ms",
        .doc = "A request that has no complete answer after this time counts as a refusal."},
       {.key = "auth_http.connection_timeout",
        .type = duration,
-       .default_text = "15000",
+       .default_text = number_default<defaults::kAuthHttpConnectionTimeoutMs>(),
        .min = 1,
        .max = kHourMs,
        .unit = "ms",

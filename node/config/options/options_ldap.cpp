@@ -1,5 +1,6 @@
 // Options: logins and permissions from an LDAP directory.
 
+#include "node/config/options/default_text.h"
 #include "node/config/options/options.h"
 
 namespace warren::config {
@@ -16,7 +17,7 @@ const std::vector<OptionSpec>& ldap_options() {
        .doc = "`none` empties the list of servers."},
       {.key = "auth_ldap.port",
        .type = integer,
-       .default_text = "389",
+       .default_text = number_default<defaults::kLdapPort>(),
        .min = 1,
        .max = 65535,
        .doc = "Port of all LDAP servers. The usual port for `auth_ldap.use_ssl` is 636."},

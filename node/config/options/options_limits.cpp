@@ -2,6 +2,8 @@
 
 #include "node/config/options/options.h"
 
+#include "node/config/options/default_text.h"
+
 namespace warren::config {
 
 const std::vector<OptionSpec>& limit_options() {
@@ -9,7 +11,7 @@ const std::vector<OptionSpec>& limit_options() {
   static const std::vector<OptionSpec> table{
       {.key = "max_message_size",
        .type = size,
-       .default_text = "134217728",
+       .default_text = number_default<defaults::kMaxMessageSize>(),
        .min = 0,
        .max = 536870912,
        .unit = "bytes",
@@ -24,7 +26,7 @@ const std::vector<OptionSpec>& limit_options() {
        .doc = "Consumers per channel."},
       {.key = "consumer_timeout",
        .type = duration,
-       .default_text = "1800000",
+       .default_text = number_default<defaults::kConsumerTimeoutMs>(),
        .min = 0,
        .unit = "ms",
        .infinity = true,
@@ -40,7 +42,7 @@ const std::vector<OptionSpec>& limit_options() {
        .doc = "See `warren.consumer_grace`."},
       {.key = "cluster_queue_limit",
        .type = integer,
-       .default_text = "1000000",
+       .default_text = number_default<defaults::kClusterQueueLimit>(),
        .min = 0,
        .infinity = true,
        .scope = OptionScope::cluster,
@@ -101,7 +103,7 @@ const std::vector<OptionSpec>& limit_options() {
        .doc = "Take this as the machine's memory."},
       {.key = "memory_monitor_interval",
        .type = duration,
-       .default_text = "1000",
+       .default_text = number_default<defaults::kMemoryMonitorIntervalMs>(),
        .min = 50,
        .max = 600000,
        .unit = "ms",
@@ -164,7 +166,7 @@ const std::vector<OptionSpec>& limit_options() {
        .example = "queue_types.stream.enabled = false"},
       {.key = "quorum_queue.initial_cluster_size",
        .type = integer,
-       .default_text = "3",
+       .default_text = number_default<defaults::kQuorumInitialSize>(),
        .min = 1,
        .max = 7,
        .scope = OptionScope::cluster,
@@ -271,7 +273,7 @@ const std::vector<OptionSpec>& limit_options() {
        .doc = "Counters are always kept."},
       {.key = "collect_statistics_interval",
        .type = duration,
-       .default_text = "5000",
+       .default_text = number_default<defaults::kStatisticsIntervalMs>(),
        .unit = "ms",
        .doc = "How often rates are sampled for the management API."},
       {.key = "vhost_restart_strategy",
@@ -299,7 +301,7 @@ const std::vector<OptionSpec>& limit_options() {
        .doc = "A starting node waits for the other nodes without a time limit."},
       {.key = "metadata_store.khepri.default_timeout",
        .type = duration,
-       .default_text = "30000",
+       .default_text = number_default<defaults::kMetadataTimeoutMs>(),
        .min = 100,
        .unit = "ms",
        .scope = OptionScope::cluster,

@@ -2,6 +2,8 @@
 
 #include "node/config/options/options.h"
 
+#include "node/config/options/default_text.h"
+
 namespace warren::config {
 
 const std::vector<OptionSpec>& oauth2_options() {
@@ -77,7 +79,7 @@ const std::vector<OptionSpec>& oauth2_options() {
        .example = "auth_oauth2.resource_server_type = rabbitmq"},
       {.key = "warren.oauth_key_refresh_interval",
        .type = duration,
-       .default_text = "300000",
+       .default_text = number_default<defaults::kOauthKeyRefreshMs>(),
        .min = 100,
        .max = 86400000,
        .unit = "ms",

@@ -2,6 +2,8 @@
 
 #include "node/config/options/options.h"
 
+#include "node/config/options/default_text.h"
+
 namespace warren::config {
 
 const std::vector<OptionSpec>& plugin_options() {
@@ -99,7 +101,7 @@ const std::vector<OptionSpec>& plugin_options() {
        .example = "management.cors.allow_origins.1 = https://ops.example.org"},
       {.key = "management.cors.max_age",
        .type = integer,
-       .default_text = "1800",
+       .default_text = number_default<defaults::kCorsMaxAgeS>(),
        .unit = "s",
        .doc = "How long a browser may cache that permission."},
       {.key = "management.http.max_body_size",
@@ -110,7 +112,7 @@ const std::vector<OptionSpec>& plugin_options() {
        .doc = "The largest body of a request to the management API, such as a file of definitions."},
       {.key = "management.login_session_timeout",
        .type = integer,
-       .default_text = "480",
+       .default_text = number_default<defaults::kLoginSessionTimeoutMin>(),
        .min = 1,
        .unit = "min",
        .doc = "How long a login to the web page lasts."},

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "node/clients/protocol.h"
 
 namespace warren::broker {
@@ -15,11 +16,11 @@ struct Amqp10Options {
   std::string default_vhost{"/"};
   /// If the broker has no anonymous user, ANONYMOUS tries the login guest with the password guest.
   bool anonymous_is_guest{true};
-  std::uint32_t sessions_max{64}, links_max{256};
-  std::uint32_t frame_max{131'072}, initial_frame_max{8192};
+  std::uint32_t sessions_max{defaults::kSessionMax}, links_max{defaults::kLinkMax};
+  std::uint32_t frame_max{defaults::kFrameMax}, initial_frame_max{8192};
   std::uint64_t message_max{16 << 20};  ///< the broker's max_message_size applies too
-  Millis silence_max_ms{60'000};        ///< 0 means no limit
-  Millis handshake_ms{10'000};
+  Millis silence_max_ms{defaults::kHeartbeatS * 1000};  ///< 0 means no limit
+  Millis handshake_ms{defaults::kHandshakeTimeoutMs};
   bool web{false};  ///< the connection runs over WebSocket
 };
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "node/clients/protocol.h"
 
 namespace warren::broker {
@@ -17,15 +18,16 @@ struct MqttOptions {
   std::string default_user{"guest"}, default_pass{"guest"};
   std::string vhost{"/"};
   std::string exchange{"amq.topic"};
-  std::uint16_t prefetch{10};
-  std::uint32_t max_session_expiry_s{86'400};  ///< 0xFFFFFFFF = no limit
-  std::string durable_queue_type;              ///< empty = classic
+  std::uint16_t prefetch{defaults::kMqttPrefetch};
+  std::uint32_t max_session_expiry_s{defaults::kMqttMaxSessionExpiryS};  ///< 0xFFFFFFFF = no limit
+  std::string durable_queue_type;                                        ///< empty = classic
   bool disconnect_on_unauthorized{true};
-  std::uint16_t topic_alias_maximum{16};
-  std::size_t max_packet_size_unauthenticated{65'536};
-  std::size_t max_packet_size_authenticated{16 << 20};
-  std::uint32_t mailbox_soft_limit{200};  ///< 0 = QoS 0 messages are never dropped
-  Millis login_timeout_ms{10'000};
+  std::uint16_t topic_alias_maximum{defaults::kMqttTopicAliasMaximum};
+  std::size_t max_packet_size_unauthenticated{defaults::kMqttMaxPacketUnauthenticated};
+  std::size_t max_packet_size_authenticated{defaults::kMqttMaxPacketAuthenticated};
+  std::uint32_t mailbox_soft_limit{
+      defaults::kMqttMailboxSoftLimit};  ///< 0 = QoS 0 messages are never dropped
+  Millis login_timeout_ms{defaults::kLoginTimeoutMs};
   bool ssl_cert_login{false};
   bool annotates_client_id{false};  ///< the interceptor set_client_id_annotation
   bool web{false};                  ///< the connection is listed as "Web MQTT"

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "node/clients/protocol.h"
 
 namespace warren::broker {
@@ -21,8 +22,8 @@ struct StompOptions {
   bool implicit_connect{false};
   bool ssl_cert_login{false};
   bool hide_server_info{false};
-  Millis login_timeout_ms{10'000};
-  std::size_t max_frame_size{4 << 20};
+  Millis login_timeout_ms{defaults::kLoginTimeoutMs};
+  std::size_t max_frame_size{defaults::kStompMaxFrameSize};
   bool web{false};  ///< the session runs over WebSocket, and is listed as "Web STOMP"
   /// The user and the password of the HTTP upgrade request, for a client that names no login.
   std::optional<std::pair<std::string, std::string>> http_login;

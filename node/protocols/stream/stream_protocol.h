@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "node/clients/protocol.h"
 
 namespace warren::broker {
@@ -20,9 +21,9 @@ struct StreamAddress {
 
 /// The fields are named after the settings `stream.*`.
 struct StreamProtocolOptions {
-  std::uint32_t frame_max{1 << 20};  ///< 0 = the largest that the node can store
-  std::uint32_t heartbeat_s{60};
-  Millis login_timeout_ms{10'000};
+  std::uint32_t frame_max{defaults::kStreamFrameMax};  ///< 0 = the largest that the node can store
+  std::uint32_t heartbeat_s{defaults::kStreamHeartbeatS};
+  Millis login_timeout_ms{defaults::kHandshakeTimeoutMs};
   /// Where a part is empty or 0, the node chooses it.
   StreamAddress advertised, advertised_tls;
   /// The address at which another member takes clients of this protocol, if it is known to.

@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "base/clock.h"
+#include "base/defaults.h"
 
 namespace warren::queue_logs {
 
@@ -12,11 +13,11 @@ struct ConfirmOptions {
   bool all_copies{false};
   /// The default for the policy key min-confirm-discs. It is capped at the number of replicas that
   /// a queue should have.
-  std::size_t least_discs{1};
+  std::size_t least_discs{defaults::kMinConfirmDiscs};
   /// A copy that runs and keeps a confirm waiting for this long is no longer waited for.
-  Millis patience_ms{5'000};
+  Millis patience_ms{defaults::kFsyncDeadlineMs + defaults::kSuspectMaxMs};
   /// In a cluster with a witness, a data node whose syncs take this long counts as failed.
-  Millis failed_disc_ms{2'000};
+  Millis failed_disc_ms{defaults::kFsyncDeadlineMs};
 };
 
 }  // namespace warren::queue_logs

@@ -4,6 +4,7 @@
 // Source: AMQP 0-9-1 reference 2.2.4 (connection), 2.3 (frames), 4.2.
 
 #include "base/clock.h"
+#include "base/defaults.h"
 #include "base/field_table.h"
 #include "node/wire/amqp091/constants.h"
 #include "node/wire/amqp091/output.h"
@@ -21,18 +22,18 @@ namespace warren::amqp {
 class Connection;
 
 struct ConnectionLimits {
-  std::uint16_t channel_max{2047};
-  std::uint32_t frame_max{131072};
+  std::uint16_t channel_max{defaults::kChannelMax};
+  std::uint32_t frame_max{defaults::kFrameMax};
   std::uint32_t frame_max_floor{4096};
-  std::uint32_t initial_frame_max{4096};
-  std::uint16_t heartbeat_s{60};
+  std::uint32_t initial_frame_max{defaults::kInitialFrameMax};
+  std::uint16_t heartbeat_s{defaults::kHeartbeatS};
   std::uint64_t body_max{512ULL << 20};   ///< announced size beyond this is a frame error
-  Millis handshake_ms{10'000};            ///< enforced by the handler, like the heartbeats
-  Millis untrusted_close_ms{3'000};       ///< pause before an unauthenticated peer is dropped
-  Millis close_ms{30'000};                ///< for the answer to our connection.close; at most the heartbeat interval
+  Millis handshake_ms{defaults::kHandshakeTimeoutMs};            ///< enforced by the handler, like the heartbeats
+  Millis untrusted_close_ms{defaults::kLoginDelayMs};       ///< pause before an unauthenticated peer is dropped
+  Millis close_ms{defaults::kCloseTimeoutMs};                ///< for the answer to our connection.close; at most the heartbeat interval
   std::size_t output_bytes{4 << 20};      ///< unsent bytes above which no frame is taken
   std::size_t untrusted_output_bytes{4096};  ///< the same before connection.open
-  std::size_t inbox_bytes{1 << 20};       ///< frames kept for a busy channel before reading pauses
+  std::size_t inbox_bytes{defaults::kPublishWindow};       ///< frames kept for a busy channel before reading pauses
 };
 
 /// One channel's meaning. Calls come in frame order, and only while !busy().
@@ -94,9 +95,10 @@ class ConnectionHandler {
   virtual PublishGate body_gate() { return PublishGate::open; }
   /// The same for the last bytes of a large message. No alarm may hold them up: once whole, a message can leave memory.
   virtual PublishGate last_bytes_gate() { return PublishGate::open; }
+  enum class Closing : std::uint8_t { by_client, by_error, disconnected };
   /// All channels are closed and the client is about to hear of it: exclusive queues go now. False:
   /// the answer to the client's connection.close waits for Connection::closing_done().
-  virtual bool on_closing(const std::string& why) = 0;
+  virtual bool on_closing(Closing how, const std::string& why) = 0;
   /// A peer that does not speak AMQP 0-9-1, or another failure before login; for the log.
   virtual void on_refused(const std::string& why) = 0;
 };

@@ -32,7 +32,7 @@ struct TestNode final : OperationsEnv {
   bool crash_before_wipe{false};
   std::vector<std::string> full_queues;
   std::vector<std::string> said, warned;
-  Operations operations{*this, {}};
+  Operations operations{*this, {.founding_wait_ms = 0}};  // the tests of that wait set their own
 
   const std::string& self_name() const override { return name; }
   const LocalState& state() const override { return disc; }

@@ -112,7 +112,7 @@ TEST(DemotionTest, AFaultOfAnIdleLinkIsReportedUntilItIsRepaired) {
       EXPECT_EQ(findings[0].quiet_ms, 0);
     }
     cluster.heal();
-    cluster.run(75'000);
+    cluster.run(2 * defaults::kDemotionPeriodMs + 15'000);
     EXPECT_TRUE(cluster.node(2).health().findings().empty());
   }
 }
@@ -144,12 +144,12 @@ TEST(DemotionTest, ATransferWaitsForTheLeadersDiscIfACutMakesItNecessary) {
 TEST(DemotionTest, TheQuietPeriodDoublesWithEachRelapse) {
   LimpingCluster cluster(3);
   cluster.body_bytes = 0;
-  for (const Millis period : {30'000, 60'000, 120'000}) {
+  for (const int factor : {1, 2, 4}) {
     cluster.faults(0).read_ms = 100;
     cluster.run(5'000);
     EXPECT_GT(cluster.leader(), 0);
     cluster.heal();
-    cluster.run(period);
+    cluster.run(factor * defaults::kDemotionPeriodMs);
     EXPECT_EQ(cluster.demoted(), Slots{0});
     cluster.run(4'000);
     ASSERT_TRUE(cluster.node(cluster.leader()).transfer(kQueue, cluster.id(0)));

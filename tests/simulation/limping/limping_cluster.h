@@ -27,7 +27,8 @@ class LimpingCluster {
     bool is_busy{false};   ///< the loop uses the processor during that time
   };
 
-  explicit LimpingCluster(int size, std::uint64_t seed = 1, Millis quiet_ms = 30'000)
+  explicit LimpingCluster(int size, std::uint64_t seed = 1,
+                          Millis quiet_ms = defaults::kDemotionPeriodMs)
       : world_(seed) {
     std::vector<raft::NodeId> ids;
     for (int slot = 0; slot < size; ++slot) {

@@ -68,6 +68,7 @@ void App::make_group() {
   options.takes_over = identity_.taking_over;
   options.disc_nodes = identity_.disc_nodes;
   options.reported = [this](raft::NodeId node) { return maintenance_->reported_standing(node); };
+  options.replace_after_ms = machine_.site.settings.queues.replica_replace_after_ms;
   options.cluster_settings = machine_.site.settings.cluster;
   options.storage_settings = machine_.site.settings.storage;
   group_ = std::make_unique<server::MetadataGroup>(

@@ -85,7 +85,7 @@ class Site {
   Network network;
   History history;
   /// A process reads these three when it starts.
-  config::Settings settings;
+  config::Settings settings{config::make_settings(config::Config())};
   lifecycle::Options lifecycle_options;
   membership::OperationsOptions operations_options;
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "base/defaults.h"
 #include "base/result.h"
 
 namespace warren::metadata {
@@ -23,7 +24,7 @@ struct StateBytes {
   std::uint64_t sessions{0};  ///< with wills and QoS 2 messages in flight
 };
 
-inline constexpr StateBytes kDefaultBudgets{256 << 20, 256 << 20};
+inline constexpr StateBytes kDefaultBudgets{defaults::kMqttStateBytes, defaults::kMqttStateBytes};
 
 StateBytes used_bytes(const metadata::Catalogue& catalogue);
 /// Requires: install_sessions() has been called.
