@@ -15,8 +15,8 @@ STORED = TOP / "tests" / "cluster" / "stored"
 PLUGINS = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_mqtt,rabbitmq_stream"}
 NODES = [f"case{number}@localhost" for number in (1, 2, 3)]
 # Just after the archives of each release were made. Their MQTT session lasts a day.
-RECORDED_S = {"0.2.0": 1_798_358_400, "0.3.0": 1_798_358_400, "0.4.0": 1_798_634_400}
-WITH_PROTOCOLS = {release: release for release in ("0.3.0", "0.4.0")}
+RECORDED_S = {"0.2.0": 1_798_358_400, "0.3.0": 1_798_358_400, "0.4.0": 1_798_634_400, "0.5.0": 1_798_782_900}
+WITH_PROTOCOLS = {release: release for release in ("0.3.0", "0.4.0", "0.5.0")}
 ONE_HOST = {"count": 1, "start": False, "oracle": False, "weight": 10}
 
 
