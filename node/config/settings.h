@@ -136,8 +136,6 @@ struct ClusterSettings {
   std::int64_t suspect_min_ms{defaults::kSuspectMinMs};
   std::int64_t suspect_max_ms{defaults::kSuspectMaxMs};
   std::int64_t lease_ms{defaults::kLeaseMs};
-  /// The time for three rounds of an election, each of which can take twice `suspect_min_ms`.
-  std::int64_t election_rounds_ms() const { return 6 * suspect_min_ms; }
   std::int64_t net_ticktime_ms{defaults::kNetTicktimeS * 1000};
   std::int64_t connect_timeout_ms{defaults::kConnectTimeoutMs}, clock_skew_max_ms{defaults::kClockSkewMaxMs};
   std::int64_t peer_window{defaults::kPeerWindow};

@@ -22,7 +22,6 @@ struct QueueOptions {
   std::int64_t suspect_max_ms{defaults::kSuspectMaxMs};      ///< these three are membership::SilenceLimits
   std::int64_t consumer_grace_ms{defaults::kConsumerGraceMs};
   std::int64_t net_ticktime_ms{defaults::kNetTicktimeS * 1000};
-  std::int64_t election_rounds_ms{6 * defaults::kSuspectMinMs};  ///< clients wait at least this long for a majority to elect a leader
   std::uint32_t removals_per_turn{8192};   ///< runs, or stretches of messages, that a purge lets go of in one turn
   std::uint32_t returns_per_turn{2048};    ///< messages that are returned or rejected in one turn
 };
