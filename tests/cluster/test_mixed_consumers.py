@@ -1,0 +1,224 @@
+"""Consumers of every kind stay connected to both releases while their queues change between those."""
+
+import test_stream_protocol_state as stream
+from harness import case, eq, until
+from protocol_load import PLUGINS
+from test_amqp10_failover import amqp10
+from test_faults import ALL
+from test_hiccups import Subscriber, await_empty_queues, publish
+from test_mqtt_failover import PUBACK, Device
+from test_previous_release import previous_programs
+from test_stomp_failover import stomp
+
+PREVIOUS, CURRENT, THIRD = ALL
+OTHER = {PREVIOUS: CURRENT, CURRENT: PREVIOUS}
+MIXED = {"stage": "upgrade", "oracle": False, "joined": False, "start": False, "weight": 20, "env": PLUGINS,
+         "table": {"most_nodes_previous": [PREVIOUS, THIRD], "most_nodes_current": [PREVIOUS]}}
+
+
+def start_mixed_cluster(bed, not_upgraded):
+    for name in not_upgraded:
+        bed[name].bin = previous_programs()
+    bed.start(*ALL)
+    for name in (CURRENT, THIRD):
+        bed.join(name, PREVIOUS)
+    bed.await_votes(*ALL)
+
+
+def move_leaders(bed, host):
+    def led_elsewhere():
+        return [row["name"] for row in bed.rows(host, "list_queues", "name", "leader")
+                if row["leader"] != bed[host].node]
+    for queue in led_elsewhere():
+        until(lambda q=queue: bed.ctl(host, "transfer_leadership", q, bed[host].node, tool="rabbitmq-queues"),
+              f"{host} leads {queue}")
+    until(lambda: not led_elsewhere(), f"{host} leads all queues", last=led_elsewhere)
+
+
+def leader_changes(bed):
+    """Yields after each planned move of all leaders, and after the death of their last node."""
+    bed.await_copies(THIRD)
+    for host in (PREVIOUS, CURRENT, PREVIOUS, THIRD):
+        move_leaders(bed, host)
+        yield
+    bed.power_off(THIRD)
+    yield
+
+
+class Reader:
+    """Reads a queue of its own, to which a client of the other release publishes."""
+
+    arguments = {}
+
+    def __init__(self, bed, host):
+        self.bed, self.host, self.queue = bed, host, f"{type(self).__name__}.{host}"
+        self.writer = bed.channel(OTHER[host], confirm=True)
+        self.declare()
+        self.subscribe()
+
+    def declare(self):
+        self.writer.queue_declare(self.queue, durable=True, arguments=self.arguments)
+
+    def publish(self, body):
+        publish(self.writer, self.queue, [body])
+
+    def finish(self):
+        self.acknowledge()
+
+
+class Manual(Reader):
+    options = {}
+
+    def subscribe(self):
+        self.subscriber, self.seen = Subscriber(self.bed, self.host, self.queue, **self.options), []
+
+    def expect(self, body):
+        self.seen.append(body)
+        self.subscriber.expect(self.seen)
+
+    def acknowledge(self):
+        self.subscriber.acknowledge_all()
+
+
+class Quorum(Manual):
+    arguments = {"x-queue-type": "quorum"}
+
+
+class Exclusive(Manual):
+    options = {"exclusive": True}
+
+
+class AutoAck(Manual):
+    options = {"auto_ack": True}
+
+    def acknowledge(self):
+        pass
+
+
+class SingleActive(Manual):
+    """The waiting consumer is on the other release, and gets nothing before the active one leaves.
+
+    A leader of 0.5.0 that hands a queue over may give the place to a consumer that waits on its own node,
+    also in a cluster of that release alone. That consumer therefore subscribes after the changes.
+    """
+
+    arguments = {"x-single-active-consumer": True}
+
+    def subscribe(self):
+        super().subscribe()
+        self.waiting = Subscriber(self.bed, CURRENT, self.queue) if self.host == PREVIOUS else None
+
+    def finish(self):
+        waiting = self.waiting or Subscriber(self.bed, PREVIOUS, self.queue)
+        waiting.expect([])
+        self.subscriber.channel.close()
+        waiting.expect(self.seen[-1:])
+        waiting.acknowledge_all()
+
+
+class Get(Reader):
+    def subscribe(self):
+        self.channel = self.bed.channel(self.host)
+
+    def expect(self, body):
+        self.held, _, got = self.channel.basic_get(self.queue)
+        eq(got, body.encode(), self.queue)
+
+    def acknowledge(self):
+        self.channel.basic_ack(self.held.delivery_tag)
+
+
+class Amqp10(Reader):
+    def subscribe(self):
+        self.client = amqp10(self.bed, self.host)
+        self.link = self.client.receiver(f"/queues/{self.queue}", 100)
+
+    def expect(self, body):
+        self.held = self.client.receive(self.link)
+        eq(self.held.data, body.encode(), self.queue)
+
+    def acknowledge(self):
+        self.client.settle(self.held)
+
+
+class Stomp(Reader):
+    def subscribe(self):
+        self.client = stomp(self.bed, self.host)
+        self.client.call("SUBSCRIBE", {"destination": f"/amq/queue/{self.queue}", "id": "s", "ack": "client"})
+
+    def expect(self, body):
+        self.held = self.client.expect("MESSAGE")
+        eq(self.held.body, body.encode(), self.queue)
+
+    def acknowledge(self):
+        self.client.send("ACK", {"id": self.held["ack"]})
+
+
+class Mqtt(Reader):
+    def declare(self):
+        """The subscription makes the queue."""
+
+    def subscribe(self):
+        self.device = Device(self.bed, self.host, self.queue).subscribe(self.host, 1)
+        self.sender = Device(self.bed, OTHER[self.host], f"to-{self.host}", clean=True)
+
+    def publish(self, body):
+        self.sender.publish(self.host, body)
+
+    def expect(self, body):
+        self.held, got = self.device.message()
+        eq(got, body, self.queue)
+
+    def acknowledge(self):
+        self.device.answer(PUBACK, self.held)
+
+
+@case(**MIXED)
+def test_consumers_keep_their_messages_beside_the_previous_release(bed, not_upgraded):
+    """Each consumer holds a message through every change of the leader, and acknowledges it afterwards."""
+    start_mixed_cluster(bed, not_upgraded)
+    kinds = (Manual, Quorum, Exclusive, AutoAck, SingleActive, Get, Amqp10, Stomp, Mqtt)
+    readers = [kind(bed, host) for kind in kinds for host in OTHER]
+    for reader in readers:
+        reader.publish("first")
+        reader.expect("first")
+    for number, _ in enumerate(leader_changes(bed)):
+        for reader in readers:
+            reader.acknowledge()
+            reader.publish(f"after change {number}")
+            reader.expect(f"after change {number}")
+    for reader in readers:
+        reader.finish()
+    await_empty_queues(bed, CURRENT)
+
+
+@case(**MIXED)
+def test_stream_readers_keep_their_roles_and_offsets_beside_the_previous_release(bed, not_upgraded):
+    start_mixed_cluster(bed, not_upgraded)
+    stream.Client(bed, THIRD).create()
+    active, waiting, plain, amqp = [], [], [], []
+    for host, other in OTHER.items():
+        group = {"single-active-consumer": "true", "name": f"active-on-{host}"}
+        active.append(stream.Client(bed, host).subscribe(group))
+        active[-1].become_active()
+        waiting.append(stream.Client(bed, other).subscribe(group))
+        plain.append(stream.Client(bed, host).subscribe())
+        amqp.append(Subscriber(bed, host, "events", prefetch=100, arguments={"x-stream-offset": "first"}))
+    writers, end = [stream.Client(bed, host).declare_publisher() for host in OTHER], 0
+    for _ in leader_changes(bed):
+        for writer in writers:
+            if end:
+                eq(writer.tracking(), (end - 1, end - 2), "the id and the offset from the other release")
+            writer.publish(range(max(end - 2, 0), end + 5))  # The stream drops the two repeated ids.
+            for reader in active + plain:
+                reader.reads(end, end + 5)
+            end += 5
+            writer.store_offset(end - 2)
+        for subscriber in amqp:
+            subscriber.expect([str(number) for number in range(end)])
+    for member in active + waiting:
+        eq((member.tracking(), member.early), ((end - 1, end - 2), []), "no role has changed")
+    for leaving, successor in zip(active, waiting):
+        leaving.close()
+        successor.become_active()
+        successor.reads(0, end)
