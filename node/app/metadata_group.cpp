@@ -38,6 +38,15 @@ void apply_sizes(const config::MemorySizes& sizes, replica::ReplicaOptions& opti
   options.group.transfer_bytes = sizes.snapshot_chunks;
 }
 
+/// The failure detector decides when a leader is lost, so this timeout only paces the campaigns of a group that has none.
+/// It does not follow a long `warren.suspect_min`, because publishes, stops and commands wait only a few seconds for an
+/// election. It stays above the lease, which covers the round trip.
+Millis election_timeout_ms(const config::ClusterSettings& settings) {
+  constexpr Millis kLongEnoughMs = 1'000;
+  return std::min<Millis>(settings.suspect_min_ms,
+                          std::max<Millis>(kLongEnoughMs, settings.lease_ms + settings.peer_heartbeat_ms));
+}
+
 replica::ReplicaOptions replica_options(const GroupOptions& options, const metadata::CatalogueOwner& owner) {
   const auto& from = options.cluster_settings;
   replica::ReplicaOptions out;
@@ -48,7 +57,7 @@ replica::ReplicaOptions replica_options(const GroupOptions& options, const metad
   out.raft.may_vote = !options.ram;
   out.raft.lease_ms = from.lease_ms;
   out.raft.heartbeat_ms = from.peer_heartbeat_ms;
-  out.raft.election_ms = from.suspect_min_ms;
+  out.raft.election_ms = election_timeout_ms(from);
   out.raft.quorum_ms = 2 * from.suspect_min_ms;
   out.raft.max_append_bytes = static_cast<std::uint64_t>(from.append_bytes);
   out.shares_bodies = [&owner] { return owner.catalogue().has_flag(Feature::shared_bodies); };

@@ -1,6 +1,6 @@
 """The pause of a failover on real nodes is not many times too long. The benchmarks measure it exactly."""
 
-from harness import case, check, until
+from harness import case, check, eq, until
 from test_copies import STRIKES, leader
 from traffic import Publisher, drained, nothing_lost
 
@@ -29,3 +29,13 @@ def test_confirms_resume_within_seconds_when_the_leader(bed, fault):
     print(f"NOTE confirms pause for {pause:.2f} s when the leader {fault}")
     check(pause < LONGEST_PAUSE_S[fault], f"confirms paused for {pause:.1f} s")
     nothing_lost(publishers, drained(bed, "n3"))
+
+
+@case(oracle=False, weight=6, conf="warren.suspect_min = 600000\nwarren.suspect_max = 600000\n")
+def test_a_patient_failure_detector_does_not_delay_the_elections_after_a_restart(bed):
+    bed.channel("n1").queue_declare("q", durable=True)
+    bed.await_copies("n1")
+    bed.power_off("n1", "n2", "n3")
+    bed.start("n1", "n2", "n3")
+    bed.channel("n2", confirm=True).basic_publish("", "q", "confirmed")
+    eq(bed.drain("n3", "q"), ["confirmed"])
