@@ -62,6 +62,10 @@ class Test:
         self.function, self.name, self.args = function, name, args
         self.__dict__.update(settings)
 
+    def tolerates_load(self):
+        """Some settings of a steady test leave it the shipped failure detector (see timers.BOUNDS)."""
+        return self.steady and "warren.suspect_min" in self.conf + timers.steady_conf(self.conf)
+
 
 def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cookie=None, disc_mb=0,
          env=None, long=False, alone=False, weight=1, oracle=True, waits="", table=None, second_site=0,
@@ -280,6 +284,11 @@ class Bed:
         for name in names:
             until(lambda n=name: self.ctl(n, "check_if_new_quorum_queue_replicas_have_finished_initial_sync",
                                           tool="rabbitmq-queues"), f"the copies on {name} are complete")
+
+    def await_leaders(self, *names):
+        """Waits until these nodes know the leader of every queue. A node opens its ports before that."""
+        for name in names:
+            until(lambda n=name: "recovery" not in self.status(n), f"{name} knows all leaders")
 
     def await_log(self, name, *patterns):
         """Waits for lines in a node's log. Another thread writes them, so a reply can arrive earlier."""

@@ -86,7 +86,8 @@ def run(tests, work, report, most):
     try:
         while waiting or running:
             while waiting and len(running) < most:
-                steady = waiting[0].steady and all(child.test.steady for child in running.values())
+                steady = all(test.tolerates_load()
+                             for test in (waiting[0], *(child.test for child in running.values())))
                 limits = WITH_STEADY_TIMERS if steady else WITH_SHIPPED_TIMERS
                 if len(running) >= limits.always and not processors.have_time(limits.spare_share):
                     break

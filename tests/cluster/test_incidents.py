@@ -3,6 +3,9 @@
 import os
 import signal
 
+import pika
+
+import failure_summary
 import stalls
 from harness import case, closes, eq, shows, until
 
@@ -57,3 +60,19 @@ def test_the_end_of_a_stall_does_not_resume_a_node_that_the_test_has_paused(bed)
         until(lambda: bed["n1"].state() == "paused", "n1 stalls")
         bed["n2"].pause()
     eq([host.state() for host in bed], ["running", "paused"])
+
+
+@case(2, oracle=False, conf="warren.min_confirm_discs = 2\n")
+def test_the_summary_of_a_nack_names_each_calling_line_and_the_last_warnings(bed):
+    def publish():
+        channel.basic_publish("", "q", "m", pika.BasicProperties(delivery_mode=2))
+
+    channel, summary = bed.channel("n1", confirm=True), "The message was confirmed."
+    channel.queue_declare("q", durable=True)
+    bed["n2"].kill()
+    bed.await_log("n1", "node rabbit@n2 is down")
+    try:
+        publish()
+    except pika.exceptions.NackError as error:
+        summary = failure_summary.describe(error, bed)
+    shows(summary, r"\Atest_incidents.py:\d+ > test_incidents.py:\d+: NackError: .*warnings: n1: \w.*\Z")
