@@ -99,6 +99,7 @@ def test_an_aged_cluster_comes_back_whole_after_a_power_failure(bed):
     for _ in range(2):  # the second start reads what the first one has written
         bed.power_off("n1", "n2", "n3")
         bed.start("n1", "n2", "n3")
+        bed.await_leaders("n1", "n2", "n3")
         force_checkpoints(bed, bed.channel("n3", confirm=True))
     eq([str(path) for host in bed for path in host.lib.rglob("store.*")], [], "stores that were set aside")
     channel = bed.channel("n2", confirm=True)

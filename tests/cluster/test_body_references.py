@@ -99,6 +99,7 @@ def test_a_backlog_is_read_from_the_local_copy_after_a_restart_of_all_nodes(bed,
     for name in ALL:
         bed[name].kill()
     bed.start(*ALL)
+    bed.await_leaders(*ALL)
     bed.await_complete(*ALL)
     leader = bed.rows("n1", "list_queues", "name", "leader")[0]["leader"].partition("@")[2]
     before = sent(bed)

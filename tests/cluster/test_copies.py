@@ -427,6 +427,8 @@ def test_OBS_03_a_failover_is_remembered_when_its_new_leader_is_gone_too(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     first = until(lambda: leader(bed, "n1"), "a leader")
     witness = next(name for name in ALL if name != first)
+    bed.await_copies(first)
+    bed.await_leaders(*ALL)
     bed[first].kill()
 
     def history(asked):

@@ -169,7 +169,7 @@ def test_three_copies_lack_the_same_message(bed):
     bed.start(*ALL)
     for name in ALL:
         scrub(bed, name, code=69)
-    eq(state(bed, "q"), "damaged")
+    until(lambda: state(bed, "q") == "damaged", "the queue is damaged", last=lambda: state(bed, "q"))
     eq(str(go_on_without(bed, "q")["messages"]), "1")
     check(bed.drain("n2", "q") == bodies("q", without=[4]), "other messages are missing or changed")
     for name in ALL:

@@ -109,15 +109,17 @@ def test_what_became_due_while_nothing_ran_comes_at_the_start(bed):
 @case(3, weight=10, oracle=False)
 def test_a_returned_message_waits_on_when_the_leader_dies(bed):
     """It is there once, after its time."""
-    channel = bed.channel("n1", confirm=True)
+    channel = bed.channel("n1")
+    channel.tx_select()  # Only a commit shows that a majority has the rejection.
     channel.queue_declare("jobs", durable=True, arguments={
         "x-queue-type": "quorum", "x-delayed-retry-type": "all", "x-delayed-retry-min": 4000})
     channel.basic_publish("", "jobs", b"job")
+    channel.tx_commit()
     method, _, _ = channel.basic_get("jobs")
     returned = time.time()
     channel.basic_reject(method.delivery_tag, requeue=True)
+    channel.tx_commit()
     until(lambda: count(channel, "jobs") == 1, "it is back in the queue")
-    time.sleep(0.5)  # settling is told to the other copies a little later
     bed["n1"].kill()
     other, got = bed.channel("n2"), []
 

@@ -88,6 +88,7 @@ def test_settings_of_the_compose_file_form_a_witnessed_pair(bed):
     bed.start("broker2", "broker1")
     until(lambda: bed.ctl("witness", "-q", "check_running", tool="rabbitmq-diagnostics"), "healthy", 90)
     eq(bed.status("broker1")["witness_nodes"], ["rabbit@witness"])
+    bed.await_votes("witness", "broker1", "broker2")
     channel = bed.channel("broker1", confirm=True)
     channel.queue_declare("kept", durable=True, arguments={"x-queue-type": "quorum"})
     channel.basic_publish("", "kept", "one")

@@ -44,6 +44,7 @@ def test_a_node_with_an_older_copy_of_its_data_comes_back_as_a_new_member(bed):
     publish(channel, range(100))
     put_back = copied(bed, "n3")
     publish(channel, range(100, 200))
+    bed.await_complete("n3")
     bed["n3"].kill()
     former = put_back()
     bed.start("n3", wait=False)
@@ -64,6 +65,7 @@ def test_an_older_copy_is_noticed_whoever_leads(bed):
     publish(bed.channel("n1", confirm=True), range(100))
     put_back = copied(bed, "n3")
     publish(bed.channel("n1", confirm=True), range(100, 200))
+    bed.await_complete("n3")
     bed.status("n2")  # n2 asks all others how much they have
     bed["n3"].kill()
     bed["n1"].kill()
@@ -84,6 +86,7 @@ def test_of_two_nodes_it_keeps_its_identity_and_gets_the_data_again(bed):
     publish(bed.channel("n1", confirm=True), range(100))
     put_back = copied(bed, "n2")
     until(lambda: bed.status("n1")["can_lose"]["may_stop"] == 1, "both vote again")
+    await_two_discs(bed, "n1")
     publish(bed.channel("n1", confirm=True), range(100, 200))
     led = said_by(bed["n1"]).count("became leader of 1 queues")
     bed["n2"].kill()
@@ -139,6 +142,7 @@ def test_a_restored_node_that_started_alone_yields_when_it_meets_its_partner(bed
     bed["n1"].stop()
     put_back = snapshot_of(bed["n1"])
     bed.start("n1", "n2")
+    bed.await_votes("n1", "n2")
     await_two_discs(bed, "n1")
     publish(bed.channel("n1", confirm=True), range(5, 20))
     bed.power_off("n1", "n2")
@@ -152,13 +156,15 @@ def test_a_restored_node_that_started_alone_yields_when_it_meets_its_partner(bed
     until(lambda: "the former store is kept in" in said_by(bed["n1"]), "its store is kept")
 
 
-@case(joined=False, weight=25, oracle=False)
+@case(joined=False, weight=25, oracle=False, conf="warren.command_timeout = 30000\n")
 def test_a_restored_node_that_waits_for_the_witness_does_not_stop_its_partner(bed):
+    """n1 has no lease on the metadata until n2 has started. The setting lets publishes wait for that."""
     bed.join("n2", "n1")
     join_witness(bed)
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     await_two_discs(bed, "n1")
     put_back = copied(bed, "n2")
+    bed.await_votes("n1", "n2", "n3")
     await_record(bed, "n1")
     await_two_discs(bed, "n1")
     publish(bed.channel("n1", confirm=True), range(10))

@@ -208,6 +208,7 @@ def test_deliveries_in_flight_survive_a_node_and_a_restart_of_all(bed):
     resume("n2")
     bed.power_off("n2", "n3")
     bed.start("n1", "n2", "n3")
+    bed.await_leaders("n1", "n3")
     other = Device(bed, "n3", "other")
     Device(bed, "n3", "last", clean=True).publish("work", "next")
     eq(other.take(), "next", "the job stays with its member")

@@ -2,7 +2,7 @@
 
 import json
 
-from harness import case, check, eq, until
+from harness import case, eq, until
 from test_copies import QUORUM, fill, leader
 from test_durable import ALL, copies, may_stop
 from test_http import PLUGIN, get
@@ -101,7 +101,7 @@ def test_the_nodes_that_a_policy_names_have_the_copies(bed):
     bed.channel("n1").queue_declare("new", durable=True)
     for queue in ("new", "old"):
         until_on(bed, named, queue=queue)
-        check(leader(bed, "n1", queue) in named, f"{queue} is led by one of them")
+        until(lambda: leader(bed, "n1", queue) in named, f"{queue} is led by one of them")
     eq(bed.drain("n1", "old"), [str(i) for i in range(50)])
 
 

@@ -149,5 +149,7 @@ def test_post_upgrade_spreads_the_leaders(bed):
     for n in range(6):
         channel.queue_declare(f"q{n}", durable=True)
     until(lambda: may_stop(bed, "n1"), "all copies vote")
+    bed.await_leaders("n2")
     bed.ctl("n2", "post_upgrade", **UPGRADE)
+    bed.await_leaders("n2")
     eq({row["leader"] for row in bed.rows("n2", "list_queues", "leader")}, {bed[name].node for name in ALL})

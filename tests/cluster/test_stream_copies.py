@@ -89,7 +89,8 @@ def test_readers_of_all_protocols_use_their_copy_and_outlast_the_leader(bed):
     unread = append(bed, "n2", "unread")
     bed["n1"].kill()
     expect(unread + append(bed, "n2", "later"))
-    eq(bed.rows("n2", "list_queues", "consumers"), [{"consumers": 8}])
+    until(lambda: bed.rows("n2", "list_queues", "consumers") == [{"consumers": 8}],
+          "the new leader knows all readers")
 
 
 @case(3, oracle=False, weight=8, conf=CONF, env=PLUGINS)

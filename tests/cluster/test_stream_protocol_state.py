@@ -152,6 +152,7 @@ def test_clients_go_on_after_the_death_of_the_leader(bed):
         bed[host].kill()
     bed.start("n1", "n2", "n3")
     until(lambda: bed.status("n1")["can_lose"]["queues"] == 1, "all copies are back", 60)
+    bed.await_leaders("n1")
     eq(Client(bed, "n1").tracking(), (209, 7))
     eq(read_with_amqp(bed, "n1", 210), [("", "events", number) for number in range(210)])
 

@@ -15,6 +15,7 @@ def join_witness(bed, name="n3"):
     bed.ctl(name, "stop_app")
     bed.ctl(name, "join_cluster", "--witness", "rabbit@n1")
     bed.ctl(name, "start_app")
+    bed.await_votes(name, *bed.members(name))
 
 
 def out_of_sync(bed, asked):
@@ -209,6 +210,7 @@ def test_either_data_node_fails_and_returns(bed, fault):
         done += publishers
         if goes == "n1":
             end(bed, goes)
+            bed.await_votes(*ALL)
             await_record(bed, stays)
     finish(bed, done, "n1")
 
