@@ -74,7 +74,7 @@ std::vector<const metadata::QueueDef*> critical_queues(const MemberTable& table,
   return queues;
 }
 
-std::string critical_text(const MemberTable& table, const Standings& standings) {
+std::string critical_metadata_text(const MemberTable& table, const Standings& standings) {
   const std::vector self{table.self()};
   if (const raft::Config config = table.metadata_config();
       shares_votes(table, config) &&
@@ -86,7 +86,11 @@ std::string critical_text(const MemberTable& table, const Standings& standings) 
         now.able, now.voters, table.name(table.self()),
         uncounted_suffix(table, standings, config.voters));
   }
-  const auto queues = critical_queues(table, standings);
+  return "";
+}
+
+std::string critical_queues_text(const MemberTable& table, const Standings& standings,
+                                 const std::vector<const metadata::QueueDef*>& queues) {
   if (queues.empty()) return "";
   const metadata::QueueDef* first = queues.front();
   return fmt::format(
@@ -94,6 +98,11 @@ std::string critical_text(const MemberTable& table, const Standings& standings) 
       "stopped in order, it hands its votes over first{}",
       queues.size(), table.name(table.self()), first->name, first->vhost,
       uncounted_suffix(table, standings, all_voting(first->replicas).voters));
+}
+
+std::string critical_text(const MemberTable& table, const Standings& standings) {
+  if (std::string text = critical_metadata_text(table, standings); !text.empty()) return text;
+  return critical_queues_text(table, standings, critical_queues(table, standings));
 }
 
 /// A vote does not prove that a copy is complete: a new copy may have one while it is filled.
@@ -196,8 +205,12 @@ std::string quorum_critical_text(const MemberTable& table) {
   return critical_text(table, table.standings());
 }
 
-std::vector<const metadata::QueueDef*> quorum_critical_queues(const MemberTable& table) {
-  return critical_queues(table, table.standings());
+QuorumVerdict quorum_critical_verdict(const MemberTable& table) {
+  const Standings& standings = table.standings();
+  QuorumVerdict verdict{critical_metadata_text(table, standings),
+                        critical_queues(table, standings)};
+  if (verdict.text.empty()) verdict.text = critical_queues_text(table, standings, verdict.queues);
+  return verdict;
 }
 
 std::string rejoin_critical_text(const MemberTable& table) {

@@ -35,8 +35,12 @@ std::string quorum_critical_text(const MemberTable& table);
 /// The same for a node that leaves in order to join again. Members that lost entries count here, or
 /// two of them would wait for each other.
 std::string rejoin_critical_text(const MemberTable& table);
-/// The queues that would lose their majority if this node failed.
-std::vector<const metadata::QueueDef*> quorum_critical_queues(const MemberTable& table);
+struct QuorumVerdict {
+  std::string text;  ///< as quorum_critical_text()
+  std::vector<const metadata::QueueDef*> queues;
+};
+/// Also names the queues that would lose their majority if this node failed.
+QuorumVerdict quorum_critical_verdict(const MemberTable& table);
 
 /// Checks that enough disc nodes can vote to agree on a change. Errors: unavailable; the text ends
 /// with `way_out`.

@@ -309,15 +309,15 @@ void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done) {
 }
 
 void ask_quorum_critical(const AdminCall& call, Need need, LagAnswer done) {
-  std::string why = membership::quorum_critical_text(call.app->group()->table());
-  if (why.empty()) return ask_lag(call, {need}, std::move(done));
-  if (call.flag("name_queues")) {
-    constexpr std::size_t kNamedMax = 100;
-    auto queues = membership::quorum_critical_queues(call.app->group()->table());
-    queues.resize(std::min(queues.size(), kNamedMax));
-    for (const metadata::QueueDef* def : queues) name_queue(call, *def);
-  }
-  done(std::move(why));
+  constexpr std::size_t kNamedMax = 100;
+  const auto& table = call.app->group()->table();
+  auto verdict = call.flag("name_queues")
+                     ? membership::quorum_critical_verdict(table)
+                     : membership::QuorumVerdict{membership::quorum_critical_text(table), {}};
+  if (verdict.text.empty()) return ask_lag(call, {need}, std::move(done));
+  verdict.queues.resize(std::min(verdict.queues.size(), kNamedMax));
+  for (const metadata::QueueDef* def : verdict.queues) name_queue(call, *def);
+  done(std::move(verdict.text));
 }
 
 // ---- commands that wait -------------------------------------------------------------------------
