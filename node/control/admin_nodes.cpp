@@ -19,6 +19,7 @@
 #include "node/control/rates.h"
 #include "node/control/row_mergers.h"
 #include "node/runtime/version.h"
+#include "node/stats/leader_view.h"
 #include "node/stats/sampler.h"
 
 namespace warren::server {
@@ -66,14 +67,16 @@ json::object vhosts_json(const AdminCall& call, const Sums& sums, const Rates& r
 }
 
 json::object totals(const AdminCall& call, const Sums& sums, const Rates& rates) {
-  const auto& all = call.broker().totals.messages;
+  const broker::Broker& broker = call.broker();
+  const auto& all = broker.totals.messages;
   const auto done = values_of(all);
   json::object stats, churn;
   for (const auto& column : MessageColumns::stats) stats[column.name] = done[column.at];
   rates.put(churn, NodeColumns::churn, values_of(call.node),
             rates.wanted() ? &rates.sampler()->node() : nullptr, RangeOf::msg_rates);
   return {{"vhosts", vhosts_json(call, sums, rates)},
-          {"leaderless", call.broker().queues().leaderless().size()},
+          {"leaders", leader_view_json(leader_view(broker.queues().leaderless(), broker.failovers(),
+                                                   broker.wall_ms()))},
           {"message_stats", std::move(stats)},
           {"churn_rates", std::move(churn)}};
 }
@@ -213,9 +216,12 @@ void list_nodes(AdminCall& call) {
     bool queues_done{false};
   };
   auto work = std::make_shared<Work>();
-  if (call.broker().queues().served().size() > kAddedUp && call.node.sampler &&
-      call.node.sampler->sums() != nullptr) {
-    call.sink->row(node_row(call, *call.node.sampler->sums()));
+  const Sampler* sampler = call.node.sampler.get();
+  const auto age_ms = sampler != nullptr ? sampler->history().age_ms() : std::nullopt;
+  if (call.broker().queues().served().size() > kAddedUp && age_ms && sampler->sums() != nullptr) {
+    json::object row = node_row(call, *sampler->sums());
+    row["totals"].as_object()["age_ms"] = *age_ms;
+    call.sink->row(row);
     return call.sink->done(json::object{});
   }
   call.in_slices("list_nodes", [work](const AdminCall& call) {
@@ -264,7 +270,9 @@ void member_totals(AdminCall& call) {
                       call.sink->row(row);
                   }))
       return true;
-    call.sink->done(json::object{{"age_ms", *age_ms}});
+    // The poll waits for the news of new leaders, so it needs only the queues that have none.
+    const LeaderView view = leader_view(call.broker().queues().leaderless(), {}, 0);
+    call.sink->done(json::object{{"age_ms", *age_ms}, {"leaders", leader_view_json(view)}});
     return false;
   });
 }

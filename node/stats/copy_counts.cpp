@@ -22,20 +22,18 @@ std::optional<CopyCounts> copy_counts(App& app, metadata::QueueUid uid) {
   return counts;
 }
 
-std::optional<CopyCounts> stand_in_counts(App& app, const metadata::QueueDef& def) {
+bool stands_in_for_leader(App& app, const metadata::QueueDef& def) {
   const auto& queues = app.broker().queues();
-  if (!def.moves() || def.delays || queues.served(def.uid)) return std::nullopt;
+  if (!def.moves() || def.delays || queues.served(def.uid)) return false;
   const std::uint64_t self = app.group()->self().value;
   const auto runs = [&](std::uint64_t member) {
     return member == self ||
            app.group()->standings().can(raft::NodeId(member), membership::Ability::run);
   };
   if (const std::uint64_t leader = queues.leader_of(def.uid); leader != 0 && runs(leader))
-    return std::nullopt;
+    return false;
   const auto first = std::ranges::find_if(def.replicas, runs);
-  if (first == def.replicas.end() || *first != self) return std::nullopt;
-  const auto counts = copy_counts(app, def.uid);
-  return counts && counts->messages != 0 ? counts : std::nullopt;
+  return first != def.replicas.end() && *first == self;
 }
 
 }  // namespace warren::server

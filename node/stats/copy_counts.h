@@ -20,8 +20,8 @@ struct CopyCounts {
 /// Returns nothing if this node has no open copy of the queue.
 std::optional<CopyCounts> copy_counts(App& app, metadata::QueueUid uid);
 
-/// The counts that this node's metrics show in place of an absent leader's. Only the first running
-/// node among the copies shows them, so that a sum over the nodes counts the queue once.
-std::optional<CopyCounts> stand_in_counts(App& app, const metadata::QueueDef& def);
+/// Whether this node's metrics show the queue in place of an absent leader. Only the first running
+/// node among the copies does so, so that a sum over the nodes counts the queue once.
+bool stands_in_for_leader(App& app, const metadata::QueueDef& def);
 
 }  // namespace warren::server

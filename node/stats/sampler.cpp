@@ -5,7 +5,7 @@
 #include <chrono>
 
 #include "node/broker/client.h"
-#include "node/stats/copy_counts.h"
+#include "node/stats/copy_survey.h"
 
 namespace warren::server {
 
@@ -115,27 +115,32 @@ void Sampler::begin_round() {
                                node_.loop().steady_ms(), share_});
   }
   next_memory_bytes_ = 0;
-  node_.loop().background_tasks().add("samples", [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self || !self->running_) return false;
-    if (self->node_.app() != nullptr && self->step()) return true;
-    self->arm();
-    return false;
-  });
+  node_.loop().background_tasks().add(
+      "samples", [weak = weak_from_this(), unserved = Uids()]() mutable {
+        const auto self = weak.lock();
+        if (!self || !self->running_) return false;
+        if (self->node_.app() == nullptr) {
+          self->arm();
+          return false;
+        }
+        if (self->step(unserved)) return true;
+        unserved.empty() ? self->end_round() : self->add_estimates(std::move(unserved));
+        return false;
+      });
 }
 
-/// Runs one small part of the round. Returns false when the round has ended.
-bool Sampler::step() {
+/// Runs one small part of the round. Returns false when all objects have been sampled.
+bool Sampler::step(Uids& unserved) {
   switch (phase_) {
     case 0: phase_ += queues_.step(*node_.app()) ? 0 : 1; return true;
     case 1: phase_ += look_at_sessions() ? 0 : 1; return true;
     case 2: phase_ += look_at_vhosts() ? 0 : 1; return true;
-    case 3: phase_ += look_at_states() ? 0 : 1; return true;
+    case 3: phase_ += look_at_states(unserved) ? 0 : 1; return true;
     case 4: phase_ += sweep(connections_, connection_sweep_) ? 0 : 1; return true;
     case 5: phase_ += sweep(channels_, channel_sweep_) ? 0 : 1; return true;
     case 6: phase_ += sweep(exchanges_, exchange_sweep_) ? 0 : 1; return true;
     case 7: phase_ += sweep(vhosts_, vhost_sweep_) ? 0 : 1; return true;
-    default: end_round(); return false;
+    default: return false;
   }
 }
 
@@ -176,15 +181,13 @@ bool Sampler::sweep(Map& map, metadata::Walk<Key>& walk) {
   return more;
 }
 
-bool Sampler::look_at_states() {
+bool Sampler::look_at_states(Uids& unserved) {
   const auto& broker = node_.app()->broker();
   const auto* group = node_.app()->group();
   const auto& members = broker.catalogue().members();
-  const auto stand_in = [this](const metadata::QueueDef& def) {
-    const auto counts = stand_in_counts(*node_.app(), def);
-    if (!counts || queues_.rows().contains(def.uid)) return;
-    next_totals_.queues.figures.ready += counts->messages;
-    next_totals_.queues.figures.ready_bytes += counts->bytes;
+  const auto stand_in = [&](const metadata::QueueDef& def) {
+    if (stands_in_for_leader(*node_.app(), def) && !queues_.rows().contains(def.uid))
+      unserved.push_back(def.uid);
   };
   if (group == nullptr || std::none_of(members.begin(), members.end(), [&](const auto& member) {
         return raft::NodeId(member.first) != group->self() &&
@@ -297,12 +300,30 @@ bool Sampler::look_at_vhosts() {
       });
 }
 
+void Sampler::add_estimates(Uids unserved) {
+  const auto add = [weak = weak_from_this()](const auto&, const BestCopy* copy, const auto&) {
+    const auto self = weak.lock();
+    if (!self) return false;
+    if (copy == nullptr) return true;
+    ++self->next_totals_.estimated;
+    self->next_totals_.queues.figures.ready += copy->counts.messages;
+    self->next_totals_.queues.figures.ready_bytes += copy->counts.bytes;
+    return true;
+  };
+  const auto done = [weak = weak_from_this()](const auto&) {
+    const auto self = weak.lock();
+    if (!self || !self->running_) return;
+    self->node_.app() != nullptr ? self->end_round() : self->arm();
+  };
+  survey_copies(node_, {"samples", std::move(unserved), {}, add, done});
+}
+
 void Sampler::end_round() {
   next_totals_.commit_s = confirms_.take(node_.app()->broker().totals.confirm_times);
   if (const Durations* syncs = node_.app()->committer().sync_times())
     next_totals_.sync_s = syncs_.take({syncs, 1});
   node_track_.look(values_of(node_), seconds_, wall_ms_ / 1000);
-  const broker::QueueFigures of_copies = next_totals_.queues.figures;  // see look_at_states()
+  const broker::QueueFigures of_copies = next_totals_.queues.figures;  // see add_estimates()
   next_totals_.queues = queues_.totals();
   next_totals_.queues.figures.ready += of_copies.ready;
   next_totals_.queues.figures.ready_bytes += of_copies.ready_bytes;
@@ -327,6 +348,7 @@ void Sampler::end_round() {
   // A sampler that runs only to answer other nodes does not poll them, or the samplers would keep
   // each other alive.
   if (kept_) history_->poll(share_);
+  arm();
 }
 
 }  // namespace warren::server

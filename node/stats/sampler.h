@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "node/runtime/node.h"
 #include "node/stats/figures.h"
@@ -55,6 +56,7 @@ struct NodeTotals {
   double commit_s{0}, sync_s{0};
   /// Counts of all queues in the cluster by state, as this node sees them.
   std::uint64_t running{0}, without_majority{0}, down{0};
+  std::uint64_t estimated{0};  ///< the queues that count in `queues` with the figures of a copy
 };
 
 /// The mean of the values added to histograms since the previous call.
@@ -116,10 +118,13 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   void arm();
   void stop();
   void begin_round();
-  bool step();
+  using Uids = std::vector<metadata::QueueUid>;
+  /// `unserved` collects the queues that the round has to estimate.
+  bool step(Uids& unserved);
   bool look_at_sessions();
   bool look_at_vhosts();
-  bool look_at_states();
+  bool look_at_states(Uids& unserved);
+  void add_estimates(Uids unserved);
   void end_round();
 
   Node& node_;

@@ -140,6 +140,7 @@ void TotalsPoll::add_up(const RoundRef& round) {
       continue;
     }
     answering.insert(one.node_name);
+    round->reports.views[one.node_name] = read_leader_view(one.answer->result.get_object());
     const Millis age = transport::number_arg(one.answer->result.get_object(), "age_ms", 0);
     round->reports.oldest_wall_ms = std::min(
         round->reports.oldest_wall_ms, round->wall_ms - std::clamp<Millis>(age, 0, round->wall_ms));

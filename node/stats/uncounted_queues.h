@@ -12,6 +12,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "node/broker/broker.h"
+#include "node/stats/leader_view.h"
 
 namespace warren::server {
 
@@ -24,6 +25,7 @@ class UncountedQueues {
     /// Queues from this uid on were just declared, and are empty while they elect their first
     /// leader.
     metadata::QueueUid new_from{0};
+    std::map<std::string, LeaderView> views{};  ///< of the members that answered, by name
   };
   UncountedQueues(const broker::Broker& broker, const Reports& reports);
 
@@ -35,13 +37,19 @@ class UncountedQueues {
   /// Those of them that may have a copy on another member.
   const std::vector<metadata::QueueUid>& replicated() const { return replicated_; }
   bool leader_moved(const std::string& vhost) const { return all_moved_ || moved_.contains(vhost); }
-  bool any_leader_moved() const { return !moved_.empty(); }
+  /// Whether a handover has disturbed the reports, so that new ones may be exact.
+  bool met_handover() const { return all_moved_ || !moved_.empty() || !disowned_.empty(); }
 
  private:
+  void note_changes(const LeaderView& view, Millis within_ms);
+  void note_disowned(const broker::Broker& broker, const metadata::MemberDef& member,
+                     const LeaderView& view);
   void look(const broker::Broker& broker, const metadata::QueueDef& def);
 
   std::set<std::uint64_t> absent_;
   metadata::QueueUid new_from_;
+  /// The queues whose leader, as this node knows it, says that they have none.
+  std::set<metadata::QueueUid> disowned_;
   std::optional<metadata::VhostWalk<>> walk_;
   std::map<std::string, std::uint64_t> unavailable_;
   std::vector<metadata::QueueUid> replicated_;

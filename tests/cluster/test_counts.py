@@ -70,12 +70,48 @@ def test_the_last_copy_gives_the_counts_to_every_node(bed):
     one = get(bed, "n4", "queues/%2F/quorum")
     eq([one[key] for key in ("messages", "message_bytes", "consumers", "counts")], [10, 10, 1, "estimated"])
     ask(bed, "n1", "GET", "queues/%2F/empty", code=503)
+    for queue, count in (("stream", "consumers"), ("quorum", "messages_unacknowledged")):
+        shows(get(bed, "n1", f"queues/%2F/{queue}?columns=messages,{count}", code=503)["reason"],
+              f"{count} is unknown")
 
     until(lambda: f"\nrabbitmq_queue_messages {total}\n" in bed.metrics("n1"), "the node's sum")
     series = {line.split("{")[0]: line.split()[-1] for line in object_metrics(bed, "n1").splitlines()
               if 'queue="quorum"' in line}
     eq([series.get(name) for name in ("rabbitmq_queue_messages", "warren_queue_counts_estimated",
                                       "rabbitmq_queue_consumers")], ["10", "1", None])
+
+
+@case(5, **OURS, steady=False)
+def test_the_metrics_count_the_best_copy_once(bed):
+    everyone = [f"n{number}" for number in range(1, 6)]
+    queue_at(bed, "n1", "q", 3, {**QUORUM, "x-quorum-initial-group-size": 5}).connection.close()
+    until(lambda: [row["Membership"] for row in bed.rows("n1", "quorum_status", "q")] == ["voter"] * 5,
+          "five votes")
+    await_applied(bed, "q", *everyone)
+    # The first of the members reports the queue, so its own copy is made to lag.
+    names = {bed[name].node: name for name in everyone}
+    lagging, *others = (names[node] for node in get(bed, "n1", "queues/%2F/q")["members"])
+    bed.split([lagging], others)
+    until(lambda: get(bed, others[0], "queues/%2F/q").get("leader") in [bed[name].node for name in others],
+          "a leader in the majority")
+    channel = bed.channel(others[0], confirm=True)
+    for _ in range(4):
+        channel.basic_publish("", "q", "x", PERSISTENT)
+    await_applied(bed, "q", *others)
+    leader = names[get(bed, others[0], "queues/%2F/q")["node"]]
+    best = next(name for name in others if name != leader)
+    bed.power_off(*(name for name in others if name != best))
+    bed.heal()
+
+    def values(scrape, family):
+        return [int(line.split()[-1]) for name in (lagging, best) for line in scrape(name).splitlines()
+                if line.startswith((family + " ", family + "{"))]
+
+    def figures():
+        return (values(lambda name: object_metrics(bed, name), "rabbitmq_queue_messages"),
+                values(bed.metrics, "rabbitmq_queue_messages"),
+                values(bed.metrics, "warren_queues_estimated"))
+    until(lambda: figures() == ([7], [7, 0], [1, 0]), "the counts of the best copy", last=figures)
 
 
 @case(**OURS)

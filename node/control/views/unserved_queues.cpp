@@ -2,16 +2,15 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <map>
+#include <functional>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
 #include "cluster/transport/calls/call_args.h"
+#include "node/control/admin_values.h"
 #include "node/control/row_mergers.h"
-#include "node/stats/copy_counts.h"
+#include "node/stats/copy_survey.h"
 
 namespace warren::server {
 
@@ -19,129 +18,32 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::size_t kCopiesAskedAtOnce = 128;
-
-/// Asks for one batch of queues after the other. When `warren.status_timeout` has passed, only
-/// this node's copies are read, so that many queues do not prolong the call.
-class UnservedListing : public std::enable_shared_from_this<UnservedListing> {
+class UnservedListing {
  public:
-  UnservedListing(AdminCall call, std::vector<metadata::QueueUid> queues, json::object result)
-      : call_(std::move(call)), queues_(std::move(queues)), result_(std::move(result)) {
-    if (!result_.contains("silent_members")) result_["silent_members"].emplace_array();
-  }
+  UnservedListing(AdminCall call, json::object result)
+      : call_(std::move(call)), result_(std::move(result)) {}
 
-  void begin_batch() {
-    batch_end_ = std::min(queues_.size(), next_ + kCopiesAskedAtOnce);
-    best_.clear();
-    json::array uids;
-    std::set<std::uint64_t> holders;
-    for (std::size_t i = next_; i < batch_end_; ++i) {
-      const auto* def = call_.broker().catalogue().find_queue(queues_[i]);
-      if (def == nullptr || !def->moves()) continue;
-      uids.emplace_back(def->uid);
-      holders.insert(def->replicas.begin(), def->replicas.end());
-      if (const auto own = copy_counts(*call_.app, def->uid))
-        offer(def->uid, {*own, call_.node.settings().node_name});
-    }
-    const std::vector<std::string> members = members_to_ask(holders);
-    if (members.empty() || call_.node.loop().steady_ms() >= ask_until_) return show_batch();
-    json::object args;
-    args["uids"] = std::move(uids);
-    call_.node.cluster().ask_members(
-        members, "member_copy_counts", args, limit_,
-        [self = shared_from_this()](const std::vector<transport::NodeAnswer>& all) {
-          for (const auto& one : all) self->take(one);
-          self->show_batch();
-        });
-  }
-
- private:
-  struct Copy {
-    CopyCounts counts;
-    std::string node;
-  };
-
-  json::array& silent() { return result_["silent_members"].as_array(); }
-
-  bool answers(const metadata::MemberDef& member) {
-    return call_.app->group()->standings().can(raft::NodeId(member.id), membership::Ability::run) &&
-           std::ranges::count(silent(), json::value(member.name)) == 0;
-  }
-
-  std::vector<std::string> members_to_ask(const std::set<std::uint64_t>& holders) {
-    std::vector<std::string> names;
-    for (const std::uint64_t id : holders) {
-      const auto* member = call_.broker().catalogue().find_member(id);
-      if (member != nullptr && raft::NodeId(id) != call_.app->group()->self() && answers(*member))
-        names.push_back(member->name);
-    }
-    return names;
-  }
-
-  /// Only committed entries are applied, so the highest index is the latest state.
-  void offer(metadata::QueueUid uid, Copy copy) {
-    const auto [at, is_first] = best_.try_emplace(uid);
-    if (is_first || copy.counts.applied > at->second.counts.applied) at->second = std::move(copy);
-  }
-
-  void take(const transport::NodeAnswer& one) {
-    if (!one.answer) {
-      // A member of an earlier release lacks the method, but answers other questions.
-      if (one.answer.error().code != Errc::unsupported) silent().emplace_back(one.node_name);
-      return;
-    }
-    for (const json::object& row : one.answer->rows) {
-      const auto count = [&row](const char* key) {
-        return static_cast<std::uint64_t>(
-            std::max<std::int64_t>(0, transport::number_arg(row, key, 0)));
-      };
-      offer(count("uid"),
-            {{count("applied"), count("messages"), count("bytes"), count("consuming_nodes")},
-             one.node_name});
-    }
-  }
-
-  void show_batch() {
-    call_.node.loop().background_tasks().add("list_queues", [self = shared_from_this()] {
-      if (self->call_.sink->closed() || !self->call_.goes_on()) return false;
-      if (self->next_ < self->batch_end_) {
-        self->show(self->queues_[self->next_++]);
-        return true;
-      }
-      self->next_ == self->queues_.size() ? self->finish() : self->begin_batch();
-      return false;
-    });
-  }
-
-  void show(metadata::QueueUid uid) {
-    const auto& catalogue = call_.broker().catalogue();
-    const auto* def = catalogue.find_queue(uid);
-    if (def == nullptr) return;
-    const auto* leader = catalogue.find_member(serving_member(call_.broker(), *def));
+  bool show(const metadata::QueueDef& def, const BestCopy* copy, const CopySurvey::Names& silent) {
+    if (call_.sink->closed()) return false;
+    const auto* leader =
+        call_.broker().catalogue().find_member(serving_member(call_.broker(), def));
     // A leader that answers was elected after the rows were gathered, and is not missing.
-    const bool is_missing = leader != nullptr && (!def->moves() || !answers(*leader));
-    json::object row = down_row(call_.node, *def, is_missing ? leader->name : "");
-    const auto best = best_.find(uid);
-    if (best == best_.end() || best->second.counts.messages == 0) {
+    const bool is_missing =
+        leader != nullptr && (!def.moves() || !is_within_reach(*call_.app, *leader, silent));
+    json::object row = down_row(call_.node, def, is_missing ? leader->name : "");
+    if (copy == nullptr) {
       ++unknown_;
     } else {
       ++estimated_;
-      put_estimate(row, best->second);
+      put_estimate(row, *copy);
     }
     call_.sink->row(row);
+    return true;
   }
 
-  /// A copy does not know which messages the clients hold, so all of them count as ready.
-  static void put_estimate(json::object& row, const Copy& copy) {
-    row["counts"] = "estimated";
-    row["counted_on"] = copy.node;
-    for (const char* key : {"messages", "messages_ready"}) row[key] = copy.counts.messages;
-    for (const char* key : {"message_bytes", "message_bytes_ready"}) row[key] = copy.counts.bytes;
-    if (copy.counts.consuming_nodes != 0) row["consumers"] = copy.counts.consuming_nodes;
-  }
-
-  void finish() {
-    if (silent().empty()) result_.erase("silent_members");
+  void finish(const CopySurvey::Names& silent) {
+    if (call_.sink->closed() || !call_.goes_on()) return;
+    if (!silent.empty()) result_["silent_members"] = strings_json(silent);
     if (estimated_ + unknown_ != 0)
       result_["warnings"].emplace_array().emplace_back(
           fmt::format("some queues are unavailable; the counts of {} are estimated from a copy, "
@@ -150,13 +52,18 @@ class UnservedListing : public std::enable_shared_from_this<UnservedListing> {
     call_.sink->done(result_);
   }
 
+ private:
+  /// A copy does not know which messages the clients hold, so all of them count as ready.
+  static void put_estimate(json::object& row, const BestCopy& copy) {
+    row["counts"] = "estimated";
+    row["counted_on"] = copy.node;
+    for (const char* key : {"messages", "messages_ready"}) row[key] = copy.counts.messages;
+    for (const char* key : {"message_bytes", "message_bytes_ready"}) row[key] = copy.counts.bytes;
+    if (copy.counts.consuming_nodes != 0) row["consumers"] = copy.counts.consuming_nodes;
+  }
+
   const AdminCall call_;
-  const std::vector<metadata::QueueUid> queues_;
   json::object result_;
-  const Millis limit_{call_.node.settings().cluster.status_timeout_ms};
-  const Millis ask_until_{call_.node.loop().steady_ms() + limit_};
-  std::size_t next_{0}, batch_end_{0};
-  std::map<metadata::QueueUid, Copy> best_;  ///< of the current batch
   std::uint64_t estimated_{0}, unknown_{0};
 };
 
@@ -189,7 +96,13 @@ class EstimatingSink final : public transport::CallSink {
 
 void list_unserved_queues(const AdminCall& call, std::vector<metadata::QueueUid> queues,
                           json::object result) {
-  std::make_shared<UnservedListing>(call, std::move(queues), std::move(result))->begin_batch();
+  CopySurvey::Names silent;
+  if (const auto* names = result.if_contains("silent_members"))
+    for (const json::value& name : names->as_array()) silent.emplace_back(name.as_string().c_str());
+  const auto listing = std::make_shared<UnservedListing>(call, std::move(result));
+  survey_copies(call.node, {"list_queues", std::move(queues), std::move(silent),
+                            std::bind_front(&UnservedListing::show, listing),
+                            std::bind_front(&UnservedListing::finish, listing)});
 }
 
 AdminCall with_estimated_counts(AdminCall call) {

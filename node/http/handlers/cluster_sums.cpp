@@ -6,9 +6,8 @@
 
 #include "node/control/admin_values.h"
 #include "node/control/await_leaders.h"
-#include "node/control/views/unserved_queues.h"
-#include "node/http/server/collector.h"
 #include "node/runtime/recovery_progress.h"
+#include "node/stats/copy_survey.h"
 #include "node/stats/counter_sums.h"
 #include "node/stats/sample_json.h"
 #include "node/stats/sampler.h"
@@ -69,10 +68,22 @@ void put_history(VhostTotals& totals, const std::vector<const Track*>& tracks,
 /// The time in which a handover normally ends, or becomes known to all members.
 constexpr Millis kHandoverMs = 100;
 
-bool reports_leaderless_queues(const json::value& node) {
-  const auto* totals = node.is_object() ? node.get_object().if_contains("totals") : nullptr;
-  return totals != nullptr && totals->is_object() &&
-         number_at(totals->get_object(), "leaderless") != 0;
+/// Completes `reports`, which has the time of the request, from the rows of list_nodes.
+void read_reports(server::UncountedQueues::Reports& reports, const json::array& nodes) {
+  std::uint64_t age_ms = 0;
+  for (const json::value& node : nodes) {
+    if (!node.is_object()) continue;
+    const std::string name(text_at(node.get_object(), "name"));
+    const auto* totals = node.get_object().if_contains("totals");
+    if (totals == nullptr || !totals->is_object()) {
+      reports.absent.push_back(name);
+      continue;
+    }
+    reports.views[name] = server::read_leader_view(totals->get_object());
+    age_ms = std::max(age_ms, number_at(totals->get_object(), "age_ms"));
+  }
+  reports.oldest_wall_ms -=
+      static_cast<Millis>(std::min(age_ms, static_cast<std::uint64_t>(reports.oldest_wall_ms)));
 }
 
 }  // namespace
@@ -89,44 +100,40 @@ void ClusterSums::ask(const CallRef& call, const Counts& counts, const Then& the
     const server::UncountedQueues::Reports asked{
         {}, call->node.loop().wall_ms(), call->broker().catalogue().next_uid()};
     const json::object args = call->with_rates({});
-    call->gather({"list_nodes", args}, [call, counts, then, may_repeat, asked,
-                                        args](json::array nodes) {
-      auto reports = asked;
-      for (const auto& node : nodes)
-        if (const auto* row = node.if_object(); row != nullptr && !row->contains("totals"))
-          reports.absent.emplace_back(text_at(*row, "name"));
-      auto sums = std::make_shared<ClusterSums>(call, counts, args, std::move(nodes), reports);
-      // Repeating the request is likely to find the leaders on their new nodes.
-      if (may_repeat && sums->uncounted_.any_leader_moved()) return ask(call, counts, then, false);
-      // A leader has stepped down, and this node has not heard of it, so a queue is missing.
-      if (may_repeat && reports.absent.empty() && call->broker().queues().leaderless().empty() &&
-          std::ranges::any_of(sums->nodes_, reports_leaderless_queues))
-        return call->node.cluster().after(kHandoverMs,
-                                          [call, counts, then] { ask(call, counts, then, false); });
-      call->work("http list", [call, sums, then] {
-        if (sums->uncounted_.step(call->broker())) return true;
-        add_estimates(sums, then);
-        return false;
-      });
-    });
+    call->gather(
+        {"list_nodes", args}, [call, counts, then, may_repeat, asked, args](json::array nodes) {
+          auto reports = asked;
+          read_reports(reports, nodes);
+          auto sums = std::make_shared<ClusterSums>(call, counts, args, std::move(nodes), reports);
+          // Repeating the request is likely to find the leaders on their new nodes.
+          if (may_repeat && sums->uncounted_.met_handover())
+            return call->node.cluster().after(
+                kHandoverMs, [call, counts, then] { ask(call, counts, then, false); });
+          call->work("http list", [call, sums, then] {
+            if (sums->uncounted_.step(call->broker())) return true;
+            add_estimates(sums, then);
+            return false;
+          });
+        });
   });
 }
 
 void ClusterSums::add_estimates(const std::shared_ptr<ClusterSums>& sums, const Then& then) {
   if (sums->uncounted_.replicated().empty()) return then(sums);
-  Call& call = *sums->call_;
-  const auto sink = std::make_shared<Collector>(call, [sums, then](const Collector& got) {
-    got.error ? sums->call_->fail(*got.error) : then(sums);
-  });
-  sink->on_row = [sums](const json::object& row) {
-    Estimate& sum = sums->estimates_[std::string(text_at(row, "vhost"))];
-    sum.messages += number_at(row, "messages");
-    sum.consumers += number_at(row, "consumers");
+  const auto add = [sums](const metadata::QueueDef& def, const server::BestCopy* copy,
+                          const auto&) {
+    if (copy == nullptr) return true;
+    Estimate& sum = sums->estimates_[def.vhost];
+    sum.messages += copy->counts.messages;
+    sum.consumers += copy->counts.consuming_nodes;
+    return true;
   };
-  json::object known;
-  known["silent_members"] = server::strings_json(sums->absent_);
-  server::list_unserved_queues({call.node, call.node.app(), {}, sink},
-                               sums->uncounted_.replicated(), std::move(known));
+  const auto done = [sums, then](const auto&) {
+    if (sums->call_->serving()) return then(sums);
+    sums->call_->fail(503, "unavailable", "the broker on this node is stopping");
+  };
+  server::survey_copies(sums->call_->node,
+                        {"http list", sums->uncounted_.replicated(), sums->absent_, add, done});
 }
 
 ClusterSums::ClusterSums(CallRef call, Counts counts, json::object args, json::array nodes,

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "node/control/admin.h"
@@ -39,6 +40,21 @@ bool needs_counts(const CallRef& call) {
          });
 }
 
+/// Names a count that the request needs and the row lacks; empty if there is none.
+std::string missing_count(const CallRef& call, const json::object& row) {
+  if (!row.contains("counts") || !needs_counts(call)) return "";
+  if (text_at(row, "counts") == "unknown") return "messages";
+  const auto query = ListQuery::read(call->request);
+  if (!query) return "";
+  for (const auto& path : query->columns) {
+    const std::string& name = path.front();
+    const bool is_count =
+        name == "consumers" || name.starts_with("messages") || name.starts_with("message_bytes");
+    if (is_count && !name.ends_with("_details") && !row.contains(name)) return name;
+  }
+  return "";
+}
+
 /// Any running copy may be elected, because a witness can have the deciding vote.
 bool expects_leader(const CallRef& call, const json::object& row) {
   const auto* online = row.if_contains("online");
@@ -48,12 +64,12 @@ bool expects_leader(const CallRef& call, const json::object& row) {
 }
 
 void answer_with_queue(const CallRef& call, json::object found, const json::array& consumers) {
-  if (text_at(found, "counts") == "unknown" && needs_counts(call))
+  if (const std::string missing = missing_count(call, found); !missing.empty())
     return call->fail(
         503, "unavailable",
-        fmt::format("queue '{}' in vhost '{}' is in the state '{}', and its number of messages is "
+        fmt::format("queue '{}' in vhost '{}' is in the state '{}', and its number of {} is "
                     "unknown; add allow_unknown_counts=true to get its other fields",
-                    call->at("name"), call->at("vhost"), text_at(found, "state")));
+                    call->at("name"), call->at("vhost"), text_at(found, "state"), missing));
   json::object row = queue_json(std::move(found));
   json::array details;
   for (const auto& consumer : consumers)

@@ -25,7 +25,9 @@ Response text_response() {
 
 void with_objects(Response& response, server::Node& node, ObjectQuery query) {
   auto objects = std::make_shared<ObjectMetrics>(node, std::move(query));
-  response.more = [objects](std::string& out, const auto&) { return objects->next(out); };
+  response.more = [objects](std::string& out, const auto& wake) {
+    return objects->next(out, wake);
+  };
 }
 
 /// Writes the node-level families as RabbitMQ does, followed by the per-object series.
@@ -57,9 +59,9 @@ void detailed(Response& response, server::Node& node, const Request& request) {
   auto topology = std::make_shared<TopologyMetrics>(node, query);
   auto objects = std::make_shared<ObjectMetrics>(node, std::move(query));
   response.more = [topology, objects, &node, life = node.app()->life()](std::string& out,
-                                                                        const auto&) {
+                                                                        const auto& wake) {
     if (!life.expired() && node.app() != nullptr && topology->next(out)) return Next::more;
-    return objects->next(out);
+    return objects->next(out, wake);
   };
 }
 

@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <utility>
 
 #include "cluster/metadata/walk.h"
 #include "node/access/patterns.h"
@@ -15,7 +16,7 @@
 #include "node/http/metrics/metrics_text.h"
 #include "node/http/metrics/object_columns.h"
 #include "node/queues/stream/stream_index.h"
-#include "node/stats/copy_counts.h"
+#include "node/stats/copy_survey.h"
 #include "node/stats/queue_samples.h"
 
 namespace warren::http {
@@ -61,6 +62,7 @@ struct ObjectMetrics::Parts {
   int phase{0};
   metadata::Walk<metadata::QueueUid> queue_walk{};
   metadata::QueueUid last_leaderless{0};
+  std::vector<metadata::QueueUid> unserved{};   ///< the queues that await their estimates
   std::vector<metadata::QueueUid> estimated{};  ///< ascending; a scrape has one row for each queue
   metadata::Walk<std::uint64_t> session_walk{};
   metadata::Walk<std::string> vhost_walk{};
@@ -79,23 +81,25 @@ struct ObjectMetrics::Parts {
            (query.queue.empty() || patterns.matches(query.queue, def.name));
   }
 
-  bool read_leaderless_queue() {
+  bool find_unserved_queue() {
     const broker::Broker& broker = node.app()->broker();
     const auto& leaderless = broker.queues().leaderless();
     const auto next = leaderless.upper_bound(last_leaderless);
     if (next == leaderless.end() || !any_wanted(query, kQueueColumns)) return false;
     last_leaderless = *next;
     const auto* def = broker.catalogue().find_queue(*next);
-    if (def == nullptr || !wants(*def)) return true;
-    const auto counts = server::stand_in_counts(*node.app(), *def);
-    if (!counts) return true;
-    QueueRow& added = queues.emplace_back();
-    added.labels = labels({{"vhost", def->vhost}, {"queue", def->name}});
-    added.stats.ready = counts->messages;
-    added.stats.ready_bytes = counts->bytes;
-    added.is_estimate = true;
-    estimated.push_back(def->uid);
+    if (def != nullptr && wants(*def) && server::stands_in_for_leader(*node.app(), *def))
+      unserved.push_back(def->uid);
     return true;
+  }
+
+  void add_estimate(const metadata::QueueDef& def, const server::CopyCounts& counts) {
+    QueueRow& added = queues.emplace_back();
+    added.labels = labels({{"vhost", def.vhost}, {"queue", def.name}});
+    added.stats.ready = counts.messages;
+    added.stats.ready_bytes = counts.bytes;
+    added.is_estimate = true;
+    estimated.push_back(def.uid);
   }
 
   bool read_queues() {
@@ -226,12 +230,23 @@ ObjectMetrics::ObjectMetrics(server::Node& node, ObjectQuery query)
     : parts_(new Parts{node, std::move(query), node.app()->life()}) {}
 ObjectMetrics::~ObjectMetrics() = default;
 
-Next ObjectMetrics::next(std::string& out) {
+Next ObjectMetrics::next(std::string& out, const std::function<void()>& wake) {
   Parts& p = *parts_;
   if (p.phase < 5 && (p.life.expired() || p.node.app() == nullptr)) return Next::end;
+  if (p.phase == 1 && !p.unserved.empty()) {
+    const auto add = [parts = parts_](const metadata::QueueDef& def, const server::BestCopy* copy,
+                                      const auto&) {
+      if (copy != nullptr) parts->add_estimate(def, copy->counts);
+      return true;
+    };
+    server::survey_copies(
+        p.node,
+        {"http answer", std::exchange(p.unserved, {}), {}, add, [wake](const auto&) { wake(); }});
+    return Next::later;
+  }
   bool more = false;
   switch (p.phase) {
-    case 0: more = p.read_leaderless_queue(); break;
+    case 0: more = p.find_unserved_queue(); break;
     case 1: more = p.read_queues(); break;
     case 2: more = p.read_clients(); break;
     case 3: more = p.read_exchanges(); break;

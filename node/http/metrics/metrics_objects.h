@@ -1,6 +1,7 @@
 #pragma once
 // Metrics with a series per object: read in slices, written family by family.
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -26,11 +27,11 @@ class ObjectMetrics {
   ObjectMetrics(server::Node& node, ObjectQuery query);
   ~ObjectMetrics();
   /// Does a small part of the work and appends what is ready.
-  Next next(std::string& out);
+  Next next(std::string& out, const std::function<void()>& wake);
 
  private:
   struct Parts;
-  std::unique_ptr<Parts> parts_;
+  std::shared_ptr<Parts> parts_;
 };
 
 }  // namespace warren::http

@@ -33,6 +33,10 @@ void put_object_sums(MetricsText& text, server::Node& node) {
              "Share of the consumed queues whose consumers could take more",
              static_cast<double>(last.queues.kept_up) / static_cast<double>(last.queues.consumed));
 
+  text.one("warren_queues_estimated", Metric::gauge,
+           "Queues without a leader whose messages this node's sums take from a copy",
+           static_cast<double>(last.estimated));
+
   const broker::MessageCounts& messages = node.app()->broker().totals.messages;
   total("exchange_messages_published_total", "Messages published", messages.publish);
   total("exchange_messages_confirmed_total", "Messages confirmed", messages.confirm);

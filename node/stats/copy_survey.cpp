@@ -1,0 +1,129 @@
+#include "node/stats/copy_survey.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "cluster/transport/calls/call_args.h"
+#include "node/runtime/cluster_service.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr std::size_t kCopiesAskedAtOnce = 128;
+
+/// Asks for one batch of queues after the other.
+class RunningSurvey : public std::enable_shared_from_this<RunningSurvey> {
+ public:
+  RunningSurvey(Node& node, CopySurvey survey) : node_(node), survey_(std::move(survey)) {}
+
+  void resume() {
+    node_.loop().background_tasks().add(survey_.cause,
+                                        [self = shared_from_this()] { return self->step(); });
+  }
+
+ private:
+  bool step() {
+    if (life_.expired() || node_.app() == nullptr || next_ == survey_.queues.size()) {
+      survey_.done(survey_.silent);
+      return false;
+    }
+    if (next_ == batch_end_) return begin_batch(*node_.app());
+    const auto* def = node_.app()->broker().catalogue().find_queue(survey_.queues[next_++]);
+    if (def == nullptr) return true;
+    const auto best = best_.find(def->uid);
+    const bool is_known = best != best_.end() && best->second.counts.messages != 0;
+    if (!survey_.visit(*def, is_known ? &best->second : nullptr, survey_.silent))
+      next_ = survey_.queues.size();
+    return true;
+  }
+
+  /// Returns false if the survey must wait for other members.
+  bool begin_batch(App& app) {
+    batch_end_ = std::min(survey_.queues.size(), next_ + kCopiesAskedAtOnce);
+    best_.clear();
+    json::array uids;
+    std::set<std::uint64_t> holders;
+    for (std::size_t i = next_; i < batch_end_; ++i) {
+      const auto* def = app.broker().catalogue().find_queue(survey_.queues[i]);
+      if (def == nullptr || !def->moves()) continue;
+      uids.emplace_back(def->uid);
+      holders.insert(def->replicas.begin(), def->replicas.end());
+      if (const auto own = copy_counts(app, def->uid))
+        offer(def->uid, {*own, node_.settings().node_name});
+    }
+    const CopySurvey::Names members = members_to_ask(app, holders);
+    if (members.empty() || node_.loop().steady_ms() >= ask_until_) return true;
+    json::object args;
+    args["uids"] = std::move(uids);
+    node_.cluster().ask_members(
+        members, "member_copy_counts", args, limit_,
+        [self = shared_from_this()](const std::vector<transport::NodeAnswer>& all) {
+          for (const auto& one : all) self->take(one);
+          self->resume();
+        });
+    return false;
+  }
+
+  CopySurvey::Names members_to_ask(const App& app, const std::set<std::uint64_t>& holders) const {
+    CopySurvey::Names names;
+    for (const std::uint64_t id : holders) {
+      const auto* member = app.broker().catalogue().find_member(id);
+      if (member != nullptr && raft::NodeId(id) != app.group()->self() &&
+          is_within_reach(app, *member, survey_.silent))
+        names.push_back(member->name);
+    }
+    return names;
+  }
+
+  /// Only committed entries are applied, so the highest index is the latest state.
+  void offer(metadata::QueueUid uid, BestCopy copy) {
+    const auto [at, is_first] = best_.try_emplace(uid);
+    if (is_first || copy.counts.applied > at->second.counts.applied) at->second = std::move(copy);
+  }
+
+  void take(const transport::NodeAnswer& one) {
+    if (!one.answer) {
+      // A member of an earlier release lacks the method, but answers other questions.
+      if (one.answer.error().code != Errc::unsupported) survey_.silent.push_back(one.node_name);
+      return;
+    }
+    for (const json::object& row : one.answer->rows) {
+      const auto count = [&row](const char* key) {
+        return static_cast<std::uint64_t>(
+            std::max<std::int64_t>(0, transport::number_arg(row, key, 0)));
+      };
+      offer(count("uid"),
+            {{count("applied"), count("messages"), count("bytes"), count("consuming_nodes")},
+             one.node_name});
+    }
+  }
+
+  Node& node_;
+  CopySurvey survey_;
+  const std::weak_ptr<const void> life_{node_.app()->life()};
+  const Millis limit_{node_.settings().cluster.status_timeout_ms};
+  const Millis ask_until_{node_.loop().steady_ms() + limit_};
+  std::size_t next_{0}, batch_end_{0};
+  std::map<metadata::QueueUid, BestCopy> best_;  ///< of the current batch
+};
+
+}  // namespace
+
+void survey_copies(Node& node, CopySurvey survey) {
+  std::make_shared<RunningSurvey>(node, std::move(survey))->resume();
+}
+
+bool is_within_reach(const App& app, const metadata::MemberDef& member,
+                     const CopySurvey::Names& silent) {
+  return app.group()->standings().can(raft::NodeId(member.id), membership::Ability::run) &&
+         std::ranges::count(silent, member.name) == 0;
+}
+
+}  // namespace warren::server

@@ -1,0 +1,68 @@
+#include "node/stats/leader_view.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/transport/calls/call_args.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+LeaderView leader_view(const std::set<metadata::QueueUid>& leaderless,
+                       const broker::Failovers& failovers, Millis wall_ms) {
+  LeaderView view;
+  view.leaderless_count = leaderless.size();
+  for (const metadata::QueueUid uid : leaderless) {
+    if (view.leaderless.size() == LeaderView::kListedMax) break;
+    view.leaderless.push_back(uid);
+  }
+  for (const auto* changes : {&failovers.last(), &failovers.seen()}) {
+    std::size_t listed = 0;
+    for (const broker::Failover& change : *changes) {
+      const Millis age = wall_ms - change.wall_ms;
+      if (age < 0) break;  // the change took place before the clock was set back
+      if (++listed > LeaderView::kListedMax) {
+        view.unlisted_change_age = std::min(age, view.unlisted_change_age.value_or(age));
+        break;
+      }
+      Millis& latest = view.change_ages.try_emplace(change.vhost, age).first->second;
+      latest = std::min(latest, age);
+    }
+  }
+  return view;
+}
+
+json::object leader_view_json(const LeaderView& view) {
+  json::object out, ages;
+  out["leaderless"] = json::array(view.leaderless.begin(), view.leaderless.end());
+  out["leaderless_count"] = view.leaderless_count;
+  for (const auto& [vhost, age] : view.change_ages) ages[vhost] = age;
+  out["change_ages"] = std::move(ages);
+  if (view.unlisted_change_age) out["unlisted_change_age"] = *view.unlisted_change_age;
+  return out;
+}
+
+LeaderView read_leader_view(const json::object& answer) {
+  LeaderView view;
+  const auto* field = answer.if_contains("leaders");
+  if (field == nullptr || !field->is_object()) return view;
+  const json::object& sent = field->get_object();
+  if (const auto* uids = sent.if_contains("leaderless"); uids != nullptr && uids->is_array())
+    for (const json::value& value : uids->get_array()) {
+      if (view.leaderless.size() == LeaderView::kListedMax) break;
+      boost::system::error_code invalid;
+      const auto uid = value.to_number<metadata::QueueUid>(invalid);
+      if (!invalid) view.leaderless.push_back(uid);
+    }
+  view.leaderless_count = static_cast<std::uint64_t>(
+      std::max<std::int64_t>(0, transport::number_arg(sent, "leaderless_count", 0)));
+  if (const auto* ages = sent.if_contains("change_ages"); ages != nullptr && ages->is_object())
+    for (const auto& [vhost, age] : ages->get_object())
+      if (age.is_int64()) view.change_ages[std::string(vhost)] = age.get_int64();
+  if (const Millis age = transport::number_arg(sent, "unlisted_change_age", -1); age >= 0)
+    view.unlisted_change_age = age;
+  return view;
+}
+
+}  // namespace warren::server
