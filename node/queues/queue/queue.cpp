@@ -137,6 +137,8 @@ void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult
 void Queue::settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers) {
   if (over()) return;
   dispatcher_.settle(holder, positions, how, headers);
+  if (holder % kHoldersPerSession == kNodeHolder && dispatcher_.awaits_nodes())
+    dispatcher_.awaited().note_repeated_returns(positions);
   after();
 }
 

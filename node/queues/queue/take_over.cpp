@@ -153,6 +153,15 @@ void release_withheld(QueueState& state) {
   state.wants_pump = true;
 }
 
+void withhold_returned(QueueState& state, std::span<const Position> positions) {
+  IntervalSet taken;
+  for (const Position p : positions)
+    if (state.ledger.recorded().live.contains(p) && waits_for_redelivery(state, p))
+      taken.insert(p, p + 1);
+  taken.each([&](const Range& range) { state.withheld.insert(range.first, range.end); });
+  state.ready.take_returned(taken);
+}
+
 bool is_known_return(const QueueState& state, const Holding& holding) {
   if (holding.claim != Claim::returned) return false;
   const codec::Returns logged = state.ledger.failures(holding.position);

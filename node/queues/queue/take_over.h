@@ -63,6 +63,9 @@ class TakeOver {
 /// Makes the withheld messages ready, in the places that a take-over would have given them.
 void release_withheld(QueueState& state);
 
+/// Withholds those of the messages that have been returned and are ready.
+void withhold_returned(QueueState& state, std::span<const Position> positions);
+
 /// Whether the holding is a return that the queue has already carried out.
 bool is_known_return(const QueueState& state, const Holding& holding);
 

@@ -53,19 +53,26 @@ bool AwaitedNodes::expect(const NodeReports& reports) {
     if (consumers.count != 0) state_.had_consumer = false;  // The first subscription sets it again.
     Node& node = nodes_[member] = {consumers.is_draining ? Phase::draining : Phase::resubscribing,
                                    now(), consumers};
-    const bool only_waits =
-        state_.settings->single_active && consumers.count != 0 && consumers.active == 0;
+    const bool only_waits = state_.settings->single_active && consumers.count != 0 &&
+                            consumers.active == 0 &&
+                            (logged.roles_of(member) & kMayHoldMessages) == 0;
     node.may_hold_withheld = consumers.is_draining && !only_waits;
     if (consumers.active != 0) set_place(node, consumers.active);
   }
   // A leader that had already been replaced may have activated a second consumer.
-  for (const auto& [member, consumers] : reports.reported)
-    if (consumers.active != 0 && (logged.roles_of(member) & kHasActiveConsumer) != 0)
+  for (const auto& [member, consumers] : reports.reported) {
+    if ((logged.roles_of(member) & kHasActiveConsumer) == 0) continue;
+    if (consumers.active != 0)
       set_place(nodes_[member], consumers.active);
+    else if (consumers.is_draining && state_.settings->single_active &&
+             std::ranges::none_of(nodes_,
+                                  [](const auto& n) { return n.second.consumers.active != 0; }))
+      set_place(nodes_[member], kUnknownHolder);  // Its activation may be on the wire.
+  }
   if (state_.auto_delete && state_.had_consumer)
     reconnects_until_ = now() + (logged.had_consumer ? kClientReconnectMs : kResubscribeMs);
   proof_until_ = now() + kProofOfEndMs;
-  return std::ranges::any_of(nodes_, [](const auto& n) { return n.second.may_hold_withheld; });
+  return withholds();
 }
 
 void AwaitedNodes::suspend(std::uint64_t member, HolderId first, bool is_taking_over) {
@@ -134,7 +141,8 @@ void AwaitedNodes::resume(std::uint64_t member, const Subscribers& subscribers) 
   Node& node = found->second;
   if (node.has_ended) return reconcile();
   if (!subscribers.is_draining) release_messages(node, Settle::unseen);
-  if (node.consumers.active != 0) set_place(node, subscribers.active);
+  if (node.consumers.active != 0 && (subscribers.active != 0 || !subscribers.is_draining))
+    set_place(node, subscribers.active);
   if (subscribers.ever && subscribers.count == 0) state_.had_consumer = true;
   node.consumers.count = subscribers.count;
   node.consumers.again = subscribers.again;
@@ -146,6 +154,12 @@ void AwaitedNodes::resume(std::uint64_t member, const Subscribers& subscribers) 
 void AwaitedNodes::note_ended(std::uint64_t member) {
   const auto found = nodes_.find(member);
   if (found != nodes_.end() && found->second.phase >= Phase::absent) found->second.has_ended = true;
+}
+
+void AwaitedNodes::note_repeated_returns(std::span<const Position> positions) {
+  if (!withholds()) return;
+  for (ReturnBacklog& returns = queue_.returns(); !returns.empty();) returns.pump();
+  withhold_returned(state_, positions);
 }
 
 void AwaitedNodes::note_subscription(const ConsumerSpec& spec) {
@@ -221,8 +235,7 @@ void AwaitedNodes::reconcile() {
     queue_.last_used_ = now();
     has_lost_users = true;
   }
-  if (std::ranges::none_of(nodes_, [](const auto& n) { return n.second.may_hold_withheld; }))
-    release_withheld(state_);
+  if (!withholds()) release_withheld(state_);
   if (has_lost_users && !expects_consumers()) queue_.end_if_unused();
 }
 
@@ -245,6 +258,10 @@ std::uint64_t AwaitedNodes::consumer_count() const {
   std::uint64_t count = 0;
   for (const auto& [member, node] : nodes_) count += node.consumers.again;
   return count;
+}
+
+bool AwaitedNodes::withholds() const {
+  return std::ranges::any_of(nodes_, [](const auto& n) { return n.second.may_hold_withheld; });
 }
 
 bool AwaitedNodes::has_absent() const {

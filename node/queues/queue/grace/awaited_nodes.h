@@ -26,6 +26,9 @@ class AwaitedNodes {
   void resume(std::uint64_t member, const Subscribers& subscribers);
   void note_ended(std::uint64_t member);
 
+  /// A node has repeated these returns. The former leader may have passed the messages on to an
+  /// awaited node.
+  void note_repeated_returns(std::span<const Position> positions);
   void note_subscription(const ConsumerSpec& spec);
   /// The expected active consumer does not return if its holder is in [first, end).
   void give_up_place(HolderId first, HolderId end);
@@ -65,6 +68,7 @@ class AwaitedNodes {
 
   Millis now() const { return state_.host.steady_ms(); }
   membership::SilenceLimits limits() const;
+  bool withholds() const;
   Millis silent_since(std::uint64_t member) const;
   Millis due_of(const Node& node) const;
   /// Returns false if the node is no longer awaited.
