@@ -46,6 +46,15 @@ std::vector<std::uint64_t> NodeContacts::possibly_alive(std::vector<std::uint64_
   return listed;
 }
 
-void NodeContacts::note_running(Millis now) { pauses_.note_gap(now - std::exchange(ran_at_, now)); }
+void NodeContacts::note_running(Millis now) {
+  interruptions_.note_gap(now - std::exchange(ran_at_, now));
+}
+
+/// The end of a session makes the consumers report, so later silence does not matter.
+void NodeContacts::note_silences(const QueueHost& host) {
+  for (const auto& [member, node] : nodes_)
+    if (const Millis length = node.first_holder != 0 ? host.silence_ms(member) : 0)
+      interruptions_.note_silence(member, length);
+}
 
 }  // namespace warren::broker

@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "node/queues/handover/pause_counts.h"
+#include "node/queues/handover/interruptions.h"
 #include "node/queues/queue/served_queue.h"
 
 namespace warren::broker {
@@ -31,9 +31,10 @@ class NodeContacts {
   /// Those of the `listed` members and the contacted nodes that are not known to have ended.
   std::vector<std::uint64_t> possibly_alive(std::vector<std::uint64_t> listed) const;
 
-  /// Call several times a second, and before anything that reads pauses().
+  /// Call several times a second, and before anything that reads interruptions().
   void note_running(Millis now);
-  const PauseCounts& pauses() const { return pauses_; }
+  void note_silences(const QueueHost& host);
+  const Interruptions& interruptions() const { return interruptions_; }
 
  private:
   struct Node {
@@ -45,7 +46,7 @@ class NodeContacts {
   std::map<std::uint64_t, metadata::QueueUid>
       announced_;  ///< the last queue that knows of each end
   Millis ran_at_{0};
-  PauseCounts pauses_;
+  Interruptions interruptions_;
 };
 
 }  // namespace warren::broker

@@ -208,7 +208,7 @@ class Queues final : public QueueHost,
   MemoryAccount* delivery_account() override {
     return &links_.node_memory.account(MemoryUse::deliveries);
   }
-  const PauseCounts& pauses() const override { return contacts_.pauses(); }
+  const Interruptions& interruptions() const override { return contacts_.interruptions(); }
   // ---- GroupQueueHost
   Origin origin() const override { return {links_.self, links_.pipes.incarnation(), 0}; }
   bool is_overdue(metadata::QueueUid uid, Millis since) const override;

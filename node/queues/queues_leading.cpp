@@ -175,6 +175,7 @@ void Queues::on_session_lost(pipe::MemberId member) {
 
 /// The queues are notified in batches, because there may be many.
 void Queues::tick_leaderships() {
+  contacts_.note_silences(*this);
   constexpr int kAtOnce = 2'000;
   leaderships_.tick();
   if (leaderless_.note_members(heard(), steady_ms())) links_.owner.reachable_changed();

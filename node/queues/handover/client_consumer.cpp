@@ -63,7 +63,7 @@ void ClientConsumer::attach() {
   }
   state_ = State::attached;
   term_ = proxy_.term_;
-  was_activated_ = is_accepted_ = false;
+  was_activated_ = false;
   ConsumerSpec spec = spec_;
   spec.again = !on_answer_;
   spec.settled_by_node = spec.no_ack && proxy_.way_.remote && !all_.is_stream();
@@ -74,6 +74,11 @@ void ClientConsumer::attach() {
       [&all = all_, holder = spec_.holder, epoch = proxy_.epoch_](QueueError error) {
         if (error == QueueError::home_down && epoch == all.proxy_.epoch_) all.proxy_.lose_leader();
         ClientConsumer* const consumer = all.find(holder);
+        if (error != QueueError::none && consumer != nullptr &&
+            consumer->state_ == State::draining) {
+          consumer->detach(State::draining);
+          consumer->want_pump();
+        }
         if (epoch == all.proxy_.epoch_ && consumer != nullptr && consumer->is_served())
           consumer->on_subscribed(error);
       });
@@ -81,7 +86,7 @@ void ClientConsumer::attach() {
 
 void ClientConsumer::on_subscribed(QueueError error) {
   if (error != QueueError::none) return state_ == State::leaving ? void() : end(error);
-  all_.had_consumer_ = is_accepted_ = true;
+  all_.had_consumer_ = true;
   is_active_ =
       was_activated_ || (spec_.exclusive && proxy_.def().type == metadata::QueueType::classic);
   if (!was_activated_) sink_->deactivated();
@@ -178,7 +183,7 @@ void ClientConsumer::detach(State from) {
 }
 
 bool ClientConsumer::begin_drain() {
-  if (state_ == State::attached && is_accepted_) state_ = State::draining;
+  if (state_ == State::attached) state_ = State::draining;
   return state_ == State::draining;
 }
 
@@ -254,7 +259,7 @@ void ClientConsumer::want_pump() {
 }
 
 void ClientConsumer::pump(Millis now) {
-  const bool has_work = !buffer_.empty() && is_served() && all_.has_rights();
+  const bool has_work = !buffer_.empty() && is_served() && !on_answer_ && all_.has_rights();
   for (; has_work && !buffer_.empty() && all_.settlements_.has_room() && sink_->can_take();
        buffer_.pop())
     hand_over(buffer_.front(), true);

@@ -64,14 +64,15 @@ class ClientConsumer final : public ConsumerSink {
   void pump(Millis now);
   void send_acknowledgements();
   void shrink();
+  std::size_t buffered_bytes() const override { return buffer_.bytes(); }
 
-  // ---- from the leader
+ private:
+  // ---- from the leader, which sees only a ConsumerSink
   bool can_take() const override;
   std::uint64_t room() const override;
   bool has_memory_for(std::size_t bytes, const Block* block) override {
     return sink_->has_memory_for(bytes, block);
   }
-  std::size_t buffered_bytes() const override { return buffer_.bytes(); }
   void deliver(const Delivery& delivery) override;
   void cancelled() override;
   void activated() override;
@@ -79,7 +80,6 @@ class ClientConsumer final : public ConsumerSink {
   void on_role(RoleNotice notice) override;
   void starts_at(Position position) override { next_ = position; }
 
- private:
   bool is_served() const { return state_ == State::attached || state_ == State::leaving; }
   bool ends_with_leader() const;
   void report_subscription(Subscribers& subscribers) const;
@@ -105,7 +105,6 @@ class ClientConsumer final : public ConsumerSink {
   State state_{State::holding};
   bool is_active_{false};      ///< it is the single active or the exclusive consumer
   bool was_activated_{false};  ///< by the current leader
-  bool is_accepted_{false};    ///< likewise
   bool wants_pump_{false};
 };
 

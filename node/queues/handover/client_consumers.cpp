@@ -50,14 +50,17 @@ ClientConsumer& ClientConsumers::add(ConsumerSpec spec, ConsumerSink& sink,
 /// An answer that has waited through a pause of this node may be outdated, so the get is repeated.
 void ClientConsumers::get(HolderId holder, bool no_ack,
                           std::function<void(const GetResult&)> done) {
+  gets_.emplace(proxy_.epoch_, holder);
   auto on_answer = [this, holder, no_ack, known = lapses(), epoch = proxy_.epoch_,
                     done = std::move(done)](const GetResult& got) {
+    (void)gets_.extract({epoch, holder});
     const bool is_from_former = epoch != proxy_.epoch_ && proxy_.attached_;
     if (is_from_former) host_.want_proxy_pump(proxy_.def_->uid, 0);  // The drain may be complete.
     if (!got.delivery)
       return is_from_former && got.error == QueueError::home_down ? proxy_.get(holder, no_ack, done)
                                                                   : done(got);
-    if ((proxy_.way_.remote || is_from_former) && known != lapses()) {
+    const bool is_overdue = is_from_former && host_.steady_ms() >= drain_.until;
+    if (is_overdue || ((proxy_.way_.remote || is_from_former) && known != lapses())) {
       send_settlement(holder, {&got.delivery->position, 1}, Settle::unseen, {});
       return proxy_.get(holder, no_ack, done);
     }
@@ -76,11 +79,13 @@ void ClientConsumers::withdraw(HolderId holder) {
 }
 
 void ClientConsumers::withdraw_all() {
-  for (const auto& [holder, consumer] : all_) withdraw(holder);
+  if (!proxy_.way_.queue) return;
+  for (const auto& [holder, consumer] : all_) proxy_.way_.queue->release(holder);
 }
 
 void ClientConsumers::release(HolderId holder) {
   withdraw(holder);
+  std::erase_if(gets_, [holder](const auto& get) { return get.second == holder; });
   auto gone = all_.extract(holder);
   HeldRing held = gone ? gone.mapped().release() : HeldRing();
   if (!held.empty() && !is_stream() && !proxy_.deleted_) {
@@ -146,20 +151,22 @@ void ClientConsumers::forget_confirmed() {
 // ---- changes of leader --------------------------------------------------------------------------
 
 bool ClientConsumers::begin_drain(const LeaderWay& next) {
-  const bool was_draining = former_ != nullptr;
-  end_drain();
+  const auto can_drain = [&](const pipe::RemoteQueue& way) {
+    return answers(way) && (!next.remote || (&next.remote->link() != &way.link() &&
+                                             next.remote->link().takes_hand_over()));
+  };
+  if (former_) {  // The consumers have not subscribed at the leader in between.
+    if (!can_drain(*former_)) end_drain();
+    return false;
+  }
   const auto& current = proxy_.way_.remote;
-  if (was_draining || !proxy_.serving_ || is_stream() || !current || !answers(*current))
-    return false;
-  if (next.remote &&
-      (&next.remote->link() == &current->link() || !next.remote->link().takes_hand_over()))
-    return false;
+  if (!proxy_.serving_ || is_stream() || !current || !can_drain(*current)) return false;
   for (auto& [holder, consumer] : all_)
     if (consumer.begin_drain()) former_ = current;
-  if (current->awaits_get()) former_ = current;
+  if (has_gets_of(proxy_.epoch_)) former_ = current;
   if (!former_) return false;
   const Millis now = host_.steady_ms();
-  drain_ = {now + drain_period_ms(), now + drain_period_ms() / 5};
+  drain_ = {now + drain_period_ms(), now + drain_period_ms() / 5, proxy_.epoch_};
   want_pump_at(0, now + kDrainCheckMs);
   return true;
 }
@@ -193,14 +200,22 @@ void ClientConsumers::send_further_report(std::vector<Holding> holdings) {
 
 /// A deposed leader cancels its consumers behind all of its deliveries.
 void ClientConsumers::note_drained() {
-  drain_.until = 0;
+  drain_.is_complete = true;
   host_.want_proxy_pump(proxy_.def_->uid, 0);
 }
 
-void ClientConsumers::end_drain() {
-  if (!former_) return;
-  std::exchange(former_, nullptr)->leave();
+bool ClientConsumers::has_gets_of(std::uint64_t epoch) const {
+  const auto first = gets_.lower_bound({epoch, 0});
+  return first != gets_.end() && first->first == epoch;
+}
+
+void ClientConsumers::end_drain(bool resubscribes) {
+  const auto former = std::exchange(former_, nullptr);
+  if (!former) return;
   for (auto& [holder, consumer] : all_) consumer.detach(ConsumerState::draining);
+  if (resubscribes) send_last_report();  // It releases the messages of the gets that are repeated.
+  former->leave();
+  if (resubscribes && proxy_.serving_) resubscribe();
 }
 
 void ClientConsumers::on_leader_lost() {
@@ -219,7 +234,7 @@ void ClientConsumers::report(Attachment& attachment) {
   keeps_buffers_ &= !proxy_.way_.remote || proxy_.way_.remote->link().takes_hand_over();
   for (const auto& [holder, consumer] : all_) consumer.report_held(attachment.holdings);
   report_waiting(attachment);
-  settlements_.claim(!proxy_.way_.remote || proxy_.way_.remote->takes_counts(),
+  settlements_.claim(!proxy_.way_.remote || takes_counts(proxy_.way_.remote->link()),
                      attachment.holdings);
 }
 
@@ -246,12 +261,15 @@ void ClientConsumers::on_served() {
   host_.want_ticks(proxy_.def_->uid);
 }
 
+void ClientConsumers::send_last_report() {
+  if (!owes_report_) return;
+  Attachment rest{0, 0, {}};
+  report_waiting(rest);
+  host_.attach(proxy_.leader_, proxy_.def_->uid, proxy_.term_, std::move(rest));
+}
+
 void ClientConsumers::resubscribe() {
-  if (owes_report_) {
-    Attachment rest{0, 0, {}};
-    report_waiting(rest);
-    host_.attach(proxy_.leader_, proxy_.def_->uid, proxy_.term_, std::move(rest));
-  }
+  send_last_report();
   const Millis now = host_.steady_ms();
   const Millis detached_ms = now - std::exchange(detached_since_, std::nullopt).value_or(now);
   keeps_buffers_ = true;
@@ -263,17 +281,15 @@ void ClientConsumers::resubscribe() {
   });
 }
 
-void ClientConsumers::judge_pauses() {
-  const bool was_long = std::exchange(rights_.pauses, pauses_).long_ones != pauses_.long_ones;
-  if (was_long || grace_ms() < 2 * PauseCounts::kLongMs) ++rights_.lapses;
+void ClientConsumers::judge_interruptions() {
+  const std::uint64_t seen = std::exchange(rights_.judged, interruptions_.count());
+  const Millis longest = interruptions_.longest_since(seen, proxy_.leader_);
+  if (longest != 0 && longest > grace_ms()) ++rights_.lapses;
 }
 
-/// After a pause of this process, the deliveries in its sockets and buffers may belong to others.
+/// After a lapse, the deliveries in this node's sockets and buffers may belong to others.
 /// They are still its own if the leader answers a new question in the same session.
 void ClientConsumers::check_rights() {
-  // A short grace can end before the session with a silent leader does.
-  const Millis silence = proxy_.way_.remote && !is_stream() ? host_.silence_ms(proxy_.leader_) : 0;
-  if (silence != 0 && has_rights() && silence >= grace_ms()) ++rights_.lapses;
   if (!proxy_.serving_ || has_rights() || std::exchange(rights_.is_checking, true)) return;
   proxy_.way_.queue->ask_depth(
       [this, epoch = proxy_.epoch_, known = lapses()](const Asked<QueueDepth>& answer) {
@@ -323,11 +339,9 @@ void ClientConsumers::pump() {
   const auto is_draining = [](const auto& one) {
     return one.second.state() == ConsumerState::draining;
   };
-  if (former_ && (now >= drain_.until || !answers(*former_) ||
-                  (std::ranges::none_of(all_, is_draining) && !former_->awaits_get()))) {
-    end_drain();
-    if (proxy_.serving_) resubscribe();
-  }
+  if (former_ && (drain_.is_complete || now >= drain_.until || !answers(*former_) ||
+                  (std::ranges::none_of(all_, is_draining) && !has_gets_of(drain_.epoch))))
+    end_drain(proxy_.serving_);
   if (former_ && proxy_.serving_ && now >= drain_.renew_at) renew_drain(now);
   while (!timers_.empty() && timers_.begin()->first <= now)
     due_.push_back(timers_.extract(timers_.begin()).value().second);

@@ -63,10 +63,10 @@ class ClientConsumers {
   bool may_have_lapsed() { return rights_.checked != lapses(); }
   /// Counts the pauses and silences in which the grace may have ended.
   std::uint64_t lapses() {
-    if (rights_.pauses.all != pauses_.all) judge_pauses();
+    if (rights_.judged != interruptions_.count()) judge_interruptions();
     return rights_.lapses;
   }
-  void judge_pauses();
+  void judge_interruptions();
   Millis grace_ms() const { return host_.consumer_grace_ms(proxy_.def()); }
   bool answers(const pipe::RemoteQueue& way) const {
     return !host_.is_silent(way.link().peer().value);
@@ -94,8 +94,10 @@ class ClientConsumers {
   void renew_drain(Millis now);
   void send_further_report(std::vector<Holding> holdings = {});
   void note_drained();
-  void end_drain();
+  bool has_gets_of(std::uint64_t epoch) const;
+  void end_drain(bool resubscribes = false);
   void report_waiting(Attachment& attachment);
+  void send_last_report();
   void resubscribe();
   void want_pump(HolderId holder);
   void want_pump_at(HolderId holder, Millis at);
@@ -103,6 +105,7 @@ class ClientConsumers {
   QueueProxy& proxy_;
   ProxyHost& host_;
   std::map<HolderId, ClientConsumer> all_;
+  std::multiset<std::pair<std::uint64_t, HolderId>> gets_;  ///< unanswered, with their epochs
   std::vector<HolderId> due_;
   std::set<std::pair<Millis, HolderId>> timers_;  ///< holder 0 stands for the drain
   std::vector<LeaderCall> deferred_;              ///< made between a report and the leader's answer
@@ -113,18 +116,20 @@ class ClientConsumers {
 
   std::shared_ptr<pipe::RemoteQueue> former_;  ///< the way that is being drained
   struct Drain {
-    Millis until{0};  ///< the new leader surely waits so long; 0 = all deliveries have arrived
+    Millis until{0};  ///< the new leader surely waits so long
     Millis renew_at{0};
+    std::uint64_t epoch{0};  ///< in which the former leader served
+    bool is_complete{false};
     bool has_probe{false};  ///< the former leader has been asked a question
   } drain_;
   std::optional<Millis> detached_since_;
-  const PauseCounts& pauses_{host_.pauses()};
+  const Interruptions& interruptions_{host_.interruptions()};
   struct Rights {
-    PauseCounts pauses;  ///< those that have been judged
+    std::uint64_t judged;  ///< so many interruptions
     std::uint64_t lapses{0};
     std::uint64_t checked{0};  ///< the leader has answered after so many lapses
     bool is_checking{false};
-  } rights_{pauses_};
+  } rights_{interruptions_.count()};
 
   bool awaits_confirmation_{false};
   bool owes_report_{false};   ///< the leader has been told of a drain

@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "node/queues/handover/pause_counts.h"
+#include "node/queues/handover/interruptions.h"
 #include "node/queues/pipe/pipes.h"
 
 namespace warren::broker {
@@ -19,8 +19,6 @@ class ProxyHost {
   virtual Millis steady_ms() const = 0;
   /// Whether the member is suspected, or its stream is broken.
   virtual bool is_silent(std::uint64_t member) const = 0;
-  /// As QueueHost::silence_ms.
-  virtual Millis silence_ms(std::uint64_t member) const = 0;
   /// Calls QueueProxy::tick() now and then, until it says that it has nothing left to wait for.
   virtual void want_ticks(metadata::QueueUid uid) = 0;
   /// Calls QueueProxy::pump() at this steady time, or in the next turn if that is 0.
@@ -34,7 +32,7 @@ class ProxyHost {
   virtual Millis cancel_after_ms() const = 0;
   /// Counts the deliveries that wait on this node for their consumers.
   virtual MemoryAccount* delivery_account() = 0;
-  virtual const PauseCounts& pauses() const = 0;
+  virtual const Interruptions& interruptions() const = 0;
 };
 
 /// The way to a leader.

@@ -42,7 +42,7 @@ void ClientSide::subscribe(const metadata::QueueDef& queue, ConsumerSpec spec, C
 void ClientSide::unsubscribe(metadata::QueueUid uid, HolderId holder, std::function<void()> done) {
   const auto found = consumers_.find(holder);
   if (found == consumers_.end()) return done();
-  found->second.awaits_answer = true;
+  found->second.awaits_answer = found->second.is_leaving = true;
   const std::uint64_t id = request(uid, holder, [this, holder, done = std::move(done)](QueueError, In&, const BlockRef&) {
     consumers_.erase(holder);
     done();

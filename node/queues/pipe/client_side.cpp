@@ -272,29 +272,23 @@ void ClientSide::refuse(metadata::QueueUid uid) {
   forget(uid);
 }
 
-bool ClientSide::is_get(std::uint64_t request) {
-  const HolderId holder = requests_.at(request).holder;
-  return holder != 0 && consumers_.find(holder) == consumers_.end();
-}
-
-bool ClientSide::awaits_get(metadata::QueueUid uid) {
-  return std::ranges::any_of(requests_.ids_of(uid), [this](std::uint64_t id) { return is_get(id); });
-}
-
 void ClientSide::leave(metadata::QueueUid uid, bool drains) {
   unanswered_.each_of(uid, [this](Unanswered& entry, Part& part) {
     entry.batch->lost = true;
     answer_part(entry, part, {});
   });
   tell_answered();
-  std::vector<std::uint64_t> failed = requests_.ids_of(uid);
-  if (drains) std::erase_if(failed, [this](std::uint64_t id) { return is_get(id); });
   std::set<HolderId> holders;
   for (const HolderId holder : consumers_.ids_of(uid)) {
-    if (drains && !consumers_.at(holder).awaits_answer) continue;
+    if (drains && !consumers_.at(holder).is_leaving) continue;
     holders.insert(holder);
     consumers_.erase(holder);
   }
+  std::vector<std::uint64_t> failed = requests_.ids_of(uid);
+  std::erase_if(failed, [&](std::uint64_t id) {
+    const HolderId holder = requests_.at(id).holder;
+    return drains && holder != 0 && !holders.contains(holder);
+  });
   // A get that is on its way still may find the queue led there again: nobody waits for what it brings.
   for (const std::uint64_t id : failed)
     if (const HolderId holder = requests_.at(id).holder; holder != 0) holders.insert(holder);

@@ -31,7 +31,6 @@ class ClientSide {
   // ---- for RemoteQueue; see QueueEndpoint
   bool reachable() const { return reachable_; }
   const Link& link() const { return link_; }
-  bool takes_counts() const { return link_.takes_hand_over() || link_.takes_version(5); }
   void publish(const metadata::QueueDef& queue, PublishBatch& batch, std::span<const RecordRef> records);
   void subscribe(const metadata::QueueDef& queue, ConsumerSpec spec, ConsumerSink& sink,
                  std::function<void(QueueError)> done);
@@ -53,7 +52,6 @@ class ClientSide {
   /// Another member leads the queue now: publishes are answered as lost, requests with home_down, and the consumers
   /// are let go of without a word. With `drains`, they and the gets still receive the deliveries that are on their way.
   void leave(metadata::QueueUid uid, bool drains);
-  bool awaits_get(metadata::QueueUid uid);
   void attach(metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment);
   void ask_who_leads(metadata::QueueUid uid);
 
@@ -87,6 +85,7 @@ class ClientSide {
     Grant granted{};
     DeliveryPermits::Permit permit{};
     bool awaits_answer{true};  ///< to subscribe or unsubscribe, which also tells the sink of an end
+    bool is_leaving{false};
   };
   struct Request {
     metadata::QueueUid uid;
@@ -113,7 +112,6 @@ class ClientSide {
   bool on_deliver(Op op, In& in, const BlockRef& block);
   bool on_wants(In& in);
   void renew_grant(HolderId holder, Flow& flow, bool is_urgent = false);
-  bool is_get(std::uint64_t request);
   void fail_requests(const std::vector<std::uint64_t>& ids, QueueError error);
   void cancel_consumers(const std::vector<HolderId>& holders);
 

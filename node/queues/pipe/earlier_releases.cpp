@@ -59,7 +59,7 @@ bool EarlierHome::pass_notice(const Delivery& delivery, ConsumerSink& sink) {
 }
 
 HolderId EarlierHome::holder_of_repeated(bool is_rejected) const {
-  return is_rejected || !side_.takes_counts() ? kRejectedHolder : kReturnedHolder;
+  return is_rejected || !takes_counts(side_.link()) ? kRejectedHolder : kReturnedHolder;
 }
 
 void EarlierHome::send_report(metadata::QueueUid uid, std::uint64_t term, Attachment report) {
@@ -67,7 +67,7 @@ void EarlierHome::send_report(metadata::QueueUid uid, std::uint64_t term, Attach
     if (holding.is_settled() && !holding.is_acknowledged())
       holding.holder = holder_of_repeated(holding.claim == Claim::rejected);
   const Op uncounted = side_.link().second() ? Op::attach_active : Op::attach;
-  const Op op = side_.takes_counts() ? Op::attach_counted : uncounted;
+  const Op op = takes_counts(side_.link()) ? Op::attach_counted : uncounted;
   Out out = side_.op(op);
   out.num(uid);
   out.num(term);

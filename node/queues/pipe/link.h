@@ -138,4 +138,7 @@ class Link {
   MessageAssembly assembly_;
 };
 
+/// Whether the peer is told Holding::counts, and knows Claim::returned.
+inline bool takes_counts(const Link& link) { return link.takes_hand_over() || link.takes_version(5); }
+
 }  // namespace warren::broker::pipe

@@ -71,10 +71,7 @@ class RemoteQueue final : public QueueEndpoint {
   }
   /// Of a queue with several copies: see ClientSide.
   void leave(bool drains = false) { side_.leave(def_->uid, drains); }
-  bool awaits_get() const { return side_.awaits_get(def_->uid); }
   const Link& link() const { return side_.link(); }
-  /// Whether the queue's node is told Holding::counts, and knows Claim::returned.
-  bool takes_counts() const { return side_.takes_counts(); }
 
  private:
   template <class T, class Read>

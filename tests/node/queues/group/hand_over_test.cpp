@@ -170,6 +170,49 @@ TEST_F(HandOverTest, APlannedMoveMarksNoAnswerToAGetThatIsStillOnTheWire) {
   }
 }
 
+TEST_F(HandOverTest, TwoMovesMarkNoDeliveryBehindTheAnswerToASubscription) {
+  begin(GracePlot::leader_stays, single_active());
+  submit({"a"});
+  net_.stalled = {2, 1};
+  TestClient& worker = worker_on(1, {});
+  TestClient& waiting = worker_on(3, {});
+  for (const MemberId next : {1, 3}) {
+    elect(next);
+    run();
+  }
+  net_.stalled = {};
+  submit({"b"});
+  const auto got = worker.receive();
+  EXPECT_EQ(bodies(got), (Texts{"a", "b"}));
+  for (const Received& one : got) EXPECT_FALSE(one.frame.as<amqp::BasicDeliver>().redelivered);
+  EXPECT_TRUE(waiting.receive().empty());
+}
+
+TEST_F(HandOverTest, AReturnedJobStaysWithTheSilentWorkerThatHasGotItSince) {
+  begin(GracePlot::leader_is_silent);
+  TestClient& first = worker_on(3, {});
+  submit({"a"});
+  TestClient& silent = worker_on(1, {});
+  first.send(1, amqp::BasicCancel{"worker", true});
+  first.send(1, amqp::BasicNack{1, false, true});
+  run();
+  ASSERT_EQ(bodies(silent.receive()), Texts{"a"});
+  TestClient& other = worker_on(2, {});
+  fall_silent();
+  come_back();
+  EXPECT_TRUE(other.receive().empty());
+  EXPECT_EQ(stats().unacked, 1U);
+}
+
+TEST(InterruptionsTest, ASilenceCountsOnlyForItsMemberAndOnlyOnce) {
+  Interruptions all;
+  all.note_gap(100);
+  all.note_silence(2, 1'500);
+  EXPECT_GE(all.longest_since(0, 2), 1'500);
+  EXPECT_EQ(all.longest_since(0, 3), 0);
+  EXPECT_EQ(all.longest_since(all.count(), 2), 0);
+}
+
 TEST_F(HandOverTest, AGetThatReachesOnlyTheDeposedLeaderGoesToTheNextOne) {
   begin(GracePlot::leader_stays);
   submit({"a"});

@@ -36,6 +36,8 @@ TEST_F(RemoteGetTest, TheMessageIsNotLostIfTheNextLeaderOvertakesTheAnswer) {
   net_.set_up(1, 3, false);
   elect(2);
   run();
+  part(1, 3);
+  pass(100);
   const auto answers = client.receive();
   ASSERT_EQ(answers.size(), 1U);
   EXPECT_EQ(answers.front().body, "a");
