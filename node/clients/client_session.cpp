@@ -104,20 +104,25 @@ void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
   VhostRuntime* runtime = broker().vhost(vhost);
   if (runtime == nullptr)
     return done(make_error(Errc::not_found, fmt::format("vhost {} not found", vhost)));
+  const auto enter_after = [&](std::function<void(const Done&)> check) {
+    auto take = [this, vhost, done](const Result<void>& checked) {
+      if (!over_) checked ? enter_vhost(vhost, done) : done(checked);
+    };
+    RepeatedLoginStep<void>{*this, alive_, std::move(check), std::move(take)}.run();
+  };
   if (auto allowed = broker().access().require_vhost(who_, vhost); !allowed) {
     if (!is_outage(allowed.error())) return done(std::move(allowed));
     auto ask = [this, vhost](const Done& answer) {
       check_vhost_access(*this, alive_, vhost, answer);
     };
-    auto take = [this, vhost, done](const Result<void>& checked) {
-      if (!over_) checked ? enter_vhost(vhost, done) : done(checked);
-    };
-    return RepeatedLoginStep<void>{*this, alive_, std::move(ask), std::move(take)}.run();
+    return enter_after(std::move(ask));
   }
   if (auto room = broker().clients().admit_connection(*runtime, user()); !room)
     return done(std::move(room));
   const std::int64_t cost = kConnectionCost + (peer().tls ? kTlsCost : 0);
-  if (auto room = check_object_room(*this, "connection", cost); !room) return done(std::move(room));
+  if (!check_object_room(*this, "connection", cost))
+    return enter_after(
+        [this, cost](const Done& answer) { answer(check_object_room(*this, "connection", cost)); });
   count_objects(*this, cost);
   vhost_name_ = vhost;
   entered_ = true;

@@ -8,7 +8,7 @@
 
 namespace warren::broker {
 
-/// The longest wait of a login, and of a request that holds up other work of its connection. The
+/// The longest wait of a login, and of a request for which the node lacks memory. The
 /// Java client gives a login five seconds.
 inline constexpr Millis kBriefWaitMs = 3'000;
 

@@ -10,7 +10,7 @@
 
 #include "node/broker/broker.h"
 #include "node/broker/memory/client_rooms.h"
-#include "node/clients/fault_response.h"
+#include "node/clients/caller.h"
 
 namespace warren::broker {
 
@@ -34,11 +34,9 @@ struct RepeatedLoginStep {
  private:
   bool wait_after(const Error& error, std::optional<Millis> failing_since) const {
     WaitingRequests& waiting = client.broker().clients().rooms().requests();
-    const Millis now = client.broker().steady_ms(), since = failing_since.value_or(now);
+    const Millis since = failing_since.value_or(client.broker().steady_ms());
     const Millis limit = std::min(waiting.limit_ms(), kBriefWaitMs);
-    const FaultContext context{client.peer().name.empty(), false, since + limit - now,
-                               WaitingRequests::has_room(client, 0)};
-    if (response_to(error, context) != FaultResponse::wait) return false;
+    if (!may_wait_after(error, client, {.outage_since = since}, limit)) return false;
     waiting.add(client, {alive, [step = *this, since] { step.run(since); }, since, limit});
     return true;
   }

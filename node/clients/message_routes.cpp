@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/error_cause.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/publish_holds.h"
 #include "node/broker/routing/mqtt_bindings.h"
@@ -38,6 +39,8 @@ Result<void> check_extra_keys(Caller& caller, std::string_view exchange, std::st
                                 "matched against the bindings",
                                 extra.size(), kExtraKeyStepsMax));
 }
+
+bool outlasts_clients(const metadata::QueueDef& def) { return def.durable && !def.exclusive; }
 
 }  // namespace
 
@@ -139,9 +142,23 @@ bool MessageWriter::waits_for_bindings() {
 bool MessageWriter::needs_current_bindings(const Route& route) const {
   if (route.targets.empty()) return unroutable_ == IfUnroutable::drop;
   return (finished().flags() & kPersistent) != 0 ||
-         std::ranges::any_of(route.targets, [](const Target* t) {
-           return t->queue->def().durable && !t->queue->def().exclusive;
-         });
+         std::ranges::any_of(route.targets,
+                             [](const Target* t) { return outlasts_clients(t->queue->def()); });
+}
+
+Result<void> MessageWriter::check_confirmable() const {
+  const Route& route = *route_;
+  const bool is_dropped = route.targets.empty() && unroutable_ == IfUnroutable::drop;
+  const auto is_lasting = [](const Target* t) { return outlasts_clients(t->queue->def()); };
+  if ((route.unsure && is_dropped) ||
+      (doubts_bindings_ &&
+       (is_dropped || route.unreachable || std::ranges::any_of(route.targets, is_lasting))))
+    return make_error(Errc::unavailable,
+                      "this node may lack the latest bindings, and cannot ask the cluster");
+  if (route.unreachable)
+    return make_error(Errc::unavailable, "a queue of the message is unavailable",
+                      Cause::queue_unreachable);
+  return {};
 }
 
 /// A batch waits or is refused as a whole, so the two kinds of messages never share one.
@@ -219,6 +236,7 @@ MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::s
         route.targets.push_back(t);
       } else {
         route.unreachable = true;
+        route.skipped.push_back(uid);
       }
     }
   return route;
@@ -244,17 +262,21 @@ MessageWriter::Route MessageWriter::route_of(const KeptPublish& kept) {
   if (message.exchange().empty() && kept.reply_token.empty()) {
     const std::vector<std::string_view> extra(kept.extra_keys.begin(), kept.extra_keys.end());
     Route route = make_route({}, message.routing_key(), extra, {}, {});
-    route.unsure = kept.unreachable;
+    route.unsure = kept.unreachable || kept.is_in_doubt;
     return route;
   }
   Route route;
-  route.unreachable = kept.unreachable;
+  route.unreachable = kept.is_in_doubt;
   route.reply_token = kept.reply_token;
   if (kept.reply_token.empty() &&
       caller_.broker().catalogue().find_exchange(caller_.vhost_name(), message.exchange()))
     route.counts = caller_.vhost().exchange_counts(message.exchange());
   for (const auto uid : kept.queues) {
-    if (!caller_.broker().queues().endpoint(uid)) continue;
+    if (!caller_.broker().queues().endpoint(uid)) {
+      // The outage itself may have ended the queue.
+      route.unreachable = route.unreachable || kept.unreachable;
+      continue;
+    }
     Target* t = target(uid);
     if (t->queue->takes_publishes())
       route.targets.push_back(t);

@@ -285,14 +285,14 @@ MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
 /// do not affect it, so the commit has nothing left to refuse.
 KeptPublish MessageWriter::keep() {
   close_record();
-  const bool refused = route_->unreachable ||
-                       (route_->unsure && unroutable_ == IfUnroutable::drop) ||
-                       (doubts_bindings_ && needs_current_bindings(*route_));
-  KeptPublish kept{{}, unroutable_, refused, route_->reply_token, {}, {}};
-  if (!exchange_.empty())
-    for (const Target* t : route_->targets) kept.queues.push_back(t->queue->def().uid);
-  else if (std::vector<std::string_view> extra;
-           checked_.scan().has_extra_keys && collect_extra_keys(checked_.scan().headers, extra))
+  const bool is_in_doubt =
+      (route_->unsure && unroutable_ == IfUnroutable::drop) ||
+      (doubts_bindings_ && (route_->unreachable || needs_current_bindings(*route_)));
+  KeptPublish kept{
+      {}, unroutable_, route_->unreachable, is_in_doubt, route_->reply_token, route_->skipped, {}};
+  for (const Target* t : route_->targets) kept.queues.push_back(t->queue->def().uid);
+  if (std::vector<std::string_view> extra; exchange_.empty() && checked_.scan().has_extra_keys &&
+                                           collect_extra_keys(checked_.scan().headers, extra))
     kept.extra_keys.assign(extra.begin(), extra.end());
   const bool alone =
       open_.offset == 0 && batch_->count == 0 && batch_->block->size() >= kOwnBlockFrom;

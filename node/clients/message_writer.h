@@ -42,9 +42,10 @@ enum class IfUnroutable : std::uint8_t {
 struct KeptPublish {
   BlockRef block;  ///< one record
   IfUnroutable unroutable;
-  bool unreachable;  ///< some queue's node was down when the message came
+  bool unreachable;  ///< one of its queues was unavailable when the message came
+  bool is_in_doubt;  ///< it was routed by bindings that may have been outdated
   std::string reply_token;
-  std::vector<metadata::QueueUid> queues;  ///< empty for the default exchange
+  std::vector<metadata::QueueUid> queues;  ///< including the unavailable ones
   std::vector<std::string> extra_keys;     ///< of CC and BCC, through the default exchange
 };
 
@@ -112,6 +113,9 @@ class MessageWriter final {
     attempt.awaits_lease = is_confirmed && waits_for_bindings();
     return attempt.awaits_lease || (route_->targets.empty() && look_for_targets(attempt));
   }
+  /// Errors: unavailable: an outage would keep the message from being confirmed. The cause is
+  /// queue_unreachable unless the route is in doubt. Requires: needs_catch_up() has returned false.
+  Result<void> check_confirmable() const;
   bool has_route() const { return route_ != nullptr; }
 
   /// `props` are encoded as in AMQP 0-9-1. Requires: has_route().
@@ -185,6 +189,7 @@ class MessageWriter final {
     bool unreachable{false};     // a queue's node is down; it is skipped and confirms are nacks
     bool held{false};            // by a delayed exchange, until it is due
     mutable bool unsure{false};  // unroutable, but this node has no majority to be sure
+    std::vector<metadata::QueueUid> skipped;  // the unavailable queues
     std::shared_ptr<ExchangeCounts> counts;
     mutable Millis empty_at{0};        // time of the last catch-up that found no queue
     mutable std::uint64_t free_at{0};  // the PublishHolds::version at which no target was held

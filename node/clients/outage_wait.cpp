@@ -10,22 +10,25 @@
 
 namespace warren::broker {
 
-Millis OutageWait::limit_ms() const {
+bool may_wait_after(const Error& error, const Client& client, const Attempt& attempt,
+                    Millis limit_ms) {
+  const Millis now = client.broker().steady_ms();
+  const FaultContext context{client.peer().name.empty(), attempt.in_vain,
+                             attempt.outage_since.value_or(now) + limit_ms - now,
+                             WaitingRequests::has_room(client, attempt.kept_bytes)};
+  return response_to(error, context) == FaultResponse::wait;
+}
+
+Millis OutageWait::limit_ms(const Error& error) const {
   Broker& broker = caller_.broker();
   if (!check_primary(broker.catalogue())) return 0;  // a standby's refusal does not pass
   const Millis limit = broker.clients().rooms().requests().limit_ms();
-  if (!blocking_limit_ms_) return limit;
-  const bool has_other_channels = caller_.connection()->info().channels > 1;
-  return std::min({limit, *blocking_limit_ms_, has_other_channels ? kBriefWaitMs : limit});
+  return std::min({limit, own_limit_ms_, error.cause == Cause::no_memory ? kBriefWaitMs : limit});
 }
 
 bool OutageWait::admits(const Error& error, const Attempt& attempt) const {
   if (caller_.connection() == nullptr || attempt.is_optional) return false;
-  const Millis now = caller_.broker().steady_ms();
-  const FaultContext context{caller_.asker().is_application, attempt.in_vain,
-                             attempt.outage_since.value_or(now) + limit_ms() - now,
-                             WaitingRequests::has_room(*caller_.connection(), attempt.kept_bytes)};
-  return response_to(error, context) == FaultResponse::wait;
+  return may_wait_after(error, *caller_.connection(), attempt, limit_ms(error));
 }
 
 void OutageWait::repeat_later(const Error& error, Attempt attempt,
@@ -37,11 +40,13 @@ void OutageWait::repeat_later(const Error& error, Attempt attempt,
     if (who.remote) who.remote->forget_refusals();
     again(attempt);
   };
-  const bool needs_majority =
-      !access::is_backend_failure(error) && error.cause != Cause::queue_unreachable;
+  const bool needs_majority = !access::is_backend_failure(error) &&
+                              error.cause != Cause::queue_unreachable &&
+                              error.cause != Cause::no_memory;
   caller_.broker().clients().rooms().requests().add(
-      *caller_.connection(), {caller_.alive(), std::move(repeat), *attempt.outage_since, limit_ms(),
-                              attempt.kept_bytes, needs_majority});
+      *caller_.connection(), {caller_.alive(), std::move(repeat), *attempt.outage_since,
+                              limit_ms(error), attempt.kept_bytes, needs_majority});
+  caller_.connection()->touch();  // The connection may be read again.
 }
 
 }  // namespace warren::broker

@@ -149,6 +149,8 @@ class Subscriptions final {
   /// From here on settlements are kept until settle_kept() or forget_kept().
   void begin_transactions() { transactional_ = true; }
   bool has_kept() const { return !kept_.empty(); }
+  /// An unavailable queue that a kept settlement concerns, or null.
+  const QueueEndpoint* find_unavailable_kept() const;
   /// Applies the deferred settlements, and then calls `each` for the affected queues.
   void settle_kept(const std::function<void(QueueEndpoint&)>& each);
   /// Discards the kept settlements, so that their deliveries are unacknowledged again.

@@ -94,6 +94,13 @@ void Subscriptions::forget_kept() {
   kept_below_ = 0;
 }
 
+const QueueEndpoint* Subscriptions::find_unavailable_kept() const {
+  if (!has_kept()) return nullptr;
+  for (const Unacked& u : unacked_)
+    if (u.queue != nullptr && u.kept != 0 && !u.queue->reachable()) return u.queue;
+  return nullptr;
+}
+
 void Subscriptions::settle_kept(const std::function<void(QueueEndpoint&)>& each) {
   std::set<QueueEndpoint*> settled;
   for (const Unacked& u : unacked_)

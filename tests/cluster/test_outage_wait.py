@@ -1,12 +1,26 @@
 """Requests that need a majority wait for it, for as long as `warren.outage_wait` says."""
 
 import concurrent.futures
+import struct
+
+from proton import Endpoint
+from proton.utils import BlockingConnection
 
 from harness import case, closes, eq, shows, until
+from large_bodies import amqp10_wire, connect, mqtt_wire
 from test_amqp10_failover import amqp10
 from test_outage import enable_plugins, outage_metric
 from test_stomp_failover import stomp
+from test_stream_protocol_nodes import connect as stream_client
 from traffic import PERSISTENT
+
+import stream_wire  # The modules above have put its folder on the path.
+
+
+def lose_majority(bed):
+    bed.await_copies("n1")
+    bed.cut("n1")
+    until(lambda: bed.status("n1")["can_lose"]["text"].startswith("no majority"), "no majority", 60)
 
 
 @case(oracle=False, weight=20, steady=False, conf="warren.outage_wait = 600000\n")
@@ -16,9 +30,7 @@ def test_requests_wait_for_the_majority_and_then_succeed(bed):
     for queue in ("read", "purged", "deleted"):
         setup.queue_declare(queue, durable=True)
         setup.basic_publish("", queue, b"m", PERSISTENT)
-    bed.await_copies("n1")
-    bed.cut("n1")
-    until(lambda: bed.status("n1")["can_lose"]["text"].startswith("no majority"), "no majority", 60)
+    lose_majority(bed)
     setup.queue_declare("unknown", durable=True)
 
     requests = (lambda channel: channel.queue_declare("reply", exclusive=True),
@@ -33,15 +45,93 @@ def test_requests_wait_for_the_majority_and_then_succeed(bed):
     receiver, sender = amqp10(bed, "n1"), stomp(bed, "n1")
     receiver.attach(True, "/queues/unknown", wait=False)
     sender.send("SEND", {"destination": "/queue/by-stomp", "receipt": "r"}, b"m")
-    until(lambda: outage_metric(bed, "waiting_requests") == len(requests) + 2, "all requests wait", 60)
+    with bed["n1"].network():
+        proton = BlockingConnection("amqp://guest:guest@127.0.0.1", timeout=60, allowed_mechs="PLAIN")
+    session = proton.conn.session()
+    session.open()
+    link = proton.container.create_receiver(session, "/queues/unknown")
+    proton.create_sender("/exchanges/amq.fanout")  # Its other session goes on.
+    until(lambda: outage_metric(bed, "waiting_requests") == len(requests) + 3, "all requests wait", 60)
     shows(bed.ctl("n1", "add_vhost", "new", code=None).text, "no[ _]majority")
 
     bed.heal()
     for answer in answers:
         answer.result(60)
     receiver.expect("attach")
+    proton.wait(lambda: link.state & Endpoint.REMOTE_ACTIVE)
+    eq(link.remote_source.address, "/queues/unknown")
+    proton.close()
     sender.expect("RECEIPT")
     until(lambda: outage_metric(bed, "waiting_requests") == 0, "no request waits")
+
+
+@case(oracle=False, weight=25, steady=False, conf="warren.outage_wait = 600000\n")
+def test_commits_wait_before_they_begin_and_store_each_message_once(bed):
+    enable_plugins(bed)
+    setup = bed.channel("n2")
+    setup.queue_declare("jobs", durable=True)
+    setup.queue_bind("jobs", "amq.direct")
+    early = bed.channel("n1")
+    early.tx_select()
+    early.basic_publish("amq.direct", "jobs", b"early", PERSISTENT)
+    early.queue_declare("jobs", passive=True)
+    lose_majority(bed)
+    pool = concurrent.futures.ThreadPoolExecutor(4)
+    answers = [pool.submit(bed.channel("n1").basic_get, "jobs")]
+    until(lambda: outage_metric(bed, "waiting_requests") == 1, "the queue is unavailable", 60)
+
+    def commit(channel, exchange, body):
+        channel.tx_select()
+        channel.basic_publish(exchange, "jobs", body, PERSISTENT)
+        channel.tx_commit()
+    answers += [pool.submit(early.tx_commit), pool.submit(commit, bed.channel("n1"), "", b"by name"),
+                pool.submit(commit, bed.channel("n1"), "amq.direct", b"by binding")]
+    sender = stomp(bed, "n1")
+    sender.send("BEGIN", {"transaction": "t"})
+    sender.send("SEND", {"destination": "/amq/queue/jobs", "transaction": "t"}, b"stomp")
+    sender.send("COMMIT", {"transaction": "t", "receipt": "r"})
+    until(lambda: outage_metric(bed, "waiting_requests") == 5, "all commits wait", 60)
+
+    bed.heal()
+    got, *_ = [answer.result(60) for answer in answers]
+    sender.expect("RECEIPT")
+    reader = bed.channel("n2")
+    bodies = [got[2], *iter(lambda: reader.basic_get("jobs")[2], None)]
+    eq(sorted(filter(None, bodies)), [b"by binding", b"by name", b"early", b"stomp"])
+
+
+@case(oracle=False, weight=20, steady=False, conf="warren.outage_wait = 600000\n")
+def test_super_streams_mqtt_sessions_and_management_requests_wait_for_the_majority(bed):
+    wire = stream_wire
+    bed.ctl("n1", "enable", "rabbitmq_mqtt", "rabbitmq_stream", "rabbitmq_prometheus",
+            tool="rabbitmq-plugins")
+
+    def super_stream(name):
+        return wire.text(name) + wire.texts([f"{name}-0"]) + wire.texts(["0"]) + wire.pairs({})
+    streams, device = stream_client(bed, "n1"), mqtt_wire.Client(connect(bed, "n1", 1883))
+    eq(streams.code(wire.CREATE_SUPER, super_stream("old")), 1)
+    eq(device.connect("device", props={"session_expiry": 600}).reason, 0)
+    manager, pair = amqp10(bed, "n1"), {"name": "pair", "properties": {"paired": True}}
+    requests, responses = manager.sender("/management", **pair), manager.receiver("/management", **pair)
+    lose_majority(bed)
+
+    streams.send(wire.CREATE_SUPER, struct.pack("!I", 101) + super_stream("new"))
+    streams.send(wire.DELETE_SUPER, struct.pack("!I", 102) + wire.text("old"))
+    streams.send(wire.PARTITIONS, struct.pack("!I", 103) + wire.text("unknown"))
+    device.write(device.publish_packet("news", qos=2))
+    manager.transfer(requests, amqp10_wire.message(value=None, properties={
+        "message_id": "1", "subject": "GET", "reply_to": "$me", "to": "/bindings?src=x&dstq=q&key=k"}), True)
+    until(lambda: outage_metric(bed, "waiting_requests") == 5, "all requests wait", 60)
+    manager.begin(channel=1)
+    newcomer = mqtt_wire.Client(connect(bed, "n1", 1883))
+    eq(newcomer.connect("newcomer", props={"session_expiry": 600}).reason, 136, "a login waits only briefly")
+
+    bed.heal()
+    eq([streams.expect(key | wire.RESPONSE).take("IH")
+        for key in (wire.CREATE_SUPER, wire.DELETE_SUPER, wire.PARTITIONS)], [(101, 1), (102, 1), (103, 2)])
+    eq([streams.streams(wire.PARTITIONS, name) for name in ("new", "old")], [(1, ["new-0"]), (2, [])])
+    device.expect(mqtt_wire.PUBREC)
+    eq(manager.receive(responses).properties.subject, "200")
 
 
 @case(2, oracle=False, weight=8, steady=False, conf="warren.outage_wait = 1000\n")

@@ -1,6 +1,7 @@
 """Logins and requests wait for a failing login backend, and its failure never looks like a refusal."""
 
 import socket
+import struct
 import threading
 
 import amqp10_wire
@@ -60,6 +61,61 @@ def test_a_request_waits_beside_other_channels_and_is_checked_afterwards(env):
     allowed.wait("queue.declare-ok")
     with closes_channel(403, "ACCESS_REFUSED"):
         denied.dies()
+
+
+def _site_that_cannot_check(env, name, *resources):
+    """Also returns the event that ends the failure."""
+    settings, is_back = "auth_backends.1 = internal\nauth_backends.2 = http\n", threading.Event()
+    site = _site_with_protocols(env, name, settings=settings + "warren.outage_wait = 3600000\n",
+                                outage_wait=True)
+    _fail(site, lambda request: request.fields.get("name") in resources and not is_back.is_set())
+    return site, is_back
+
+
+@case(**NEW)
+def test_other_amqp10_sessions_go_on_and_a_waiting_one_keeps_its_order(env):
+    _, is_back = _site_that_cannot_check(env, "sessions", "late")
+    ch = env.ch()
+    for queue in ("late", "other"):
+        ch.declare(queue, durable=True)
+    client = amqp10_wire.connect(env).start(**ANN)
+    client.begin(channel=1)
+    client.attach(True, "/queues/late", wait=False, channel=1, handle=7)
+    client.send("detach", 1, handle=7, closed=True)
+    client.send("end", 1)
+
+    eq(client.publish(client.sender("/queues/other"), amqp10_wire.message(b"m")).kind, "accepted")
+    eq(client.receive(client.receiver("/queues/other")).data, b"m")
+    client.sync()
+    eq([got for got in client.early if got.channel == 1], [])
+    client.send("close")
+    is_back.set()
+    eq(client.expect("attach", channel=1).source.address, "/queues/late")
+    eq([client.expect(kind).error for kind in ("detach", "end", "close")], [None] * 3)
+
+
+@case(**NEW)
+def test_other_streams_go_on_and_the_commands_for_a_waiting_one_keep_their_order(env):
+    wire = stream_wire
+    site, is_back = _site_that_cannot_check(env, "streams", "late", "private")
+    client = site.client(wire, "stream")
+    eq(client.open("/", "ann", "pw"), 1)
+    client.send(wire.CREATE, struct.pack("!I", 101) + wire.text("late") + wire.pairs({}))
+    client.send(wire.DELETE, struct.pack("!I", 102) + wire.text("private"))
+    client.send(wire.DECLARE_PUBLISHER, struct.pack("!IB", 103, 7) + wire.text("") + wire.text("late"))
+    client.send_entries(7, {70: wire.sized(wire.message("waited"))})
+    client.send(wire.SUBSCRIBE, struct.pack("!IB", 104, 7) + wire.text("late") + wire.FIRST + bytes(6))
+    client.credit(7, 1)
+
+    eq([client.create("other"), client.declare(0, "other"), client.subscribe(0, "other", credit=0)], [1] * 3)
+    client.publish(0, ["passed"])
+    client.credit(0, 1)
+    eq([client.chunk().bodies(), client.early], [["passed"], []])
+    is_back.set()
+    eq([client.expect(key | wire.RESPONSE).take("IH")
+        for key in (wire.CREATE, wire.DELETE, wire.DECLARE_PUBLISHER, wire.SUBSCRIBE)],
+       [(101, 1), (102, 16), (103, 1), (104, 1)])
+    eq([client.confirms(1), client.chunk().bodies()], [[70], ["waited"]])
 
 
 @case(**NEW)

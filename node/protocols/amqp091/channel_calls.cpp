@@ -44,10 +44,16 @@ bool ChannelCalls::retries(const Error& failure) {
   return true;
 }
 
-void ChannelCalls::fail_or_wait(const Error& failure, KeptCall call) {
+bool ChannelCalls::waits_after(const Error& failure, KeptCall call) {
   call.attempt.kept_bytes = call.arguments.size();
-  if (!outage_wait.admits(failure, call.attempt)) return error(failure, call.id);
+  if (!outage_wait.admits(failure, call.attempt)) return false;
   retry(failure, call.attempt, repetition_of(call.id, std::move(call.arguments)));
+  return true;
+}
+
+void ChannelCalls::fail_or_wait(const Error& failure, KeptCall call) {
+  const MethodId id = call.id;
+  if (!waits_after(failure, std::move(call))) error(failure, id);
 }
 
 void ChannelCalls::error(ReplyCode code, std::string text, MethodId method) {

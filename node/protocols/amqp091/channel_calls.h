@@ -55,6 +55,8 @@ class ChannelCalls : public Caller {
   void error(amqp::ReplyCode code, std::string text, amqp::MethodId method);
   /// If Caller::may_retry holds, the call is retried instead of failing.
   void error(const Error& error, amqp::MethodId method);
+  /// Returns true if the current call will be repeated.
+  bool retries(const Error& failure);
   /// A copy of a call whose result comes after end().
   struct KeptCall {
     amqp::MethodId id{0};
@@ -62,6 +64,8 @@ class ChannelCalls : public Caller {
     Attempt attempt;
   };
   KeptCall keep_call() const { return {call_id_, std::string(call_arguments_), attempt_}; }
+  /// Returns true if the call waits for the fault to pass, and will then be repeated.
+  bool waits_after(const Error& failure, KeptCall call);
   /// Like error(), but the call can wait for an outage even after end().
   void fail_or_wait(const Error& failure, KeptCall call);
   /// Later frames wait until the returned function has been called (once).
@@ -77,8 +81,6 @@ class ChannelCalls : public Caller {
   /// until then.
   Retry make_again();
   Retry repetition_of(amqp::MethodId id, std::string arguments);
-  /// Returns true if the current call will be repeated.
-  bool retries(const Error& failure);
 
   Session& session_;
   const Make make_;

@@ -24,6 +24,17 @@ std::string delivered_properties(const Delivery& delivery, const Subscription& c
   return converted;
 }
 
+/// Encodes a basic.get again, so that only one that fails needs a copy of its arguments.
+std::string get_arguments(std::string_view queue, bool no_ack) {
+  std::string arguments;
+  ByteWriter out(arguments);
+  out.u16(0);  // reserved
+  out.u8(static_cast<std::uint8_t>(queue.size()));
+  out.bytes(queue);
+  out.u8(no_ack ? 1 : 0);
+  return arguments;
+}
+
 }  // namespace
 
 // ---- deliveries -------------------------------------------------------------------------------
@@ -125,13 +136,14 @@ void ChannelDeliveries::on_consume(std::string_view arguments) {
   spec.arguments = std::move(*table);
   const auto done = [this, tag, no_wait = method.no_wait, call = channel_.keep_call(),
                      resume = channel_.suspend()](const Result<void>& result) {
+    if (!result && channel_.waits_after(result.error(), call)) return resume();
     amqp::BasicConsumeOk ok;
     ok.consumer_tag = tag;
     if (!result &&
         (result.error().code == Errc::conflict || result.error().code == Errc::exhausted))
       channel_.error(ReplyCode::not_allowed, result.error().text, amqp::BasicConsume::kId);
     else if (!result)
-      channel_.fail_or_wait(result.error(), call);
+      channel_.error(result.error(), amqp::BasicConsume::kId);
     else if (!no_wait &&
              subscriptions_.has(tag))  // otherwise the client already knows of the cancel
       channel_.reply(ok);
@@ -169,19 +181,21 @@ void ChannelDeliveries::on_cancel(std::string_view arguments) {
 void ChannelDeliveries::on_get(std::string_view arguments) {
   amqp::BasicGet method;
   if (!channel_.read(arguments, method)) return;
-  std::string name(method.queue);
-  if (!names_.resolve_name(name, method.kId)) return;
-  const auto done = [this, call = channel_.keep_call(),
+  get_queue_.assign(method.queue);
+  if (!names_.resolve_name(get_queue_, method.kId)) return;
+  const auto done = [this, no_ack = method.no_ack, attempt = channel_.attempt(),
                      resume = channel_.suspend()](const Result<Subscriptions::Got>& got) {
     if (!got)
-      channel_.fail_or_wait(got.error(), call);
+      channel_.fail_or_wait(got.error(),
+                            {amqp::BasicGet::kId, get_arguments(get_queue_, no_ack), attempt});
     else if (got->delivery == nullptr)
       channel_.reply(amqp::BasicGetEmpty{});
     else
       write_got(*got);
     resume();
   };
-  if (const auto asked = subscriptions_.get(name, method.no_ack, done); !asked) done(asked.error());
+  if (const auto asked = subscriptions_.get(get_queue_, method.no_ack, done); !asked)
+    done(asked.error());
 }
 
 void ChannelDeliveries::write_got(const Subscriptions::Got& got) {

@@ -53,6 +53,7 @@ class ChannelDeliveries final : public ReplySink {
   Subscriptions subscriptions_;
   ContentWriter content_{channel_};
   std::string reply_tag_, reply_token_;
+  std::string get_queue_;  // of the latest basic.get
 };
 
 }  // namespace warren::broker

@@ -2,12 +2,26 @@
 
 #include <algorithm>
 
+#include "base/error_cause.h"
 #include "node/protocols/amqp091/channel_publisher.h"
 
 namespace warren::broker {
 
 using amqp::BasicPublish;
 using amqp::ReplyCode;
+
+namespace {
+
+/// A transaction's message is routed when it arrives, so it waits here for current bindings. If it
+/// cannot wait at all, the commit reports the failure.
+void await_sure_route(ChannelCalls& channel, const MessageWriter& writer) {
+  const Result<void> sure = writer.check_confirmable();
+  if (sure || sure.error().cause == Cause::queue_unreachable) return;
+  if (!channel.retries(sure.error()) && channel.attempt().outage_since)
+    channel.error(sure.error(), BasicPublish::kId);
+}
+
+}  // namespace
 
 ChannelPublisher::ChannelPublisher(ChannelCalls& channel, ChannelDeliveries& deliveries)
     : channel_(channel),
@@ -41,6 +55,8 @@ void ChannelPublisher::on_publish(std::string_view arguments) {
     channel_.error(routed.error(), BasicPublish::kId);
   else if (writer_.needs_catch_up(channel_.attempt(), confirms_.on() || transaction_.on()))
     channel_.look_again();
+  else if (transaction_.on())
+    await_sure_route(channel_, writer_);
   channel_.end();
 }
 

@@ -235,9 +235,8 @@ void ChannelTopology::reply_declare(const ChannelCalls::KeptCall& call, const st
     else if (depth.error == QueueError::home_down)
       channel_.fail_or_wait(channel_.error_of(depth.error, queue->def()), call);
     else if (depth.error == QueueError::gone && again && channel_.asker().is_application)
-      channel_.error(ReplyCode::internal_error,
-                     channel_.where("queue", queue->def().name) + " is still being deleted",
-                     amqp::QueueDeclare::kId);
+      channel_.fail_or_wait(
+          make_error(Errc::unavailable, channel_.where("queue", queue->def().name) + " is still being deleted"), call);
     else
       channel_.error(channel_.error_of(depth.error, queue->def()), amqp::QueueDeclare::kId);
     resume();

@@ -24,19 +24,37 @@ void ChannelTransaction::keep(KeptPublish message) {
   if (const auto room = charge_.add(bytes); !room)
     return channel_.error(ReplyCode::precondition_failed, room.error().text,
                           amqp::BasicPublish::kId);
+  queues_.insert(message.queues.begin(), message.queues.end());
   publishes_.push_back(std::move(message));
 }
 
 void ChannelTransaction::on_rollback() {
   charge_.release(charge_.bytes());
   publishes_.clear();
+  queues_.clear();
   deliveries_.forget_kept();
   channel_.reply(amqp::TxRollbackOk{});
+}
+
+/// A commit can wait only before it begins, because a message that was sent may have been stored.
+bool ChannelTransaction::waits_for_queues() {
+  const auto waits_for = [this](const QueueEndpoint& queue) {
+    const Error error = channel_.error_of(QueueError::home_down, queue.def());
+    return is_outage(error) && channel_.retries(error);
+  };
+  for (const metadata::QueueUid uid : queues_)
+    if (const auto queue = channel_.broker().queues().endpoint(uid);
+        queue && !queue->takes_publishes())
+      return waits_for(*queue);
+  const QueueEndpoint* source = deliveries_.find_unavailable_kept();
+  return source != nullptr && waits_for(*source);
 }
 
 /// Applies the deferred publishes, and the settlements when every queue has stored those. A failed
 /// commit therefore returns its deliveries to their queues.
 void ChannelTransaction::on_commit() {
+  if (waits_for_queues()) return;
+  queues_.clear();
   charge_.release(charge_.bytes());
   failure_ = Failure::none;
   stage_ = Stage::publishing;

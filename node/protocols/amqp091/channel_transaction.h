@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -49,6 +50,7 @@ class ChannelTransaction {
   enum class Stage : std::uint8_t { idle, publishing, published, settling, settled };
   enum class Failure : std::uint8_t { none, refused, outage };
 
+  bool waits_for_queues();
   void publish_some();
   void wait_for_room();
   void settle();
@@ -61,6 +63,7 @@ class ChannelTransaction {
   TransactionCharge charge_;
   bool on_{false};
   KeptPublishes publishes_;
+  std::set<metadata::QueueUid> queues_;   // of those messages, until the commit begins
   std::uint32_t waiting_{0};              // outstanding answers for the current commit
   std::vector<PublishBatchRef> batches_;  // of the commit under way
   std::function<void()> done_;

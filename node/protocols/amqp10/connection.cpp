@@ -31,6 +31,13 @@ constexpr Millis kPartialInAlarmMs = 30'000;
 constexpr std::uint64_t kAttachBytesMax = 8 << 20;
 /// An attach or a begin counts as this many bytes in the budget of a turn.
 constexpr std::size_t kSetupCostBytes = 32 << 10;
+/// A close waits for the frames of all sessions, on a channel that no session can have.
+constexpr broker::WaitingFrames::ChannelId kCloseChannel = 1 << 16;
+
+bool is_close_frame(std::string_view body) {
+  const auto performative = read_performative(body);
+  return performative && std::holds_alternative<Close>(*performative);
+}
 
 }  // namespace
 
@@ -49,11 +56,14 @@ Connection::~Connection() { disconnected("the node closed the connection"); }
 
 bool Connection::paused() const {
   if (state_ > State::running) return state_ == State::ending;
-  return holds_ != 0 || gate_ != PublishGate::open;
+  if (gate_ != PublishGate::open) return true;
+  if (busy_channels_.empty()) return !waiting_.empty();
+  return state_ != State::running || !waiting_.allows_overtaking() || waiting_.is_full() ||
+         waiting_.front(kCloseChannel) != nullptr;
 }
 
-void Connection::go_on() {
-  --holds_;
+void Connection::go_on(std::uint16_t channel) {
+  busy_channels_.erase(channel);
   touch();
 }
 
@@ -103,16 +113,44 @@ std::size_t Connection::take_frame(std::string_view bytes) {
     fail({condition::kFramingError, "unexpected frame type"});
   } else if (state_ == State::sasl) {
     on_sasl(frame->body);
-  } else if (const auto transfer = read_plain_transfer(frame->body)) {
-    if (!dispatch(frame->channel, *transfer, frame->body)) return 0;
-  } else if (const auto performative = read_performative(frame->body); !performative) {
-    const Error& error = performative.error();
-    fail({error.code == Errc::corruption ? condition::kDecodeError : condition::kInvalidField,
-          error.text});
-  } else if (!dispatch(frame->channel, *performative, frame->body)) {
+  } else if (!busy_channels_.empty() && is_close_frame(frame->body)) {
+    waiting_.push(kCloseChannel, frame->body);
+  } else if (!busy_channels_.empty() &&
+             (is_busy(frame->channel) || waiting_.front(frame->channel) != nullptr)) {
+    waiting_.push(frame->channel, frame->body);
+    if (partial_bytes == 0) admission().end_body();
+  } else if (!handle_frame(frame->channel, frame->body)) {
     return 0;
   }
   return frame->size;
+}
+
+bool Connection::handle_frame(std::uint16_t channel, std::string_view body) {
+  if (busy_channels_.empty()) waiting_.note_idle();
+  if (const auto transfer = read_plain_transfer(body)) return dispatch(channel, *transfer, body);
+  const auto performative = read_performative(body);
+  if (performative) return dispatch(channel, *performative, body);
+  const Error& error = performative.error();
+  fail({error.code == Errc::corruption ? condition::kDecodeError : condition::kInvalidField,
+        error.text});
+  return true;
+}
+
+bool Connection::is_busy(broker::WaitingFrames::ChannelId channel) const {
+  if (channel == kCloseChannel) return !busy_channels_.empty() || waiting_.channels().size() > 1;
+  return busy_channels_.contains(static_cast<std::uint16_t>(channel));
+}
+
+void Connection::handle_waiting_frames() {
+  constexpr std::size_t kWaitingFrameCostBytes = 256;  // in the budget of a turn
+  for (const auto channel : waiting_.channels())
+    while (waiting_.front(channel) != nullptr && !is_busy(channel)) {
+      if (state_ != State::running || gate_ != PublishGate::open ||
+          !passes(admission().command()) ||
+          !handle_frame(static_cast<std::uint16_t>(channel), waiting_.front(channel)->bytes))
+        return;
+      broker().flow().count_bytes(kWaitingFrameCostBytes + waiting_.pop(channel).bytes.size());
+    }
 }
 
 std::size_t Connection::skip_to_close(std::string_view bytes) {
@@ -120,9 +158,7 @@ std::size_t Connection::skip_to_close(std::string_view bytes) {
   const auto frame = read_frame(bytes, options_.frame_max);
   framing_lost_ = !frame;
   if (!frame) return bytes.size();
-  if (const auto performative = read_performative(frame->body);
-      performative && std::holds_alternative<Close>(*performative))
-    state_ = State::closed;
+  if (is_close_frame(frame->body)) state_ = State::closed;
   return frame->size;
 }
 
@@ -296,6 +332,7 @@ std::size_t Connection::unsent_bytes() const {
 }
 
 void Connection::flush() {
+  if (!waiting_.empty()) handle_waiting_frames();
   for (const auto& [channel, session] : sessions_) session->flush();
   // The windows that were kept open for an admitted message close when that message has ended.
   if (broker().alarms().any()) [[unlikely]] {
@@ -371,6 +408,8 @@ void Connection::tick() {
     output_.append(kEmptyFrame);
     touch();
   }
+  // The messages for a held queue are meant to stay in the socket.
+  if (!busy_channels_.empty() && Client::hold.waits == 0) waiting_.note_busy_tick();
   for (const auto& [channel, session] : sessions_) session->tick(now);
   close_if_expired();
 }

@@ -6,10 +6,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
 #include "node/clients/client_session.h"
+#include "node/clients/waiting_frames.h"
 #include "node/protocols/amqp10/amqp10.h"
 #include "node/wire/amqp10/frames.h"
 #include "node/wire/amqp10/performatives.h"
@@ -18,8 +20,8 @@ namespace warren::amqp10 {
 
 class Session;
 
-/// Owner: its driver. Frames are handled one at a time: while a session waits for the cluster to
-/// complete one, no further frame is read.
+/// Owner: its driver. A session handles one frame at a time. If that takes long, its later frames
+/// are kept, and the other sessions go on.
 class Connection final : public broker::ClientSession {
  public:
   Connection(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
@@ -38,9 +40,9 @@ class Connection final : public broker::ClientSession {
     output_.append(scratch_);
     touch();
   }
-  /// Stops reading frames until the matching go_on().
-  void hold() { ++holds_; }
-  void go_on();
+  /// Marks the frame of a channel as unfinished until the matching go_on().
+  void hold(std::uint16_t channel = 0) { busy_channels_.insert(channel); }
+  void go_on(std::uint16_t channel = 0);
   /// Closes the connection with this error.
   void fail(Fault fault);
   using ClientSession::renew_secret;
@@ -87,6 +89,10 @@ class Connection final : public broker::ClientSession {
   void resume_deliveries() override;
   std::size_t take_header(std::string_view bytes);
   std::size_t take_frame(std::string_view bytes);
+  /// Returns false if the frame has to be offered again.
+  bool handle_frame(std::uint16_t channel, std::string_view body);
+  bool is_busy(broker::WaitingFrames::ChannelId channel) const;
+  void handle_waiting_frames();
   std::size_t skip_to_close(std::string_view bytes);
   void on_sasl(std::string_view body);
   void refuse_sasl(SaslCode code);
@@ -106,7 +112,8 @@ class Connection final : public broker::ClientSession {
   OutputBuffer output_;
   std::string scratch_;
   State state_{State::sasl_header};
-  int holds_{0};
+  std::set<std::uint16_t> busy_channels_;
+  broker::WaitingFrames waiting_{*this};
   bool client_closed_{false};
   bool framing_lost_{false};  // the rest of the input is discarded
   std::string challenged_;    // the mechanism whose response is awaited

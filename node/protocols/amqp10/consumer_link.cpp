@@ -125,7 +125,8 @@ void ConsumerLink::subscribe(broker::Attempt attempt) {
   if (!queue) return retry_or_fail(queue.error(), attempt, again);
   const auto done = [this, is_wanted, attempt, again](const Result<void>& subscribed) {
     if (!is_wanted()) return;
-    if (!subscribed && broker::is_outage(subscribed.error()))
+    if (!subscribed && (broker::is_outage(subscribed.error()) ||
+                        caller().outage_wait.admits(subscribed.error(), attempt)))
       return retry_or_fail(subscribed.error(), attempt, again);
     // Here a denial means that the queue has an exclusive consumer.
     if (!subscribed && subscribed.error().code == Errc::permission_denied)

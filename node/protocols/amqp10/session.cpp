@@ -34,7 +34,6 @@ Session::Session(Connection& connection, std::uint16_t channel, const Begin& beg
       handle_max_(std::min(begin.handle_max, connection.options().links_max - 1)),
       window_closed_(connection.broker().alarms().any()) {
   incoming_window_ = window_closed_ ? 0 : kIncomingWindow;
-  caller_.outage_wait.set_blocking();
   writer_.number_messages();
   writer_.leave_holds_to_protocol();
   deliveries_.set_window(0, begin.incoming_window);
@@ -124,11 +123,11 @@ void Session::alarm_changed() {
 // ---- the turn -----------------------------------------------------------------------------------
 
 void Session::hold() {
-  if (!std::exchange(holds_, true)) connection_.hold();
+  if (!std::exchange(holds_, true)) connection_.hold(channel_);
 }
 
 void Session::go_on() {
-  if (std::exchange(holds_, false)) connection_.go_on();
+  if (std::exchange(holds_, false)) connection_.go_on(channel_);
 }
 
 void Session::want_flush(std::uint32_t handle) {

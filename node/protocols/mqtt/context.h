@@ -50,6 +50,8 @@ struct MqttContext {
   bool has_no_local{false};                    ///< a subscription has the option no-local
   MqttRetainedWalks* retained_walks{nullptr};  ///< set while the connection has a subscriber
   std::optional<MqttFailure> failure;
+  bool awaits_majority{false};         ///< the next packet would change the stored session
+  std::optional<Millis> outage_since;  ///< the beginning of that wait
 };
 
 inline mqtt::Reason mqtt_reason_of(const Error& error) {

@@ -16,6 +16,25 @@ namespace {
 constexpr ProtocolNames kMqttBeforeConnect{"MQTT", "MQTT", "mqtt311", "mqtt"};
 constexpr ProtocolNames kWebMqttBeforeConnect{"Web MQTT", "Web MQTT", "mqtt311", "mqtt"};
 
+/// Each step of QoS 2 changes a stored session. Returns true if the packet must be offered again,
+/// because it waits for the majority before it begins.
+bool qos2_step_waits(MqttContext& context, std::size_t packet_bytes) {
+  if (!context.handle.outlives() || !context.broker().env().lacks_majority()) {
+    context.outage_since.reset();
+    return false;
+  }
+  const Error error = make_error(Errc::unavailable, "no_majority: the session cannot be stored");
+  const Attempt attempt{.kept_bytes = packet_bytes, .outage_since = context.outage_since};
+  if (!context.caller.outage_wait.admits(error, attempt)) return false;
+  context.awaits_majority = true;
+  context.caller.outage_wait.repeat_later(error, attempt, [&context](Attempt next) {
+    context.outage_since = next.outage_since;
+    context.awaits_majority = false;
+    context.session.touch();
+  });
+  return true;
+}
+
 }  // namespace
 
 std::unique_ptr<Protocol> make_mqtt_session(Broker& broker, SessionDriver& driver, PeerInfo peer,
@@ -42,7 +61,8 @@ MqttSession::~MqttSession() {
 bool MqttSession::paused() const {
   if (state_ != ClientState::running) return state_ == ClientState::opening;
   return gate_ != PublishGate::open || disconnects_ || context_->failure ||
-         (publisher_ && publisher_->waits()) || (subscriber_ && subscriber_->waits());
+         context_->awaits_majority || (publisher_ && publisher_->waits()) ||
+         (subscriber_ && subscriber_->waits());
 }
 
 std::size_t MqttSession::on_bytes(std::string_view bytes, Millis now) {
@@ -135,6 +155,7 @@ bool MqttSession::take_packet(const mqtt::FixedHeader& header, std::string_view 
   if (header.type == PacketType::publish) [[likely]] {
     mqtt::Publish publish;
     verdict = mqtt::decode_publish(header.flags, body, version_, publish);
+    if (!verdict && publish.qos == 2 && qos2_step_waits(*context_, body.size())) return false;
     const bool gathered = body.data() == gathered_.data();
     if (!verdict) return publisher().on_publish(publish, gathered ? &gathered_ : nullptr);
   } else {
@@ -166,7 +187,10 @@ mqtt::Verdict MqttSession::take_control_packet(PacketType type, std::string_view
   }
   mqtt::Acknowledgement ack;
   if (auto verdict = mqtt::decode_acknowledgement(body, version_, ack)) return verdict;
-  if (type == PacketType::pubrel)
+  if ((type == PacketType::pubrel || type == PacketType::pubrec) &&
+      qos2_step_waits(*context_, body.size()))
+    taken = false;
+  else if (type == PacketType::pubrel)
     taken = publisher().on_pubrel(ack.id);
   else
     subscriber().deliveries().on_acknowledgement(type, ack);

@@ -109,7 +109,7 @@ void MqttSession::on_vhost_entered() {
   const mqtt::Connect& connect = opening_->connect;
   context_ = std::make_unique<MqttContext>(*this, options_, version_);
   MqttContext& context = *context_;
-  context.caller.outage_wait.set_blocking(kBriefWaitMs);
+  context.caller.outage_wait.set_limit(kBriefWaitMs);
   const auto number = [&](PropertyId id, std::uint32_t otherwise) {
     return connect.properties.number(id).value_or(otherwise);
   };
@@ -177,6 +177,14 @@ bool MqttSession::choose_connack_properties() {
 }
 
 void MqttSession::open_session(mqtt_state::Connect wanted) {
+  wanted.waits_after = [&caller = context_->caller,
+                        attempt = Attempt{.kept_bytes = opening_->bytes.size()}](
+                           const Error& error, const std::function<void()>& again) mutable {
+    if (!attempt.outage_since) attempt.outage_since = caller.broker().steady_ms();
+    if (!caller.outage_wait.admits(error, attempt)) return false;
+    caller.outage_wait.repeat_later(error, attempt, [again](Attempt) { again(); });
+    return true;
+  };
   context_->handle.open(
       mqtt_state::sessions_of(broker()), std::move(wanted),
       [this](const Result<bool>& present) {
@@ -201,8 +209,8 @@ void MqttSession::on_session_opened(bool present) {
   mqtt::write_connack(output_, version_, Reason::success, present, opening->connack_properties);
   state_ = ClientState::running;
   // A PINGREQ is not read while a request waits, and the client must not miss its answer.
-  context_->caller.outage_wait.set_blocking(keep_alive_s_ == 0 ? OutageWait::kNoOwnLimit
-                                                               : Millis{keep_alive_s_} * 500);
+  context_->caller.outage_wait.set_limit(keep_alive_s_ == 0 ? OutageWait::kNoOwnLimit
+                                                            : Millis{keep_alive_s_} * 500);
   owner_stamp = context_->handle.stamp();
   timers_.set_heartbeats(broker().steady_ms(), 0, Millis{keep_alive_s_} * 1500);
   if (present) subscriber().restore();

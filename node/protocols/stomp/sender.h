@@ -16,7 +16,8 @@ class Sender {
          Consumers& consumers, Receipts& receipts);
 
   /// `is_awaited` says that the outcome of a COMMIT depends on this message.
-  void on_send(bool is_awaited);
+  /// `transaction_bytes` is the size of its transaction, which a wait keeps in memory.
+  void on_send(bool is_awaited, std::size_t transaction_bytes);
   /// Returns true if the SEND whose head has been read goes to a held queue. `go_on` is then called
   /// when the question should be asked again.
   bool waits_before_body(std::function<void()> go_on);
@@ -35,6 +36,8 @@ class Sender {
   broker::MessageWriter writer_;
   Destination destination_;           // of the current frame
   amqp::BasicProperties properties_;  // likewise
+  bool is_awaited_{false};
+  std::size_t transaction_bytes_{0};
 };
 
 }  // namespace warren::stomp

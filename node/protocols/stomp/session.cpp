@@ -160,7 +160,9 @@ void Session::dispatch(bool committed) {
     channel_->sender.writer().flush();
   if (is_send || is_ack || command == "NACK") {
     if (committed || frame_.find("transaction") == nullptr) {
-      if (is_send) return channel_->sender.on_send(committed && awaits_messages(committed_));
+      if (is_send)
+        return channel_->sender.on_send(committed && awaits_messages(committed_),
+                                        committed ? channel_->transactions.ended_bytes() : 0);
       return is_ack ? channel_->consumers.on_ack() : channel_->consumers.on_nack();
     }
     if (const auto refusal = channel_->transactions.keep(frame_)) return refuse(*refusal);

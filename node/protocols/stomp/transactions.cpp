@@ -56,7 +56,8 @@ std::optional<Refusal> Transactions::end(const Frame& frame, std::list<Frame>& f
   if (name == nullptr) return missing_transaction(frame);
   auto entry = open_.extract(*name);
   if (entry.empty()) return unknown_transaction(*name);
-  charge_.release(entry.mapped().bytes);
+  ended_bytes_ = entry.mapped().bytes;
+  charge_.release(ended_bytes_);
   frames.splice(frames.end(), entry.mapped().frames);
   return std::nullopt;
 }

@@ -32,6 +32,8 @@ class Transactions {
   bool any() const { return !open_.empty(); }
   /// The number of kept frames that are, or are not, SEND frames.
   std::size_t count(bool sends) const;
+  /// The size of the transaction that has ended last.
+  std::size_t ended_bytes() const { return ended_bytes_; }
 
  private:
   struct Open {
@@ -41,6 +43,7 @@ class Transactions {
 
   std::map<std::string, Open> open_;
   broker::TransactionCharge charge_;
+  std::size_t ended_bytes_{0};
 };
 
 }  // namespace warren::stomp

@@ -146,6 +146,11 @@ void Consumers::unsubscribe() {
   context_.respond(Code::ok);
 }
 
+metadata::QueueUid Consumers::stream_of(std::uint8_t id) const {
+  const auto found = subscriptions_.find(id);
+  return found == subscriptions_.end() ? 0 : found->second.stream->def().uid;
+}
+
 void Consumers::stop() {
   subscriptions_.clear();
   context_.caller.note_consumers(0);

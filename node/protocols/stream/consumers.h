@@ -25,6 +25,8 @@ class Consumers {
   void credit();
   void on_update_answer();
 
+  /// The uid of a subscription's stream; 0 if there is no such subscription.
+  metadata::QueueUid stream_of(std::uint8_t id) const;
   void set_deliver_version(std::uint16_t version) { deliver_version_ = version; }
   /// The connection's output has room again.
   void resume();

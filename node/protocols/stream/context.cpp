@@ -40,7 +40,7 @@ void Context::send(FrameWriter& frame) {
 }
 
 void Context::end_command() {
-  current_.busy = false;
+  commands.end_current();
   session.touch();
 }
 
@@ -64,9 +64,10 @@ void Context::find_stream(access::Permission permission,
                           const std::function<void(Code, Stream)>& found, broker::Attempt attempt) {
   const auto fail = [&](const Error& error) {
     if (caller.may_retry(error, attempt))
-      return caller.retry(error, attempt, [this, permission, found](broker::Attempt next) {
-        find_stream(permission, found, next);
-      });
+      return caller.retry(error, attempt,
+                          commands.resuming([this, permission, found](broker::Attempt next) {
+                            find_stream(permission, found, next);
+                          }));
     const bool unsure = error.code == Errc::not_found && attempt.in_vain;
     found(unsure ? Code::stream_not_available : code_of(error), nullptr);
   };

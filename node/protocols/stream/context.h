@@ -12,6 +12,7 @@
 #include "node/clients/caller.h"
 #include "node/protocols/stream/access/stream_handle.h"
 #include "node/protocols/stream/broker_link.h"
+#include "node/protocols/stream/open_commands.h"
 #include "node/protocols/stream/stream_protocol.h"
 #include "node/wire/stream/frame_writer.h"
 
@@ -33,22 +34,15 @@ Code code_of(const Error& error);
 broker::StreamAddress own_address(const broker::StreamProtocolOptions& options,
                                   const broker::Client& client);
 
-/// The command that is being handled. No further frame is read until it has ended.
-struct CurrentCommand {
-  std::string frame;  ///< the views of `command` point into it
-  Command command;
-  bool busy{false};
-};
-
 /// Owner: the session.
 class Context {
  public:
   Context(broker::ClientSession& owner, const broker::StreamProtocolOptions& settings,
-          CurrentCommand& current)
-      : session(owner), options(settings), caller(owner, 0), current_(current) {}
+          OpenCommands& open)
+      : session(owner), options(settings), caller(owner, 0), commands(open) {}
 
   broker::Broker& broker() const { return caller.broker(); }
-  const Command& command() const { return current_.command; }
+  const Command& command() const { return commands.current().command; }
   void send(FrameWriter& frame);
   /// Ends the current command without a response.
   void end_command();
@@ -86,9 +80,9 @@ class Context {
   broker::ClientSession& session;
   const broker::StreamProtocolOptions& options;
   broker::Caller caller;
+  OpenCommands& commands;
 
  private:
-  CurrentCommand& current_;
   std::map<metadata::QueueUid, std::unique_ptr<StreamHandle>> handles_;
 };
 

@@ -3,13 +3,22 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/crc32c.h"
 #include "node/broker/publish_holds.h"
+#include "node/protocols/stream/stream_admin.h"
 
 namespace warren::stream_protocol {
 
 namespace {
 
-constexpr std::size_t kHeldFrameOverhead = 64;
+constexpr broker::WaitingFrames::ChannelId kOnlyChannel = 0;
+constexpr std::size_t kPublisherAt = 4;  // behind the key and the version
+/// The bits of Subjects begin with the ids of subscriptions.
+constexpr std::size_t kFirstPublisherBit = 256, kFirstStreamBit = 512;
+
+void add_stream_subject(Subjects& subjects, std::string_view name) {
+  subjects.set(kFirstStreamBit + crc32c(0, name) % (subjects.size() - kFirstStreamBit));
+}
 
 bool passes_held_frames(std::string_view frame) {
   constexpr std::uint16_t kWithoutResponseBit = 0x7FFF;
@@ -21,12 +30,11 @@ bool passes_held_frames(std::string_view frame) {
 }  // namespace
 
 bool HeldFrames::begins_to_wait(std::string_view frame) {
-  constexpr std::size_t kPublisherAt = 4;  // behind the key and the version
   const broker::Alarms& alarms = context_.broker().alarms();
   if (frame.size() <= kPublisherAt || !stream_wire::is_publish(frame)) return false;
   const auto again = [this](broker::Attempt) {
     waits_ = false;
-    if (!begins_to_wait(frames_.front().bytes)) context_.session.touch();
+    if (!begins_to_wait(frames_.front(kOnlyChannel)->bytes)) context_.session.touch();
   };
   if (context_.doubts_streams() && context_.broker().env().freshness().is_worth_waiting) {
     waits_ = true;
@@ -42,25 +50,89 @@ bool HeldFrames::begins_to_wait(std::string_view frame) {
   return true;
 }
 
+Subjects HeldFrames::subjects_of(std::string_view frame) const {
+  Subjects subjects;
+  const auto with_stream = [&](std::size_t bit, metadata::QueueUid uid) {
+    if (const auto* def = context_.broker().catalogue().find_queue(uid))
+      add_stream_subject(subjects, def->name);
+    return subjects.set(bit);
+  };
+  if (frame.size() > kPublisherAt && stream_wire::is_publish(frame)) {
+    const auto id = static_cast<std::uint8_t>(frame[kPublisherAt]);
+    return with_stream(kFirstPublisherBit + id, publishers_.stream_of(id));
+  }
+  const auto command = stream_wire::decode_command(frame);
+  switch (command ? command->key : Key::close) {
+    case Key::close:
+    case Key::sasl_authenticate: return subjects.set() << kFirstPublisherBit;  // credit may pass
+    case Key::heartbeat:
+    case Key::consumer_update: return subjects;
+    case Key::credit: return subjects.set(command->id);
+    case Key::unsubscribe: return with_stream(command->id, consumers_.stream_of(command->id));
+    case Key::delete_publisher:
+      return with_stream(kFirstPublisherBit + command->id, publishers_.stream_of(command->id));
+    case Key::subscribe: subjects.set(command->id); break;
+    case Key::declare_publisher: subjects.set(kFirstPublisherBit + command->id); break;
+    case Key::delete_super_stream:
+      for (const auto& binding : partitions_of(context_, command->name))
+        add_stream_subject(subjects, binding.destination);
+      break;
+    default: break;
+  }
+  if (command->key != Key::metadata) add_stream_subject(subjects, command->name);
+  for (const std::string_view name : command->streams) add_stream_subject(subjects, name);
+  return subjects;
+}
+
+Subjects HeldFrames::subjects_of_open_commands() const {
+  Subjects all;
+  for (OpenCommand* open : context_.commands.all()) {
+    if (!open->subjects) open->subjects = std::make_unique<Subjects>(subjects_of(open->frame));
+    all |= *open->subjects;
+  }
+  return all;
+}
+
+/// Whether no frame at all may overtake the open commands.
+bool HeldFrames::awaits_commands() const {
+  return context_.commands.any() && (!frames_.allows_overtaking() || context_.commands.is_full());
+}
+
+bool HeldFrames::must_wait(std::string_view frame) {
+  if (!context_.commands.any()) {
+    frames_.note_idle();
+    if (frames_.empty()) return begins_to_wait(frame);
+  }
+  if ((subjects_of(frame) & (subjects_ | subjects_of_open_commands())).any()) return true;
+  return waits_ ? !passes_held_frames(frame) : begins_to_wait(frame);
+}
+
 bool HeldFrames::keep(std::string_view frame, Millis arrived_ms) {
-  if (frames_.empty() ? !begins_to_wait(frame) : passes_held_frames(frame)) return false;
-  frames_.push_back({std::string(frame), arrived_ms});
-  bytes_ += frame.size() + kHeldFrameOverhead;
+  if (!must_wait(frame)) return false;
+  // The stream of a publisher that is still being declared is known only from that command.
+  subjects_ |= subjects_of(frame) | subjects_of_open_commands();
+  frames_.push(kOnlyChannel, frame, arrived_ms);
   return true;
 }
 
 std::optional<HeldFrames::Frame> HeldFrames::take() {
-  if (frames_.empty() || waits_ || begins_to_wait(frames_.front().bytes)) return std::nullopt;
-  Frame frame = std::move(frames_.front());
-  frames_.pop_front();
-  bytes_ -= frame.bytes.size() + kHeldFrameOverhead;
+  if (frames_.empty() || waits_ || awaits_commands()) return std::nullopt;
+  const std::string_view next = frames_.front(kOnlyChannel)->bytes;
+  if (context_.commands.any() && (subjects_of(next) & subjects_of_open_commands()).any())
+    return std::nullopt;
+  if (begins_to_wait(next)) return std::nullopt;
+  Frame frame = frames_.pop(kOnlyChannel);
+  if (frames_.empty()) subjects_.reset();
   return frame;
 }
 
 bool HeldFrames::stops_reading() const {
-  constexpr std::size_t kBytesMax = 1 << 20;
-  return !frames_.empty() &&
-         (!waits_ || bytes_ >= kBytesMax || context_.session.hold.stops_reading);
+  if (awaits_commands()) return true;
+  return !frames_.empty() && (frames_.is_full() || (!waits_ && !context_.commands.any()));
+}
+
+void HeldFrames::tick() {
+  if (context_.commands.any()) frames_.note_busy_tick();
 }
 
 }  // namespace warren::stream_protocol

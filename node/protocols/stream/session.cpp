@@ -42,14 +42,12 @@ bool waits_for_disc(std::string_view frame, const broker::Alarms& alarms) {
 }  // namespace
 
 struct Session::Parts {
-  Parts(Session& session, CurrentCommand& current)
-      : context(session, session.options_, current),
+  Parts(Session& session, OpenCommands& commands)
+      : context(session, session.options_, commands),
         admin(context),
         publishers(context),
         consumers(context),
-        queries(context) {
-    context.caller.outage_wait.set_blocking(broker::kBriefWaitMs);
-  }
+        queries(context) {}
 
   /// Ends the publishers and subscriptions of streams that are deleted or no longer permitted, and
   /// tells the client once for each stream.
@@ -69,7 +67,7 @@ struct Session::Parts {
   Publishers publishers;
   Consumers consumers;
   Queries queries;
-  HeldFrames held{context, publishers};
+  HeldFrames held{context, publishers, consumers};
 };
 
 Session::Session(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
@@ -86,7 +84,7 @@ Session::~Session() { shut(LogLevel::warning, "the node closed the connection");
 
 bool Session::paused() const {
   if (state_ >= State::closing) return false;
-  return current_.busy || gate_ != PublishGate::open ||
+  return (!parts_ && commands_.any()) || gate_ != PublishGate::open ||
          (parts_ &&
           (parts_->publishers.full() || parts_->queries.full() || parts_->held.stops_reading()));
 }
@@ -197,8 +195,7 @@ void Session::on_frame(std::string_view frame) {
 }
 
 void Session::handle_held_frames() {
-  while (state_ == State::running && !current_.busy && !parts_->publishers.full() &&
-         !parts_->queries.full()) {
+  while (state_ == State::running && !parts_->publishers.full() && !parts_->queries.full()) {
     const auto frame = parts_->held.take();
     if (!frame) return;
     handle(frame->bytes, frame->arrived_ms);
@@ -213,24 +210,24 @@ void Session::handle(std::string_view frame, Millis arrived_ms) {
     return;
   }
   broker().flow().count_bytes(kCommandCostBytes + frame.size());
-  current_.frame = std::string(frame);
-  auto command = stream_wire::decode_command(current_.frame);
+  commands_.begin(frame);
+  auto command = stream_wire::decode_command(commands_.current().frame);
   if (state_ == State::closing) {
     if (command && command->key == Key::close) shut(LogLevel::error, close_reason_);
     return;
   }
   if (!command) return send_close(Code::unknown_frame, command.error().text);
-  current_.command = std::move(*command);
-  if (current_.command.key == Key::heartbeat) return;
-  current_.busy = true;
-  if (current_.command.key == Key::close && !current_.command.response)
+  commands_.current().command = std::move(*command);
+  if (commands_.current().command.key == Key::heartbeat) return;
+  commands_.current().busy = true;
+  if (commands_.current().command.key == Key::close && !commands_.current().command.response)
     return respond_and_shut(Code::ok, LogLevel::info, "closed by the client");
   state_ == State::running ? dispatch() : dispatch_before_open();
 }
 
 void Session::dispatch() {
   Parts& parts = *parts_;
-  const Command& command = current_.command;
+  const Command& command = commands_.current().command;
   if (command.key == Key::credit) return parts.consumers.credit();
   if (command.key != Key::store_offset) parts.drop_lost(false);
   switch (command.key) {
@@ -262,7 +259,7 @@ void Session::dispatch() {
 // ---- login --------------------------------------------------------------------------------------
 
 void Session::dispatch_before_open() {
-  const Command& command = current_.command;
+  const Command& command = commands_.current().command;
   if (state_ == State::starting && command.key == Key::peer_properties) {
     properties_ = {};
     for (const auto& [name, value] : command.properties)
@@ -279,7 +276,7 @@ void Session::dispatch_before_open() {
 }
 
 void Session::authenticate() {
-  const Command& command = current_.command;
+  const Command& command = commands_.current().command;
   if (state_ == State::running && command.name != mechanism())
     return respond_and_shut(Code::sasl_cannot_change_mechanism, LogLevel::warning,
                             "the client tried to change its mechanism");
@@ -309,7 +306,8 @@ void Session::authenticated(const access::Identity& before, const Result<void>& 
     return respond_and_shut(Code::sasl_cannot_change_username, LogLevel::warning,
                             "the client tried to change its user");
   }
-  respond(FrameWriter::response(Key::sasl_authenticate, current_.command.correlation, Code::ok));
+  respond(FrameWriter::response(Key::sasl_authenticate, commands_.current().command.correlation,
+                                Code::ok));
   if (state_ == State::running) return recheck();
   state_ = State::tuning;
   output_.append(
@@ -318,23 +316,23 @@ void Session::authenticated(const access::Identity& before, const Result<void>& 
 
 /// As in RabbitMQ, the client's heartbeat applies. Its frame size is only shown in listings.
 void Session::tune() {
-  frame_max_ = current_.command.frame_max;
-  heartbeat_s_ = current_.command.heartbeat_s;
+  frame_max_ = commands_.current().command.frame_max;
+  heartbeat_s_ = commands_.current().command.heartbeat_s;
   const Millis interval = Millis{heartbeat_s_} * 1000;
   timers_.set_heartbeats(broker().steady_ms(), interval, interval * 5 / 2);
   state_ = State::opening;
-  current_.busy = false;
+  commands_.end_current();
 }
 
 void Session::open() {
-  enter_vhost(std::string(current_.command.name), [this](const Result<void>& entered) {
+  enter_vhost(std::string(commands_.current().command.name), [this](const Result<void>& entered) {
     if (!entered && (broker::is_lack_of_memory(entered.error()) ||
                      access::is_backend_failure(entered.error()))) {
       // A response has only a code, so a Close frame carries the reason.
       const std::string& why = entered.error().text;
-      respond(std::move(
-          FrameWriter::response(Key::open, current_.command.correlation, Code::internal_error)
-              .properties({})));
+      respond(std::move(FrameWriter::response(Key::open, commands_.current().command.correlation,
+                                              Code::internal_error)
+                            .properties({})));
       return send_close(Code::internal_error, why);
     }
     if (!entered)
@@ -342,8 +340,8 @@ void Session::open() {
                               printable(entered.error().text.substr(0, 600)));
     state_ = State::running;
     timers_.end_step();
-    parts_ = std::make_unique<Parts>(*this, current_);
-    respond(opened(own_address(options_, *this), current_.command.correlation));
+    parts_ = std::make_unique<Parts>(*this, commands_);
+    respond(opened(own_address(options_, *this), commands_.current().command.correlation));
   });
 }
 
@@ -351,7 +349,7 @@ void Session::open() {
 
 void Session::respond(FrameWriter frame) {
   output_.append(frame.bytes());
-  current_.busy = false;
+  commands_.end_current();
   touch();
 }
 
@@ -377,9 +375,9 @@ void Session::flush() {
 
 void Session::respond_and_shut(Code code, LogLevel level, const std::string& why) {
   if (state_ == State::running) parts_->publishers.write_answers();
-  FrameWriter frame =
-      FrameWriter::response(current_.command.key, current_.command.correlation, code);
-  if (current_.command.key == Key::open) frame.properties({});
+  FrameWriter frame = FrameWriter::response(commands_.current().command.key,
+                                            commands_.current().command.correlation, code);
+  if (commands_.current().command.key == Key::open) frame.properties({});
   respond(std::move(frame));
   shut(level, why);
 }
@@ -441,6 +439,7 @@ void Session::tick() {
   parts_->drop_lost(false);
   if (parts_->queries.idle()) parts_->context.forget_deleted_streams();
   parts_->publishers.resend_held();
+  parts_->held.tick();
   parts_->consumers.tick(broker().steady_ms());
   close_if_expired();
 }

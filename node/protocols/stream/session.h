@@ -72,7 +72,7 @@ class Session final : public broker::ClientSession {
   InputAge input_age_;
   Millis arrived_ms_{0};    // of the frame that is being read
   bool left_bytes_{false};  // the driver keeps bytes that on_bytes() has not consumed
-  CurrentCommand current_;
+  OpenCommands commands_{*this};
   std::uint32_t frame_max_{0}, heartbeat_s_{0};
   std::string close_reason_;
   FieldTable properties_;

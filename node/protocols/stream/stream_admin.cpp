@@ -23,6 +23,10 @@ constexpr std::size_t kPartitionsMax = broker::kSuperStreamPartitionsMax;
 constexpr std::uint16_t kNoBroker = 0xFFFF;
 constexpr std::string_view kPartitionOrder = "x-stream-partition-order";
 
+Error cluster_out_of_reach() {
+  return make_error(Errc::unavailable, "no_majority: this node cannot ask the cluster");
+}
+
 Result<void> check_stream_name(std::string_view name) {
   if (name.empty() || name.size() > broker::kMaxNameBytes || name.starts_with("amq.") ||
       name.find_first_of("\r\n") != std::string_view::npos)
@@ -132,25 +136,27 @@ Result<void> StreamAdmin::require(Permission permission, ResourceKind kind,
 void StreamAdmin::create() {
   auto def = definition(context_.command().name);
   if (!def) return context_.refuse(def.error());
-  topology_.declare_queue({std::move(*def)}, [this](const Result<bool>& made) {
+  const auto answer = [this](const Result<bool>& made) {
     if (!made) return context_.refuse(made.error());
     context_.respond(*made ? Code::ok : Code::stream_already_exists);
-  });
+  };
+  topology_.declare_queue({std::move(*def)}, context_.commands.resuming(answer));
 }
 
 void StreamAdmin::remove() {
   context_.find_stream(Permission::configure, [this](Code code, const Stream& stream) {
     if (!stream) return context_.respond(code);
-    topology_.delete_queue(stream->def().name, {}, [this](const Result<std::uint64_t>& removed) {
+    const auto answer = [this](const Result<std::uint64_t>& removed) {
       removed ? context_.respond(Code::ok) : context_.refuse(removed.error());
-    });
+    };
+    topology_.delete_queue(stream->def().name, {}, context_.commands.resuming(answer));
   });
 }
 
 // ---- super streams ------------------------------------------------------------------------------
 
 /// Errors: already_exists, if the exchange or one of the streams does.
-Result<StreamAdmin::Commands> StreamAdmin::super_stream_creation() const {
+Result<StreamAdmin::Commands> StreamAdmin::super_stream_creation(bool has_begun) const {
   const Command& command = context_.command();
   broker::Broker& broker = context_.broker();
   if (auto valid = check_stream_name(command.name); !valid) return valid.error();
@@ -170,7 +176,7 @@ Result<StreamAdmin::Commands> StreamAdmin::super_stream_creation() const {
   exchange.type = "direct";
   exchange.user = context_.caller.who().name;
   exchange.arguments.set("x-super-stream", FieldValue(true));
-  if (broker.catalogue().find_exchange(exchange.vhost, exchange.name) != nullptr)
+  if (!has_begun && broker.catalogue().find_exchange(exchange.vhost, exchange.name) != nullptr)
     return make_error(Errc::already_exists, "the exchange exists");
   Commands commands{metadata::DeclareExchange{exchange}};
   for (std::size_t at = 0; at < command.streams.size(); ++at) {
@@ -182,7 +188,7 @@ Result<StreamAdmin::Commands> StreamAdmin::super_stream_creation() const {
       return allowed.error();
     const auto existing = broker::may_declare_queue(broker, context_.caller.asker(), *def);
     if (!existing) return existing.error();
-    if (*existing) return make_error(Errc::already_exists, "a partition exists");
+    if (*existing && !has_begun) return make_error(Errc::already_exists, "a partition exists");
     def->level = broker.catalogue().cluster().level;
     metadata::BindingDef binding;
     binding.vhost = exchange.vhost;
@@ -190,7 +196,7 @@ Result<StreamAdmin::Commands> StreamAdmin::super_stream_creation() const {
     binding.destination = def->name;
     binding.routing_key = command.binding_keys[at];
     binding.arguments.set(std::string(kPartitionOrder), FieldValue(static_cast<std::int64_t>(at)));
-    commands.emplace_back(metadata::DeclareQueue{std::move(*def)});
+    if (!*existing) commands.emplace_back(metadata::DeclareQueue{std::move(*def)});
     commands.emplace_back(metadata::Bind{std::move(binding)});
   }
   return commands;
@@ -222,52 +228,90 @@ Result<StreamAdmin::Commands> StreamAdmin::super_stream_deletion() const {
   return commands;
 }
 
-std::function<void(Result<void>)> StreamAdmin::respond_when_applied() {
-  return [this, alive = context_.caller.alive()](const Result<void>& applied) {
-    if (alive.expired()) return;
-    applied ? context_.respond(Code::ok) : context_.refuse(applied.error());
+bool StreamAdmin::retries(const Error& error, broker::Attempt attempt,
+                          const broker::Caller::Retry& again) {
+  attempt.kept_bytes = context_.commands.current().frame.size();
+  if (!context_.caller.may_retry(error, attempt)) return false;
+  context_.caller.retry(error, attempt, context_.commands.resuming(again));
+  return true;
+}
+
+std::function<void(Result<void>)> StreamAdmin::respond_when_applied(
+    broker::Attempt attempt, const broker::Caller::Retry& again) {
+  auto respond = context_.commands.resuming([this, attempt, again](const Result<void>& applied) {
+    if (applied) return context_.respond(Code::ok);
+    if (!broker::is_outage(applied.error()) || !retries(applied.error(), attempt, again))
+      context_.refuse(applied.error());
+  });
+  return
+      [alive = context_.caller.alive(), respond = std::move(respond)](const Result<void>& applied) {
+        if (!alive.expired()) respond(applied);
+      };
+}
+
+void StreamAdmin::create_super_stream(broker::Attempt attempt, bool has_begun) {
+  const auto again = [this, has_begun](broker::Attempt next) {
+    create_super_stream(next, has_begun);
   };
+  if (context_.caller.may_catch_up(attempt))
+    return context_.caller.catch_up(attempt, context_.commands.resuming(again));
+  auto commands = super_stream_creation(has_begun);
+  if (!commands) {
+    const Error& error = commands.error();
+    if (retries(error, attempt, again)) return;
+    if (error.code == Errc::already_exists) return context_.respond(Code::stream_already_exists);
+    return context_.refuse(error);
+  }
+  // The names may be taken without this node's knowledge.
+  if (attempt.in_vain && retries(cluster_out_of_reach(), attempt, again)) return;
+  const auto complete = [this](broker::Attempt next) { create_super_stream(next, true); };
+  broker::create_super_stream(context_.broker(), std::move(*commands), context_.caller.actor(),
+                              respond_when_applied(attempt, complete));
 }
 
-void StreamAdmin::create_super_stream(broker::Attempt attempt) {
-  const auto again = [this](broker::Attempt next) { create_super_stream(next); };
-  if (context_.caller.may_catch_up(attempt)) return context_.caller.catch_up(attempt, again);
-  auto commands = super_stream_creation();
-  if (commands)
-    return broker::create_super_stream(context_.broker(), std::move(*commands),
-                                       context_.caller.actor(), respond_when_applied());
-  const Error& error = commands.error();
-  if (context_.caller.may_retry(error, attempt))
-    return context_.caller.retry(error, attempt, again);
-  if (error.code == Errc::already_exists) return context_.respond(Code::stream_already_exists);
-  context_.refuse(error);
-}
-
-void StreamAdmin::delete_super_stream(broker::Attempt attempt) {
+void StreamAdmin::delete_super_stream(broker::Attempt attempt,
+                                      const std::optional<std::set<metadata::QueueUid>>& begun) {
+  const auto again = [this, begun](broker::Attempt next) { delete_super_stream(next, begun); };
+  if (begun && context_.caller.may_catch_up(attempt))
+    return context_.caller.catch_up(attempt, context_.commands.resuming(again));
   auto commands = super_stream_deletion();
-  if (commands)
-    return context_.broker().apply_all(std::move(*commands), respond_when_applied(),
-                                       context_.caller.actor());
-  if (!context_.caller.may_retry(commands.error(), attempt))
-    return context_.refuse(commands.error());
-  context_.caller.retry(commands.error(), attempt,
-                        [this](broker::Attempt next) { delete_super_stream(next); });
+  if (!commands) {
+    const Error& error = commands.error();
+    if (begun && error.code == Errc::not_found) return context_.respond(Code::ok);
+    if (!retries(error, attempt, again))
+      context_.refuse(final_error(context_.caller, error, attempt));
+    return;
+  }
+  std::set<metadata::QueueUid> partitions;
+  for (const metadata::Command& command : *commands)
+    if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&command))
+      partitions.insert(deletion->uid);
+  // A super stream that has been created under the same name since the first attempt stays.
+  if (begun && !partitions.empty() &&
+      std::ranges::find_first_of(partitions, *begun) == partitions.end())
+    return context_.respond(Code::ok);
+  const auto complete = [this, partitions](broker::Attempt next) {
+    delete_super_stream(next, partitions);
+  };
+  context_.broker().apply_all(std::move(*commands), respond_when_applied(attempt, complete),
+                              context_.caller.actor());
 }
 
 // ---- locating streams ---------------------------------------------------------------------------
 
 void StreamAdmin::list_partitions(broker::Attempt attempt) {
+  const auto again = [this](broker::Attempt next) { list_partitions(next); };
   // The node may know the exchange and only some of its bindings.
   if (context_.caller.may_catch_up(attempt))
-    return context_.caller.catch_up(attempt,
-                                    [this](broker::Attempt next) { list_partitions(next); });
+    return context_.caller.catch_up(attempt, context_.commands.resuming(again));
   const Command& command = context_.command();
   const bool known = context_.broker().catalogue().find_exchange(context_.caller.vhost_name(),
                                                                  command.name) != nullptr;
   auto bindings = partitions_of(context_, command.name);
   if (command.key == Key::route)
     std::erase_if(bindings, [&](const auto& each) { return each.routing_key != command.text; });
-  const bool is_outdated = attempt.in_vain && context_.doubts_streams();
+  const bool is_outdated = attempt.in_vain && (!known || context_.doubts_streams());
+  if (is_outdated && retries(cluster_out_of_reach(), attempt, again)) return;
   if (is_outdated) bindings.clear();
   FrameWriter frame = context_.response(is_outdated ? Code::stream_not_available
                                         : known     ? Code::ok
@@ -284,12 +328,13 @@ void StreamAdmin::locate(broker::Attempt attempt) {
     std::uint16_t leader{kNoBroker};
     std::vector<std::uint16_t> replicas;
   };
+  const auto again = [this](broker::Attempt next) { locate(next); };
   BrokerList brokers(context_);
   std::vector<Place> places;
   for (const std::string_view name : command.streams) {
     const auto* def = broker.catalogue().find_queue(context_.caller.vhost_name(), name);
     if (def == nullptr && context_.caller.may_catch_up(attempt))
-      return context_.caller.catch_up(attempt, [this](broker::Attempt next) { locate(next); });
+      return context_.caller.catch_up(attempt, context_.commands.resuming(again));
     Place& place = places.emplace_back();
     if (def == nullptr || !is_readable_stream(*def)) continue;
     // Every node serves every stream, so this node stands in for a leader that cannot be named.
@@ -301,6 +346,11 @@ void StreamAdmin::locate(broker::Attempt attempt) {
           std::ranges::count(place.replicas, reference) == 0)
         place.replicas.push_back(reference);
   }
+  // An unknown stream must not hold up the answer about known ones.
+  const auto is_unknown = [](const Place& place) { return place.leader == kNoBroker; };
+  if (attempt.in_vain && std::ranges::all_of(places, is_unknown) &&
+      retries(cluster_out_of_reach(), attempt, again))
+    return;
   FrameWriter frame = FrameWriter::bare_response(Key::metadata);
   brokers.write(frame.u32(command.correlation));
   frame.u32(places.size());

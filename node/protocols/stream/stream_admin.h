@@ -2,6 +2,8 @@
 // The commands that create, delete and locate streams and super streams.
 
 #include <functional>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,8 +23,11 @@ class StreamAdmin {
 
   void create();
   void remove();
-  void create_super_stream(broker::Attempt attempt = {});
-  void delete_super_stream(broker::Attempt attempt = {});
+  /// `has_begun` says that an earlier attempt may have created a part of the super stream.
+  void create_super_stream(broker::Attempt attempt = {}, bool has_begun = false);
+  /// `begun` has the partitions that an earlier attempt may have deleted.
+  void delete_super_stream(broker::Attempt attempt = {},
+                           const std::optional<std::set<metadata::QueueUid>>& begun = {});
   /// Route and Partitions.
   void list_partitions(broker::Attempt attempt = {});
   /// Metadata.
@@ -34,9 +39,12 @@ class StreamAdmin {
   Result<metadata::QueueDef> definition(std::string_view name) const;
   Result<void> require(access::Permission permission, access::ResourceKind kind,
                        std::string_view name) const;
-  Result<Commands> super_stream_creation() const;
+  Result<Commands> super_stream_creation(bool has_begun) const;
   Result<Commands> super_stream_deletion() const;
-  std::function<void(Result<void>)> respond_when_applied();
+  /// Returns true if `again` will repeat the current command.
+  bool retries(const Error& error, broker::Attempt attempt, const broker::Caller::Retry& again);
+  std::function<void(Result<void>)> respond_when_applied(broker::Attempt attempt,
+                                                         const broker::Caller::Retry& again);
 
   Context& context_;
   broker::Topology topology_;

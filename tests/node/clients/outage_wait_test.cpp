@@ -2,6 +2,7 @@
 #include "base/error_cause.h"
 #include "node/broker/memory/client_rooms.h"
 #include "node/clients/fault_response.h"
+#include "node/clients/waiting_frames.h"
 #include "tests/node/broker/broker_fixture.h"
 
 namespace warren::broker::test {
@@ -23,6 +24,13 @@ TEST(FaultResponseTest, ARefusalNeverWaits) {
                           Errc::conflict, Errc::exhausted})
     EXPECT_EQ(response_to(make_error(code, ""), {true, false, 1, true}),
               FaultResponse::close_channel);
+}
+
+TEST(FaultResponseTest, ALackOfMemoryWaitsOnlyWithinTheBudgetAndIsThenARefusal) {
+  const Error error = make_error(Errc::exhausted, "", Cause::no_memory);
+  EXPECT_EQ(response_to(error, {true, false, 1, true}), FaultResponse::wait);
+  EXPECT_EQ(response_to(error, {true, false, 1, false}), FaultResponse::close_channel);
+  EXPECT_EQ(response_to(error, {true, false, 0, true}), FaultResponse::close_channel);
 }
 
 class OutageWaitTest : public BrokerTest {
@@ -104,6 +112,68 @@ TEST_F(OutageWaitTest, ARepeatedDeletionSparesANewQueueOfTheSameName) {
   pass(kLimitMs);
   EXPECT_EQ(client.receive().at(0).id(), amqp::QueueDeleteOk::kId);
   EXPECT_TRUE(has_queue());
+}
+
+TEST_F(OutageWaitTest, ADeclarationWaitsBrieflyForMemory) {
+  TestClient& client = connect();
+  MemoryAccount& definitions = broker_->memory().account(MemoryUse::definitions);
+  const auto repeat_after = [&](Millis time, std::uint64_t share) {
+    definitions.set_share(share);
+    env_.clock.advance(time);
+    requests().tick();
+    sync();
+  };
+  definitions.set_share(0);
+  client.send(declare_frame(1, "q"));
+  repeat_after(kTickMs, 0);
+  EXPECT_TRUE(client.receive().empty());
+  repeat_after(kTickMs, 1 << 20);
+  EXPECT_EQ(client.receive().at(0).id(), amqp::QueueDeclareOk::kId);
+  definitions.set_share(0);
+  client.send(declare_frame(1, "other"));
+  repeat_after(kBriefWaitMs, 0);
+  EXPECT_EQ(closed_with(client.receive()), 406);
+}
+
+TEST_F(OutageWaitTest, ATransactionWithADoubtfulRouteWaitsOnceForAllItsMessages) {
+  TestClient& client = connect();
+  call(client, 1, amqp::TxSelect{});
+  env_.behind.emplace();
+  env_.reaches_majority = false;
+  publish(client, "q", "first");
+  publish(client, "q", "second");
+  client.send(1, amqp::TxCommit{});
+  pass(kLimitMs - kTickMs);
+  EXPECT_TRUE(client.receive().empty());
+  pass(kTickMs);
+  EXPECT_EQ(closed_with(client.receive()), 541);
+}
+
+TEST_F(OutageWaitTest, WaitingFramesCountInTheBudgetAndHaveALimit) {
+  Client& client = connect().session();
+  const MemoryAccount& input = broker_->memory().account(MemoryUse::unread_input);
+  WaitingFrames frames(client);
+  frames.push(1, "first");
+  EXPECT_FALSE(frames.is_full());
+  frames.push(1, std::string(waiting_bytes_max(client), 'm'));
+  EXPECT_TRUE(frames.is_full());
+  EXPECT_GT(input.used(), waiting_bytes_max(client));
+  EXPECT_EQ(frames.pop(1).bytes, "first");
+  frames.pop(1);
+  EXPECT_EQ(input.used(), 0U);
+}
+
+TEST_F(OutageWaitTest, OnlyASlowOrWaitingRequestIsOvertaken) {
+  TestClient& client = connect();
+  WaitingFrames frames(client.session());
+  frames.note_busy_tick();
+  EXPECT_FALSE(frames.allows_overtaking());
+  frames.note_busy_tick();
+  EXPECT_TRUE(frames.allows_overtaking());
+  frames.note_idle();
+  EXPECT_FALSE(frames.allows_overtaking());
+  declare_without_majority(client);
+  EXPECT_TRUE(frames.allows_overtaking());
 }
 
 }  // namespace

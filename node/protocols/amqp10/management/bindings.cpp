@@ -65,9 +65,8 @@ std::string arguments_hash(const BindingDef& def) {
 void find_bindings(const Call& call, const BindingDef& like,
                    const std::function<void(const std::vector<BindingDef>&)>& then,
                    broker::Attempt attempt = {}) {
-  if (call.caller.may_catch_up(attempt))
-    return call.caller.catch_up(
-        attempt, [=](broker::Attempt next) { find_bindings(call, like, then, next); });
+  const auto again = [=](broker::Attempt next) { find_bindings(call, like, then, next); };
+  if (call.caller.may_catch_up(attempt)) return call.caller.catch_up(attempt, again);
   std::vector<BindingDef> found;
   if (const auto* vhost = call.caller.broker().catalogue().find_vhost(like.vhost)) {
     metadata::BindingKey key{like.source, like.destination, like.to_queue, like.routing_key, {}};
@@ -77,10 +76,11 @@ void find_bindings(const Call& call, const BindingDef& like,
       found.push_back(at->second);
     }
   }
-  if (found.empty() && attempt.in_vain)
-    return call.reply(
-        refusal(503, "this node does not know the binding and cannot ask the cluster"));
-  then(found);
+  if (!found.empty() || !attempt.in_vain) return then(found);
+  const Error error = make_error(Errc::unavailable,
+                                 "this node does not know the binding and cannot ask the cluster");
+  if (!call.caller.may_retry(error, attempt)) return call.fail(error);
+  call.caller.retry(error, attempt, again);
 }
 
 broker::Topology::Done<> reply_without_content(const Call& call) {

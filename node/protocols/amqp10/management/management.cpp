@@ -59,9 +59,7 @@ Management::Management(broker::Caller& session, Renew renew)
     : caller_(*session.connection(), session.number()),
       topology_(caller_),
       session_alive_(session.alive()),
-      renew_(std::move(renew)) {
-  caller_.outage_wait.set_blocking();
-}
+      renew_(std::move(renew)) {}
 
 void Management::request(std::string_view payload, Done done) {
   if (payload.size() > kRequestBytesMax)

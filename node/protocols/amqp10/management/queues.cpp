@@ -51,28 +51,28 @@ Response queue_not_found(const Call& call, std::string_view name) {
 }
 
 void describe_existing(const Call& call, const std::string& name, broker::Attempt attempt = {}) {
+  const auto again = [call, name](broker::Attempt next) { describe_existing(call, name, next); };
   const auto queue = call.caller.broker().endpoint(call.caller.vhost_name(), name);
   if (!queue) {
     const Error missing = make_error(Errc::not_found, "no " + call.caller.where("queue", name));
-    if (call.caller.may_retry(missing, attempt))
-      return call.caller.retry(missing, attempt, [call, name](broker::Attempt next) {
-        describe_existing(call, name, next);
-      });
+    if (call.caller.may_retry(missing, attempt)) return call.caller.retry(missing, attempt, again);
     if (attempt.in_vain) return call.fail(final_error(call.caller, missing, attempt), 404);
     return call.reply(queue_not_found(call, name));
   }
   queue->touched();
-  queue->ask_depth(
-      [call, queue, alive = call.caller.alive()](const broker::Asked<broker::QueueDepth>& depth) {
-        if (alive.expired()) return;
-        if (depth.error == broker::QueueError::gone)
-          return call.reply(queue_not_found(call, queue->def().name));
-        const bool awaits_leader = depth.error == broker::QueueError::home_down &&
-                                   may_await_leader(call.caller.asker(), queue->def());
-        if (depth.error != broker::QueueError::none && !awaits_leader)
-          return call.reply(refusal(503, call.caller.error_of(depth.error, queue->def()).text));
-        call.reply(describe_queue(200, call.caller.broker(), queue->def(), depth.value));
-      });
+  queue->ask_depth([call, queue, attempt, again,
+                    alive = call.caller.alive()](const broker::Asked<broker::QueueDepth>& depth) {
+    if (alive.expired()) return;
+    if (depth.error == broker::QueueError::gone)
+      return call.reply(queue_not_found(call, queue->def().name));
+    const bool awaits_leader = depth.error == broker::QueueError::home_down &&
+                               may_await_leader(call.caller.asker(), queue->def());
+    if (depth.error == broker::QueueError::none || awaits_leader)
+      return call.reply(describe_queue(200, call.caller.broker(), queue->def(), depth.value));
+    const Error error = call.caller.error_of(depth.error, queue->def());
+    if (call.caller.may_retry(error, attempt)) return call.caller.retry(error, attempt, again);
+    call.reply(refusal(503, error.text));
+  });
 }
 
 /// Tells a replier whether the requester of direct reply-to is still connected.

@@ -48,6 +48,8 @@ struct Connect {
   std::shared_ptr<access::RemoteLogin> backend_login{};
   /// How long the packet has waited in the socket. The client may have gone elsewhere meanwhile.
   Millis unread_ms{0};
+  /// Is asked when the session could not be stored. If it returns true, it calls `again` later.
+  std::function<bool(const Error&, const std::function<void()>& again)> waits_after{};
 };
 
 enum class Displaced : std::uint8_t {

@@ -312,6 +312,15 @@ void Sessions::claimed(const std::shared_ptr<Connection>& connection, std::uint6
     if (!open) return;
     const Errc code = result.error().code;
     if (code == Errc::conflict || code == Errc::cancelled) return go_on(connection);
+    // The connection keeps its stamp while it waits, so a newer one still displaces it.
+    const auto again = [connection] {
+      if (connection->sessions == nullptr) return;
+      // The former connection's node gets its full time to give the session up.
+      connection->opening->since = connection->sessions->broker().steady_ms();
+      connection->sessions->go_on(connection);
+    };
+    const auto& waits_after = connection->opening->connect.waits_after;
+    if (waits_after && waits_after(result.error(), again)) return;
     return answer(*connection, result.error());
   }
   closing_.erase(revision);

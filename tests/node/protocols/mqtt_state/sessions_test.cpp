@@ -202,6 +202,30 @@ TEST_F(MqttStateTest, AStoredWillIsCheckedAgainstItsUserWhenItIsDue) {
   EXPECT_EQ(published(), Bodies{"kept-delayed"});
 }
 
+TEST_F(MqttStateTest, AConnectionWaitsForTheMajorityAndYieldsToANewerOneMeanwhile) {
+  std::vector<std::function<void()>> repetitions;
+  const auto dial_and_wait = [&](const std::string& id) {
+    Connect wanted = persistent(id);
+    wanted.waits_after = [&repetitions](const Error&, const std::function<void()>& again) {
+      repetitions.push_back(again);
+      return true;
+    };
+    return dial(2, std::move(wanted));
+  };
+  node(2).env->majority = false;
+  const auto staying = dial_and_wait("a"), moving = dial_and_wait("b");
+  run(1'000);
+  ASSERT_EQ(repetitions.size(), 2U);
+  EXPECT_FALSE(staying->opened);
+  const auto moved = connect(3, persistent("b"));
+  node(2).env->majority = true;
+  for (const auto& again : std::exchange(repetitions, {})) again();
+  run(1'000);
+  EXPECT_TRUE(staying->is_open());
+  EXPECT_TRUE(moved->is_open());
+  EXPECT_EQ(moving->displaced, Displaced::taken_over);
+}
+
 TEST_F(MqttStateTest, ADisconnectWithoutAMajorityIsCommittedLater) {
   const auto device = connect(2, with_will({"/", "a"}, "never"));
   node(2).env->majority = false;
