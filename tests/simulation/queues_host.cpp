@@ -4,6 +4,7 @@
 #include "tests/simulation/queues.h"
 
 #include "cluster/metadata/zones.h"
+#include "node/broker/memory/client_rooms.h"
 #include "node/broker/groups_owner.h"
 #include "tests/simulation/queue_digests.h"
 #include "tests/simulation/queue_flips.h"
@@ -138,6 +139,8 @@ Result<void> Queues::Host::open() {
   if (slot % 2 == 0) options.share_cost_factor = 2'000;  // the sessions of these hosts wait for their fair shares
   broker = std::make_unique<broker::Broker>(*this, options);
   broker->begin_boot();
+  constexpr Millis kShippedOutageWaitMs = 60'000;
+  if (all.protocol_) broker->clients().rooms().requests().set_limit(kShippedOutageWaitMs);
   if (all.protocol_) all.protocol_->install(*broker, [this] { return all.proposals_->leads(*this); });
   broker->pipes().start(incarnation, *pipes);
   replica::ReplicaOptions replicas;
