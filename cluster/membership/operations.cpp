@@ -24,23 +24,6 @@ Done explain_left(const std::string& self_name, Done done) {
   };
 }
 
-bool broker_was_stopped(const Result<json::value>& answer) {
-  return !answer && answer.error().cause == Cause::app_not_running;
-}
-
-/// Asks one member after the other to take this node off the list, until one's broker still runs.
-void leave_through_any(OperationsEnv& env, std::vector<std::string> members, const json::object& args, Millis limit,
-                       const OperationsEnv::Answer& done) {
-  if (members.empty())
-    return done(make_error(Errc::unavailable, "no_running_cluster_nodes: You cannot leave a cluster if no online "
-                                              "nodes are present; the last of them has just stopped"));
-  const std::string through = members.back();
-  members.pop_back();
-  env.ask(through, "member_leave", args, limit, [&env, members, args, limit, done](Result<json::value> answer) {
-    broker_was_stopped(answer) ? leave_through_any(env, members, args, limit, done) : done(std::move(answer));
-  });
-}
-
 }  // namespace
 
 // ---- steps that several operations share -------------------------------------------------------------
@@ -183,67 +166,6 @@ void Operations::enter(const std::string& target, const std::string& cluster_id,
 
 // ---- leaving -------------------------------------------------------------------------------------------
 
-/// Has this node taken off the list by a member that runs. Alone there is nothing to do.
-void Operations::leave(std::function<void(Result<void>)> done) {
-  if (env_.state().alone()) return done({});
-  if (auto may = may_leave(env_.state()); !may) return done(may);
-  probe(others(), [this, done = std::move(done)](Views answers) {
-    std::string through, failures;
-    for (const auto& answer : answers) {
-      if (runs_here(answer)) {
-        // Forgotten already, or the member lags and has not heard that this node is back: the group knows.
-        if (!lists_us(answer.view->members)) return leave_unlisted(answer.name, done);
-        if (through.empty()) through = answer.name;
-      }
-      failures += fmt::format("; {}: {}", answer.name, !answer.view                 ? answer.failure
-                                                       : answer.view->app_running ? "it is in another cluster"
-                                                                                  : "its broker is stopped");
-    }
-    if (through.empty())
-      return done(make_error(Errc::unavailable, "no_running_cluster_nodes: You cannot leave a cluster if no "
-                                                "online nodes are present" + failures));
-    if (!env_.state().ram) return leave_as_voter(through, done);
-    ask_off_list(through, [done](const Result<json::value>& answer) {
-      if (!answer) return done(answer.error());
-      done({});
-    });
-  });
-}
-
-void Operations::ask_off_list(const std::string& through, OperationsEnv::Answer done) {
-  const json::object args{{"node_id", to_hex(env_.state().node_id)}};
-  env_.ask(through, "member_leave", args, options_.command_ms, [this, args, done = std::move(done)](Result<json::value> answer) {
-    if (!broker_was_stopped(answer)) return done(std::move(answer));
-    // The member has stopped since it was chosen, perhaps in order to leave too.
-    probe(others(), [this, args, done](const Views& views) {
-      std::vector<std::string> running;
-      for (const auto& view : views)
-        if (runs_here(view)) running.push_back(view.name);
-      leave_through_any(env_, std::move(running), args, options_.command_ms, done);
-    });
-  });
-}
-
-void Operations::leave_unlisted(const std::string& through, const std::function<void(Result<void>)>& done) {
-  ask_off_list(through, [done](const Result<json::value>& answer) {
-    if (!answer && answer.error().code != Errc::not_found) return done(answer.error());
-    done({});
-  });
-}
-
-/// A disc node votes on its own leaving: without it two disc nodes would have no majority.
-void Operations::leave_as_voter(const std::string& through, std::function<void(Result<void>)> done) {
-  env_.start_quietly([this, through, done = std::move(done)](Result<void> started) {
-    if (!started) return done(started);
-    ask_off_list(through, [this, done](Result<json::value> answer) {
-      env_.stop_quietly([answer = std::move(answer), done] {
-        if (!answer) return done(answer.error());
-        done({});
-      });
-    });
-  });
-}
-
 void Operations::reset(bool force, Done done) {
   done = begin(force ? "force_reset" : "reset", std::move(done));
   if (!done) return;
@@ -253,7 +175,7 @@ void Operations::reset(bool force, Done done) {
     done(std::string());
   };
   if (force) return finish({});
-  leave(finish);
+  withdrawal_.leave(finish);
 }
 
 // ---- joining -------------------------------------------------------------------------------------------
@@ -275,7 +197,7 @@ void Operations::join(const std::string& target, NodeType type, Done done) {
                return done(std::string("The node is already a member of this cluster"));
              if (auto may = may_enter_as(type, env_.self_name(), *view); !may) return done(may.error());
              const bool leaves = !env_.state().alone();
-             leave([this, target, cluster = view->cluster_id, type, leaves, done](Result<void> left) {
+             withdrawal_.leave([this, target, cluster = view->cluster_id, type, leaves, done](Result<void> left) {
                // Nobody lists us any more. Should the target be gone now, the former members may never be there again
                // to say so, and this node would wait for them at each start.
                if (left && leaves) left = start_anew();

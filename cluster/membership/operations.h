@@ -5,10 +5,10 @@
 
 #include "base/clock.h"
 #include "base/defaults.h"
-#include "cluster/membership/departure.h"
 #include "cluster/membership/discovery.h"
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/recovery.h"
+#include "cluster/membership/withdrawal.h"
 
 #include <boost/json.hpp>
 
@@ -143,7 +143,7 @@ class Operations {
 
   OperationsEnv& env_;
   OperationsOptions options_;
-  Departure departure_{env_, *this, options_.command_ms};
+  Withdrawal withdrawal_{env_, *this, options_.command_ms};
   bool busy_{false};
   bool interrupted_{false};
   std::string doing_;
