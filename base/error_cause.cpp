@@ -25,6 +25,8 @@ struct WireForm {
   }
 };
 
+constexpr std::string_view kUnreachableTarget = "target_unreachable: ";
+
 constexpr auto kWireForms = [] {
   using enum Cause;
   using enum WireForm::Place;
@@ -34,7 +36,7 @@ constexpr auto kWireForms = [] {
       {app_running, {}, start, "app_running:"},
       {node_not_offline, {}, start, "online_node_offline_flag"},
       {join_to_itself, {}, start, "cannot_cluster_node_with_itself"},
-      {join_target_unreachable, {}, start, "target_unreachable: "},
+      {join_target_unreachable, {}, start, kUnreachableTarget},
       {put_back_in_time, Errc::conflict, start, "put back in time"},
       {backend_pending, Errc::unavailable, start, "the authorisation backend has not answered yet"},
       {no_such_user, Errc::not_found, start, "User "},
@@ -53,5 +55,20 @@ Error received_error(Errc code, std::string text) {
     if (form.matches(code, text)) return make_error(code, std::move(text), form.cause);
   return make_error(code, std::move(text));
 }
+
+Error to_error(const UnreachableTarget& target) {
+  return make_error(target.why.code,
+                    std::string(kUnreachableTarget) + target.node + ": " + target.why.text,
+                    Cause::join_target_unreachable);
+}
+
+UnreachableTarget unreachable_target_of(const Error& error) {
+  const std::string rest = error.text.substr(kUnreachableTarget.size());
+  const std::size_t end = rest.find(": ");
+  return {rest.substr(0, end),
+          make_error(error.code, end == std::string::npos ? "" : rest.substr(end + 2))};
+}
+
+bool is_failed_row_result(std::string_view result) { return result.starts_with("error: "); }
 
 }  // namespace warren

@@ -3,6 +3,7 @@
 // Include this header only from .cpp files, so that a new cause recompiles little.
 
 #include <string>
+#include <string_view>
 
 #include "base/result.h"
 
@@ -21,6 +22,7 @@ enum class Cause : int {
   node_not_offline,  ///< the command needs a node whose broker is stopped
   join_to_itself,
   join_target_unreachable,
+  bad_certificate,  ///< a certificate or its key is missing, unusable or not trusted
 
   // Rights
   backend_pending,  ///< a remote login backend has not answered yet
@@ -46,5 +48,17 @@ enum class Cause : int {
 /// Rebuilds the error of a control call or of a peer's refusal. Those carry only a code and a text
 /// in every release, so this is the one place that derives a cause from a text.
 Error received_error(Errc code, std::string text);
+
+/// The node that `join_cluster` could not reach, and the reason.
+struct UnreachableTarget {
+  std::string node;
+  Error why;
+};
+Error to_error(const UnreachableTarget& target);
+/// Requires: the cause is join_target_unreachable.
+UnreachableTarget unreachable_target_of(const Error& error);
+
+/// Whether the column `result` in a row of a control call reports a failure.
+bool is_failed_row_result(std::string_view result);
 
 }  // namespace warren

@@ -1,5 +1,6 @@
 #include "cluster/membership/rules.h"
 
+#include "base/error_cause.h"
 #include "cluster/membership/witness_role.h"
 #include "cluster/raft/quorum.h"
 
@@ -33,7 +34,7 @@ Error inconsistent(const std::string& self_name, const std::string& other) {
 }
 
 Error unreachable(const std::string& node, const Error& why) {
-  return make_error(why.code, fmt::format("target_unreachable: {}: {}", node, why.text));
+  return to_error(UnreachableTarget{std::string(node), why});
 }
 
 Result<JoinVerdict> may_join(const LocalState& self, const std::string& self_name, const NodeView& target,
@@ -104,10 +105,10 @@ CanLose can_lose(std::size_t voters, std::size_t running, std::size_t waiting) {
   const std::size_t majority = raft::majority_of(voters);
   const auto nodes = [](std::size_t n) { return fmt::format("{} disc node{}", n, n == 1 ? "" : "s"); };
   if (voters == 2 && running == 1 && waiting == 0)
-    return {0, 0, "no majority: 1 of 2 disc nodes runs, 2 needed; changes fail until the other is back"};
+    return {0, 0, "no majority: 1 of 2 disc nodes runs, 2 needed; changes fail until the other is back", false};
   if (running < majority)
     return {0, 0, fmt::format("no majority: {} of {} run, {} needed; changes fail until they are back", running,
-                              nodes(voters), majority)};
+                              nodes(voters), majority), false};
   CanLose out{running - majority, running - 1, {}};
   out.text = fmt::format("can lose {} more disc node{}", out.nodes, out.nodes == 1 ? "" : "s");
   if (voters == 1 && waiting == 0) out.text += ": this is the only one";

@@ -79,6 +79,7 @@ struct CanLose {
   std::size_t nodes{0};
   std::size_t may_stop{0};  ///< in order, one after the other: each hands its vote over (votes.h)
   std::string text;
+  bool has_majority{true};
 };
 /// `running` voters out of `voters`; what is down already is subtracted. `waiting`: disc nodes that run or not and
 /// have no vote, as they handed it over and are not back, or have just joined.

@@ -61,7 +61,7 @@ CanLose with_witness(CanLose counted, const std::vector<metadata::MemberDef>& me
       ++data_nodes;
   }
   counted.may_stop = std::min(counted.may_stop, std::max<std::size_t>(data_nodes, 1) - 1);
-  if (!counted.text.starts_with("no majority"))
+  if (counted.has_majority)
     counted.text = fmt::format("can lose {} more node{}, counting the witness", counted.nodes,
                                counted.nodes == 1 ? "" : "s");
   else

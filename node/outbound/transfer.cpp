@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/error_cause.h"
 #include "base/regular_file.h"
 #include "base/uri.h"
 
@@ -20,6 +21,16 @@ constexpr long kRedirectsMax = 5;
 CURLcode limit_chain_depth(CURL*, void* context, void* depth) {
   SSL_CTX_set_verify_depth(static_cast<SSL_CTX*>(context), *static_cast<const int*>(depth));
   return CURLE_OK;
+}
+
+/// libcurl has no code of its own for a server's TLS alert, and some versions have none for a bad
+/// key.
+Cause cause_of_curl_error(CURLcode code, std::string_view detail) {
+  const bool is_about_certificate =
+      code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CERTPROBLEM ||
+      code == CURLE_SSL_CACERT_BADFILE || detail.find("certificate") != std::string_view::npos ||
+      detail.find("key file") != std::string_view::npos;
+  return is_about_certificate ? Cause::bad_certificate : Cause::unspecified;
 }
 
 }  // namespace
@@ -157,7 +168,8 @@ Result<HttpResponse> Transfer::outcome(CURLcode code) {
         detail_[0] == '\0' || may_quote ? curl_easy_strerror(code) : detail_.data();
     const bool untrusted = code == CURLE_PEER_FAILED_VERIFICATION;
     return make_error(Errc::unavailable,
-                      fmt::format("{}{}", untrusted ? "certificate verify failed: " : "", detail));
+                      fmt::format("{}{}", untrusted ? "certificate verify failed: " : "", detail),
+                      cause_of_curl_error(code, detail));
   }
   long status = 0;
   curl_easy_getinfo(easy_.get(), CURLINFO_RESPONSE_CODE, &status);

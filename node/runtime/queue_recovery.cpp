@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/error_cause.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/runtime/node.h"
 
@@ -20,7 +21,7 @@ class QueueRecovery::Answer final : public transport::CallSink {
   bool row(const boost::json::object& row) override {
     const auto text = [&row](const char* key) { return transport::text_arg(row, key, ""); };
     if (!text("token").empty()) token_ = text("token");
-    if (obstacle_.empty() && text("result").starts_with("error: "))
+    if (obstacle_.empty() && is_failed_row_result(text("result")))
       obstacle_ = fmt::format("queue '{}' in vhost '{}' is not recovered yet: {}", text("name"),
                               text("vhost"), text("result"));
     return true;

@@ -111,7 +111,8 @@ void RoleHooks::look() {
     loop_.refresh();
     int status = 0;
     const pid_t ended = waitpid(child_, &status, WNOHANG);
-    if (ended == child_ && WIFEXITED(status)) return over(fmt::format("exit code {}", WEXITSTATUS(status)));
+    if (ended == child_ && WIFEXITED(status))
+      return over(fmt::format("exit code {}", WEXITSTATUS(status)), WEXITSTATUS(status) == 0);
     if (ended == child_) return over(fmt::format("ended by signal {}", WTERMSIG(status)));
     if (ended < 0 && errno != EINTR) return over(std::strerror(errno));
     if (loop_.steady_ms() >= until_) {
@@ -123,8 +124,7 @@ void RoleHooks::look() {
   });
 }
 
-void RoleHooks::over(const std::string& how) {
-  const bool good = how == "exit code 0";
+void RoleHooks::over(const std::string& how, bool good) {
   if (good) log_.debug(LogArea::cluster, "{}: {}", what_, how);
   else log_.warning(LogArea::cluster, "{}: {}", what_, how);
   child_ = 0;

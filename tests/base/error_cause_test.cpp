@@ -37,5 +37,14 @@ TEST(ErrorCauseTest, TheSameWordsWithAnotherCodeOrInANameAreNoCause) {
   EXPECT_EQ(received_error(Errc::conflict, "queue 'x in use' differs").cause, Cause::unspecified);
 }
 
+TEST(ErrorCauseTest, AnUnreachableTargetTravelsInTheReleasedForm) {
+  const Error sent = to_error(UnreachableTarget{"rabbit@a", {Errc::timeout, "port 1: no answer"}});
+  EXPECT_EQ(sent.text, "target_unreachable: rabbit@a: port 1: no answer");
+  const UnreachableTarget target = unreachable_target_of(received_error(sent.code, sent.text));
+  EXPECT_EQ(target.node, "rabbit@a");
+  EXPECT_EQ(target.why.code, Errc::timeout);
+  EXPECT_EQ(target.why.text, "port 1: no answer");
+}
+
 }  // namespace
 }  // namespace warren

@@ -118,7 +118,7 @@ class Broker final : public ConnectionHandler {
     return std::nullopt;
   }
   PublishGate publish_gate() override { return world_.gate; }
-  bool on_closing(const std::string&) override {
+  bool on_closing(Closing, const std::string&) override {
     FUZZ_CHECK(world_.open_channels == 0);
     return true;
   }

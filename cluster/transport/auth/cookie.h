@@ -21,6 +21,7 @@ struct Cookie {
   std::string owner;    ///< user name (or uid) that owns the file
   bool created{false};  ///< made by this call
   std::string warning;  ///< something the operator should know; empty when nothing
+  bool is_staged_one_unusable{false};  ///< `warning` then gives the reason
 
   /// First 8 hex digits of a keyed hash: tells two cookies apart in logs of both sides.
   std::string fingerprint() const;

@@ -128,6 +128,7 @@ std::vector<Cookie> with_staged(std::vector<Cookie> cookies) {
   Result<Cookie> next = read_cookie(file);
   if (!next) {
     cookies.front().warning = "a staged cookie is not used: " + next.error().text;
+    cookies.front().is_staged_one_unusable = true;
   } else if (next->secret != cookies.front().secret) {
     cookies.push_back(std::move(*next));
   }

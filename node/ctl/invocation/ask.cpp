@@ -242,12 +242,9 @@ int print_error(Context& context, const Invocation& invocation, const Error& err
             running ? "stopped" : "running", running ? "Stop" : "Start", program,
             running ? "stop_app" : "start_app"));
   }
-  constexpr std::string_view kUnreachable = "target_unreachable: ";
   if (error.cause == Cause::join_target_unreachable && invocation.globals.formatter != "json") {
-    const std::size_t end = error.text.find(": ", kUnreachable.size());
-    return print_unreachable(context, invocation,
-                             error.text.substr(kUnreachable.size(), end - kUnreachable.size()),
-                             make_error(error.code, error.text.substr(std::min(end + 2, error.text.size()))));
+    const UnreachableTarget target = unreachable_target_of(error);
+    return print_unreachable(context, invocation, target.node, target.why);
   }
   if (error.cause == Cause::node_not_offline)
     return usage_error(context, invocation, "Error: this command requires the target node to be stopped.");

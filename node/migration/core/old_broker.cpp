@@ -101,7 +101,8 @@ void OldBroker::attempt(ApiRequest request, Answer answer, std::size_t attempts_
     if (response && response->status < 300) return answer(std::move(response->body));
     const Error error = response
                             ? refusal_of(url, *response)
-                            : make_error(Errc::unavailable, base + ": " + response.error().text);
+                            : make_error(Errc::unavailable, base + ": " + response.error().text,
+                                         response.error().cause);
     if (error.code != Errc::unavailable) return answer(error);
     avoid(base);
     attempts_left == 0 ? answer(error) : attempt(request, answer, attempts_left - 1);

@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "base/error_cause.h"
 #include "node/access/passwords.h"
 #include "node/broker/routing/stable_hash.h"
 #include "node/migration/mqtt/old_mqtt.h"
@@ -43,9 +44,8 @@ bool is_name_of(const std::string& cluster_name, const Estate& estate) {
 /// The port of a client protocol, or a wrong scheme, gives an error that only the HTTP library
 /// understands.
 Error with_advice_on_address(Error error) {
-  const bool is_about_tls_files = error.text.find("certificate") != std::string::npos ||
-                                  error.text.find("key file") != std::string::npos;
-  if ((error.code == Errc::unavailable && !is_about_tls_files) || error.code == Errc::not_found)
+  if ((error.code == Errc::unavailable && error.cause != Cause::bad_certificate) ||
+      error.code == Errc::not_found)
     error.text +=
         "; check that the old broker's management plugin runs at this address, which is usually "
         "http://HOST:15672 or https://HOST:15671";

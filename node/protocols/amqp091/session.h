@@ -61,7 +61,7 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
   amqp::PublishGate publish_gate() override;
   amqp::PublishGate body_gate() override;
   amqp::PublishGate last_bytes_gate() override;
-  bool on_closing(const std::string& why) override;
+  bool on_closing(Closing how, const std::string& why) override;
   void on_refused(const std::string& why) override;
   bool waits() const override { return waits_; }
 

@@ -372,7 +372,7 @@ void Connection::on_disconnected(const std::string& why) {
   if (state_ == ConnectionState::closed) return;
   const bool told = state_ == ConnectionState::closing;
   drop_all_channels();
-  if (!told) handler_.on_closing(why);
+  if (!told) handler_.on_closing(ConnectionHandler::Closing::disconnected, why);
   output_.clear();
   state_ = ConnectionState::closed;
   if (depth_ == 0) graveyard_.clear();
@@ -391,7 +391,7 @@ void Connection::close(const AmqpError& error) {
   method.failing_method = static_cast<std::uint16_t>(error.method);
   drop_all_channels();
   state_ = ConnectionState::closing;
-  handler_.on_closing("error on AMQP connection: " + text);
+  handler_.on_closing(ConnectionHandler::Closing::by_error, "error on AMQP connection: " + text);
   output_.method(0, method);
   gate_ = PublishGate::open;
   close_deadline_ = now_ + (heartbeat_s_ == 0 ? limits_.close_ms : std::min(limits_.close_ms, Millis{heartbeat_s_} * 1000));

@@ -17,7 +17,7 @@ void Connection::connection_method(MethodId id, std::string_view arguments) {
     // Several threads of a client may say it at once; each waits for an answer.
     if (state_ == ConnectionState::closing) return output_.method(0, ConnectionCloseOk{});
     drop_all_channels();
-    const bool over = handler_.on_closing("closed by the client");
+    const bool over = handler_.on_closing(ConnectionHandler::Closing::by_client, "closed by the client");
     state_ = ConnectionState::closing;
     gate_ = PublishGate::open;
     close_ok_due_ = true;

@@ -29,6 +29,13 @@ TEST(WitnessStatus, TheTextNamesTheNodesThatAreDownOrOutOfSync) {
       "can lose 0 more nodes, counting the witness; b is not in sync yet; the witness w is down");
 }
 
+TEST(WitnessStatus, TheTextSaysThatTheMajorityIsLost) {
+  const auto runs = [](const auto& one) { return one.id == 1; };
+  for (const std::size_t voters : {2U, 3U})
+    EXPECT_TRUE(with_witness(can_lose(voters, 1), pair_with_witness(), runs)
+                    .text.starts_with("no majority;"));
+}
+
 TEST(WitnessStatus, OnlyTwoDiscNodesAreAdvisedToAddAWitness) {
   auto members = pair_with_witness();
   EXPECT_EQ(witness_advice(members), "");

@@ -81,6 +81,7 @@ TEST_F(CookieRotation, AStagedCookieSurvivesARestartByItsFile) {
   put_next("NEWNEWNEWNEW", 0666);
   const auto left_out = with_staged(cookies);
   EXPECT_EQ(left_out.size(), 1u);
+  EXPECT_TRUE(left_out[0].is_staged_one_unusable);
   EXPECT_NE(left_out[0].warning.find("staged"), std::string::npos);
 }
 

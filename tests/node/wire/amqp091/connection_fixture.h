@@ -74,7 +74,7 @@ class FakeBroker final : public ConnectionHandler {
   void on_first_byte() override { ++first_bytes; }
   PublishGate publish_gate() override { return open_answers-- > 0 ? PublishGate::open : gate; }
   PublishGate body_gate() override { return body; }
-  bool on_closing(const std::string& why) override {
+  bool on_closing(Closing, const std::string& why) override {
     EXPECT_EQ(open_handlers.size(), 0U) << "channels outlive on_closing";
     ++closings;
     log.push_back("closing: " + why);
