@@ -271,6 +271,20 @@ std::string endpoint(const std::string& address, std::uint16_t port) {
   return v6 ? fmt::format("[{}]:{}", address, port) : fmt::format("{}:{}", address, port);
 }
 
+InterNodeAcceptor::PeerHooks peer_hooks_of(const std::vector<std::shared_ptr<RpcModule>>& modules) {
+  InterNodeAcceptor::PeerHooks hooks;
+  hooks.take_direct = [modules](int fd, std::string_view greeting) {
+    return std::ranges::any_of(modules, [&](const auto& each) { return each->take_direct(fd, greeting); });
+  };
+  hooks.watch_idle = [modules](int fd, const std::string& address, std::uint16_t port) {
+    return std::ranges::any_of(modules, [&](const auto& each) { return each->watch_idle(fd, address, port); });
+  };
+  hooks.unwatch_idle = [modules](const std::string& address, std::uint16_t port) {
+    for (const auto& each : modules) each->unwatch_idle(address, port);
+  };
+  return hooks;
+}
+
 }  // namespace
 
 struct ControlServer::Impl {
@@ -297,7 +311,7 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
   quiet_grpc();
   impl_->options = std::move(options);
   impl_->options.cookies = with_staged(std::move(impl_->options.cookies));
-  if (impl_->options.cookies.front().warning.starts_with("a staged"))
+  if (impl_->options.cookies.front().is_staged_one_unusable)
     impl_->log.warning(LogArea::cluster, "{}", impl_->options.cookies.front().warning);
   if (impl_->options.registry.empty()) impl_->options.registry = registry_directories();
   if (!impl_->options.addresses) impl_->options.addresses = std::make_shared<net::AddressBook>();
@@ -338,10 +352,7 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
     return make_error(Errc::io, fmt::format("gRPC does not start on {}", where));
   impl_->port = *bound;
   RenewalStatus::of_process().log_to(&impl_->log);
-  impl_->door->start(std::move(acceptors), [modules = chosen.modules](int fd, std::string_view greeting) {
-    return std::any_of(modules.begin(), modules.end(),
-                       [&](const auto& module) { return module->take_direct(fd, greeting); });
-  });
+  impl_->door->start(std::move(acceptors), peer_hooks_of(chosen.modules));
   return impl_->port;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// A second descriptor of a direct connection, which outlives the pair of streams and shows whether
-// the sender's process has ended. Private to cluster/transport.
+// A second descriptor of a direct or an idle connection, which outlives the pair of streams and
+// shows whether the sender's process has ended. Private to cluster/transport.
 //
 // The sender holds its end until a newer connection replaces it, so a running node never closes it
 // in order. Nothing is written towards the sender, so the kernel of a process that ends sends a FIN
@@ -22,6 +22,8 @@ class Lifeline {
   void release();
   /// Drops unread bytes, behind which a FIN may be waiting. Requires: nobody wants them.
   void discard_input() const;
+  /// Lets the kernel retransmit through a long cut, so that a FIN can still follow.
+  void outlast_cut() const;
   /// Whether the other end has closed the connection in order.
   bool is_closed_by_peer() const;
 

@@ -105,7 +105,28 @@ class PeerModule final : public RpcModule,
     return true;
   }
 
+  bool watch_idle(int fd, const std::string& address, std::uint16_t port) override {
+    bool is_watched = false;
+    each_evidence([&](EndEvidence& evidence) { is_watched |= evidence.on_accepted(fd, address, port); });
+    return is_watched;
+  }
+
+  void unwatch_idle(const std::string& address, std::uint16_t port) override {
+    each_evidence([&](EndEvidence& evidence) { evidence.on_not_idle(address, port); });
+  }
+
  private:
+  void each_evidence(const std::function<void(EndEvidence&)>& visit) {
+    const std::shared_lock guard(use_);
+    const auto core = core_.lock();
+    if (!core) return;
+    const std::lock_guard links_guard(core->lock);
+    for (const auto& [id, link] : core->links) {
+      const std::lock_guard link_guard(link->lock());
+      visit(link->end_evidence);
+    }
+  }
+
   Result<> authorise(const grpc::CallbackServerContext& context, Asked& asked) {
     asked.session_id = header(context, kSessionKey, kSessionIdBytes);
     asked.open_bytes = header(context, kOpenKey, kOpenMaxBytes);

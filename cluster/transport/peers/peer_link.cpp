@@ -121,7 +121,7 @@ PeerState PeerLink::state() const {
   if (out_) state.address = fmt::format("{}:{}", out_->session().address, out_->session().port);
   if (out_) state.version = out_->session().proved.version;
   if (!up_) state.last_error = refusals_.last.text;
-  state.ended = !up_ && end_evidence.is_conclusive();
+  state.ended = !up_ && peer_sent_.incarnation == incarnation_ && end_evidence.is_conclusive();
   for (std::size_t lane = 0; lane < kLanes; ++lane)
     state.unsent_bytes[lane] = unsent_on_both(static_cast<Lane>(lane));
   return state;
@@ -138,7 +138,7 @@ void PeerLink::loop_has(const PeerEvent& event) {
 
 void PeerLink::end_silence(Millis now, Millis limit) {
   const std::lock_guard guard(lock_);
-  if (!up_) end_evidence.tick_while_down();
+  end_evidence.tick(now, up_);
   if (up_) keep_grpc_alive(now);
   if (up_) out_->retry_direct(now);
   move_to_direct();
@@ -261,6 +261,7 @@ void PeerLink::on_dialled(Result<std::shared_ptr<Session>> outcome) {
   open.set_stream_version(kStreamVersion);
   open.set_incarnation(core_->incarnation);
   open.set_link(number_);
+  open.set_lifeline_port(end_evidence.on_opening(session->address, session->port));
   open.set_frames_sent(counts_.frames_sent);
   {
     const std::lock_guard settings(core_->settings_lock);
@@ -339,7 +340,7 @@ Result<> PeerLink::attach(const std::shared_ptr<InStream>& stream, const v1::Str
   if (open.port() > 0 && open.port() <= 65535) port_ = static_cast<std::uint16_t>(open.port());
   if (core_->options.addresses) core_->options.addresses->note_caller(name, {address, port_});
   in_ = stream;
-  end_evidence.on_peer_called();
+  end_evidence.on_peer_called(address, open.lifeline_port());
   silence_.begin(open.metadata_over_grpc());
   reading_ = false;
   stream->accept(answer);
@@ -377,7 +378,7 @@ void PeerLink::out_accepted(OutStream* stream, std::uint64_t incarnation) {
   incarnation_ = incarnation;
   out_incarnation_ = incarnation;
   out_ready_ = true;
-  end_evidence.on_peer_reached();
+  end_evidence.on_peer_reached(stream->carrier(Traffic::queues) == Carrier::direct);
   backoff_ms_ = 0;
   refusals_.last = {Errc::internal, ""};
   maybe_up();

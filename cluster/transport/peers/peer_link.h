@@ -70,7 +70,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void in_broke(InStream* stream, const std::string& why);
 
   std::mutex& lock() { return lock_; }
-  /// The streams report their direct connections here, with the lock held.
+  /// The streams and the acceptor report their connections here, with the lock held.
   EndEvidence end_evidence;
 
  private:

@@ -64,9 +64,9 @@ Result<std::uint16_t> InterNodeAcceptor::open(const std::string& address, std::u
   return listening->port;
 }
 
-void InterNodeAcceptor::start(Acceptors acceptors, OnDirect on_direct) {
+void InterNodeAcceptor::start(Acceptors acceptors, PeerHooks peers) {
   acceptors_ = std::move(acceptors);
-  on_direct_ = std::move(on_direct);
+  peers_ = std::move(peers);
   epoll_ = ::epoll_create1(EPOLL_CLOEXEC);
   wake_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   epoll_event event{};
@@ -133,6 +133,7 @@ void InterNodeAcceptor::greet(Id id) {
   std::array<char, kDirectGreetingBytes> first{};
   int fd = -1;
   Greets how = Greets::unclear;
+  UnauthenticatedConnection greeted;
   {
     const std::lock_guard guard(lock_);
     const auto found = strangers_.find(id);
@@ -142,10 +143,13 @@ void InterNodeAcceptor::greet(Id id) {
     if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) return forget(id);
     if (n > 0) how = greets({first.data(), static_cast<std::size_t>(n)});
     if (how == Greets::unclear && !silent_for_long(found->second.since)) return;
+    greeted = found->second;
+    if (greeted.is_announced_idle && n < 0) return forget(id);  // its Lifeline keeps it open
     fd = std::exchange(found->second.silent, -1);
     --silent_;
   }
   // The lock is not held here, because gRPC and the streams may call trust().
+  if (greeted.is_announced_idle) peers_.unwatch_idle(greeted.address, greeted.port);
   how == Greets::directly ? take_direct(id, fd) : give_to_grpc(fd, first[0] == kTlsHandshakeRecord);
 }
 
@@ -162,8 +166,8 @@ void InterNodeAcceptor::greet_silent() {
 void InterNodeAcceptor::take_direct(Id id, int fd) {
   std::array<char, kDirectGreetingBytes> greeting;
   const ssize_t n = ::recv(fd, greeting.data(), greeting.size(), MSG_DONTWAIT);
-  const bool taken = n == ssize_t{kDirectGreetingBytes} && on_direct_ &&
-                     on_direct_(fd, {greeting.data(), greeting.size()});
+  const bool taken = n == ssize_t{kDirectGreetingBytes} &&
+                     peers_.take_direct(fd, {greeting.data(), greeting.size()});
   if (!taken) ::close(fd);
   const std::lock_guard guard(lock_);
   if (strangers_.contains(id)) forget(id);
@@ -185,6 +189,7 @@ void InterNodeAcceptor::watch(int fd) {
   }
   stranger.address = net::host_of(peer);
   stranger.port = net::port_of(peer);
+  stranger.is_announced_idle = peers_.watch_idle(fd, stranger.address, stranger.port);
   stranger.silent = fd;
   stranger.since = std::chrono::steady_clock::now();
   const std::lock_guard guard(lock_);

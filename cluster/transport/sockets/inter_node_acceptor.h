@@ -49,9 +49,12 @@ class InterNodeAcceptor {
   struct Acceptors {
     std::unique_ptr<Acceptor> clear, tls;
   };
-  /// Receives a direct connection and its greeting. Returns false if authentication fails; the
-  /// caller then still owns `fd`.
-  using OnDirect = std::function<bool(int fd, std::string_view greeting)>;
+  /// The connections that bypass gRPC. RpcModule describes the functions, which must all be set.
+  struct PeerHooks {
+    std::function<bool(int fd, std::string_view greeting)> take_direct;
+    std::function<bool(int fd, const std::string& address, std::uint16_t port)> watch_idle;
+    std::function<void(const std::string& address, std::uint16_t port)> unwatch_idle;
+  };
 
   InterNodeAcceptor(const Clock& clock, Logger& log, FrontDoorLimits limits = {});
   ~InterNodeAcceptor();
@@ -62,7 +65,7 @@ class InterNodeAcceptor {
   /// Errors: io with the system's reason; invalid_argument.
   Result<std::uint16_t> open(const std::string& address, std::uint16_t port);
   /// Starts accepting connections on a separate thread. Requires: open() has succeeded.
-  void start(Acceptors acceptors, OnDirect on_direct);
+  void start(Acceptors acceptors, PeerHooks peers);
   /// Stops accepting connections. Established connections stay with gRPC.
   void stop();
   /// Stops watching the connection of a peer that has authenticated. `peer` is gRPC's name for it.
@@ -77,6 +80,7 @@ class InterNodeAcceptor {
     std::string address;
     std::uint16_t port{0};
     std::uint64_t bytes{0};
+    bool is_announced_idle{false};
   };
   using Id = std::uint64_t;
 
@@ -99,7 +103,7 @@ class InterNodeAcceptor {
   int epoll_{-1};
   int wake_{-1};
   Acceptors acceptors_;
-  OnDirect on_direct_;
+  PeerHooks peers_;
   std::thread thread_;
   std::mutex lock_;  ///< guards the fields below; no callback runs under it
   Id next_;
