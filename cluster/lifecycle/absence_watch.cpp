@@ -23,6 +23,7 @@ void AbsenceWatch::tick() {
     const Millis silent = app->suspected(node) ? app->replica().peers().silence_ms(node, now) : 0;
     if (up && silent < limit && app->broker_answers(node)) {
       absent_.erase(id);
+      if (app->answers(node)) refute_reports_on(member);
       continue;
     }
     Absence& absence = absent_[id];
@@ -31,9 +32,10 @@ void AbsenceWatch::tick() {
   }
   // A member may be removed while it answers, or before the limit has passed. Requests that await
   // its answers must then end.
-  std::erase_if(seen_, [app](std::uint64_t id) {
+  std::erase_if(seen_, [this, app](std::uint64_t id) {
     if (app->catalogue().find_member(id) != nullptr) return false;
     app->on_node_down(raft::NodeId(id), true);
+    refuted_.erase(id);
     return true;
   });
 }
@@ -43,14 +45,16 @@ void AbsenceWatch::react(const metadata::MemberDef& member, Absence& absence) {
   Member& app = *host_.member();
   const bool may_drop = !absence.drop_proposed && app.leads();
   // A node that becomes the leader later confirms the end anew, since the member may be back.
-  const bool has_ended = (may_drop || !absence.end_reported) && confirm_end(member, absence);
+  const bool needs_proof = may_drop || !is_latest(member.id, absence.ended);
+  const std::uint64_t ended = needs_proof ? confirm_end(member, absence) : 0;
+  const bool has_ended = ended != 0;
   const membership::Silence silence{host_.now() - absence.since, has_ended};
   const membership::SilenceLimits limits{.suspect_max_ms = host_.options().suspect_max_ms,
                                          .consumer_grace_ms = 0,  // The queues apply it.
                                          .net_ticktime_ms = host_.options().net_ticktime_ms};
   if (!is_due(Reaction::give_up_sessions, silence, limits)) return;
   const bool is_newly_down = !std::exchange(absence.given_up, true);
-  const bool is_newly_ended = has_ended && !std::exchange(absence.end_reported, true);
+  const bool is_newly_ended = has_ended && std::exchange(absence.ended, ended) != ended;
   if (is_newly_down) host_.log().warning(LogArea::cluster, "node {} is down", member.name);
   if (is_newly_ended)
     host_.log().info(LogArea::cluster, "the process of node {} has ended", member.name);
@@ -60,36 +64,84 @@ void AbsenceWatch::react(const metadata::MemberDef& member, Absence& absence) {
   drop_queues_of(member.id);
 }
 
-/// Returns true once for each inquiry that supports the transport's evidence.
-bool AbsenceWatch::confirm_end(const metadata::MemberDef& member, Absence& absence) {
+membership::NamedValues<std::uint64_t> AbsenceWatch::proven_ends() const {
+  membership::NamedValues<std::uint64_t> ends;
+  if (host_.member() == nullptr) return ends;
+  for (const auto& [id, absence] : absent_) {
+    const metadata::MemberDef* member = host_.member()->catalogue().find_member(id);
+    if (member != nullptr && is_latest(id, absence.ended) && !host_.is_connected(raft::NodeId(id)))
+      ends.emplace_back(membership::to_hex(member->node_id), absence.ended);
+  }
+  return ends;
+}
+
+bool AbsenceWatch::is_latest(std::uint64_t member, std::uint64_t incarnation) const {
+  return incarnation != 0 && incarnation >= host_.member()->incarnation_of(raft::NodeId(member));
+}
+
+membership::EndTestimony AbsenceWatch::reports_on(const metadata::MemberDef& member) const {
+  membership::EndTestimony testimony{member.name, membership::to_hex(member.node_id)};
+  testimony.latest = host_.member()->incarnation_of(raft::NodeId(member.id));
+  if (const auto found = refuted_.find(member.id); found != refuted_.end())
+    testimony.refuted = found->second;
+  for (const std::uint64_t other : seen_)
+    if (const membership::NodeBrief* brief = peers_.last_brief(other)) testimony.add_report(*brief);
+  return testimony;
+}
+
+/// A proxy may have misled a member that is still cut off. Its report must not turn the next stall
+/// into an end.
+void AbsenceWatch::refute_reports_on(const metadata::MemberDef& member) {
+  const membership::EndTestimony testimony = reports_on(member);
+  if (testimony.reported > testimony.refuted) refuted_[member.id] = testimony.reported;
+}
+
+/// Returns the ended incarnation once for each inquiry that supports the evidence, and otherwise 0.
+std::uint64_t AbsenceWatch::confirm_end(const metadata::MemberDef& member, Absence& absence) {
   const raft::NodeId node(member.id);
-  const Millis now = host_.now();
-  if (host_.is_connected(node) || !host_.has_process_ended(node)) return false;
-  if (!absence.inquiry || now >= absence.inquiry->repeat_at)
-    absence.inquiry = ask_who_hears(member.name);
-  if (!absence.inquiry->nobody_hears) return false;
-  absence.inquiry.reset();
-  return true;
+  if (host_.is_connected(node)) return 0;
+  membership::EndTestimony known = reports_on(member);
+  // Each start of the app within a process is another incarnation, which its frames carry.
+  if (const std::uint64_t process = host_.ended_process(node); process != 0)
+    known.observed = std::max(process, host_.member()->replica().peers().incarnation(node));
+  if (known.ended() == 0) return 0;
+  if (!absence.inquiry || host_.now() >= absence.inquiry->repeat_at)
+    absence.inquiry = ask_other_members(known);
+  if (!is_latest(member.id, absence.inquiry->ended)) return 0;
+  return std::exchange(absence.inquiry, nullptr)->ended;
 }
 
 /// A member that does not answer in time raises no objection.
-std::shared_ptr<AbsenceWatch::Inquiry> AbsenceWatch::ask_who_hears(const std::string& name) {
+std::shared_ptr<AbsenceWatch::Inquiry> AbsenceWatch::ask_other_members(
+    const membership::EndTestimony& known) {
   constexpr Millis kPatienceMs = 500, kSoonMs = 100;
   std::set<std::string> others = heard_members(*host_.member());
   others.erase(env_.self_name());
-  others.erase(name);
-  auto inquiry = std::make_shared<Inquiry>(Inquiry{host_.now() + 2 * kPatienceMs, others.empty()});
-  if (others.empty()) return inquiry;
-  const auto hears = [name](const Host::Answers::value_type& answer) {
-    const auto brief = membership::brief_from_json(answer.second);
-    return brief && brief->hears && brief->hears->contains(name);
+  others.erase(known.name);
+  auto inquiry = std::make_shared<Inquiry>(Inquiry{host_.now() + 2 * kPatienceMs});
+  const auto conclude = [inquiry, known,
+                         soon = host_.now() + kSoonMs](const Host::Answers& answers) {
+    membership::EndTestimony testimony = known;
+    testimony.reported = 0;  // A report counts only if its member repeats it.
+    for (const auto& [name, answer] : answers)
+      if (const auto brief = membership::brief_from_json(answer)) testimony.add_answer(*brief);
+    inquiry->ended = testimony.ended();
+    // The other member may be about to notice the end.
+    if (testimony.is_heard) inquiry->repeat_at = soon;
+  };
+  if (others.empty()) {
+    conclude({});
+    return inquiry;
+  }
+  // The member's jobs are waiting, so the verdict does not wait for the next tick.
+  const auto conclude_and_react = [this, alive = std::weak_ptr<char>(alive_), inquiry,
+                                   conclude](const Host::Answers& answers) {
+    conclude(answers);
+    const auto awaits_it = [&](const auto& entry) { return entry.second.inquiry == inquiry; };
+    if (inquiry->ended != 0 && !alive.expired() && std::ranges::any_of(absent_, awaits_it)) tick();
   };
   host_.ask_members({others.begin(), others.end()}, "node_brief", {}, kPatienceMs,
-                    [inquiry, hears, soon = host_.now() + kSoonMs](const Host::Answers& briefs) {
-                      inquiry->nobody_hears = std::ranges::none_of(briefs, hears);
-                      // The other member may be about to notice the end.
-                      if (!inquiry->nobody_hears) inquiry->repeat_at = soon;
-                    });
+                    conclude_and_react);
   return inquiry;
 }
 

@@ -197,6 +197,7 @@ membership::NodeBrief Lifecycle::brief() const {
   brief.in_maintenance = member.is_resting();
   brief.disc_stalls = member.replica().health().disc_stalls();
   brief.hears = heard_members(member);
+  brief.ended = absences_.proven_ends();
   return brief;
 }
 

@@ -53,6 +53,7 @@ class Lifecycle {
   LostMembers& lost_members() { return lost_members_; }
   VoteHandOver& vote_hand_over() { return vote_hand_over_; }
   TwoNodeFailover& two_node_failover() { return two_node_failover_; }
+  const AbsenceWatch& absences() const { return absences_; }
   const PartitionWatch& partition_watch() const { return partition_watch_; }
   membership::OlderClusterWatch& older_cluster_watch() { return older_cluster_watch_; }
 
@@ -74,7 +75,7 @@ class Lifecycle {
   MemberChanges member_changes_{host_, roster_};
   LostMembers lost_members_{host_, roster_, peer_status_.synced_marks()};
   LastResort last_resort_{host_};
-  AbsenceWatch absences_{host_};
+  AbsenceWatch absences_{host_, peer_status_};
   VoteHandOver vote_hand_over_{host_, std::bind_front(&PeerStatus::tell_members, &peer_status_)};
   TwoNodeFailover two_node_failover_{host_};
   PartitionWatch partition_watch_{host_, peer_status_};

@@ -3,6 +3,7 @@
 // catalogue and its queues. Owner: the host, until the app stops.
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <vector>
 
@@ -58,6 +59,8 @@ class Member {
   /// Whether the leader of a queue may have taken this copy's vote without its knowledge.
   virtual bool may_have_lost_its_vote(const metadata::QueueDef& queue, bool has_rested) const = 0;
 
+  /// The peer's highest incarnation that this node has heard or has seen in the metadata log.
+  virtual std::uint64_t incarnation_of(raft::NodeId peer) const = 0;
   /// Whether the peer's broker has started and answers.
   virtual bool broker_answers(raft::NodeId peer) const = 0;
   /// Ends the peer's consumers on this node, and requeues the messages that they held.

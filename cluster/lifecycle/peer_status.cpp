@@ -77,7 +77,9 @@ void PeerStatus::tell_news() {
   Member* app = host_.member();
   const bool stalls = app != nullptr && app->replica().health().disc_stalls();
   const bool lost = briefs_.set_lost_here(lifecycle_.lost_members().lost_here());
-  if (std::exchange(told_disc_stalls_, stalls) == stalls && !lost) return;
+  const auto ends = lifecycle_.absences().proven_ends();
+  const bool has_new_ends = std::exchange(told_ends_, ends) != ends && !ends.empty();
+  if (std::exchange(told_disc_stalls_, stalls) == stalls && !lost && !has_new_ends) return;
   tell_members(kPatience, [] {});
 }
 

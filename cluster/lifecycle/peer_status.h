@@ -25,8 +25,8 @@ class PeerStatus {
   void app_stopped() { briefs_.clear(); }
   /// Call on every tick. Asks the members whose briefs are due.
   void ask_briefs();
-  /// Call on every tick. Sends this node's brief when its disc or the
-  /// members that lost entries changed.
+  /// Call on every tick. Sends this node's brief when its disc or the members that lost entries
+  /// changed, and when the end of a process has been proven.
   void tell_news();
   /// Sends this node's brief at once. `done` runs when the others have answered, within `limit`.
   void tell_members(Millis limit, std::function<void()> done);
@@ -51,6 +51,7 @@ class PeerStatus {
   membership::Briefs briefs_;
   membership::SyncedMarks marks_;
   bool told_disc_stalls_{false};
+  membership::NamedValues<std::uint64_t> told_ends_;
 };
 
 }  // namespace warren::lifecycle

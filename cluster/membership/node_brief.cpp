@@ -189,6 +189,7 @@ json::object to_json(const NodeBrief& brief) {
   visit_brief(brief, texts, [&](std::string_view key, const auto& value) {
     out[key] = BriefWriter::write(value);
   });
+  if (!brief.ended.empty()) out["ended"] = BriefWriter::write(brief.ended);
   if (brief.links) out["links"] = BriefWriter::write(brief.links);
   return out;
 }
@@ -207,6 +208,7 @@ std::optional<NodeBrief> brief_from_json(const json::value& value) {
   BriefTexts texts;
   visit_brief(brief, texts,
               [&](std::string_view key, auto& into) { BriefReader::field(value, key, into); });
+  BriefReader::field(value, "ended", brief.ended);
   BriefReader::field(value, "links", brief.links);
   brief.in_maintenance = texts.maintenance != kInService;
   for (const std::string& hex : texts.lost_entries)

@@ -67,6 +67,8 @@ struct NodeBrief {
   bool is_cut{false};
   bool is_fit_to_lead{false};
   NamedValues<std::uint64_t> incarnations;  ///< the highest seen of each peer, by its node id
+  /// The incarnations whose end is proven, by node id. An empty list is not sent.
+  NamedValues<std::uint64_t> ended;
   std::optional<std::int64_t> started_ms;
   std::uint64_t synced_batches{0};
   std::vector<Listener> listeners;

@@ -67,6 +67,9 @@ class AppMember final : public lifecycle::Member {
     return queue_logs::may_have_lost_its_vote(queue, *replica().core(queue.uid), has_rested);
   }
 
+  std::uint64_t incarnation_of(raft::NodeId peer) const override {
+    return links_.group.incarnation_of(peer);
+  }
   bool broker_answers(raft::NodeId peer) const override {
     return links_.broker.pipes().answers(peer.value);
   }

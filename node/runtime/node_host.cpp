@@ -76,10 +76,10 @@ class NodeHost final : public lifecycle::Host {
     cluster_.set_peers(members);
   }
   bool is_connected(raft::NodeId peer) const override { return cluster_.net().up(peer); }
-  bool has_process_ended(raft::NodeId peer) const override {
-    return std::ranges::any_of(cluster_.net().states(), [peer](const transport::PeerState& state) {
-      return state.peer.id == peer && state.ended;
-    });
+  std::uint64_t ended_process(raft::NodeId peer) const override {
+    for (const transport::PeerState& state : cluster_.net().states())
+      if (state.peer.id == peer && state.ended) return state.incarnation;
+    return 0;
   }
   void ask_members(const std::vector<std::string>& names, const std::string& method,
                    const boost::json::object& args, Millis limit,

@@ -79,10 +79,7 @@ def close_in_order(host, peer):
 def test_a_node_that_another_member_hears_has_not_ended(bed):
     channel = fill_queues_of_n3(bed)
     for name, peer in (("n1", "n3"), ("n3", "n1")):
-        bed.shell(name, "nft 'add table ip wall; "
-                        "add chain ip wall in { type filter hook input priority 0; }; "
-                        f"add rule ip wall in ip saddr {bed[peer].address} tcp flags == syn "
-                        "reject with tcp reset'")
+        reset_packets(bed, name, f"ip saddr {bed[peer].address} tcp flags == syn")
     with new_log_lines(bed, "n1", "Connection refused"):
         close_in_order(bed["n3"], bed["n1"])
     channel.connection.sleep(2)  # A wrong verdict would need half a second.
@@ -117,6 +114,42 @@ def test_the_end_of_a_process_is_proven(bed, end):
 @case(weight=10, oracle=False, steady=False, conf=PATIENT + THREADS)
 def test_the_end_of_a_process_is_proven_with_io_threads(bed):
     check_end(bed, kill_after_a_long_pause)
+
+
+def reset_packets(bed, name, match):
+    bed.shell(name, "nft 'add table ip wall; "
+                    "add chain ip wall in { type filter hook input priority 0; }; "
+                    f"add rule ip wall in iifname eth0 ip protocol tcp {match} reject with tcp reset'")
+
+
+@case(weight=8, oracle=False, steady=False, conf=PATIENT)
+def test_a_member_without_a_link_learns_of_an_end_from_another(bed):
+    def kill_behind_a_firewall(bed):
+        with new_log_lines(bed, "n1", "peer down: peer=rabbit@n3"):
+            reset_packets(bed, "n1", f"ip saddr {bed['n3'].address}")
+        bed["n3"].kill()
+    check_end(bed, kill_behind_a_firewall)
+
+
+@case(weight=8, oracle=False, steady=False, conf=PATIENT)
+def test_a_member_that_starts_later_learns_of_an_end_from_another(bed):
+    def kill_while_n1_is_down(bed):
+        bed["n1"].kill()
+        bed["n3"].kill()
+        bed.start("n1")
+    check_end(bed, kill_while_n1_is_down)
+
+
+@case(start=False, weight=12, oracle=False, steady=False, conf=PATIENT)
+def test_the_end_of_a_process_is_proven_where_only_grpc_passes(bed):
+    for host in bed:  # A direct connection's greeting follows a TCP header of 32 bytes.
+        reset_packets(bed, host.name, f"@th,256,48 0x{b'WARREN'.hex()}")
+    bed.start("n1", "n2", "n3")
+    for name in ("n2", "n3"):
+        bed.join(name, "n1")
+    bed.await_votes("n1", "n2", "n3")
+    check_end(bed, kill_after_a_long_pause)
+    check("frames=direct" not in said_by(bed["n3"]), bed["n3"].tail())
 
 
 def wait_of_sync_ms(bed, name):

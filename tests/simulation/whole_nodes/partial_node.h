@@ -55,7 +55,7 @@ class PartialNode : public lifecycle::Host,
   std::vector<metadata::Command> introduction() const override { absent(__func__); }
   void set_peers(const std::vector<metadata::MemberDef>&) override { absent(__func__); }
   bool is_connected(raft::NodeId) const override { absent(__func__); }
-  bool has_process_ended(raft::NodeId) const override { absent(__func__); }
+  std::uint64_t ended_process(raft::NodeId) const override { absent(__func__); }
   void ask_members(const std::vector<std::string>&, const std::string&, const boost::json::object&,
                    Millis, std::function<void(const Answers&)>) override {
     absent(__func__);
@@ -82,6 +82,7 @@ class PartialNode : public lifecycle::Host,
   std::size_t dead_letters_under_way() const override { absent(__func__); }
   Millis syncs_ms(int) const override { absent(__func__); }
   bool may_have_lost_its_vote(const metadata::QueueDef&, bool) const override { absent(__func__); }
+  std::uint64_t incarnation_of(raft::NodeId) const override { absent(__func__); }
   bool broker_answers(raft::NodeId) const override { absent(__func__); }
   void on_node_down(raft::NodeId, bool) override { absent(__func__); }
 

@@ -186,10 +186,11 @@ void Process::tell_replica() {
                                     {peers_.begin(), peers_.end()});
 }
 
-bool Process::has_process_ended(raft::NodeId peer) const {
+std::uint64_t Process::ended_process(raft::NodeId peer) const {
   const Machine* other = machine_.site.find(peer);
-  return other != nullptr && !other->process && other->has_power &&
-         !machine_.site.is_cut(machine_, *other);
+  const bool has_ended = other != nullptr && !other->process && other->has_power &&
+                         !machine_.site.is_cut(machine_, *other);
+  return has_ended ? other->state_file.incarnation : 0;
 }
 
 void Process::on_stream(raft::NodeId peer, bool is_up) {

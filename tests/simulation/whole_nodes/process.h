@@ -74,7 +74,7 @@ class Process final : public lifecycle::Host, private membership::OperationsEnv 
   void form(membership::Done done) override;
   std::vector<metadata::Command> introduction() const override;
   void set_peers(const std::vector<metadata::MemberDef>& members) override;
-  bool has_process_ended(raft::NodeId peer) const override;
+  std::uint64_t ended_process(raft::NodeId peer) const override;
   membership::NodeBrief own_brief() const override { return lifecycle_.brief(); }
   void ask_members(const std::vector<std::string>& names, const std::string& method,
                    const boost::json::object& args, Millis limit,
