@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/broker/memory/client_rooms.h"
+#include "node/clients/waiting_frames.h"
 #include "node/protocols/amqp091/channel.h"
 
 namespace warren::broker {
@@ -194,8 +195,7 @@ void Session::note_partial_messages() {
 }
 
 bool Session::paused() const {
-  constexpr std::size_t kReadsInInboxes = 4;
-  return connection_.paused(kReadsInInboxes * broker().clients().rooms().read_limit()) ||
+  return connection_.paused(waiting_bytes_max(*this)) ||
          (hold.stops_reading && connection_.state() == amqp::ConnectionState::running);
 }
 
@@ -263,10 +263,10 @@ void Session::mind_turn() {
 
 // ---- life ---------------------------------------------------------------------------------------
 
-bool Session::on_closing(const std::string& why) {
-  const LogLevel level = why == "closed by the client" ? LogLevel::info
-                         : why.starts_with("error on") ? LogLevel::error
-                                                       : LogLevel::warning;
+bool Session::on_closing(Closing how, const std::string& why) {
+  const LogLevel level = how == Closing::by_client  ? LogLevel::info
+                         : how == Closing::by_error ? LogLevel::error
+                                                    : LogLevel::warning;
   return end(level, why, [this] {
     connection_.closing_done();
     touch();
