@@ -137,25 +137,28 @@ bool MessageWriter::waits_for_bindings() {
   return true;
 }
 
-/// Whether a confirm of the finished message would promise that every bound queue keeps it. The
+/// Whether a confirm of the current message would promise that every bound queue keeps it. The
 /// confirm of a returned message promises nothing.
 bool MessageWriter::needs_current_bindings(const Route& route) const {
   if (route.targets.empty()) return unroutable_ == IfUnroutable::drop;
-  return (finished().flags() & kPersistent) != 0 ||
+  return (checked_.flags() & kPersistent) != 0 ||
          std::ranges::any_of(route.targets,
                              [](const Target* t) { return outlasts_clients(t->queue->def()); });
 }
 
-Result<void> MessageWriter::check_confirmable() const {
-  const Route& route = *route_;
-  const bool is_dropped = route.targets.empty() && unroutable_ == IfUnroutable::drop;
-  const auto is_lasting = [](const Target* t) { return outlasts_clients(t->queue->def()); };
-  if ((route.unsure && is_dropped) ||
-      (doubts_bindings_ &&
-       (is_dropped || route.unreachable || std::ranges::any_of(route.targets, is_lasting))))
+bool MessageWriter::is_route_in_doubt() const {
+  return (route_->unsure && unroutable_ == IfUnroutable::drop) ||
+         (doubts_bindings_ && (route_->unreachable || needs_current_bindings(*route_)));
+}
+
+Result<void> MessageWriter::check_confirmable(std::string_view props) {
+  if (!checked_.holds(props) && !checked_.check(caller_, props)) return {};
+  if ((route_ == &own_route_ || checked_.scan().has_extra_keys) && !route_by_properties(props))
+    return {};
+  if (is_route_in_doubt())
     return make_error(Errc::unavailable,
                       "this node may lack the latest bindings, and cannot ask the cluster");
-  if (route.unreachable)
+  if (route_->unreachable)
     return make_error(Errc::unavailable, "a queue of the message is unavailable",
                       Cause::queue_unreachable);
   return {};

@@ -285,9 +285,7 @@ MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
 /// do not affect it, so the commit has nothing left to refuse.
 KeptPublish MessageWriter::keep() {
   close_record();
-  const bool is_in_doubt =
-      (route_->unsure && unroutable_ == IfUnroutable::drop) ||
-      (doubts_bindings_ && (route_->unreachable || needs_current_bindings(*route_)));
+  const bool is_in_doubt = is_route_in_doubt();
   KeptPublish kept{
       {}, unroutable_, route_->unreachable, is_in_doubt, route_->reply_token, route_->skipped, {}};
   for (const Target* t : route_->targets) kept.queues.push_back(t->queue->def().uid);

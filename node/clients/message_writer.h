@@ -115,7 +115,12 @@ class MessageWriter final {
   }
   /// Errors: unavailable: an outage would keep the message from being confirmed. The cause is
   /// queue_unreachable unless the route is in doubt. Requires: needs_catch_up() has returned false.
-  Result<void> check_confirmable() const;
+  /// The faults of `props` are left to begin().
+  Result<void> check_confirmable(std::string_view props);
+  /// Repeats the last route() after a wait.
+  Result<void> route_again() {
+    return route(std::string(exchange_), std::string(key_), unroutable_, std::string(topic_));
+  }
   bool has_route() const { return route_ != nullptr; }
 
   /// `props` are encoded as in AMQP 0-9-1. Requires: has_route().
@@ -234,6 +239,7 @@ class MessageWriter final {
   bool look_for_targets(const Attempt& attempt);
   void leave_out_deleted();
   bool needs_current_bindings(const Route& route) const;
+  bool is_route_in_doubt() const;
   void make_room_for_routes();
   void switch_unconfirmed();
 

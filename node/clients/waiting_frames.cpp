@@ -33,7 +33,8 @@ bool WaitingFrames::allows_overtaking() const {
 }
 
 bool WaitingFrames::is_full() const {
-  return !empty() && (client_.hold.stops_reading || charge_.bytes() >= waiting_bytes_max(client_));
+  return charge_.bytes() != 0 &&
+         (client_.hold.stops_reading || charge_.bytes() >= waiting_bytes_max(client_));
 }
 
 std::vector<WaitingFrames::ChannelId> WaitingFrames::channels() const {

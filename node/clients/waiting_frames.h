@@ -45,6 +45,9 @@ class WaitingFrames {
   const Frame* front(ChannelId channel) const;
   /// Requires: the channel has a frame.
   Frame pop(ChannelId channel);
+  /// These two count other memory that the wait keeps, such as the message of a waiting request.
+  void add_bytes(std::size_t bytes) { set_charge(charge_.bytes() + bytes); }
+  void remove_bytes(std::size_t bytes) { set_charge(charge_.bytes() - bytes); }
 
  private:
   void set_charge(std::uint64_t bytes);

@@ -16,6 +16,9 @@ from traffic import PERSISTENT
 
 import stream_wire  # The modules above have put its folder on the path.
 
+# The majority must not give up the clients of the node that is cut off.
+LONG_WAIT_AND_GRACE = "warren.outage_wait = 600000\nwarren.consumer_grace = 60000\n"
+
 
 def lose_majority(bed):
     bed.await_copies("n1")
@@ -65,42 +68,49 @@ def test_requests_wait_for_the_majority_and_then_succeed(bed):
     until(lambda: outage_metric(bed, "waiting_requests") == 0, "no request waits")
 
 
-@case(oracle=False, weight=25, steady=False, conf="warren.outage_wait = 600000\n")
+@case(oracle=False, weight=25, steady=False, conf=LONG_WAIT_AND_GRACE)
 def test_commits_wait_before_they_begin_and_store_each_message_once(bed):
     enable_plugins(bed)
     setup = bed.channel("n2")
     setup.queue_declare("jobs", durable=True)
     setup.queue_bind("jobs", "amq.direct")
+    local = bed.channel("n1")
+    local.queue_declare("local", exclusive=True)
+    local.queue_bind("local", "amq.fanout")
+    setup.queue_bind("jobs", "amq.headers")
     early = bed.channel("n1")
     early.tx_select()
     early.basic_publish("amq.direct", "jobs", b"early", PERSISTENT)
     early.queue_declare("jobs", passive=True)
     lose_majority(bed)
-    pool = concurrent.futures.ThreadPoolExecutor(4)
+    pool = concurrent.futures.ThreadPoolExecutor(6)
     answers = [pool.submit(bed.channel("n1").basic_get, "jobs")]
     until(lambda: outage_metric(bed, "waiting_requests") == 1, "the queue is unavailable", 60)
 
     def commit(channel, exchange, body):
         channel.tx_select()
-        channel.basic_publish(exchange, "jobs", body, PERSISTENT)
+        channel.basic_publish(exchange, "jobs", body, PERSISTENT, mandatory=True)
         channel.tx_commit()
     answers += [pool.submit(early.tx_commit), pool.submit(commit, bed.channel("n1"), "", b"by name"),
-                pool.submit(commit, bed.channel("n1"), "amq.direct", b"by binding")]
+                pool.submit(commit, bed.channel("n1"), "amq.direct", b"by binding"),
+                pool.submit(commit, bed.channel("n1"), "amq.headers", b"by headers"),
+                pool.submit(commit, bed.channel("n1"), "amq.fanout", b"local")]
     sender = stomp(bed, "n1")
     sender.send("BEGIN", {"transaction": "t"})
     sender.send("SEND", {"destination": "/amq/queue/jobs", "transaction": "t"}, b"stomp")
     sender.send("COMMIT", {"transaction": "t", "receipt": "r"})
-    until(lambda: outage_metric(bed, "waiting_requests") == 5, "all commits wait", 60)
+    until(lambda: outage_metric(bed, "waiting_requests") == 7, "all commits wait", 60)
 
     bed.heal()
     got, *_ = [answer.result(60) for answer in answers]
     sender.expect("RECEIPT")
     reader = bed.channel("n2")
     bodies = [got[2], *iter(lambda: reader.basic_get("jobs")[2], None)]
-    eq(sorted(filter(None, bodies)), [b"by binding", b"by name", b"early", b"stomp"])
+    eq(sorted(filter(None, bodies)), [b"by binding", b"by headers", b"by name", b"early", b"stomp"])
+    eq(local.basic_get("local")[2], b"local")
 
 
-@case(oracle=False, weight=20, steady=False, conf="warren.outage_wait = 600000\n")
+@case(oracle=False, weight=20, steady=False, conf=LONG_WAIT_AND_GRACE)
 def test_super_streams_mqtt_sessions_and_management_requests_wait_for_the_majority(bed):
     wire = stream_wire
     bed.ctl("n1", "enable", "rabbitmq_mqtt", "rabbitmq_stream", "rabbitmq_prometheus",
@@ -111,6 +121,9 @@ def test_super_streams_mqtt_sessions_and_management_requests_wait_for_the_majori
     streams, device = stream_client(bed, "n1"), mqtt_wire.Client(connect(bed, "n1", 1883))
     eq(streams.code(wire.CREATE_SUPER, super_stream("old")), 1)
     eq(device.connect("device", props={"session_expiry": 600}).reason, 0)
+    retaining, sharing = (mqtt_wire.Client(connect(bed, "n1", 1883)) for _ in range(2))
+    eq([retaining.connect("retaining").reason, sharing.connect("sharing").reason], [0, 0])
+    eq(streams.create("events"), 1)
     manager, pair = amqp10(bed, "n1"), {"name": "pair", "properties": {"paired": True}}
     requests, responses = manager.sender("/management", **pair), manager.receiver("/management", **pair)
     lose_majority(bed)
@@ -118,10 +131,15 @@ def test_super_streams_mqtt_sessions_and_management_requests_wait_for_the_majori
     streams.send(wire.CREATE_SUPER, struct.pack("!I", 101) + super_stream("new"))
     streams.send(wire.DELETE_SUPER, struct.pack("!I", 102) + wire.text("old"))
     streams.send(wire.PARTITIONS, struct.pack("!I", 103) + wire.text("unknown"))
-    device.write(device.publish_packet("news", qos=2))
+    streams.send(wire.QUERY_OFFSET, struct.pack("!I", 104) + wire.text("app") + wire.text("events"))
+    sharing.write(sharing.subscribe_packet({"$share/group/jobs": 1}))
     manager.transfer(requests, amqp10_wire.message(value=None, properties={
         "message_id": "1", "subject": "GET", "reply_to": "$me", "to": "/bindings?src=x&dstq=q&key=k"}), True)
-    until(lambda: outage_metric(bed, "waiting_requests") == 5, "all requests wait", 60)
+    until(lambda: outage_metric(bed, "waiting_requests") == 6, "the node knows of the outage", 60)
+    device.write(device.publish_packet("news", qos=2))
+    retaining.write(retaining.publish_packet("state", qos=1, retain=True))
+    for client in (device, retaining, sharing):
+        client.ping()
     manager.begin(channel=1)
     newcomer = mqtt_wire.Client(connect(bed, "n1", 1883))
     eq(newcomer.connect("newcomer", props={"session_expiry": 600}).reason, 136, "a login waits only briefly")
@@ -131,6 +149,8 @@ def test_super_streams_mqtt_sessions_and_management_requests_wait_for_the_majori
         for key in (wire.CREATE_SUPER, wire.DELETE_SUPER, wire.PARTITIONS)], [(101, 1), (102, 1), (103, 2)])
     eq([streams.streams(wire.PARTITIONS, name) for name in ("new", "old")], [(1, ["new-0"]), (2, [])])
     device.expect(mqtt_wire.PUBREC)
+    eq([retaining.expect(mqtt_wire.PUBACK).reason, sharing.expect(mqtt_wire.SUBACK).codes], [16, [1]])
+    eq(streams.expect(wire.QUERY_OFFSET | wire.RESPONSE).take("IH"), (104, 19))
     eq(manager.receive(responses).properties.subject, "200")
 
 

@@ -119,6 +119,79 @@ def test_other_streams_go_on_and_the_commands_for_a_waiting_one_keep_their_order
 
 
 @case(**NEW)
+def test_the_frames_of_a_stream_do_not_wait_behind_those_of_another(env):
+    wire = stream_wire
+    site, _ = _site_that_cannot_check(env, "two-streams", "never")
+    failing = {"soon"}
+    _fail(site, lambda request: request.fields.get("name") in failing)
+    client = site.client(wire, "stream")
+    eq(client.open("/", "ann", "pw"), 1)
+    for number, name in enumerate(("never", "soon"), 101):
+        client.send(wire.CREATE, struct.pack("!I", number) + wire.text(name) + wire.pairs({}))
+        client.send(wire.STATS, struct.pack("!I", number) + wire.text(name))
+    eq(client.create("other"), 1)
+    failing.clear()
+    eq(client.expect(wire.STATS | wire.RESPONSE).take("IH"), (102, 1))
+
+
+@case(**NEW)
+def test_a_consumer_steps_down_only_after_its_waiting_offset(env):
+    wire = stream_wire
+    site, is_back = _site_that_cannot_check(env, "step-down", "late")
+    first, second = site.client(wire, "stream"), site.client(wire, "stream")
+    eq([first.open("/", "ann", "pw"), second.open()], [1, 1])
+    eq(second.code(wire.CREATE_SUPER, wire.text("s") + wire.texts(["s-0", "s-1"]) + wire.texts(["0", "1"])
+                   + wire.pairs({})), 1)
+    group = {"single-active-consumer": "true", "name": "app", "super-stream": "s"}
+    eq(first.subscribe(0, "s-1", properties=group), 1)
+    first.consumer_update()[2]()
+    eq(second.subscribe(0, "s-1", properties=group), 1)
+    step_down = first.consumer_update()[2]
+    first.send(wire.CREATE, struct.pack("!I", 101) + wire.text("late") + wire.pairs({}))
+    first.send(wire.METADATA, struct.pack("!I", 102) + wire.texts(["late", "s-1"]))
+    first.store_offset("app", "s-1", 7)
+    step_down()
+    eq([first.create("other"), second.stats("s-1")[0], second.early], [1, 1, []])
+    is_back.set()
+    eq([second.consumer_update()[1], second.query(wire.QUERY_OFFSET, "app", "s-1")], [True, (1, 7)])
+
+
+@case(**NEW)
+def test_mqtt_pings_are_answered_while_a_shared_subscription_and_later_packets_wait(env):
+    site, is_back = _site_that_cannot_check(env, "pings", "mqtt-subscription-$share/g/news/shared")
+    device, bodies = site.client(mqtt_wire, "mqtt"), [b"first", b"m" * 40_000, b"last"]
+    eq(device.connect("c", **ANN).reason, 0)
+    device.write(device.subscribe_packet({"$share/g/news": 0}))
+    for body in bodies[:2]:
+        device.publish("news", body, qos=0)
+        device.ping()
+    last = device.publish_packet("news", bodies[2])
+    device.write(last[:5])
+    is_back.set()
+    eq(device.expect(mqtt_wire.SUBACK).codes, [0])
+    device.write(last[5:])
+    eq([device.message().payload for _ in bodies], bodies)
+
+
+@case(**NEW)
+def test_a_stomp_commit_sends_nothing_while_one_destination_waits(env):
+    site, is_back = _site_that_cannot_check(env, "commit", "amq.topic")
+    ch, client = env.ch(), site.client(stomp_wire, "stomp")
+    ch.declare("q", durable=True)
+    client.connect(login="ann", passcode="pw")
+    client.send("BEGIN", {"transaction": "t"})
+    for destination in ("/amq/queue/q", "/topic/news"):
+        client.send("SEND", {"destination": destination, "transaction": "t"}, b"m")
+    client.send("COMMIT", {"transaction": "t", "receipt": "r"})
+    until(lambda: sum(asked.fields.get("name") == "amq.topic" for asked in site.service.asked) > 1,
+          "the check is repeated")
+    until_count(ch, "q", 0)
+    is_back.set()
+    client.expect("RECEIPT")
+    until_count(ch, "q", 1)
+
+
+@case(**NEW)
 def test_a_client_that_leaves_while_its_request_waits_frees_its_deliveries(env):
     settings = "auth_backends.1 = internal\nauth_backends.2 = http\nwarren.outage_wait = 3600000\n"
     site = _site_with_protocols(env, "leaves", settings=settings, outage_wait=True)

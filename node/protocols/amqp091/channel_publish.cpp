@@ -14,11 +14,19 @@ namespace {
 
 /// A transaction's message is routed when it arrives, so it waits here for current bindings. If it
 /// cannot wait at all, the commit reports the failure.
-void await_sure_route(ChannelCalls& channel, const MessageWriter& writer) {
-  const Result<void> sure = writer.check_confirmable();
-  if (sure || sure.error().cause == Cause::queue_unreachable) return;
-  if (!channel.retries(sure.error()) && channel.attempt().outage_since)
-    channel.error(sure.error(), BasicPublish::kId);
+/// Returns false if the content header will be repeated or has been refused.
+bool may_keep_route(ChannelCalls& channel, MessageWriter& writer, std::string_view props) {
+  const bool has_waited = channel.attempt().outage_since.has_value();
+  if (has_waited) {
+    if (const auto routed = writer.route_again(); !routed)
+      return channel.error(routed.error(), BasicPublish::kId), false;
+    if (writer.needs_catch_up(channel.attempt(), true)) return channel.look_again(), false;
+  }
+  const Result<void> sure = writer.check_confirmable(props);
+  if (sure || sure.error().cause == Cause::queue_unreachable) return true;
+  if (!has_waited) return !channel.retries(sure.error());
+  channel.error(sure.error(), BasicPublish::kId);
+  return false;
 }
 
 }  // namespace
@@ -55,14 +63,16 @@ void ChannelPublisher::on_publish(std::string_view arguments) {
     channel_.error(routed.error(), BasicPublish::kId);
   else if (writer_.needs_catch_up(channel_.attempt(), confirms_.on() || transaction_.on()))
     channel_.look_again();
-  else if (transaction_.on())
-    await_sure_route(channel_, writer_);
   channel_.end();
 }
 
 void ChannelPublisher::on_content_header(std::uint64_t body_size, std::string_view props) {
-  if (!writer_.has_route() || channel_.closed()) return;
+  if ((!writer_.has_route() && !channel_.attempt().outage_since) || channel_.closed()) return;
   channel_.begin(kContentHeader, props);
+  if (transaction_.on()) [[unlikely]] {
+    waiting_body_size_ = body_size;
+    if (!may_keep_route(channel_, writer_, props)) return channel_.end();
+  }
   if (const auto begun = writer_.begin(props, body_size); !begun) [[unlikely]]
     refuse(begun.error(), body_size);
   else if (body_size == 0)

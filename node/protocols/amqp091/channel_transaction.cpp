@@ -24,7 +24,7 @@ void ChannelTransaction::keep(KeptPublish message) {
   if (const auto room = charge_.add(bytes); !room)
     return channel_.error(ReplyCode::precondition_failed, room.error().text,
                           amqp::BasicPublish::kId);
-  queues_.insert(message.queues.begin(), message.queues.end());
+  for (const metadata::QueueUid uid : message.queues) queues_.try_emplace(uid, false);
   publishes_.push_back(std::move(message));
 }
 
@@ -37,23 +37,33 @@ void ChannelTransaction::on_rollback() {
 }
 
 /// A commit can wait only before it begins, because a message that was sent may have been stored.
-bool ChannelTransaction::waits_for_queues() {
-  const auto waits_for = [this](const QueueEndpoint& queue) {
-    const Error error = channel_.error_of(QueueError::home_down, queue.def());
-    return is_outage(error) && channel_.retries(error);
-  };
-  for (const metadata::QueueUid uid : queues_)
-    if (const auto queue = channel_.broker().queues().endpoint(uid);
-        queue && !queue->takes_publishes())
-      return waits_for(*queue);
-  const QueueEndpoint* source = deliveries_.find_unavailable_kept();
-  return source != nullptr && waits_for(*source);
+/// Returns false if the commit will be repeated or has failed.
+bool ChannelTransaction::may_begin_commit() {
+  const QueueEndpoint* unavailable = deliveries_.find_unavailable_kept();
+  for (auto& [uid, was_unavailable] : queues_) {
+    const auto queue = channel_.broker().queues().endpoint(uid);
+    if (!queue && was_unavailable) {
+      channel_.error(ReplyCode::internal_error,
+                     "nothing was committed: a queue was deleted while it was unavailable",
+                     amqp::TxCommit::kId);
+      return false;
+    }
+    was_unavailable = queue && !queue->takes_publishes();
+    if (was_unavailable) unavailable = queue.get();
+  }
+  if (unavailable == nullptr) return true;
+  const Error error = channel_.error_of(QueueError::home_down, unavailable->def());
+  if (is_outage(error) && channel_.retries(error)) return false;
+  if (!channel_.attempt().outage_since) return true;
+  channel_.error(ReplyCode::internal_error, "nothing was committed: " + error.text,
+                 amqp::TxCommit::kId);
+  return false;
 }
 
 /// Applies the deferred publishes, and the settlements when every queue has stored those. A failed
 /// commit therefore returns its deliveries to their queues.
 void ChannelTransaction::on_commit() {
-  if (waits_for_queues()) return;
+  if (!may_begin_commit()) return;
   queues_.clear();
   charge_.release(charge_.bytes());
   failure_ = Failure::none;

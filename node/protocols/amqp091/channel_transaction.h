@@ -4,7 +4,7 @@
 
 #include <cstdint>
 #include <functional>
-#include <set>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -50,7 +50,7 @@ class ChannelTransaction {
   enum class Stage : std::uint8_t { idle, publishing, published, settling, settled };
   enum class Failure : std::uint8_t { none, refused, outage };
 
-  bool waits_for_queues();
+  bool may_begin_commit();
   void publish_some();
   void wait_for_room();
   void settle();
@@ -63,7 +63,8 @@ class ChannelTransaction {
   TransactionCharge charge_;
   bool on_{false};
   KeptPublishes publishes_;
-  std::set<metadata::QueueUid> queues_;   // of those messages, until the commit begins
+  // The queues of those messages, and whether the waiting commit has found each one unavailable.
+  std::map<metadata::QueueUid, bool> queues_;
   std::uint32_t waiting_{0};              // outstanding answers for the current commit
   std::vector<PublishBatchRef> batches_;  // of the commit under way
   std::function<void()> done_;

@@ -62,8 +62,13 @@ bool Connection::paused() const {
          waiting_.front(kCloseChannel) != nullptr;
 }
 
+void Connection::hold(std::uint16_t channel, std::size_t kept_bytes) {
+  busy_channels_[channel] += kept_bytes;
+  waiting_.add_bytes(kept_bytes);
+}
+
 void Connection::go_on(std::uint16_t channel) {
-  busy_channels_.erase(channel);
+  if (const auto busy = busy_channels_.extract(channel)) waiting_.remove_bytes(busy.mapped());
   touch();
 }
 

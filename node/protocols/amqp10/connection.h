@@ -6,7 +6,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -41,7 +40,8 @@ class Connection final : public broker::ClientSession {
     touch();
   }
   /// Marks the frame of a channel as unfinished until the matching go_on().
-  void hold(std::uint16_t channel = 0) { busy_channels_.insert(channel); }
+  /// `kept_bytes` is the size of a message that stays in memory meanwhile.
+  void hold(std::uint16_t channel = 0, std::size_t kept_bytes = 0);
   void go_on(std::uint16_t channel = 0);
   /// Closes the connection with this error.
   void fail(Fault fault);
@@ -112,7 +112,7 @@ class Connection final : public broker::ClientSession {
   OutputBuffer output_;
   std::string scratch_;
   State state_{State::sasl_header};
-  std::set<std::uint16_t> busy_channels_;
+  std::map<std::uint16_t, std::size_t> busy_channels_;  // with the bytes that each keeps
   broker::WaitingFrames waiting_{*this};
   bool client_closed_{false};
   bool framing_lost_{false};  // the rest of the input is discarded

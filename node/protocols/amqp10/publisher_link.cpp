@@ -153,7 +153,7 @@ void PublisherLink::publish(std::string_view payload, DeliveryId id, broker::Att
   const Result<void> begun =
       routed ? writer.begin(message.props(), message.body_size(), message.native()) : routed;
   if (!begun) [[unlikely]] {
-    if (!owner) attempt.kept_bytes = payload.size();
+    attempt.kept_bytes = payload.size();
     if (caller().may_retry(begun.error(), attempt))
       return caller().retry(begun.error(), attempt, publish_later(payload, id, owner));
     if (const Error error = final_error(caller(), begun.error(), attempt);
@@ -186,7 +186,7 @@ void PublisherLink::move_body(const Owner& owner, DeliveryId id, std::string_vie
 
 broker::Caller::Retry PublisherLink::publish_later(std::string_view payload, DeliveryId id,
                                                    Owner owner) {
-  session().hold();
+  session().hold(payload.size());
   if (!owner) owner = std::make_shared<const std::string>(payload);
   return [this, id, owner = std::move(owner)](broker::Attempt next) {
     session().go_on();

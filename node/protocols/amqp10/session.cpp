@@ -122,8 +122,8 @@ void Session::alarm_changed() {
 
 // ---- the turn -----------------------------------------------------------------------------------
 
-void Session::hold() {
-  if (!std::exchange(holds_, true)) connection_.hold(channel_);
+void Session::hold(std::size_t kept_bytes) {
+  if (!std::exchange(holds_, true)) connection_.hold(channel_, kept_bytes);
 }
 
 void Session::go_on() {

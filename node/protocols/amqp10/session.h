@@ -69,7 +69,7 @@ class Session final {
   /// Has Link::flush called at the end of the turn.
   void want_flush(std::uint32_t handle);
   /// As Connection::hold and go_on, but the end of the session also ends the hold.
-  void hold();
+  void hold(std::size_t kept_bytes = 0);
   void go_on();
   /// Ends the session with this error.
   void fail(const Fault& fault);

@@ -50,7 +50,7 @@ struct MqttContext {
   bool has_no_local{false};                    ///< a subscription has the option no-local
   MqttRetainedWalks* retained_walks{nullptr};  ///< set while the connection has a subscriber
   std::optional<MqttFailure> failure;
-  bool awaits_majority{false};         ///< the next packet would change the stored session
+  bool awaits_majority{false};         ///< the next packet would change the metadata
   std::optional<Millis> outage_since;  ///< the beginning of that wait
 };
 

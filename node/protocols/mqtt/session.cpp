@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "node/broker/memory/client_rooms.h"
 
 namespace warren::broker {
 
@@ -16,14 +17,11 @@ namespace {
 constexpr ProtocolNames kMqttBeforeConnect{"MQTT", "MQTT", "mqtt311", "mqtt"};
 constexpr ProtocolNames kWebMqttBeforeConnect{"Web MQTT", "Web MQTT", "mqtt311", "mqtt"};
 
-/// Each step of QoS 2 changes a stored session. Returns true if the packet must be offered again,
-/// because it waits for the majority before it begins.
-bool qos2_step_waits(MqttContext& context, std::size_t packet_bytes) {
-  if (!context.handle.outlives() || !context.broker().env().lacks_majority()) {
-    context.outage_since.reset();
-    return false;
-  }
-  const Error error = make_error(Errc::unavailable, "no_majority: the session cannot be stored");
+/// A retained message, and each step of QoS 2 in a stored session, changes the metadata. Returns
+/// true if the packet must be offered again, because it waits for the majority before it begins.
+bool waits_for_majority(MqttContext& context, std::size_t packet_bytes) {
+  if (!context.broker().env().lacks_majority()) return false;
+  const Error error = make_error(Errc::unavailable, "no_majority: the packet cannot be stored");
   const Attempt attempt{.kept_bytes = packet_bytes, .outage_since = context.outage_since};
   if (!context.caller.outage_wait.admits(error, attempt)) return false;
   context.awaits_majority = true;
@@ -59,6 +57,15 @@ MqttSession::~MqttSession() {
 // ----------------------------------------------------------------------------------------
 
 bool MqttSession::paused() const {
+  // may_gather() can need more input before it takes the last kept bytes.
+  constexpr std::size_t kPacketHeadMax = 2048;
+  if (!waiting_ || finished()) return is_blocked();
+  if (waiting_->is_full()) return true;
+  if (!is_blocked()) return waiting_->bytes().size() > kPacketHeadMax;
+  return gate_ != PublishGate::open || disconnects_ || hold.waits != 0 || hold.stops_reading;
+}
+
+bool MqttSession::is_blocked() const {
   if (state_ != ClientState::running) return state_ == ClientState::opening;
   return gate_ != PublishGate::open || disconnects_ || context_->failure ||
          context_->awaits_majority || (publisher_ && publisher_->waits()) ||
@@ -71,8 +78,32 @@ std::size_t MqttSession::on_bytes(std::string_view bytes, Millis now) {
     note_first_byte();
   }
   timers_.heard(now);
+  if (!waiting_) return handle_input(bytes);
+  if (finished() || paused()) return 0;
+  const std::size_t taken = waiting_->keep(bytes, gathered_header_.body_size - gathered_.size());
+  if (taken != 0) touch();
+  return taken;
+}
+
+/// Begins to keep the input when a request waits for an outage, and handles that input afterwards.
+void MqttSession::handle_waiting_input() {
+  constexpr std::size_t kSliceBytes = 16 << 10;
+  if (is_blocked()) {
+    if (!waiting_ && broker().clients().rooms().requests().has_request_of(id()))
+      waiting_ = std::make_unique<MqttWaitingInput>(*this, version_);
+    return;
+  }
+  if (!waiting_ || finished() || !passes(admission().command())) return;
+  const std::size_t done = handle_input(waiting_->bytes().substr(0, kSliceBytes));
+  broker().flow().count_bytes(done);
+  waiting_->remove_prefix(done);
+  if (done != 0) touch();
+  if (waiting_->bytes().empty() && !is_blocked()) waiting_.reset();
+}
+
+std::size_t MqttSession::handle_input(std::string_view bytes) {
   std::size_t done = 0;
-  while (!finished() && !paused() && done < bytes.size()) {
+  while (!finished() && !is_blocked() && done < bytes.size()) {
     const std::string_view rest = bytes.substr(done);
     if (gathered_header_.header_size != 0) {
       done += gather(rest);
@@ -91,9 +122,9 @@ std::size_t MqttSession::on_bytes(std::string_view bytes, Millis now) {
       break;
     }
   }
-  was_paused_ = was_paused_ || paused();
-  if (publisher_ && !finished()) publisher_->end_read(!paused());
-  if (!output_.empty() || was_paused_) touch();
+  was_paused_ = was_paused_ || is_blocked();
+  if (publisher_ && !finished()) publisher_->end_read(!is_blocked());
+  if (waiting_ ? is_blocked() : !output_.empty() || was_paused_) touch();
   return done;
 }
 
@@ -155,7 +186,9 @@ bool MqttSession::take_packet(const mqtt::FixedHeader& header, std::string_view 
   if (header.type == PacketType::publish) [[likely]] {
     mqtt::Publish publish;
     verdict = mqtt::decode_publish(header.flags, body, version_, publish);
-    if (!verdict && publish.qos == 2 && qos2_step_waits(*context_, body.size())) return false;
+    if (!verdict && (publish.retain || (publish.qos == 2 && context_->handle.outlives())) &&
+        waits_for_majority(*context_, body.size()))
+      return false;
     const bool gathered = body.data() == gathered_.data();
     if (!verdict) return publisher().on_publish(publish, gathered ? &gathered_ : nullptr);
   } else {
@@ -187,8 +220,8 @@ mqtt::Verdict MqttSession::take_control_packet(PacketType type, std::string_view
   }
   mqtt::Acknowledgement ack;
   if (auto verdict = mqtt::decode_acknowledgement(body, version_, ack)) return verdict;
-  if ((type == PacketType::pubrel || type == PacketType::pubrec) &&
-      qos2_step_waits(*context_, body.size()))
+  if ((type == PacketType::pubrel || type == PacketType::pubrec) && context_->handle.outlives() &&
+      waits_for_majority(*context_, body.size()))
     taken = false;
   else if (type == PacketType::pubrel)
     taken = publisher().on_pubrel(ack.id);
@@ -238,14 +271,16 @@ void MqttSession::flush() {
   if (state_ == ClientState::running) {
     if (subscriber_ && !disconnects_) subscriber_->flush();
     if (publisher_) publisher_->flush();
-    if (was_paused_ && !paused()) {
+    if (was_paused_ && !is_blocked()) {
       take_gathered();
       if (publisher_ && !finished()) publisher_->end_read(false);
     }
+    handle_waiting_input();
     if (const auto failure = context_->failure) fail(failure->reason, failure->text);
     if (disconnects_) finish_disconnect();
   }
-  if (std::exchange(was_paused_, paused()) && !paused() && !finished()) driver_.want_read();
+  if (std::exchange(was_paused_, is_blocked() || waiting_ != nullptr) && !paused() && !finished())
+    driver_.want_read();
   if (!output_.empty() || finished()) driver_.want_write();
 }
 
@@ -262,6 +297,7 @@ void MqttSession::tick() {
   if (due == Due::silence)
     return fail(Reason::keep_alive_timeout, "the keep-alive interval has passed",
                 LogLevel::warning);
+  if (context_->outage_since && !broker().env().lacks_majority()) context_->outage_since.reset();
   if (subscriber_) subscriber_->tick();
   close_if_expired();
 }

@@ -12,6 +12,7 @@
 #include "node/protocols/mqtt/context.h"
 #include "node/protocols/mqtt/publisher.h"
 #include "node/protocols/mqtt/subscriber.h"
+#include "node/protocols/mqtt/waiting_input.h"
 
 namespace warren::broker {
 
@@ -62,6 +63,10 @@ class MqttSession final : public ClientSession {
   void on_session_opened(bool present);
 
   void resume_deliveries() override;
+  /// Whether the next packet cannot be handled now.
+  bool is_blocked() const;
+  std::size_t handle_input(std::string_view bytes);
+  void handle_waiting_input();
   bool read_header(std::string_view bytes, mqtt::FixedHeader& header);
   bool may_gather(const mqtt::FixedHeader& header, std::string_view body);
   std::size_t gather(std::string_view bytes);
@@ -94,6 +99,7 @@ class MqttSession final : public ClientSession {
   std::unique_ptr<MqttContext> context_;  // from the login on
   std::unique_ptr<MqttPublisher> publisher_;
   std::unique_ptr<MqttSubscriber> subscriber_;
+  std::unique_ptr<MqttWaitingInput> waiting_;
 };
 
 }  // namespace warren::broker

@@ -208,9 +208,7 @@ void MqttSession::on_session_opened(bool present) {
   const std::unique_ptr<Opening> opening = std::move(opening_);
   mqtt::write_connack(output_, version_, Reason::success, present, opening->connack_properties);
   state_ = ClientState::running;
-  // A PINGREQ is not read while a request waits, and the client must not miss its answer.
-  context_->caller.outage_wait.set_limit(keep_alive_s_ == 0 ? OutageWait::kNoOwnLimit
-                                                            : Millis{keep_alive_s_} * 500);
+  context_->caller.outage_wait.set_limit(OutageWait::kNoOwnLimit);
   owner_stamp = context_->handle.stamp();
   timers_.set_heartbeats(broker().steady_ms(), 0, Millis{keep_alive_s_} * 1500);
   if (present) subscriber().restore();

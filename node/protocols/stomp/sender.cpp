@@ -1,5 +1,6 @@
 #include "node/protocols/stomp/sender.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -20,7 +21,6 @@ Sender::Sender(Connection& connection, broker::Caller& caller, DestinationQueues
 }
 
 void Sender::on_send(bool is_awaited, std::size_t transaction_bytes) {
-  is_awaited_ = is_awaited;
   transaction_bytes_ = transaction_bytes;
   const Frame& frame = connection_.frame();
   writer_.set_unconfirmed(!is_awaited && frame.find("receipt") == nullptr);
@@ -63,12 +63,7 @@ void Sender::publish(broker::Attempt attempt) {
       writer_.route(destination_.exchange, destination_.key, broker::IfUnroutable::drop);
   // The receipt of any later frame covers this message too.
   if (begun && writer_.needs_catch_up(attempt, true)) return caller_.catch_up(attempt, again);
-  attempt.kept_bytes = transaction_bytes_;
-  // A commit waits before it sends a message. If it cannot wait at all, its receipt is refused.
-  if (begun && is_awaited_)
-    if (auto sure = writer_.check_confirmable();
-        !sure && (attempt.outage_since || caller_.may_retry(sure.error(), attempt)))
-      begun = std::move(sure);
+  attempt.kept_bytes = std::max(transaction_bytes_, body.size());
   if (begun) begun = writer_.begin(amqp::encode_properties(properties_), body.size());
   if (!begun) {
     if (caller_.may_retry(begun.error(), attempt))

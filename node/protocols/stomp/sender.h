@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "node/clients/message_writer.h"
+#include "node/protocols/stomp/commit_check.h"
 #include "node/protocols/stomp/consumers.h"
 #include "node/protocols/stomp/receipts.h"
 
@@ -21,6 +22,7 @@ class Sender {
   /// Returns true if the SEND whose head has been read goes to a held queue. `go_on` is then called
   /// when the question should be asked again.
   bool waits_before_body(std::function<void()> go_on);
+  CommitCheck& commit_check() { return commit_check_; }
   broker::MessageWriter& writer() { return writer_; }
   const broker::MessageWriter& writer() const { return writer_; }
 
@@ -36,7 +38,7 @@ class Sender {
   broker::MessageWriter writer_;
   Destination destination_;           // of the current frame
   amqp::BasicProperties properties_;  // likewise
-  bool is_awaited_{false};
+  CommitCheck commit_check_{connection_, caller_, writer_};
   std::size_t transaction_bytes_{0};
 };
 

@@ -234,6 +234,8 @@ void Session::end_transaction() {
   frames.splice(frames.end(), acknowledgements);
   frames.emplace_back(frame_).borrowed_body = {};  // for its receipt
   committed_ = std::move(frames);
+  if (awaits_messages(committed_))
+    channel_->sender.commit_check().begin(committed_, channel_->transactions.ended_bytes());
   end_frame();
 }
 
@@ -250,10 +252,15 @@ bool Session::may_apply(const Frame& committed) {
 void Session::apply_committed() {
   while (state_ == State::running && !busy_ && !committed_.empty() &&
          may_apply(committed_.front())) {
+    busy_ = true;
+    if (CommitCheck& check = channel_->sender.commit_check(); check.is_running()) {
+      broker().flow().count_bytes(kFrameCostBytes);
+      check.step([this] { end_frame(); });
+      continue;
+    }
     frame_ = std::move(committed_.front());
     committed_.pop_front();
     broker().flow().count_bytes(frame_.body().size() + kFrameCostBytes);
-    busy_ = true;
     dispatch(true);
   }
 }

@@ -151,6 +151,13 @@ metadata::QueueUid Consumers::stream_of(std::uint8_t id) const {
   return found == subscriptions_.end() ? 0 : found->second.stream->def().uid;
 }
 
+metadata::QueueUid Consumers::stream_given_up_by(std::uint32_t correlation) const {
+  for (const auto& [id, each] : subscriptions_)
+    if (!each.active && each.update && each.update->correlation == correlation)
+      return each.stream->def().uid;
+  return 0;
+}
+
 void Consumers::stop() {
   subscriptions_.clear();
   context_.caller.note_consumers(0);
@@ -254,12 +261,11 @@ void Consumers::on_update_answer() {
 
 // ---- time, and streams that are lost ------------------------------------------------------------
 
-void Consumers::tick(Millis now) {
+void Consumers::tick(Millis now, bool answers_wait) {
   const bool lag_is_due = now - lag_asked_ms_ >= kLagRefreshMs;
   if (lag_is_due) lag_asked_ms_ = now;
   for (auto& [id, subscription] : subscriptions_) {
-    // The answer cannot be read while the connection is paused.
-    if (subscription.update && context_.session.paused()) subscription.update->sent_ms = now;
+    if (subscription.update && answers_wait) subscription.update->sent_ms = now;
     if (subscription.update && now - subscription.update->sent_ms > kUpdateAnswerMs)
       return context_.session.close(broker::CloseReason::by_operator,
                                     "the client did not answer ConsumerUpdate within 60 s");

@@ -27,11 +27,13 @@ class Consumers {
 
   /// The uid of a subscription's stream; 0 if there is no such subscription.
   metadata::QueueUid stream_of(std::uint8_t id) const;
+  /// The uid of the stream that the answer to this ConsumerUpdate gives up; 0 = none.
+  metadata::QueueUid stream_given_up_by(std::uint32_t correlation) const;
   void set_deliver_version(std::uint16_t version) { deliver_version_ = version; }
   /// The connection's output has room again.
   void resume();
-  /// May close the session.
-  void tick(Millis now);
+  /// May close the session. `answers_wait` says that the node delays answers to ConsumerUpdate.
+  void tick(Millis now, bool answers_wait);
   /// Ends all subscriptions without telling the client.
   void stop();
 

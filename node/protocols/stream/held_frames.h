@@ -3,6 +3,7 @@
 // metadata lease, only the frames that keep consumers going pass. Behind an unfinished command, all
 // frames pass that concern other streams, publishers and subscriptions.
 
+#include <list>
 #include <optional>
 #include <string_view>
 
@@ -22,13 +23,21 @@ class HeldFrames {
 
   /// Returns true if the frame must wait. It has been copied then.
   bool keep(std::string_view frame, Millis arrived_ms);
-  /// Returns the oldest frame if it may be handled now.
+  /// Returns a frame that depends on no open command and on no earlier frame.
   std::optional<Frame> take();
   /// Whether the connection must not be read until frames have been taken.
   bool stops_reading() const;
+  bool has_update_answer() const { return update_answers_ != 0; }
   void tick();
 
  private:
+  /// Frames for the same streams. They wait for each earlier group that shares a subject.
+  struct Group {
+    broker::WaitingFrames::ChannelId channel{0};
+    Subjects subjects;
+  };
+
+  Group& group_for(Subjects subjects);
   bool begins_to_wait(std::string_view frame);
   bool must_wait(std::string_view frame);
   bool awaits_commands() const;
@@ -39,7 +48,9 @@ class HeldFrames {
   const Publishers& publishers_;
   const Consumers& consumers_;
   broker::WaitingFrames frames_{context_.session};
-  Subjects subjects_;  // of those frames, and of the commands that they have waited for
+  std::list<Group> groups_;  // none is empty
+  broker::WaitingFrames::ChannelId next_channel_{0};
+  std::size_t update_answers_{0};
   bool waits_{false};  // a Publish frame waits for its stream
 };
 

@@ -79,25 +79,45 @@ void Queries::ask() {
       return context_.respond(frame);
     }
     const bool named = command.key != Key::stream_stats && is_reference(command.text);
-    const auto answer =
-        [this, key = command.key, correlation = command.correlation,
-         reference = std::string(named ? command.text : "")](const Result<StreamFacts>& facts) {
-          --open_;
-          FrameWriter frame =
-              answer_to_query(key, correlation, reference,
-                              facts ? Code::ok : code_of(facts.error()), facts ? &*facts : nullptr);
-          if (!context_.caller.closed()) context_.send(frame);
-        };
     ++open_;
-    StreamHandle& handle = context_.handle_of(stream);
-    if (!named)
-      handle.stats(answer);
-    else if (command.key == Key::query_publisher_sequence)
-      handle.query_and_fence(command.text, answer);
-    else
-      handle.query(command.text, answer);
+    ask_leader({command.key, command.correlation, stream, std::string(named ? command.text : "")},
+               {});
     context_.end_command();
   });
+}
+
+void Queries::ask_leader(const Query& query, broker::Attempt attempt) {
+  const auto answer = [this, query, attempt](const Result<StreamFacts>& facts) {
+    answer_or_wait(query, facts, attempt);
+  };
+  StreamHandle& handle = context_.handle_of(query.stream);
+  if (query.reference.empty())
+    handle.stats(answer);
+  else if (query.key == Key::query_publisher_sequence)
+    handle.query_and_fence(query.reference, answer);
+  else
+    handle.query(query.reference, answer);
+}
+
+void Queries::repeat(const Query& query, broker::Attempt attempt) {
+  Result<void> allowed = context_.caller.may_read(query.stream->def().name);
+  if (allowed && !context_.exists(*query.stream))
+    allowed = make_error(Errc::not_found, "the stream is deleted");
+  allowed ? ask_leader(query, attempt) : answer_or_wait(query, allowed.error(), attempt);
+}
+
+void Queries::answer_or_wait(const Query& query, const Result<StreamFacts>& facts,
+                             broker::Attempt attempt) {
+  const broker::Caller& caller = context_.caller;
+  if (!facts && !caller.closed() && facts.error().code != Errc::not_found &&
+      caller.may_retry(facts.error(), attempt))
+    return caller.retry(facts.error(), attempt,
+                        [this, query](broker::Attempt next) { repeat(query, next); });
+  --open_;
+  FrameWriter frame =
+      answer_to_query(query.key, query.correlation, query.reference,
+                      facts ? Code::ok : code_of(facts.error()), facts ? &*facts : nullptr);
+  if (!caller.closed()) context_.send(frame);
 }
 
 }  // namespace warren::stream_protocol

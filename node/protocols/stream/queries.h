@@ -3,6 +3,7 @@
 // an answer is awaited.
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 #include "node/protocols/stream/context.h"
@@ -25,6 +26,17 @@ class Queries {
  private:
   static constexpr std::size_t kOpenMax = 256;
 
+  struct Query {
+    Key key;
+    std::uint32_t correlation;
+    Stream stream;
+    std::string reference;  ///< empty for the statistics
+  };
+
+  void ask_leader(const Query& query, broker::Attempt attempt);
+  void repeat(const Query& query, broker::Attempt attempt);
+  void answer_or_wait(const Query& query, const Result<StreamFacts>& facts,
+                      broker::Attempt attempt);
   void on_offset_answer(std::string_view stream, bool stored);
   /// StoreOffset has no response, so only the log can tell.
   void warn_of_lost_offset(std::string_view stream, std::string_view reason);

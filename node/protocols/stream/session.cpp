@@ -440,7 +440,7 @@ void Session::tick() {
   if (parts_->queries.idle()) parts_->context.forget_deleted_streams();
   parts_->publishers.resend_held();
   parts_->held.tick();
-  parts_->consumers.tick(broker().steady_ms());
+  parts_->consumers.tick(broker().steady_ms(), paused() || parts_->held.has_update_answer());
   close_if_expired();
 }
 

@@ -4,6 +4,7 @@
 #include "node/clients/fault_response.h"
 #include "node/clients/waiting_frames.h"
 #include "tests/node/broker/broker_fixture.h"
+#include "tests/node/queues/pipe/pipe_fixture.h"
 
 namespace warren::broker::test {
 namespace {
@@ -163,6 +164,17 @@ TEST_F(OutageWaitTest, WaitingFramesCountInTheBudgetAndHaveALimit) {
   EXPECT_EQ(input.used(), 0U);
 }
 
+TEST_F(OutageWaitTest, TheMessageOfAWaitingRequestCountsLikeItsFrames) {
+  Client& client = connect().session();
+  const std::size_t size = waiting_bytes_max(client);
+  WaitingFrames frames(client);
+  frames.add_bytes(size);
+  EXPECT_TRUE(frames.is_full());
+  EXPECT_EQ(broker_->memory().account(MemoryUse::unread_input).used(), size);
+  frames.remove_bytes(size);
+  EXPECT_FALSE(frames.is_full());
+}
+
 TEST_F(OutageWaitTest, OnlyASlowOrWaitingRequestIsOvertaken) {
   TestClient& client = connect();
   WaitingFrames frames(client.session());
@@ -174,6 +186,49 @@ TEST_F(OutageWaitTest, OnlyASlowOrWaitingRequestIsOvertaken) {
   EXPECT_FALSE(frames.allows_overtaking());
   declare_without_majority(client);
   EXPECT_TRUE(frames.allows_overtaking());
+}
+
+/// A commit on node 1 waits, because one of its two queues is on a node that is down.
+class WaitingCommitTest : public ClusterTest {
+ protected:
+  static constexpr Millis kLimitMs = 20'000;
+
+  TestClient& begin_commit() {
+    broker(1).clients().rooms().requests().set_limit(kLimitMs);
+    queue_on(1, "near", false);
+    queue_on(2, "far", false);
+    TestClient& client = client_on(1);
+    ask(client, amqp::TxSelect{});
+    publish(client, "near", "m");
+    publish(client, "far", "m");
+    settle();
+    part(1, 2);
+    give_up(1, 2);
+    client.send(1, amqp::TxCommit{});
+    settle();
+    EXPECT_TRUE(client.receive().empty());
+    return client;
+  }
+  void repeat_after(Millis time) {
+    node(1).env->clock.advance(time);
+    broker(1).clients().rooms().requests().tick();
+    settle();
+  }
+};
+
+TEST_F(WaitingCommitTest, ACommitThatHasWaitedInVainPublishesNothing) {
+  TestClient& client = begin_commit();
+  repeat_after(kLimitMs);
+  EXPECT_EQ(closed_with(client.receive()), 541);
+  EXPECT_EQ(ready_on(1, "near"), 0U);
+}
+
+TEST_F(WaitingCommitTest, ACommitFailsIfItsQueueIsDeletedDuringTheWait) {
+  TestClient& client = begin_commit();
+  everywhere(metadata::DeleteQueue{"/", "far", broker(1).catalogue().find_queue("/", "far")->uid});
+  repeat_after(kLimitMs / 2);
+  EXPECT_EQ(closed_with(client.receive()), 541);
+  EXPECT_EQ(ready_on(1, "near"), 0U);
 }
 
 }  // namespace

@@ -250,7 +250,9 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
   const bool lasts = !former ? has_queue
                      : held  ? former->expiry_s > 0
                              : !ends_.has_ended(*entry, *former, waited_ms);
-  opening.present = lasts && !connect.clean_start &&
+  // An earlier claim of this connection may have been stored although it reported a failure.
+  const bool is_own_creation = former && former->stamp == connection->stamp && !opening.present;
+  opening.present = lasts && !is_own_creation && !connect.clean_start &&
                     !(former && ends_.deleted_queues().has_lost_all(*entry, *former));
 
   const std::string key = session_key(connect.client_id);

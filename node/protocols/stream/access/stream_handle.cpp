@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/error_cause.h"
 #include "node/protocols/stream/access/unconfirmed_packs.h"
 #include "node/queues/stream/offset_origin.h"
 
@@ -20,7 +21,7 @@ using QueryDone = std::function<void(Result<StreamFacts>)>;
 Error query_failure(broker::QueueError error) {
   if (error == broker::QueueError::gone)
     return make_error(Errc::not_found, "the stream is deleted");
-  return make_error(Errc::unavailable, "the stream has no leader");
+  return make_error(Errc::unavailable, "the stream has no leader", Cause::queue_unreachable);
 }
 
 bool ids_ascend(std::span<const PublishedEntry> entries) {
@@ -117,7 +118,8 @@ class StreamHandle::State final : public broker::Publisher,
     // A client would give the ids of the held entries to other messages.
     const auto packs = named.find(reference);
     if (packs != named.end() && packs->second.held_bytes() != 0)
-      return done(make_error(Errc::unavailable, "the stream has not stored earlier messages"));
+      return done(make_error(Errc::unavailable, "the stream has not stored earlier messages",
+                             Cause::queue_unreachable));
     if (!fences || !has_fences()) return ask({reference}, done);
     const auto note_fence = [this, reference, done](Result<StreamFacts> facts) {
       if (facts) note_own_fence(reference, facts->fence_ms);

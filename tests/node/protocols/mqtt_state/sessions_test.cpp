@@ -226,6 +226,30 @@ TEST_F(MqttStateTest, AConnectionWaitsForTheMajorityAndYieldsToANewerOneMeanwhil
   EXPECT_EQ(moving->displaced, Displaced::taken_over);
 }
 
+TEST_F(MqttStateTest, ARepeatedClaimDoesNotTakeItsOwnEntryForAPresentSession) {
+  std::function<void()> repeat;
+  Connect wanted = persistent("a");
+  wanted.waits_after = [&repeat](const Error&, const std::function<void()>& again) {
+    repeat = again;
+    return true;
+  };
+  env_of(2).is_busy = true;
+  const auto device = dial(2, std::move(wanted));
+  settle();
+  for (auto& proposal : env_of(2).backlog)
+    proposal.second = [done = proposal.second](const std::vector<Result<void>>& results) {
+      done(std::vector<Result<void>>(results.size(), make_error(Errc::timeout, "no answer")));
+    };
+  env_of(2).work_off_backlog();
+  run(1'000);
+  ASSERT_TRUE(repeat);
+  ASSERT_EQ(entries(), 1);
+  repeat();
+  run(1'000);
+  ASSERT_TRUE(device->is_open());
+  EXPECT_FALSE(present(device));
+}
+
 TEST_F(MqttStateTest, ADisconnectWithoutAMajorityIsCommittedLater) {
   const auto device = connect(2, with_will({"/", "a"}, "never"));
   node(2).env->majority = false;
