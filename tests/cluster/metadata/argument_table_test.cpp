@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/feature_list.h"
 #include "cluster/metadata/equivalence.h"
 
 namespace warren::metadata {
@@ -48,12 +49,12 @@ TEST(ArgumentTable, a_later_argument_is_compared_once_its_flag_is_enabled) {
   const QueueArgument row{.name = "x-new",
                           .types = kEvery,
                           .values = {},
-                          .compared = {kNotStream, "new_argument"},
+                          .compared = {kNotStream, Feature::extended_arguments},
                           .decides = {}};
   ClusterDef cluster;
   cluster.flags = {"another"};
   EXPECT_FALSE(is_compared(row, QueueType::classic, cluster));
-  cluster.flags.emplace_back("new_argument");
+  cluster.flags.emplace_back("extended_arguments");
   EXPECT_TRUE(is_compared(row, QueueType::classic, cluster));
   EXPECT_FALSE(is_compared(row, QueueType::stream, cluster));
 }
