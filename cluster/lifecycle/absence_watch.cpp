@@ -44,10 +44,19 @@ void AbsenceWatch::react(const metadata::MemberDef& member, Absence& absence) {
   using membership::Reaction;
   Member& app = *host_.member();
   const bool may_drop = !absence.drop_proposed && app.leads();
+  // A node that was cut off has had nobody to object, so it asks again before it tells others.
+  if (absence.ended != 0) {
+    const std::size_t heard = heard_members(app).size();
+    absence.is_in_review |= heard > std::exchange(absence.heard_members, heard);
+  }
   // A node that becomes the leader later confirms the end anew, since the member may be back.
-  const bool needs_proof = may_drop || !is_latest(member.id, absence.ended);
+  const bool needs_proof = may_drop || absence.is_in_review || !is_latest(member.id, absence.ended);
   const std::uint64_t ended = needs_proof ? confirm_end(member, absence) : 0;
   const bool has_ended = ended != 0;
+  if (has_ended) {
+    absence.is_in_review = false;
+    absence.heard_members = heard_members(app).size();
+  }
   const membership::Silence silence{host_.now() - absence.since, has_ended};
   const membership::SilenceLimits limits{.suspect_max_ms = host_.options().suspect_max_ms,
                                          .consumer_grace_ms = 0,  // The queues apply it.
@@ -69,7 +78,8 @@ membership::NamedValues<std::uint64_t> AbsenceWatch::proven_ends() const {
   if (host_.member() == nullptr) return ends;
   for (const auto& [id, absence] : absent_) {
     const metadata::MemberDef* member = host_.member()->catalogue().find_member(id);
-    if (member != nullptr && is_latest(id, absence.ended) && !host_.is_connected(raft::NodeId(id)))
+    if (member != nullptr && !absence.is_in_review && is_latest(id, absence.ended) &&
+        !host_.is_connected(raft::NodeId(id)))
       ends.emplace_back(membership::to_hex(member->node_id), absence.ended);
   }
   return ends;

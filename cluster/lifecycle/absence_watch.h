@@ -35,9 +35,11 @@ class AbsenceWatch {
   };
   struct Absence {
     Millis since{0};
-    bool given_up{false};       ///< the app was told that the member is down
-    std::uint64_t ended{0};     ///< the app was told that this incarnation has ended
-    bool drop_proposed{false};  ///< the deletion of its transient queues is under way or done
+    bool given_up{false};          ///< the app was told that the member is down
+    std::uint64_t ended{0};        ///< the app was told that this incarnation has ended
+    bool drop_proposed{false};     ///< the deletion of its transient queues is under way or done
+    std::size_t heard_members{0};  ///< counted at the last tick after the end
+    bool is_in_review{false};      ///< a member has come within reach since the end was confirmed
     std::shared_ptr<Inquiry> inquiry;
   };
 

@@ -86,7 +86,7 @@ def test_a_node_that_another_member_hears_has_not_ended(bed):
     check("the process of node" not in said_by(bed["n1"]), bed["n1"].tail())
     for queue in QUEUES:
         eq(channel.basic_get(queue)[2], b"kept")
-    bed["n3"].kill()  # This shows n1 nothing new, so only the objection of n2 has stood in the way.
+    bed.cut("n2", "n3")  # This gives no new evidence, so only the objection of n2 has stood in the way.
     bed.await_log("n1", "the process of node rabbit@n3 has ended")
 
 
