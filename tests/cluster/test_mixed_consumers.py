@@ -42,6 +42,10 @@ def leader_changes(bed):
         move_leaders(bed, host)
         yield
     bed.power_off(THIRD)
+    survivors = {bed[PREVIOUS].node, bed[CURRENT].node}
+    for host in OTHER:
+        until(lambda h=host: {row.get("leader") for row in bed.rows(h, "list_queues", "leader")} <= survivors,
+              f"{host} knows the new leaders")
     yield
 
 
