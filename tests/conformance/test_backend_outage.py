@@ -174,6 +174,20 @@ def test_mqtt_pings_are_answered_while_a_shared_subscription_and_later_packets_w
 
 
 @case(**NEW)
+def test_an_mqtt_client_that_disconnects_during_a_wait_loses_no_message(env):
+    site, is_back = _site_that_cannot_check(env, "farewell", "amq.topic")
+    reader, device = site.client(mqtt_wire, "mqtt"), site.client(mqtt_wire, "mqtt")
+    eq([reader.connect("reader").reason, device.connect("device", **ANN).reason], [0, 0])
+    reader.subscribe({"news": 0})
+    device.write(device.publish_packet("news", b"offline") + mqtt_wire.packet(mqtt_wire.DISCONNECT))
+    device.shut()
+    until(lambda: sum(asked.fields.get("name") == "amq.topic" for asked in site.service.asked) > 3,
+          "the check is repeated beyond the next look at the socket")
+    is_back.set()
+    eq(reader.message().payload, b"offline")
+
+
+@case(**NEW)
 def test_a_stomp_commit_sends_nothing_while_one_destination_waits(env):
     site, is_back = _site_that_cannot_check(env, "commit", "amq.topic")
     ch, client = env.ch(), site.client(stomp_wire, "stomp")

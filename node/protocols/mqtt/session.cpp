@@ -65,6 +65,16 @@ bool MqttSession::paused() const {
   return gate_ != PublishGate::open || disconnects_ || hold.waits != 0 || hold.stops_reading;
 }
 
+bool MqttSession::held_in_message() const {
+  return gate_ == PublishGate::alarm || (hold.waits != 0 && paused()) || has_kept_disconnect();
+}
+
+/// Such a client closes its socket at once, but has not given up its waiting packets.
+bool MqttSession::has_kept_disconnect() const {
+  return waiting_ && waiting_->disconnect() &&
+         broker().clients().rooms().requests().has_request_of(id());
+}
+
 bool MqttSession::is_blocked() const {
   if (state_ != ClientState::running) return state_ == ClientState::opening;
   return gate_ != PublishGate::open || disconnects_ || context_->failure ||
@@ -82,6 +92,8 @@ std::size_t MqttSession::on_bytes(std::string_view bytes, Millis now) {
   if (finished() || paused()) return 0;
   const std::size_t taken = waiting_->keep(bytes, gathered_header_.body_size - gathered_.size());
   if (taken != 0) touch();
+  if (const auto last = waiting_->disconnect(); last && last->reason == Reason::success && context_)
+    context_->handle.note_disconnect(Ending::without_will, context_->session_expiry_s);
   return taken;
 }
 

@@ -29,9 +29,8 @@ class MqttSession final : public ClientSession {
   bool trusted() const override { return context_ != nullptr; }
   void tick() override;
   void disconnected(const std::string& why) override;
-  bool held_in_message() const override {
-    return gate_ == PublishGate::alarm || (hold.waits != 0 && paused());
-  }
+  bool held_in_message() const override;
+  bool peer_gone() override { return has_kept_disconnect(); }
 
   // ---- Client
   void flush() override;
@@ -66,6 +65,7 @@ class MqttSession final : public ClientSession {
   /// Whether the next packet cannot be handled now.
   bool is_blocked() const;
   std::size_t handle_input(std::string_view bytes);
+  bool has_kept_disconnect() const;
   void handle_waiting_input();
   bool read_header(std::string_view bytes, mqtt::FixedHeader& header);
   bool may_gather(const mqtt::FixedHeader& header, std::string_view body);

@@ -18,6 +18,7 @@ std::size_t MqttWaitingInput::keep(std::string_view bytes, std::size_t missing) 
         continue;
       }
       ends_connection_ = !is_valid || header.type == mqtt::PacketType::disconnect;
+      if (is_valid && ends_connection_) disconnect_size_ = header.body_size;
       missing_ = is_valid ? header.packet_size() : bytes.size();
     }
     const std::string_view part = bytes.substr(0, missing_);
@@ -32,6 +33,14 @@ std::size_t MqttWaitingInput::keep(std::string_view bytes, std::size_t missing) 
 /// Behind DISCONNECT, a read would find the end of the socket, and the kept packets would be lost.
 bool MqttWaitingInput::is_full() const {
   return (ends_connection_ && missing_ == 0) || bytes().size() >= waiting_bytes_max(session_);
+}
+
+std::optional<mqtt::Disconnect> MqttWaitingInput::disconnect() const {
+  if (!disconnect_size_ || missing_ != 0 || bytes().size() < *disconnect_size_) return std::nullopt;
+  mqtt::Disconnect packet;
+  const std::string_view body = bytes().substr(bytes().size() - *disconnect_size_);
+  if (mqtt::decode_disconnect(body, version_, packet)) return std::nullopt;
+  return packet;
 }
 
 void MqttWaitingInput::remove_prefix(std::size_t count) {
