@@ -121,14 +121,14 @@ std::uint64_t AbsenceWatch::confirm_end(const metadata::MemberDef& member, Absen
   return std::exchange(absence.inquiry, nullptr)->ended;
 }
 
-/// A member that does not answer in time raises no objection.
+/// A slow member delays the verdict. The next inquiry leaves it out if it is suspected by then.
 std::shared_ptr<AbsenceWatch::Inquiry> AbsenceWatch::ask_other_members(
     const membership::EndTestimony& known) {
-  constexpr Millis kPatienceMs = 500, kSoonMs = 100;
+  constexpr Millis kRepeatMs = 1'000, kSoonMs = 100;
   std::set<std::string> others = heard_members(*host_.member());
   others.erase(env_.self_name());
   others.erase(known.name);
-  auto inquiry = std::make_shared<Inquiry>(Inquiry{host_.now() + 2 * kPatienceMs});
+  auto inquiry = std::make_shared<Inquiry>(Inquiry{host_.now() + kRepeatMs});
   const auto conclude = [inquiry, known,
                          soon = host_.now() + kSoonMs](const Host::Answers& answers) {
     membership::EndTestimony testimony = known;
@@ -150,7 +150,7 @@ std::shared_ptr<AbsenceWatch::Inquiry> AbsenceWatch::ask_other_members(
     const auto awaits_it = [&](const auto& entry) { return entry.second.inquiry == inquiry; };
     if (inquiry->ended != 0 && !alive.expired() && std::ranges::any_of(absent_, awaits_it)) tick();
   };
-  host_.ask_members({others.begin(), others.end()}, "node_brief", {}, kPatienceMs,
+  host_.ask_members({others.begin(), others.end()}, "node_brief", {}, 2 * kRepeatMs,
                     conclude_and_react);
   return inquiry;
 }
