@@ -6,6 +6,7 @@ import re
 import resource
 import socket
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import amqp_wire
 from harness import WaitTimeout, case, closes_connection, eq, has, match, until, until_count
@@ -167,8 +168,9 @@ def test_eval_changes_a_setting_for_new_connections(env):
 
 @case(node="alarm")
 def test_not_monitored_while_blocked(env):
-    ch = env.ch(heartbeat=1)
-    with Alarm(env, "disk"):
+    """The client sends no heartbeats, so it must not wait for a tool while it is unblocked."""
+    with Alarm(env, "disk") as alarm, ThreadPoolExecutor(1) as pool:
+        ch = env.ch(heartbeat=1)
         ch.publish("", "nowhere")
         ch.conn.expect(0, "connection.blocked")
         deadline = time.monotonic() + 3.5
@@ -177,8 +179,10 @@ def test_not_monitored_while_blocked(env):
                 ch.conn.pump(left)
             except WaitTimeout:
                 break
-    ch.conn.expect(0, "connection.unblocked")
-    ch.sync()
+        cleared = pool.submit(alarm.clear, "disk")
+        ch.conn.expect(0, "connection.unblocked", timeout=60)
+        ch.sync()
+        cleared.result()
 
 
 @case(node="alarm")

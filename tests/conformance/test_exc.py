@@ -494,6 +494,13 @@ def test_EXC_13_unknown_property(env):
 
 # -- EXC-18, 19: exchanges that the broker feeds ---------------------------------------------------
 
+def _backlog(ch, queue):
+    """Yields the events that are queued already, however many the other tests on the node caused."""
+    ch.publish("", queue)
+    while (m := ch.delivery()).routing_key != queue:
+        yield m
+
+
 @case()
 def test_EXC_18_event_exchange(env):
     """Events appear in amq.rabbitmq.event with the data in headers and an empty body."""
@@ -528,6 +535,8 @@ def test_EXC_18_event_exchange(env):
             "permission.deleted", "user.tags.set", "user.password.changed", "policy.set",
             "policy.cleared"}
     seen = collections.defaultdict(list)
+    for m in _backlog(ch, q):
+        seen[m.routing_key].append(m)
 
     def enough():
         try:
@@ -569,7 +578,7 @@ def test_EXC_18_more_events(env):
     want = {"vhost.created", "vhost.deleted", "vhost.limits.set", "vhost.limits.cleared",
             "topic.permission.created", "topic.permission.deleted", "user.password.cleared",
             "user.authentication.failure"}
-    seen = set()
+    seen = {m.routing_key for m in _backlog(ch, q)}
 
     def enough():
         try:

@@ -297,6 +297,8 @@ def test_the_backend_is_asked_again_before_a_will_is_published(env):
     until(lambda: "the will of MQTT client 'revoked'" in site.node.log_text(), "the will is dropped")
     for number in range(1030):  # more grants than a connection remembers
         allowed.publish(f"other/{number}", qos=0)
+        if number % 20 == 0:  # Each topic costs a request to the backend; one timeout cannot cover all.
+            allowed.ping()
     allowed.ping()
     site.service.answer = lambda _: (500, "")  # A failure does not revoke an earlier grant.
     allowed.shut()

@@ -194,8 +194,9 @@ def test_a_request_of_the_api_has_limited_values_and_properties(env):
         has(answer["reason"], reason)
 
 
-@case(**OURS)
+@case(heavy=True, **OURS)
 def test_the_headers_count_in_the_size_of_a_get(env):
+    """The answer needs much of the memory that all listings of the node share."""
     ch, queue = env.ch(), env.name()
     ch.declare(queue, durable=True)
     env.undo(lambda: env.http("DELETE", f"/api/queues/%2f/{queue}"))
@@ -203,8 +204,9 @@ def test_the_headers_count_in_the_size_of_a_get(env):
     for _ in range(70):
         ch.publish("", queue, props={"headers": {"a": "x" * 130_000}})
     ch.wait_confirms()
-    _, got = env.http("POST", f"/api/queues/%2f/{queue}/get",
-                      {"count": 70, "ackmode": "ack_requeue_false", "encoding": "auto"})
+    status, got = env.http("POST", f"/api/queues/%2f/{queue}/get",
+                           {"count": 70, "ackmode": "ack_requeue_false", "encoding": "auto"})
+    assert status == 200, (status, got)
     eq(len(got), 65)
 
 

@@ -4,7 +4,7 @@ import time
 import urllib.error
 import urllib.request
 
-from amqp_wire import encode_table
+from amqp_wire import ConnectionClosed, encode_table
 from harness import case, closes_channel, closes_connection, eq, has, until
 from node import HTTP_TIMEOUT
 from tokens import Issuer
@@ -129,9 +129,17 @@ def test_CON_32_connection_is_closed_when_the_token_expires(env):
 @case(node="tokens")
 def test_CON_32_update_secret_renews(env):
     issuer = _issuer(env)
-    conn = env.conn(password=issuer.token(lasts=3))
-    _renew(conn, issuer.token(lasts=60))
-    time.sleep(4.5)  # time is the subject
+    renewal = issuer.token(lasts=3600)
+    for lasts in (3, 12, 48):  # On a busy machine, the first token can expire during the set-up.
+        expiry = int(time.time()) + lasts
+        try:
+            conn = env.conn(password=issuer.token(exp=expiry))
+            _renew(conn, renewal)
+            break
+        except ConnectionClosed:
+            if time.time() < expiry or lasts == 48:
+                raise
+    time.sleep(max(0, expiry - time.time()) + 2)  # time is the subject
     conn.channel().declare(exclusive=True)
 
 
