@@ -8,6 +8,18 @@
 
 namespace warren::broker {
 
+namespace {
+
+/// Keeps a large body while the leader has no lease. Reading it again can outlast the next lease,
+/// so it would never be in memory when it may be delivered.
+void spare_if_large(Ledger& ledger, const Run* run) {
+  constexpr std::size_t kLargeBytes = 4 << 20;
+  if (run != nullptr && run->bytes >= kLargeBytes && !ledger.may_leave())
+    ledger.pager().set_spared(true);
+}
+
+}  // namespace
+
 Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settings, QueueHost& host,
                        Ledger& ledger, QueueEndpoint& queue)
     : state_(def, settings, host, ledger, queue),
@@ -111,6 +123,7 @@ bool Dispatcher::deliver_stretch() {
   state_.ledger.pager().read_ahead();
   const Position limit = run == nullptr ? 0 : state_.window.open(state_, &consumers_, *run, head);
   if (limit <= head.first) {
+    spare_if_large(state_.ledger, run);
     state_.waits = true;
     return false;
   }
@@ -303,7 +316,10 @@ bool Dispatcher::try_get(PendingGet& get) {
   Cursor& cursor = state_.cursor_of(head.level);
   Run* run = state_.ledger.open(cursor, head.first);
   RosterKeeper(*this).enter_holder(get.holder);
-  if (run == nullptr || state_.window.open(state_, nullptr, *run, head) <= head.first) return false;
+  if (run == nullptr || state_.window.open(state_, nullptr, *run, head) <= head.first) {
+    spare_if_large(state_.ledger, run);
+    return false;
+  }
   state_.window.note_delivered(1);
   const BlockRef block = run->block;
   const MessageView m(block->data() + run->base + cursor.offset);

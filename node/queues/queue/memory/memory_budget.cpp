@@ -106,11 +106,14 @@ void MemoryBudget::start_reads() {
 
 void MemoryBudget::relieve() {
   constexpr std::size_t kHoldersAtOnce = 64;
+  bool has_spared = false;
   for (std::size_t left = std::min(kHoldersAtOnce, by_use_.size());
        left > 0 && !by_use_.empty() && used_ - used_ / 9 > limit_; --left) {
     BodyHolder& holder = by_use_.front();
     note_use(holder);  // what it cannot give up now must not hide the others
-    if (holder.spared_until_ <= second_) holder.give_up_bodies();
+    // Beyond twice the limit, only one holder is spared.
+    if (holder.spared_until_ <= second_ || (std::exchange(has_spared, true) && used_ / 2 > limit_))
+      holder.give_up_bodies();
     has_relieved_ = true;
   }
   start_reads();

@@ -4,6 +4,28 @@
 namespace warren::broker::test {
 namespace {
 
+/// The log of a leader that can be without its lease.
+class LeasedLog final : public QueueLog {
+ public:
+  explicit LeasedLog(QueueLog& log) : log_(log) {}
+  bool replicated() const override { return true; }
+  bool surely_leads() override { return has_lease; }
+  LogIndex append(std::string head, std::string_view tail, BlockRef keep) override {
+    return log_.append(std::move(head), tail, std::move(keep));
+  }
+  LogIndex append_lazy(std::string head) override { return log_.append_lazy(std::move(head)); }
+  void read(LogIndex index) override { log_.read(index); }
+  void checkpoint(std::vector<std::pair<std::string, std::optional<std::string>>> rows,
+                  LogIndex covers, std::vector<LogIndex> live) override {
+    log_.checkpoint(std::move(rows), covers, std::move(live));
+  }
+
+  bool has_lease{true};
+
+ private:
+  QueueLog& log_;
+};
+
 class ResidentBodiesTest : public ::testing::Test {
  protected:
   static constexpr std::size_t kLimit = 4 << 20;
@@ -13,6 +35,7 @@ class ResidentBodiesTest : public ::testing::Test {
   struct Member {
     FakeHost host;
     FakeLog log;
+    LeasedLog leased{log};
     FakePages pages;
     FakeSink sink;
     std::unique_ptr<Queue> queue;
@@ -102,6 +125,28 @@ class ResidentBodiesTest : public ::testing::Test {
   std::size_t peak_{0};
   int published_{0};
 };
+
+TEST_F(ResidentBodiesTest, OneLargeBodyStaysInMemoryUntilTheLeaseReturns) {
+  constexpr std::size_t kLarge = 5 << 20;
+  for (int n = 0; n < 4; ++n) {
+    Member& member = add_queue();
+    member.queue = std::make_unique<Queue>(member.queue->def(), QueueSettings{}, member.host,
+                                           &member.leased, budget_, options_);
+    member.queue->recovered();
+    publish(member, kLarge);
+    member.leased.has_lease = false;
+  }
+  for (Member& member : members_) subscribe(member, 1);
+  run();
+  EXPECT_EQ(budget_.used() / kLarge, 1U);
+  for (Member& member : members_) {
+    EXPECT_TRUE(member.sink.got.empty());
+    member.leased.has_lease = true;
+    member.queue->on_durable(member.log.last);
+  }
+  run();
+  for (const Member& member : members_) EXPECT_EQ(member.sink.got.size(), 1U);
+}
 
 TEST_F(ResidentBodiesTest, BacklogsAndUnacknowledgedBodiesOfManyQueuesStayWithinTheBound) {
   drain_backlogs(true);
