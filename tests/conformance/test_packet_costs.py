@@ -211,6 +211,20 @@ def test_the_headers_count_in_the_size_of_a_get(env):
 
 
 @case(**OURS)
+def test_a_get_that_is_refused_for_its_query_removes_no_message(env):
+    ch, queue = env.ch(), env.name()
+    ch.declare(queue, durable=True)
+    env.undo(lambda: env.http("DELETE", f"/api/queues/%2f/{queue}"))
+    ch.confirm()
+    ch.publish("", queue, b"kept")
+    ch.wait_confirms()
+    path = f"/api/queues/%2f/{queue}/get?columns="
+    asked = {"count": 1, "ackmode": "ack_requeue_false", "encoding": "auto"}
+    eq(env.http("POST", path + "name," * 257, asked)[0], 400)
+    eq(env.http("POST", path + "payload", asked)[1], [{"payload": "kept"}])
+
+
+@case(**OURS)
 def test_a_list_has_at_most_256_columns(env):
     eq([env.http("GET", "/api/users?columns=" + "name," * count)[0] for count in (256, 257)], [200, 400])
 

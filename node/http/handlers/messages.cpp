@@ -200,6 +200,8 @@ struct Taking : std::enable_shared_from_this<Taking> {
   broker::Settle how{broker::Settle::requeue};
   json::array messages;
   std::optional<AnswerCharge> charge;
+  /// It has no charge of its own, because the answer must not be refused once the messages are settled.
+  std::optional<Listing> listing;
 
   void next() {
     const auto own = held.lock();
@@ -259,7 +261,20 @@ struct Taking : std::enable_shared_from_this<Taking> {
         AuditLine("get_messages").add("vhost", call->at("vhost")).add("name", call->at("name"))
             .add_number("removed", static_cast<std::int64_t>(messages.size())).write(call->node.log(), actor_of(*call));
     }
-    call->list(std::move(messages));
+    call->work("http list", [self = shared_from_this(), at = std::size_t{0}]() mutable { return self->list_message(at++); });
+  }
+
+  /// Answers and returns false if there is no such message.
+  bool list_message(std::size_t at) {
+    if (at < messages.size()) {
+      listing->add(std::move(messages[at].get_object()));
+      return true;
+    }
+    if (const std::string why = listing->beyond_end(); !why.empty()) call->fail(400, "page_out_of_range", why);
+    Response response;
+    response.more = [self = shared_from_this()](std::string& out, const auto&) { return self->listing->next(out); };
+    call->respond(std::move(response));
+    return false;
   }
 };
 
@@ -301,6 +316,9 @@ void get_messages(const CallRef& call) {
     return call->fail(400, "bad_request", "NOT_IMPLEMENTED - get from a stream");
   taking->base64 = encoding == "base64";
   if (const auto most = number("truncate"); most && *most >= 0) taking->truncate = static_cast<std::size_t>(*most);
+  auto query = ListQuery::read(call->request);
+  if (!query) return call->fail(query.error());
+  taking->listing.emplace(std::move(*query), Listing::Order::as_given);
   const auto held = std::make_shared<Taking::Held>(call);
   call->broker().clients().keep(held);
   taking->held = held;
