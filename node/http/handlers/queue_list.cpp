@@ -2,6 +2,7 @@
 // one by one while the answer is written, and other members' rows are requested in batches. The
 // keys and rows of other members come from the cluster-wide lists of node/control.
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <set>
@@ -86,11 +87,19 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
     for (const auto& name : call_->vhosts())
       if (const auto* vhost = catalogue().find_vhost(name)) total_ += vhost->queues.size();
     filtered_ = total_;
+    rank_leaderless();
+    ask_for_keys();
+  }
+
+  /// choose_some() finds them in slices if they are many.
+  void rank_leaderless() {
+    if (!call_->serving() || call_->broker().queues().leaderless().size() >= kStep) return;
+    const std::vector<std::string> vhosts = call_->vhosts();
     for (const auto uid : call_->broker().queues().leaderless())
       if (const auto* def = catalogue().find_queue(uid);
-          def != nullptr && !def->delays && call_->sees(def->vhost))
-        ranking_.add({}, {def->vhost, def->name}, 0);
-    ask_for_keys();
+          def != nullptr && !def->delays && std::ranges::count(vhosts, def->vhost) != 0 &&
+          query_.names.wants(def->name))
+        rank_once(nullptr, def->vhost, def->name);
   }
 
   bool choose_some() {
@@ -104,7 +113,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
                    names_.size() < query_.page_size)
             names_.push_back({def.vhost, name});
           else if (by_figure_ && def.moves() && owner(def) == 0)
-            ranking_.add({}, {def.vhost, name}, 0);
+            rank_once(nullptr, def.vhost, name);
           ++filtered_;
         });
     if (more) return true;
@@ -127,18 +136,24 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
         call_->node, "list_queue_ranks", std::move(args),
         collector(&QueueList::take_key, [self = shared_from_this()](const Collector& got) {
           if (got.error) return self->call_->fail(*got.error);
+          self->rank_leaderless();  // A leader may have been lost meanwhile.
           self->chosen();
         }));
   }
 
   void take_key(const json::object& row) {
     const std::string_view vhost = text_at(row, "vhost"), name = text_at(row, "name");
-    if (const auto* key = row.if_contains("key"))
-      return ranking_.add(sort_key(key), {std::string(vhost), std::string(name)}, 0);
+    if (const auto* key = row.if_contains("key")) return rank_once(key, vhost, name);
     // A member of the first release sends whole rows instead of keys.
     if (call_->sees(vhost) && query_.names.wants(name))
-      ranking_.add(sort_key(find_path(queue_json(row), query_.sort)),
-                   {std::string(vhost), std::string(name)}, 0);
+      rank_once(find_path(queue_json(row), query_.sort), vhost, name);
+  }
+
+  /// A queue whose leader changes meanwhile is named by two members, or also as leaderless.
+  void rank_once(const json::value* key, std::string_view vhost, std::string_view name) {
+    const auto* def = call_->serving() ? catalogue().find_queue(vhost, name) : nullptr;
+    if (def != nullptr && ranked_.insert(def->uid).second)
+      ranking_.add(sort_key(key), {def->vhost, def->name}, 0);
   }
 
   /// The order is final. Drops the rows before the requested page.
@@ -270,6 +285,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
   bool by_figure_{false};
   metadata::VhostWalk<> walk_;
   server::Ranking<char> ranking_;
+  std::set<metadata::QueueUid> ranked_;  ///< only if the order is by a figure
   std::uint64_t total_{0}, filtered_{0};
   std::set<std::string, std::less<>> silent_;  ///< members that did not answer; not asked again
 
