@@ -7,6 +7,7 @@
 
 #include "base/feature_list.h"
 #include "node/clients/subscriptions.h"
+#include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
 namespace {
