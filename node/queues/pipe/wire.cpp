@@ -124,7 +124,7 @@ void put_report(Out& out, const Attachment& report) {
   out.num(subscribers.active);
   out.num(subscribers.count);
   out.num(subscribers.again);
-  for (const bool flag : {subscribers.ever, subscribers.is_draining, report.reports_consumers}) out.u8(flag ? 1 : 0);
+  out.u8(static_cast<std::uint8_t>((subscribers.ever ? 1 : 0) | (subscribers.is_draining ? 2 : 0) | (report.reports_consumers ? 0 : 4)));
   put_holdings(out, report.holdings);
   for (const Holding& holding : report.holdings) {
     out.num(holding.counts + 1U);  // kUnknownCounts becomes 0, which takes one byte.
@@ -139,7 +139,10 @@ Attachment take_report(In& in) {
   subscribers.active = in.num(kHoldersPerSession - 1);
   subscribers.count = static_cast<std::uint32_t>(in.num(kPositionsMax));
   subscribers.again = static_cast<std::uint32_t>(in.num(subscribers.count));
-  for (bool* flag : {&subscribers.ever, &subscribers.is_draining, &report.reports_consumers}) *flag = in.u8() != 0;
+  const std::uint8_t flags = in.u8();
+  subscribers.ever = (flags & 1) != 0;
+  subscribers.is_draining = (flags & 2) != 0;
+  report.reports_consumers = (flags & 4) == 0;
   report.holdings = take_holdings(in);
   for (Holding& holding : report.holdings) {
     holding.counts = static_cast<std::uint32_t>(in.num(UINT32_MAX)) - 1U;
