@@ -45,6 +45,8 @@ TEST(CrowdTest, AKilledNodeIsReplacedAndCatchesUp) {
 
 TEST(CrowdTest, NoPublishIsRefusedWhenRecoveryOutlastsThePatience) {
   play({.queues = 3'000, .slowdown = 100}, [](Crowd& crowd) {
+    crowd.move_all_leaders_to(1);  // The overloaded import scatters them.
+    crowd.await_recovery();
     crowd.kill(1);
     crowd.run(5 * kSecond);
     EXPECT_LT(crowd.leaders_on(2) + crowd.leaders_on(3), 3'000U) << "the recovery is too quick";
