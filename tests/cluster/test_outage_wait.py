@@ -154,6 +154,47 @@ def test_super_streams_mqtt_sessions_and_management_requests_wait_for_the_majori
     eq(manager.receive(responses).properties.subject, "200")
 
 
+@case(oracle=False, weight=18, steady=False, conf=LONG_WAIT_AND_GRACE,
+      env={"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_stream,rabbitmq_prometheus"})
+def test_the_latest_offset_of_each_reference_waits_for_its_stream(bed):
+    wire = stream_wire
+    one_copy = wire.pairs({"queue-leader-locator": "client-local", "initial-cluster-size": "1"})
+    client = stream_client(bed, "n1")
+    eq(stream_client(bed, "n3").code(wire.CREATE, wire.text("away") + one_copy), 1)
+    eq(client.code(wire.CREATE, wire.text("here") + one_copy), 1)
+
+    def query(reference, stream):
+        client.send(wire.QUERY_OFFSET, bytes(4) + wire.text(reference) + wire.text(stream))
+
+    def answer():
+        return client.expect(wire.QUERY_OFFSET | wire.RESPONSE).take("IHQ")[1:]
+    for reference in ("often", "passed"):
+        client.store_offset(reference, "away", 900)
+        query(reference, "away")
+        eq(answer(), (1, 900))
+    bed["n3"].pause()
+    # The node cannot know whether these two have been stored.
+    client.store_offset("once", "away", 3)
+    client.store_offset("passed", "away", 3)
+    until(lambda: outage_metric(bed, "waiting_requests") == 2, "the offsets wait", 60)
+    bed["n3"].kill()
+    for offset in (*range(600), 7):
+        client.store_offset("often", "away", offset)
+    query("often", "away")
+    client.store_offset("often", "here", 5)
+    query("often", "here")
+    eq(answer(), (1, 5), "the other stream goes on")
+    until(lambda: outage_metric(bed, "waiting_requests") == 4, "three offsets and a query wait", 60)
+
+    bed.start("n3")
+    eq(answer(), (1, 7))
+    query("once", "away")
+    eq(answer(), (1, 3))
+    query("passed", "away")
+    eq(answer(), (1, 900), "a possible repetition does not lower an offset")
+    until(lambda: outage_metric(bed, "waiting_requests") == 0, "no request waits")
+
+
 @case(2, oracle=False, weight=8, steady=False, conf="warren.outage_wait = 1000\n")
 def test_a_request_closes_its_connection_when_the_wait_ends(bed):
     bed.power_off("n2")

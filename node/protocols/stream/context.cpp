@@ -128,4 +128,10 @@ bool Context::still_permits(access::Permission permission,
   return allowed || access::is_pending(allowed.error());
 }
 
+Result<void> check_still_readable(const Context& context, const broker::QueueEndpoint& stream) {
+  if (auto allowed = context.caller.may_read(stream.def().name); !allowed) return allowed;
+  if (!context.exists(stream)) return make_error(Errc::not_found, "the stream is deleted");
+  return {};
+}
+
 }  // namespace warren::stream_protocol

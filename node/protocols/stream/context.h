@@ -86,4 +86,7 @@ class Context {
   std::map<metadata::QueueUid, std::unique_ptr<StreamHandle>> handles_;
 };
 
+/// Checks a request again after a wait. Errors: those of Caller::may_read, not_found (deleted).
+Result<void> check_still_readable(const Context& context, const broker::QueueEndpoint& stream);
+
 }  // namespace warren::stream_protocol

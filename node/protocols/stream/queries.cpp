@@ -1,9 +1,7 @@
 #include "node/protocols/stream/queries.h"
 
+#include <memory>
 #include <string>
-#include <utility>
-
-#include "base/text.h"
 
 namespace warren::stream_protocol {
 namespace {
@@ -44,31 +42,15 @@ void Queries::store_offset() {
   context_.find_stream(access::Permission::read, [this](Code code, const Stream& stream) {
     const Command& command = context_.command();
     if (stream && is_reference(command.text)) {
-      ++open_;
-      context_.handle_of(stream).store_offset(command.text, command.offset.value,
-                                              [this, name = std::string(command.name)](
-                                                  bool stored) { on_offset_answer(name, stored); });
+      offsets_.store(stream, command.text, command.offset.value);
     } else {
-      warn_of_lost_offset(command.name, stream ? "the reference must have 1 to 255 bytes"
-                                        : code == Code::access_refused
-                                            ? "the user has no read permission"
-                                            : "the stream was not found");
+      offsets_.warn_of_loss(command.name, stream ? "the reference must have 1 to 255 bytes"
+                                          : code == Code::access_refused
+                                              ? "the user has no read permission"
+                                              : "the stream was not found");
     }
     context_.end_command();
   });
-}
-
-void Queries::on_offset_answer(std::string_view stream, bool stored) {
-  --open_;
-  if (!std::exchange(offsets_refused_, !stored) && !stored)
-    warn_of_lost_offset(stream, "the stream is unavailable");
-  context_.session.touch();
-}
-
-void Queries::warn_of_lost_offset(std::string_view stream, std::string_view reason) {
-  context_.broker().log().warning(
-      LogArea::connection, "stream connection {}: no offset was stored for stream '{}': {}",
-      context_.session.name(), printable(stream.substr(0, broker::kMaxNameBytes)), reason);
 }
 
 void Queries::ask() {
@@ -96,13 +78,23 @@ void Queries::ask_leader(const Query& query, broker::Attempt attempt) {
   else if (query.key == Key::query_publisher_sequence)
     handle.query_and_fence(query.reference, answer);
   else
-    handle.query(query.reference, answer);
+    ask_for_offset(query, attempt);
+}
+
+/// The leader's answer is outdated if an earlier offset is still waiting when the query leaves.
+void Queries::ask_for_offset(const Query& query, broker::Attempt attempt) {
+  StreamHandle& handle = context_.handle_of(query.stream);
+  const auto stored = std::make_shared<Result<void>>();
+  handle.after_writes(
+      [this, query, stored] { *stored = offsets_.check_stored(query.stream, query.reference); });
+  handle.query(query.reference, [this, query, attempt, stored](const Result<StreamFacts>& facts) {
+    if (facts && !*stored) return answer_or_wait(query, stored->error(), attempt);
+    answer_or_wait(query, facts, attempt);
+  });
 }
 
 void Queries::repeat(const Query& query, broker::Attempt attempt) {
-  Result<void> allowed = context_.caller.may_read(query.stream->def().name);
-  if (allowed && !context_.exists(*query.stream))
-    allowed = make_error(Errc::not_found, "the stream is deleted");
+  const Result<void> allowed = check_still_readable(context_, *query.stream);
   allowed ? ask_leader(query, attempt) : answer_or_wait(query, allowed.error(), attempt);
 }
 

@@ -4,9 +4,9 @@
 
 #include <cstddef>
 #include <string>
-#include <string_view>
 
 #include "node/protocols/stream/context.h"
+#include "node/protocols/stream/pending_offsets.h"
 
 namespace warren::stream_protocol {
 
@@ -19,9 +19,9 @@ class Queries {
   /// QueryOffset, QueryPublisherSequence and StreamStats.
   void ask();
 
-  bool idle() const { return open_ == 0; }
+  bool idle() const { return open_ + offsets_.unanswered() == 0; }
   /// Whether so many answers are awaited that the connection must not be read.
-  bool full() const { return open_ >= kOpenMax; }
+  bool full() const { return open_ + offsets_.unanswered() >= kOpenMax; }
 
  private:
   static constexpr std::size_t kOpenMax = 256;
@@ -34,17 +34,14 @@ class Queries {
   };
 
   void ask_leader(const Query& query, broker::Attempt attempt);
+  void ask_for_offset(const Query& query, broker::Attempt attempt);
   void repeat(const Query& query, broker::Attempt attempt);
   void answer_or_wait(const Query& query, const Result<StreamFacts>& facts,
                       broker::Attempt attempt);
-  void on_offset_answer(std::string_view stream, bool stored);
-  /// StoreOffset has no response, so only the log can tell.
-  void warn_of_lost_offset(std::string_view stream, std::string_view reason);
 
   Context& context_;
   std::size_t open_{0};
-  /// Whether the latest answered offset was refused. Only the first refusal in a row is logged.
-  bool offsets_refused_{false};
+  PendingOffsets offsets_{context_};
 };
 
 }  // namespace warren::stream_protocol

@@ -65,6 +65,9 @@ class StreamHandle::State final : public broker::Publisher,
     batch->answered();
   }
 
+  /// Requires: send() has just been called.
+  bool is_last_under_way() const { return !steps_.back().batch->settled(); }
+
   /// The entry is removed when its last pack is stored.
   UnconfirmedPacks& unconfirmed_of(std::string_view reference) {
     if (const auto known = named.find(reference); known != named.end()) return known->second;
@@ -280,13 +283,14 @@ std::size_t StreamHandle::held_bytes() const {
   return sum;
 }
 
-void StreamHandle::store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
+bool StreamHandle::store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
                                 std::function<void(bool)> done) {
   const auto& has_origins = state_->link.has_offset_origins;
   const std::string_view body = has_origins && has_origins() ? broker::kLogOrigin : "";
   state_->send(broker::make_carrier(broker::kOffsetRequest,
                                     broker::encode_offset({reference, offset}), body, 0),
                true, std::move(done));
+  return state_->is_last_under_way();
 }
 
 void StreamHandle::query(std::string_view reference, QueryDone done) {

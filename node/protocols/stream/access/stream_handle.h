@@ -52,7 +52,9 @@ class StreamHandle {
   /// Whether held entries will never be stored, because another handle has fenced their reference.
   bool is_fenced() const;
   /// Stores the offset of a reference of at most 255 bytes, or erases it. `done` may be empty.
-  void store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
+  /// Returns false if the stream has answered within the call, so that a refusal is certain. An
+  /// offset that is refused later may have been stored.
+  bool store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
                     std::function<void(bool stored)> done = {});
 
   /// Asks for the stream's chunk ids, and for the offset and the publishing id of `reference`. An

@@ -1,0 +1,121 @@
+#include "node/protocols/stream/pending_offsets.h"
+
+#include <algorithm>
+
+#include "base/error_cause.h"
+#include "base/text.h"
+
+namespace warren::stream_protocol {
+namespace {
+
+Error offset_refusal() {
+  return make_error(Errc::unavailable, "the stream is unavailable", Cause::queue_unreachable);
+}
+
+}  // namespace
+
+PendingOffsets::~PendingOffsets() {
+  const auto waiting =
+      std::ranges::find_if(latest_, [](const auto& each) { return each.second.is_refused; });
+  if (waiting != latest_.end())
+    warn_of_loss(waiting->second.stream->def().name, "the connection ended during the wait");
+}
+
+/// A new offset is sent even while an older one waits, because the client may close right after it.
+void PendingOffsets::store(const Stream& stream, std::string_view reference, std::uint64_t offset) {
+  const auto entry = latest_.try_emplace({stream->def().uid, std::string(reference)}).first;
+  entry->second.stream = stream;
+  entry->second.offset = offset;
+  entry->second.is_replaced = true;
+  entry->second.may_be_stored = false;
+  send(entry, {});
+}
+
+Result<void> PendingOffsets::check_stored(const Stream& stream,
+                                          const std::string& reference) const {
+  const auto entry = latest_.find({stream->def().uid, reference});
+  if (entry != latest_.end() && entry->second.is_refused) return offset_refusal();
+  return {};
+}
+
+void PendingOffsets::send(Table::iterator entry, broker::Attempt attempt) {
+  ++unanswered_;
+  ++entry->second.unanswered;
+  const auto answer = [this, entry, attempt](bool stored) { on_answer(entry, stored, attempt); };
+  StreamHandle& handle = context_.handle_of(entry->second.stream);
+  if (handle.store_offset(entry->first.second, entry->second.offset, answer))
+    entry->second.may_be_stored = true;
+}
+
+/// If only the answer was lost, a repetition could undo the progress of another connection.
+void PendingOffsets::send_unless_passed(Table::iterator entry, broker::Attempt attempt) {
+  ++unanswered_;
+  entry->second.awaits_repeat = true;
+  entry->second.is_replaced = false;
+  const auto decide = [this, entry, attempt](const Result<StreamFacts>& facts) {
+    Latest& latest = entry->second;
+    --unanswered_;
+    context_.session.touch();
+    if (context_.caller.closed()) return;
+    if (latest.is_replaced) return repeat(entry, attempt);
+    latest.awaits_repeat = false;
+    if (!facts) return wait_or_drop(entry, facts.error(), attempt);
+    const auto stored = facts->offsets.find(entry->first.second);
+    if (stored == facts->offsets.end() || stored->second < latest.offset)
+      return send(entry, attempt);
+    if (stored->second > latest.offset && !std::exchange(has_warned_, true))
+      warn_of_loss(latest.stream->def().name, "the stream has a higher offset after an outage");
+    latest_.erase(entry);
+  };
+  context_.handle_of(entry->second.stream).query(entry->first.second, decide);
+}
+
+/// A handle answers in the order of the calls, so the last answer belongs to the latest offset.
+void PendingOffsets::on_answer(Table::iterator entry, bool stored, broker::Attempt attempt) {
+  Latest& latest = entry->second;
+  --unanswered_;
+  --latest.unanswered;
+  latest.is_refused = !stored;
+  if (stored) has_warned_ = false;
+  context_.session.touch();
+  if (latest.unanswered != 0 || latest.awaits_repeat) return;
+  if (!stored) return wait_or_drop(entry, offset_refusal(), attempt);
+  latest_.erase(entry);
+}
+
+void PendingOffsets::wait_or_drop(Table::iterator entry, const Error& error,
+                                  broker::Attempt attempt) {
+  const broker::Caller& caller = context_.caller;
+  attempt.kept_bytes = entry->first.second.size();
+  if (!caller.closed() && error.code != Errc::not_found && caller.may_retry(error, attempt)) {
+    entry->second.awaits_repeat = true;
+    entry->second.is_replaced = false;
+    return caller.retry(error, attempt,
+                        [this, entry](broker::Attempt next) { repeat(entry, next); });
+  }
+  if (!std::exchange(has_warned_, true)) warn_of_loss(entry->second.stream->def().name, error.text);
+  latest_.erase(entry);
+}
+
+void PendingOffsets::repeat(Table::iterator entry, broker::Attempt attempt) {
+  Latest& latest = entry->second;
+  latest.awaits_repeat = false;
+  if (latest.unanswered != 0) return;
+  if (!latest.is_refused) {
+    latest_.erase(entry);
+    return;
+  }
+  if (latest.is_replaced) attempt = {};
+  const Result<void> allowed = check_still_readable(context_, *latest.stream);
+  if (!allowed) return wait_or_drop(entry, allowed.error(), attempt);
+  latest.may_be_stored ? send_unless_passed(entry, attempt) : send(entry, attempt);
+}
+
+void PendingOffsets::warn_of_loss(std::string_view stream, std::string_view reason) const {
+  context_.broker().log().warning(
+      LogArea::connection, "stream connection {}: no offset was stored for stream '{}': {}",
+      context_.session.name(), printable(stream.substr(0, broker::kMaxNameBytes)),
+      printable(reason));
+}
+
+}  // namespace warren::stream_protocol
