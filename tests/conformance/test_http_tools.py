@@ -154,6 +154,21 @@ def test_limits_as_tools_set_and_clear_them(env):
        (200, [{"user": user, "value": {"max-channels": 5}}]))
 
 
+@case(oracle=False, reason="Warren refuses parameters that it does not apply")
+def test_a_get_that_would_hide_messages_takes_none(env):
+    ch, queue = env.ch(), env.name()
+    ch.declare(queue)
+    for payload in (b"a", b"b"):
+        ch.publish("", queue, payload)
+    until_count(ch, queue, 2)
+    path = f"/api/queues/%2F/{queue}/get"
+    body = {"count": 2, "ackmode": "ack_requeue_false", "encoding": "auto"}
+    for query in ("page=1&page_size=1", "page=9", "pagination=true&page_size=1", "name=x"):
+        eq(env.http("POST", f"{path}?{query}", body)[0], 400, query)
+    eq([(one["payload"], one["redelivered"]) for one in env.http("POST", path, body)[1]],
+       [("a", False), ("b", False)])
+
+
 @case()
 def test_count_of_minus_one_gets_all(env):
     ch, queue = env.ch(), env.name()

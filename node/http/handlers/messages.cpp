@@ -270,10 +270,8 @@ struct Taking : std::enable_shared_from_this<Taking> {
       listing->add(std::move(messages[at].get_object()));
       return true;
     }
-    if (const std::string why = listing->beyond_end(); !why.empty()) call->fail(400, "page_out_of_range", why);
-    Response response;
-    response.more = [self = shared_from_this()](std::string& out, const auto&) { return self->listing->next(out); };
-    call->respond(std::move(response));
+    // The answer keeps this object alive, and with it the charge.
+    call->respond(std::shared_ptr<Listing>(shared_from_this(), &*listing));
     return false;
   }
 };
@@ -318,6 +316,9 @@ void get_messages(const CallRef& call) {
   if (const auto most = number("truncate"); most && *most >= 0) taking->truncate = static_cast<std::size_t>(*most);
   auto query = ListQuery::read(call->request);
   if (!query) return call->fail(query.error());
+  if (query->page || !call->request.parameter("name").empty())
+    return call->fail(400, "bad_request",
+                      "page, pagination and name would hide messages that were taken; use count instead");
   taking->listing.emplace(std::move(*query), Listing::Order::as_given);
   const auto held = std::make_shared<Taking::Held>(call);
   call->broker().clients().keep(held);

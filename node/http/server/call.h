@@ -53,6 +53,7 @@ class Call : public std::enable_shared_from_this<Call> {
   void fail(const Error& error);
   void not_found();
   void respond(Response response);
+  void respond(std::shared_ptr<Listing> listing);
 
   // ---- asking the node
   /// The rows of a control method that answers at once.
@@ -122,7 +123,6 @@ class Call : public std::enable_shared_from_this<Call> {
  private:
   void watch(std::string text);
   std::shared_ptr<Listing> listing(Listing::Order order);
-  void respond(std::shared_ptr<Listing> listing);
 
   std::weak_ptr<const void> life_;
   std::function<void(Response)> answer_;
