@@ -70,6 +70,8 @@ def test_the_last_copy_gives_the_counts_to_every_node(bed):
     one = get(bed, "n4", "queues/%2F/quorum")
     eq([one[key] for key in ("messages", "message_bytes", "consumers", "counts")], [10, 10, 1, "estimated"])
     ask(bed, "n1", "GET", "queues/%2F/empty", code=503)
+    shows(get(bed, "n1", "queues/%2F/stream", code=503)["reason"], "consumers is unknown")
+    eq(get(bed, "n1", "queues/%2F/stream?allow_unknown_counts=true")["messages"], rows["stream"]["messages"])
     for queue, count in (("stream", "consumers"), ("quorum", "messages_unacknowledged")):
         shows(get(bed, "n1", f"queues/%2F/{queue}?columns=messages,{count}", code=503)["reason"],
               f"{count} is unknown")

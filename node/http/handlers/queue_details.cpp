@@ -45,7 +45,8 @@ std::string missing_count(const CallRef& call, const json::object& row) {
   if (!row.contains("counts") || !needs_counts(call)) return "";
   if (text_at(row, "counts") == "unknown") return "messages";
   const auto query = ListQuery::read(call->request);
-  if (!query) return "";
+  // The log of a stream does not record consumers, so its copies know nothing about them.
+  if (!query || query->columns.empty()) return text_at(row, "type") == "stream" ? "consumers" : "";
   for (const auto& path : query->columns) {
     const std::string& name = path.front();
     const bool is_count =
