@@ -10,6 +10,7 @@
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
 #include "node/net/client_ports.h"
+#include "node/net/descriptor_limit.h"
 
 namespace warren::http {
 
@@ -114,6 +115,9 @@ void check_ready(const CallRef& call) {
   const auto& group = *call->app().group();
   if (const auto reason = membership::why_not_ready(group.table()))
     return failed(call, "this node " + std::string(reason_text(*reason)), {});
+  if (!call->request.flag("ignore_descriptor_limit") &&
+      server::is_out_of_descriptors(call->app().ports().sockets().descriptor_max))
+    return failed(call, "this node has no file descriptors left for new clients", {});
   group.outvoted() ? check_alive(call) : check_passes(call);
 }
 

@@ -56,7 +56,7 @@ handlers:
     check_quorum_critical: {summary: Checks that no majority depends on this node, returns: Health}
     check_mirror_sync_critical: {summary: Checks that no mirrored queue depends on this node, returns: Health}
     check_in_service: {summary: Checks that this node is neither in maintenance mode nor paused, returns: Health}
-    check_ready: {summary: Checks that this node serves clients, returns: Health}
+    check_ready: {summary: Checks that this node serves clients, returns: Health, query: [ignore_descriptor_limit]}
     check_cluster_size: {summary: Checks that the cluster has reached its target size, returns: Health}
     check_connection_limit: {summary: Checks that this node is below its connection limit, returns: Health}
     check_metadata_has_data: {summary: Checks that the metadata is not empty, returns: Health}
@@ -301,6 +301,7 @@ query:
   from: string. The id of the first message, as given by `next`.
   if-empty: boolean. Refuses to delete a queue that has messages.
   if-unused: boolean. Refuses to delete a queue that has consumers, or an exchange that has bindings.
+  ignore_descriptor_limit: boolean. Passes on a node that has no file descriptors left for new clients.
   key: string. The routing key.
   limit: integer. The number of rows, at most 1,000. The default is 100 messages or 200 audit events.
   memory: boolean. Adds the parts of the node's memory.

@@ -17,6 +17,8 @@
 #include "node/http/metrics/metrics_sites.h"
 #include "node/http/metrics/metrics_standings.h"
 #include "node/http/metrics/metrics_threads.h"
+#include "node/net/client_ports.h"
+#include "node/net/descriptor_limit.h"
 #include "node/queues/references/body_links.h"
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/version.h"
@@ -307,7 +309,8 @@ void put_node(MetricsText& text, server::Node& node, const std::string& prefix) 
   now("process_max_fds", "Limit of open file descriptors", number(files.rlim_cur));
   now("process_open_tcp_sockets", "Connections of clients",
       static_cast<double>(values[NodeColumns::sockets_used]));
-  now("process_max_tcp_sockets", "Limit of client connections", number(files.rlim_cur));
+  now("process_max_tcp_sockets", "Limit of client connections",
+      node.app()->ports().sockets().descriptor_max);
   now("erlang_processes_used", "Connections, channels and queues",
       static_cast<double>(values[NodeColumns::proc_used]));
   now("erlang_processes_limit", "Limit of connections, channels and queues", 1048576);
@@ -362,7 +365,8 @@ void put_common(MetricsText& text, server::Node& node) {
   text.one("rabbitmq_alarms_free_disk_space_watermark", untyped,
            "1 while this node's disc alarm is on", monitor.disk_alarm() ? 1 : 0);
   text.one("rabbitmq_alarms_file_descriptor_limit", untyped,
-           "1 while no connection is accepted for lack of file descriptors", 0);
+           "1 while no connection is accepted for lack of file descriptors",
+           server::is_out_of_descriptors(node.app()->ports().sockets().descriptor_max) ? 1 : 0);
   text.one("rabbitmq_connections", gauge, "Connections open", number(last.connections));
   text.one("rabbitmq_channels", gauge, "Channels open", number(last.channels));
   text.one("rabbitmq_consumers", gauge, "Consumers", number(last.channel_consumers));
