@@ -10,6 +10,7 @@ VIRTUAL_ADDRESS = f"{hosts.NETWORK}100"
 
 def start_haproxy(bed, name):
     bed.shell(name, "mkdir -p /var/lib/haproxy; id haproxy || useradd --system --user-group haproxy")
+    bed.shell(name, "rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 > /etc/resolv.conf")
     bed[name].spawn(*command("haproxy"), "-db", "-f", SHIPPED / "haproxy.cfg", log="haproxy.log")
     until(lambda: bed[name].answers(15672), "HAProxy listens", last=bed[name].tail)
 

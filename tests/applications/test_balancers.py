@@ -14,6 +14,7 @@ from balancers import VIRTUAL_ADDRESS, holder_of_address, start_haproxy, start_k
 from bed_setup import form_cluster
 from events import NODES
 from harness import case, until
+from name_server import NameServer
 from test_http import get
 from traffic import PERSISTENT
 
@@ -113,6 +114,18 @@ def test_haproxy_moves_the_clients_of_a_failed_node(bed, fault):
     name = bed.rows("n1", "list_connections", "node")[0]["node"].split("@")[1]
     check_recovery(bed, all_clients, fault, name)
     until(lambda: get(bed, "proxy", "whoami"), "the management API answers through HAProxy")
+
+
+@case(names=("old", "new", "proxy"), joined=False, start=False, oracle=False)
+def test_haproxy_starts_with_missing_names_and_follows_a_new_address(bed):
+    names = NameServer(bed).names
+    names["n1"] = [bed["old"].address]
+    start_haproxy(bed, "proxy")
+    for host in (bed["old"], bed["new"]):
+        (host.etc / "rabbitmq.conf").write_text("loopback_users = none\n")
+        host.start(env={"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_management"})
+        names["n1"] = [host.address]
+        until(lambda: get(bed, "proxy", "overview")["node"] == host.node, f"HAProxy reaches {host.name}")
 
 
 @case(names=(*NODES, "client"), start=False, oracle=False,
