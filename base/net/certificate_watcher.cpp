@@ -4,7 +4,24 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/net/certificates_in_use.h"
+#include "base/regular_file.h"
+
 namespace warren::net {
+
+namespace {
+
+/// The contents are recorded, because a port keeps them after a faulty renewal.
+Result<std::shared_ptr<TlsContext>> make_listed_context(const TlsOptions& options) {
+  auto context = TlsContext::make(options);
+  if (!context) return context;
+  for (const std::string& path : {options.cert_file, options.ca_file})
+    if (auto pem = read_regular_file(path))
+      CertificatesInUse::of_process().add(*context, {path, std::move(*pem)});
+  return context;
+}
+
+}  // namespace
 
 CertificateWatcher::CertificateWatcher(boost::asio::io_context& io, TlsOptions options, Logger& log)
     : options_(std::move(options)), log_(log), timer_(io), times_(file_times()) {}
@@ -13,7 +30,7 @@ Result<std::shared_ptr<CertificateWatcher>> CertificateWatcher::start(boost::asi
                                                                       TlsOptions options,
                                                                       Logger& log) {
   std::shared_ptr<CertificateWatcher> watcher(new CertificateWatcher(io, std::move(options), log));
-  auto context = TlsContext::make(watcher->options_);
+  auto context = make_listed_context(watcher->options_);
   if (!context) return context.error();
   watcher->context_ = std::move(*context);
   watcher->wait();
@@ -50,7 +67,7 @@ void CertificateWatcher::check() { take(read_files(times_)); }
 
 CertificateWatcher::Files CertificateWatcher::read_files(const std::string& known_times) const {
   Files files{file_times()};
-  if (files.times != known_times) files.context = TlsContext::make(options_);
+  if (files.times != known_times) files.context = make_listed_context(options_);
   return files;
 }
 

@@ -20,11 +20,32 @@ groups:
         expr: rabbitmq_alarms_free_disk_space_watermark == 1
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has too little free disc; publishers wait"}
+      - alert: DescriptorAlarm
+        expr: rabbitmq_alarms_file_descriptor_limit == 1
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} refuses clients for lack of file descriptors"}
       - alert: FewDescriptorsLeft
-        expr: rabbitmq_process_open_fds / rabbitmq_process_max_fds > 0.8
+        expr: rabbitmq_process_open_fds / rabbitmq_process_max_tcp_sockets > 0.8
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors"}
+      - alert: FewInodesLeft
+        expr: warren_node_warnings{kind="inodes_low"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has few inodes left"}
+      - alert: CertificateExpiring
+        expr: warren_node_warnings{kind="certificate_expiring"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has a certificate that expires within 30 days"}
+      - alert: CertificateExpired
+        expr: warren_node_warnings{kind="certificate_expired"} > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has an expired certificate"}
+      - alert: SettingsDiffer
+        expr: warren_node_warnings{kind="setting_differs"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} differs from another node in a setting"}
       - alert: QueueHeld
         expr: max without (instance) (warren_held_publishers) >= 0
         for: 1m

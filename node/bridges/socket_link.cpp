@@ -10,6 +10,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/net/certificates_in_use.h"
 #include "node/bridges/local_link.h"
 
 namespace warren::server {
@@ -83,6 +84,8 @@ void SocketLink::connected() {
 void SocketLink::begin_tls() {
   shared_.loop.background().run([self = shared_from_this(), settings = tls_settings(uri_)] {
     auto context = net::TlsContext::make(settings);
+    for (const std::string& path : {settings.cert_file, settings.ca_file})
+      net::CertificatesInUse::of_process().add(self, {path});
     return [self, context = std::move(context), settings] {
       if (self->user_ == nullptr) return;
       if (!context) return self->fail(context.error().text);

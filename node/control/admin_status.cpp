@@ -13,6 +13,7 @@
 #include "node/runtime/cluster_service.h"
 #include "cluster/lifecycle/peer_status.h"
 #include "node/runtime/version.h"
+#include "node/runtime/warning_watch.h"
 
 #include <sys/resource.h>
 #include <sys/utsname.h>
@@ -263,6 +264,8 @@ void memory_breakdown(AdminCall& call) {
   report_memory(call, "memory_breakdown", [](const AdminCall& call, const json::object& report) { call.sink->done(report); });
 }
 
+void node_warnings(AdminCall& call) { call.sink->done(warning_report(call.node)); }
+
 void cookie_hash(AdminCall& call) {
   call.sink->done(json::object{{"hash", call.node.cookie().erlang_hash()}});
 }
@@ -352,6 +355,7 @@ void plugin_directories(AdminCall& call) {
 }  // namespace
 
 void add_status_methods(AdminTable& table) {
+  table["node_warnings"] = reading(Needs::nothing, node_warnings);
   table["status"] = reading(Needs::nothing, status);
   table["environment"] = reading(Needs::nothing, environment);
   table["set_env"] = {Needs::app, set_env};

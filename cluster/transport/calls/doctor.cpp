@@ -11,6 +11,7 @@
 #include "base/net/address_book.h"
 #include "cluster/transport/calls/async_call.h"
 #include "cluster/transport/calls/dial.h"
+#include "cluster/transport/calls/warning_board.h"
 #include "cluster/transport/sockets/node_registry.h"
 #include "cluster/transport/sockets/resolver.h"
 
@@ -56,6 +57,9 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
       own_name();
       if (const std::string why = options_.addresses->write_failure(); !why.empty())
         say("addresses", kWarning, why + "; after a restart, this node may need the DNS to find the others");
+      // A node that asks for the reverse check lists the warnings itself.
+      if (options_.reverse)
+        for (const NodeWarning& one : WarningBoard::of_process().warnings()) say(one.kind, kWarning, one.text);
     }
     if (options_.other.empty()) return finish();
     if (options_.other == options_.self.node_name) {

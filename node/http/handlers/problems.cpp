@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cluster/membership/impairments.h"
+#include "cluster/transport/calls/warning_board.h"
 #include "node/control/admin_values.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
@@ -29,7 +30,7 @@ class ProblemSummary : public std::enable_shared_from_this<ProblemSummary> {
     scope["vhosts"] = server::strings_json(call_->vhosts());
     ask({"list_queue_problems", scope}, &ProblemSummary::take_queue);
     ask({"list_quotas", {}}, &ProblemSummary::take_quota);
-    if (call_->has_tag(Tag::monitoring)) add_impairments();
+    if (call_->has_tag(Tag::monitoring)) add_node_problems();
     // A standby runs neither shovels nor links, by design.
     if (call_->has_tag(Tag::monitoring) && !call_->broker().catalogue().cluster().site.passive()) {
       ask({"list_shovels", {}}, &ProblemSummary::take_shovel);
@@ -97,13 +98,15 @@ class ProblemSummary : public std::enable_shared_from_this<ProblemSummary> {
   }
 
   /// A node or a link concerns every virtual host.
-  void add_impairments() {
+  void add_node_problems() {
     const membership::MemberTable& table = call_->app().group()->table();
     for (const membership::Impairment& one : membership::impairments(table)) {
       const char* slow = one.peer == raft::kNoNode ? "node_slow" : "link_slow";
       record(one.reason == membership::Reason::slow ? slow : "node_not_counted", "",
              table.name(one.node), one.text);
     }
+    for (const transport::NodeWarning& one : transport::WarningBoard::of_process().warnings())
+      record(one.kind, "", one.node, one.text);
   }
 
   void record(const std::string& kind, std::string_view vhost, std::string_view name,

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <array>
 #include <string>
 
@@ -22,6 +23,7 @@
 #include "node/queues/references/body_links.h"
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/version.h"
+#include "node/runtime/warning_watch.h"
 #include "node/stats/figures.h"
 #include "node/stats/sampler.h"
 
@@ -424,6 +426,16 @@ void put_peers(MetricsText& text, server::Node& node, const server::NodeTotals& 
                   static_cast<double>(peer.skew_ms) / 1000);
 }
 
+void put_warnings(MetricsText& text, const server::Node& node) {
+  const auto warnings = server::own_warnings(node);
+  text.family("warren_node_warnings", gauge,
+              "Conditions on this node that will cause a failure unless an operator acts");
+  for (const std::string_view kind : server::kWarningKinds) {
+    const auto count = std::ranges::count(warnings, kind, &transport::NodeWarning::kind);
+    text.series(labels({{"kind", kind}}), static_cast<double>(count));
+  }
+}
+
 }  // namespace
 
 void put_own(MetricsText& text, server::Node& node) {
@@ -472,6 +484,7 @@ void put_own(MetricsText& text, server::Node& node) {
   put_memory_budget(text, node.app()->broker());
   put_damage(text, node);
   put_standings(text, node.app()->group()->table());
+  put_warnings(text, node);
   put_last_backup(text, node);
   put_standby(text, node);
   put_mqtt_state(text, node.app()->broker());

@@ -12,6 +12,11 @@ export interface Problem {
 /** For each kind: its page, the text for one object, and the text for several. The worst comes first. */
 const KINDS: Record<string, [page: string, one: string, several: string]> = {
   node_not_counted: ["nodes", "", "nodes do not count for fault tolerance"],
+  certificate_expired: ["nodes", "", "certificates have expired on nodes"],
+  inodes_low: ["nodes", "", "nodes have few inodes left"],
+  descriptors_low: ["nodes", "", "nodes have few file descriptors left"],
+  certificate_expiring: ["nodes", "", "certificates expire within 30 days on nodes"],
+  setting_differs: ["nodes", "", "settings differ between nodes"],
   node_slow: ["nodes", "", "nodes are slow"],
   link_slow: ["nodes", "", "links are slow"],
   too_few_discs: ["queues", "% has too few copies", "queues refuse messages for lack of copies"],

@@ -1,0 +1,300 @@
+#include "node/runtime/warning_watch.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+#include <sys/statvfs.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cluster/lifecycle/peer_status.h"
+#include "cluster/transport/auth/crypto.h"
+#include "cluster/transport/calls/call_args.h"
+#include "cluster/transport/sockets/tls_files.h"
+#include "node/net/client_ports.h"
+#include "node/runtime/certificate_expiry.h"
+#include "node/runtime/node.h"
+#include "node/runtime/node_brief.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+using transport::NodeWarning;
+using transport::NodeWarnings;
+
+namespace {
+
+constexpr Millis kDayMs = 86'400'000;
+using SettingValues = std::map<std::string, std::string>;
+
+/// A family of keys may be long and may hold passwords, so the nodes compare a digest of it.
+bool is_compared_by_digest(const config::OptionSpec& spec) {
+  return spec.wildcard() || spec.secret;
+}
+
+/// The spelling of a number, such as its unit, does not affect the result.
+std::string setting_text(const config::Config& from, const config::OptionSpec& spec) {
+  using enum config::OptionType;
+  if (spec.wildcard()) {
+    std::string lines;
+    for (const auto& [name, entry] : from.get_all(spec.key))
+      lines += fmt::format("{}={}\n", name, entry.text);
+    return lines;
+  }
+  if (!from.has_value(spec.key)) return "";
+  if (spec.type == boolean) return from.get_bool(spec.key) ? "true" : "false";
+  if (spec.type == decimal) return std::to_string(from.get_decimal(spec.key));
+  if (spec.type != integer && spec.type != size && spec.type != duration)
+    return from.get_string(spec.key);
+  const std::int64_t number = from.get_int(spec.key);
+  return number == config::kInfinity ? "infinity" : std::to_string(number);
+}
+
+/// Returns the settings that must be equal on all nodes.
+SettingValues shared_settings(const Node& node) {
+  SettingValues all;
+  for (const config::OptionGroup& group : config::option_groups())
+    for (const config::OptionSpec& spec : *group.options) {
+      if (spec.scope != config::OptionScope::cluster) continue;
+      if (spec.state != config::OptionState::active) continue;
+      std::string text = setting_text(node.config(), spec);
+      if (!text.empty() && is_compared_by_digest(spec))
+        text = membership::to_hex(transport::hmac_sha256(node.local_state().cluster_id, text));
+      all[spec.key] = std::move(text);
+    }
+  return all;
+}
+
+NodeWarning setting_warning(const std::string& key, const std::string& self, const std::string& own,
+                            const std::string& member, const std::string& theirs) {
+  const config::OptionSpec* spec = config::find_option(key);
+  const std::string difference =
+      spec == nullptr || is_compared_by_digest(*spec)
+          ? fmt::format("differs between {} and {}", self, member)
+          : fmt::format("is '{}' on {}, but '{}' on {}", own, self, theirs, member);
+  return {kSettingDiffers, self,
+          fmt::format("the setting {} {}; give all nodes the same value", key, difference)};
+}
+
+NodeWarnings certificate_warnings(const std::string& self,
+                                  const std::set<CertificateExpiry>& expiries, Millis wall_ms) {
+  NodeWarnings found;
+  for (const CertificateExpiry& one : expiries) {
+    if (one.wall_ms > wall_ms + 30 * kDayMs) continue;
+    const bool is_over = one.wall_ms < wall_ms;
+    found.insert(
+        NodeWarning{is_over ? kCertificateExpired : kCertificateExpiring, self,
+                    fmt::format("the certificate {} from {} on {} {} at {:%F %T} UTC; renew it",
+                                one.subject, one.path, self, is_over ? "expired" : "expires",
+                                fmt::gmtime(static_cast<std::time_t>(one.wall_ms / 1000)))});
+  }
+  return found;
+}
+
+/// May wait for the disc. A file system without a fixed number of inodes reports a total of 0.
+NodeWarnings shortage_warnings(const std::string& self, const std::string& data_dir,
+                               int descriptor_max) {
+  constexpr fsfilcnt_t kPlentyOfInodes = 100'000;
+  NodeWarnings found;
+  if (open_files() * 5 > static_cast<std::size_t>(descriptor_max) * 4)
+    found.insert(NodeWarning{
+        kDescriptorsLow, self,
+        fmt::format("{} uses more than 80 % of the {} file descriptors at which it refuses "
+                    "clients; close connections, or raise its limit of open files",
+                    self, descriptor_max)});
+  struct statvfs disc = {};
+  if (statvfs(data_dir.c_str(), &disc) == 0 &&
+      disc.f_favail < std::min(disc.f_files / 10, kPlentyOfInodes))
+    found.insert(NodeWarning{
+        kInodesLow, self,
+        fmt::format("the file system of {} on {} has less than 10 % of its inodes left; delete "
+                    "files of other programs, or enlarge it",
+                    data_dir, self)});
+  return found;
+}
+
+/// The last answer of another member.
+struct MemberReport {
+  std::optional<std::int64_t> started_ms;
+  Millis ask_at{0};
+  SettingValues settings;
+  NodeWarnings warnings;
+
+  void read(const std::string& member, const json::value& answer) {
+    settings.clear();
+    warnings.clear();
+    if (const json::value* all = said_in(&answer, "settings"); all != nullptr && all->is_object())
+      for (const auto& one : all->get_object())
+        if (one.value().is_string())
+          settings[std::string(one.key())] = std::string(one.value().get_string());
+    if (const json::value* all = said_in(&answer, "warnings"); all != nullptr && all->is_array())
+      for (const json::value& one : all->get_array())
+        if (const json::object* row = one.if_object())
+          warnings.insert(NodeWarning{transport::text_arg(*row, "kind", ""), member,
+                                      transport::text_arg(*row, "text", "")});
+  }
+};
+
+class WarningWatch : public std::enable_shared_from_this<WarningWatch> {
+ public:
+  explicit WarningWatch(Node& node) : node_(node) {
+    for (const config::Entry& entry : node.config().entries())
+      if (const auto* path = std::get_if<std::string>(&entry.value);
+          path != nullptr && !path->empty() && entry.key.ends_with("certfile"))
+        certificates_.configured.insert(net::CertificateFile{*path});
+  }
+
+  void schedule() {
+    node_.loop().after(kTickMs, [weak = weak_from_this()] {
+      if (const auto watch = weak.lock()) watch->tick();
+    });
+  }
+
+ private:
+  static constexpr Millis kTickMs = 2'000, kMeasureMs = 10'000, kAskMs = 20'000;
+
+  const std::string& self() const { return node_.settings().node_name; }
+
+  void tick() {
+    schedule();
+    App* const app = node_.app();
+    if (app == nullptr || node_.app_stops())
+      return transport::WarningBoard::of_process().replace({});
+    if (const Millis now = node_.loop().steady_ms(); now >= measure_at_) {
+      measure_at_ = now + kMeasureMs;
+      read_certificates();
+      measure_shortages(*app);
+    }
+    ask_members(*app);
+    publish();
+  }
+
+  void read_certificates() {
+    auto files = net::CertificatesInUse::of_process().files();
+    files.insert(certificates_.configured.begin(), certificates_.configured.end());
+    if (files.empty() && transport::tls_in_use().empty()) return certificates_.expiries.clear();
+    if (std::exchange(certificates_.is_reading, true)) return;
+    node_.loop().background().run([weak = weak_from_this(), reader = certificates_.reader, files] {
+      return [weak, expiries = reader->read(files)] {
+        const auto watch = weak.lock();
+        if (!watch) return;
+        watch->certificates_.is_reading = false;
+        watch->certificates_.expiries = expiries;
+      };
+    });
+  }
+
+  /// The store's reader does the work, so that a hung disc does not hold the background thread.
+  void measure_shortages(App& app) {
+    if (shortages_.pending.is_started() && !shortages_.app.expired()) return;
+    shortages_.app = app.life();
+    shortages_.pending.start(app.store().reader(),
+                             std::bind_front(shortage_warnings, self(), node_.settings().data_dir,
+                                             app.ports().sockets().descriptor_max),
+                             [] {});
+  }
+
+  /// Only members with a brief are asked, because a session to them exists already.
+  void ask_members(App& app) {
+    const Millis now = node_.loop().steady_ms();
+    auto earlier = std::exchange(members_, {});
+    for (const auto& [id, member] : app.broker().catalogue().members()) {
+      const membership::NodeBrief* brief = node_.cluster().peer_status().last_brief(id);
+      if (brief == nullptr || !brief->running) continue;
+      MemberReport& report = members_[member.name];
+      if (MemberReport& last = earlier[member.name]; last.started_ms == brief->started_ms)
+        report = std::move(last);
+      report.started_ms = brief->started_ms;
+      if (now < report.ask_at) continue;
+      report.ask_at = now + kAskMs;
+      node_.cluster().ask(
+          member.name, "node_warnings", {}, kAskMs / 2,
+          [weak = weak_from_this(), name = member.name](const Result<json::value>& answer) {
+            const auto watch = weak.lock();
+            if (watch && answer && watch->members_.contains(name))
+              watch->members_[name].read(name, *answer);
+          });
+    }
+  }
+
+  /// A setting that a member's release does not know is not compared.
+  void compare_settings(NodeWarnings& found) const {
+    if (members_.empty()) return;
+    for (const auto& [key, own] : shared_settings(node_))
+      for (const auto& [name, report] : members_) {
+        const auto theirs = report.settings.find(key);
+        if (theirs == report.settings.end() || theirs->second == own) continue;
+        found.insert(setting_warning(key, self(), own, name, theirs->second));
+        break;
+      }
+  }
+
+  void publish() {
+    if (shortages_.pending.is_ready()) shortages_.found = shortages_.pending.take();
+    NodeWarnings all = shortages_.found;
+    all.merge(certificate_warnings(self(), certificates_.expiries, node_.loop().wall_ms()));
+    compare_settings(all);
+    log_own(all);
+    for (const auto& [name, report] : members_)
+      all.insert(report.warnings.begin(), report.warnings.end());
+    transport::WarningBoard::of_process().replace(std::move(all));
+  }
+
+  /// A warning is logged when it begins, and once a day while it lasts.
+  void log_own(const NodeWarnings& own) {
+    const Millis now = node_.loop().steady_ms();
+    std::erase_if(log_at_, [&](const auto& one) { return !own.contains(one.first); });
+    for (const NodeWarning& one : own) {
+      if (now < log_at_[one]) continue;
+      log_at_[one] = now + kDayMs;
+      node_.log().warning(LogArea::general, "{}", one.text);
+    }
+  }
+
+  Node& node_;
+  Millis measure_at_{0};
+  struct {
+    std::set<net::CertificateFile> configured;
+    std::shared_ptr<ExpiryReader> reader = std::make_shared<ExpiryReader>();
+    bool is_reading{false};
+    std::set<CertificateExpiry> expiries;
+  } certificates_;
+  struct {
+    storage::PendingRead<NodeWarnings> pending;
+    std::weak_ptr<const void> app;  ///< a job never ends once its app has stopped
+    NodeWarnings found;
+  } shortages_;
+  std::map<std::string, MemberReport> members_;
+  std::map<NodeWarning, Millis> log_at_;
+};
+
+}  // namespace
+
+std::shared_ptr<void> start_warning_watch(Node& node) {
+  auto watch = std::make_shared<WarningWatch>(node);
+  watch->schedule();
+  return watch;
+}
+
+NodeWarnings own_warnings(const Node& node) {
+  NodeWarnings all = transport::WarningBoard::of_process().warnings();
+  std::erase_if(all, [&](const NodeWarning& one) { return one.node != node.settings().node_name; });
+  return all;
+}
+
+/// Differences are left out, because the asking node finds them in the settings.
+json::object warning_report(const Node& node) {
+  json::object settings;
+  for (const auto& [key, value] : shared_settings(node)) settings[key] = value;
+  json::array warnings;
+  for (const NodeWarning& one : own_warnings(node))
+    if (one.kind != kSettingDiffers)
+      warnings.push_back(json::object{{"kind", one.kind}, {"text", one.text}});
+  return {{"settings", std::move(settings)}, {"warnings", std::move(warnings)}};
+}
+
+}  // namespace warren::server
