@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/free_pages.h"
-#include "cluster/replica/replica_memory.h"
+#include "cluster/replica/views/replica_memory.h"
 #include "node/app/app_identity.h"
 #include "node/app/app_options.h"
 #include "node/app/app_store.h"

@@ -4,7 +4,7 @@
 #include "cluster/membership/majority.h"
 #include "cluster/metadata/leases.h"
 #include "cluster/replica/pacer.h"
-#include "cluster/replica/replica_memory.h"
+#include "cluster/replica/views/replica_memory.h"
 #include "node/app/data_repair.h"
 #include "node/queues/logs/copy_audit.h"
 #include "node/queues/references/body_links.h"

@@ -7,7 +7,7 @@
 #include "base/free_pages.h"
 #include "base/memory/node_memory.h"
 #include "cluster/metadata/walk.h"
-#include "cluster/replica/replica_memory.h"
+#include "cluster/replica/views/replica_memory.h"
 #include "node/broker/memory/definition_room.h"
 #include "node/stats/ranking.h"
 #include "node/stats/sampler.h"
