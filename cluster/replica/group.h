@@ -155,6 +155,7 @@ class Group final : public raft::LogSizes {
   friend class CommittedEntries;
   friend class CopyRepair;
   friend class LogBudget;
+  friend class Rebuilds;
 
   struct PendingProposal {
     raft::Term term;

@@ -158,6 +158,7 @@ class ReplicaNode {
   friend class CopyRepair;
   friend class LogBudget;
   friend class LogComparison;
+  friend class Rebuilds;
   friend class ReplicaMemory;
   friend class RollbackGuard;
 

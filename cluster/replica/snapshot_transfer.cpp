@@ -25,6 +25,7 @@ void SnapshotTransfer::drop_stored() {
   if (pieces.empty() || stored <= first) return;
   std::uint64_t count = std::min<std::uint64_t>(stored - first, pieces.size());
   if (count == pieces.size() && pieces.back().last) --count;
+  for (std::uint64_t at = 0; at < count; ++at) stored_bytes += pieces[at].body.size();
   pieces.erase(pieces.begin(), pieces.begin() + static_cast<std::ptrdiff_t>(count));
   first += count;
 }

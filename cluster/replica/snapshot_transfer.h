@@ -34,6 +34,7 @@ struct SnapshotTransfer {
   storage::PendingRead<Result<SnapshotPiece>> reading{};  ///< the piece at `position`
   std::shared_ptr<void> reading_budget{};
   bool reads_stored_rows{false};  ///< `reading` began before the rows were saved
+  std::uint64_t stored_bytes{0};  ///< of the pieces before `first`
 
   /// Takes the piece at `position`.
   void add(SnapshotPiece piece, std::shared_ptr<void> budget);
