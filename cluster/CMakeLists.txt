@@ -1,4 +1,4 @@
-foreach(room metadata raft replica transport membership placement lifecycle)
+foreach(room metadata raft replica transport membership placement balancing lifecycle)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
     add_subdirectory(${room})
   endif()

@@ -42,17 +42,19 @@ std::vector<CopyPlace> free_beside(const Replicas& replicas, const CopyPlan& pla
   return sorted_places(
       plan, replicas,
       [&](const CopyPlace& place) {
-        return place.node != leaving && std::ranges::count(replicas, place.node) == 0;
+        return place.has_room && place.node != leaving &&
+               std::ranges::count(replicas, place.node) == 0;
       },
       [](const CopyPlace& place, std::size_t mates) {
-        return std::tuple(place.away, !place.named, mates, place.copies, place.node);
+        return std::tuple(place.away, place.is_being_emptied, !place.named, mates, place.is_short,
+                          place.disc_use, place.copies, place.node);
       });
 }
 
-/// The best node to take over a replica, and how the move changes the spread over the zones.
+/// The best node to take over a replica, and whether the move improves the spread over the zones.
 struct Replacement {
   CopyPlace place;
-  bool spreads{false}, crowds{false};
+  bool spreads{false};
 };
 
 /// Returns nothing if no responding node can take the replica of `old`.
@@ -64,7 +66,7 @@ std::optional<Replacement> replacement_for(const CopyPlace& old, const metadata:
   if (free.empty() || free.front().away) return std::nullopt;
   const std::size_t before = zone_mates(old, staying, plan);
   const std::size_t after = zone_mates(free.front(), staying, plan);
-  return Replacement{free.front(), after<before, after> before};
+  return Replacement{free.front(), after < before && !free.front().is_being_emptied};
 }
 
 /// Returns the nodes whose replica may be removed, in order of preference.
@@ -74,8 +76,8 @@ std::vector<CopyPlace> movable(const metadata::QueueDef& def, const CopyPlan& pl
       plan, def.replicas,
       [&](const CopyPlace& place) { return place.node != leader && def.has_copy(place.node); },
       [](const CopyPlace& place, std::size_t mates) {  // ~ puts larger numbers first
-        return std::tuple(!place.lost, !place.away, place.named, ~mates, ~place.copies,
-                          ~place.node);
+        return std::tuple(!place.lost, !place.away, !place.is_being_emptied, place.named, ~mates,
+                          !place.is_short, ~place.copies, ~place.node);
       });
 }
 
@@ -103,12 +105,6 @@ std::uint64_t heir_of(const std::vector<CopyPlace>& copies, const CopyPlan& plan
   const CopyPlace& last = copies.back();
   const bool goes = leads_unnamed(plan, leader) && std::cmp_greater_equal(named, plan.copies);
   return goes && last.named && !last.away && !last.lost ? last.node : 0;
-}
-
-/// Each node moves replicas before it learns of the other nodes' moves. The margin keeps those
-/// moves from reversing the imbalance, which would move replicas back and forth.
-bool far_apart(std::size_t more, std::size_t fewer, std::size_t nodes) {
-  return more > fewer + nodes + more / 16;
 }
 
 }  // namespace
@@ -185,34 +181,6 @@ bool cannot_wait(const metadata::QueueDef& def, const CopyPlan& plan) {
     room = room || (!has && !place.away);
   }
   return away && room && def.replicas.size() < plan.copies;
-}
-
-bool is_uneven(const std::vector<CopyPlace>& places) {
-  const auto [fewest, most] = std::ranges::minmax_element(places, {}, &CopyPlace::copies);
-  return !places.empty() && far_apart(most->copies, fewest->copies, places.size());
-}
-
-std::size_t moves_at_once(const std::vector<CopyPlace>& places) {
-  constexpr std::size_t kMost = 8;  // each new replica costs its node time and disc space
-  const auto [fewest, most] = std::ranges::minmax_element(places, {}, &CopyPlace::copies);
-  const std::size_t difference = most->copies - fewest->copies;
-  // Thousands of replicas would take hours at that pace.
-  const std::size_t limit = std::clamp<std::size_t>(difference / 200, kMost, 8 * kMost);
-  // All nodes together move a quarter of the difference, and each move changes it by two.
-  return std::clamp<std::size_t>(difference / (4 * places.size()), 1, limit);
-}
-
-std::optional<CopyChange> evening_change(const metadata::QueueDef& def, const CopyPlan& plan,
-                                         std::uint64_t leader) {
-  for (const CopyPlace& old : movable(def, plan, leader)) {
-    if (old.away) break;
-    const auto next = replacement_for(old, def, plan);
-    if (next && !next->crowds && (next->place.named || !old.named) &&
-        far_apart(old.copies, next->place.copies, plan.places.size()))
-      return CopyChange{next->place.node, old.node};
-    if (old.zone.empty()) break;  // only another zone could make a later replica a better choice
-  }
-  return std::nullopt;
 }
 
 }  // namespace warren::queue_logs

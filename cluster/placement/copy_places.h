@@ -20,6 +20,12 @@ struct CopyPlace {
   bool lost{false};       ///< absent for so long that its replicas are rebuilt elsewhere
   bool named{false};      ///< the queue's policy names the node
   std::string zone{};     ///< "" = the node shares its zone with no other node
+  bool is_being_emptied{false};
+  bool is_short{false};  ///< its disc is near its limit
+  bool has_room{true};   ///< if false, the node is no candidate for a new replica
+  double disc_use{0};    ///< the share of its capacity that would be in use; 0 for a small queue
+  /// The largest replica that a queue's leader may add here without waiting for the planner.
+  std::uint64_t unplanned_bytes{UINT64_MAX};
 };
 
 struct CopyPlan {
@@ -36,8 +42,8 @@ struct CopyChange {
 };
 
 /// Returns the nodes that could take another replica, best first. Nodes that respond are preferred,
-/// then nodes that the policy names, then nodes in the zone with the fewest of the queue's
-/// replicas, then nodes with the fewest replicas.
+/// then nodes that are not being emptied, then nodes that the policy names, then nodes in the zone
+/// with the fewest of the queue's replicas, then nodes with space, then nodes with few replicas.
 std::vector<CopyPlace> free_places(const metadata::QueueDef& def, const CopyPlan& plan);
 
 /// Returns the founding members of a new queue's group, with its home node first. An absent node is
@@ -63,16 +69,5 @@ std::optional<CopyChange> zone_change(const metadata::QueueDef& def, const CopyP
 /// replica is on a lost node, or if one is on an absent node while a responding node could take a
 /// missing replica.
 bool cannot_wait(const metadata::QueueDef& def, const CopyPlan& plan);
-
-/// Whether one node has so many more replicas than another that rebalancing is worthwhile.
-bool is_uneven(const std::vector<CopyPlace>& places);
-
-/// The number of replicas that each node may move before it waits for the result.
-std::size_t moves_at_once(const std::vector<CopyPlace>& places);
-
-/// Returns a move that evens out the replica counts, or nothing if they are nearly even. The
-/// move never makes the zones less even. Requires: next_change() returns nothing.
-std::optional<CopyChange> evening_change(const metadata::QueueDef& def, const CopyPlan& plan,
-                                         std::uint64_t leader);
 
 }  // namespace warren::queue_logs

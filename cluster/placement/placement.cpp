@@ -1,13 +1,16 @@
 #include "cluster/placement/placement.h"
 
 #include <algorithm>
+#include <tuple>
 
 namespace warren::broker {
 
 std::vector<std::uint64_t> fit_members(const std::vector<Place>& places, bool durable) {
-  const auto rank = [](const Place& place) { return place.away ? 2 : place.in_maintenance ? 1 : 0; };
+  const auto rank = [](const Place& place) {
+    return std::tuple(place.away ? 2 : place.in_maintenance ? 1 : 0, place.is_short, place.is_busy);
+  };
   std::vector<std::uint64_t> fit;
-  int best = 3;
+  std::tuple best(3, false, false);
   for (const Place& place : places) {
     if ((place.ram && durable) || rank(place) > best) continue;
     if (rank(place) < best) fit.clear();
@@ -30,40 +33,6 @@ std::uint64_t place_queue(std::string_view locator, std::uint64_t self, const st
   }
   if (locator == "random" || !here) return fit[pick % fit.size()];
   return self;
-}
-
-bool is_lopsided(const std::vector<LedQueue>& queues) {
-  std::map<std::uint64_t, std::size_t> led;
-  for (const LedQueue& queue : queues) ++led[queue.leader];
-  return std::any_of(queues.begin(), queues.end(), [&](const LedQueue& queue) {
-    const std::size_t most = led[queue.leader];
-    return std::any_of(queue.fit.begin(), queue.fit.end(),
-                       [&](std::uint64_t member) { return most > led[member] + 2 + most / 5; });
-  });
-}
-
-std::vector<LeadMove> even_out(std::vector<LedQueue> queues) {
-  std::map<std::uint64_t, std::size_t> led;
-  std::map<metadata::QueueUid, std::uint64_t> before;
-  for (const LedQueue& queue : queues) {
-    ++led[queue.leader];
-    before[queue.uid] = queue.leader;
-  }
-  // Each move makes the counts more even, so it ends.
-  for (bool moved = true; std::exchange(moved, false);) {
-    for (LedQueue& queue : queues) {
-      const auto to = std::min_element(queue.fit.begin(), queue.fit.end(),
-                                       [&](std::uint64_t a, std::uint64_t b) { return led[a] < led[b]; });
-      if (to == queue.fit.end() || led[*to] + 2 > led[queue.leader]) continue;
-      --led[queue.leader];
-      ++led[queue.leader = *to];
-      moved = true;
-    }
-  }
-  std::vector<LeadMove> moves;
-  for (const LedQueue& queue : queues)
-    if (const std::uint64_t from = before[queue.uid]; from != queue.leader) moves.push_back({queue.uid, from, queue.leader});
-  return moves;
 }
 
 }  // namespace warren::broker

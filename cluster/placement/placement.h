@@ -18,29 +18,15 @@ struct Place {
   bool ram{false};
   bool away{false};
   bool in_maintenance{false};
+  bool is_short{false};  ///< its disc is near its limit
+  bool is_busy{false};   ///< its leaders have far more load than the mean
 };
 /// Those that are fit best, in their order: who runs, else who is in maintenance, else who is away. The memory of a RAM node
-/// is no place for a durable queue, whoever else is there.
+/// is no place for a durable queue, whoever else is there. Among equals, a node with space is preferred, and then one with little load.
 std::vector<std::uint64_t> fit_members(const std::vector<Place>& places, bool durable);
 
 /// The member that the queue goes to. `fit`: members that may have it, ascending; `self` when there is none. `pick`: any number, the same for the same queue, for random.
 std::uint64_t place_queue(std::string_view locator, std::uint64_t self, const std::vector<std::uint64_t>& fit,
                           const std::map<std::uint64_t, std::size_t>& queues, std::uint64_t pick);
-
-/// A queue with several copies: who leads it, and whose copies could.
-struct LedQueue {
-  metadata::QueueUid uid{0};
-  std::uint64_t leader{0};
-  std::vector<std::uint64_t> fit;
-};
-struct LeadMove {
-  metadata::QueueUid uid;
-  std::uint64_t from;
-  std::uint64_t to;
-};
-/// Some member leads so many more than another that could have one of them that moving some pays: each move is a pause.
-bool is_lopsided(const std::vector<LedQueue>& queues);
-/// Whom to hand queues to, so that no member leads two more than another that could have one of them. As few as possible.
-std::vector<LeadMove> even_out(std::vector<LedQueue> queues);
 
 }  // namespace warren::broker

@@ -7,9 +7,9 @@
 
 #include "base/bytes.h"
 #include "cluster/replica/frame_filler.h"
+#include "node/app/balancing.h"
 #include "node/app/data_repair.h"
 #include "node/app/initial_definitions.h"
-#include "node/app/leader_balancer.h"
 #include "node/app/maintenance.h"
 #include "node/app/queue_placement.h"
 #include "node/bridges/bridges.h"
@@ -44,7 +44,6 @@ App::App(Loop& loop, const config::Settings& settings, AppIdentity identity, Log
       log_(log),
       on_failure_([this](const Error& why) { store_failed(why); }),
       stop_node_(std::move(on_failure)),
-      leader_balancer_(std::make_unique<LeaderBalancer>(*this, loop)),
       resources_{{settings.alarms, settings.data_dir},
                  MemoryKeeper({loop, log, settings, identity_, resources_.monitor})},
       ticker_(loop.io()),
@@ -73,6 +72,10 @@ void follow_flags(ClientPorts& ports, const broker::Broker& broker) {
 }
 
 }  // namespace
+
+MemoryKeeper::Parts App::memory_parts() {
+  return {*broker_, storage_, group_.get(), balancing_ ? balancing_->memory_bytes() : 0};
+}
 
 void App::settings_changed() { resources_.memory.resize(memory_parts()); }
 
@@ -186,7 +189,7 @@ void App::tick() {
     broker_->tick();
     queue_groups_->reconcile();
     group_->repair().tick();
-    if (group_ && !stopping_) leader_balancer_->tick();
+    if (group_ && !stopping_) balancing_->tick();
     maintenance_->tick();
     journal_->flush_lazy();
     if (stopping_ && (++stop_ticks_ >= kStopTicks || may_finish_stop())) return finish_stop();
@@ -269,7 +272,7 @@ void App::on_peer_up(raft::NodeId peer, std::uint64_t) {
   group_->on_peer_up(peer);
   broker_->clients().owners().silent_members.on_connected(peer.value);
   broker_->pipes().on_peer_up(peer.value);
-  members_changed();  // the peer's queue copies may vote again
+  queue_groups_->members_changed();  // the peer's queue copies may vote again
 }
 
 void App::on_peer_down(raft::NodeId peer) {

@@ -29,10 +29,10 @@ class StoredQueues;
 
 namespace warren::server {
 
+class Balancing;
 class Bridges;
 class ClientPorts;
 class InitialDefinitions;
-class LeaderBalancer;
 class QueuePlacement;
 struct SocketShared;
 
@@ -67,8 +67,6 @@ class App final : public broker::BrokerEnv {
   broker::Broker& broker() { return *broker_; }
   const broker::Broker& broker() const { return *broker_; }
   const config::Settings& settings() const { return settings_; }
-  /// The cluster has other members, or they changed.
-  void members_changed() { queue_groups_->members_changed(); }
   queue_logs::QueueGroups& queue_groups() const { return *queue_groups_; }
   /// They were changed while the app runs.
   void settings_changed();
@@ -79,6 +77,8 @@ class App final : public broker::BrokerEnv {
   void publish_log_line(LogLevel level, std::string line);
   /// Requires: group() is not null.
   Maintenance& maintenance() const { return *maintenance_; }
+  /// Requires: group() is not null.
+  Balancing& balancing() const { return *balancing_; }
   /// Expires with this app: for work that goes on between turns.
   std::weak_ptr<const void> life() const { return life_; }
   ResourceMonitor& monitor() { return resources_.monitor; }
@@ -122,7 +122,8 @@ class App final : public broker::BrokerEnv {
   metadata::Freshness freshness() const override { return group_->gate().freshness(); }
   void await_freshness(std::function<void()> again) override { group_->gate().await(std::move(again)); }
   std::int64_t steady_us() const override;
-  MemoryKeeper::Parts memory_parts() { return {*broker_, storage_, group_.get()}; }
+  MemoryKeeper::Parts memory_parts();
+  std::unique_ptr<Balancing> make_balancing();
   Result<void> open_group();
   void on_pipe_frame(raft::NodeId peer, const std::string* frame);
   void greet_peers();
@@ -162,7 +163,7 @@ class App final : public broker::BrokerEnv {
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<queue_logs::StoredQueues> stores_;
   std::unique_ptr<MetadataGroup> group_;
-  const std::unique_ptr<LeaderBalancer> leader_balancer_;
+  std::unique_ptr<Balancing> balancing_;
   std::unique_ptr<SocketShared> sockets_;
   std::unique_ptr<Bridges> bridges_;
   std::unique_ptr<ClientPorts> ports_;

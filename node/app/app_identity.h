@@ -1,6 +1,7 @@
 #pragma once
 // The facts and links that the runtime gives to each app that it starts.
 
+#include <boost/json/fwd.hpp>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -9,7 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/memory/memory_account.h"
+#include "base/result.h"
 #include "cluster/membership/local_state.h"
 #include "cluster/membership/standing.h"
 #include "cluster/metadata/catalogue.h"
@@ -69,6 +72,10 @@ struct AppIdentity {
   std::function<std::pair<std::string, std::uint16_t>(std::uint64_t member,
                                                       std::string_view listener)>
       advertised_by;
+  /// Makes a control call to another member, as membership::OperationsEnv::ask does.
+  std::function<void(const std::string& node, std::string method, boost::json::object args,
+                     Millis limit, std::function<void(Result<boost::json::value>)> answer)>
+      ask;
   std::function<RuntimeMemory()> runtime_memory;  ///< may be empty
   /// The runtime's account of listings, which gets its share from the app. It may be null.
   std::shared_ptr<MemoryAccount> listings;

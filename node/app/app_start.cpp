@@ -14,6 +14,7 @@
 #include "cluster/replica/takeover.h"
 #include "node/app/app.h"
 #include "node/app/app_options.h"
+#include "node/app/balancing.h"
 #include "node/app/client_protocols.h"
 #include "node/app/initial_definitions.h"
 #include "node/app/login_backends.h"
@@ -221,6 +222,7 @@ Result<void> App::open_group() {
       loop_, log_, identity_, *broker_, *queue_groups_, *group_, clients, disc_is_short});
   placement_ = std::make_unique<QueuePlacement>(
       QueuePlacement::Links{settings_, identity_, *broker_, *group_, log_});
+  balancing_ = make_balancing();
   if (identity_.taking_over)
     if (auto taken = take_over_groups(store(), identity_.self, !identity_.joins, log_); !taken)
       return taken;
@@ -371,6 +373,29 @@ void App::started(Result<void> result) {
   storage_.stop_writing();
   storage_.close();
   done(std::move(result));
+}
+
+std::unique_ptr<Balancing> App::make_balancing() {
+  const auto disc = [this] {
+    constexpr std::uint64_t kUnknown = placement::DiscSpace::kUnknown;
+    const broker::Headroom headroom = monitor().disk_headroom();
+    return placement::DiscSpace{monitor().disk_total() == 0 ? kUnknown : monitor().disk_total(),
+                                std::min(headroom.room, kUnknown),
+                                std::min(headroom.deficit, kUnknown)};
+  };
+  const auto in_background = [this](std::function<void()> work, std::function<void()> done) {
+    loop_.background().run([work = std::move(work), done = std::move(done)] {
+      work();
+      return done;
+    });
+  };
+  return std::make_unique<Balancing>(
+      Balancing::Links{loop_,
+                       log_,
+                       settings_,
+                       identity_,
+                       {*broker_, *queue_groups_, *group_, *placement_, disc},
+                       in_background});
 }
 
 }  // namespace warren::server

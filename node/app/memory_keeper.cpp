@@ -126,7 +126,8 @@ void MemoryKeeper::measure(const Parts& parts) const {
       std::max({parts.broker.queues().waiting_bytes(), entries, runtime.unsent_messages});
   memory.account(MemoryUse::in_flight).set_used(in_flight + referenced);
   memory.account(MemoryUse::catch_ups)
-      .set_used(std::max(snapshots,
+      .set_used(parts.balancing_bytes +
+                std::max(snapshots,
                          runtime.unsent_entries - std::min(runtime.unsent_entries, in_flight)));
   memory.account(MemoryUse::waiting_messages)
       .set_used(parts.broker.alarms().holds().unconfirmed().counts().waiting_bytes);

@@ -39,6 +39,7 @@ class MemoryKeeper {
     broker::Broker& broker;
     AppStore& store;
     MetadataGroup* group;  ///< null until it is made
+    std::uint64_t balancing_bytes{0};
   };
 
   explicit MemoryKeeper(Links links);

@@ -48,8 +48,12 @@ void QueuePlacement::place(metadata::QueueDef& def) const {
   const bool spread = !locator.empty() && locator != "client-local";
   const auto named =
       has_copies(def) ? broker::effective_copies(def, policies).nodes : std::vector<std::string>();
+  const auto is_emptied = [&](std::uint64_t id) {
+    return def.durable && advice_.emptied.contains(id);
+  };
   const bool elsewhere =
-      !named.empty() && std::ranges::count(named, links_.settings.node_name) == 0;
+      is_emptied(def.home) ||
+      (!named.empty() && std::ranges::count(named, links_.settings.node_name) == 0);
   if (!spread && !elsewhere && !links_.identity.witness && !(links_.identity.ram && def.durable))
     return;
   std::vector<broker::Place> places;
@@ -59,8 +63,10 @@ void QueuePlacement::place(metadata::QueueDef& def) const {
     // A client that is still connected to a drained node may ask for a queue there.
     if (id == links_.identity.self.value && !spread)
       standing.set(membership::Reason::maintenance, false);
+    const balancing::NodeAdvice advice = advice_on(id);
     places.push_back({id, member.ram, !standing.can(membership::Ability::answer),
-                      !standing.can(membership::Ability::lead)});
+                      !standing.can(membership::Ability::lead) || is_emptied(id),
+                      def.durable && advice.is_short, advice.is_busy});
   }
   // If one of the nodes that the policy names is up, the leader is placed on such a node.
   const auto led_there = [&](const broker::Place& place) {
@@ -96,29 +102,58 @@ std::uint32_t QueuePlacement::wanted_copies(const metadata::QueueDef& def) const
 /// For an existing queue, a policy may change the number of replicas either way, while the setting
 /// only adds replicas. Replicas of quorum queues and streams can also be changed by hand, and that
 /// holds as long as no policy sets a number.
-queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) const {
-  const broker::AppliedPolicies policies = links_.broker.policies_for(def);
-  const broker::CopyWishes wishes = broker::effective_copies(def, policies);
+std::uint32_t QueuePlacement::planned_copies(const metadata::QueueDef& def,
+                                             const broker::CopyWishes& wishes) const {
   const bool said = wishes.copies || wishes.on_all_nodes,
              classic = def.type == metadata::QueueType::classic;
   const bool by_policy = said && !wishes.initial && !broker::effective_copies(def, {}).copies;
-  queue_logs::CopyPlan plan{def.copies, {}};
-  if (by_policy || (classic && said))
-    plan.copies = wanted_copies(def);
-  else if (classic)
-    plan.copies = std::max(def.copies, wanted_copies(def));
-  const auto& copies = links_.broker.catalogue().queue_shares().copies();
-  const std::string& tag = wishes.placement_tag;
-  const bool by_tag = !tag.empty() && membership::is_tag_in_use(links_.broker.catalogue(), tag);
-  for (const auto& [id, member] : links_.broker.catalogue().members()) {
+  if (by_policy || (classic && said)) return wanted_copies(def);
+  return classic ? std::max(def.copies, wanted_copies(def)) : def.copies;
+}
+
+void QueuePlacement::describe_rules(const metadata::QueueDef& def,
+                                    placement::QueueFacts& facts) const {
+  const metadata::Catalogue& catalogue = links_.broker.catalogue();
+  const broker::CopyWishes wishes = broker::effective_copies(def, links_.broker.policies_for(def));
+  facts.wanted_copies = planned_copies(def, wishes);
+  for (const std::string& name : wishes.nodes)
+    if (const auto* member = catalogue.find_member(std::string_view(name)))
+      facts.named.push_back(member->id);
+  if (!wishes.placement_tag.empty() && membership::is_tag_in_use(catalogue, wishes.placement_tag))
+    facts.placement_tag = wishes.placement_tag;
+}
+
+balancing::NodeAdvice QueuePlacement::advice_on(std::uint64_t member) const {
+  constexpr std::uint64_t kAssumedRoom = 256 << 20;  // of a node that has just joined
+  if (advice_.nodes && advice_.nodes->contains(member)) return advice_.nodes->at(member);
+  return {member, kAssumedRoom};
+}
+
+queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) const {
+  const metadata::Catalogue& catalogue = links_.broker.catalogue();
+  placement::QueueFacts rules;
+  describe_rules(def, rules);
+  queue_logs::CopyPlan plan{rules.wanted_copies, {}};
+  const auto& copies = catalogue.queue_shares().copies();
+  // The unplanned copies of all queues together take at most this part of a node's room.
+  const std::uint64_t parts = 32 * std::max<std::uint64_t>(catalogue.queue_shares().durable(), 1);
+  for (const auto& [id, member] : catalogue.members()) {
     if (!member.holds_copies()) continue;
     const membership::Standing standing = links_.group.standings().of(id);
+    const balancing::NodeAdvice advice = advice_on(id);
+    const bool is_emptied = advice_.emptied.contains(id);
     const auto found = copies.find(id);
-    plan.places.push_back({id, found == copies.end() ? 0 : found->second,
-                           !standing.can(membership::Ability::take_copies),
-                           standing.has(membership::Reason::long_absent),
-                           std::ranges::count(wishes.nodes, member.name) > 0});
-    plan.places.back().zone = by_tag ? metadata::tag_of(member, tag) : metadata::zone_of(member);
+    plan.places.push_back({.node = id,
+                           .copies = found == copies.end() ? 0 : found->second,
+                           .away = !standing.can(membership::Ability::take_copies),
+                           .lost = standing.has(membership::Reason::long_absent),
+                           .named = !is_emptied && std::ranges::count(rules.named, id) > 0,
+                           .zone = std::string(rules.placement_tag.empty()
+                                                   ? metadata::zone_of(member)
+                                                   : metadata::tag_of(member, rules.placement_tag)),
+                           .is_being_emptied = is_emptied,
+                           .is_short = advice.is_short,
+                           .unplanned_bytes = advice_.nodes ? advice.room / parts : UINT64_MAX});
   }
   return plan;
 }

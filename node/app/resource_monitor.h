@@ -57,6 +57,7 @@ class ResourceMonitor {
   void set_memory_total(std::uint64_t bytes) { memory_total_ = bytes, memory_due_ = 0; }
   std::uint64_t memory_limit() const;
   std::uint64_t disk_free() const { return disk_free_; }
+  std::uint64_t disk_total() const { return disk_total_; }
   std::uint64_t disk_limit() const;
   /// The free space beyond the limit of the alarm; unlimited while it is unknown.
   std::uint64_t disk_room() const { return disk_alarm() ? 0 : disk_known_ ? disk_free_ - disk_limit() : UINT64_MAX; }

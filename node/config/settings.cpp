@@ -174,6 +174,7 @@ QueueSettings queues(const Config& c) {
       c.get_bool("quorum_queue.property_equivalence.relaxed_checks_on_redeclaration");
   out.replicas = static_cast<int>(c.get_int("warren.replicas"));
   out.rebalance_after_ms = c.get_int("warren.rebalance_after");
+  out.manual_move_hold_ms = c.get_int("warren.manual_move_hold");
   out.replica_replace_after_ms = c.get_int("warren.replica_replace_after");
   out.rebuild_rate = c.get_int("warren.rebuild_rate");
   out.confirm_after = c.get_string("warren.confirm_after");

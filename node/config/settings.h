@@ -96,6 +96,7 @@ struct QueueSettings {
   int replicas{defaults::kReplicas};
   std::int64_t replica_replace_after_ms{defaults::kReplicaReplaceAfterMs};  ///< 0 or kInfinity: never
   std::int64_t rebalance_after_ms{defaults::kRebalanceAfterMs};         ///< kInfinity: never
+  std::int64_t manual_move_hold_ms{0};
   std::int64_t rebuild_rate{defaults::kRebuildRate};
   std::string confirm_after;
   std::int64_t min_confirm_discs{defaults::kMinConfirmDiscs};

@@ -8,12 +8,13 @@
 #include "base/feature_list.h"
 #include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/majority.h"
-#include "cluster/placement/placement.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
+#include "node/app/balancing.h"
 #include "node/app/maintenance.h"
 #include "node/control/admin_values.h"
 #include "node/control/copy_lag.h"
+#include "node/control/rebalance/leader_moves.h"
 #include "node/queues/logs/group_members.h"
 #include "node/stats/failover_rows.h"
 #include "node/stats/queue_samples.h"
@@ -21,7 +22,6 @@
 namespace warren::server {
 
 namespace json = boost::json;
-using broker::LeadMove;
 using metadata::ChangeReplica;
 
 namespace {
@@ -37,41 +37,12 @@ std::vector<std::uint64_t> all_copies(const metadata::QueueDef& def) {
   return all;
 }
 
-constexpr Millis kLook = 20;
-
-void request_transfer(const AdminCall& call, const LeadMove& move,
-                      const std::function<void(const Result<void>&)>& begun) {
-  if (raft::NodeId(move.from) == call.app->group()->self()) {
-    call.node.loop().want_turn();
-    return begun(call.app->queue_groups().hand_over(move.uid, raft::NodeId(move.to)));
-  }
-  call.node.cluster().ask_members(
-      {call.app->member_name(move.from)}, "transfer_leadership", call.args,
-      call.within(call.node.settings().cluster.status_timeout_ms),
-      [begun](const std::vector<transport::NodeAnswer>& answers) {
-        begun(answers.front().answer ? Result<void>() : answers.front().answer.error());
-      });
-}
-
-/// Repeats the request once, because a leader abandons a transfer that takes too long.
-void await_lead(const AdminCall& call, const LeadMove& move, Millis since,
-                const json::object& answer, bool has_repeated = false) {
-  if (!call.goes_on()) return;
-  constexpr Millis kLongest = 5'000, kToAnswer = 300;
-  const Millis until =
-      since + call.within(kLongest + call.app->queue_groups().syncs_ms(10)) - kToAnswer;
-  if (call.broker().queues().leader_of(move.uid) == move.to) return call.sink->done(answer);
-  if (call.node.loop().steady_ms() >= until)
-    return call.sink->fail(
-        Errc::unavailable,
-        fmt::format("node {} has not taken the lead: its copy is behind or out of reach",
-                    call.app->member_name(move.to)));
-  if (!has_repeated && call.node.loop().steady_ms() >= (since + until) / 2 &&
-      call.broker().queues().leader_of(move.uid) == move.from) {
-    has_repeated = true;
-    request_transfer(call, move, [](const Result<void>&) {});  // The deadline reports a failure.
-  }
-  later(call.node, call.sink, kLook, [=] { await_lead(call, move, since, answer, has_repeated); });
+/// The balancer would take a copy or a leader away from such a node again.
+Error refusal_of_emptied_node(const std::string& node) {
+  return make_error(Errc::conflict,
+                    fmt::format("node {0} is being emptied; 'rabbitmq-queues empty_node {0} "
+                                "--cancel' ends that",
+                                node));
 }
 
 /// The row of one replica. This node knows its own replica fully, and the others only as far as a
@@ -239,10 +210,18 @@ void change_copy(AdminCall& call, const metadata::QueueDef& def, const std::stri
   const bool runs = member != nullptr &&
                     (call.app->group()->standings().can(member->id, membership::Ability::run) ||
                      def.has_copy(member->id));
-  if (runs || (member != nullptr && what != ChangeReplica::What::add))
-    return call.broker().apply(ChangeReplica{def.uid, member->id, what}, std::move(done));
-  done(what == ChangeReplica::What::add ? make_error(Errc::unavailable, "node_not_running")
-                                        : Result<void>());
+  const bool adds = what == ChangeReplica::What::add;
+  if (adds && !runs) return done(make_error(Errc::unavailable, "node_not_running"));
+  if (member == nullptr) return done({});
+  const ChangeReplica change{def.uid, member->id, what};
+  if (adds && member->holds_copies() && !def.has_copy(member->id)) {
+    if (balancing::is_being_emptied(call.broker().catalogue(), member->id))
+      return done(refusal_of_emptied_node(node));
+    call.app->balancing().note_move_by_hand(def.uid);
+  } else if (!adds && def.has_copy(member->id) && def.replicas.size() > 1) {
+    call.app->balancing().note_move_by_hand(def.uid, member->id);
+  }
+  call.broker().apply(change, std::move(done));
 }
 
 Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::string& node) {
@@ -298,7 +277,12 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
   if (to == nullptr ||
       std::find(def.replicas.begin(), def.replicas.end(), to->id) == def.replicas.end())
     return call.sink->fail(Errc::not_found, fmt::format("node {} has no copy of the queue", node));
-  if (leader == to->id) return call.sink->done(answer);
+  const bool is_from_operator = call.sink->caller().audited();
+  if (leader == to->id) {
+    if (is_from_operator && def.replicas.size() > 1)
+      call.app->balancing().note_move_by_hand(def.uid);
+    return call.sink->done(answer);
+  }
   const membership::Standing heir = call.app->group()->standings().of(to->id);
   if (!heir.can(membership::Ability::run) || !heir.can(membership::Ability::stay))
     return call.sink->fail(Errc::unavailable,
@@ -315,15 +299,19 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
     return call.sink->fail(Errc::conflict,
                            "the second of two copies has no vote; it leads when the first one's "
                            "node is drained or stopped");
-  const LeadMove move{def.uid, leader, to->id};
-  const auto begun = [call, answer, move,
-                      since = call.node.loop().steady_ms()](const Result<void>& result) {
-    if (!result) return call.sink->fail(result.error().code, result.error().text);
-    // A calling node waits for the outcome itself.
-    call.sink->peer().role == "node" ? call.sink->done(json::object{})
-                                     : await_lead(call, move, since, answer);
+  const auto reply = [sink = call.sink, answer](const Result<void>& result) {
+    result ? sink->done(answer) : sink->fail(result.error().code, result.error().text);
   };
-  request_transfer(call, move, begun);
+  if (balancing::is_being_emptied(call.broker().catalogue(), to->id))
+    return reply(refusal_of_emptied_node(node));
+  const placement::Move move{
+      .uid = def.uid, .kind = placement::Move::Kind::leader, .from = leader, .to = to->id};
+  if (is_from_operator) call.app->balancing().note_move_by_hand(def.uid);
+  // A calling node waits for the outcome itself. The HTTP API calls in that role too.
+  if (call.sink->peer().role == "node")
+    return request_transfer(call, move, call.within(call.node.settings().cluster.status_timeout_ms),
+                            reply);
+  move_leader(call, move, reply);
 }
 
 }  // namespace warren::server

@@ -333,6 +333,7 @@ void Node::launch(StartMode mode) {
     for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->peer_status().recent_brief(other), kind, name);
     return sum;
   };
+  identity.ask = std::bind_front(&ClusterService::ask, cluster_.get());
   identity.runtime_memory = [this] { return runtime_memory(*log_, cluster_->net()); };
   identity.listings = control_.listings.account;
   identity.confirm_role = std::bind_front(control_.confirm_role, std::ref(*this));
@@ -353,7 +354,7 @@ void Node::launch(StartMode mode) {
     if (result) {
       which->broker().on_members([this, which] {
         cluster_->lifecycle().roster().members_changed();
-        which->members_changed();
+        which->queue_groups().members_changed();
       });
       cluster_->app_started();
       app_running_ = mode == StartMode::serve;

@@ -221,8 +221,15 @@ const std::vector<OptionSpec>& warren_options() {
        .unit = "ms",
        .infinity = true,
        .scope = OptionScope::cluster,
-       .doc = "How long all nodes must have been up before the copies of queues and their leaders are spread evenly; "
-              "`infinity`: only `rabbitmq-queues rebalance` moves leaders, and nothing moves copies."},
+       .doc = "How long all disc nodes must have been up before copies and leaders are spread by size, load and number; "
+              "`infinity`: they move only for safety, or by a command."},
+      {.key = "warren.manual_move_hold",
+       .type = duration,
+       .default_text = "3600000",
+       .max = 31536000000,
+       .unit = "ms",
+       .scope = OptionScope::cluster,
+       .doc = "How long balancing leaves a queue alone after an operator has moved its leader or one of its copies."},
       {.key = "warren.demotion_period",
        .type = duration,
        .default_text = number_default<defaults::kDemotionPeriodMs>(),

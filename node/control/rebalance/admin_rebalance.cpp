@@ -2,15 +2,15 @@
 
 #include <fmt/format.h>
 
-#include <deque>
-#include <iterator>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "cluster/balancing/controls.h"
 #include "cluster/metadata/walk.h"
+#include "cluster/placement/planner.h"
 #include "node/access/patterns.h"
 #include "node/app/app.h"
 #include "node/app/maintenance.h"
@@ -68,26 +68,33 @@ class Rebalancing : public std::enable_shared_from_this<Rebalancing> {
         });
   }
 
-  bool may_lead(std::uint64_t member) const {
-    return call_.app->group()->standings().can(member, membership::Ability::lead);
+  void note_nodes() {
+    const metadata::Catalogue& catalogue = call_.broker().catalogue();
+    for (const auto& [id, member] : catalogue.members()) {
+      if (!member.holds_copies()) continue;
+      const bool may_lead = call_.app->group()->standings().can(id, membership::Ability::lead);
+      survey_.nodes.push_back({.id = id,
+                               .is_away = !may_lead,
+                               .may_lead = may_lead,
+                               .is_being_emptied = balancing::is_being_emptied(catalogue, id)});
+    }
   }
 
   void note_leader(const metadata::QueueDef& def) {
     const std::uint64_t leader = call_.broker().queues().leader_of(def.uid);
     if (leader == 0) return;
     const bool has_one_vote = def.type == metadata::QueueType::classic && def.replicas.size() == 2;
-    std::vector<std::uint64_t> fit;
-    for (const std::uint64_t member : def.replicas)
-      if ((member == leader || !has_one_vote) && may_lead(member)) fit.push_back(member);
-    led_.push_back({def.uid, leader, std::move(fit)});
+    survey_.queues.push_back({.uid = def.uid,
+                              .leader = leader,
+                              .replicas = def.replicas,
+                              .has_fixed_leader = has_one_vote});
   }
 
-  /// The background thread is the only user of `led_` until its result is back.
+  /// The background thread is the only user of `survey_` until its result is back.
   void plan() {
+    note_nodes();
     call_.node.loop().background().run([self = shared_from_this()]() mutable {
-      auto moves = broker::even_out(std::vector<broker::LedQueue>(
-          std::make_move_iterator(self->led_.begin()), std::make_move_iterator(self->led_.end())));
-      self->led_.clear();
+      auto moves = placement::plan_even_leaders(std::exchange(self->survey_, {}));
       return [self = std::move(self), moves = std::move(moves)]() mutable {
         move_leaders(self->call_, std::move(moves), [self](std::size_t failed) {
           self->failed_ = failed;
@@ -126,7 +133,7 @@ class Rebalancing : public std::enable_shared_from_this<Rebalancing> {
   const std::string type_, vhosts_, names_;
   const bool shows_table_;
   access::Patterns patterns_;
-  std::deque<broker::LedQueue> led_;
+  placement::Survey survey_;
   std::map<std::string, Leaders> table_;
   std::size_t failed_{0};
 };

@@ -22,6 +22,13 @@ bool lacks_membership(const raft::Core& leader, raft::NodeId node) {
          progress->match() < leader.config_at(leader.commit_index()).first;
 }
 
+bool lacks_history(const raft::Core& leader, raft::NodeId node) {
+  if (node == leader.self()) return false;
+  const raft::Progress* progress = leader.progress(node);
+  return progress == nullptr || progress->state() == raft::Progress::State::snapshot ||
+         progress->match() < leader.config_at(leader.commit_index()).first;
+}
+
 namespace {
 
 constexpr std::size_t kChangingMost = 256;
@@ -156,7 +163,10 @@ bool GroupMembers::take_budget(QueueUid uid) {
 
 void GroupMembers::hurry(QueueUid uid) {
   const auto allowed = std::exchange(changes_, kChangeCost);
-  if (!is_settled(uid)) look_at(uid);
+  if (is_settled(uid))
+    unsettled_.erase(uid);
+  else
+    look_at(uid);
   changes_ = allowed;
 }
 
@@ -181,7 +191,11 @@ bool GroupMembers::is_settled(QueueUid uid) {
   GroupsOwner& owner = links_.owner;
   const auto* def = owner.catalogue().find_queue(uid);
   const raft::Core* core = links_.replica.core(uid);
-  if (def == nullptr || core == nullptr || core->role() != raft::Role::leader) return true;
+  const bool has_awaited_plan = awaiting_plan_.erase(uid) != 0;
+  if (def == nullptr || core == nullptr || core->role() != raft::Role::leader) {
+    forget(uid);
+    return true;
+  }
   // Two concurrent changes could remove more replicas than the one surplus replica.
   if (asked_->contains(uid) || !links_.proposed(uid) || !core->effective()) return false;
   std::map<std::uint64_t, metadata::MemberDef> members;
@@ -243,7 +257,10 @@ bool GroupMembers::is_settled(QueueUid uid) {
   const bool complete = def->leaving.empty() && !config.joint() && config.voters.size() == votes &&
                         config.voters.size() + config.learners.size() == def->replicas.size();
   if (!complete && (config.joint() || !cannot_wait(*def, links_.plan(*def)))) return false;
-  return has_its_copies(*def);
+  if (!has_its_copies(*def)) return false;
+  if (!awaits_plan(uid)) return true;
+  if (!has_awaited_plan) ++plan_requests_;
+  return complete;  // A replica that is being filled must get its vote even if no plan comes.
 }
 
 /// Returns whether the queue has the replicas that it should have. If not, requests that one be
@@ -253,8 +270,10 @@ bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
   for (const CopyPlace& place : plan.places)
     if (place.away && (place.named || !place.zone.empty() || cannot_wait(def, plan)))
       passed_over_.insert(raft::NodeId(place.node));
+  if (continue_move(def, plan)) return false;
   const auto change = next_change(def, plan, links_.self.value);
   if (!change) return is_spread_over_zones(def, plan);  // until the members or the policies change
+  if (leave_to_planner(def.uid, plan, *change)) return true;
   // A leader that is about to hand over leaves removals to its successor, so that its own replica
   // does not become the only one.
   if (change->add == 0 && !links_.standings.can(links_.self, Ability::stay)) return true;
@@ -272,7 +291,7 @@ bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
 bool GroupMembers::is_spread_over_zones(const metadata::QueueDef& def, const CopyPlan& plan) {
   constexpr std::size_t kMovesAtOnce = 4;  // each new replica costs its node time and disc space
   const auto move = zone_change(def, plan, links_.self.value);
-  if (!move) return true;
+  if (!move || leave_to_planner(def.uid, plan, *move)) return true;
   std::erase_if(moving_, [&](QueueUid uid) { return uid == def.uid || !unsettled_.contains(uid); });
   // More replicas move at once among thousands of queues, which would otherwise take hours.
   const std::size_t most = std::clamp<std::size_t>(unsettled_.size() / 200, kMovesAtOnce, 64);
@@ -294,34 +313,69 @@ void GroupMembers::change(const metadata::QueueDef& def, const CopyChange& chang
   });
 }
 
-bool GroupMembers::even_out() {
-  constexpr std::size_t kLooks = 250;
-  std::erase_if(moving_, [this](QueueUid uid) { return !unsettled_.contains(uid); });
-  for (std::size_t n = 0; n < kLooks; ++n) {
-    const QueueUid before = evened_to_;
-    evened_to_ = links_.next_copy(before);
-    if (evened_to_ == 0) return !moving_.empty();
-    const auto* def = links_.owner.catalogue().find_queue(evened_to_);
-    const raft::Core* core = links_.replica.core(evened_to_);
-    if (def == nullptr || core == nullptr || !core->effective() || unsettled_.contains(evened_to_))
-      continue;
-    const CopyPlan plan = links_.plan(*def);
-    if (!is_uneven(plan.places)) return !moving_.empty();
-    if (moving_.size() >= moves_at_once(plan.places)) {
-      evened_to_ = before;
-      return true;
-    }
-    const auto move = evening_change(*def, plan, links_.self.value);
-    if (!move) continue;
-    change(*def, *move);
-    moving_.insert(evened_to_);
-    look_at(evened_to_);
+/// Several leaders could fill one disc together, so only the planner places a large replica.
+bool GroupMembers::leave_to_planner(QueueUid uid, const CopyPlan& plan, const CopyChange& change) {
+  const auto place = std::ranges::find(plan.places, change.add, &CopyPlace::node);
+  if (place == plan.places.end() || !links_.bytes || links_.bytes(uid) <= place->unplanned_bytes)
+    return false;
+  awaiting_plan_.insert(uid);
+  return true;
+}
+
+/// A group with one voter does not keep a leaving replica, and the catalogue deletes a queue with
+/// its last listed replica. Such a queue therefore lists both until the new one is complete.
+void GroupMembers::begin_move(const metadata::QueueDef& def, const CopyChange& move) {
+  const bool adds_first = move.remove != 0 && links_.standings.can(move.remove, Ability::run) &&
+                          (def.replicas.size() == 1 || has_one_vote(def, links_.owner.catalogue()));
+  if (adds_first) added_first_[def.uid] = move;
+  look_at(def.uid);
+  change(def, adds_first ? CopyChange{.add = move.add} : move);
+}
+
+/// Returns whether a move of `added_first_` still decides about the queue's replicas.
+bool GroupMembers::continue_move(const metadata::QueueDef& def, const CopyPlan& plan) {
+  const auto found = added_first_.find(def.uid);
+  if (found == added_first_.end()) return false;
+  const CopyChange move = found->second;
+  if (!def.has_copy(move.add) || !def.has_copy(move.remove)) {
+    added_first_.erase(found);
+    return false;
+  }
+  const auto lost = std::ranges::find_if(plan.places, [&def](const CopyPlace& place) {
+    return place.lost && def.has_copy(place.node);
+  });
+  if (lost != plan.places.end()) {
+    added_first_.erase(found);
+    change(def, {.remove = lost->node});
+  } else if (links_.standings.can(move.add, Ability::take_copies) &&
+             !lacks_history(*links_.replica.core(def.uid), raft::NodeId(move.add))) {
+    change(def, {.remove = move.remove});
   }
   return true;
 }
 
+bool GroupMembers::is_moving_from(const metadata::QueueDef& def, std::uint64_t node) const {
+  if (!def.has_copy(node)) return def.still_has_copy(node);
+  const auto move = added_first_.find(def.uid);
+  return move != added_first_.end() && move->second.remove == node &&
+         def.has_copy(move->second.add);
+}
+
+bool GroupMembers::reverse_move(const metadata::QueueDef& def, const CopyChange& move) {
+  const raft::Core* core = links_.replica.core(def.uid);
+  if (core == nullptr || awaits_catalogue(def.uid) || !is_moving_from(def, move.remove) ||
+      !core->config().is_member(raft::NodeId(move.remove)) || !def.has_copy(move.add) ||
+      !links_.standings.can(move.remove, Ability::run))
+    return false;
+  added_first_.erase(def.uid);
+  look_at(def.uid);
+  change(def, {.add = move.remove, .remove = move.add});
+  return true;
+}
+
 bool GroupMembers::awaits_next_voter(QueueUid uid) const {
-  if (!unsettled_.contains(uid)) return false;  // a fast path for queues with one replica
+  // This is a fast path for queues with one replica.
+  if (!unsettled_.contains(uid) && !awaits_plan(uid)) return false;
   const auto* def = links_.owner.catalogue().find_queue(uid);
   const raft::Core* core = links_.replica.core(uid);
   if (def == nullptr || core == nullptr || core->config().voters != std::vector{links_.self})

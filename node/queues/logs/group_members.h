@@ -33,6 +33,9 @@ using membership::has_one_vote;
 /// replica that votes while it is still being filled.
 bool lacks_membership(const raft::Core& leader, raft::NodeId node);
 
+/// Whether the member has yet to receive the queue's older messages.
+bool lacks_history(const raft::Core& leader, raft::NodeId node);
+
 /// Pure. Owner: the broker's thread, outside the replica's turn.
 class GroupMembers {
  public:
@@ -55,6 +58,8 @@ class GroupMembers {
     std::function<metadata::QueueUid(metadata::QueueUid)> next_copy;
     /// As WitnessFailover::permits; may be empty.
     std::function<bool(metadata::QueueUid, const raft::Config&, const raft::Config&)> permits{};
+    /// The size of the local replica; may be empty.
+    std::function<std::uint64_t(metadata::QueueUid)> bytes{};
   };
   explicit GroupMembers(Links links) : links_(std::move(links)) {}
 
@@ -77,9 +82,11 @@ class GroupMembers {
   /// Advances one group at once, beyond the bound on new replicas per step. It is meant for a new
   /// queue whose publishers wait for its second replica, which costs little.
   void hurry(metadata::QueueUid uid);
-  /// Moves copies of queues that this node leads from nodes with many to those with few, some at a
-  /// time. False when there is nothing to move now.
-  bool even_out();
+  /// Call when the local replica has ended.
+  void forget(metadata::QueueUid uid) {
+    awaiting_plan_.erase(uid);
+    added_first_.erase(uid);
+  }
   /// Whether this node has the only vote while another node is about to receive a replica, which
   /// could then take over the vote.
   bool awaits_next_voter(metadata::QueueUid uid) const;
@@ -93,6 +100,21 @@ class GroupMembers {
   /// an empty one. The group then adds and fills it like any new replica. Returns true once this
   /// node leads the group and the removal is committed.
   bool set_aside(metadata::QueueUid uid, raft::NodeId member);
+
+  // ---- for the balancer
+  /// Whether the group's membership is being checked or changed.
+  bool is_changing(metadata::QueueUid uid) const { return unsettled_.contains(uid); }
+  bool awaits_catalogue(metadata::QueueUid uid) const { return asked_->contains(uid); }
+  /// Whether the queue needs a new replica that is too large to be placed without the planner.
+  bool awaits_plan(metadata::QueueUid uid) const { return awaiting_plan_.contains(uid); }
+  /// Grows whenever a queue begins to wait for the planner.
+  std::uint64_t plan_requests() const { return plan_requests_; }
+  /// Adds a replica, or replaces one. Requires: this node leads the queue.
+  void begin_move(const metadata::QueueDef& def, const CopyChange& move);
+  /// Takes back a move whose old replica is still in the group. Returns false if it is too late.
+  bool reverse_move(const metadata::QueueDef& def, const CopyChange& move);
+  /// Whether the old replica of a move is going to be removed.
+  bool is_moving_from(const metadata::QueueDef& def, std::uint64_t node) const;
 
   // ---- without a majority
   /// Describes the local replica if it has no leader; returns nothing otherwise. A replica that was
@@ -119,6 +141,8 @@ class GroupMembers {
                     std::map<std::uint64_t, metadata::MemberDef>& members) const;
   void change(const metadata::QueueDef& def, const CopyChange& change);
   bool has_its_copies(const metadata::QueueDef& def);
+  bool continue_move(const metadata::QueueDef& def, const CopyPlan& plan);
+  bool leave_to_planner(metadata::QueueUid uid, const CopyPlan& plan, const CopyChange& change);
   bool is_spread_over_zones(const metadata::QueueDef& def, const CopyPlan& plan);
 
   Links links_;
@@ -126,8 +150,12 @@ class GroupMembers {
   metadata::QueueUid looked_at_{0};
   bool all_wanted_{false};  ///< look_at() is pending for all uids after `wanted_to_`
   metadata::QueueUid wanted_to_{0};
-  std::set<metadata::QueueUid> moving_;  ///< queues whose replicas move to even out nodes or zones
-  metadata::QueueUid evened_to_{0};
+  std::set<metadata::QueueUid> moving_;  ///< queues whose replicas move to even out the zones
+  std::set<metadata::QueueUid> awaiting_plan_;
+  std::uint64_t plan_requests_{0};
+  /// The moves that remove their old replica in a second change. If the leader changes in between,
+  /// the queue may keep both replicas.
+  std::map<metadata::QueueUid, CopyChange> added_first_;
   /// Nodes that were away when a replica was placed by zone or by name, or needed a replacement.
   /// Their return changes that decision, even if the periodic check of the members missed it.
   std::set<raft::NodeId> passed_over_;

@@ -115,6 +115,7 @@ class QueueGroups::Log final : public broker::QueueLog {
 
   std::vector<raft::Slice> pending;
   std::uint64_t pending_bytes{0};
+  std::uint64_t proposed_bytes{0};  ///< in this term
   LogReads reads;
   std::weak_ptr<broker::ServedQueue> queue;
   broker::LogIndex durable{0};  ///< reported to the queue in the next turn

@@ -81,7 +81,8 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
         if (def != nullptr && def->type != metadata::QueueType::stream)
           disputed_[uid] = copies_.at(uid).machine->queue().next_position();
       },
-      next_copy, std::bind_front(&WitnessFailover::permits, witness_.get())});
+      next_copy, std::bind_front(&WitnessFailover::permits, witness_.get()),
+      [this](metadata::QueueUid uid) { return size_of_copy(uid).stored; }});
   // Drops the replicas of queues that were deleted while this node was away.
   for (const auto& [uid, promise] : replica.left())
     if (uid != replica::kMetadataGroup && owner_->catalogue().find_queue(uid) == nullptr)
@@ -162,6 +163,7 @@ void QueueGroups::end_copy(metadata::QueueUid uid) {
   }
   changed_.erase(uid);
   disputed_.erase(uid);
+  members_->forget(uid);
   busy_.erase(uid);
   owner_->catalogue().find_queue(uid) == nullptr ? replica_->remove(uid) : replica_->leave(uid);
 }
@@ -284,6 +286,7 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
   }
   log.pending.erase(log.pending.begin(), end);
   log.pending_bytes -= bytes;
+  log.proposed_bytes += bytes;
   log.reads.appended_bytes += bytes;
   if (log.pending.empty()) return lazy_.erase(uid), void();
   busy_.insert(uid);
@@ -311,6 +314,11 @@ void QueueGroups::tell_durable(metadata::QueueUid uid) {
 std::uint64_t QueueGroups::bytes_for_all_copies(metadata::QueueUid uid) const {
   const auto found = copies_.find(uid);
   return found == copies_.end() || !found->second.log ? 0 : found->second.log->all_copies.bytes();
+}
+
+std::uint64_t QueueGroups::written_bytes(metadata::QueueUid uid) const {
+  const auto found = copies_.find(uid);
+  return found == copies_.end() || !found->second.log ? 0 : found->second.log->proposed_bytes;
 }
 
 std::size_t QueueGroups::queues_on_one_disc() const {

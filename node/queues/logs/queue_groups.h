@@ -69,6 +69,8 @@ class QueueGroups : private broker::CopyOwner {
   std::uint64_t bytes_in_flight() const { return bytes_in_flight_; }
   /// As broker::QueueStores.
   std::uint64_t bytes_for_all_copies(metadata::QueueUid uid) const;
+  /// The bytes that the queue has written since this node became its leader.
+  std::uint64_t written_bytes(metadata::QueueUid uid) const;
   broker::QueueSize size_of_copy(metadata::QueueUid uid) const {
     const auto found = copies_.find(uid);
     return found == copies_.end() || found->second.machine == nullptr ? broker::QueueSize() : found->second.machine->size();

@@ -95,7 +95,6 @@ TEST(CopyPlacesTest, TheNodesThatThePolicyNamesGetTheCopies) {
   EXPECT_EQ(next_change(queue_on({1, 2}), plan, 1), CopyChange{.add = 3});
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 1), std::nullopt);
   EXPECT_EQ(next_change(queue_on({1, 2, 4}), plan, 1), (CopyChange{3, 4}));
-  EXPECT_EQ(evening_change(queue_on({1, 2, 3}), plan, 1), std::nullopt) << "they keep them";
   plan.places[3].named = true;
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 1), CopyChange{.lead = 2})
       << "the leader's copy is in the way";
@@ -126,57 +125,16 @@ TEST(CopyPlacesTest, ALeaderWhoseCopyIsToGoHandsOverFirst) {
       << "the leader's may stay";
 }
 
-TEST(CopyPlacesTest, MovesAtTheSameTimeDoNotTurnTheDifferenceRound) {
-  for (std::size_t queues = 5; queues <= 80; ++queues) {
-    CopyPlan plan{3, {{1, queues}, {2, queues}, {3, queues}, {4, 0}}};
-    std::vector<metadata::QueueDef> all(queues, queue_on({1, 2, 3}));
-    std::size_t bursts = 0;
-    for (bool moved = true; std::exchange(moved, false); ++bursts) {
-      ASSERT_LE(bursts, 200U) << queues;
-      const CopyPlan seen = plan;  // one node leads them all, and hears of nothing in between
-      std::size_t left = moves_at_once(seen.places);
-      for (auto& queue : all) {
-        const auto change = left == 0 ? std::nullopt : evening_change(queue, seen, 1);
-        if (!change) continue;
-        std::erase(queue.replicas, change->remove);
-        queue.replicas.push_back(change->add);
-        --plan.places[change->remove - 1].copies;
-        ++plan.places[change->add - 1].copies;
-        --left;
-        moved = true;
-      }
-    }
-  }
-}
-
-TEST(CopyPlacesTest, ANodeThatIsBackGetsItsShareAndNothingGoesToAndFro) {
-  constexpr std::size_t kNodes = 4, kQueues = 40;
-  CopyPlan plan{3, {{1}, {2}, {3}, {4}}};
-  std::vector<metadata::QueueDef> queues(kQueues, queue_on({1, 2, 3}));
-  const auto count = [&] {
-    for (CopyPlace& place : plan.places)
-      place.copies = static_cast<std::size_t>(std::ranges::count_if(
-          queues, [&](const auto& queue) { return queue.has_copy(place.node); }));
-  };
-  std::size_t moves = 0;
-  for (bool moved = true; std::exchange(moved, false);) {
-    count();
-    // The leaders on three nodes know of each other's moves only when all have moved one.
-    for (std::uint64_t leader = 1; leader <= 3; ++leader)
-      for (std::size_t i = leader - 1; i < kQueues; i += 3) {
-        const auto change = evening_change(queues[i], plan, leader);
-        if (!change) continue;
-        EXPECT_NE(change->remove, leader);
-        std::erase(queues[i].replicas, change->remove);
-        queues[i].replicas.push_back(change->add);
-        ++moves, moved = true;
-        break;
-      }
-    ASSERT_LE(moves, kQueues);
-  }
-  EXPECT_FALSE(is_uneven(plan.places));
-  EXPECT_GE(plan.places[kNodes - 1].copies, 24U) << "of 30";
-  EXPECT_EQ(moves, plan.places[kNodes - 1].copies) << "no copy moved twice";
+TEST(CopyPlacesTest, ANewQueueAvoidsDiscsThatAreShortOrBeingEmptied) {
+  CopyPlan plan{3, {{1}, {2}, {3}, {4, 90}, {5, 90}}};
+  plan.places[1].is_short = true;
+  plan.places[2].is_being_emptied = true;
+  metadata::QueueDef def = queue_on({1});
+  def.home = 1;
+  def.copies = 3;
+  EXPECT_EQ(first_copies(def, plan, true), (std::vector<std::uint64_t>{1, 4, 5}));
+  def.copies = 5;
+  EXPECT_EQ(first_copies(def, plan, true), (std::vector<std::uint64_t>{1, 4, 5, 2, 3}));
 }
 
 }  // namespace

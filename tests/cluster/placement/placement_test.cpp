@@ -53,42 +53,10 @@ TEST(PlacementTest, RandomReachesAll) {
   EXPECT_EQ(seen, (std::set<std::uint64_t>{1, 2, 3}));
 }
 
-std::map<std::uint64_t, int> leads_after(std::vector<LedQueue> queues) {
-  std::map<std::uint64_t, int> leads;
-  const auto moves = even_out(queues);
-  for (const LedQueue& queue : queues) {
-    const auto move = std::find_if(moves.begin(), moves.end(), [&](const auto& m) { return m.uid == queue.uid; });
-    const std::uint64_t leader = move == moves.end() ? queue.leader : move->to;
-    EXPECT_EQ(move == moves.end(), leader == queue.leader) << queue.uid;
-    ++leads[leader];
-  }
-  return leads;
-}
-
-TEST(PlacementTest, RQ_13_LeadsAreEvenedOut) {
-  std::vector<LedQueue> queues;
-  for (std::uint64_t uid = 1; uid <= 9; ++uid) queues.push_back({uid, 1, {1, 2, 3}});
-  EXPECT_EQ(leads_after(queues), (std::map<std::uint64_t, int>{{1, 3}, {2, 3}, {3, 3}}));
-  EXPECT_EQ(even_out(queues).size(), 6u) << "no queue moves twice";
-  for (LedQueue& queue : queues) queue.fit = {1, 2};
-  EXPECT_EQ(leads_after(queues), (std::map<std::uint64_t, int>{{1, 5}, {2, 4}}));
-}
-
-TEST(PlacementTest, RQ_13_WhatIsEvenStays) {
-  EXPECT_TRUE(even_out({{1, 1, {1, 2}}, {2, 2, {1, 2}}, {3, 1, {1, 2}}}).empty()) << "one more is even";
-  EXPECT_TRUE(even_out({{1, 1, {1}}, {2, 1, {1}}, {3, 1, {}}}).empty()) << "there is nobody else";
-}
-
-TEST(PlacementTest, D06_LeadsMoveByThemselvesOnlyForALargeDifference) {
-  const auto led = [](std::vector<std::uint64_t> by, std::vector<std::uint64_t> fit) {
-    std::vector<LedQueue> queues;
-    for (const std::uint64_t member : by) queues.push_back({queues.size() + 1, member, fit});
-    return queues;
-  };
-  EXPECT_TRUE(is_lopsided(led({1, 1, 1, 2, 2, 2}, {1, 2, 3}))) << "member 3 is back and leads none";
-  EXPECT_FALSE(is_lopsided(led({1, 1, 2}, {1, 2}))) << "this cannot be more even";
-  EXPECT_FALSE(is_lopsided(led({1, 1, 1, 1, 2, 2}, {1, 2}))) << "a pause for nothing";
-  EXPECT_FALSE(is_lopsided(led({1, 1, 1, 1, 1, 1}, {1}))) << "nobody else has a copy";
+TEST(PlacementTest, SpaceCountsBeforeLoad) {
+  const Place full{.id = 1, .is_short = true}, busy{.id = 2, .is_busy = true}, idle{.id = 3};
+  EXPECT_EQ(fit_members({full, busy, idle}, true), std::vector<std::uint64_t>{3});
+  EXPECT_EQ(fit_members({full, busy}, true), std::vector<std::uint64_t>{2});
 }
 
 }  // namespace

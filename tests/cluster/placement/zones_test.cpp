@@ -123,12 +123,11 @@ TEST(Zones, ASurplusReplicaLeavesTheFullestZone) {
   EXPECT_EQ(next_change(quorum_queue_on({1, 2, 3, 4}), plan, 1), CopyChange{.remove = 2});
 }
 
-TEST(Zones, RebalancingStaysWithinTheZones) {
-  CopyPlan plan = plan_in("aabbc");
-  for (const auto& [i, copies] : {std::pair(0U, 50U), {2U, 90U}, {3U, 10U}, {4U, 100U}})
-    plan.places[i].copies = copies;
-  EXPECT_EQ(evening_change(quorum_queue_on({1, 3, 5}), plan, 1), (CopyChange{4, 3}));
-  EXPECT_EQ(evening_change(quorum_queue_on({1, 4, 5}), plan, 1), std::nullopt);
+TEST(Zones, NoReplicaReturnsToANodeThatIsBeingEmptied) {
+  CopyPlan plan = plan_in("aabc");
+  EXPECT_EQ(zone_change(quorum_queue_on({1, 2, 3}), plan, 1), (CopyChange{4, 2}));
+  plan.places[3].is_being_emptied = true;
+  EXPECT_EQ(zone_change(quorum_queue_on({1, 2, 3}), plan, 1), std::nullopt);
 }
 
 TEST(Zones, TheSummaryNamesTheLossesThatStopSomething) {

@@ -340,7 +340,7 @@ TEST_F(GroupMembersTest, ACopyThatMovesGoesWhenTheNewOneHasEverything) {
   };
   ASSERT_TRUE(nodes.replica(3).join(kQueue, std::make_unique<ListMachine>()));
   only({1, 2});
-  EXPECT_TRUE(all.even_out());
+  all.begin_move(*broker.catalogue().find_queue(kQueue), {3, other.value});
   look();
   const metadata::QueueDef& def = *broker.catalogue().find_queue(kQueue);
   EXPECT_EQ(def.replicas, (std::vector<std::uint64_t>{self.value, 3}));
@@ -350,8 +350,154 @@ TEST_F(GroupMembersTest, ACopyThatMovesGoesWhenTheNewOneHasEverything) {
   EXPECT_EQ(core.config(), make_config({self, NodeId(3)}));
   EXPECT_EQ(def.leaving, std::vector<std::uint64_t>{});
   EXPECT_EQ(nodes.machine(3, kQueue).items.size(), 100U);
-  places = {{1, 30}, {2, 30}, {3, 30}};
-  EXPECT_FALSE(all.even_out());
+  EXPECT_FALSE(all.is_changing(kQueue));
+}
+
+/// A queue with 100 messages. Node 3 is ready for a copy, but hears nothing at first.
+class PlannedMoveTest : public GroupMembersTest {
+ protected:
+  using Ids = std::vector<std::uint64_t>;
+
+  void start(const Ids& replicas, metadata::QueueType type) {
+    declare(replicas, type);
+    places = {{1}, {2}, {3}};
+    nodes.found(kQueue, 1);
+    for (const int node : {2, 3})
+      ASSERT_TRUE(nodes.replica(node).join(kQueue, std::make_unique<ListMachine>()));
+    for (const int node : {1, 2, 3}) by_node.push_back(members(node));
+    only({1, 2});
+    run();
+    propose(100);
+  }
+  /// Each change of the catalogue makes the nodes look at the queue.
+  void run() {
+    for (int i = 0; i < 50; ++i) {
+      for (GroupMembers& each : by_node) {
+        each.look_at(kQueue);
+        each.step();
+      }
+      nodes.run(100);
+      for (const auto& done : std::exchange(env.waiting, {})) done();
+    }
+  }
+  void connect_third_node() {
+    nodes.lose = nullptr;
+    run();
+  }
+  void expect_settled_on(const Ids& replicas, std::size_t voters) {
+    EXPECT_EQ(def().replicas, replicas);
+    EXPECT_EQ(def().copies, replicas.size());
+    EXPECT_TRUE(def().leaving.empty());
+    const int leader = nodes.leader(kQueue);
+    ASSERT_NE(leader, 0);
+    EXPECT_EQ(config(leader).voters.size(), voters);
+    EXPECT_EQ(config(leader).learners.size(), replicas.size() - voters);
+    for (const std::uint64_t node : replicas) {
+      EXPECT_TRUE(config(leader).is_member(NodeId(node))) << node;
+      EXPECT_EQ(nodes.machine(static_cast<int>(node), kQueue).items.size(), 100U) << node;
+    }
+  }
+  const metadata::QueueDef& def() { return *broker.catalogue().find_queue(kQueue); }
+  const raft::Config& config(int node = 1) { return nodes.replica(node).core(kQueue)->config(); }
+  GroupMembers& first() { return by_node.front(); }
+
+  std::deque<GroupMembers> by_node;
+};
+
+TEST_F(PlannedMoveTest, AnOnlyCopyStaysListedUntilTheNewOneIsComplete) {
+  copies = 1;
+  start({1}, metadata::QueueType::classic);
+  first().begin_move(def(), {.add = 3, .remove = 1});
+  run();
+  EXPECT_EQ(def().replicas, (Ids{1, 3}));
+  EXPECT_TRUE(first().is_moving_from(def(), 1));
+  EXPECT_FALSE(first().is_moving_from(def(), 3));
+  connect_third_node();
+  expect_settled_on({3}, 1);
+}
+
+TEST_F(PlannedMoveTest, AnOnlyCopyStaysWhenItsTargetIsLost) {
+  start({1}, metadata::QueueType::quorum);
+  first().begin_move(def(), {.add = 3, .remove = 1});
+  run();
+  places.back().away = places.back().lost = true;
+  run();
+  expect_settled_on({1}, 1);
+}
+
+TEST_F(PlannedMoveTest, TheCopyWithoutAVoteStaysUntilTheNewOneIsComplete) {
+  start({1, 2}, metadata::QueueType::stream);
+  first().begin_move(def(), {.add = 3, .remove = 2});
+  run();
+  EXPECT_TRUE(config().is_member(NodeId(2)));
+  connect_third_node();
+  expect_settled_on({1, 3}, 1);
+}
+
+TEST_F(PlannedMoveTest, TheCopyWithTheOnlyVoteMoves) {
+  start({1, 2}, metadata::QueueType::stream);
+  first().begin_move(def(), {.add = 3, .remove = 1});
+  run();
+  EXPECT_EQ(nodes.leader(kQueue), 1);
+  connect_third_node();
+  expect_settled_on({2, 3}, 1);
+}
+
+TEST_F(PlannedMoveTest, AMoveIsReversedOnlyWhileTheOldCopyIsInTheGroup) {
+  start({1, 2}, metadata::QueueType::quorum);
+  const CopyChange move{.add = 3, .remove = 2};
+  first().begin_move(def(), move);
+  EXPECT_FALSE(first().reverse_move(def(), move)) << "the catalogue has not answered";
+  run();
+  EXPECT_TRUE(first().reverse_move(def(), move));
+  connect_third_node();
+  expect_settled_on({1, 2}, 2);
+  first().begin_move(def(), move);
+  run();
+  EXPECT_FALSE(first().reverse_move(def(), move));
+  run();
+  expect_settled_on({1, 3}, 2);
+}
+
+TEST_F(PlannedMoveTest, TheMoveOfAnOnlyCopyIsReversed) {
+  start({1}, metadata::QueueType::classic);
+  first().begin_move(def(), {.add = 3, .remove = 1});
+  run();
+  EXPECT_TRUE(first().reverse_move(def(), {.add = 3, .remove = 1}));
+  connect_third_node();
+  expect_settled_on({1}, 1);
+}
+
+TEST_F(PlannedMoveTest, OnlyALargeMissingCopyAwaitsThePlan) {
+  start({1}, metadata::QueueType::quorum);
+  copies = 3;
+  bytes = 1'000;
+  places[1].unplanned_bytes = bytes;
+  places[2].unplanned_bytes = bytes - 1;
+  EXPECT_EQ(first().plan_requests(), 0U);
+  connect_third_node();
+  EXPECT_EQ(def().replicas, (Ids{1, 2}));
+  EXPECT_TRUE(first().awaits_plan(kQueue));
+  EXPECT_GT(first().plan_requests(), 0U);
+  first().begin_move(def(), {.add = 3});
+  run();
+  EXPECT_FALSE(first().awaits_plan(kQueue));
+  expect_settled_on({1, 2, 3}, 3);
+}
+
+TEST_F(PlannedMoveTest, ANewCopyGetsItsVoteWhileAnotherAwaitsThePlan) {
+  start({1, 2, 3, 4}, metadata::QueueType::quorum);
+  bytes = 1;
+  places.push_back({.node = 4, .away = true, .lost = true});
+  places.push_back({.node = 5, .unplanned_bytes = 0});
+  run();
+  ASSERT_TRUE(first().awaits_plan(kQueue));
+  const std::uint64_t requests = first().plan_requests();
+  for (int i = 0; i < 5; ++i) first().step();
+  EXPECT_EQ(first().plan_requests(), requests) << "each request costs a survey";
+  nodes.lose = nullptr;
+  for (int i = 0; i < 50; ++i) first().step(), nodes.run(100);
+  EXPECT_TRUE(config().is_voter(NodeId(3)));
 }
 
 TEST_F(GroupMembersTest, ACopyMovesToAZoneThatWasAwayForAMoment) {

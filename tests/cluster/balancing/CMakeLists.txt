@@ -1,0 +1,1 @@
+warren_test(balancing_test DEPS warren_balancing)
