@@ -2,6 +2,7 @@
 
 #include "base/encoding.h"
 #include "base/json_limits.h"
+#include "cluster/metadata/balancing_record.h"
 #include "cluster/metadata/row_walk.h"
 #include "cluster/transport/calls/packed_text.h"
 #include "node/broker/attribution.h"
@@ -118,7 +119,15 @@ void clear_parameter(AdminCall& call) {
                                                call.text("component"), call.text("name")));
 }
 
+/// Answers the call if it names a control of the balancer. Those have commands of their own, which check the change.
+bool refuses_balancing_record(AdminCall& call) {
+  const bool is_reserved = metadata::is_balancing_record(call.text("name"));
+  if (is_reserved) call.sink->fail(Errc::invalid_argument, "the name '" + call.text("name") + "' is reserved for balancing");
+  return is_reserved;
+}
+
 void set_global_parameter(AdminCall& call) {
+  if (refuses_balancing_record(call)) return;
   const metadata::ParameterDef parameter{"", "", call.text("name"), json_text(call, "value")};
   call.broker().apply_all(broker::put_global_parameter(parameter), [sink = call.sink](const Result<void>& result) {
     if (!result) return sink->fail(result.error().code, result.error().text);
@@ -127,6 +136,7 @@ void set_global_parameter(AdminCall& call) {
 }
 
 void clear_global_parameter(AdminCall& call) {
+  if (refuses_balancing_record(call)) return;
   apply(call, metadata::DeleteParameter{"", "", call.text("name")});
 }
 
@@ -151,7 +161,8 @@ void list_global_parameters(AdminCall& call) {
   call.sink->row({{"name", "cluster_name"}, {"value", json::serialize(json::value(call.broker().options().cluster_name))}});
   json::object derived = derived_global_parameters(call);
   for (const auto& p : call.broker().catalogue().parameters())
-    if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name" && !broker::is_migration_record(p.name)) {
+    if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name" && !broker::is_migration_record(p.name) &&
+        !metadata::is_balancing_record(p.name)) {
       call.sink->row({{"name", p.name}, {"value", p.value}});
       derived.erase(p.name);
     }

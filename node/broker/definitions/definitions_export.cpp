@@ -6,6 +6,7 @@
 #include "base/encoding.h"
 #include "base/json_text.h"
 #include "base/text.h"
+#include "cluster/metadata/balancing_record.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
@@ -204,7 +205,8 @@ void DefinitionsExport::plan() {
           auto all = catalogue_.parameters();
           std::erase_if(all, [](const auto& def) {
             return !def.vhost.empty() || is_backup_record(def.name) ||
-                   is_standby_record(def.name) || is_migration_record(def.name);
+                   is_standby_record(def.name) || is_migration_record(def.name) ||
+                   metadata::is_balancing_record(def.name);
           });
           return all;
         },

@@ -1,4 +1,5 @@
 #include "base/lenient_json.h"
+#include "cluster/metadata/balancing_record.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/access/access.h"
 #include "node/access/patterns.h"
@@ -282,7 +283,7 @@ class Importer {
     WARREN_TAKE(def.name, fields.text("name"));
     fields.rename(fmt::format("global parameter '{}'", def.name));
     if (def.name == "internal_cluster_id" || def.name == kImported || is_backup_record(def.name) ||
-        is_standby_record(def.name))
+        is_standby_record(def.name) || metadata::is_balancing_record(def.name))
       return {};  // another cluster's
     const json::value* value = fields.find("value");
     if (value == nullptr) return fields.wrong("field 'value' is missing");
