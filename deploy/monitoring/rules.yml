@@ -95,6 +95,11 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.member }} runs, but does not count for fault tolerance: {{ $labels.reason }}"}
+      - alert: NoRoomForCopies
+        expr: max(warren_balancing_no_room) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "no node has room for a copy: rabbitmq-queues balancing_status says more"}
       - alert: NodeOrLinkSlow
         expr: max by (member, peer, symptom) (warren_sick_delay_seconds) > 0
         for: 1m

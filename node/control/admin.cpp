@@ -13,6 +13,7 @@
 #include "node/control/audited_call.h"
 #include "node/control/await_leaders.h"
 #include "node/control/backup/admin_backup.h"
+#include "node/control/balancing/admin_balancing.h"
 #include "node/control/cluster_listing.h"
 #include "node/control/rebalance/admin_rebalance.h"
 #include "node/control/federation/admin_federation.h"
@@ -94,6 +95,7 @@ const AdminTable& admin_methods() {
     add_stream_methods(all);
     add_replica_methods(all);
     add_rebalance_methods(all);
+    add_balancing_methods(all);
     add_stream_queue_methods(all);
     add_recovery_methods(all);
     add_damage_methods(all);

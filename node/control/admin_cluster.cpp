@@ -5,8 +5,10 @@
 #include "cluster/membership/impairments.h"
 #include "cluster/membership/majority.h"
 #include "cluster/membership/witness_status.h"
+#include "node/app/balancing.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/balancing/status_json.h"
 #include "node/control/cluster_status.h"
 #include "node/control/zone_report.h"
 #include "node/runtime/peer_discovery.h"
@@ -182,6 +184,8 @@ class StatusReport {
     if (auto impaired = membership::impairments_json(app->group()->table()); !impaired.empty()) out["impaired"] = std::move(impaired);
     if (auto recovery = recovery_json(pending_elections(node_.app()->broker()), catching_up_); !recovery.empty())
       out["recovery"] = std::move(recovery);
+    if (const auto& summary = app->balancing().summary(); summary.is_paused || summary.moves_left != 0 || !summary.problems.empty())
+      out["balancing"] = balancing_summary_json(summary);
     return out;
   }
 

@@ -1,6 +1,7 @@
 // Control methods about copies of queues and of the metadata. Those of queues with one copy, on its home, are answered
 // as RabbitMQ 3.10.8 answers for a quorum queue with one member.
 
+#include "cluster/balancing/controls.h"
 #include "cluster/metadata/zones.h"
 #include "node/access/patterns.h"
 #include "node/app/maintenance.h"
@@ -251,7 +252,7 @@ const metadata::MemberDef* place_for_copy(const AdminCall& call, const QueueDef&
   const metadata::MemberDef* best = nullptr;
   for (const auto& [id, member] : call.broker().catalogue().members())
     if (!def.has_copy(id) && call.app->group()->standings().can(id, membership::Ability::take_copies) &&
-        (best == nullptr || rank(member) < rank(*best)))
+        !balancing::is_being_emptied(call.broker().catalogue(), id) && (best == nullptr || rank(member) < rank(*best)))
       best = &member;
   return best;
 }

@@ -33,7 +33,7 @@ constexpr std::string_view kAuditedArguments[] = {
     "vhost_pattern", "queue_pattern", "strategy", "count", "partitions", "global", "offline", "ids",
     "relative", "absolute", "mem_relative", "resource", "active", "level", "category", "enabled",
     "backup_id", "backup_file", "message_count", "file_bytes", "complete", "reason", "filter",
-    "addresses", "discard_data", "rotate", "revoke", "link_id", "client_id"};
+    "addresses", "discard_data", "rotate", "revoke", "link_id", "client_id", "rate", "cancel"};
 // clang-format on
 constexpr std::string_view kAuditedResults[] = {"purged",  "messages", "moved", "closed",
                                                 "cleared", "sent",     "kept",  "finished"};

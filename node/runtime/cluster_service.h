@@ -59,6 +59,8 @@ class ClusterService final : public membership::OperationsEnv {
   /// Starts the ticks.
   void app_started();
   void app_stopped();
+  /// Also true for an app that was started without client ports.
+  bool has_app_started() const { return ticking_; }
 
   // ---- the members
   void set_peers(const std::vector<metadata::MemberDef>& members);

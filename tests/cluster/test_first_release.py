@@ -93,6 +93,7 @@ def test_first_release_tools_and_flags(bed):
         channel.basic_publish("", name, "kept", PERSISTENT)
         channel.connection.close()
     restart(bed, "n1", today)
+    shows(bed.ctl("n1", "pause_balancing", code=69).stderr, "rabbit@n2 runs an earlier release")
     for name, tools in (("n1", first), ("n1", today), ("n2", today), ("n2", first)):
         bed[name].bin = tools
         eq(bed.running(name), {"n1", "n2"})

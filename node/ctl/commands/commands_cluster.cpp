@@ -1,4 +1,6 @@
 // Membership, replicas, maintenance.
+#include "node/ctl/balancing/balancing_status.h"
+#include "node/ctl/balancing/empty_node.h"
 #include "node/ctl/invocation/command.h"
 #include "node/ctl/migrate/migrate_command.h"
 #include "node/ctl/runners/last_resort.h"
@@ -259,6 +261,39 @@ const Command kTable[] = {
      .columns = "Node_name=atom Number_of_quorum_queues=number Number_of_replicated_classic_queues=number "
                 "Number_of_streams=number",
      .default_columns = "Node_name Number_of_quorum_queues Number_of_replicated_classic_queues Number_of_streams"},
+    {.name = "balancing_status",
+     .scopes = kQueues,
+     .group = Group::replication,
+     .summary = "Shows the planned moves of copies and leaders, and their reasons",
+     .flags = kApp | kTimeout60,
+     .run = run_balancing_status},
+    {.name = "pause_balancing",
+     .scopes = kQueues,
+     .group = Group::replication,
+     .summary = "Begins no further moves, except those that protect data",
+     .flags = kApp | kAllVhosts | kTimeout60,
+     .banner = "Pausing balancing; the moves under way will finish ..."},
+    {.name = "resume_balancing",
+     .scopes = kQueues,
+     .group = Group::replication,
+     .summary = "Ends a pause of balancing",
+     .flags = kApp | kAllVhosts | kTimeout60,
+     .banner = "Resuming balancing ..."},
+    {.name = "set_balancing_rate",
+     .scopes = kQueues,
+     .group = Group::replication,
+     .summary = "Sets the bytes per second that each node sends to new copies: a size, or default",
+     .arguments = "rate",
+     .flags = kApp | kAllVhosts | kTimeout60,
+     .banner = "Setting the rate of balancing to {rate} ..."},
+    {.name = "empty_node",
+     .scopes = kQueues,
+     .group = Group::replication,
+     .summary = "Moves all copies and leaders away from a node that is to leave",
+     .arguments = "node_name",
+     .options = "cancel! no-wait!",
+     .flags = kApp | kAllVhosts | kCheck,
+     .run = run_empty_node},
     {.name = "reclaim_quorum_memory",
      .scopes = kQueues,
      .group = Group::replication,
@@ -325,6 +360,12 @@ const Command kTable[] = {
      .banner = "Will wait for a synchronised mirror be online for all classic mirrored queues for "
                "{timeout_s} "
                "seconds..."},
+    {.name = "await_rebuilt_copies",
+     .scopes = kUpgrade,
+     .group = Group::operations,
+     .summary = "Waits until the missing copies on running nodes are complete and vote",
+     .flags = kApp | kTimeout120 | kCheck,
+     .banner = "Will wait for missing copies to be rebuilt for {timeout_s} seconds..."},
     {.name = "post_upgrade",
      .scopes = kUpgrade,
      .group = Group::operations,

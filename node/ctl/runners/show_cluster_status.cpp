@@ -161,6 +161,15 @@ std::string each(const json::array& items) {
   return out;
 }
 
+std::string balancing_line(const json::value& summary) {
+  std::string out = "Balancing:";
+  if (text_at(summary, "paused") == "true") out += " Paused.";
+  if (const std::int64_t moves = number_at(summary, "moves_left"); moves != 0)
+    out += fmt::format(" {} {} left.", moves, moves == 1 ? "move is" : "moves are");
+  for (const json::value& problem : items_at(summary, "problems")) out += " " + string_of(problem);
+  return out + " See 'rabbitmq-queues balancing_status'.\n";
+}
+
 std::string basics(const json::value& status) {
   std::string out = "Cluster name: " + text_at(status, "cluster_name") + "\n";
   if (app_stopped(status))
@@ -178,6 +187,7 @@ std::string basics(const json::value& status) {
   }
   if (const json::value* recovery = find_at(status, "recovery"))
     out += "Recovery: " + text_at(*recovery, "text") + "\n";
+  if (const json::value* summary = find_at(status, "balancing")) out += balancing_line(*summary);
   return out;
 }
 

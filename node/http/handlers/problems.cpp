@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "cluster/membership/impairments.h"
-#include "cluster/transport/calls/warning_board.h"
+#include "node/app/balancing.h"
 #include "node/control/admin_values.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"

@@ -3,6 +3,7 @@
 #include "node/http/handlers/recent_events.h"
 #include "node/http/server/routes.h"
 
+#include "node/http/handlers/balancing.h"
 #include "node/http/handlers/dead_letters.h"
 #include "node/http/handlers/federation.h"
 #include "node/http/handlers/handlers.h"
@@ -132,6 +133,13 @@ const std::vector<Route>& all_routes() {
       {"PUT", "/queues/:vhost/:name/pause", kAny, pause_queue},
       {"PUT", "/queues/:vhost/:name/resume", kAny, resume_queue},
       {"POST", "/queues/:vhost/:name/actions", kAdmin, queue_actions},
+
+      {"GET", "/balancing", kMonitors, get_balancing},
+      {"PUT", "/balancing/pause", kAdmin, pause_balancing},
+      {"PUT", "/balancing/resume", kAdmin, resume_balancing},
+      {"PUT", "/balancing/rate", kAdmin, put_balancing_rate},
+      {"PUT", "/balancing/empty/:node", kAdmin, begin_emptying},
+      {"DELETE", "/balancing/empty/:node", kAdmin, cancel_emptying},
 
       {"POST", "/rebalance/queues", kAdmin, rebalance_queues},
       {"POST", "/queues/quorum/:vhost/:name/replicas/add", kAdmin, add_copy},

@@ -197,6 +197,16 @@ handlers:
     rebalance_queues: {summary: "Spreads the leaders evenly, and answers when that is done"}
     queue_actions: {summary: "Has no effect, because replicas catch up by themselves", body: QueueAction}
 
+  Balancing:
+    get_balancing: {summary: "Shows the planned moves of copies and leaders, and the use of the disc nodes"}
+    pause_balancing: {summary: "Begins no further moves, except those that protect data"}
+    resume_balancing: {summary: Ends a pause of balancing}
+    put_balancing_rate: {summary: Sets the bytes per second that each node sends to new copies, body: BalancingRate}
+    begin_emptying:
+      summary: Begins to move all copies and leaders away from a node
+      statuses: {400: "The other nodes cannot take the copies, or balancing is paused."}
+    cancel_emptying: {summary: Lets a node take copies and leaders again}
+
   Streams:
     list_stream_connections: {summary: Lists the connections of the stream protocol, returns: list, query: [rates]}
     list_stream_publishers: {summary: Lists the publishers of the stream protocol, returns: list}
@@ -316,6 +326,8 @@ query:
   X-Reason: string. A header with the reason that the client is given.
 
 objects:
+  BalancingRate:
+    rate: required string. A size such as `50MB`, or `default` for the setting `warren.rebuild_rate`.
   Binding:
     vhost: required string. The virtual host.
     source: required string. The exchange that the binding leads from.

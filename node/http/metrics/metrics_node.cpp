@@ -9,6 +9,7 @@
 
 #include "base/release.h"
 #include "node/control/admin_values.h"
+#include "node/http/metrics/metrics_balancing.h"
 #include "node/http/metrics/metrics_damage.h"
 #include "node/http/metrics/metrics_flow.h"
 #include "node/http/metrics/metrics_holds.h"
@@ -485,6 +486,7 @@ void put_own(MetricsText& text, server::Node& node) {
   put_damage(text, node);
   put_standings(text, node.app()->group()->table());
   put_warnings(text, node);
+  put_balancing(text, node.app()->balancing());
   put_last_backup(text, node);
   put_standby(text, node);
   put_mqtt_state(text, node.app()->broker());

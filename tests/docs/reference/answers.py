@@ -19,6 +19,7 @@ OPERATIONS = [(method.upper(), path, operation) for path, item in API["paths"].i
 # Every object is called "x". These are the values that the document cannot supply.
 VALUES = {"component": "shovel", "protocol": "amqp", "unit": "days", "within": "1", "view": "overview"}
 BODIES = {
+    "BalancingRate": {"rate": "default"},
     "BindingSettings": {"routing_key": "x"},
     "Limit": {"value": 100},
     "Login": {"username": "guest", "password": "guest"},
@@ -32,7 +33,7 @@ BODIES = {
     "SuperStream": {"partitions": 1},
 }
 # These operations need a second node, an upstream or a device, so only their refusals are compared.
-MAY_BE_REFUSED = re.compile(r"/replicas/|/federation-links/vhost/|{client_id}")
+MAY_BE_REFUSED = re.compile(r"/replicas/|/balancing/empty/|/federation-links/vhost/|{client_id}")
 TOO_WEAK = {"management": "none", "monitoring": "policymaker", "policymaker": "monitoring",
             "administrator": "monitoring,policymaker"}
 
