@@ -1,27 +1,11 @@
 #include "base/net/certificate_watcher.h"
 
 #include <chrono>
-#include <filesystem>
 #include <utility>
 
 #include "base/net/certificates_in_use.h"
-#include "base/regular_file.h"
 
 namespace warren::net {
-
-namespace {
-
-/// The contents are recorded, because a port keeps them after a faulty renewal.
-Result<std::shared_ptr<TlsContext>> make_listed_context(const TlsOptions& options) {
-  auto context = TlsContext::make(options);
-  if (!context) return context;
-  for (const std::string& path : {options.cert_file, options.ca_file})
-    if (auto pem = read_regular_file(path))
-      CertificatesInUse::of_process().add(*context, {path, std::move(*pem)});
-  return context;
-}
-
-}  // namespace
 
 CertificateWatcher::CertificateWatcher(boost::asio::io_context& io, TlsOptions options, Logger& log)
     : options_(std::move(options)), log_(log), timer_(io), times_(file_times()) {}
@@ -38,13 +22,7 @@ Result<std::shared_ptr<CertificateWatcher>> CertificateWatcher::start(boost::asi
 }
 
 std::string CertificateWatcher::file_times() const {
-  std::string times;
-  for (const std::string& file : {options_.cert_file, options_.key_file, options_.ca_file}) {
-    std::error_code missing;
-    const auto changed = std::filesystem::last_write_time(file, missing);
-    times += std::to_string(missing ? 0 : changed.time_since_epoch().count()) + " ";
-  }
-  return times;
+  return modification_times({options_.cert_file, options_.key_file, options_.ca_file});
 }
 
 void CertificateWatcher::wait() {

@@ -1,12 +1,15 @@
 #pragma once
 // The certificate files of this process's ports and outgoing connections. Owner: any thread.
 
+#include <initializer_list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
+
+#include "base/net/tls_context.h"
 
 namespace warren::net {
 
@@ -19,30 +22,24 @@ struct CertificateFile {
 
 class CertificatesInUse {
  public:
-  /// The object is never freed, because other threads may use it while the process exits.
-  static CertificatesInUse& of_process() {
-    static auto* const all = new CertificatesInUse;
-    return *all;
-  }
+  static CertificatesInUse& of_process();
 
   /// The file is listed for as long as `user` exists. An empty path is ignored.
-  void add(std::weak_ptr<const void> user, CertificateFile file) {
-    if (file.path.empty()) return;
-    const std::lock_guard guard(lock_);
-    std::erase_if(uses_, [](const auto& use) { return use.first.expired(); });
-    uses_.emplace_back(std::move(user), std::move(file));
-  }
-  std::set<CertificateFile> files() const {
-    const std::lock_guard guard(lock_);
-    std::set<CertificateFile> all;
-    for (const auto& [user, file] : uses_)
-      if (!user.expired()) all.insert(file);
-    return all;
-  }
+  void add(std::weak_ptr<const void> user, CertificateFile file);
+  /// A file that each connection reads again is returned once more after its last user has gone,
+  /// because a connection with an expired certificate ends at once.
+  std::set<CertificateFile> collect();
 
  private:
-  mutable std::mutex lock_;
-  std::vector<std::pair<std::weak_ptr<const void>, CertificateFile>> uses_;
+  std::mutex lock_;
+  std::map<CertificateFile, std::vector<std::weak_ptr<const void>>> users_;
 };
+
+/// Makes a context for long use. The contents of its files are listed, because it keeps them when
+/// the files change. Errors: as TlsContext::make.
+Result<std::shared_ptr<TlsContext>> make_listed_context(const TlsOptions& options);
+
+/// Returns a text that changes when one of the files is written or replaced.
+std::string modification_times(std::initializer_list<std::string> paths);
 
 }  // namespace warren::net

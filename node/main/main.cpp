@@ -8,7 +8,6 @@
 #include "node/offline/store_tool.h"
 #include "node/runtime/data_owner.h"
 #include "node/runtime/node.h"
-#include "node/runtime/warning_watch.h"
 #include "node/migration/service/migration_service.h"
 #include "node/standby/service/standby_service.h"
 
@@ -99,7 +98,6 @@ int server_main(const std::vector<std::string>& args) {
   running.on_plugins([&management](const auto& plugins) { return management.apply(plugins); });
   running.standby = std::make_shared<warren::server::StandbyService>(running);
   running.migration = std::make_shared<warren::server::MigrationService>(running);
-  const auto warning_watch = warren::server::start_warning_watch(running);
   const int exit_code = running.run();
   running.migration.reset();
   running.standby.reset();  // before the node's loop

@@ -23,52 +23,78 @@ std::string pem_in(const std::string& path) {
   return text ? std::move(*text) : std::string();
 }
 
-/// A bundle of public authorities nearly always has an expiring one that no peer depends on.
-bool is_public_bundle(const std::string& pem) {
-  constexpr int kOwnCertificatesMax = 20;
-  int count = 0;
-  for (std::size_t at = 0; (at = pem.find("-----BEGIN", at)) != std::string::npos; ++at) ++count;
-  return count > kOwnCertificatesMax;
-}
-
-/// Of several certificates of one authority, the latest counts, because it replaces the others.
-std::map<std::pair<std::string, bool>, Millis> expiries_by_subject(const std::string& pem) {
-  std::map<std::pair<std::string, bool>, Millis> ends;
-  const std::unique_ptr<BIO, decltype(&BIO_free)> in(
-      BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), &BIO_free);
-  const auto no_phrase = [](char*, int, int, void*) { return 0; };
-  while (X509* one = in ? PEM_read_bio_X509_AUX(in.get(), nullptr, no_phrase, nullptr) : nullptr) {
-    std::array<char, 256> subject{};
-    X509_NAME_oneline(X509_get_subject_name(one), subject.data(), static_cast<int>(subject.size()));
-    if (std::tm end{}; ASN1_TIME_to_tm(X509_get0_notAfter(one), &end) == 1) {
-      Millis& latest = ends[{subject.data(), X509_check_ca(one) != 0}];
-      latest = std::max(latest, Millis{timegm(&end)} * 1000);
-    }
-    X509_free(one);
-  }
-  ERR_clear_error();
-  return ends;
+std::string distinguished_name(const X509_NAME* name) {
+  std::array<char, 256> text{};
+  X509_NAME_oneline(name, text.data(), static_cast<int>(text.size()));
+  return text.data();
 }
 
 }  // namespace
 
-std::set<CertificateExpiry> ExpiryReader::read(std::set<net::CertificateFile> files) {
-  if (const transport::TlsFiles& own = transport::tls_in_use(); !own.empty()) {
-    std::set<net::CertificateFile> now;
-    for (const std::string& path : {own.certificate, own.ca})
-      now.insert(net::CertificateFile{path, pem_in(path)});
-    if (inter_node_.empty() || (now != inter_node_ && transport::check_tls_files(own)))
-      inter_node_ = now;
-    files.merge(now);
-    files.insert(inter_node_.begin(), inter_node_.end());
+/// Of several certificates of one authority, the latest counts, because it replaces the others.
+std::vector<ExpiryReader::Certificate> ExpiryReader::parse(const std::string& pem) {
+  std::vector<Certificate> all;
+  const std::unique_ptr<BIO, decltype(&BIO_free)> in(
+      BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), &BIO_free);
+  const auto no_phrase = [](char*, int, int, void*) { return 0; };
+  while (X509* one = in ? PEM_read_bio_X509_AUX(in.get(), nullptr, no_phrase, nullptr) : nullptr) {
+    const std::unique_ptr<X509, decltype(&X509_free)> owned(one, &X509_free);
+    std::tm end{};
+    if (ASN1_TIME_to_tm(X509_get0_notAfter(one), &end) != 1) continue;
+    Certificate next{distinguished_name(X509_get_subject_name(one)),
+                     distinguished_name(X509_get_issuer_name(one)), X509_check_ca(one) != 0,
+                     Millis{timegm(&end)} * 1000};
+    const auto same = std::ranges::find_if(all, [&](const Certificate& other) {
+      return next.is_authority && other.is_authority && other.subject == next.subject;
+    });
+    if (same == all.end())
+      all.push_back(std::move(next));
+    else
+      same->end_ms = std::max(same->end_ms, next.end_ms);
   }
+  ERR_clear_error();
+  return all;
+}
+
+void ExpiryReader::add_remembered(std::set<net::CertificateFile>& files, Millis steady_ms) {
+  for (const net::CertificateFile& file : files)
+    if (file.pem.empty()) named_at_[file.path] = steady_ms;
+  std::erase_if(named_at_, [&](const auto& one) { return steady_ms - one.second > kRememberMs; });
+  for (const auto& [path, at] : named_at_) files.insert(net::CertificateFile{path, pem_in(path)});
+}
+
+void ExpiryReader::add_inter_node(std::set<net::CertificateFile>& files) {
+  const transport::TlsFiles& own = transport::tls_in_use();
+  if (own.empty()) return;
+  std::set<net::CertificateFile> now;
+  for (const std::string& path : {own.certificate, own.ca})
+    now.insert(net::CertificateFile{path, pem_in(path)});
+  if (inter_node_.empty() || (now != inter_node_ && transport::check_tls_files(own)))
+    inter_node_ = now;
+  files.merge(now);
+  files.insert(inter_node_.begin(), inter_node_.end());
+}
+
+/// A bundle of public authorities nearly always has an expiring one that no peer depends on. Its
+/// authorities therefore count only if they have issued another certificate that counts.
+std::set<CertificateExpiry> ExpiryReader::read(std::set<net::CertificateFile> files,
+                                               Millis steady_ms) {
+  constexpr std::size_t kOwnCertificatesMax = 20;
+  add_remembered(files, steady_ms);
+  add_inter_node(files);
+  std::erase_if(parsed_, [&](const auto& one) { return !files.contains(one.first); });
+  for (const net::CertificateFile& file : files)
+    if (!file.pem.empty() && !parsed_.contains(file)) parsed_[file] = parse(file.pem);
   std::set<CertificateExpiry> all;
-  for (const net::CertificateFile& file : files) {
-    const std::string pem = file.pem.empty() ? pem_in(file.path) : file.pem;
-    if (is_public_bundle(pem)) continue;
-    for (const auto& [subject, end] : expiries_by_subject(pem))
-      all.insert({file.path, subject.first, end});
-  }
+  std::set<std::string> issuers;
+  for (bool has_new_issuer = true; std::exchange(has_new_issuer, false);)
+    for (const auto& [file, certificates] : parsed_)
+      for (const Certificate& one : certificates) {
+        const bool is_public = one.is_authority && certificates.size() > kOwnCertificatesMax;
+        if (is_public && !issuers.contains(one.subject)) continue;
+        all.insert({file.path, one.subject, one.end_ms});
+        if (issuers.insert(one.issuer).second) has_new_issuer = true;
+      }
   return all;
 }
 

@@ -2,8 +2,10 @@
 // Finds out when the certificates that the node uses expire. Owner: one thread at a time, which may
 // wait for the disc.
 
+#include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/net/certificates_in_use.h"
@@ -18,12 +20,30 @@ struct CertificateExpiry {
 
 class ExpiryReader {
  public:
+  /// A file without contents is read for this long after it was last named, so that a warning lasts
+  /// between the attempts of an outgoing connection.
+  static constexpr Millis kRememberMs = 300'000;
+
   /// Reads these files and those of the inter-node port. An unreadable file gives no result.
-  std::set<CertificateExpiry> read(std::set<net::CertificateFile> files);
+  std::set<CertificateExpiry> read(std::set<net::CertificateFile> files, Millis steady_ms);
+  bool remembers_files() const { return !named_at_.empty(); }
 
  private:
+  struct Certificate {
+    std::string subject, issuer;
+    bool is_authority{false};
+    Millis end_ms{0};
+  };
+
+  static std::vector<Certificate> parse(const std::string& pem);
+  void add_remembered(std::set<net::CertificateFile>& files, Millis steady_ms);
+  void add_inter_node(std::set<net::CertificateFile>& files);
+
+  std::map<std::string, Millis> named_at_;
   /// The last usable contents, which the inter-node port keeps after a faulty renewal.
   std::set<net::CertificateFile> inter_node_;
+  /// The files of the last call, because a large bundle takes many milliseconds to parse.
+  std::map<net::CertificateFile, std::vector<Certificate>> parsed_;
 };
 
 }  // namespace warren::server

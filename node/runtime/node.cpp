@@ -19,6 +19,7 @@
 #include "node/runtime/service_notice.h"
 #include "node/runtime/stop_limit.h"
 #include "node/runtime/version.h"
+#include "node/runtime/warning_watch.h"
 #include "storage/disc/room.h"
 
 #include <fmt/format.h>
@@ -157,6 +158,8 @@ Result<void> Node::prepare() {
   control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);
   options.identity = identity_;
   options.answers = control_.listings.account;
+  warnings = std::make_unique<WarningWatch>(*this);
+  options.warnings = warnings->board();
   cluster_ = std::make_unique<ClusterService>(*this);
   cluster_->open(identity_, options.cookies);
   options.modules = {cluster_->net().module()};

@@ -26,6 +26,7 @@ class CopyComparison;
 class Sampler;
 class MigrationService;
 class StandbyService;
+class WarningWatch;
 
 /// What of the app is started: all of it, or only the member of the cluster, without clients.
 enum class StartMode : std::uint8_t { serve, member_only };
@@ -109,6 +110,7 @@ class Node final : public transport::Handler {
   std::shared_ptr<Sampler> sampler;              ///< while a plugin shows rates; else null
   std::shared_ptr<MigrationService> migration;   ///< set before run()
   std::shared_ptr<StandbyService> standby;       ///< set before run()
+  std::unique_ptr<WarningWatch> warnings;        ///< made by run(), before any call
   void stop_app(std::function<void()> done);
   /// Ends the process in good order.
   void shut_down(const std::string& why);

@@ -12,13 +12,13 @@
 #include <utility>
 
 #include "cluster/lifecycle/peer_status.h"
-#include "cluster/transport/auth/crypto.h"
 #include "cluster/transport/calls/call_args.h"
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/net/client_ports.h"
 #include "node/runtime/certificate_expiry.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
+#include "node/runtime/shared_settings.h"
 
 namespace warren::server {
 
@@ -29,44 +29,19 @@ using transport::NodeWarnings;
 namespace {
 
 constexpr Millis kDayMs = 86'400'000;
-using SettingValues = std::map<std::string, std::string>;
 
-/// A family of keys may be long and may hold passwords, so the nodes compare a digest of it.
-bool is_compared_by_digest(const config::OptionSpec& spec) {
-  return spec.wildcard() || spec.secret;
-}
-
-/// The spelling of a number, such as its unit, does not affect the result.
-std::string setting_text(const config::Config& from, const config::OptionSpec& spec) {
-  using enum config::OptionType;
-  if (spec.wildcard()) {
-    std::string lines;
-    for (const auto& [name, entry] : from.get_all(spec.key))
-      lines += fmt::format("{}={}\n", name, entry.text);
-    return lines;
+/// Returns the certificate files that the configuration names.
+std::set<net::CertificateFile> configured_certificates(const Node& node) {
+  const bool asks_kubernetes = node.settings().cluster.in_kubernetes;
+  std::set<net::CertificateFile> files;
+  for (const config::Entry& entry : node.config().entries()) {
+    const auto* path = std::get_if<std::string>(&entry.value);
+    if (path == nullptr || path->empty()) continue;
+    if (entry.key.ends_with("certfile") ||
+        (asks_kubernetes && entry.key.ends_with("k8s.cert_path")))
+      files.insert(net::CertificateFile{*path});
   }
-  if (!from.has_value(spec.key)) return "";
-  if (spec.type == boolean) return from.get_bool(spec.key) ? "true" : "false";
-  if (spec.type == decimal) return std::to_string(from.get_decimal(spec.key));
-  if (spec.type != integer && spec.type != size && spec.type != duration)
-    return from.get_string(spec.key);
-  const std::int64_t number = from.get_int(spec.key);
-  return number == config::kInfinity ? "infinity" : std::to_string(number);
-}
-
-/// Returns the settings that must be equal on all nodes.
-SettingValues shared_settings(const Node& node) {
-  SettingValues all;
-  for (const config::OptionGroup& group : config::option_groups())
-    for (const config::OptionSpec& spec : *group.options) {
-      if (spec.scope != config::OptionScope::cluster) continue;
-      if (spec.state != config::OptionState::active) continue;
-      std::string text = setting_text(node.config(), spec);
-      if (!text.empty() && is_compared_by_digest(spec))
-        text = membership::to_hex(transport::hmac_sha256(node.local_state().cluster_id, text));
-      all[spec.key] = std::move(text);
-    }
-  return all;
+  return files;
 }
 
 NodeWarning setting_warning(const std::string& key, const std::string& self, const std::string& own,
@@ -139,13 +114,12 @@ struct MemberReport {
   }
 };
 
-class WarningWatch : public std::enable_shared_from_this<WarningWatch> {
+}  // namespace
+
+class WarningWatch::Checks : public std::enable_shared_from_this<Checks> {
  public:
-  explicit WarningWatch(Node& node) : node_(node) {
-    for (const config::Entry& entry : node.config().entries())
-      if (const auto* path = std::get_if<std::string>(&entry.value);
-          path != nullptr && !path->empty() && entry.key.ends_with("certfile"))
-        certificates_.configured.insert(net::CertificateFile{*path});
+  Checks(Node& node, transport::WarningBoard& board) : node_(node), board_(board) {
+    certificates_.configured = configured_certificates(node);
   }
 
   void schedule() {
@@ -155,37 +129,46 @@ class WarningWatch : public std::enable_shared_from_this<WarningWatch> {
   }
 
  private:
-  static constexpr Millis kTickMs = 2'000, kMeasureMs = 10'000, kAskMs = 20'000;
+  static constexpr Millis kTickMs = 2'000, kMeasureMs = 10'000, kAskMs = 20'000, kListMs = 300'000;
 
   const std::string& self() const { return node_.settings().node_name; }
 
+  /// Certificates are checked without the app too, because an expired one can keep it from
+  /// starting.
   void tick() {
     schedule();
-    App* const app = node_.app();
-    if (app == nullptr || node_.app_stops())
-      return transport::WarningBoard::of_process().replace({});
+    App* const app = node_.app_stops() ? nullptr : node_.app();
     if (const Millis now = node_.loop().steady_ms(); now >= measure_at_) {
-      measure_at_ = now + kMeasureMs;
-      read_certificates();
-      measure_shortages(*app);
+      measure_at_ = now + (app != nullptr ? kMeasureMs : kTickMs);
+      read_certificates(now);
+      if (app != nullptr) measure_shortages(*app);
     }
-    ask_members(*app);
+    if (app != nullptr) {
+      ask_members(*app);
+    } else {
+      members_.clear();
+      shortages_.found.clear();
+    }
     publish();
   }
 
-  void read_certificates() {
-    auto files = net::CertificatesInUse::of_process().files();
+  void read_certificates(Millis now) {
+    if (certificates_.is_reading) return;
+    auto files = net::CertificatesInUse::of_process().collect();
     files.insert(certificates_.configured.begin(), certificates_.configured.end());
-    if (files.empty() && transport::tls_in_use().empty()) return certificates_.expiries.clear();
-    if (std::exchange(certificates_.is_reading, true)) return;
-    node_.loop().background().run([weak = weak_from_this(), reader = certificates_.reader, files] {
-      return [weak, expiries = reader->read(files)] {
-        const auto watch = weak.lock();
-        if (!watch) return;
-        watch->certificates_.is_reading = false;
-        watch->certificates_.expiries = expiries;
-      };
-    });
+    if (files.empty() && transport::tls_in_use().empty() &&
+        !certificates_.reader->remembers_files())
+      return certificates_.expiries.clear();
+    certificates_.is_reading = true;
+    node_.loop().background().run(
+        [weak = weak_from_this(), reader = certificates_.reader, files = std::move(files), now] {
+          return [weak, expiries = reader->read(files, now)] {
+            const auto watch = weak.lock();
+            if (!watch) return;
+            watch->certificates_.is_reading = false;
+            watch->certificates_.expiries = expiries;
+          };
+        });
   }
 
   /// The store's reader does the work, so that a hung disc does not hold the background thread.
@@ -211,20 +194,42 @@ class WarningWatch : public std::enable_shared_from_this<WarningWatch> {
       report.started_ms = brief->started_ms;
       if (now < report.ask_at) continue;
       report.ask_at = now + kAskMs;
-      node_.cluster().ask(
-          member.name, "node_warnings", {}, kAskMs / 2,
-          [weak = weak_from_this(), name = member.name](const Result<json::value>& answer) {
-            const auto watch = weak.lock();
-            if (watch && answer && watch->members_.contains(name))
-              watch->members_[name].read(name, *answer);
-          });
+      ask(member.name, "node_warnings", &Checks::take_report);
     }
+  }
+
+  using Take = void (Checks::*)(const std::string&, const Result<json::value>&);
+  void ask(const std::string& member, const char* method, Take take) {
+    node_.cluster().ask(member, method, {}, kAskMs / 2,
+                        [weak = weak_from_this(), member, take](const Result<json::value>& answer) {
+                          const auto watch = weak.lock();
+                          if (watch && watch->members_.contains(member))
+                            std::invoke(take, *watch, member, answer);
+                        });
+  }
+
+  /// A release before 0.6.0 has no warnings, but it lists all its settings.
+  void take_report(const std::string& member, const Result<json::value>& answer) {
+    if (answer) return members_[member].read(member, *answer);
+    if (answer.error().code == Errc::unsupported) ask(member, "environment", &Checks::take_listing);
+  }
+
+  void take_listing(const std::string& member, const Result<json::value>& answer) {
+    const json::value* rows = answer ? said_in(&*answer, "settings") : nullptr;
+    if (rows == nullptr || !rows->is_array()) return;
+    SettingValues listing;
+    for (const json::value& one : rows->get_array())
+      if (const json::object* row = one.if_object())
+        listing[transport::text_arg(*row, "key", "")] = transport::text_arg(*row, "value", "");
+    MemberReport& report = members_[member];
+    report.settings = listed_shared_settings(listing, node_.local_state().cluster_id);
+    report.ask_at = node_.loop().steady_ms() + kListMs;
   }
 
   /// A setting that a member's release does not know is not compared.
   void compare_settings(NodeWarnings& found) const {
     if (members_.empty()) return;
-    for (const auto& [key, own] : shared_settings(node_))
+    for (const auto& [key, own] : shared_settings(node_.config(), node_.local_state().cluster_id))
       for (const auto& [name, report] : members_) {
         const auto theirs = report.settings.find(key);
         if (theirs == report.settings.end() || theirs->second == own) continue;
@@ -241,7 +246,7 @@ class WarningWatch : public std::enable_shared_from_this<WarningWatch> {
     log_own(all);
     for (const auto& [name, report] : members_)
       all.insert(report.warnings.begin(), report.warnings.end());
-    transport::WarningBoard::of_process().replace(std::move(all));
+    board_.replace(std::move(all));
   }
 
   /// A warning is logged when it begins, and once a day while it lasts.
@@ -256,6 +261,7 @@ class WarningWatch : public std::enable_shared_from_this<WarningWatch> {
   }
 
   Node& node_;
+  transport::WarningBoard& board_;
   Millis measure_at_{0};
   struct {
     std::set<net::CertificateFile> configured;
@@ -272,26 +278,27 @@ class WarningWatch : public std::enable_shared_from_this<WarningWatch> {
   std::map<NodeWarning, Millis> log_at_;
 };
 
-}  // namespace
-
-std::shared_ptr<void> start_warning_watch(Node& node) {
-  auto watch = std::make_shared<WarningWatch>(node);
-  watch->schedule();
-  return watch;
+WarningWatch::WarningWatch(Node& node)
+    : node_(node),
+      board_(std::make_shared<transport::WarningBoard>()),
+      checks_(std::make_shared<Checks>(node, *board_)) {
+  checks_->schedule();
 }
 
-NodeWarnings own_warnings(const Node& node) {
-  NodeWarnings all = transport::WarningBoard::of_process().warnings();
-  std::erase_if(all, [&](const NodeWarning& one) { return one.node != node.settings().node_name; });
+NodeWarnings WarningWatch::own() const {
+  NodeWarnings all = board_->warnings();
+  std::erase_if(all,
+                [&](const NodeWarning& one) { return one.node != node_.settings().node_name; });
   return all;
 }
 
 /// Differences are left out, because the asking node finds them in the settings.
-json::object warning_report(const Node& node) {
+json::object WarningWatch::report() const {
   json::object settings;
-  for (const auto& [key, value] : shared_settings(node)) settings[key] = value;
+  for (const auto& [key, value] : shared_settings(node_.config(), node_.local_state().cluster_id))
+    settings[key] = value;
   json::array warnings;
-  for (const NodeWarning& one : own_warnings(node))
+  for (const NodeWarning& one : own())
     if (one.kind != kSettingDiffers)
       warnings.push_back(json::object{{"kind", one.kind}, {"text", one.text}});
   return {{"settings", std::move(settings)}, {"warnings", std::move(warnings)}};

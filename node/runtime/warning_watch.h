@@ -1,6 +1,6 @@
 #pragma once
 // Looks for expiring certificates, differing settings, and a shortage of descriptors or inodes. The
-// findings go to the log and to the WarningBoard. Owner: the loop's thread.
+// findings go to the log and to a WarningBoard. Owner: the node, on the loop's thread.
 
 #include <array>
 #include <boost/json/object.hpp>
@@ -20,11 +20,24 @@ inline constexpr const char* kInodesLow = "inodes_low";
 inline constexpr std::array kWarningKinds{kCertificateExpired, kCertificateExpiring,
                                           kSettingDiffers, kDescriptorsLow, kInodesLow};
 
-/// The watch runs for as long as the result exists. Requires: `node` outlives it.
-std::shared_ptr<void> start_warning_watch(Node& node);
-/// The warnings that concern this node.
-transport::NodeWarnings own_warnings(const Node& node);
-/// The answer to the control method node_warnings.
-boost::json::object warning_report(const Node& node);
+class WarningWatch {
+ public:
+  /// The checks run on the node's loop for as long as the watch exists.
+  explicit WarningWatch(Node& node);
+
+  /// The warnings of this node and of the members that it reaches.
+  std::shared_ptr<const transport::WarningBoard> board() const { return board_; }
+  /// The warnings that concern this node.
+  transport::NodeWarnings own() const;
+  /// The answer to the control method node_warnings.
+  boost::json::object report() const;
+
+ private:
+  class Checks;
+
+  const Node& node_;
+  std::shared_ptr<transport::WarningBoard> board_;
+  std::shared_ptr<Checks> checks_;
+};
 
 }  // namespace warren::server

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 static const volatile int64_t *shift_s;
+static int shifts_tls;
 
 __attribute__((constructor)) static void map_shift(void) {
   const char *path = getenv("CLOCK_SHIFT_FILE");
@@ -19,6 +20,16 @@ __attribute__((constructor)) static void map_shift(void) {
   if (mapped == MAP_FAILED) abort();
   close(file);
   shift_s = mapped;
+  shifts_tls = getenv("CLOCK_SHIFTS_TLS") != NULL;
+}
+
+/* OpenSSL checks certificates by this function, which is shifted if CLOCK_SHIFTS_TLS is set. */
+time_t time(time_t *result) {
+  struct timespec now;
+  syscall(SYS_clock_gettime, CLOCK_REALTIME, &now);
+  if (shifts_tls) now.tv_sec += *shift_s;
+  if (result) *result = now.tv_sec;
+  return now.tv_sec;
 }
 
 int clock_gettime(clockid_t clock, struct timespec *now) {

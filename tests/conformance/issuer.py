@@ -25,7 +25,7 @@ class HttpsIssuer(Issuer):
         with _making:
             if not self.certificate.exists():
                 subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                                "ec_paramgen_curve:P-256", "-nodes", "-days", "30", "-subj", "/CN=issuer",
+                                "ec_paramgen_curve:P-256", "-nodes", "-days", "90", "-subj", "/CN=issuer",
                                 "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost",
                                 "-keyout", self.folder / "https.key", "-out", self.certificate],
                                check=True, capture_output=True)

@@ -19,7 +19,9 @@ def setting(node, queue, name):
 
 
 def problems(node, path="problems", **login):
-    return {row["kind"]: sorted(one["name"] for one in row["examples"]) for row in get(node, path, **login)}
+    """Certificates are left out, because other tests give short-lived ones to a shared node."""
+    return {row["kind"]: sorted(one["name"] for one in row["examples"]) for row in get(node, path, **login)
+            if not row["kind"].startswith("certificate_")}
 
 
 # A row has the arguments, the policy, the operator policy, a name, and the result of setting().

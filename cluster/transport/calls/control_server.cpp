@@ -220,6 +220,7 @@ class ControlService final : public control::v1::Control::CallbackService {
     options.self = sessions_.self();
     options.cookies = sessions_.cookies();
     options.own_port = port_;
+    options.warnings = options_.warnings;
     options.registry = options_.registry;
     options.default_port = options_.default_port;
     options.clock_skew_ms = options_.limits.clock_skew_ms;

@@ -29,6 +29,8 @@ class AddressBook;
 
 namespace warren::transport {
 
+class WarningBoard;
+
 /// Another gRPC service on the same port (the peer streams). It must check each stream's session
 /// with SessionTable::authorise before it reads anything else.
 class RpcModule {
@@ -65,6 +67,7 @@ struct ControlServerOptions {
   std::uint16_t default_port{25672};  ///< where `cluster_doctor` looks for nodes that are not told
   Millis connect_timeout_ms{defaults::kConnectTimeoutMs};   ///< of the connections that `cluster_doctor` and `rotate_cookie` make
   std::shared_ptr<net::AddressBook> addresses;  ///< for those connections; null: a book of its own
+  std::shared_ptr<const WarningBoard> warnings;  ///< listed by `cluster_doctor`; may be null
 };
 
 /// Owner: one thread starts and stops it. `stop` waits until no gRPC thread is left in our code.

@@ -58,8 +58,8 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
       if (const std::string why = options_.addresses->write_failure(); !why.empty())
         say("addresses", kWarning, why + "; after a restart, this node may need the DNS to find the others");
       // A node that asks for the reverse check lists the warnings itself.
-      if (options_.reverse)
-        for (const NodeWarning& one : WarningBoard::of_process().warnings()) say(one.kind, kWarning, one.text);
+      if (options_.reverse && options_.warnings)
+        for (const NodeWarning& one : options_.warnings->warnings()) say(one.kind, kWarning, one.text);
     }
     if (options_.other.empty()) return finish();
     if (options_.other == options_.self.node_name) {

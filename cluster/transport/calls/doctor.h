@@ -19,6 +19,7 @@ class AddressBook;
 
 namespace warren::transport {
 
+class WarningBoard;
 struct DialRequest;
 
 struct DoctorOptions {
@@ -28,6 +29,7 @@ struct DoctorOptions {
   std::vector<std::string> registry;
   std::uint16_t default_port{25672};
   std::shared_ptr<net::AddressBook> addresses;  ///< not null
+  std::shared_ptr<const WarningBoard> warnings;  ///< may be null
   bool checks_self{true};
   std::string other;     ///< rabbit@host to check against; empty: this node alone
   bool reverse{true};    ///< ask the other node to check us as well

@@ -19,12 +19,6 @@ using NodeWarnings = std::set<NodeWarning>;
 
 class WarningBoard {
  public:
-  /// The object is never freed, because other threads may use it while the process exits.
-  static WarningBoard& of_process() {
-    static auto* const board = new WarningBoard;
-    return *board;
-  }
-
   void replace(NodeWarnings warnings) {
     const std::lock_guard guard(lock_);
     warnings_ = std::move(warnings);

@@ -12,6 +12,7 @@
 #include "node/control/admin_values.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
+#include "node/runtime/warning_watch.h"
 
 namespace warren::http {
 
@@ -105,7 +106,9 @@ class ProblemSummary : public std::enable_shared_from_this<ProblemSummary> {
       record(one.reason == membership::Reason::slow ? slow : "node_not_counted", "",
              table.name(one.node), one.text);
     }
-    for (const transport::NodeWarning& one : transport::WarningBoard::of_process().warnings())
+    for (const std::string& problem : call_->app().balancing().summary().problems)
+      record("no_room", "", "", problem);
+    for (const transport::NodeWarning& one : call_->node.warnings->board()->warnings())
       record(one.kind, "", one.node, one.text);
   }
 

@@ -316,7 +316,8 @@ void put_node(MetricsText& text, server::Node& node, const std::string& prefix) 
       node.app()->ports().sockets().descriptor_max);
   now("erlang_processes_used", "Connections, channels and queues",
       static_cast<double>(values[NodeColumns::proc_used]));
-  now("erlang_processes_limit", "Limit of connections, channels and queues", 1048576);
+  now("erlang_processes_limit", "A nominal value, because the node has no such limit",
+      number(server::kNominalProcessLimit));
   now("erlang_uptime_seconds", "Time since the start",
       static_cast<double>(node.uptime_ms()) / 1000);
   const auto total = [&](const char* name, const char* help, std::size_t column) {
@@ -337,7 +338,7 @@ void put_churn(MetricsText& text, server::Node& node, const std::string& prefix)
   total("connections_closed_total", "Connections closed", t.connections_closed);
   total("channels_opened_total", "Channels opened", t.channels_created);
   total("channels_closed_total", "Channels closed", t.channels_closed);
-  total("queues_declared_total", "Queues declared", t.queues_declared);
+  total("queues_declared_total", "Declarations that created a queue", t.queues_declared);
   total("queues_created_total", "Queues created", t.queues_declared);
   total("queues_deleted_total", "Queues deleted", t.queues_deleted);
 }
@@ -428,7 +429,7 @@ void put_peers(MetricsText& text, server::Node& node, const server::NodeTotals& 
 }
 
 void put_warnings(MetricsText& text, const server::Node& node) {
-  const auto warnings = server::own_warnings(node);
+  const auto warnings = node.warnings->own();
   text.family("warren_node_warnings", gauge,
               "Conditions on this node that will cause a failure unless an operator acts");
   for (const std::string_view kind : server::kWarningKinds) {
