@@ -146,6 +146,23 @@ def test_client_certificate_with_an_encrypted_key(env):
 
 
 @case(**OURS)
+def test_a_replaced_client_certificate_is_used_without_a_restart(env):
+    slapd = _slapd(env, "TLSVerifyClient demand\n")
+    subprocess.run("openssl req -x509 -newkey ed25519 -nodes -subj /CN=unsigned -keyout client.key "
+                   "-out client.pem".split(), cwd=slapd.folder, check=True, capture_output=True)
+    _start(env, slapd.tls_port, BY_PATTERN + f"""
+        auth_ldap.use_ssl = true
+        auth_ldap.ssl_options.verify = verify_none
+        auth_ldap.ssl_options.certfile = {slapd.folder}/client.pem
+        auth_ldap.ssl_options.keyfile = {slapd.folder}/client.key
+        """)
+    _unavailable(env, "alice")
+    _logged(env, "the certificate /CN=unsigned from")
+    certify(slapd.folder, "client", "/CN=client")
+    env.conn(user="alice", password=PASSWORD)
+
+
+@case(**OURS)
 def test_a_server_that_hangs_refuses_the_login(env):
     port = free_port()
     env.undo(BrokenServer("127.0.0.1", port).close)

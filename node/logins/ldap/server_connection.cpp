@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/net/blocking_socket.h"
+#include "base/net/certificates_in_use.h"
 
 namespace warren::logins::ldap {
 
@@ -126,17 +127,18 @@ bool has_nul(const std::string& name) { return name.find('\0') != std::string::n
 }  // namespace
 
 Result<TlsContext> make_tls_context(const config::ClientTls& tls) {
-  return net::TlsContext::make({.setting_prefix = "auth_ldap.ssl_options.",
-                                .ca_file = tls.ca_file,
-                                .cert_file = tls.cert_file,
-                                .key_file = tls.key_file,
-                                .key_password = tls.key_password,
-                                .verify_peer = tls.verify_peer,
-                                .depth = tls.depth,
-                                .versions = {std::string(tls.allow_tls12 ? "tlsv1.2" : "tlsv1.3"),
-                                             std::string(tls.allow_tls13 ? "tlsv1.3" : "tlsv1.2")},
-                                .ciphers = tls.ciphers,
-                                .only_named_ciphers = false});
+  return net::make_listed_context(
+      {.setting_prefix = "auth_ldap.ssl_options.",
+       .ca_file = tls.ca_file,
+       .cert_file = tls.cert_file,
+       .key_file = tls.key_file,
+       .key_password = tls.key_password,
+       .verify_peer = tls.verify_peer,
+       .depth = tls.depth,
+       .versions = {std::string(tls.allow_tls12 ? "tlsv1.2" : "tlsv1.3"),
+                    std::string(tls.allow_tls13 ? "tlsv1.3" : "tlsv1.2")},
+       .ciphers = tls.ciphers,
+       .only_named_ciphers = false});
 }
 
 ServerConnection::ServerConnection(const config::LdapSettings& settings, int cancel_fd)

@@ -6,6 +6,8 @@
 #include <numeric>
 #include <utility>
 
+#include "base/net/certificates_in_use.h"
+
 namespace warren::logins::ldap {
 
 namespace {
@@ -22,12 +24,28 @@ bool breaks_connection(const Result<void>& outcome) {
   return code == Errc::unavailable || code == Errc::timeout || code == Errc::cancelled;
 }
 
+std::string times_of_files(const config::ClientTls& tls) {
+  return net::modification_times({tls.cert_file, tls.key_file, tls.ca_file});
+}
+
 }  // namespace
 
 ServerList::ServerList(std::shared_ptr<const config::LdapSettings> settings, TlsContext tls)
     : settings_(std::move(settings)),
       tls_(std::move(tls)),
+      tls_times_(times_of_files(settings_->tls)),
       avoided_until_(settings_->servers.size()) {}
+
+TlsContext ServerList::tls() {
+  std::string times = times_of_files(settings_->tls);
+  const std::lock_guard lock(mutex_);
+  if (!tls_ || times == tls_times_) return tls_;
+  if (auto renewed = make_tls_context(settings_->tls)) {
+    tls_ = std::move(*renewed);
+    tls_times_ = std::move(times);
+  }
+  return tls_;
+}
 
 std::vector<std::size_t> ServerList::order() const {
   const auto now = std::chrono::steady_clock::now();

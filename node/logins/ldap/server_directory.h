@@ -20,15 +20,18 @@ class ServerList {
   ServerList(std::shared_ptr<const config::LdapSettings> settings, TlsContext tls);
 
   const config::LdapSettings& settings() const { return *settings_; }
-  const TlsContext& tls() const { return tls_; }
+  /// Returns the context for a new connection. Changed files are read again, and the last context
+  /// stays if they cannot be used.
+  TlsContext tls();
   /// Returns the servers' indexes in the configured order, with those last that failed recently.
   std::vector<std::size_t> order() const;
   void note_failure(std::size_t server);
 
  private:
   const std::shared_ptr<const config::LdapSettings> settings_;
-  const TlsContext tls_;
   mutable std::mutex mutex_;
+  TlsContext tls_;
+  std::string tls_times_;  ///< of the files from which `tls_` was made
   std::vector<std::chrono::steady_clock::time_point> avoided_until_;
 };
 
