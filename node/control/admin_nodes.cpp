@@ -18,6 +18,7 @@
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
 #include "node/control/row_mergers.h"
+#include "node/net/client_ports.h"
 #include "node/runtime/version.h"
 #include "node/stats/leader_view.h"
 #include "node/stats/sampler.h"
@@ -154,8 +155,8 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
       {"disk_free_limit", monitor.disk_limit()},
       {"disk_free_alarm", monitor.disk_alarm()},
       {"fd_total", static_cast<std::uint64_t>(files.rlim_cur)},
-      {"sockets_total", static_cast<std::uint64_t>(files.rlim_cur)},
-      {"proc_total", 1048576},
+      {"sockets_total", call.app->ports().sockets().descriptor_max},
+      {"proc_total", kNominalProcessLimit},
       {"run_queue", 0},
       {"processors", static_cast<std::int64_t>(sysconf(_SC_NPROCESSORS_ONLN))},
       {"partitions", std::move(cut)},
@@ -183,7 +184,6 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
   // Counters of RabbitMQ's own store and runtime, which tools expect to find.
   static constexpr Column kNone[] = {{"gc_num", 0},
                                      {"gc_bytes_reclaimed", 0},
-                                     {"io_sync_count", 0},
                                      {"io_reopen_count", 0},
                                      {"io_seek_count", 0},
                                      {"mnesia_ram_tx_count", 0},
@@ -198,6 +198,9 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
     row[name] = 0.0;
     if (rates.wanted()) row[std::string(name) + "_details"] = json::object{{"rate", 0.0}};
   }
+  if (const std::int64_t syncs = values[NodeColumns::io_sync_count]; syncs > 0)
+    row["io_sync_avg_time"] =
+        call.app->committer().sync_times()->sum_s() * 1000 / static_cast<double>(syncs);
   row["totals"] = totals(call, sums, rates);
   if (const auto* self = call.broker().catalogue().find_member(call.app->group()->self().value))
     if (const auto zone = metadata::zone_of(*self); !zone.empty()) row["zone"] = zone;

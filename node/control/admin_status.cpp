@@ -14,6 +14,7 @@
 #include "cluster/lifecycle/peer_status.h"
 #include "node/runtime/version.h"
 #include "node/runtime/warning_watch.h"
+#include "node/stats/figures.h"
 
 #include <sys/resource.h>
 #include <sys/utsname.h>
@@ -43,6 +44,10 @@ void status(AdminCall& call) {
   uname(&os);
   rlimit files{};
   getrlimit(RLIMIT_NOFILE, &files);
+  App* const serving = call.node.app();
+  const std::int64_t processes = serving != nullptr ? values_of(call.node)[NodeColumns::proc_used] : 0;
+  const std::int64_t sockets_limit =
+      serving != nullptr ? serving->ports().sockets().descriptor_max : static_cast<std::int64_t>(files.rlim_cur);
   json::object tags;
   for (const auto& [key, value] : settings.cluster.node_tags) tags[key] = value;
   json::object out{
@@ -51,7 +56,7 @@ void status(AdminCall& call) {
       {"rabbitmq_version", compatible_version(call.node)}, {"erlang_version", kRuntime}, {"crypto_lib_version", "OpenSSL 3"},
       {"uptime", call.node.uptime_ms() / 1000}, {"compat_level", compat_level_name(compat_level(call.node))},
       {"is_under_maintenance", call.app != nullptr && call.app->maintenance().draining()}, {"run_queue", 0},
-      {"processes", json::object{{"used", 1}, {"limit", 1}}},
+      {"processes", json::object{{"used", processes}, {"limit", kNominalProcessLimit}}},
       {"net_ticktime", settings.cluster.net_ticktime_ms / 1000}, {"tags", tags}, {"alarms", alarms_json(call.node)},
       {"listeners", listeners_json(call.node)}, {"data_directory", settings.data_dir},
       {"raft_data_directory", settings.data_dir + "/store"},
@@ -60,7 +65,7 @@ void status(AdminCall& call) {
       {"enabled_plugin_file", settings.enabled_plugins_file},
       {"file_descriptors",
        json::object{{"total_limit", static_cast<std::uint64_t>(files.rlim_cur)}, {"total_used", open_files()},
-                    {"sockets_limit", static_cast<std::uint64_t>(files.rlim_cur)},
+                    {"sockets_limit", sockets_limit},
                     {"sockets_used", call.app ? call.broker().sessions().size() : 0}}}};
   if (call.app != nullptr) {
     const auto& monitor = call.app->monitor();
@@ -264,7 +269,7 @@ void memory_breakdown(AdminCall& call) {
   report_memory(call, "memory_breakdown", [](const AdminCall& call, const json::object& report) { call.sink->done(report); });
 }
 
-void node_warnings(AdminCall& call) { call.sink->done(warning_report(call.node)); }
+void node_warnings(AdminCall& call) { call.sink->done(call.node.warnings->report()); }
 
 void cookie_hash(AdminCall& call) {
   call.sink->done(json::object{{"hash", call.node.cookie().erlang_hash()}});

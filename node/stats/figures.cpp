@@ -84,6 +84,9 @@ NodeValues values_of(Node& node) {
   if (getrusage(RUSAGE_SELF, &usage) == 0)
     values[N::context_switches] = usage.ru_nvcsw + usage.ru_nivcsw;
   put_io(values);
+  if (const Durations* syncs = node.app()->committer().sync_times())
+    for (std::size_t bucket = 0; bucket <= Durations::kBoundsUs.size(); ++bucket)
+      values[N::io_sync_count] += number(syncs->count(bucket));
   return values;
 }
 

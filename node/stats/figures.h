@@ -116,6 +116,7 @@ struct NodeColumns {
     io_read_bytes,
     io_write_count,
     io_write_bytes,
+    io_sync_count,
     count
   };
   static constexpr Column churn[] = {{"connection_created", connection_created},
@@ -134,8 +135,11 @@ struct NodeColumns {
                                      {"io_read_count", io_read_count},
                                      {"io_read_bytes", io_read_bytes},
                                      {"io_write_count", io_write_count},
-                                     {"io_write_bytes", io_write_bytes}};
+                                     {"io_write_bytes", io_write_bytes},
+                                     {"io_sync_count", io_sync_count}};
 };
+/// Tools expect a limit beside `proc_used`. The node has none, so it reports RabbitMQ's default.
+inline constexpr std::int64_t kNominalProcessLimit = 1'048'576;
 using NodeValues = std::array<std::int64_t, NodeColumns::count>;
 /// Requires: the app runs.
 NodeValues values_of(Node& node);

@@ -1,13 +1,16 @@
 """A coming failure is named in the log, by the doctor, among the problems and in a metric."""
 
+import json
 import socket
 import subprocess
 
 from harness import case, check, eq, shows, until
 from test_encryption import PAIR, pass_message
 from test_http import get
+from test_previous_release import previous_programs
 from test_standing import PLUGINS
 from test_tls import CONF
+from wall_clock import shift_clock
 
 READY = "health/checks/ready-to-serve-clients"
 
@@ -55,15 +58,52 @@ def configure(host, lines):
         file.write(lines)
 
 
-@case(2, joined=False, start=False, oracle=False, env=PLUGINS, weight=25)
-def test_all_members_name_an_expiring_inter_node_certificate(bed):
+def certify_pair(bed, *days):
     make_authority(bed["n1"])
     for file in ("ca.pem", "ca.key", "ca.conf", "host.key", "host.csr"):
         (bed["n2"].etc / file).write_bytes((bed["n1"].etc / file).read_bytes())
-    for name, days in zip(PAIR, (29, 31)):
-        issue(bed[name], f"-days {days}")
+    for name, valid in zip(PAIR, days):
+        issue(bed[name], f"-days {valid}")
         (bed[name].etc / "rabbitmq-env.conf").write_text(CONF)
-        bed.start(name)
+
+
+def await_unreachable_peers(bed, count):
+    until(lambda: all(f"\nrabbitmq_unreachable_cluster_peers_count {count}" in bed.metrics(name)
+                      for name in PAIR), f"each node misses {count} peers", timeout=90, pause=0.3)
+
+
+@case(2, joined=False, start=False, oracle=False, env=PLUGINS, conf="net_ticktime = 5\n", outage_wait=True,
+      weight=20)
+def test_nodes_link_again_when_their_expired_certificates_are_renewed(bed):
+    certify_pair(bed, 40, 40)
+    for host in bed:
+        host.start(env={**PLUGINS, **shift_clock(bed, host.name, 0), "CLOCK_SHIFTS_TLS": "1"})
+        bed.ctl(host.name, "await_startup")
+    bed.join("n2", "n1")
+    bed.await_votes(*PAIR)
+    bed.cut("n1", "n2")
+    for name in PAIR:
+        shift_clock(bed, name, 41 * 86400)
+    await_unreachable_peers(bed, 1)
+    bed.heal()
+    for name in PAIR:
+        bed.await_log(name, f"CN=member from .* on rabbit@{name} expired at")
+        shows(bed.metrics(name), 'warren_node_warnings{kind="certificate_expired"} 1')
+        bed.ctl(name, "status", code=69)  # The tool presents the same certificate, and is refused too.
+    await_unreachable_peers(bed, 1)
+    for host in bed:
+        issue(host, "-days 90")
+    await_unreachable_peers(bed, 0)
+    for name in PAIR:
+        await_end(bed, name, "certificate_expired")
+    bed.until_running(PAIR, set(PAIR))
+    pass_message(bed)
+
+
+@case(2, joined=False, start=False, oracle=False, env=PLUGINS, weight=15)
+def test_all_members_name_an_expiring_inter_node_certificate(bed):
+    certify_pair(bed, 29, 31)
+    bed.start(*PAIR)
     await_warning(bed, "n1", "certificate_expiring", "CN=member from .*host.pem on rabbit@n1 expires at")
     bed.join("n2", "n1")
     told = until(lambda: reasons(bed, "n2", "certificate_expiring"), "n2 knows it", timeout=90, pause=0.5)
@@ -89,7 +129,27 @@ def test_the_expired_certificate_of_a_port_is_renewed_without_a_restart(bed):
                     "-verify_return_error </dev/null >/dev/null")
 
 
-@case(2, joined=False, start=False, oracle=False, env=PLUGINS, weight=12)
+@case(1, oracle=False, weight=5, env={name: f"{value},rabbitmq_shovel" for name, value in PLUGINS.items()})
+def test_the_certificate_of_a_shovel_is_named_while_its_handshakes_fail(bed):
+    make_authority(bed["n1"])
+    issue(bed["n1"], "-startdate 20200101000000Z -enddate 20210101000000Z")
+    uri = "amqps://127.0.0.1:5672?certfile=/etc/rabbitmq/host.pem&keyfile=/etc/rabbitmq/host.key"
+    bed.ctl("n1", "set_parameter", "shovel", "s",
+            json.dumps({"src-uri": uri, "src-queue": "a", "dest-uri": "amqp://", "dest-queue": "b"}))
+    await_warning(bed, "n1", "certificate_expired", "host.pem on rabbit@n1 expired at")
+
+
+@case(2, stage="upgrade", joined=False, start=False, oracle=False, env=PLUGINS, weight=6)
+def test_the_settings_of_the_previous_release_are_compared(bed):
+    bed["n1"].bin = previous_programs()
+    configure(bed["n1"], "warren.confirm_after = all-disc\n")
+    bed.start(*PAIR)
+    bed.join("n2", "n1")
+    await_warning(bed, "n2", "setting_differs", "but 'all-disc' on rabbit@n1")
+    shows(bed.metrics("n2"), 'warren_node_warnings{kind="setting_differs"} 1$')
+
+
+@case(2, joined=False, start=False, oracle=False, env=PLUGINS, weight=6)
 def test_differing_settings_are_named_without_their_passwords(bed):
     lines = "warren.confirm_after = all-disc\ndefault_users.monitor.password = sesame\n"
     configure(bed["n1"], lines + "warren.replicas = 3\n")
@@ -103,13 +163,16 @@ def test_differing_settings_are_named_without_their_passwords(bed):
     check("sesame" not in told and "replicas" not in told, told)
 
 
-@case(1, joined=False, start=False, oracle=False, env=PLUGINS, weight=12)
+@case(1, joined=False, start=False, oracle=False, env=PLUGINS, weight=5)
 def test_a_node_without_descriptors_is_not_ready_until_clients_leave(bed):
     configure(bed["n1"], "handshake_timeout = 600000\n")
     bed.start("n1")
     bed.shell("n1", "prlimit --nofile=240:240 --pid $(cat /var/lib/rabbitmq/mnesia/rabbit@n1.pid)")
     bed.ctl("n1", "stop_app")
     bed.ctl("n1", "start_app")
+    figures = until(lambda: get(bed, "n1", "nodes/rabbit@n1"), "the API answers")
+    eq([figures["fd_total"], figures["sockets_total"]], [240, 180])
+    until(lambda: get(bed, "n1", "nodes/rabbit@n1")["io_sync_count"] > 0, "the syncs are counted")
     held = []
 
     def is_full():
