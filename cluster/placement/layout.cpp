@@ -99,20 +99,36 @@ std::string_view Layout::zone_of(const Queue& queue, const Node& node) {
   return tag == node.facts->tags.end() ? std::string_view() : tag->second;
 }
 
+/// Compressed and shared bodies take less space than their size. A missing copy may count on the
+/// savings of the leader's disc if the node's disc could hold all of that disc's contents.
+std::uint64_t Layout::bytes_needed(const Queue& queue, const Node& node, MoveReason reason) {
+  const Node& leader = *find(queue.facts->leader);
+  const DiscSpace& disc = leader.facts->disc;
+  const std::uint64_t used = disc.size - std::min(disc.size, disc.room);
+  if (reason != MoveReason::missing_copy || used == 0 || used >= leader.figures.bytes ||
+      used > node.facts->disc.size)
+    return queue.facts->bytes;
+  const double part = static_cast<double>(used) / static_cast<double>(leader.figures.bytes);
+  return static_cast<std::uint64_t>(part * static_cast<double>(queue.facts->bytes));
+}
+
 bool Layout::has_room(const Queue& queue, const Node& node, MoveReason reason) {
   if (node.facts->is_away || queue.had_copy(node.id())) return false;
   if (node.facts->is_being_emptied && reason != MoveReason::missing_copy) return false;
   if (node.facts->is_held && reason > MoveReason::emptying) return false;
-  return copy_fits(queue.facts->bytes, node.room, node.figures.reserve, reason);
+  return copy_fits(bytes_needed(queue, node, reason), node.room, node.figures.reserve, reason);
 }
 
-queue_logs::CopyPlan Layout::candidates(const Queue& queue, MoveReason reason) const {
+queue_logs::CopyPlan Layout::candidates(const Queue& queue, MoveReason reason) {
   queue_logs::CopyPlan plan{queue.facts->wanted_copies, {}};
   plan.places.reserve(nodes_.size());
   const double weight = queue.weights[Measure::bytes];
   for (const Node& node : nodes_) {
+    // A disc whose room is unknown comes after those on which the copy is known to fit.
     const double use =
-        (node.sums[Measure::bytes] + weight) / static_cast<double>(node.figures.capacity);
+        node.facts->disc.room == DiscSpace::kUnknown
+            ? 1
+            : (node.sums[Measure::bytes] + weight) / static_cast<double>(node.figures.capacity);
     plan.places.push_back(
         {.node = node.id(),
          .copies = static_cast<std::size_t>(node.sums[Measure::copies]),
@@ -129,7 +145,7 @@ queue_logs::CopyPlan Layout::candidates(const Queue& queue, MoveReason reason) c
 }
 
 bool Layout::may_move_copy(const Queue& queue, const Node& from, const Node& to) {
-  if (!queue.is_whole || queue.facts->is_held || queue.has_copy(to.id())) return false;
+  if (!queue.is_whole || queue.has_copy(to.id())) return false;
   // A plan moves each copy at most once.
   if (!queue.has_copy(from.id()) || !queue.had_copy(from.id())) return false;
   if (lists(queue.facts->named, from.id()) && !lists(queue.facts->named, to.id())) return false;
@@ -163,7 +179,7 @@ void Layout::move_copy(Queue& queue, MemberId from, Node& to, MoveReason reason)
   if (from == queue.leader)
     if (Node* heir = best_heir(queue)) move_leader(queue, *heir, reason);
   if (from == queue.listed_leader) list_leader_move(queue);
-  const std::uint64_t bytes = queue.facts->bytes;
+  const std::uint64_t bytes = bytes_needed(queue, to, reason);
   moves_.push_back(
       {queue.facts->uid, Move::Kind::copy, reason, from, to.id(), queue.listed_leader, bytes});
   std::erase(queue.replicas, from);

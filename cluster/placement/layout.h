@@ -62,7 +62,7 @@ class Layout {
   Node* find(MemberId id);
 
   /// The nodes as candidates for a copy of the queue.
-  queue_logs::CopyPlan candidates(const Queue& queue, MoveReason reason) const;
+  queue_logs::CopyPlan candidates(const Queue& queue, MoveReason reason);
   /// Whether a move that only improves the balance is safe, keeps the zones and fits.
   bool may_move_copy(const Queue& queue, const Node& from, const Node& to);
   static bool may_lead(const Queue& queue, const Node& node);
@@ -79,7 +79,8 @@ class Layout {
   void add_queue(const QueueFacts& facts, const Amounts& negligible);
   void list_leader_move(Queue& queue);
   static std::string_view zone_of(const Queue& queue, const Node& node);
-  static bool has_room(const Queue& queue, const Node& node, MoveReason reason);
+  std::uint64_t bytes_needed(const Queue& queue, const Node& node, MoveReason reason);
+  bool has_room(const Queue& queue, const Node& node, MoveReason reason);
 
   std::vector<Node> nodes_;  ///< sorted by id
   std::vector<Queue> queues_;

@@ -28,28 +28,22 @@ std::vector<Layout::Queue*> largest_first(Layout& layout, const Filter& is_wante
   return found;
 }
 
-/// Returns the number of missing copies for which no node has room.
-std::size_t plan_required_copies(Layout& layout) {
+/// Plans the copies that `choose` asks for. Returns the number of those for which no node has room.
+template <class Choose>
+std::size_t plan_required_copies(Layout& layout, MoveReason reason, const Choose& choose) {
   std::size_t without_room = 0;
-  const auto queues = largest_first(layout, [](const auto& one) { return one.facts->awaits_plan; });
-  for (Layout::Queue* queue : queues) {
+  for (Layout::Queue* queue : largest_first(layout, [reason](const Layout::Queue& one) {
+         return one.facts->awaits_plan && (one.is_whole || reason == MoveReason::missing_copy);
+       })) {
     const metadata::QueueDef def = definition_of(*queue);
-    queue_logs::CopyPlan places = layout.candidates(*queue, MoveReason::missing_copy);
-    if (const auto change = next_change(def, places, queue->leader); change && change->add != 0) {
-      layout.move_copy(*queue, change->remove, *layout.find(change->add), MoveReason::missing_copy);
+    queue_logs::CopyPlan places = layout.candidates(*queue, reason);
+    if (const auto change = choose(def, places, queue->leader); change && change->add != 0) {
+      layout.move_copy(*queue, change->remove, *layout.find(change->add), reason);
       queue->is_whole = false;
       continue;
     }
     for (queue_logs::CopyPlace& place : places.places) place.has_room = !place.away;
-    if (next_change(def, places, queue->leader)) ++without_room;
-  }
-  for (Layout::Queue* queue : queues) {
-    if (!queue->is_whole) continue;
-    const auto change = zone_change(definition_of(*queue),
-                                    layout.candidates(*queue, MoveReason::zones), queue->leader);
-    if (!change) continue;
-    layout.move_copy(*queue, change->remove, *layout.find(change->add), MoveReason::zones);
-    queue->is_whole = false;
+    if (choose(def, places, queue->leader)) ++without_room;
   }
   return without_room;
 }
@@ -104,9 +98,11 @@ void plan_emptying(Layout& layout, Layout::Node& node) {
   }
 }
 
-/// Gives copies away until the node has twice its reserve.
+/// Gives copies away until the node has twice its reserve. An alarm would block all publishers, so
+/// this also moves queues that an operator has placed.
 void plan_relief(Layout& layout, Layout::Node& node) {
   constexpr std::uint64_t kWorthMoving = 16 << 10;
+  if (node.lacks(2 * node.figures.reserve) == 0) return;
   const auto queues = largest_first(layout, [&](const Layout::Queue& one) {
     return one.facts->bytes >= kWorthMoving && one.has_copy(node.id()) &&
            new_place(layout, one, node, MoveReason::low_space) != nullptr;
@@ -118,7 +114,7 @@ void plan_relief(Layout& layout, Layout::Node& node) {
     if (Layout::Node* to = new_place(layout, *queues[at], node, MoveReason::low_space))
       layout.move_copy(*queues[at], node.id(), *to, MoveReason::low_space);
   }
-  node.figures.stays_short = node.lacks(node.figures.reserve) > 0;
+  node.figures.stays_short = node.figures.is_short && node.lacks(node.figures.reserve) > 0;
 }
 
 std::vector<Move> largest_fillings(const Survey& survey, Layout& layout) {
@@ -146,12 +142,19 @@ Plan make_plan(const Survey& survey, const PlanScope& scope) {
   const Leveller loads(layout, Measure::load);
   for (Layout::Node& node : layout.nodes()) node.figures.is_busy = loads.is_far_above_mean(node);
 
-  plan.copies_without_room = plan_required_copies(layout);
+  plan.copies_without_room =
+      plan_required_copies(layout, MoveReason::missing_copy, queue_logs::next_change);
+  plan.copies_without_room +=
+      plan_required_copies(layout, MoveReason::zones, queue_logs::zone_change);
   for (Layout::Node& node : layout.nodes())
     if (node.facts->is_being_emptied && scope.up_to >= MoveReason::emptying)
       plan_emptying(layout, node);
-  for (Layout::Node& node : layout.nodes())
-    if (node.figures.is_short && scope.up_to >= MoveReason::low_space) plan_relief(layout, node);
+  for (Layout::Node& node : layout.nodes()) {
+    if (node.facts->is_away || scope.up_to < MoveReason::low_space) continue;
+    if (node.figures.is_short) plan.imbalances.insert(MoveReason::low_space);
+    if (node.figures.is_short || scope.resumed.contains(MoveReason::low_space))
+      plan_relief(layout, node);
+  }
 
   const auto level = [&](Leveller leveller) {
     const MoveReason reason = leveller.reason();

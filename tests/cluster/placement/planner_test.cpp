@@ -166,6 +166,36 @@ TEST_F(PlannerTest, RebuildsShareTheRoomWithEachOtherAndWithCopiesUnderWay) {
   EXPECT_EQ(make_plan(survey, {MoveReason::zones}).moves.size(), 2U);
 }
 
+TEST_F(PlannerTest, ACompressedStreamIsRebuiltOnADiscLikeItsLeaders) {
+  add_nodes(3, 100);
+  add_nodes(1, 30);
+  add_queues(2, {1, 2, 3}, 20 * kGiB);
+  for (QueueFacts& queue : survey.queues) queue.bytes *= 10;
+  lose(3);
+  EXPECT_EQ(make_plan(survey).copies_without_room, 2U);
+  add_nodes(1, 100);
+  EXPECT_EQ(make_plan(survey).copies_without_room, 0U);
+}
+
+TEST_F(PlannerTest, ARebuildPrefersADiscWhoseRoomIsKnown) {
+  add_nodes(5);
+  node(4).disc = {};
+  add_queues(1, {1, 2, 3}, kGiB);
+  lose(3);
+  EXPECT_EQ(make_plan(survey).moves.at(0).to, 5U);
+}
+
+TEST_F(PlannerTest, ReliefOverridesHoldsAndIsCompletedByTheNextPlan) {
+  add_nodes(1, 100);
+  add_nodes(3);
+  add_queues(19, {2, 1, 3}, 5 * kGiB);
+  for (QueueFacts& queue : survey.queues) queue.is_held = true;
+  const Plan first = make_plan(survey);
+  ASSERT_EQ(first.moves.size(), 3U);
+  carry_out({first.moves[0], first.moves[1]});
+  EXPECT_EQ(make_plan(survey, {.resumed = first.imbalances}).moves.size(), 1U);
+}
+
 TEST_F(PlannerTest, ARebuildLeavesItsZoneOnlyForLackOfRoom) {
   add_nodes(4);
   add_nodes(1, 30);
