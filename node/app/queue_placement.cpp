@@ -33,6 +33,20 @@ bool asks_for_two(const metadata::QueueDef& def, const broker::AppliedPolicies& 
       return *number == boost::json::value(2);
   return false;
 }
+
+/// A disc with less than half the room of the largest gets new queues in proportion to its room.
+void spare_small_discs(queue_logs::CopyPlan& plan,
+                       const std::map<std::uint64_t, balancing::NodeAdvice>& nodes) {
+  constexpr std::uint64_t kMostFactor = 1'000;
+  std::uint64_t largest = 0;
+  for (const auto& [id, node] : nodes)
+    if (node.room < placement::DiscSpace::kUnknown / 2) largest = std::max(largest, node.room);
+  for (queue_logs::CopyPlace& place : plan.places) {
+    const auto node = nodes.find(place.node);
+    const std::uint64_t factor = node == nodes.end() ? 1 : largest / (node->second.room + 1);
+    place.copies = (place.copies + 1) * std::clamp<std::uint64_t>(factor, 1, kMostFactor);
+  }
+}
 }  // namespace
 
 /// A durable queue is placed on a disc node, and an exclusive queue on its client's node. Otherwise
@@ -51,8 +65,11 @@ void QueuePlacement::place(metadata::QueueDef& def) const {
   const auto is_emptied = [&](std::uint64_t id) {
     return def.durable && advice_.emptied.contains(id);
   };
+  // A node whose disc is near its limit passes a queue on if the others can hold all its copies.
+  const bool lacks_room = has_copies(def) && advice_on(def.home).is_short &&
+                          advice_.nodes->size() > std::max(wanted_copies(def), 3U);
   const bool elsewhere =
-      is_emptied(def.home) ||
+      lacks_room || is_emptied(def.home) ||
       (!named.empty() && std::ranges::count(named, links_.settings.node_name) == 0);
   if (!spread && !elsewhere && !links_.identity.witness && !(links_.identity.ram && def.durable))
     return;
@@ -177,6 +194,7 @@ void QueuePlacement::place_copies(metadata::QueueDef& def) const {
   queue_logs::CopyPlan plan = copy_plan(def);
   for (queue_logs::CopyPlace& place : plan.places)
     place.away = place.away || !standings.can(place.node, membership::Ability::answer);
+  if (advice_.nodes) spare_small_discs(plan, *advice_.nodes);
   def.replicas = queue_logs::first_copies(
       def, plan,
       membership::survival(links_.group.config(), standings, membership::Ability::answer)
