@@ -383,8 +383,11 @@ std::unique_ptr<Balancing> App::make_balancing() {
                                 std::min(headroom.room, kUnknown),
                                 std::min(headroom.deficit, kUnknown)};
   };
-  const auto in_background = [this](std::function<void()> work, std::function<void()> done) {
-    loop_.background().run([work = std::move(work), done = std::move(done)] {
+  // Rebuilds wait for plans, so the planner shares no thread with work that may block on a file.
+  const auto thread = std::make_shared<Background>(
+      [this](std::function<void()> done) { loop_.defer(std::move(done)); });
+  const auto in_background = [thread](std::function<void()> work, std::function<void()> done) {
+    thread->run([work = std::move(work), done = std::move(done)] {
       work();
       return done;
     });

@@ -25,7 +25,9 @@ namespace {
 void report_to_balancer(AdminCall& call) {
   const transport::PeerIdentity& peer = call.sink->peer();
   App* const app = call.node.member_app();
-  if (app == nullptr || !call.node.cluster().has_app_started() || call.node.app_stops())
+  // A node that still hands its votes over may need a plan for the copy that is to take them.
+  const bool has_ended = call.node.app_stops() && call.node.app() == nullptr;
+  if (app == nullptr || !call.node.cluster().has_app_started() || has_ended)
     return call.sink->fail(Errc::unavailable, "the queues of this node are not running");
   const auto* caller = app->broker().catalogue().find_member(std::string_view(peer.node_name));
   if (peer.role != "node" || caller == nullptr || caller->node_id != peer.node_id)
