@@ -109,7 +109,8 @@ def test_problems_are_counted_beyond_their_examples(env):
     channel = env.ch(vhost=vhost)
     for _ in range(25):
         channel.declare("", {"x-max-length": 0, "x-overflow": "reject-publish"}, exclusive=True)
-    eq([(row["count"], len(row["examples"])) for row in get(env.node, f"problems/{vhost}")], [(25, 20)])
+    eq([(row["count"], len(row["examples"])) for row in get(env.node, f"problems/{vhost}")
+        if not row["kind"].startswith("certificate_")], [(25, 20)])
 
 
 def two_members(env):
