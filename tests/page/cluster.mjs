@@ -91,6 +91,36 @@ await test("a copy is taken away, made again, and led by the node that is chosen
   await copy(next, "leads").waitFor();
   await button("Let it lead").waitFor();
 });
+
+await test("balancing is paused and resumed, gets a rate, and shows its plan", async () => {
+  await open("nodes", "Nodes");
+  await page.getByRole("link", { name: "Balancing" }).click();
+  await page.getByRole("table", { name: "Disc nodes" }).getByRole("link", { name: third }).waitFor();
+  await page.getByRole("listitem").filter({ hasText: "ledger0 (/) until" }).waitFor();
+  await button("Pause balancing").click();
+  await button("Resume balancing").waitFor();
+  assert.equal((await ask("GET", "/balancing")).state, "paused");
+  await button("Resume balancing").click();
+  await button("Pause balancing").waitFor();
+  await page.getByLabel("Bytes per second").fill("20MiB");
+  await button("Set the rate").click();
+  await page.getByText("20.0 MiB/s from each node").waitFor();
+
+  // Three nodes with three copies of each queue have no copy to move, so the test supplies a plan.
+  const status = await ask("GET", "/balancing");
+  const move = { kind: "copy", from: second, to: third, description: "the node is being emptied" };
+  const moves = [
+    { ...move, vhost: "/", name: "ledger1", under_way: true, bytes_left: 3 << 20 },
+    { ...move, kind: "leader", under_way: false, bytes_left: 0 },
+  ];
+  const plan = { state: "moving", moves, moves_left: 2, expected_end_ms: status.now_ms + 90_000 };
+  await page.route("**/api/balancing", (route) => route.fulfill({ json: { ...status, ...plan } }));
+  await page.getByRole("row", { name: /ledger1.*copy, under way.*being emptied 3.0 MiB/ }).waitFor();
+  await page.getByRole("row", { name: /a hidden queue leader/ }).waitFor();
+  await page.getByText("in 1 min 30 s").waitFor();
+  await picture("balancing");
+  await page.unrouteAll({ behavior: "wait" });
+});
 await open("", "Overview");
 
 for (const [word, back, host] of [

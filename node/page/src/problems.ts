@@ -17,6 +17,7 @@ const KINDS: Record<string, [page: string, one: string, several: string]> = {
   descriptors_low: ["nodes", "", "nodes have few file descriptors left"],
   certificate_expiring: ["nodes", "", "certificates expire within 30 days on nodes"],
   setting_differs: ["nodes", "", "settings differ between nodes"],
+  no_room: ["balancing", "", ""],
   node_slow: ["nodes", "", "nodes are slow"],
   link_slow: ["nodes", "", "links are slow"],
   too_few_discs: ["queues", "% has too few copies", "queues refuse messages for lack of copies"],
@@ -56,6 +57,7 @@ const titleOf = (one: Problem["examples"][number]) =>
 function findingsOf({ kind, count: all, examples }: Problem): Finding[] {
   const [page, one, several] = KINDS[kind] ?? ["queues", `%: ${kind}`, `times ${kind}`];
   const list = { to: [page], action: `open ${page}` };
+  if (page === "balancing") return examples.slice(0, NAMED).map(({ reason }) => ({ ...list, text: reason }));
   if (all > NAMED)
     return [
       {

@@ -33,3 +33,11 @@ test("a sick node comes first, with its evidence and a link to the node", () => 
   ]);
   assert.deepEqual([first?.text, first?.to], [reason, ["nodes", "rabbit@c"]]);
 });
+
+test("a lack of room is a sentence that leads to the plan", () => {
+  const reason = "No node has room for a new copy of 1 queue.";
+  const [first] = problemFindings([
+    { kind: "no_room", count: 1, examples: [{ vhost: "", name: "", reason }] },
+  ]);
+  assert.deepEqual([first?.text, first?.to], [reason, ["balancing"]]);
+});

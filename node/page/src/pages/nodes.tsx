@@ -6,7 +6,7 @@ import { reach, troubles } from "../cluster";
 import { bytes, duration, time, visible } from "../format";
 import { useLive } from "../live";
 import type { Explanation, Node } from "../model";
-import { Command, Facts, Fold, Gauge, Trouble } from "../parts/basics";
+import { Command, Facts, Fold, Gauge, Link, Trouble } from "../parts/basics";
 import { confirm } from "../parts/confirm";
 import { Log } from "../parts/log";
 import { ClusterMap, ms } from "../parts/map";
@@ -106,6 +106,11 @@ export function Nodes() {
         empty="No node is known."
         standard="name"
       />
+      {discs > 1 && (
+        <p>
+          <Link to={["balancing"]}>Balancing</Link> shows the planned moves of copies and leaders.
+        </p>
+      )}
       {discs > 1 && may("administrator") && (
         <p class="buttons">
           <Rebalance />

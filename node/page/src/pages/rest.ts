@@ -2,6 +2,7 @@
 
 import type { ComponentType } from "preact";
 import { Audit } from "./audit";
+import { Balancing } from "./balancing";
 import { ChannelPage, Channels } from "./channels";
 import { ConnectionPage } from "./connection";
 import { Connections } from "./connections";
@@ -36,6 +37,7 @@ const pages: Record<string, Page[]> = {
   queues: [Queues, Queues, QueuePage, MessagesPage],
   mqtt: [Mqtt],
   nodes: [Nodes, NodePage],
+  balancing: [Balancing],
   failovers: [Failovers],
   audit: [Audit],
   users: [Users, UserPage],
