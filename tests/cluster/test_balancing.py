@@ -63,6 +63,8 @@ def fill_streams(bed, mebibytes_by_name):
 
 def leave_room(bed, host, mebibytes):
     """Sets the limit of the disc alarm so far below the free space."""
+    until(lambda: bed.shell(host, "find /var/lib/rabbitmq/mnesia -name RESERVE -size +1M"),
+          "the store has taken its reserve", pause=0.2)
     free = int(bed.shell(host, "df -B1 --output=avail /var/lib/rabbitmq").split()[-1])
     bed.ctl(host, "set_disk_free_limit", free - mebibytes * MIB)
     await_status(bed, lambda now: abs(by_name(now["nodes"])[bed[host].node]["room"] / MIB - mebibytes) < 20,
