@@ -28,6 +28,7 @@ struct Options {
   Millis metadata_timeout_ms{defaults::kMetadataTimeoutMs};
   Millis stop_timeout_ms{defaults::kStopTimeoutMs};
   Millis force_boot_wait_ms{defaults::kForceBootWaitMs};
+  Millis forget_ram_nodes_after_ms{0};  ///< 0 means never
   bool autoheal{false};
   bool returns_after_removal{false};  ///< see membership::Rejoin
   std::map<std::string, std::string> node_tags;

@@ -24,6 +24,15 @@ Done explain_left(const std::string& self_name, Done done) {
   };
 }
 
+/// The cluster may have removed a RAM node without an operator, who then needs an explanation.
+Error removal_error(const LocalState& self, const std::string& self_name, const std::string& member) {
+  Error error = inconsistent(self_name, member);
+  if (self.ram)
+    error.text += ". This RAM node was removed from the cluster. Start it with warren.forget_ram_nodes_after set, and it joins "
+                  "again by itself; or type 'rabbitmqctl force_reset' and join again";
+  return error;
+}
+
 }  // namespace
 
 // ---- steps that several operations share -------------------------------------------------------------
@@ -422,7 +431,7 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
     }
     // Where members differ one is behind: with this node's join, or with its dismissal.
     const bool differ = !agrees.empty() && !disagrees.empty();
-    if (!disagrees.empty() && (!differ || tries <= 1)) return done(inconsistent(env_.self_name(), disagrees));
+    if (!disagrees.empty() && (!differ || tries <= 1)) return done(removal_error(self, env_.self_name(), disagrees));
     if (!agrees.empty() && !differ) {
       const auto put = learn(std::move(now));
       return put ? done(agrees) : done(put.error());

@@ -69,7 +69,7 @@ void Rejoin::try_rebuild(const Error& damage, const Finished& done) {
 }
 
 void Rejoin::after_refusal(const Error& refusal, const Finished& done) {
-  if (!returns_after_removal_ || operations_.busy()) return done(refusal);
+  if (!may_return() || operations_.busy()) return done(refusal);
   operations_.probe_members([=, this](const std::vector<PeerAnswer>& answers) {
     const std::string member = member_that_reports_removal(env_.state(), answers);
     if (member.empty() || operations_.interrupted()) return done(refusal);
@@ -96,7 +96,7 @@ void Rejoin::retry(const std::function<void()>& attempt, const Finished& done) {
 }
 
 void Rejoin::tick(Millis now, bool hears_leader, const std::function<void()>& restart) {
-  if (!returns_after_removal_ || hears_leader || operations_.busy()) {
+  if (!may_return() || hears_leader || operations_.busy()) {
     ask_at_ = 0;
     return;
   }

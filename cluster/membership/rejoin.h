@@ -17,8 +17,13 @@ class Rejoin {
   using Finished = std::function<void(Result<void>)>;
 
   /// Without `returns_after_removal`, a removed node stays outside until an operator acts.
-  Rejoin(OperationsEnv& env, Operations& operations, bool returns_after_removal)
-      : env_(env), operations_(operations), returns_after_removal_(returns_after_removal) {}
+  /// `returns_as_ram_node` makes an exception for a RAM node.
+  Rejoin(OperationsEnv& env, Operations& operations, bool returns_after_removal,
+         bool returns_as_ram_node = false)
+      : env_(env),
+        operations_(operations),
+        returns_after_removal_(returns_after_removal),
+        returns_as_ram_node_(returns_as_ram_node) {}
 
   /// Replaces this member, whose store cannot be opened. Waits for as long as the other members
   /// are unavailable. Requires: the app is stopped. Errors: `damage`, with the obstacle and advice.
@@ -33,12 +38,16 @@ class Rejoin {
   void tick(Millis now, bool hears_leader, const std::function<void()>& restart);
 
  private:
+  bool may_return() const {
+    return returns_after_removal_ || (returns_as_ram_node_ && env_.state().ram);
+  }
   void try_rebuild(const Error& damage, const Finished& done);
   void retry(const std::function<void()>& attempt, const Finished& done);
 
   OperationsEnv& env_;
   Operations& operations_;
   bool returns_after_removal_;
+  bool returns_as_ram_node_;
   Millis ask_at_{0};  ///< 0 while a leader is heard
   bool asking_{false};
 };

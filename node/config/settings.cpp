@@ -235,6 +235,7 @@ ClusterSettings cluster(const Config& c) {
   out.minority_stops_listening = out.partition_handling == "pause_minority" ||
                                  (out.in_kubernetes && !c.is_given("cluster_partition_handling"));
   out.replace_lost_identity = c.get_bool("warren.replace_lost_identity");
+  out.forget_ram_nodes_after_ms = c.get_int("warren.forget_ram_nodes_after");
   out.cluster_tags = tags(c, "cluster_tags.$name");
   out.node_tags = tags(c, "node_tags.$name");
   out.peer_heartbeat_ms = c.get_int("warren.peer_heartbeat");

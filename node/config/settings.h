@@ -132,6 +132,7 @@ struct ClusterSettings {
   bool in_kubernetes{false};       ///< the backend of peer discovery is k8s
   bool minority_stops_listening{false};
   bool replace_lost_identity{false};
+  std::int64_t forget_ram_nodes_after_ms{0};  ///< 0 or kInfinity: never
   std::map<std::string, std::string> cluster_tags, node_tags;
   std::int64_t peer_heartbeat_ms{defaults::kPeerHeartbeatMs};
   std::int64_t suspect_min_ms{defaults::kSuspectMinMs};

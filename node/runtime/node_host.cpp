@@ -35,6 +35,8 @@ class NodeHost final : public lifecycle::Host {
     options_.metadata_timeout_ms = from.metadata_timeout_ms;
     options_.stop_timeout_ms = from.stop_timeout_ms;
     options_.returns_after_removal = from.in_kubernetes || from.replace_lost_identity;
+    options_.forget_ram_nodes_after_ms =
+        from.forget_ram_nodes_after_ms == config::kInfinity ? 0 : from.forget_ram_nodes_after_ms;
     options_.autoheal = from.partition_handling == "autoheal";
     if (options_.node_tags != from.node_tags) options_.node_tags = from.node_tags;
     return options_;

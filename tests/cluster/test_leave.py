@@ -41,3 +41,15 @@ def test_the_first_node_leaves_its_queues_to_those_that_have_just_joined(bed):
     wanted = [{"name": queue, "messages": 1} for queue in sorted(queues)]
     until(lambda: sorted(bed.rows("n2", "list_queues", "name", "messages", options=("--online",)),
                          key=str) == wanted, "all queues with their messages")
+
+
+@case(ram=("n3",), conf="warren.forget_ram_nodes_after = 3s\nnet_ticktime = 3\n", weight=8, oracle=False,
+      steady=False)
+def test_an_absent_ram_node_is_forgotten_and_joins_again_when_it_returns(bed):
+    bed.channel("n3").queue_declare("kept", durable=True)
+    bed["n3"].kill()
+    bed.until_members(("n1", "n2"), ("n1", "n2"))
+    bed.start("n3")
+    bed.until_running(("n1", "n3"), ("n1", "n2", "n3"))
+    eq(bed.status("n1")["ram_nodes"], [bed["n3"].node])
+    bed.channel("n3").queue_declare("kept", passive=True)

@@ -233,6 +233,27 @@ TEST_F(RejoinTest, ANodeReturnsOnlyIfItMayAndAMemberWithALeaderReportsItsRemoval
   EXPECT_TRUE(returns(&Rejoin::after_refusal, true));
 }
 
+TEST_F(RejoinTest, TheExceptionForRamNodesLeavesARemovedDiscNodeOutside) {
+  world.lists[one.disc.cluster_id].pop_back();
+  Rejoin rejoin(two, two.operations, false, true);
+  for (const bool ram : {false, true}) {
+    two.disc.ram = ram;
+    rejoin.after_refusal(make_error(Errc::conflict, "removed"), [](const Result<void>&) {});
+    world.run();
+    EXPECT_EQ(two.disc.node_id != former_id, ram);
+    EXPECT_EQ(two.disc.ram, ram);
+  }
+}
+
+TEST_F(RejoinTest, ARemovedRamNodeIsToldHowToReturn) {
+  world.lists[one.disc.cluster_id].pop_back();
+  two.disc.ram = true;
+  std::string refusal;
+  two.operations.check_membership([&](const Result<std::string>& known) { refusal = known ? "" : known.error().text; });
+  world.run();
+  EXPECT_NE(refusal.find("warren.forget_ram_nodes_after"), std::string::npos) << refusal;
+}
+
 TEST_F(OperationsTest, CLU_05_JoinWipesOnlyAfterTheTargetAgreed) {
   auto& one = single("rabbit@n1");
   auto& two = single("rabbit@n2");

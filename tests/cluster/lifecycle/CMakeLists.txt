@@ -1,0 +1,1 @@
+warren_test(lifecycle_test DEPS warren_lifecycle)
