@@ -1,6 +1,7 @@
 #include "cluster/membership/lag.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "cluster/raft/quorum.h"
 
@@ -49,6 +50,7 @@ std::optional<raft::NodeId> awaited_copy(Need need, raft::NodeId node, const raf
       return awaited_among(all_but(config.voters, node), raft::majority_of(config.voters.size()),
                            look);
     case Need::other_copy: return awaited_among(all_but(copies, node), 1, look);
+    case Need::rebuilt: break;  // see awaited_rebuild()
     case Need::all_copies:
       for (const raft::NodeId copy : copies)
         if (const Reachability there = look(copy); there.is_expected() && !there.caught_up)
@@ -62,6 +64,28 @@ bool awaits_vote(raft::NodeId node, const raft::Config& config, bool changing,
                  const Nodes& planned) {
   if (planned.size() < 3 || std::ranges::find(planned, node) == planned.end()) return false;
   return changing || config.joint() || !config.is_voter(node);
+}
+
+std::optional<raft::NodeId> awaited_rebuild(const raft::Config& committed, const Nodes& planned,
+                                            std::size_t wanted, const Look& look) {
+  const auto runs = [&](raft::NodeId node) {
+    const Reachability there = look(node);
+    return there.is_expected() && !there.rests;
+  };
+  // The second of two running replicas may remain a learner.
+  const bool needs_vote = wanted >= 3 && std::ranges::count_if(planned, runs) >= 3;
+  const auto is_finished = [&](raft::NodeId node) {
+    return look(node).caught_up &&
+           (needs_vote ? committed.is_voter(node) : committed.is_member(node));
+  };
+  if (std::cmp_greater_equal(std::ranges::count_if(committed.members(), is_finished), wanted))
+    return std::nullopt;
+  // An incomplete replica is named first, because the vote of a complete one may depend on it.
+  for (const raft::NodeId node : planned)
+    if (runs(node) && !look(node).caught_up) return node;
+  for (const raft::NodeId node : planned)
+    if (runs(node) && !is_finished(node)) return node;
+  return std::nullopt;
 }
 
 }  // namespace warren::membership

@@ -18,6 +18,7 @@ enum class Need : std::uint8_t {
   other_copy = 3,  ///< a replicated queue has an up-to-date replica on another node
   all_copies = 4,  ///< every replica on a running node is up to date
   own_copy = 5,    ///< the node's own replica is up to date
+  rebuilt = 6,     ///< no group waits for a missing replica that a running node is to receive
 };
 
 /// Returns a member that must reconnect or catch up before `need` is met, or nothing if it is met.
@@ -31,5 +32,12 @@ std::optional<raft::NodeId> awaited_copy(Need need, raft::NodeId node, const raf
 /// newest membership is not known to be committed.
 bool awaits_vote(raft::NodeId node, const raft::Config& config, bool changing,
                  const std::vector<raft::NodeId>& planned);
+
+/// Returns a running node among `planned` whose replica is incomplete or lacks its vote, unless the
+/// group has `wanted` finished replicas anyway, as during a move. `committed` is the committed
+/// membership. In `look`, a node has caught up if it has the group's older entries.
+std::optional<raft::NodeId> awaited_rebuild(const raft::Config& committed,
+                                            const std::vector<raft::NodeId>& planned,
+                                            std::size_t wanted, const Look& look);
 
 }  // namespace warren::membership

@@ -17,8 +17,8 @@ spec:
     spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # The two commands of the stop hook may take 600 s, and the node needs time to stop afterwards.
-      terminationGracePeriodSeconds: 660
+      # The commands of the stop hook may take 4200 s, and the node needs time to stop afterwards.
+      terminationGracePeriodSeconds: 4260
       securityContext:
         runAsUser: 999
         runAsGroup: 999
@@ -123,12 +123,16 @@ spec:
             periodSeconds: 5
           lifecycle:
             # The first command gives up early when all remaining pods are being stopped.
+            # The second one waits longer, but only while a running pod still lacks its copies.
             preStop:
               exec:
                 command:
                   - sh
                   - -c
-                  - rabbitmq-upgrade -t 540 await_online_quorum_plus_one; rabbitmq-upgrade -t 60 drain
+                  - >-
+                    rabbitmq-upgrade -t 540 await_online_quorum_plus_one;
+                    rabbitmq-upgrade -t 3600 await_rebuilt_copies;
+                    rabbitmq-upgrade -t 60 drain
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -102,9 +102,12 @@ std::string moot(const Node& node, const App& app) {
 void ask_critical(const AdminCall& call, Need need, LagAnswer done) {
   const bool draining = call.app->maintenance().draining();
   if (call.broker().catalogue().members().size() < 2) return done("");
-  if (draining || need == Need::other_copy)
+  if (draining || need == Need::other_copy || need == Need::rebuilt)
     return ask_lag(call, {.need = need, .only_running = draining}, std::move(done));
-  ask_quorum_critical(call, need, std::move(done));
+  ask_quorum_critical(call, need, [call, need, done = std::move(done)](std::string why) {
+    if (need != Need::plus_one || !why.empty()) return done(std::move(why));
+    ask_lag(call, {Need::rebuilt}, done);
+  });
 }
 
 template <Need need>
@@ -193,6 +196,7 @@ void add_maintenance_methods(AdminTable& table) {
   table["check_if_node_is_mirror_sync_critical"] =
       reading(Needs::app, check_critical<Need::other_copy>);
   table["await_online_quorum_plus_one"] = reading(Needs::app, await_not_critical<Need::plus_one>);
+  table["await_rebuilt_copies"] = reading(Needs::app, await_not_critical<Need::rebuilt>);
   table["await_online_synchronized_mirror"] =
       reading(Needs::app, await_not_critical<Need::other_copy>);
   table["stop_intent"] = reading(Needs::nothing, stop_intent);

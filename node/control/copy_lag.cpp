@@ -11,6 +11,7 @@
 #include "cluster/membership/voter_choice.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
+#include "node/app/balancing.h"
 #include "node/queues/logs/group_members.h"
 
 namespace warren::server {
@@ -73,6 +74,26 @@ std::vector<raft::NodeId> planned_copies(const App& app, const metadata::QueueDe
   return copies;
 }
 
+/// Whether it is worth waiting for the replica that `change` adds. The planner may choose another
+/// node for a large replica, and the catalogue then lists that node.
+bool is_worth_awaiting(App& app, const metadata::QueueDef& def,
+                       const queue_logs::CopyChange& change) {
+  constexpr std::size_t kSurvivesOneLoss = 3;
+  const membership::Standings& standings = app.group()->standings();
+  const auto present =
+      static_cast<std::size_t>(std::ranges::count_if(def.replicas, [&](std::uint64_t id) {
+        return standings.can(id, membership::Ability::take_copies);
+      }));
+  // A mere move may not begin before the absent replicas are back.
+  if (change.remove != 0 && present < def.replicas.size() &&
+      !standings.of(change.remove).has(membership::Reason::long_absent))
+    return false;
+  const balancing::Summary& plan = app.balancing().summary();
+  const bool fits_nowhere = app.queue_groups().members().awaits_plan(def.uid) &&
+                            plan.moves_left == 0 && !plan.problems.empty();
+  return !fits_nowhere || present < kSurvivesOneLoss;
+}
+
 /// The nodes that vote in a group once its membership has settled. `def` is null for the metadata.
 std::vector<raft::NodeId> planned_voters(App& app, const metadata::QueueDef* def) {
   const metadata::Catalogue& catalogue = app.broker().catalogue();
@@ -85,8 +106,35 @@ std::vector<raft::NodeId> planned_voters(App& app, const metadata::QueueDef* def
   }
   voters = std::vector<raft::NodeId>(def->replicas.begin(), def->replicas.end());
   const auto change = app.queue_groups().members().planned_change(*def);
-  if (change && change->add != 0) voters.emplace_back(change->add);
+  if (change && change->add != 0 && is_worth_awaiting(app, *def, *change))
+    voters.emplace_back(change->add);
   return voters;
+}
+
+/// The node whose new replica the group still lacks. `def` is null for the metadata.
+std::optional<raft::NodeId> unfinished_copy(App& app, const metadata::QueueDef* def,
+                                            const raft::Core& leader) {
+  const std::vector<raft::NodeId> planned = planned_voters(app, def);
+  const membership::Look strict =
+      membership::look_at(app.group()->standings(), def == nullptr ? membership::GroupKind::metadata
+                                                                   : membership::GroupKind::queue);
+  // A node under the load of a rebuild may be suspected for a moment, which must not end the wait.
+  const membership::Look look = [&](raft::NodeId node) {
+    membership::Reachability there = strict(node);
+    const membership::Standing standing = app.group()->standings().of(node);
+    there.returns =
+        !standing.has(membership::Reason::unlinked) && !standing.has(membership::Reason::hung_disc);
+    there.caught_up = !queue_logs::lacks_history(leader, node) && there.is_expected();
+    return there;
+  };
+  const auto awaited_with = [&](std::size_t wanted) {
+    return membership::awaited_rebuild(leader.config_at(leader.commit_index()).second, planned,
+                                       wanted, look);
+  };
+  // Most groups are complete, and their policies need not be read a second time.
+  const auto awaited = awaited_with(planned.size());
+  if (!awaited || def == nullptr) return awaited;
+  return awaited_with(app.queue_groups().members().planned_count(*def));
 }
 
 /// Examines the groups that this node leads, a few in each turn, and rechecks those whose replicas
@@ -126,6 +174,9 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
   std::optional<raft::NodeId> awaited(const Open& open, const raft::Core& core) const {
     const MetadataGroup& group = *call_.app->group();
     const auto* def = call_.broker().catalogue().find_queue(open.uid);
+    if (question_.need == Need::rebuilt)
+      return def != nullptr || open.uid == kMetadataGroup ? unfinished_copy(*call_.app, def, core)
+                                                          : std::nullopt;
     if (question_.need == Need::plus_one && !question_.only_running &&
         (def != nullptr || open.uid == kMetadataGroup) &&
         group.standings().can(node_, membership::Ability::stay) &&
@@ -222,6 +273,11 @@ std::string in_words(const AdminCall& call, Need need, const Lag& lag) {
   if (lag.waiting > 1) whose += fmt::format(" and {} more", lag.waiting - 1);
   const std::string& self = call.node.settings().node_name;
   const std::string awaited = call.app->member_name(lag.awaited.value);
+  if (need == Need::rebuilt) {
+    if (def == nullptr || def->has_copy(lag.awaited.value))
+      return fmt::format("node {} does not have a complete, voting copy of {} yet", awaited, whose);
+    return fmt::format("a missing copy of {} has not been placed yet", whose);
+  }
   if (need == Need::all_copies || awaited == self)
     return fmt::format("node {} is still catching up with {}", awaited, whose);
   const std::string why = fmt::format("the copy on {} is behind or out of reach", awaited);
@@ -259,10 +315,17 @@ struct Asking {
     if (const auto* def = call.broker().catalogue().find_queue(lag.first);
         def != nullptr && call.flag("name_queues"))
       name_queue(call, *def);
-    if (lag.waiting > 0) return done(in_words(call, question.need, lag));
+    const bool waits = question.need == Need::plus_one || question.need == Need::rebuilt;
+    if (lag.waiting > 0) {
+      std::string why = in_words(call, question.need, lag);
+      if (waits)
+        for (const std::string& problem : call.app->balancing().summary().problems)
+          why += "; " + problem;
+      return done(std::move(why));
+    }
     if (question.queue != 0) return done(lag.led == 0 ? "the queue has no leader" : "");
     // A health check does not fail because another node is busy; a command that waits asks again.
-    if (question.need == Need::plus_one && !silent.empty())
+    if (waits && !silent.empty())
       return done(fmt::format("node {} does not say how far the copies of its queues are", silent));
     done("");
   }
@@ -272,7 +335,7 @@ struct Asking {
 
 void member_lag(AdminCall& call) {
   const std::int64_t need = call.number("need", 0);
-  if (need < static_cast<int>(Need::majority) || need > static_cast<int>(Need::own_copy))
+  if (need < static_cast<int>(Need::majority) || need > static_cast<int>(Need::rebuilt))
     return call.sink->fail(Errc::unsupported, "this node does not know what is asked");
   const LagQuestion question{static_cast<Need>(need), number_of(call.args, "queue"),
                              call.flag("only_running")};

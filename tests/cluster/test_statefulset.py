@@ -1,6 +1,7 @@
 """The shipped StatefulSet gets through its ordinary troubles without an operator."""
 
 import concurrent.futures
+import os
 import re
 import socket
 import subprocess
@@ -8,8 +9,10 @@ import subprocess
 from harness import case, check, eq, shows, until
 from kubernetes import authority
 from manifests import CONTAINER, POD, SETTINGS, STOP_HOOK, delete, is_alive, is_ready, lose_volume
+from test_durable import may_stop
 from test_founding import PODS, QUICK, publish, start_until_logged
 from test_identity import damage
+from traffic import PERSISTENT
 
 SET = {"conf": SETTINGS + QUICK, "joined": False, "oracle": False}
 
@@ -114,6 +117,33 @@ def test_a_pod_on_a_new_volume_waits_while_a_queue_lived_only_there(bed):
     check(is_alive(bed["w-2"]), "the waiting pod would be killed")
     bed.ctl("w-0", "forget_cluster_node", "rabbit@w-2")
     is_back(bed, "w-2")
+
+
+@case(names=PODS, weight=15, **SET)
+def test_the_next_hook_waits_until_the_copy_of_a_replaced_pod_votes(bed):
+    """The second of two classic copies has no vote, so no majority depends on the next pod."""
+    bed.await_votes(*PODS)
+    channel = bed.channel("w-0", confirm=True)
+    channel.queue_declare("q", durable=True)
+    for _ in range(24):  # Only the planner places a copy of this size.
+        channel.basic_publish("", "q", os.urandom(500_000).hex(), PERSISTENT)
+    bed.await_complete(*PODS)
+    lose_volume(bed["w-2"])
+    with open(bed["w-2"].etc / "rabbitmq.conf", "a") as conf:  # The new volume has no room at first.
+        conf.write("\ndisk_free_limit.absolute = 100000GB\n")
+    bed.start("w-2")
+    until(lambda: may_stop(bed, "w-1"), "w-1 is not critical for a majority")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        hook = pool.submit(delete, bed["w-1"])
+        try:
+            until(lambda: shows(bed.shell("w-0", "rabbitmq-upgrade -t 3 await_rebuilt_copies", code=69),
+                                "a missing copy of queue 'q'.* has not been placed yet; .*room"), "a reason")
+            check(is_ready(bed["w-1"]), "the hook did not wait")
+        finally:
+            bed.ctl("w-2", "set_disk_free_limit", "1MB")
+        check("Error" not in hook.result(), hook.result())
+    shows(str(bed.rows("w-0", "list_queues", "members")), "w-2")
+    eq(len(bed.drain("w-2", "q")), 24)
 
 
 @case(names=PODS, weight=25, long=True, **SET)

@@ -31,7 +31,38 @@ struct Group {
         .value_or(raft::kNoNode)
         .value;
   }
+
+  std::uint64_t rebuilding(const Ids& listed, std::size_t wanted, const Ids& resting = {}) const {
+    const Look look = [&](raft::NodeId id) {
+      const bool runs = !away.contains(id.value);
+      return Reachability{runs, runs && !behind.contains(id.value), resting.contains(id.value)};
+    };
+    return awaited_rebuild(raft::make_config(nodes(voters), nodes(learners)), nodes(listed), wanted,
+                           look)
+        .value_or(raft::kNoNode)
+        .value;
+  }
 };
+
+TEST(Lag, a_missing_copy_is_awaited_until_it_is_complete_and_votes) {
+  EXPECT_EQ((Group{.voters = {1}, .learners = {2}, .behind = {3}}).rebuilding({1, 2, 3}, 3), 3U);
+  EXPECT_EQ((Group{.voters = {1, 2}}).rebuilding({1, 2, 3}, 3), 3U);
+  EXPECT_EQ((Group{.voters = {1, 2}, .learners = {3}}).rebuilding({1, 2, 3}, 3), 3U);
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}}).rebuilding({1, 2, 3}, 3), 3U);
+  EXPECT_EQ((Group{.voters = {1, 2, 3}}).rebuilding({1, 2, 3}, 3), 0U);
+}
+
+TEST(Lag, the_second_of_two_copies_is_rebuilt_without_a_vote) {
+  EXPECT_EQ((Group{.voters = {1}, .learners = {2}, .behind = {2}}).rebuilding({1, 2}, 3), 2U);
+  EXPECT_EQ((Group{.voters = {1}, .learners = {2}}).rebuilding({1, 2}, 3), 0U);
+}
+
+TEST(Lag, a_move_and_a_copy_on_an_absent_or_drained_node_are_no_rebuilds) {
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .learners = {4}, .behind = {4}}).rebuilding({1, 2, 4}, 3),
+            0U);
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .away = {3}}).rebuilding({1, 2, 3}, 3), 0U);
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .learners = {4}}).rebuilding({1, 2, 3, 4}, 4, {4}), 0U);
+}
 
 TEST(Lag, a_voter_that_is_behind_does_not_count) {
   EXPECT_EQ((Group{.voters = {1, 2, 3}}).awaited(Need::majority, 2), 0U);
