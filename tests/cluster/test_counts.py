@@ -1,5 +1,6 @@
 """A count that no leader can give is estimated from a copy or is an error, but is never shown as 0."""
 
+import json
 import urllib.request
 
 from harness import case, check, eq, shows, until
@@ -67,6 +68,9 @@ def test_the_last_copy_gives_the_counts_to_every_node(bed):
         eq((vhost["messages"], vhost["counts"]), (total, "estimated"))
         shows(bed.ctl(name, "list_queues", "name", "messages", "counts").text,
               "quorum\t10\testimated", "empty\t\tunknown", "the counts of 3 are estimated")
+    check("Warning" not in bed.ctl("n4", "list_queues", "name", "leader").text, "a warning without counts")
+    both_streams = bed.ctl("n4", "list_queues", "name", "messages", "--formatter", "json").text
+    check({"name": "quorum", "messages": 10, "counts": "estimated"} in json.loads(both_streams), both_streams)
     one = get(bed, "n4", "queues/%2F/quorum")
     eq([one[key] for key in ("messages", "message_bytes", "consumers", "counts")], [10, 10, 1, "estimated"])
     ask(bed, "n1", "GET", "queues/%2F/empty", code=503)

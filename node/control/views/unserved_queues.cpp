@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -44,11 +45,14 @@ class UnservedListing {
   void finish(const CopySurvey::Names& silent) {
     if (call_.sink->closed() || !call_.goes_on()) return;
     if (!silent.empty()) result_["silent_members"] = strings_json(silent);
-    if (estimated_ + unknown_ != 0)
-      result_["warnings"].emplace_array().emplace_back(
-          fmt::format("some queues are unavailable; the counts of {} are estimated from a copy, "
-                      "and those of {} are unknown (see the column 'counts')",
-                      estimated_, unknown_));
+    const bool shows_counts = std::ranges::any_of(
+        transport::wanted_columns(call_.args),
+        [](const std::string& name) { return name.starts_with("message") || name == "consumers"; });
+    if (estimated_ + unknown_ != 0 && shows_counts)
+      result_["table_warning"] = fmt::format(
+          "some queues are unavailable; the counts of {} are estimated from a copy, "
+          "and those of {} are unknown (see the column 'counts')",
+          estimated_, unknown_);
     call_.sink->done(result_);
   }
 

@@ -166,6 +166,10 @@ Outcome ask_method(Context& context, const Invocation& invocation, const std::st
       for (const json::value& warning : warnings->get_array())
         context.world.err << "Warning: " << value_text(warning) << "\n";
     }
+    // Rows in JSON carry their own marks, and scripts often parse both streams as one.
+    if (const json::value* warning = object->if_contains("table_warning");
+        warning != nullptr && !invocation.globals.formatter.starts_with("json"))
+      context.world.err << "Warning: " << value_text(*warning) << "\n";
     const json::value* message = object->if_contains("message");
     if (message != nullptr && message->is_string() && !invocation.machine()) {
       context.world.out << value_text(*message) << "\n";

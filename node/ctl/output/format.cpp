@@ -143,7 +143,14 @@ class Json final : public RowFormatter {
   void row(const json::object& row) override {
     if (!stream_) out_ << (first_ ? "[\n" : ",");
     first_ = false;
-    out_ << json_text(chosen(row, columns_)) << "\n" << std::flush;
+    json::object shown = chosen(row, columns_);
+    const auto is_count = [](const auto& field) {
+      return field.value().is_number() && (field.key().starts_with("message") || field.key() == "consumers");
+    };
+    // An estimated count always comes with its mark.
+    if (row.contains("counted_on") && std::any_of(shown.begin(), shown.end(), is_count))
+      shown["counts"] = "estimated";
+    out_ << json_text(shown) << "\n" << std::flush;
   }
   void end() override {
     if (!stream_) out_ << (first_ ? "[\n]\n" : "]\n") << std::flush;
