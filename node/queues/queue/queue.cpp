@@ -308,6 +308,7 @@ void Queue::review(ReviewReads& reads) {
 void Queue::close_delivery_window() {
   QueueState& state = dispatcher_.state();
   if (over() || take_over_) return;
+  RosterKeeper(dispatcher_).enter_all();
   RosterKeeper(dispatcher_).remove_departed();
   state.window.close(state);
 }

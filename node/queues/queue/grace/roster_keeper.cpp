@@ -60,6 +60,13 @@ void RosterKeeper::enter_holder(HolderId holder) {
   replace(std::move(roster));
 }
 
+void RosterKeeper::enter_all() {
+  if (state_.ledger.failed() || state_.settings->passive) return;
+  enter_consumers();
+  for (const auto& [id, holder] : queue_.holders_)
+    if (!holder.held.empty()) enter_holder(id);
+}
+
 void RosterKeeper::remove_departed() {
   if (logged().roster.empty() || state_.ledger.failed()) return;
   Roster roster = current();

@@ -21,6 +21,9 @@ class RosterKeeper {
   void enter_consumers();
   /// Call before a delivery to a basic.get.
   void enter_holder(HolderId holder);
+  /// Call before a hand-over. A queue logs no roster while it has one copy, so its clients may hold
+  /// messages from that time.
+  void enter_all();
   /// Removes the roles that have ended. Call periodically.
   void remove_departed();
 
