@@ -11,6 +11,16 @@
 
 namespace warren::server {
 
+namespace {
+
+/// A classic queue with one copy does not log transient messages, so a move would drop them.
+bool has_unlogged_messages(const metadata::QueueDef& def, const broker::QueueStats& stats) {
+  return def.type == metadata::QueueType::classic && def.replicas.size() == 1 &&
+         stats.ready + stats.unacked > stats.persistent;
+}
+
+}  // namespace
+
 balancing::Report BalancingAgent::answer(const balancing::Request& request) const {
   balancing::Report report{links_.disc(), links_.queues.members().plan_requests()};
   if (request.queues_after) add_page(*request.queues_after, report);
@@ -61,7 +71,8 @@ placement::QueueFacts BalancingAgent::describe(const metadata::QueueDef& def,
         bytes && links_.group.standings().can(node, membership::Ability::run))
       facts.filling.push_back({node, *bytes});
   }
-  facts.is_settled = !members.is_changing(def.uid) && facts.filling.empty() && def.leaving.empty();
+  facts.is_settled = !members.is_changing(def.uid) && facts.filling.empty() &&
+                     def.leaving.empty() && !has_unlogged_messages(def, stats);
   links_.placement.describe_rules(def, facts);
   return facts;
 }
@@ -93,6 +104,10 @@ bool BalancingAgent::begin(const metadata::QueueDef& def, const placement::Move&
             links_.queues.hand_over(def.uid, raft::NodeId(move.to)));
   if (move.reason == placement::MoveReason::reversal)
     return members.reverse_move(def, {move.from, move.to});
+  if (!is_required(move.reason))
+    if (const auto queue = links_.broker.queues().served(def.uid);
+        !queue || has_unlogged_messages(def, queue->stats()))
+      return false;
   members.hurry(def.uid);  // The group's last check may be pending or outdated.
   if (def.has_copy(move.to) || !standings.can(move.to, Ability::take_copies) ||
       (move.from != 0 && !def.has_copy(move.from)))

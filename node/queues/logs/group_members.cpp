@@ -348,6 +348,7 @@ bool GroupMembers::continue_move(const metadata::QueueDef& def, const CopyPlan& 
     added_first_.erase(found);
     change(def, {.remove = lost->node});
   } else if (links_.standings.can(move.add, Ability::take_copies) &&
+             !links_.replica.core(def.uid)->config_pending() &&
              !lacks_history(*links_.replica.core(def.uid), raft::NodeId(move.add))) {
     change(def, {.remove = move.remove});
   }

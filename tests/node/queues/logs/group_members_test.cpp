@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
+
 #include "node/broker/groups_owner.h"
 #include "tests/cluster/replica/bench_nodes.h"
 #include "tests/node/broker/broker_fixture.h"
@@ -55,7 +57,8 @@ class GroupMembersTest : public ::testing::Test {
          },
          [](metadata::QueueUid) { return true; }, [](metadata::QueueUid) {},
          [](metadata::QueueUid) { return std::uint64_t{0}; }, [](metadata::QueueUid) {},
-         [](metadata::QueueUid behind) { return behind < kQueue ? kQueue : 0; }});
+         [](metadata::QueueUid behind) { return behind < kQueue ? kQueue : 0; }, nullptr,
+         [this](metadata::QueueUid) { return bytes; }});
   }
 
   /// Ten messages on three replicas, of which the first is cut off from the others.
@@ -104,6 +107,7 @@ class GroupMembersTest : public ::testing::Test {
   Nodes nodes{3};
   std::uint32_t copies{0};  ///< wanted; 0 = as many as the queue was declared with
   std::vector<CopyPlace> places;
+  std::uint64_t bytes{0};    ///< of one copy
   std::uint64_t resting{0};  ///< this node is about to stop
   const membership::Standings standings{[this](NodeId node) {
     return membership::Standing().set(membership::Reason::stopping, resting == node.value);
