@@ -25,7 +25,8 @@ SHORT_RUN = {
     # These are the largest searches over seeds, queues and bytes. Each program keeps its other tests.
     "crowd_test": without("CrowdTest.*"),
     "migration_simulation_test": without("MigrationSimulation.*"),
-    "node_simulation_test": without("*/Classic*", "*/Competing*", "*/*Consumer", "StreamCopies*"),
+    "node_simulation_test": without("*/Classic*", "*/Competing*", "*/*Consumer", "StreamCopies*",
+                                    "*.MovesSurvive*"),
     "simulation_test": without("*UnderRandomFaults", "*InRoughWorlds", "*.ZON_*", "*.BAK_*", "*.WIT_*"),
     "standby_simulation_test": without("*.Switchovers*"),
     "storage_tests": without("Disc*.Cuts*", "*.SurvivesFlushes*", "SmallNeighboursTest.*"),

@@ -47,8 +47,7 @@ class AmqpClient : private shovel::ClientHandler, private broker::SessionDriver 
 
   Machine& machine_;
   App& app_;
-  Processor processor_{world_};
-  ProcessLoop loop_{world_, processor_, [] {}};
+  ProcessLoop loop_{world_, machine_.site.client_processor, [] {}};
   std::string unread_, end_reason_;
   std::unique_ptr<broker::Protocol> session_;
 };

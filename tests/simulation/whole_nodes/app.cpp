@@ -45,6 +45,7 @@ App::App(Machine& machine, server::AppIdentity identity)
       loop_, machine, identity_, *broker_, *queue_groups_, *group_, clients, [] { return false; }});
   placement_ = std::make_unique<server::QueuePlacement>(
       server::QueuePlacement::Links{machine.site.settings, identity_, *broker_, *group_, machine});
+  if (machine.site.has_balancing) make_balancing();
   member_ = std::make_unique<server::AppMember>(server::AppMember::Links{
       *group_, *broker_, *queue_groups_, *maintenance_, [] { return false; },
       [this](raft::NodeId peer, bool has_ended) {
@@ -82,6 +83,27 @@ void App::make_group() {
             if (group_->guard().is_abandoned()) return;
             broker_->pipes().on_frame(peer.value, frame != nullptr ? *frame : std::string_view());
           }});
+}
+
+void App::make_balancing() {
+  const auto in_background = [this](const std::function<void()>& work, std::function<void()> done) {
+    work();
+    loop_.after(machine_.site.world.prng.between(1, 300), std::move(done));
+  };
+  const server::BalancingAgent::Links parts{*broker_, *queue_groups_, *group_, *placement_,
+                                            [this] { return disc_space(); }};
+  balancing_ = std::make_unique<server::Balancing>(server::Balancing::Links{
+      loop_, machine_, machine_.site.settings, identity_, parts, in_background});
+}
+
+placement::DiscSpace App::disc_space() const {
+  std::uint64_t used = 0;
+  if (const metadata::Vhost* vhost = broker_->catalogue().find_vhost("/"))
+    vhost->each_queue([&](const metadata::QueueDef& def) {
+      used += queue_groups_->size_of_copy(def.uid).stored;
+    });
+  const std::uint64_t size = machine_.disc_size, within = std::min(size, used);
+  return {size, size - within, used - within};
 }
 
 void App::on_failure(const Error& why) const {
@@ -145,7 +167,7 @@ Result<void> App::bring_up() {
   machine_.disc.begin_serving(std::bind_front(&ProcessLoop::defer, &loop_));
   loop_.every(500, [this] { tick(); });
   loop_.every(200, [this] {
-    if (client_) client_->publish();
+    if (client_ && !machine_.site.is_idle) client_->publish();
     want_turn();
   });
   return connect_client();
@@ -188,6 +210,7 @@ void App::tick() {
   if (is_down_) return;
   broker_->tick();
   queue_groups_->reconcile();
+  if (balancing_) balancing_->tick();
   maintenance_->tick();
   journal_->flush_lazy();
 }

@@ -1,6 +1,6 @@
 #pragma once
 // The app of a simulated node. It puts the shipped parts together as server::App does, without
-// sockets, plugins and the balancer of leaders.
+// sockets and plugins.
 
 #include <functional>
 #include <memory>
@@ -8,6 +8,7 @@
 
 #include "node/app/app_identity.h"
 #include "node/app/app_member.h"
+#include "node/app/balancing.h"
 #include "node/app/queue_placement.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/stored_queues.h"
@@ -35,6 +36,8 @@ class App final : public broker::BrokerEnv {
   queue_logs::QueueGroups& queue_groups() const { return *queue_groups_; }
   server::Maintenance& maintenance() const { return *maintenance_; }
   lifecycle::Member& member() const { return *member_; }
+  /// Requires: Site::has_balancing.
+  server::Balancing& balancing() const { return *balancing_; }
   /// Null while the node takes no clients.
   Client* client() const { return client_.get(); }
 
@@ -54,6 +57,8 @@ class App final : public broker::BrokerEnv {
 
  private:
   void make_group();
+  void make_balancing();
+  placement::DiscSpace disc_space() const;
   Result<void> open_group();
   void await_greetings(Millis until);
   Result<void> bring_up();
@@ -77,6 +82,7 @@ class App final : public broker::BrokerEnv {
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<queue_logs::StoredQueues> stores_;
   std::unique_ptr<server::MetadataGroup> group_;
+  std::unique_ptr<server::Balancing> balancing_;
   std::unique_ptr<Client> client_;
 };
 

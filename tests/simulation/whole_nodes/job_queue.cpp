@@ -27,13 +27,19 @@ class JobQueue::Participant : public AmqpClient {
     const QueueKind kind = queue_.usage_.kind;
     FieldTable arguments;
     if (kind == QueueKind::quorum) arguments.set("x-queue-type", FieldValue(std::string("quorum")));
+    if (kind == QueueKind::stream) arguments.set("x-queue-type", FieldValue(std::string("stream")));
+    if (queue_.usage_.copies != 0)
+      arguments.set(kind == QueueKind::quorum   ? "x-quorum-initial-group-size"
+                    : kind == QueueKind::stream ? "x-initial-cluster-size"
+                                                : "x-replicas",
+                    FieldValue(queue_.usage_.copies));
     if (queue_.usage_.workers == Workers::single_active)
       arguments.set("x-single-active-consumer", FieldValue(true));
     const std::string encoded = arguments.encode();
     amqp::QueueDeclare declare;
     declare.queue = queue_.name_;
     declare.durable = kind == QueueKind::quorum || kind == QueueKind::classic ||
-                      kind == QueueKind::durable_auto_delete;
+                      kind == QueueKind::durable_auto_delete || kind == QueueKind::stream;
     declare.auto_delete =
         kind == QueueKind::durable_auto_delete || kind == QueueKind::transient_auto_delete;
     declare.exclusive = kind == QueueKind::exclusive;
@@ -94,7 +100,12 @@ class JobQueue::Worker final : public Participant {
   void begin() override {
     constexpr std::uint16_t kPrefetch = 20;
     connection_.call<amqp::BasicQosOk>(amqp::BasicQos{0, kPrefetch, false}, [this](const auto&) {
+      FieldTable arguments;
+      if (queue_.usage_.kind == QueueKind::stream)
+        arguments.set("x-stream-offset", FieldValue(std::string("first")));
+      const std::string encoded = arguments.encode();
       amqp::BasicConsume consume;
+      consume.arguments.pairs = encoded;
       consume.queue = queue_.name_;
       consume.no_ack = queue_.usage_.auto_ack;
       consume.exclusive = queue_.usage_.workers == Workers::exclusive;
@@ -105,11 +116,13 @@ class JobQueue::Worker final : public Participant {
     queue_.note_run(std::stoull(std::string(message.body)), *this);
     if (queue_.usage_.auto_ack) return;
     const amqp::BasicAck ack{message.tag, false};
-    at_client(world_.prng.between(0, kLongestJobMs), [this, ack] { connection_.send(ack); });
+    const Millis longest = queue_.usage_.kind == QueueKind::stream ? 50 : kLongestJobMs;
+    at_client(world_.prng.between(0, longest), [this, ack] { connection_.send(ack); });
   }
 };
 
-JobQueue::JobQueue(std::string name, QueueUsage usage, Machine& home, Machine& first_node)
+JobQueue::JobQueue(std::string name, QueueUsage usage, Machine& home, Machine& first_node,
+                   const Machine* avoided)
     : site_(home.site), name_(std::move(name)), usage_(usage) {
   const auto add_publisher = [this](Machine& machine, bool declares) {
     await_ready(*publishers_.emplace_back(std::make_unique<Publisher>(*this, machine, declares)));
@@ -122,6 +135,7 @@ JobQueue::JobQueue(std::string name, QueueUsage usage, Machine& home, Machine& f
   const bool has_many =
       usage.workers == Workers::competing || usage.workers == Workers::single_active;
   for (Machine* machine : site_.machines()) {
+    if (machine == avoided) continue;
     if (machine != &home) add_publisher(*machine, false);
     if (machine != &first_node && has_many) add_worker(*machine);
   }
@@ -194,13 +208,18 @@ void JobQueue::finish() {
   });
   await_confirmed_jobs();
   site_.run_for(3 * Worker::kLongestJobMs);
-  if (usage_.kind != QueueKind::quorum && usage_.kind != QueueKind::classic) return;
+  if (usage_.kind == QueueKind::stream) {
+    for (const auto& [job, machine] : std::exchange(ran_on_, {})) outstanding_.insert(job);
+  } else if (usage_.kind != QueueKind::quorum && usage_.kind != QueueKind::classic) {
+    return;
+  }
   // A job whose acknowledgement was lost returns when its worker leaves, and then runs twice.
   rivals_.clear();
   workers_.clear();
   site_.run_for(2'000);
   await_ready(*workers_.emplace_back(std::make_unique<Worker>(*this, site_.machine(0), false)));
   site_.run_for(1'000);
+  await_confirmed_jobs();
 }
 
 }  // namespace warren::simulation::whole_nodes

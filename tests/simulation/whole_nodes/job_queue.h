@@ -20,6 +20,7 @@ enum class QueueKind : std::uint8_t {
   transient,
   transient_auto_delete,
   exclusive,
+  stream,  ///< It needs Workers::one.
 };
 
 enum class Workers : std::uint8_t {
@@ -33,14 +34,17 @@ struct QueueUsage {
   QueueKind kind{QueueKind::quorum};
   Workers workers{Workers::one};
   bool auto_ack{false};
+  std::int32_t copies{0};  ///< 0 stands for the default.
 };
 
-/// It must be destroyed before a node stops.
+/// It must be destroyed before the node of one of its clients stops.
 class JobQueue {
  public:
   /// Declares the queue on `home`, and runs the world until all clients are at work. The first
-  /// worker connects to `first_node`, which is also the home of an exclusive queue.
-  JobQueue(std::string name, QueueUsage usage, Machine& home, Machine& first_node);
+  /// worker connects to `first_node`, which is also the home of an exclusive queue. No client
+  /// connects to `avoided`.
+  JobQueue(std::string name, QueueUsage usage, Machine& home, Machine& first_node,
+           const Machine* avoided = nullptr);
   ~JobQueue();
 
   /// If the worker has exclusive access, another one tries to subscribe through this node.
@@ -48,7 +52,8 @@ class JobQueue {
   /// Waits until each publisher has a new confirm, and all jobs that are confirmed by then have
   /// run.
   void await_jobs();
-  /// Ends the publishing, and checks that no job is left in the queue.
+  void stop_publishing() { is_publishing_ = false; }
+  /// Ends the publishing, and checks that no job is left in the queue, or that a stream has all.
   void finish();
 
  private:

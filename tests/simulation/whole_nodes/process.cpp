@@ -67,6 +67,7 @@ void Process::launch() {
   server::AppIdentity identity = server::identity_from(state_);
   identity.introduction = introduction();
   identity.disc_nodes = [this] { return membership::other_disc_nodes(state_); };
+  identity.ask = std::bind_front(&Process::ask, this);
   identity.consensus = &consensus_;
   identity.metadata = &metadata_;
   identity.queues = &queues_;
@@ -238,6 +239,9 @@ void Process::answer(const std::string& caller, const std::string& method, const
   }
   if (!serves_)
     return reply(make_error(Errc::unavailable, "app_not_running: the broker is stopped"));
+  if (method == balancing::kReportMethod)
+    return reply(
+        json::value(to_json(app_->balancing().answer(balancing::request_from_json(args)))));
   if (method == "member_join")
     return lifecycle_.member_changes().admit(
         *membership::join_request_from_json(args),

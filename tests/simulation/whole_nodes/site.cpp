@@ -20,6 +20,7 @@ Machine::~Machine() = default;
 void Machine::start() {
   if (process) return;
   has_power = true;
+  is_spare = false;
   info(LogArea::general, "the process starts as {:x}", id().value);
   process = std::make_unique<Process>(*this);
   process->boot();
@@ -74,7 +75,7 @@ Site::~Site() {
 Machines Site::machines(const std::function<bool(const Machine&)>& filter) const {
   Machines found;
   for (const auto& each : machines_)
-    if (!filter || filter(*each)) found.push_back(each.get());
+    if (!each->is_spare && (!filter || filter(*each))) found.push_back(each.get());
   return found;
 }
 

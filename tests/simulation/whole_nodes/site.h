@@ -49,8 +49,11 @@ struct Machine final : Logger {
   std::string zone;
   Processor processor;
   Disc disc;
+  /// The bytes of copies for which the disc has room. Only the balancer sees this limit.
+  std::uint64_t disc_size{1 << 30};
   membership::LocalState state_file;
   bool has_power{true};
+  bool is_spare{false};  ///< Site::machines() leaves it out until it starts.
   std::unique_ptr<Process> process;
 };
 
@@ -84,10 +87,13 @@ class Site {
   World& world;
   Network network;
   History history;
+  Processor client_processor{world};  ///< It outlives the timers of clients that have ended.
   /// A process reads these three when it starts.
   config::Settings settings{config::make_settings(config::Config())};
   lifecycle::Options lifecycle_options;
   membership::OperationsOptions operations_options;
+  bool has_balancing{false};  ///< An app reads this when it starts.
+  bool is_idle{false};        ///< The nodes' own clients publish nothing.
 
  private:
   Lanes::Events lane_events();
