@@ -317,6 +317,12 @@ Status Balancer::status(std::size_t most_moves) const {
   status.rate = links_.options.rate;
   status.moves = schedule_.first_moves(most_moves);
   status.nodes = node_statuses(controls);
+  for (const NodeStatus& node : status.nodes)
+    if (node.figures.remaining.waiting != 0 && status.summary.moves_left == 0 && !last_->has_moves)
+      status.obstacle = fmt::format(
+          "queues on {} have an absent or incomplete copy, or transient messages in their only "
+          "copy",
+          member_name(links_.catalogue(), node.figures.id));
   status.holds = controls.holds;
   status.totals = schedule_.totals();
   if (last_) status.survey_age_ms = links_.clock.steady_ms() - last_->ended_at;

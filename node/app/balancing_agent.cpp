@@ -19,11 +19,33 @@ bool has_unlogged_messages(const metadata::QueueDef& def, const broker::QueueSta
          stats.ready + stats.unacked > stats.persistent;
 }
 
+/// A queue without a leader appears in no other report, but a node is not empty while the queue's
+/// group may still need its copy. The report of a leader has a term, and so takes precedence.
+void add_leaving_copy(const BalancingAgent::Links& links, balancing::Report& report) {
+  constexpr int kMostLooks = 1'000;
+  const std::uint64_t self = links.group.self().value;
+  metadata::QueueUid uid = 0;
+  for (int looks = 0; looks < kMostLooks; ++looks) {
+    uid = links.queues.members().next_to_look_at({}, uid);
+    if (uid == 0) return;
+    if (const auto* def = links.broker.catalogue().find_queue(uid);
+        def != nullptr && !def->has_copy(self))
+      return report.queues.push_back({.uid = uid,
+                                      .replicas = def->replicas,
+                                      .leaving = {self},
+                                      .bytes = links.queues.size_of_copy(uid).stored,
+                                      .is_settled = false});
+  }
+}
+
 }  // namespace
 
 balancing::Report BalancingAgent::answer(const balancing::Request& request) const {
   balancing::Report report{links_.disc(), links_.queues.members().plan_requests()};
   if (request.queues_after) add_page(*request.queues_after, report);
+  if (request.queues_after == metadata::QueueUid{0} &&
+      links_.placement.advice().emptied.contains(links_.group.self().value))
+    add_leaving_copy(links_, report);
   for (const placement::Move& move : request.orders)
     if (const auto* def = led_queue(move.uid); def == nullptr || !begin(*def, move))
       report.moves.push_back({move.uid, balancing::MoveProgress::State::failed});
