@@ -9,8 +9,11 @@ namespace warren::placement {
 void UsageHistory::Average::add(double sample, Millis elapsed) {
   constexpr Millis kLongestMs = Millis{48} * 3'600'000;
   if (covers_ms == 0 && sample == 0) return;
+  const bool was_in_lull = is_in_lull();
+  last = sample;
   covers_ms = std::max(std::min(covers_ms + elapsed, kLongestMs), elapsed);
   value += (sample - value) * static_cast<double>(elapsed) / static_cast<double>(covers_ms);
+  if (was_in_lull && sample >= value) has_recurred = true;
 }
 
 bool UsageHistory::update(Survey& survey, Millis now, Millis least_ms) {
@@ -46,10 +49,10 @@ bool UsageHistory::update(Survey& survey, Millis now, Millis least_ms) {
     entry.term = queue.term;
     entry.work = queue.work;
     entry.was_missed = false;
-    queue.load = entry.load.covers_ms >= least_ms ? entry.load.value : 0;
+    queue.load = entry.load.covers_ms >= least_ms ? entry.load.usual() : 0;
     // A backlog comes and goes, but a stream keeps its messages.
     queue.usual_bytes =
-        queue.is_stream ? queue.bytes : static_cast<std::uint64_t>(entry.bytes.value);
+        queue.is_stream ? queue.bytes : static_cast<std::uint64_t>(entry.bytes.usual());
   }
   keep_missed_before(~QueueId{0});
   return is_complete;

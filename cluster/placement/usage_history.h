@@ -12,7 +12,7 @@ namespace warren::placement {
 
 /// An average covers the time since the queue was first seen at work, and at most about two days.
 /// A new load therefore counts at once, while a load that comes every minute or every night soon
-/// looks constant.
+/// looks constant. A burst that has ended counts only if it comes again.
 class UsageHistory {
  public:
   /// Sorts the queues, removes those that a former leader has reported, and sets their `load` and
@@ -25,7 +25,12 @@ class UsageHistory {
   struct Average {
     double value{0};
     Millis covers_ms{0};
+    double last{0};
+    bool has_recurred{false};
+
     void add(double sample, Millis elapsed);
+    bool is_in_lull() const { return last < value / 16; }
+    double usual() const { return is_in_lull() && !has_recurred ? last : value; }
   };
   struct Entry {
     QueueId uid{0};

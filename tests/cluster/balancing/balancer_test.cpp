@@ -137,6 +137,17 @@ TEST(Balancer, APeriodicLoadStopsCausingMoves) {
   }
 }
 
+TEST_F(BalancerTest, ABurstThatHasEndedDoesNotOutweighThePresentLoad) {
+  add_nodes({100, 100, 100});
+  add_equal_queues(9, 0);
+  set_rate(queues[1], 50'000);
+  run_for(2 * kMinute);
+  set_rate(queues[1], 0);
+  for (const std::size_t at : {0U, 3U, 6U}) set_rate(queues[at], 200);
+  run_for(4 * kMinute);
+  EXPECT_EQ((std::set{queues[0].leader, queues[3].leader, queues[6].leader}).size(), 3U);
+}
+
 TEST_F(BalancerTest, AMissingCopyWaitsForRoomButNotForAPause) {
   add_nodes({100, 100, 100, 5});
   for (int i = 0; i < 10; ++i) add_queue({1, 2, 3}, kGiB);
