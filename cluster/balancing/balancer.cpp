@@ -111,6 +111,7 @@ bool Balancer::is_survey_due(Millis now) const {
   });
   Millis interval = links_.options.rebalance_after_ms.value_or(2 * kLongestMs) / 2;
   if ((is_emptying && schedule_.moves_left() == 0) || !last_->obstacle.empty()) interval = kRetryMs;
+  if (schedule_.has_moves_under_way()) interval = kLongestMs;
   return elapsed >= std::clamp(interval, kRetryMs, kLongestMs) + queues;
 }
 

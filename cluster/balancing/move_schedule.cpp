@@ -21,6 +21,17 @@ Traffic window_for(const placement::Plan& plan, std::uint64_t rate) {
           std::clamp(plan.moves.size() / 64, kLeastWindow, kMostCopies), rate};
 }
 
+/// A copy burdens two nodes, and a confirm needs two of three. Few confirms wait if the moves that
+/// can wait themselves use only this many senders' worth of the rate.
+std::uint64_t lanes_for(const placement::Plan& plan) {
+  return std::max<std::uint64_t>(plan.nodes.size() / 4, 1);
+}
+
+bool needs_lane(const Move& move) {
+  return move.bytes >= kSmallCopy && !is_required(move.reason) &&
+         move.reason != MoveReason::low_space;
+}
+
 bool admits(const Traffic& window, const Traffic& used, const Move& move) {
   constexpr std::size_t kLargeRebuilds = 4;
   if (move.kind == Move::Kind::leader) return used.leaders < window.leaders;
@@ -58,10 +69,14 @@ void MoveSchedule::begin_moves(bool only_required, std::uint64_t rate, Millis no
   const Traffic window = window_for(plan_, rate);
   TrafficByNode sending, receiving;
   add_moves_under_way(sending, receiving);
+  std::uint64_t in_lanes = 0;
+  for (const auto& [uid, active] : active_)
+    if (needs_lane(active.move)) in_lanes += std::min(active.bytes_left, rate / 2);
   std::set<QueueId> postponed;
   const auto must_wait = [&](const Move& move) {
     return (only_required && !is_required(move.reason)) || active_.size() >= kMostActive ||
            active_.contains(move.uid) || postponed.contains(move.uid) ||
+           (needs_lane(move) && in_lanes >= lanes_for(plan_) * (rate / 2)) ||
            !admits(window, sending[move.sender], move) || !admits(window, receiving[move.to], move);
   };
   const auto fits = [&](const Move& move) {
@@ -77,6 +92,7 @@ void MoveSchedule::begin_moves(bool only_required, std::uint64_t rate, Millis no
       }
       if (fits(move)) {
         active_[move.uid] = {move, move.bytes, now};
+        if (needs_lane(move)) in_lanes += std::min(move.bytes, rate / 2);
         sending[move.sender].add(move, move.bytes);
         receiving[move.to].add(move, move.bytes);
       } else {
@@ -185,7 +201,8 @@ Millis MoveSchedule::expected_ms(std::uint64_t rate) const {
   const Traffic window = window_for(plan_, rate);
   TrafficByNode sending = plan_.sent, receiving = plan_.received;
   add_moves_under_way(sending, receiving);
-  std::uint64_t seconds = 0;
+  std::uint64_t seconds =
+      std::ranges::any_of(upcoming_, needs_lane) ? bytes_left() / rate / lanes_for(plan_) : 0;
   for (const TrafficByNode* nodes : {&sending, &receiving})
     for (const auto& [node, left] : *nodes)
       seconds =
