@@ -79,9 +79,7 @@ class NodeHost final : public lifecycle::Host {
   }
   bool is_connected(raft::NodeId peer) const override { return cluster_.net().up(peer); }
   std::uint64_t ended_process(raft::NodeId peer) const override {
-    for (const transport::PeerState& state : cluster_.net().states())
-      if (state.peer.id == peer && state.ended) return state.incarnation;
-    return 0;
+    return cluster_.net().ended_process(peer);
   }
   void ask_members(const std::vector<std::string>& names, const std::string& method,
                    const boost::json::object& args, Millis limit,

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/transport/calls/call_args.h"
+#include "node/app/metadata_group.h"
 #include "node/stats/sampler.h"
 #include "node/stats/uncounted_queues.h"
 
@@ -29,6 +30,16 @@ TotalValues reported_values(const json::object& row) {
   for (std::size_t i = 0; i < std::min(out.size(), list.size()); ++i)
     if (list[i].is_int64()) out[i] = std::clamp<std::int64_t>(list[i].get_int64(), 0, kMost);
   return out;
+}
+
+/// A call to a member without a connection begins with a dial, which is expensive.
+bool is_long_absent(Node& node, std::string_view name) {
+  constexpr Millis kLongAbsenceMs = 30'000;
+  const auto* member = node.app()->broker().catalogue().find_member(name);
+  if (member == nullptr) return false;
+  const raft::NodeId id(member->id);
+  return !node.cluster().net().up(id) && node.app()->group()->replica().peers().silent_for(
+                                             id, kLongAbsenceMs, node.loop().steady_ms());
 }
 
 }  // namespace
@@ -120,7 +131,10 @@ void TotalsPoll::ask(const RoundRef& round) {
       round->answers = std::move(answers);
       if (const auto poll = weak.lock()) poll->later(round, &TotalsPoll::add_up);
     };
-    if (const auto others = node.cluster().other_names(); others.empty())
+    std::vector<std::string> others;
+    for (std::string& name : node.cluster().other_names())
+      (is_long_absent(node, name) ? round->reports.absent : others).push_back(std::move(name));
+    if (others.empty())
       answered({});
     else
       node.cluster().ask_members(others, "member_totals", {},

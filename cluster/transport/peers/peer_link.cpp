@@ -8,6 +8,7 @@
 
 #include "base/net/address_book.h"
 #include "cluster/transport/auth/crypto.h"
+#include "cluster/transport/calls/dial_plan.h"
 
 namespace warren::transport {
 namespace {
@@ -24,6 +25,21 @@ bool needs_operator(Errc code) {
 Millis jittered(Millis ms) {
   const auto dice = static_cast<unsigned char>(random_bytes(1).front());
   return std::max<Millis>(1, ms - ms * dice / 1024);
+}
+
+/// The known addresses of a node, with its most likely port. Empty if they are too many to probe.
+RedialPace::Endpoints likely_endpoints(const PeerNetOptions& options, const std::string& name, std::uint16_t port) {
+  constexpr std::size_t kProbesMax = 4;
+  if (!options.addresses) return {};
+  DialFacts facts;
+  facts.known = options.addresses->known(host_part(name), name);
+  facts.told_ports.push_back(port);
+  facts.usual_ports.push_back(options.default_port);
+  RedialPace::Endpoints endpoints;
+  for (const DialCandidate& candidate : dial_candidates(facts))
+    if (endpoints.empty() || candidate.at.port == endpoints.front().port) endpoints.push_back(candidate.at);
+  if (endpoints.size() > kProbesMax) endpoints.clear();
+  return endpoints;
 }
 
 }  // namespace
@@ -56,6 +72,7 @@ void PeerLink::close(const std::string& why, bool tell) {
   out_ = nullptr;
   in_ = nullptr;
   outboxes_ = {};
+  redial_.reset();
   end_evidence.close();
 }
 
@@ -139,6 +156,7 @@ void PeerLink::loop_has(const PeerEvent& event) {
 void PeerLink::end_silence(Millis now, Millis limit) {
   const std::lock_guard guard(lock_);
   end_evidence.tick(now, up_);
+  if (redial_.tick(now)) dial_now();
   if (up_) keep_grpc_alive(now);
   if (up_) out_->retry_direct(now);
   move_to_direct();
@@ -217,10 +235,11 @@ void PeerLink::dial_now() {
 void PeerLink::dial_later() {
   if (closed_) return;
   const PeerNetOptions& options = core_->options;
-  const Millis most =
-      needs_operator(refusals_.last.code) ? options.refused_redial_max_ms : options.redial_max_ms;
-  backoff_ms_ = std::min(most, std::max(options.redial_min_ms, backoff_ms_ * 2));
-  set_timer(jittered(backoff_ms_));
+  const bool is_refused = needs_operator(refusals_.last.code);
+  const Millis most = is_refused ? options.refused_redial_max_ms : options.redial_max_ms;
+  RedialPace::Endpoints endpoints;
+  if (!is_refused && !in_) endpoints = likely_endpoints(options, caller_.name.empty() ? peer_.node_name : caller_.name, port_);
+  set_timer(jittered(redial_.next_pause(core_->clock.steady_ms(), options.redial_min_ms, most, std::move(endpoints))));
 }
 
 void PeerLink::set_timer(Millis ms) {
@@ -346,7 +365,7 @@ Result<> PeerLink::attach(const std::shared_ptr<InStream>& stream, const v1::Str
   stream->accept(answer);
   if (out_ == nullptr) {
     // It lives: no reason to wait any longer.
-    backoff_ms_ = 0;
+    redial_.reset();
     dial_now();
   }
   maybe_up();
@@ -379,7 +398,7 @@ void PeerLink::out_accepted(OutStream* stream, std::uint64_t incarnation) {
   out_incarnation_ = incarnation;
   out_ready_ = true;
   end_evidence.on_peer_reached(stream->carrier(Traffic::queues) == Carrier::direct);
-  backoff_ms_ = 0;
+  redial_.reset();
   refusals_.last = {Errc::internal, ""};
   maybe_up();
 }
@@ -426,7 +445,7 @@ void PeerLink::fall(const std::string& why) {
   out_ = nullptr;
   out_ready_ = false;
   outboxes_ = {};
-  backoff_ms_ = 0;
+  redial_.reset();
   dial_later();
 }
 

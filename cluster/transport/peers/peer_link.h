@@ -15,6 +15,7 @@
 #include "cluster/transport/peers/end_evidence.h"
 #include "cluster/transport/peers/peer_core.h"
 #include "cluster/transport/peers/peer_streams.h"
+#include "cluster/transport/peers/redial_pace.h"
 
 namespace warren::transport {
 
@@ -45,7 +46,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   /// The loop knows of this pair, and may send on it; or it took these frames, and others may come.
   void loop_has(const PeerEvent& event);
   /// Gives the pair up when a carrier brought nothing since `limit` ms, though it is read. 0: only begins to count anew.
-  /// Also sends the keepalives by which the peer judges our gRPC stream, and retries a missing direct connection.
+  /// Also sends the keepalives by which the peer judges our gRPC stream, retries a missing direct connection, and probes an absent peer.
   void end_silence(Millis now, Millis limit);
 
   // ---- by the acceptor
@@ -139,7 +140,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool by_called_{true};   ///< the next dial goes to that name, else to the one that the cluster knows
   std::string dialled_;    ///< the name of the last dial
   std::uint16_t port_{0};  ///< where it was last
-  Millis backoff_ms_{0};
+  RedialPace redial_;
   std::unique_ptr<grpc::Alarm> alarm_;
   std::uint64_t timer_{0};
   struct {

@@ -276,6 +276,13 @@ bool PeerNet::up(raft::NodeId peer) const {
   return found != core_->links.end() && found->second->up();
 }
 
+std::uint64_t PeerNet::ended_process(raft::NodeId peer) const {
+  const auto found = core_->links.find(peer);
+  if (found == core_->links.end()) return 0;
+  const PeerState state = found->second->state();
+  return state.ended ? state.incarnation : 0;
+}
+
 void PeerNet::end_silent() {
   constexpr Millis kOwnPauseMs = 1'000;
   const Millis limit = core_->options.silence_ms;

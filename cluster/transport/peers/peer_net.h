@@ -148,6 +148,8 @@ class PeerNet {
   replica::Transport& lane(Lane lane);
   bool up(raft::NodeId peer) const;
   std::vector<PeerState> states() const;
+  /// The peer's incarnation if PeerState::ended holds, and otherwise 0.
+  std::uint64_t ended_process(raft::NodeId peer) const;
   /// Gives up the pairs of peers that were silent for `silence_ms`. By the loop, a few times a second; a longer gap
   /// means that this node stood still itself, and then nobody is blamed.
   void end_silent();
