@@ -5,6 +5,7 @@ import ctypes
 import os
 import re
 import socket
+import time
 
 from harness import case, check, eq, limping, until
 from test_http import PLUGIN, get
@@ -174,3 +175,13 @@ def test_a_node_stays_ready_with_slow_syncs_and_when_all_discs_hang(bed):
         for host in bed:
             until(lambda: wait_of_sync_ms(bed, host.name) > 10_000, "the disc hangs for long", pause=0.5)
             get(bed, host.name, READY)
+
+
+@case(weight=45, long=True, oracle=False, steady=False)
+def test_a_long_partition_heals_without_waiting_for_the_next_dial(bed):
+    names = ("n1", "n2", "n3")
+    bed.cut("n3", "n1", "n2")
+    time.sleep(44)  # By then, both sides dial only once a minute.
+    bed.heal()
+    with bed.in_time(20, "the return"):
+        bed.until_running(names, names)
