@@ -75,6 +75,9 @@ json::object call_args(const Invocation& invocation) {
       for (const Column& column : columns_of(command.default_columns))
         columns.emplace_back(column.name);
     }
+    // This column tells the formatter which rows to mark as estimated.
+    if (command.name == "list_queues" && invocation.globals.formatter.starts_with("json"))
+      columns.emplace_back("counted_on");
     args["columns"] = std::move(columns);
   }
   return args;
