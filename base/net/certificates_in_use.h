@@ -17,6 +17,7 @@ struct CertificateFile {
   std::string path;
   /// The contents that are in use. It is empty if each connection reads the file again.
   std::string pem{};
+  // NOLINTNEXTLINE(modernize-use-nullptr): the generated comparison uses a literal 0.
   auto operator<=>(const CertificateFile&) const = default;
 };
 

@@ -15,6 +15,7 @@ namespace warren::server {
 struct CertificateExpiry {
   std::string path, subject;
   Millis wall_ms{0};
+  // NOLINTNEXTLINE(modernize-use-nullptr): the generated comparison uses a literal 0.
   auto operator<=>(const CertificateExpiry&) const = default;
 };
 
