@@ -1,5 +1,5 @@
 #pragma once
-// A line of the audit log (docs/audit.md): who changed which object, and from where. Pure.
+// A line of the audit log (docs/operate/audit.md): who changed which object, and from where. Pure.
 
 #include <cstdint>
 #include <string>

@@ -19,7 +19,7 @@
 
 namespace warren::lifecycle {
 
-/// The settings of the same names in docs/configuration.md.
+/// The settings of the same names in docs/reference/configuration.md.
 struct Options {
   Millis suspect_max_ms{defaults::kSuspectMaxMs};
   Millis net_ticktime_ms{defaults::kNetTicktimeS * 1000};

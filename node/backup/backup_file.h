@@ -1,6 +1,6 @@
 #pragma once
 // The sections of a backup and their order: header, definitions, queues with their messages, end.
-// docs/backup-format.md is the specification. Owner: one thread per instance.
+// docs/reference/backup-format.md is the specification. Owner: one thread per instance.
 
 #include <boost/json/value.hpp>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #pragma once
 // The container of a backup file: a preamble, then typed sections in checksummed and compressed
-// frames. docs/backup-format.md is the specification. Owner: one thread per instance.
+// frames. docs/reference/backup-format.md is the specification. Owner: one thread per instance.
 
 #include <cstddef>
 #include <cstdint>

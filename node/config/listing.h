@@ -1,5 +1,5 @@
 #pragma once
-// The configuration for people: `rabbitmqctl environment`, and docs/configuration.md. Pure.
+// The configuration for people: `rabbitmqctl environment`, and docs/reference/configuration.md. Pure.
 
 #include <string>
 #include <vector>
@@ -18,7 +18,7 @@ struct ListedSetting {
 /// Every variable and every option with its effective value and where it came from; secrets hidden.
 std::vector<ListedSetting> list_settings(const Config& config);
 
-/// docs/configuration.md, made from the two tables.
+/// docs/reference/configuration.md, made from the two tables.
 std::string configuration_page();
 
 }  // namespace warren::config

@@ -1,5 +1,5 @@
 #pragma once
-// The one table of options. Parsing, validation, docs/configuration.md and `rabbitmqctl
+// The one table of options. Parsing, validation, docs/reference/configuration.md and `rabbitmqctl
 // environment` all come from it; an option exists by being here. Constant after start.
 
 #include <cstdint>

@@ -11,7 +11,7 @@ namespace warren::server {
 /// Says why the queue is stuck, and what to do about it; "" if it is not stuck.
 std::string stall_text(const metadata::QueueDef& queue, const broker::QueueStats& stats);
 
-/// Adds the columns of docs/message-accounting.md to a row of list_queues.
+/// Adds the columns of docs/repair/message-accounting.md to a row of list_queues.
 void put_queue_account(boost::json::object& row, const metadata::QueueDef& queue,
                        const broker::QueueStats& stats, Millis wall_ms);
 

@@ -7,7 +7,8 @@
 
 namespace warren::server {
 
-/// Shape: `effective_settings` in docs/policies.md. Any node can answer, also without a leader.
+/// Shape: `effective_settings` in docs/operate/policies.md. Any node can answer, also without a
+/// leader.
 boost::json::array setting_sources(const App& app, const metadata::QueueDef& def);
 
 }  // namespace warren::server

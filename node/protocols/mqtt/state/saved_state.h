@@ -1,6 +1,6 @@
 #pragma once
-// Sessions and retained messages as a backup keeps them (docs/backup-format.md). Wills and QoS 2
-// packet ids belong to a moment of one cluster, and are left out. Pure.
+// Sessions and retained messages as a backup keeps them (docs/reference/backup-format.md). Wills
+// and QoS 2 packet ids belong to a moment of one cluster, and are left out. Pure.
 
 #include <boost/json/object.hpp>
 #include <optional>
