@@ -1,7 +1,7 @@
 #include "storage/disc/rocks_options.h"
 
 #include "base/crc32c.h"
-#include "storage/disc/compression_probe.h"
+#include "storage/disc/bodies/compression_probe.h"
 #include "storage/disc/table_census.h"
 
 #include <rocksdb/slice_transform.h>

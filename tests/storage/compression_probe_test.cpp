@@ -1,5 +1,5 @@
 // Large blocks are compressed only if samples of them shrink.
-#include "storage/disc/compression_probe.h"
+#include "storage/disc/bodies/compression_probe.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/disc/compression_probe.h"
+#include "storage/disc/bodies/compression_probe.h"
 
 #include <dlfcn.h>
 
