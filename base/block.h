@@ -29,6 +29,8 @@ class alignas(8) Block {
     std::memcpy(block->append(bytes.size()), bytes.data(), bytes.size());
     return block;
   }
+  /// The block whose data() this is. Requires: it was made without a front.
+  static Block* of_data(void* data) { return static_cast<Block*>(data) - 1; }
 
   char* data() { return reinterpret_cast<char*>(this + 1) + front_; }
   const char* data() const { return reinterpret_cast<const char*>(this + 1) + front_; }

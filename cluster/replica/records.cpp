@@ -45,14 +45,6 @@ Result<raft::LogBase> take_base(ByteReader& in) {
   return base;
 }
 
-/// An entry as its row says.
-Result<raft::Entry> entry_of(raft::Index index, raft::Slice row, raft::Index bare_to) {
-  if (index <= bare_to) return raft::Entry{index, kBareTerm, raft::EntryKind::data, std::move(row)};
-  auto entry = raft::decode_stored_entry(index, row.bytes, std::move(row.owner));
-  if (entry) entry->body.tail = row.tail;
-  return entry;
-}
-
 /// The bytes of a snapshot piece while it is being read, and the places of the named bodies in them.
 struct PieceText {
   struct Place {
@@ -224,12 +216,21 @@ Result<std::optional<raft::Slice>> read_log_row(const storage::Store& store, std
   return *found ? std::optional(raft::Slice::of(std::move(**found))) : std::nullopt;
 }
 
+Result<raft::Entry> entry_of_row(raft::Index index, raft::Slice row, raft::Index bare_to) {
+  if (index <= bare_to) return raft::Entry{index, kBareTerm, raft::EntryKind::data, std::move(row)};
+  auto entry = raft::decode_stored_entry(index, row.bytes, std::move(row.owner));
+  if (entry) entry->body.tail = row.tail;
+  return entry;
+}
+
+Error missing_entry() { return make_error(Errc::corruption, "log: an entry that must exist is not there"); }
+
 Result<raft::Entry> read_entry(const storage::Store& store, storage::GroupUid uid,
                                raft::Index index, raft::Index bare_to, storage::BodyCache* bodies) {
   auto found = read_log_row(store, storage::log_key(uid, index), bodies);
   if (!found) return found.error();
-  if (!*found) return make_error(Errc::corruption, "log: an entry that must exist is not there");
-  return entry_of(index, std::move(**found), bare_to);
+  if (!*found) return missing_entry();
+  return entry_of_row(index, std::move(**found), bare_to);
 }
 
 void put_entry(storage::WriteBatch& batch, storage::GroupUid uid, const raft::Entry& entry, raft::Index bare_to) {
@@ -250,7 +251,7 @@ Result<void> scan_log(const storage::Store& store, storage::GroupUid uid, raft::
     if (key.size() != 16 || load_be<std::uint64_t>(key.data() + 8) != expected) {
       return make_error(Errc::corruption, "log: a gap behind the checkpoint");
     }
-    auto entry = entry_of(expected, raft::Slice::of(std::string((*rows)->value())), bare_to);
+    auto entry = entry_of_row(expected, raft::Slice::of(std::string((*rows)->value())), bare_to);
     if (!entry) return entry.error();
     if (auto done = visit(std::move(*entry)); !done) return done;
   }

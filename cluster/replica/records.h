@@ -118,6 +118,10 @@ inline constexpr raft::Term kBareTerm = 1;
 /// A row of the log. With `bodies`, here and below, the row is read in order to be sent, and a shared body is its named
 /// tail. Errors: those of Store::get.
 Result<std::optional<raft::Slice>> read_log_row(const storage::Store& store, std::string_view key, storage::BodyCache* bodies);
+/// Decodes a row of the log. Errors: corruption, unsupported.
+Result<raft::Entry> entry_of_row(raft::Index index, raft::Slice row, raft::Index bare_to);
+/// The error for an entry whose row is absent.
+Error missing_entry();
 /// One log entry from the store. Errors: corruption when absent or malformed, io.
 Result<raft::Entry> read_entry(const storage::Store& store, storage::GroupUid uid,
                                raft::Index index, raft::Index bare_to = 0, storage::BodyCache* bodies = nullptr);

@@ -241,7 +241,7 @@ Result<raft::Slice> ReplicaNode::entry(GroupUid uid, raft::Index index, EntryLoa
   const Group* group = find(uid);
   if (group == nullptr) return make_error(Errc::not_found, "group: not on this node");
   auto entry = group->entry_at(index, loader);
-  if (entry) return entry->body.joined();
+  if (entry) return loader.mode() == EntryLoader::Mode::runs ? std::move(entry->body) : entry->body.joined();
   if (is_being_read(entry.error())) return entry.error();
   // A machine whose log is what it keeps has other readers, so one lost entry only holds up those who want it.
   const bool waits = context_.repair != nullptr && context_.repair->is_unreadable(uid, index) &&

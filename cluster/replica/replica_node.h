@@ -138,6 +138,7 @@ class ReplicaNode {
 
   /// The body of an entry that the group's machine counts as live. Errors: not_found (no such group), corruption, io;
   /// unavailable while the loader has not read it, or while it is unreadable and a repair may bring it back.
+  /// It has a tail only for a loader of runs.
   Result<raft::Slice> entry(storage::GroupUid uid, raft::Index index, EntryLoader& loader) const;
   /// The same, but it waits for the disc. Only the mending of a damaged copy may use it in a serving node.
   Result<raft::Slice> entry(storage::GroupUid uid, raft::Index index) const;

@@ -8,7 +8,7 @@ namespace warren::broker {
 namespace {
 
 std::string_view bytes_of_records(const RecentBodies::Records& records) {
-  return records.block->bytes().substr(records.offset);
+  return records.block->bytes().substr(records.offset, records.size);
 }
 
 }  // namespace

@@ -12,10 +12,11 @@ namespace warren::broker {
 /// Remembers the blocks that were read last, and finds one by its content. Owner: the shard.
 class RecentBodies {
  public:
-  /// The records in `block` from `offset` to its end.
+  /// The records in `block` from `offset` on.
   struct Records {
     BlockRef block;
     std::uint32_t offset{0};
+    std::size_t size{SIZE_MAX};  ///< by default, up to the end of the block
   };
   static constexpr std::size_t kLeastBytes = 16 << 10;  ///< smaller ones are not worth a search
   static constexpr std::size_t kMost = 256;             ///< beyond it the oldest is forgotten

@@ -1,12 +1,30 @@
 #include "storage/api/store.h"
 
 #include "base/bytes.h"
+#include "storage/api/log_cursor.h"
 #include "storage/api/reader.h"
 
 #include <iterator>
 #include <utility>
 
 namespace warren::storage {
+namespace {
+
+class LookUpCursor final : public LogCursor {
+ public:
+  explicit LookUpCursor(const Store& store) : store_(store) {}
+
+  Result<SplitBytes> read(std::string_view key) override {
+    const auto row = store_.get(Keyspace::log, key);
+    if (!row) return row.error();
+    return *row ? SplitBytes::copy_of(**row, {}) : SplitBytes();
+  }
+
+ private:
+  const Store& store_;
+};
+
+}  // namespace
 
 std::string log_key(GroupUid uid, std::uint64_t index) {
   std::string key(16, '\0');
@@ -41,6 +59,10 @@ void WriteBatch::append(WriteBatch&& other) {
 void WriteBatch::clear() {
   ops_.clear();
   bytes_ = 0;
+}
+
+std::unique_ptr<LogCursor> Store::log_cursor(std::size_t /*rows*/) const {
+  return std::make_unique<LookUpCursor>(*this);
 }
 
 std::int64_t Store::read_ms() const { return reader_ == nullptr ? 0 : reader_->read_ms(); }

@@ -15,6 +15,7 @@
 
 namespace warren::storage {
 
+class LogCursor;
 class Reader;
 
 /// The keyspaces of a node, by life time of their rows (reliability E.5).
@@ -109,6 +110,8 @@ class Store {
   /// Keys in [from, to), in order; an empty `to` means the end of the keyspace.
   virtual Result<std::unique_ptr<Iterator>> scan(Keyspace space, std::string_view from,
                                                  std::string_view to) const = 0;
+  /// A cursor for reading up to `rows` rows of the log. Requires: as for an Iterator.
+  virtual std::unique_ptr<LogCursor> log_cursor(std::size_t rows) const;
   /// Whether the row is known to have been in a damaged block. A store on disc answers from memory.
   virtual bool is_lost(Keyspace space, std::string_view key) const { return !get(space, key); }
 

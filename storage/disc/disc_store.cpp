@@ -2,6 +2,7 @@
 #include "storage/disc/batch_encoder.h"
 #include "storage/disc/batch_stamp.h"
 #include "storage/disc/body_adoption.h"
+#include "storage/disc/disc_cursor.h"
 #include "storage/disc/disc_store_impl.h"
 #include "storage/disc/flush.h"
 #include "storage/disc/piece_writer.h"
@@ -329,6 +330,12 @@ Result<std::unique_ptr<Iterator>> DiscStore::scan_keys(std::string_view from, st
   auto open = usable();
   if (!open) return open.error();
   return std::unique_ptr<Iterator>(std::make_unique<DiscIterator>(std::move(*open), Keyspace::log, from, to, false));
+}
+
+std::unique_ptr<LogCursor> DiscStore::log_cursor(std::size_t rows) const {
+  auto open = usable();
+  if (!open) return Store::log_cursor(rows);  // Each of its reads reports the failure.
+  return std::make_unique<DiscCursor>(std::move(*open), rows);
 }
 
 void DiscStore::set_floor(GroupUid uid, Floor floor) {

@@ -37,6 +37,7 @@ class DiscStore final : public Store, public BodySource, public LogKeys {
   Result<std::unique_ptr<Iterator>> scan(Keyspace space, std::string_view from,
                                          std::string_view to) const override;
   Result<std::unique_ptr<Iterator>> scan_keys(std::string_view from, std::string_view to) const override;
+  std::unique_ptr<LogCursor> log_cursor(std::size_t rows) const override;
   bool is_lost(Keyspace space, std::string_view key) const override { return lost_->contains(space, key); }
   void set_floor(GroupUid uid, Floor floor) override;
   void retire(GroupUid uid) override;

@@ -4,6 +4,7 @@
 #include "storage/disc/pacing/flush_delay.h"
 #include "storage/disc/named_body_filter.h"
 #include "storage/disc/rocks_options.h"
+#include "storage/disc/runs/table_buffers.h"
 #include "storage/disc/space_aware_file_system.h"
 #include "storage/disc/table_check.h"
 #include "storage/disc/wal_scan.h"
@@ -96,7 +97,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   open->watch = std::make_shared<Watch>(open->health, [&opened = *open](const rocksdb::Status& status) {
     return opened.copies->restore_table_of(status) || opened.scrub->confine_later(status);
   });
-  const auto cache = open->cache = rocksdb::NewLRUCache(options.block_cache_bytes, 2);
+  const auto cache = open->cache = make_block_cache(options.block_cache_bytes);
   auto database = database_options(options, *state != DirectoryState::made);
   database.wal_filter = &open->chain;
   database.write_buffer_manager = open->buffer_limit->counter();

@@ -50,25 +50,34 @@ Result<bool> OpenDatabase::pin_row(Keyspace space, std::string_view key,
   return health.why();
 }
 
+Result<std::optional<std::string_view>> OpenDatabase::pin_body(std::string_view key,
+                                                               std::uint64_t number,
+                                                               rocksdb::PinnableSlice& row) {
+  const std::string body_key = log_key(kBodyGroup, number);
+  const auto found = pin_row(Keyspace::log, body_key, row);
+  if (!found) return found.error();
+  // A lost body is forgotten once its users are known as lost, which may have happened just now.
+  if (!*found && lost->contains(Keyspace::log, key)) return lost_row("read");
+  if (!*found) return std::optional<std::string_view>();
+  const auto body = decode_body(body_key, row.ToStringView());
+  if (!body) return make_error(Errc::corruption, "read: a shared body is malformed");
+  return std::optional(body->bytes);
+}
+
 Result<std::optional<std::string>> OpenDatabase::resolve(std::string_view key,
                                                          const BodyReference& reference) {
   if (reference.body == 0) return std::optional<std::string>(reference.head);
   std::string whole;
   for (std::uint32_t piece = 0; piece < reference.pieces; ++piece) {
-    const std::string body_key = log_key(kBodyGroup, reference.body + piece);
     rocksdb::PinnableSlice row;
-    const auto found = pin_row(Keyspace::log, body_key, row);
-    if (!found) return found.error();
-    // A lost body is forgotten once its users are known as lost, which may have happened just now.
-    if (!*found && lost->contains(Keyspace::log, key)) return lost_row("read");
-    if (!*found) return std::optional<std::string>();
-    const auto body = decode_body(body_key, row.ToStringView());
-    if (!body) return make_error(Errc::corruption, "read: a shared body is malformed");
+    const auto bytes = pin_body(key, reference.body + piece, row);
+    if (!bytes) return bytes.error();
+    if (!*bytes) return std::optional<std::string>();
     if (piece == 0) {
-      whole.reserve(reference.head.size() + body->bytes.size() * reference.pieces);
+      whole.reserve(reference.head.size() + (*bytes)->size() * reference.pieces);
       whole.append(reference.head);
     }
-    whole.append(body->bytes);
+    whole.append(**bytes);
   }
   return std::optional<std::string>(std::move(whole));
 }

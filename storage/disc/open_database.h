@@ -84,6 +84,9 @@ struct OpenDatabase {
   void make_room_in_buffers();
   /// As read_row(), but a row of a table file is not copied. Returns false if the key is absent.
   Result<bool> pin_row(Keyspace space, std::string_view key, rocksdb::PinnableSlice& row);
+  /// The bytes of one piece of the body that the entry `key` uses, or nothing if that has gone.
+  Result<std::optional<std::string_view>> pin_body(std::string_view key, std::uint64_t number,
+                                                   rocksdb::PinnableSlice& row);
   /// A row as it is stored. Errors: as Store::get.
   Result<std::optional<std::string>> read_row(Keyspace space, std::string_view key);
   /// The value of the entry with this key; nothing when it is dead and its body has gone. Errors:

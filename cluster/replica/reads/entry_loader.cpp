@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/error_cause.h"
+#include "cluster/replica/reads/split_entries.h"
 #include "cluster/replica/records.h"
 
 namespace warren::replica {
@@ -59,21 +60,31 @@ void EntryLoader::release_used() {
 EntryLoader::Entries EntryLoader::read(const storage::Store& store,
                                        const std::vector<Request>& requests, Mode mode,
                                        std::size_t bytes) {
+  const auto cursor = mode == Mode::runs ? store.log_cursor(requests.size()) : nullptr;
   Entries entries;
   std::size_t total = 0, turn = 0;
   bool has_room = true;
   for (std::deque line(requests.begin(), requests.end()); !line.empty(); line.pop_front(), ++turn) {
     Request& next = line.front();
     const bool is_requested = turn < requests.size();
-    if (!has_room && (mode == Mode::exact || !is_requested)) break;
+    if (!has_room && (mode != Mode::ahead || !is_requested)) break;
     const std::pair key(next.log_uid, next.index);
     if (entries.contains(key)) continue;
-    auto entry = read_entry(store, next.log_uid, next.index, next.bare_to, next.bodies.get());
+    auto entry = cursor
+                     ? read_split_entry(*cursor, next.log_uid, next.index, next.bare_to)
+                     : read_entry(store, next.log_uid, next.index, next.bare_to, next.bodies.get());
     const std::size_t size = entry ? entry->bytes() : 0;
     total += size;
     has_room = store.row_done(size) && total < bytes && entries.size() < kEntriesPerJob;
     if (entry && mode == Mode::ahead && next.index++ < next.last) line.push_back(std::move(next));
     if (entry || is_requested) entries.emplace(key, Loaded{std::move(entry)});
+  }
+  if (cursor) {
+    std::vector<raft::Slice*> run;
+    run.reserve(entries.size());
+    for (auto& [key, loaded] : entries)
+      if (loaded.entry) run.push_back(&loaded.entry->body);
+    leave_sparse_blocks(run);
   }
   return entries;
 }

@@ -28,6 +28,7 @@ class EntryLoader {
   static constexpr std::size_t kJobBytes = 512 << 10;
   enum class Mode : std::uint8_t {
     exact,     ///< reads only the requested entries
+    runs,      ///< reads those with one cursor; bodies may have tails (see split_entries.h)
     ahead,     ///< also reads the entries that follow
     blocking,  ///< get() waits for the disc
   };
@@ -52,6 +53,7 @@ class EntryLoader {
   /// Frees the entries that get() has returned since the last job.
   void release_used();
 
+  Mode mode() const { return mode_; }
   bool is_loading() const { return job_.is_started(); }
   /// Whether a job has ended since the last call of load().
   bool has_news() const { return has_news_; }

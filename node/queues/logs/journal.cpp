@@ -82,7 +82,7 @@ void LocalLog::answer_reads() {
   loader_.load([this] { answer_reads(); });
   journal_.turns_.want();
   for (const auto& [index, entry] : answers)
-    entry ? served->on_read(index, Block::copy_of(entry->body.bytes), {}) : served->on_read(index, nullptr, entry.error());
+    entry ? served->on_read(index, Block::copy_of(entry->body.bytes), {}) : served->on_read(index, {}, entry.error());
 }
 
 void LocalLog::checkpoint(std::vector<std::pair<std::string, std::optional<std::string>>> rows,

@@ -67,9 +67,9 @@ class ReadScheduler {
   static constexpr std::size_t kContestedBytes = 256 << 10;
 
   void serve(const Reader& reader);
-  /// Returns the record at `index`. It is null if the record spans entries that are still to be
-  /// read.
-  Result<BlockRef> read_some(const Reader& reader, broker::LogIndex index);
+  /// Returns the record at `index`. It has no block if the record spans entries that are still to
+  /// be read.
+  Result<SplitBytes> read_some(const Reader& reader, broker::LogIndex index);
 
   const replica::ReplicaNode& replica_;
   const Turns& turns_;

@@ -412,9 +412,9 @@ void Ledger::answer_all(bool lost) {
   }
 }
 
-bool Ledger::on_read(LogIndex index, BlockRef block, const Result<void>& result) {
+bool Ledger::on_read(LogIndex index, SplitBytes record, const Result<void>& result) {
   bool damaged = false;
-  const bool used = pager_.arrived(index, result ? std::move(block) : BlockRef{}, &damaged);
+  const bool used = pager_.arrived(index, result ? std::move(record) : SplitBytes(), &damaged);
   failed_ |= damaged;
   return used;
 }

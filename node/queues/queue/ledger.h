@@ -204,7 +204,7 @@ class Ledger {
   /// See ServedQueue.
   void on_durable(LogIndex up_to);
   /// Returns true if a run was waiting for this read. Sets failed() if the data is damaged.
-  bool on_read(LogIndex index, BlockRef block, const Result<void>& result);
+  bool on_read(LogIndex index, SplitBytes record, const Result<void>& result);
   bool on_page_read(PageId page, BlockRef block, const Result<void>& result);
   bool failed() const { return failed_; }
   /// Answers every batch still waiting, as accepted, or as lost.

@@ -301,20 +301,20 @@ bool holds_records(std::string_view bytes, std::uint64_t count) {
 
 }  // namespace
 
-bool Pager::arrived(LogIndex index, BlockRef block, bool* damaged) {
+bool Pager::arrived(LogIndex index, SplitBytes record, bool* damaged) {
   Run* run = take_reading(index, false);
   if (run == nullptr) return false;
-  if (!block) {
+  if (!record.block) {
     *damaged = true;
     return false;
   }
-  const auto head = codec::decode_enqueue(block->bytes());
+  const auto head = record.take_head(codec::decode_enqueue);
   if (!head || head->first != run->first || head->count != run->count ||
-      !holds_records(block->bytes().substr(head->head_bytes), head->count)) {
+      !holds_records(record.rest, head->count)) {
     *damaged = true;
     return false;
   }
-  auto records = budget_->recent().share({std::move(block), static_cast<std::uint32_t>(head->head_bytes)});
+  auto records = budget_->recent().share({record.block, record.offset(), record.rest.size()});
   run->base = records.offset;
   keep(*run, std::move(records.block));
   return true;

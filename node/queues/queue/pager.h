@@ -3,6 +3,7 @@
 // into pages first; both are read back before the dispatcher needs them. Owned by a queue's Ledger.
 
 #include "base/lazy_container.h"
+#include "base/split_bytes.h"
 #include "node/queues/queue/options.h"
 #include "node/queues/queue/run_table.h"
 
@@ -65,7 +66,7 @@ class Pager final : public BodyHolder {
   /// Asks for the runs behind what is here, as far as the bounds allow.
   void read_ahead();
   /// Puts a block that was read in its run: true when a run was waiting for it.
-  bool arrived(LogIndex index, BlockRef block, bool* damaged);
+  bool arrived(LogIndex index, SplitBytes record, bool* damaged);
   bool page_arrived(PageId page, BlockRef block, bool* damaged);
   /// The oldest write that was not answered ended; without success its run stays in memory.
   void page_written(PageId page, bool success);

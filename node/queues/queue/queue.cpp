@@ -255,9 +255,9 @@ void Queue::on_durable(LogIndex up_to) {
   after();
 }
 
-void Queue::on_read(LogIndex index, BlockRef block, Result<void> result) {
+void Queue::on_read(LogIndex index, SplitBytes record, Result<void> result) {
   if (over()) return;
-  ledger_.on_read(index, std::move(block), result);
+  ledger_.on_read(index, std::move(record), result);
   after_read();
 }
 

@@ -70,7 +70,7 @@ class Queue final : public ServedQueue {
   void pump() override;
   void on_timer() override;
   void on_durable(LogIndex up_to) override;
-  void on_read(LogIndex index, BlockRef block, Result<void> result) override;
+  void on_read(LogIndex index, SplitBytes record, Result<void> result) override;
   /// Answers QueuePages::read.
   void on_page_read(PageId page, BlockRef block, Result<void> result);
   /// Answers QueuePages::write, in order, even for a deleted queue. After a failure the bytes stay

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/split_bytes.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queue/queue_settings.h"
 
@@ -84,8 +85,8 @@ class ServedQueue : public QueueEndpoint, public AbsenceListener {
   virtual void on_timer() = 0;
   /// Everything the log was given up to `up_to` survives a crash.
   virtual void on_durable(LogIndex up_to) = 0;
-  /// Answers QueueLog::read. Shape: `block` holds the record as it was appended, head and tail.
-  virtual void on_read(LogIndex index, BlockRef block, Result<void> result) = 0;
+  /// Answers QueueLog::read. Shape: `record` has the appended head and tail, split at any place.
+  virtual void on_read(LogIndex index, SplitBytes record, Result<void> result) = 0;
   /// Whether the last pump used up this turn's share, so that the next pump must wait for another
   /// turn.
   virtual bool had_its_turn() const { return false; }

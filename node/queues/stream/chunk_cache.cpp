@@ -6,6 +6,11 @@
 #include "node/queues/stream/stream_index.h"
 
 namespace warren::broker {
+namespace {
+
+constexpr std::size_t kLongRunBytes = 512 << 10;
+
+}  // namespace
 
 void ChunkCache::append(LogIndex entry, CachedChunk chunk) {
   new_bytes_ += chunk.block->capacity();
@@ -26,42 +31,70 @@ void ChunkCache::drop_oldest_new() {
 
 void ChunkCache::drop_oldest_old() {
   const auto oldest = old_.extract(old_order_.front());
-  old_bytes_ -= oldest.mapped().block->capacity();
-  budget_->sub(oldest.mapped().block->capacity());
-  open_chunks_.on_dropped(oldest.key(), oldest.mapped().block.get());
   old_order_.pop_front();
+  const BlockRef& block = oldest.mapped().chunk.block;
+  open_chunks_.on_dropped(oldest.key(), block.get());
+  if (!old_order_.empty() && old_order_.front()->second.chunk.block == block) return;
+  old_bytes_ -= block->capacity();
+  budget_->sub(block->capacity());
+}
+
+/// The next run then reuses memory that is still in the processor's cache. A short stream stays
+/// whole for its next reader.
+void ChunkCache::drop_passed_old() {
+  while (old_bytes_ > kLongRunBytes) {
+    const auto& [entry, oldest] = *old_order_.front();
+    if (!oldest.was_opened || open_chunks_.passed(entry + 1) <= entry) return;
+    drop_oldest_old();
+  }
 }
 
 void ChunkCache::drop_new_through(LogIndex entry) {
   while (!new_.empty() && new_.front().first <= entry) drop_oldest_new();
 }
 
-void ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex durable,
-                         std::size_t readers) {
-  // Longer reads wake the reading thread less often. Many readers would fill the cache.
+/// Longer runs wake the reading thread less often. Many readers would fill the cache with them.
+bool ChunkCache::has_room_for_long_run(std::size_t readers) const {
   constexpr std::size_t kFewReaders = 8;
-  constexpr std::size_t kFarBytes = 512 << 10;
-  const bool reads_far =
-      readers <= kFewReaders && budget_->may_read_ahead(pinned_bytes_ + requests_.bytes, kFarBytes);
-  const std::size_t ahead_bytes = reads_far ? kFarBytes : kFarBytes / 2;
-  const std::size_t ahead_entries = reads_far ? 128 : 32;
+  return readers <= kFewReaders &&
+         budget_->may_read_ahead(pinned_bytes_ + requests_.bytes, kLongRunBytes);
+}
+
+bool ChunkCache::may_read_ahead(std::size_t readers) const {
+  // Two runs for each reader must fit into half of the cache.
+  return requests_.bytes == 0 && 2 * kLongRunBytes * readers <= limit() / 2 &&
+         has_room_for_long_run(readers);
+}
+
+LogIndex ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex durable,
+                             std::size_t readers) {
+  return request_run(entry, entry, index, durable, has_room_for_long_run(readers));
+}
+
+LogIndex ChunkCache::read_ahead(LogIndex entry, const StreamIndex& index, LogIndex durable) {
+  return request_run(entry, 0, index, durable, true);
+}
+
+LogIndex ChunkCache::request_run(LogIndex entry, LogIndex needed, const StreamIndex& index,
+                                 LogIndex durable, bool is_long) {
+  const std::size_t ahead_bytes = is_long ? kLongRunBytes : kLongRunBytes / 2;
+  const std::size_t ahead_entries = is_long ? 128 : 32;
   // The index knows only the mean size, and a single entry may be much larger.
   constexpr std::size_t kLeastExpected = 16 << 10;
   // A reader may search hundreds of small entries for its offset, and must not queue for each.
   constexpr std::size_t kAlwaysAhead = 64 << 10;
-  const LogIndex needed = entry;
   std::size_t total = 0;
   for (std::size_t n = 0; n < ahead_entries && entry != 0 && entry <= durable;
        ++n, entry = index.following(entry)) {
     const bool is_ahead = entry != needed;
     const std::size_t mean = std::max<std::size_t>(index.mean_entry_bytes(entry), 1);
     total += mean;
-    if (is_ahead && total > ahead_bytes) return;
+    if (is_ahead && total > ahead_bytes) break;
     // More than the cache keeps would be dropped before its readers come to it.
     if (is_ahead && requests_.bytes + mean > kAlwaysAhead &&
         (requests_.bytes + mean > limit() / 2 ||
          !budget_->may_read_ahead(pinned_bytes_ + requests_.bytes, mean)))
-      return;
+      break;
     const std::size_t bytes = is_ahead ? mean : std::max(mean, kLeastExpected);
     if (find(entry) != nullptr || !requests_.expected_bytes.emplace(entry, bytes).second) continue;
     requests_.bytes += bytes;
@@ -70,6 +103,7 @@ void ChunkCache::request(LogIndex entry, const StreamIndex& index, LogIndex dura
     else
       requests_.waiting.push_back(entry);
   }
+  return entry;
 }
 
 std::size_t ChunkCache::waiting_read_bytes() {
@@ -94,9 +128,12 @@ bool ChunkCache::take_request(LogIndex entry) {
 }
 
 void ChunkCache::read(LogIndex entry, CachedChunk chunk) {
-  const std::size_t bytes = chunk.block->capacity();
-  if (!old_.emplace(entry, std::move(chunk)).second) return;
-  old_order_.push_back(entry);
+  const bool is_counted =
+      !old_order_.empty() && old_order_.back()->second.chunk.block == chunk.block;
+  const std::size_t bytes = is_counted ? 0 : chunk.block->capacity();
+  const auto [at, is_added] = old_.emplace(entry, OldChunk{std::move(chunk)});
+  if (!is_added) return;
+  old_order_.push_back(at);
   ++arrived_;
   old_bytes_ += bytes;
   unused_bytes_ += bytes;
@@ -113,7 +150,15 @@ const CachedChunk* ChunkCache::find(LogIndex entry) const {
     return at == new_.end() || at->first != entry ? nullptr : &at->second;
   }
   const auto at = old_.find(entry);
-  return at == old_.end() ? nullptr : &at->second;
+  return at == old_.end() ? nullptr : &at->second.chunk;
+}
+
+const CachedChunk* ChunkCache::open(LogIndex entry) {
+  if (is_new(entry)) return find(entry);
+  const auto at = old_.find(entry);
+  if (at == old_.end()) return nullptr;
+  at->second.was_opened = true;
+  return &at->second.chunk;
 }
 
 void ChunkCache::charge_pinned() {
@@ -125,6 +170,7 @@ void ChunkCache::charge_pinned() {
 
 void ChunkCache::end_turn() {
   arrived_ = 0;
+  drop_passed_old();
   while (old_bytes_ > limit() && old_.size() > 1) drop_oldest_old();
   charge_pinned();
   const std::size_t still_unused = std::min(open_chunks_.owed_bytes(), unused_bytes_);

@@ -18,7 +18,8 @@ class StreamIndex;
 
 /// Owner: a StreamReaders. Memory: at most `most` bytes of each kind after a turn, and an eighth of
 /// that while the node's queues are over their budget. The chunks count towards that budget, as do
-/// those that only a waiting reader keeps.
+/// those that only a waiting reader keeps. A block that neighbouring chunks share counts whole, and
+/// once.
 class ChunkCache final : public BodyHolder {
  public:
   using ReadEntry = std::function<void(LogIndex)>;  ///< as QueueLog::read
@@ -32,8 +33,13 @@ class ChunkCache final : public BodyHolder {
   /// Adds the stream's newest chunk.
   void append(LogIndex entry, CachedChunk chunk);
   /// Reads the entry from the log as soon as there is room, and reads ahead up to `durable`.
-  /// `readers` is the number of readers that share the cache.
-  void request(LogIndex entry, const StreamIndex& index, LogIndex durable, std::size_t readers);
+  /// `readers` is the number of readers that share the cache. Returns the entry behind this run, or
+  /// 0.
+  LogIndex request(LogIndex entry, const StreamIndex& index, LogIndex durable, std::size_t readers);
+  /// Whether no read is under way, and there is room for a run that no reader waits for yet.
+  bool may_read_ahead(std::size_t readers) const;
+  /// As request(), for such a run. Requires: may_read_ahead().
+  LogIndex read_ahead(LogIndex entry, const StreamIndex& index, LogIndex durable);
   /// Ends a read. Returns false if the entry was not requested.
   bool take_request(LogIndex entry);
   /// Adds a chunk that was read from the log. It stays at least until end_turn().
@@ -41,6 +47,8 @@ class ChunkCache final : public BodyHolder {
   /// Returns null if the chunk is not cached. The pointer is valid until the cache is next
   /// modified.
   const CachedChunk* find(LogIndex entry) const;
+  /// As find(), for a reader. The chunk may be dropped early once all readers have passed it.
+  const CachedChunk* open(LogIndex entry);
   /// Whether the entry is among the newest chunks, which need no disc read.
   bool is_new(LogIndex entry) const { return !new_.empty() && new_.front().first <= entry; }
   /// Drops the new chunks up to `entry`, which every reader has passed.
@@ -61,11 +69,22 @@ class ChunkCache final : public BodyHolder {
   std::size_t memory_bytes() const { return new_bytes_ + old_bytes_ + pinned_bytes_; }
 
  private:
+  struct OldChunk {
+    CachedChunk chunk;
+    bool was_opened{false};
+  };
+  using OldChunks = std::map<LogIndex, OldChunk>;
+
+  bool has_room_for_long_run(std::size_t readers) const;
+  /// `needed` is the entry that a reader waits for, or 0.
+  LogIndex request_run(LogIndex entry, LogIndex needed, const StreamIndex& index, LogIndex durable,
+                       bool is_long);
   std::size_t waiting_read_bytes() override;
   void start_waiting_read() override;
   std::size_t limit() const { return budget_->over() ? most_ / 8 : most_; }
   void drop_oldest_new();
   void drop_oldest_old();
+  void drop_passed_old();
   void charge_pinned();
 
   std::size_t most_;
@@ -73,9 +92,9 @@ class ChunkCache final : public BodyHolder {
   OpenChunks open_chunks_;
   bool used_{false};
   std::deque<std::pair<LogIndex, CachedChunk>> new_;
-  std::map<LogIndex, CachedChunk> old_;
-  std::deque<LogIndex> old_order_;  ///< in insertion order
-  std::size_t arrived_{0};          ///< the last ones of old_order_, which wait for end_turn()
+  OldChunks old_;
+  std::deque<OldChunks::iterator> old_order_;  ///< in insertion order
+  std::size_t arrived_{0};  ///< the last ones of old_order_, which wait for end_turn()
   std::size_t new_bytes_{0}, old_bytes_{0};
   std::size_t pinned_bytes_{0};  ///< that only readers keep
   std::size_t unused_bytes_{0};  ///< read, and still counted as loading

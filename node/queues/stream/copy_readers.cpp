@@ -23,9 +23,9 @@ void CopyReaders::read(LogIndex entry) {
   if (const auto copy = copy_.lock()) copy->read(entry);
 }
 
-void CopyReaders::on_read(LogIndex entry, BlockRef block, const Result<void>& result) {
+void CopyReaders::on_read(LogIndex entry, SplitBytes record, const Result<void>& result) {
   open_reads_.erase(entry);
-  if (readers_.on_read(entry, std::move(block), result)) want_pump_();
+  if (readers_.on_read(entry, std::move(record), result)) want_pump_();
 }
 
 void CopyReaders::on_chunk(LogIndex entry, const Chunk& chunk, std::string_view messages) {

@@ -33,7 +33,7 @@ class CopyReaders final : public StreamCopyListener {
   bool is_idle() const { return open_reads_.empty() && readers_.cache().memory_bytes() == 0; }
 
   void on_chunk(LogIndex entry, const Chunk& chunk, std::string_view messages) override;
-  void on_read(LogIndex entry, BlockRef block, const Result<void>& result) override;
+  void on_read(LogIndex entry, SplitBytes record, const Result<void>& result) override;
 
  private:
   void read(LogIndex entry);

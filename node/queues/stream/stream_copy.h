@@ -5,6 +5,7 @@
 #include <memory>
 #include <string_view>
 
+#include "base/split_bytes.h"
 #include "node/queues/stream/stream_index.h"
 
 namespace warren::broker {
@@ -15,7 +16,7 @@ class StreamCopyListener {
   /// The index has gained a chunk. `messages` are valid only during the call.
   virtual void on_chunk(LogIndex entry, const Chunk& chunk, std::string_view messages) = 0;
   /// Answers StreamCopy::read in a later turn.
-  virtual void on_read(LogIndex entry, BlockRef block, const Result<void>& result) = 0;
+  virtual void on_read(LogIndex entry, SplitBytes record, const Result<void>& result) = 0;
 };
 
 class StreamCopy {

@@ -164,13 +164,13 @@ void StreamFollower::read_ahead() {
   }
 }
 
-bool StreamFollower::on_read(LogIndex entry, const BlockRef& block) {
+bool StreamFollower::on_read(LogIndex entry, const SplitBytes& record) {
   const auto read = reads_.find(entry);
   if (read == reads_.end()) return false;
-  if (const auto chunk = decode_for_reader(block ? block->bytes() : std::string_view())) {
-    read->second = {{chunk->first, chunk->count, chunk->ms, block,
-                     static_cast<std::uint32_t>(chunk->head_bytes)},
-                    block->size() - chunk->head_bytes};
+  SplitBytes messages = record;
+  if (const auto chunk = messages.take_head(decode_for_reader)) {
+    read->second = {{chunk->first, chunk->count, chunk->ms, messages.block, messages.offset()},
+                    messages.rest.size()};
   } else if (entry < stream_.index_->find_follow()->outbox().first_entry()) {
     reads_.erase(read);
   } else {

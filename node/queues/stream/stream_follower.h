@@ -9,6 +9,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/split_bytes.h"
 #include "cluster/metadata/catalogue.h"
 #include "node/queues/stream/chunk_cache.h"
 #include "node/queues/stream/follow_index.h"
@@ -50,7 +51,7 @@ class StreamFollower {
   void add_to_outbox(Chunk chunk, CachedChunk kept, std::size_t bytes);
   void advance();
   /// Returns false if the entry was not read for the outbox. `block` is null after an error.
-  bool on_read(LogIndex entry, const BlockRef& block);
+  bool on_read(LogIndex entry, const SplitBytes& record);
 
  private:
   struct Waiting {

@@ -298,9 +298,9 @@ void StreamQueue::reclaim(std::uint64_t member, std::span<const Holding> holding
 
 // ---- deliveries ---------------------------------------------------------------------------------
 
-void StreamQueue::on_read(LogIndex entry, BlockRef block, Result<void> result) {
-  if (over() || (follower_ && follower_->on_read(entry, result ? block : BlockRef()))) return;
-  if (readers_.on_read(entry, std::move(block), result)) want_pump();
+void StreamQueue::on_read(LogIndex entry, SplitBytes record, Result<void> result) {
+  if (over() || (follower_ && follower_->on_read(entry, result ? record : SplitBytes()))) return;
+  if (readers_.on_read(entry, std::move(record), result)) want_pump();
 }
 
 void StreamQueue::serve_requests() {

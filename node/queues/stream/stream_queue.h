@@ -59,7 +59,7 @@ class StreamQueue final : public ServedQueue {
   bool had_its_turn() const override { return readers_.budget().awaited(); }
   void on_timer() override;
   void on_durable(LogIndex up_to) override;
-  void on_read(LogIndex entry, BlockRef block, Result<void> result) override;
+  void on_read(LogIndex entry, SplitBytes record, Result<void> result) override;
   void trim() override { readers_.cache().trim(); }
   void apply_settings(QueueSettings settings) override;
   void close() override { closed_ = true; }

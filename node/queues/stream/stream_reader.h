@@ -25,6 +25,12 @@ struct StreamReader {
   ChunkWalk walk;         ///< over that entry's chunk, while it has messages left
   bool old{false};        ///< the chunk was read from disc
   Position missed_at{0};  ///< `wanted`, when the reader last had to wait for the disc
+  /// The entries behind those that have been requested for this reader.
+  struct NextRun {
+    LogIndex first{0};   ///< 0 if there are none
+    LogIndex due_at{0};  ///< they are requested when the reader opens this entry
+  };
+  NextRun next_run{};
 
   /// Whether the reader has room for a message.
   bool wants() const {

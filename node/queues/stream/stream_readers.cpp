@@ -102,12 +102,12 @@ StreamReaders::Line* StreamReaders::open_next(StreamReader& reader) {
     if (entry != 0)
       entry = std::max(entry, index_.first_entry());  // Retention may have dropped it.
     if (entry == 0 || entry > last_entry_ || has_failed_) return &lines_.at_end;
-    const CachedChunk* chunk = cache_.find(entry);
+    const CachedChunk* chunk = cache_.open(entry);
     reader.old = !cache_.is_new(entry);
     if (chunk == nullptr) {
       reader.entry = entry;
       reader.missed_at = reader.wanted;
-      cache_.request(entry, index_, last_entry_, readers_.size());
+      reader.next_run = {cache_.request(entry, index_, last_entry_, readers_.size()), entry + 1};
       return &lines_.for_disc[entry];
     }
     reader.entry = 0;
@@ -117,8 +117,16 @@ StreamReaders::Line* StreamReaders::open_next(StreamReader& reader) {
     const bool whole = reader.spec.stream_protocol && !reader.spec.again;
     reader.walk = {*chunk, whole ? chunk->first : std::max(chunk->first, reader.wanted), entry};
     reader.spec.again |= reader.spec.stream_protocol;  // it now continues at `wanted`
+    if (reader.old) request_next_run(reader);
     return nullptr;
   }
+}
+
+/// The disc reads the next run while the reader takes the present one.
+void StreamReaders::request_next_run(StreamReader& reader) {
+  const auto [first, due_at] = reader.next_run;
+  if (reader.through >= due_at && reader.through < first && cache_.may_read_ahead(readers_.size()))
+    reader.next_run = {cache_.read_ahead(first, index_, last_entry_), first};
 }
 
 /// A reader keeps the chunk that was read for it, even if its turn comes after the cache drops it.
@@ -135,16 +143,15 @@ void StreamReaders::end_turn(bool has_served) {
   cache_.end_turn();
 }
 
-bool StreamReaders::on_read(LogIndex entry, BlockRef block, const Result<void>& result) {
+bool StreamReaders::on_read(LogIndex entry, SplitBytes record, const Result<void>& result) {
   if (!cache_.take_request(entry)) return false;
   if (const auto waiting = lines_.for_disc.extract(entry))
     lines_.loaded.splice(lines_.loaded.end(), waiting.mapped());
-  const auto chunk = result ? decode_for_reader(block->bytes()) : Result<Chunk>(result.error());
+  const auto chunk = result ? record.take_head(decode_for_reader) : Result<Chunk>(result.error());
   // Retention may have dropped it meanwhile.
   has_failed_ |= !chunk && entry >= index_.first_entry();
   if (chunk)
-    cache_.read(entry, {chunk->first, chunk->count, chunk->ms, std::move(block),
-                        static_cast<std::uint32_t>(chunk->head_bytes)});
+    cache_.read(entry, {chunk->first, chunk->count, chunk->ms, record.block, record.offset()});
   return true;
 }
 

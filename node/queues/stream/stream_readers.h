@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/split_bytes.h"
 #include "node/queues/stream/chunk_cache.h"
 #include "node/queues/stream/read_budget.h"
 #include "node/queues/stream/served_reader.h"
@@ -55,7 +56,7 @@ class StreamReaders {
   /// Call at the end of each turn, whether or not serve() was called in it.
   void end_turn(bool has_served);
   /// Answers a read. Returns false if the entry was not requested.
-  bool on_read(LogIndex entry, BlockRef block, const Result<void>& result);
+  bool on_read(LogIndex entry, SplitBytes record, const Result<void>& result);
   /// Frees the chunks if no reader has had a turn since the last call, and returns true then.
   bool shrink_if_idle();
 
@@ -79,6 +80,7 @@ class StreamReaders {
   void line_up(ServedReader& reader, Line* line);
   void open_loaded();
   Line* open_next(StreamReader& reader);
+  void request_next_run(StreamReader& reader);
   Line* serve_one(StreamReader& reader);
   std::size_t give_next(StreamReader& reader);
 

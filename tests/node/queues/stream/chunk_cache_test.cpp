@@ -127,6 +127,70 @@ TEST_F(ChunkCacheTest, ReadingAheadOfSmallChunksStopsAtLargeOnes) {
   EXPECT_LE(reads_, 22);
 }
 
+TEST_F(ChunkCacheTest, TheNextRunIsReadEarlyAndNoFurtherOneWhileTheReaderWaits) {
+  budget_.set_limit(1 << 30);
+  for (int n = 0; n < 500; ++n) publish({std::string("x")});
+  commit();
+  add_reader(0);
+  sinks_.front().room = 10;
+  run_within_budget();
+  EXPECT_EQ(reads_, 2 * 128);
+}
+
+TEST_F(ChunkCacheTest, AReplayReadsEachChunkOnceAndDropsItSoon) {
+  budget_.set_limit(1 << 30);
+  for (int n = 0; n < kChunks; ++n) publish({std::string(20'000, 'x')});
+  commit();
+  add_reader(0);
+  sinks_.front().room = kChunks;
+  run_within_budget();
+  EXPECT_EQ(sinks_.front().got.size(), std::size_t{kChunks});
+  EXPECT_EQ(reads_, kChunks);
+  EXPECT_LT(peak_, 3U << 19);
+}
+
+TEST_F(ChunkCacheTest, ABlockThatChunksShareCountsWholeAndOnce) {
+  const std::vector<std::string> bodies{"a", "b", "c"};
+  for (const std::string& body : bodies) publish({body});
+  commit();
+  add_reader(0);
+  sinks_.front().room = 3;
+  queue_->pump();
+  const BlockRef block = Block::make(10'000);
+  for (const LogIndex entry : std::exchange(log_.reads, {})) {
+    const std::string_view record = log_.records[entry - 1];
+    const std::string_view head = record.substr(0, decode_chunk(record)->head_bytes);
+    const std::size_t size = record.size() - head.size();
+    char* const place = block->append(size);
+    record.copy(place, size, head.size());
+    queue_->on_read(entry, {head, block, {place, size}}, {});
+  }
+  run_within_budget();
+  EXPECT_EQ(sinks_.front().bodies(), bodies);
+  EXPECT_EQ(budget_.used(), 10'000U);
+  budget_.set_limit(0);
+  budget_.relieve();
+  EXPECT_EQ(budget_.used(), 0U);
+}
+
+TEST_F(ChunkCacheTest, ARecordMayArriveSplitAtAnyPlace) {
+  publish({std::string("body")});
+  commit();
+  const std::string record = log_.records.back();
+  for (std::size_t cut = 0; cut <= record.size(); ++cut) {
+    lead();
+    commit();
+    add_reader(0);
+    queue_->pump();
+    ASSERT_EQ(log_.reads.size(), 1U);
+    const BlockRef rest = Block::copy_of(record.substr(cut));
+    queue_->on_read(std::exchange(log_.reads, {}).front(),
+                    {record.substr(0, cut), rest, rest->bytes()}, {});
+    queue_->pump();
+    ASSERT_EQ(sinks_.back().bodies(), std::vector<std::string>{"body"}) << cut;
+  }
+}
+
 TEST_F(ChunkCacheTest, ADeposedStreamStartsNoWaitingRead) {
   spread_readers();
   queue_->pump();
