@@ -4,6 +4,7 @@
 #include "storage/api/log_cursor.h"
 #include "storage/api/reader.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -63,6 +64,23 @@ void WriteBatch::clear() {
 
 std::unique_ptr<LogCursor> Store::log_cursor(std::size_t /*rows*/) const {
   return std::make_unique<LookUpCursor>(*this);
+}
+
+std::uint64_t Floor::next_live(std::uint64_t index) const {
+  if (index > checkpoint) return index;
+  std::uint64_t next = checkpoint == UINT64_MAX ? checkpoint : checkpoint + 1;
+  if (live)
+    if (const auto at = std::ranges::lower_bound(*live, index); at != live->end()) next = std::min(next, *at);
+  const std::uint64_t in_set = live_set ? live_set->next(index) : 0;
+  return in_set == 0 ? next : std::min(next, in_set);
+}
+
+std::uint64_t Floor::count_live(std::uint64_t first, std::uint64_t last) const {
+  if (first > checkpoint) return last - first + 1;
+  const std::uint64_t covered = std::min(last, checkpoint);
+  std::uint64_t count = last - covered + (live_set ? live_set->count(first, covered) : 0);
+  if (live) count += static_cast<std::uint64_t>(std::ranges::upper_bound(*live, covered) - std::ranges::lower_bound(*live, first));
+  return count;
 }
 
 std::int64_t Store::read_ms() const { return reader_ == nullptr ? 0 : reader_->read_ms(); }

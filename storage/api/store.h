@@ -3,6 +3,7 @@
 // Implemented by storage/disc (RocksDB), storage/memory (RAM nodes, tests) and wrapped by
 // storage/faulty; one conformance suite (tests/storage/conformance) holds for all.
 
+#include "base/index_set.h"
 #include "base/result.h"
 
 #include <cstdint>
@@ -71,11 +72,19 @@ enum class Durability {
 };
 
 /// Which log entries of a group may still be read. Everything at or below `checkpoint` that is
-/// not in `live` is dead and may vanish at any time. Built from a checkpoint that is durable.
+/// in neither `live` nor `live_set` is dead and may vanish at any time. Built from a checkpoint that is durable.
 struct Floor {
   std::uint64_t checkpoint{0};
   /// Ascending indexes <= checkpoint that are still needed.
   std::shared_ptr<const std::vector<std::uint64_t>> live;
+  /// More of them, for a log that keeps most of its entries. It may be null.
+  std::shared_ptr<const IndexSet> live_set{};
+
+  /// The first entry from `index` on that is not dead.
+  std::uint64_t next_live(std::uint64_t index) const;
+  bool is_dead(std::uint64_t index) const { return next_live(index) != index; }
+  /// The number of entries in [first, last] that are not dead.
+  std::uint64_t count_live(std::uint64_t first, std::uint64_t last) const;
 };
 
 /// Walks keys in byte order. Requires: the store outlives it; released before the store closes.

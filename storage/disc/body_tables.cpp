@@ -15,10 +15,7 @@ namespace {
 std::uint64_t live_body_bytes(const GroupRows& keeper, const FloorSnapshot::Group& group) {
   if (group.retired) return 0;
   if (group.floor.checkpoint < keeper.first) return keeper.bytes;
-  std::uint64_t entries = keeper.last - std::min(keeper.last, group.floor.checkpoint);
-  if (const auto& live = group.floor.live)
-    entries += static_cast<std::uint64_t>(std::ranges::upper_bound(*live, keeper.last) -
-                                          std::ranges::lower_bound(*live, keeper.first));
+  const std::uint64_t entries = group.floor.count_live(keeper.first, keeper.last);
   return entries >= keeper.count ? keeper.bytes : entries * (keeper.bytes / keeper.count + 1);
 }
 
@@ -27,6 +24,7 @@ std::uint64_t live_body_bytes(const GroupRows& keeper, const FloorSnapshot::Grou
 BodyTables::Table BodyTables::read_table(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
                                          const rocksdb::SstFileMetaData& file) {
   Table table;
+  table.created_at = file.file_creation_time;
   table.file.first = load_be<std::uint64_t>(file.smallestkey.data() + sizeof(GroupUid));
   table.file.last = load_be<std::uint64_t>(file.largestkey.data() + sizeof(GroupUid));
   const rocksdb::Range range(file.smallestkey, file.largestkey);
@@ -86,14 +84,17 @@ bool BodyTables::sample_old_files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& 
   return false;
 }
 
-ReclaimPlan BodyTables::plan(const FloorSnapshot& floors, const IsGone& is_gone,
-                             ReclaimRound round) {
+ReclaimPlan BodyTables::plan(const FloorSnapshot& floors, const IsGone& is_gone, ReclaimRound round,
+                             std::uint64_t purge_before) {
   std::map<GroupUid, bool> gone;
   const auto live_bytes = [&](const GroupRows& keeper) {
     if (const auto* group = floors.find(keeper.uid)) return live_body_bytes(keeper, *group);
     const auto [answer, is_new] = gone.try_emplace(keeper.uid);
     if (is_new) answer->second = is_gone(keeper.uid);
     return answer->second ? 0 : keeper.bytes;
+  };
+  const auto may_be_dead = [&](const GroupRows& keeper) {
+    return may_have_dead_bodies(keeper, floors);
   };
   std::vector<BodyFile> files;
   files.reserve(tables_.size());
@@ -102,6 +103,9 @@ ReclaimPlan BodyTables::plan(const FloorSnapshot& floors, const IsGone& is_gone,
     for (const GroupRows& keeper : table.keepers) table.file.live_bytes += live_bytes(keeper);
     table.file.live_bytes =
         std::min(table.file.live_bytes, sampled_live_bytes(table.sample, table.file.bytes, floors));
+    table.file.needs_purge =
+        table.created_at < purge_before && (table.file.live_bytes < table.file.bytes ||
+                                            std::ranges::any_of(table.keepers, may_be_dead));
     files.push_back(table.file);
     if (round != ReclaimRound::cheap) table.file.earlier_live_bytes = table.file.live_bytes;
   }

@@ -28,7 +28,9 @@ class BodyTables {
   /// Returns true if more of them remain.
   bool sample_old_files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
                         const BodyUsers& users, const FloorSnapshot& floors);
-  ReclaimPlan plan(const FloorSnapshot& floors, const IsGone& is_gone, ReclaimRound round);
+  /// A file that was made before the Unix time `purge_before` is rewritten for any dead body.
+  ReclaimPlan plan(const FloorSnapshot& floors, const IsGone& is_gone, ReclaimRound round,
+                   std::uint64_t purge_before);
 
  private:
   struct Table {
@@ -37,6 +39,7 @@ class BodyTables {
     std::vector<GroupRows> keepers;  // empty if the census could not be read
     ByteSample sample;
     bool lacks_sample{false};
+    std::uint64_t created_at{0};
   };
 
   static Table read_table(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,

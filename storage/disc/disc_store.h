@@ -39,6 +39,8 @@ struct DiscOptions {
   std::chrono::milliseconds floors_wait{250};
   /// How often to look for table files that are mostly dead; 0 = never.
   std::chrono::milliseconds reclaim_interval{15'000};
+  /// A table file of the log is rewritten at this age if it has any dead row, and one of bodies at 30 times this age.
+  std::chrono::milliseconds purge_age{std::chrono::hours(24)};
   /// Who has written hardly anything for so long gets the memory of the write buffers back.
   std::chrono::milliseconds idle_interval{1'000};
   /// How often all table files are read to find damage; 0 = only when somebody asks.

@@ -19,17 +19,8 @@ Verdict judge(const FloorSnapshot::Group* group, GroupUid uid, std::uint64_t ind
     if (uid == kMax) return Verdict{true, uid, kMax};
     return Verdict{true, uid + 1, 0};
   }
-  if (index > group->floor.checkpoint) return {};
-  const auto* live = group->floor.live.get();
-  if (live != nullptr) {
-    const auto at = std::lower_bound(live->begin(), live->end(), index);
-    if (at != live->end()) {
-      if (*at == index) return {};
-      if (*at <= group->floor.checkpoint) return Verdict{true, uid, *at};
-    }
-  }
-  if (group->floor.checkpoint == kMax) return Verdict{true, uid, kMax};
-  return Verdict{true, uid, group->floor.checkpoint + 1};
+  const std::uint64_t next = group->floor.next_live(index);
+  return next == index ? Verdict{} : Verdict{true, uid, next};
 }
 
 void FloorTable::set(GroupUid uid, Floor floor) {

@@ -146,7 +146,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   open->reclaimer = std::make_unique<Reclaimer>(
       Reclaimer::Links{*db, open->families, open->bodies, *open->floors, *open->log_files, options.path, open->room,
                        *open->watch, log, *open->body_users},
-      Reclaimer::Times{options.reclaim_interval, options.idle_interval, options.floors_wait});
+      Reclaimer::Times{options.reclaim_interval, options.idle_interval, options.floors_wait, options.purge_age});
   open->scrub->run(*db, [&database = *open] {
     if (database.floors->is_loaded()) (void)flush(*database.db, database.bodies.with(database.families));  // a failure breaks the store
   });

@@ -11,6 +11,15 @@
 #include <utility>
 
 namespace warren::storage {
+namespace {
+
+/// Files that were made before this Unix time have reached `age`.
+std::uint64_t creation_limit(std::chrono::milliseconds age) {
+  const auto then = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now() - age);
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(then + 1, 0));
+}
+
+}  // namespace
 
 Reclaimer::Reclaimer(Links links, Times times)
     : links_(std::move(links)),
@@ -88,24 +97,33 @@ bool Reclaimer::flush_if_idle() {
 
 /// Reads the census of the files it does not know yet and forgets those that are gone.
 void Reclaimer::learn_files() {
+  rocksdb::ColumnFamilyMetaData family;
+  db_.GetColumnFamilyMetaData(&family_, &family);
+  auto known = std::exchange(census_, {});
   rocksdb::TablePropertiesCollection tables;
-  if (!db_.GetPropertiesOfAllTables(&family_, &tables).ok()) return;
-  std::map<std::string, std::vector<GroupRows>> fresh;
-  keepers_.clear();
-  samples_.clear();
+  for (const auto& level : family.levels)
+    for (const auto& file : level.files) {
+      if (census_.insert(known.extract(file.name)).inserted) continue;
+      const std::string behind = file.smallestkey + '\0';
+      const rocksdb::Range first_row(file.smallestkey, behind);
+      (void)db_.GetPropertiesOfTablesInRange(&family_, &first_row, 1, &tables);  // else the next round tries again
+    }
+  for (const auto& [name, groups] : known) {
+    keepers_.erase(name);
+    samples_.erase(name);
+  }
   for (const auto& [path, table] : tables) {
     const std::string name = "/" + std::filesystem::path(path).filename().string();
     const auto& properties = table->user_collected_properties;
     const auto at = properties.find(kCensusProperty);
-    if (at == properties.end()) continue;
-    if (auto groups = decode_census(at->second)) fresh.emplace(name, std::move(*groups));
+    auto groups = at == properties.end() ? std::nullopt : decode_census(at->second);
+    census_.emplace(name, std::move(groups).value_or(std::vector<GroupRows>()));
     if (const auto sample = properties.find(kByteSampleProperty); sample != properties.end())
       samples_.emplace(name, decode_byte_sample(sample->second));
     const auto kept = properties.find(kKeepersProperty);
     if (kept == properties.end()) continue;
     if (auto keepers = decode_census(kept->second)) keepers_.emplace(name, std::move(*keepers));
   }
-  census_ = std::move(fresh);
 }
 
 /// A keeper that has neither a floor nor rows was retired, and has been forgotten.
@@ -122,7 +140,18 @@ std::uint64_t Reclaimer::dead_body_bytes(const std::string& file, const FloorSna
   return dead;
 }
 
-std::vector<Reclaimer::File> Reclaimer::mostly_dead(bool& busy) {
+bool Reclaimer::needs_purge(const rocksdb::SstFileMetaData& file, const FloorSnapshot& floors) const {
+  if (file.file_creation_time >= creation_limit(times_.purge_age) || is_tight()) return false;
+  const auto& groups = census_.at(file.name);
+  if (groups.empty()) return true;  // Version 0.1.0 wrote none for a file with very many groups.
+  if (std::ranges::any_of(groups, [&](const GroupRows& rows) { return has_dead_rows(rows, floors); }))
+    return true;
+  const auto keepers = keepers_.find(file.name);
+  const auto may_be_dead = [&](const GroupRows& keeper) { return may_have_dead_bodies(keeper, floors); };
+  return keepers != keepers_.end() && (std::ranges::any_of(keepers->second, may_be_dead) || dead_body_bytes(file.name, floors) != 0);
+}
+
+std::vector<Reclaimer::File> Reclaimer::files_to_rewrite(bool& busy) {
   rocksdb::ColumnFamilyMetaData family;
   db_.GetColumnFamilyMetaData(&family_, &family);
   bool unknown = false;
@@ -131,19 +160,32 @@ std::vector<Reclaimer::File> Reclaimer::mostly_dead(bool& busy) {
   }
   if (unknown) learn_files();
   const auto floors = floors_.snapshot();
-  std::vector<File> out;
+  std::vector<File> out, kept;
+  int purges = 0;
   for (const auto& level : family.levels) {
     for (const auto& file : level.files) {
       const auto at = census_.find(file.name);
       if (at == census_.end()) continue;
-      std::uint64_t bytes = 0;
-      for (const auto& rows : at->second) bytes += rows.bytes;
-      const std::uint64_t dead = std::max(dead_bytes(at->second, floors) + dead_body_bytes(file.name, floors),
+      const auto& groups = at->second;
+      std::uint64_t bytes = groups.empty() ? file.size : 0;
+      for (const auto& rows : groups) bytes += rows.bytes;
+      const std::uint64_t dead = std::max(dead_bytes(groups, floors) + dead_body_bytes(file.name, floors),
                                           bytes - sampled_live_bytes(samples_[file.name], bytes, floors));
-      if (dead * 2 <= bytes) continue;
-      busy = busy || file.being_compacted;
-      if (!file.being_compacted) out.push_back({file.smallestkey, file.largestkey, bytes - std::min(bytes, dead)});
+      const bool is_purged = dead * 2 <= bytes && purges < kPurgesPerRound && needs_purge(file, floors);
+      const bool is_wanted = is_purged || dead * 2 > bytes;
+      purges += is_purged ? 1 : 0;
+      busy = busy || is_purged || (is_wanted && file.being_compacted);
+      (is_wanted && !file.being_compacted ? out : kept)
+          .push_back({file.smallestkey, file.largestkey, bytes - std::min(bytes, dead), file.name, level.level});
     }
+  }
+  // The compaction of a span also merges small files. But the span of two queues may have a whole stream between them.
+  constexpr std::uint64_t kMergedBytesMax = 8 << 20;
+  for (File& file : out) {
+    std::uint64_t spanned = 0;
+    for (const File& other : kept)
+      if (other.smallest <= file.largest && file.smallest <= other.largest) spanned += other.live_bytes;
+    file.is_rewritten_alone = spanned > kMergedBytesMax;
   }
   return out;
 }
@@ -190,6 +232,13 @@ rocksdb::Status Reclaimer::compact(rocksdb::ColumnFamilyHandle& family, const Fi
   how.canceled = &stopping_;
   constexpr std::uint64_t kAtLeast = 1 << 20;  // of a table with next to nothing in it
   links_.watch.expect(kAtLeast + file.live_bytes);
+  if (file.is_rewritten_alone) {
+    rocksdb::CompactionOptions in_place;
+    in_place.compression = rocksdb::kDisableCompressionOption;  // as the family says
+    const auto status = db_.CompactFiles(in_place, &family, {file.name}, file.level);
+    // Another compaction has taken or moved the file meanwhile.
+    return status.IsAborted() || status.IsInvalidArgument() ? rocksdb::Status::TryAgain() : status;
+  }
   const rocksdb::Slice begin = file.smallest;
   const rocksdb::Slice end = file.largest;
   return db_.CompactRange(how, &family, &begin, &end);
@@ -197,7 +246,7 @@ rocksdb::Status Reclaimer::compact(rocksdb::ColumnFamilyHandle& family, const Fi
 
 bool Reclaimer::note_outcome(const rocksdb::Status& status) {
   if (stopping_) return false;
-  if (status.IsNoSpace() || status.IsCorruption()) {
+  if (status.IsNoSpace() || status.IsCorruption() || status.IsTryAgain()) {
     seen_changes_ = 0;  // to be tried again, with room or without the damaged block; one of the others may do
     return true;
   }
@@ -219,7 +268,8 @@ std::size_t Reclaimer::reclaim_bodies(ReclaimRound round) {
   const FloorSnapshot floors = floors_.snapshot();
   if (round != ReclaimRound::cheap && body_tables_.sample_old_files(db_, *family, links_.body_users, floors))
     seen_changes_ = 0;
-  const ReclaimPlan plan = body_tables_.plan(floors, is_gone, round);
+  constexpr int kBodyPurgeFactor = 30;
+  const ReclaimPlan plan = body_tables_.plan(floors, is_gone, round, creation_limit(kBodyPurgeFactor * times_.purge_age));
   // The files that these steps leave may be small enough to be merged.
   if (plan.has_deferred || !plan.steps.empty()) seen_changes_ = 0;
   std::size_t done = 0;
@@ -245,10 +295,15 @@ std::size_t Reclaimer::run_once() {
   std::lock_guard lock(work_mutex_);
   ask_for_floors();
   forget_gone();
-  if (!floors_.is_loaded() || floors_.changes() == seen_changes_) return 0;
+  // Files grow old while no floor moves.
+  constexpr int kLooksPerPurgeAge = 24;
+  const auto now = std::chrono::steady_clock::now();
+  const bool is_current = floors_.changes() == seen_changes_ && now - examined_at_ < times_.purge_age / kLooksPerPurgeAge;
+  if (!floors_.is_loaded() || is_current) return 0;
+  examined_at_ = now;
   seen_changes_ = floors_.changes();
   bool busy = false;
-  const auto files = mostly_dead(busy);
+  const auto files = files_to_rewrite(busy);
   if (busy) seen_changes_ = 0;  // to be looked at again, also when no queue moves meanwhile
   std::size_t done = reclaim_bodies(is_tight() ? ReclaimRound::urgent : ReclaimRound::regular);
   for (const auto& file : files) {

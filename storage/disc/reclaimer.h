@@ -1,6 +1,6 @@
 #pragma once
 // Gives memory and space back when nobody writes any more: a backlog that stands would otherwise stay in
-// the write buffers, and a drained one in its table files until the daily compaction.
+// the write buffers, and a drained one in its table files.
 // Owner: DiscStore, which stops it before the database closes.
 
 #include "base/log.h"
@@ -32,7 +32,7 @@ bool has_rows(rocksdb::Iterator& log, GroupUid uid);
 
 /// Compacts the log files of which more than half is dead, one span at a time on a thread of its
 /// own; the filter skips the dead rows without reading them. Bound: what it writes is less than
-/// what it frees.
+/// what it frees, except for a purge, which rewrites an old file that has any dead row.
 class Reclaimer {
  public:
   /// All of them outlive this.
@@ -49,7 +49,7 @@ class Reclaimer {
     const BodyUsers& body_users;
   };
   struct Times {
-    std::chrono::milliseconds round, idle, floors_wait;
+    std::chrono::milliseconds round, idle, floors_wait, purge_age;
   };
   Reclaimer(Links links, Times times);
   ~Reclaimer();
@@ -71,13 +71,17 @@ class Reclaimer {
     std::string smallest;
     std::string largest;
     std::uint64_t live_bytes;  ///< about
+    std::string name{};
+    int level{0};
+    bool is_rewritten_alone{false};  ///< its span has many live rows in other files
   };
   void run();
   bool is_tight() const { return links_.room && links_.room->is_tight(); }
   void ask_for_floors();
   bool holds_old_logs() const;
-  /// `busy`: one of them is being compacted, and what that leaves may be mostly dead, too.
-  std::vector<File> mostly_dead(bool& busy);
+  /// `busy`: one of them is being compacted, and what that leaves may be mostly dead, too, or purges remain.
+  std::vector<File> files_to_rewrite(bool& busy);
+  bool needs_purge(const rocksdb::SstFileMetaData& file, const FloorSnapshot& floors) const;
   std::uint64_t dead_body_bytes(const std::string& file, const FloorSnapshot& floors) const;
   std::size_t reclaim_bodies(ReclaimRound round);
   void reclaim_bodies_early();
@@ -101,6 +105,7 @@ class Reclaimer {
   std::uint64_t table_bytes_seen_{0};  // under work_mutex_: all that had been flushed when bodies were last reclaimed
   std::uint64_t seen_changes_{0};                         // under work_mutex_
   std::uint64_t seen_bytes_{0}, flushed_bytes_{0};  // under work_mutex_: of LogFiles, at the last look and the last flush
+  std::chrono::steady_clock::time_point examined_at_;     // under work_mutex_: the last look at all files
   std::uint64_t asked_at_{0};    // under work_mutex_: last batch when floors were asked for
   std::uint64_t flushed_at_{0};  // under work_mutex_: last batch when all buffers were written
 

@@ -83,7 +83,9 @@ rocksdb::ColumnFamilyOptions log_family(const DiscOptions& options,
   out.compression_per_level = {rocksdb::kLZ4Compression, rocksdb::kLZ4Compression};
   out.compaction_filter_factory = std::move(filter);
   out.table_properties_collector_factories.push_back(std::move(census));
-  out.periodic_compaction_seconds = 24 * 3600;  // the safety net below the reclaiming of dead rows
+  // RocksDB would rewrite every old file. The Reclaimer takes only those with dead rows.
+  out.periodic_compaction_seconds = 0;
+  out.ttl = 0;
   out.prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(8));
   // An entry lies next to its group's last one, so the search for its place begins there.
   out.memtable_insert_with_hint_prefix_extractor = out.prefix_extractor;
@@ -161,8 +163,6 @@ rocksdb::ColumnFamilyOptions body_family_options(rocksdb::ColumnFamilyOptions lo
   out.level0_file_num_compaction_trigger = 1;
   // Such files do not slow reads while they wait for the compaction thread.
   out.level0_slowdown_writes_trigger = out.level0_stop_writes_trigger = 1 << 20;
-  out.periodic_compaction_seconds = 30 * 24 * 3600;
-  out.ttl = 0;
   // Neighbours may belong to other queues, so a read has less use for a large block.
   out.table_factory = table_format(cache, 16 * 1024, 16);
   return out;

@@ -148,6 +148,10 @@ std::uint64_t dead_bytes(const std::vector<GroupRows>& groups, const FloorSnapsh
     }
     const std::uint64_t last = std::min(rows.last, group->floor.checkpoint);
     if (last < rows.first) continue;
+    if (group->floor.live_set) {  // The rows below the floor are sparse, so they are counted.
+      sum += (rows.count - std::min(rows.count, group->floor.count_live(rows.first, rows.last))) * (rows.bytes / rows.count);
+      continue;
+    }
     const double share = static_cast<double>(last - rows.first + 1) /
                          static_cast<double>(rows.last - rows.first + 1);
     double dead = share * static_cast<double>(rows.count);
@@ -161,6 +165,20 @@ std::uint64_t dead_bytes(const std::vector<GroupRows>& groups, const FloorSnapsh
                                       static_cast<double>(rows.bytes));
   }
   return sum;
+}
+
+bool has_dead_rows(const GroupRows& rows, const FloorSnapshot& floors) {
+  const auto* group = floors.find(rows.uid);
+  return group != nullptr && (group->retired || group->floor.count_live(rows.first, rows.last) < rows.count);
+}
+
+bool may_have_dead_bodies(const GroupRows& keeper, const FloorSnapshot& floors) {
+  const auto* group = floors.find(keeper.uid);
+  if (group == nullptr) return false;
+  if (has_dead_rows(keeper, floors)) return true;
+  // The members of a set die oldest first, and its gaps are small entries.
+  if (group->floor.live_set) return group->floor.is_dead(keeper.first);
+  return group->floor.count_live(keeper.first, keeper.last) <= keeper.last - keeper.first;
 }
 
 std::uint64_t sampled_live_bytes(const ByteSample& sample, std::uint64_t bytes, const FloorSnapshot& floors) {

@@ -50,6 +50,11 @@ std::optional<std::vector<GroupRows>> decode_census(std::string_view bytes);
 /// floor lies inside the range, evenly spread.
 std::uint64_t dead_bytes(const std::vector<GroupRows>& groups, const FloorSnapshot& floors);
 
+/// Whether the rows are more than the live entries of their range.
+bool has_dead_rows(const GroupRows& rows, const FloorSnapshot& floors);
+/// The census does not say which entries of a keeper's range have bodies, so any dead one counts.
+bool may_have_dead_bodies(const GroupRows& keeper, const FloorSnapshot& floors);
+
 /// A cautious estimate of the live part of a file's `bytes`. It is never 0 for a file that has bytes, and is `bytes`
 /// for an empty sample.
 std::uint64_t sampled_live_bytes(const ByteSample& sample, std::uint64_t bytes, const FloorSnapshot& floors);

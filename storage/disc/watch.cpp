@@ -73,6 +73,13 @@ void Watch::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& in
   }
 }
 
+/// CompactFiles() runs on the caller's thread, and does not call OnCompactionBegin().
+void Watch::expect(std::uint64_t bytes) {
+  expected_.store(bytes, std::memory_order_relaxed);
+  planned_bytes = bytes;
+  least_bytes = 0;
+}
+
 void Watch::OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo& info) {
   const bool compacts = info.reason == rocksdb::TableFileCreationReason::kCompaction;
   SpaceAwareFileSystem::next_table_compacts(compacts ? std::max(std::exchange(planned_bytes, 0), least_bytes) : 0);

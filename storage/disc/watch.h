@@ -59,7 +59,7 @@ class Watch final : public rocksdb::EventListener {
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
 
   /// The next compactions that are asked for are going to keep about so much of what they read.
-  void expect(std::uint64_t bytes) { expected_.store(bytes, std::memory_order_relaxed); }
+  void expect(std::uint64_t bytes);
   std::uint64_t log_bytes_flushed() const { return log_bytes_flushed_.load(std::memory_order_relaxed); }
 
  private:

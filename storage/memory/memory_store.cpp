@@ -141,10 +141,7 @@ void MemoryStore::drop_dead(GroupUid uid, const GroupFloor& group) {
   for (auto at = rows.lower_bound(log_key(uid, 0)); at != rows.end() && at->first <= end;) {
     const auto next = std::next(at);
     const auto index = load_be<std::uint64_t>(at->first.data() + 8);
-    const auto* live = group.floor.live.get();
-    if (live == nullptr || !std::binary_search(live->begin(), live->end(), index)) {
-      erase_row(rows, at);
-    }
+    if (group.retired || group.floor.is_dead(index)) erase_row(rows, at);
     at = next;
   }
 }

@@ -35,9 +35,7 @@ bool Rows::set_floor(storage::GroupUid uid, storage::Floor floor,
     floors_[uid] = before;
     return false;
   }
-  auto lives = [&](std::uint64_t index) {
-    return floor.live && std::binary_search(floor.live->begin(), floor.live->end(), index);
-  };
+  auto lives = [&](std::uint64_t index) { return !floor.is_dead(index); };
   Space& log = of(Keyspace::log);
   // What lived under the former floor, and what came behind it.
   if (before.live) {
@@ -49,7 +47,7 @@ bool Rows::set_floor(storage::GroupUid uid, storage::Floor floor,
     }
   }
   auto end = log.upper_bound(storage::log_key(uid, floor.checkpoint));
-  for (auto at = log.upper_bound(storage::log_key(uid, before.checkpoint)); at != end;) {
+  for (auto at = log.upper_bound(storage::log_key(uid, before.live_set ? 0 : before.checkpoint)); at != end;) {
     auto here = at++;
     if (lives(load_be<std::uint64_t>(here->first.data() + 8))) continue;
     if (dropped) dropped(here->first);

@@ -221,8 +221,7 @@ bool StoreMedium::dead(std::string_view key) const {
   if (retired_.contains(uid)) return true;
   const storage::Floor* floor = rows_.floor_of(uid);
   auto index = load_be<std::uint64_t>(key.data() + 8);
-  if (!floor || index > floor->checkpoint) return false;
-  return !floor->live || !std::binary_search(floor->live->begin(), floor->live->end(), index);
+  return floor && floor->is_dead(index);
 }
 
 /// What the store holds other than `wanted`; dead rows may be there or not, also those written when their group was retired.

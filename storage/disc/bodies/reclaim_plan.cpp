@@ -35,6 +35,13 @@ void merge_small_files(std::span<const BodyFile> files, std::vector<ReclaimStep>
   }
 }
 
+void purge_old_files(std::span<const BodyFile> files, ReclaimPlan& plan) {
+  int count = 0;
+  for (const BodyFile& file : files)
+    if (file.needs_purge && !file.is_busy && !is_mostly_dead(file) && count++ < kPurgesPerRound)
+      plan.steps.push_back({file.first, file.last, file.live_bytes});
+}
+
 }  // namespace
 
 ReclaimPlan plan_reclaiming(std::span<const BodyFile> files, ReclaimRound round) {
@@ -55,6 +62,7 @@ ReclaimPlan plan_reclaiming(std::span<const BodyFile> files, ReclaimRound round)
   }
   std::stable_partition(plan.steps.begin(), plan.steps.end(), std::mem_fn(&ReclaimStep::deletes));
   if (round != ReclaimRound::cheap) merge_small_files(files, plan.steps);
+  if (round == ReclaimRound::regular) purge_old_files(files, plan);
   return plan;
 }
 

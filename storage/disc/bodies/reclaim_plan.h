@@ -7,13 +7,17 @@
 
 namespace warren::storage {
 
+/// A round purges at most this many files of a family, because other work waits meanwhile.
+inline constexpr int kPurgesPerRound = 2;
+
 struct BodyFile {
   std::uint64_t first{0}, last{0};  ///< the numbers of its bodies
   std::uint64_t bytes{0};
   std::uint64_t live_bytes{0};
   std::uint64_t earlier_live_bytes{0};  ///< in the last regular round
-  bool is_exact{false};  ///< if it has no live bytes, all its bodies are certainly dead
-  bool is_busy{false};   ///< RocksDB is about to move or replace it
+  bool is_exact{false};     ///< if it has no live bytes, all its bodies are certainly dead
+  bool is_busy{false};      ///< RocksDB is about to move or replace it
+  bool needs_purge{false};  ///< it is old, and may have dead bodies
 };
 
 enum class ReclaimRound {
