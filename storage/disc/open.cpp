@@ -89,7 +89,8 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   const std::size_t replay_buffer = replay_buffer_bytes(options);
   auto open = std::make_shared<OpenDatabase>(std::move(*lock), options, log);
   if (auto loaded = open->lost->load(); !loaded) return loaded.error();
-  open->copies->restore_all();
+  constexpr std::uint64_t kDeferredTableBytes = 4 << 20;  // The start must not take longer with every gigabyte.
+  open->copies->restore_all(kDeferredTableBytes);
   auto* machine = env != nullptr ? env : rocksdb::Env::Default();
   open->scrub = std::make_shared<TableScrub>(
       TableScrub::Links{options.path, *machine, *open->lost, *open->copies, *open->body_users, open->health, log},
@@ -105,7 +106,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   database.listeners.push_back(open->copies);
   database.listeners.push_back(open->stall_watch);
   database.info_log = std::make_shared<RocksLog>(log);
-  auto files = machine->GetFileSystem();
+  auto files = with_deferred_restores(machine->GetFileSystem(), open->copies);
   if (open->room) files = std::make_shared<SpaceAwareFileSystem>(std::move(files), open->room);
   open->log_files = std::make_shared<LogFiles>(std::move(files), options.path, options.spare_logs_max, open->room);
   open->log_files->set_last_number(scan->last_number);
@@ -136,7 +137,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   if (replay_buffer != write_buffer) restore_write_buffers(*open, write_buffer, log);
   if (const std::string noted = noted_damage(options.path); !noted.empty()) {
     log.warning(LogArea::storage, "the store was found damaged ({}): reading all of it", noted);
-    if (auto sound = check_tables(*db, machine, log); !sound) return sound.error();
+    if (auto sound = check_tables(*db, open->env.get(), log); !sound) return sound.error();
     if (auto forgotten = forget_damage(options.path); !forgotten) return forgotten.error();
     log.warning(LogArea::storage, "no damage found on disc any more: memory or the way to the disc may be faulty");
   }

@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <utility>
 #include <vector>
 
 #include "storage/disc/lost_ranges.h"
@@ -21,12 +22,36 @@ bool is_present(const std::string& path) {
   return std::filesystem::exists(path, failed);
 }
 
+class RestoringFileSystem final : public rocksdb::FileSystemWrapper {
+ public:
+  RestoringFileSystem(const std::shared_ptr<rocksdb::FileSystem>& files,
+                      std::shared_ptr<SafetyCopies> copies)
+      : FileSystemWrapper(files), copies_(std::move(copies)) {}
+
+  const char* Name() const override { return "warren.restoring_files"; }
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& name,
+                                        const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* result,
+                                        rocksdb::IODebugContext* debug) override {
+    copies_->restore_deferred(name);
+    return target()->NewRandomAccessFile(name, options, result, debug);
+  }
+
+ private:
+  std::shared_ptr<SafetyCopies> copies_;
+};
+
 }  // namespace
+
+std::shared_ptr<rocksdb::FileSystem> with_deferred_restores(
+    const std::shared_ptr<rocksdb::FileSystem>& files, std::shared_ptr<SafetyCopies> copies) {
+  return std::make_shared<RestoringFileSystem>(files, std::move(copies));
+}
 
 SafetyCopies::SafetyCopies(const DiscOptions& options, Logger& log)
     : directory_(options.path), vital_group_(options.vital_group), room_(options.room), log_(log) {}
 
-void SafetyCopies::restore_all() {
+void SafetyCopies::restore_all(std::uint64_t deferred_bytes) {
   std::vector<std::string> names;
   std::error_code failed;
   for (std::filesystem::directory_iterator at(directory_, failed), end; !failed && at != end;
@@ -37,11 +62,19 @@ void SafetyCopies::restore_all() {
     if (!is_present(path)) {
       SafetyCopy::remove(path);
     } else if (name.ends_with(".sst")) {
-      restore_table(path);
+      if (std::filesystem::file_size(path, failed) > deferred_bytes)
+        deferred_.insert(name);
+      else
+        restore_table(path);
     } else if (name.starts_with("MANIFEST-")) {
       restore_manifest(name);
     }
   }
+}
+
+void SafetyCopies::restore_deferred(const std::string& path) {
+  const std::lock_guard lock(deferred_mutex_);
+  if (deferred_.erase(std::filesystem::path(path).filename().string()) != 0) restore_table(path);
 }
 
 bool SafetyCopies::restore_table(const std::string& path) {

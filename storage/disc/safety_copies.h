@@ -2,13 +2,16 @@
 // Keeps a second copy of the vital bytes of a store's files, and writes them back into a damaged
 // file. Owner: the open database. Any thread may call.
 
+#include <rocksdb/file_system.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/status.h>
 
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/log.h"
@@ -24,8 +27,11 @@ class SafetyCopies final : public rocksdb::EventListener {
   SafetyCopies(const DiscOptions& options, Logger& log);
 
   /// Restores all files, and deletes the copies of files that are gone.
-  /// Requires: the database is not open yet.
-  void restore_all();
+  /// Tables above `deferred_bytes` are left to restore_deferred(). Requires: the database is not
+  /// open yet.
+  void restore_all(std::uint64_t deferred_bytes = UINT64_MAX);
+  /// Restores a table that restore_all() has left out. Only the first call for a table reads it.
+  void restore_deferred(const std::string& path);
   /// Returns whether the table was damaged and its vital bytes have been restored.
   bool restore_table(const std::string& path);
   /// Does the same for the table that `status` names. Returns whether the read should be retried.
@@ -54,6 +60,12 @@ class SafetyCopies final : public rocksdb::EventListener {
   const std::shared_ptr<Room> room_;  // may be null
   Logger& log_;
   std::atomic<std::uint64_t> restored_{0};
+  std::mutex deferred_mutex_;  // held during a comparison, so that no other thread reads that table
+  std::set<std::string> deferred_;  // file names
 };
+
+/// Returns a file system that calls restore_deferred() before it opens a table.
+std::shared_ptr<rocksdb::FileSystem> with_deferred_restores(
+    const std::shared_ptr<rocksdb::FileSystem>& files, std::shared_ptr<SafetyCopies> copies);
 
 }  // namespace warren::storage

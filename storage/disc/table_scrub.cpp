@@ -61,8 +61,11 @@ void TableScrub::run(rocksdb::DB& db, std::function<void()> flush) {
   state_.checked_ms = counted_from_ms_;
   thread_ = std::thread([this, known] {
     if (!known && interval_.count() > 0) save_times();
-    for (const auto& table : tables())  // tables of an earlier release have no copies yet
-      if (!stopping_) links_.copies.protect_table(table_path(table));
+    for (const auto& table : tables()) {
+      if (stopping_) break;
+      links_.copies.restore_deferred(table_path(table));
+      links_.copies.protect_table(table_path(table));  // an earlier release made no copies
+    }
     work();
   });
 }

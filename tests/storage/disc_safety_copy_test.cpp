@@ -78,6 +78,19 @@ TEST_F(DiscSafetyCopyTest, EveryBitOutsideTheMessagesIsRestored) {
   }
 }
 
+TEST_F(DiscSafetyCopyTest, ALargeTableIsRestoredBeforeItsFirstUse) {
+  auto store = open_with_copies(dir_.store());
+  for (std::uint64_t index = 2; index < 150; ++index)
+    ASSERT_TRUE(store->write(one_entry(kQueue, index, message()), Durability::buffered));
+  fill(*store, "vote");
+  store.reset();
+  for (const std::string& table : files(dir_.store(), ".sst"))
+    if (const std::size_t size = content(table).size(); size > 4U << 20) flip(table, size - 1);
+  store = open_with_copies(dir_.store());
+  EXPECT_TRUE(store != nullptr && holds(*store, "vote"));
+  EXPECT_TRUE(log_.has("restored"));
+}
+
 TEST_F(DiscSafetyCopyTest, VitalLogThatReplacedTheFirstOneIsRestored) {
   auto store = open_with_copies(dir_.store());
   order_bodies_by_arrival(*store);
