@@ -86,6 +86,8 @@
   FLAG(shared_bodies, stable,                                                                      \
        "a message body that many durable queues get is sent and stored once")                      \
   FLAG(standby, stable, "another cluster may copy this one, or this one another")                  \
+  FLAG(stream_compaction, stable,                                                                  \
+       "a stream drops replaced offsets from its log, and merges the blocks of its index")         \
   FLAG(stream_protocol, stable,                                                                    \
        "streams may hold the entries, publishing ids and offsets of the stream protocol")          \
   FLAG(stream_queue, required, "queues of type stream")                                            \

@@ -90,10 +90,11 @@ void Group::compact(Keep keep) {
 void Group::set_floor(Index upto) {
   if (durable_live_) upto = durable_live_->floor(upto);
   const auto some = durable_live_ ? durable_live_->some : nullptr;
-  if (!some || some->back() <= upto) return context_.store.set_floor(record_.log_uid, {upto, some});
+  const auto set = durable_live_ ? durable_live_->set : nullptr;
+  if (!some || some->back() <= upto) return context_.store.set_floor(record_.log_uid, {upto, some, set});
   auto end = std::upper_bound(some->begin(), some->end(), upto);
   auto live = std::make_shared<const std::vector<Index>>(some->begin(), end);
-  context_.store.set_floor(record_.log_uid, {upto, std::move(live)});
+  context_.store.set_floor(record_.log_uid, {upto, std::move(live), set});
 }
 
 void Group::stage(raft::ChunkOrder& order, Turn& turn) {

@@ -93,6 +93,7 @@ void KeptLog::count(Group& group, Index checkpoint, const LiveEntries* live) {
   Index index = state_->first;
   for (auto size = state_->sizes.begin(); size != state_->sizes.end() && index <= last;
        ++size, ++index) {
+    if (live != nullptr && live->set && live->set->next(index) == index) continue;
     while (next_live != some.end() && *next_live < index) ++next_live;
     if (next_live == some.end() || *next_live != index) bytes += *size;
   }

@@ -297,7 +297,8 @@ Result<void> erase_orphans(storage::Store& store, const std::vector<storage::Gro
 }
 
 raft::Index LiveEntries::next(raft::Index index) const {
-  const raft::Index in_range = std::max(index, from) <= to ? std::max(index, from) : 0;
+  raft::Index in_range = std::max(index, from) <= to ? std::max(index, from) : 0;
+  if (const raft::Index in_set = set ? set->next(index) : 0; in_set != 0) in_range = std::min(in_range, in_set);
   if (!some) return in_range;
   const auto at = std::lower_bound(some->begin(), some->end(), index);
   if (at == some->end()) return in_range;
@@ -310,7 +311,7 @@ std::shared_ptr<const LiveEntries> live_entries(const StateMachine& machine, raf
   if (some.empty() && from > applied) return nullptr;
   LiveEntries live;
   if (!some.empty()) live.some = std::make_shared<const std::vector<raft::Index>>(std::move(some));
-  if (from <= applied) live.from = from, live.to = applied;
+  if (from <= applied) live.from = from, live.to = applied, live.set = machine.live_set();
   return std::make_shared<const LiveEntries>(std::move(live));
 }
 

@@ -138,13 +138,14 @@ Result<void> erase_orphans(storage::Store& store, const std::vector<storage::Gro
 Result<void> erase_rows(const storage::Store& store, storage::GroupUid uid,
                         storage::WriteBatch& batch);
 
-/// The applied entries that a machine still reads: some, and all of [from, to].
+/// The applied entries that a machine still reads: some, a set, and all of [from, to].
 struct LiveEntries {
   std::shared_ptr<const std::vector<raft::Index>> some{};  ///< ascending; null = none
   raft::Index from{1}, to{0};
+  std::shared_ptr<const IndexSet> set{};  ///< null = none
   /// The first at or behind `index`; 0 = none.
   raft::Index next(raft::Index index) const;
-  std::uint64_t count() const { return (some ? some->size() : 0) + (to + 1 - from); }
+  std::uint64_t count() const { return (some ? some->size() : 0) + (set ? set->count(0, from - 1) : 0) + (to + 1 - from); }
   /// The last entry that may go, up to `upto`.
   raft::Index floor(raft::Index upto) const { return to == 0 ? upto : std::min(upto, from - 1); }
 };

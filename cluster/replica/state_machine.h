@@ -2,11 +2,13 @@
 // What can be replicated: a state machine and its rows on disc. Implemented by the metadata
 // catalogue and by the ledger of a queue; run by cluster/replica on the group's owner.
 
+#include "base/index_set.h"
 #include "base/result.h"
 #include "cluster/raft/config.h"
 #include "cluster/raft/types.h"
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -70,6 +72,8 @@ class StateMachine {
   /// Every entry from this one on is needed, too: for a machine whose log is what it keeps.
   virtual raft::Index live_from() const { return kNone; }
   static constexpr raft::Index kNone = ~raft::Index{0};
+  /// The entries before live_from() that such a machine needs, which are too many for live(). It may be null.
+  virtual std::shared_ptr<const IndexSet> live_set() const { return nullptr; }
   /// Forgets everything and becomes what the rows say; they stand at `index`.
   /// Errors: corruption when the rows contradict each other.
   virtual Result<void> restore(const RowSource& rows, raft::Index index) = 0;

@@ -13,6 +13,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       const auto again = decode_cut(encode_cut(*first));
       FUZZ_CHECK(again && *again == *first);
     }
+    if (const auto through = decode_release(record)) {
+      const auto again = decode_release(encode_release(*through));
+      FUZZ_CHECK(again && *again == *through);
+    }
     const auto sent = decode_offset_origin(record);
     if (const auto stored = decode_tracking(sent ? sent->record : record)) {
       const std::string plain = encode_tracking(*stored);

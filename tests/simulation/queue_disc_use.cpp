@@ -18,7 +18,7 @@ std::uint64_t Queues::DiscUse::kept_bytes(Host& host, QueueUid uid) {
   const auto record = replica::decode_record(**row);
   if (!record || record->base.index != core.applied_index()) return 0;
   const replica::StateMachine& machine = *host.replica->machine(uid);
-  const std::vector<raft::Index> live = machine.live();
+  const auto live = replica::live_entries(machine, record->base.index);
   const raft::Index end = std::min(record->base.index + 1, machine.live_from());
   const storage::Floor floor = host.disc.floor_of(record->log_uid);
   const auto rows = host.disc.scan(storage::Keyspace::log, storage::log_key(record->log_uid, 0),
@@ -26,9 +26,8 @@ std::uint64_t Queues::DiscUse::kept_bytes(Host& host, QueueUid uid) {
   std::uint64_t bytes = 0;
   for (; rows && (*rows)->valid(); (*rows)->next()) {
     const auto index = load_be<raft::Index>((*rows)->key().data() + sizeof(storage::GroupUid));
-    const bool may_vanish = index <= floor.checkpoint &&
-                            !(floor.live && std::ranges::binary_search(*floor.live, index));
-    if (!may_vanish && !std::ranges::binary_search(live, index)) bytes += (*rows)->value().size();
+    if (!floor.is_dead(index) && !(live && live->next(index) == index))
+      bytes += (*rows)->value().size();
   }
   return bytes;
 }

@@ -38,6 +38,7 @@ class WatchedMachine final : public replica::StateMachine {
   void checkpoint(replica::RowSink& rows) override { machine_->checkpoint(rows); }
   std::vector<raft::Index> live() const override { return machine_->live(); }
   raft::Index live_from() const override { return machine_->live_from(); }
+  std::shared_ptr<const IndexSet> live_set() const override { return machine_->live_set(); }
   bool passes(const raft::Slice& entry) const override { return machine_->passes(entry); }
   void on_rest() override {
     ++rests_;

@@ -106,16 +106,16 @@ class StreamContents final : public ContentsSource {
   Result<LogIndex> search(Position p) const {
     if (index_->last_first() != 0 && p >= index_->last_first()) return index_->last_entry();
     LogIndex low = index_->entry_for(p);
-    for (LogIndex high = low == 0 ? 0 : index_->end_of_block(low); low < high;) {
-      const LogIndex middle = high - (high - low) / 2;
+    for (LogIndex end = index_->end_of_block(low) + 1;;) {
+      const LogIndex middle = index_->chunks().between(low, end);
+      if (middle == low) return low;
       const auto run = chunk_at(middle);
       if (!run) return run.error();
       if (run->count != 0 && run->first <= p)
         low = middle;
       else
-        high = middle - 1;
+        end = middle;
     }
-    return low;
   }
 
   const std::shared_ptr<const StreamIndex> index_;

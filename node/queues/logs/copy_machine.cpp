@@ -108,7 +108,7 @@ Result<void> CopyMachine::restore(const replica::RowSource& stored, raft::Index 
   owner_.on_applied(queue_.uid());
   auto read = rows.each([&](std::string_view key, std::string_view) -> Result<void> {
     if (key == broker::codec::head_key()) has_queue_head_ = true;
-    if (broker::StreamIndex::is_head_key(key)) become_stream();
+    if (broker::is_stream_head_key(key)) become_stream();
     return {};
   });
   if (!read) return read;

@@ -35,6 +35,7 @@ class CopyMachine final : public replica::StateMachine {
   void checkpoint(replica::RowSink& rows) override;
   std::vector<raft::Index> live() const override { return machine().live(); }
   raft::Index live_from() const override { return machine().live_from(); }
+  std::shared_ptr<const IndexSet> live_set() const override { return machine().live_set(); }
   Result<void> restore(const replica::RowSource& stored, raft::Index index) override;
   void on_leadership(const replica::Leadership& now) override { queue_.on_leadership(now); }
   void on_rest() override { machine().on_rest(); }

@@ -82,6 +82,16 @@ class QueueGroups::Log final : public broker::QueueLog {
       takes_roster_ = takes_marks() && all_.owner_->catalogue().has_flag(Feature::consumer_grace);
     return shared_ && takes_roster_;
   }
+  std::optional<broker::LogIndex> releasable() const override {
+    if (is_handing_over() || !all_.owner_->catalogue().has_flag(Feature::stream_compaction))
+      return std::nullopt;
+    const raft::Core& core = *all_.replica_->core(uid_);
+    raft::Index stored = std::min(core.applied_index(), core.durable_index());
+    for (const raft::NodeId member : core.config().members())
+      if (const raft::Progress* progress = core.progress(member))
+        stored = std::min(stored, progress->match());
+    return stored;
+  }
   /// A leader that gives up its vote steps down when that change is committed.
   bool is_handing_over() const override {
     const raft::Core* core = all_.replica_->core(uid_);

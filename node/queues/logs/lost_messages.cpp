@@ -56,15 +56,19 @@ std::vector<LostMessages> lost_in_queue(const broker::Ledger& ledger,
 std::vector<LostMessages> lost_in_stream(const broker::StreamIndex& stream,
                                          std::span<const raft::Index> entries,
                                          const broker::FetchEntry& fetch) {
-  constexpr raft::Index kLookBack = 16;  // entries without messages between two chunks
+  constexpr int kLookBack = 16;  // chunks that an earlier repair has replaced
   std::vector<LostMessages> lost;
   for (std::size_t at = 0; at < entries.size(); ++at) {
     const raft::Index first = entries[at];
-    while (at + 1 < entries.size() && entries[at + 1] == entries[at] + 1) ++at;
+    while (at + 1 < entries.size() &&
+           entries[at + 1] <= std::max(entries[at] + 1, stream.following(entries[at])))
+      ++at;
     std::optional<broker::Position> from;
     if (first <= stream.first_entry()) from = stream.first();
-    for (raft::Index back = 1; !from && back <= kLookBack && back < first; ++back)
-      if (const auto chunk = chunk_at(first - back, fetch)) from = chunk->end();
+    raft::Index before = stream.chunks().previous(first);
+    for (int n = 0; !from && n < kLookBack && before != 0;
+         ++n, before = stream.chunks().previous(before))
+      if (const auto chunk = chunk_at(before, fetch)) from = chunk->end();
     broker::Position end = stream.next();  // 0: unknown, since positions begin at 1
     if (const raft::Index next = stream.following(entries[at]); next != 0) {
       const auto chunk = chunk_at(next, fetch);

@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t kHead = 2;  // version and kind
 constexpr Position kPositionLimit = Position{1} << 48;
 enum ChunkFlags : std::uint8_t { kSegment = 1, kHeldBack = 2, kInOutbox = 4, kHasStep = 8 };
-constexpr char kFollowKind = 67;
+constexpr char kFollowKind = 67, kReleaseKind = 69;
 /// The format of the messages after the header.
 constexpr std::uint8_t kRecords = 0;
 
@@ -36,6 +36,7 @@ StreamRecord stream_record(std::string_view record) {
   if (record[1] == static_cast<char>(Tracked::sequence)) return StreamRecord::sequence;
   if (record[1] == static_cast<char>(Tracked::fence)) return StreamRecord::fence;
   if (record[1] == kFollowKind) return StreamRecord::follow;
+  if (record[1] == kReleaseKind) return StreamRecord::release;
   return record[1] == static_cast<char>(codec::Kind::cut) ? StreamRecord::cut : StreamRecord::none;
 }
 
@@ -97,6 +98,20 @@ Result<Position> decode_cut(std::string_view record) {
   const Position first = take_varint(in);
   if (!in.ok() || !in.at_end() || first == 0 || first >= kPositionLimit) return damaged("cut");
   return first;
+}
+
+std::string encode_release(LogIndex through) {
+  std::string out{static_cast<char>(codec::kVersion), kReleaseKind};
+  put_varint(out, through);
+  return out;
+}
+
+Result<LogIndex> decode_release(std::string_view record) {
+  if (stream_record(record) != StreamRecord::release) return damaged("release");
+  ByteReader in(record.substr(kHead));
+  const LogIndex through = take_varint(in);
+  if (!in.ok() || !in.at_end()) return damaged("release");
+  return through;
 }
 
 std::string encode_follow_record(std::string_view step) {

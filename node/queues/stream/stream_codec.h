@@ -40,6 +40,11 @@ std::string encode_cut(Position first);
 /// Errors: corruption.
 Result<Position> decode_cut(std::string_view record);
 
+/// Encodes a release, which says that every member has stored the log up to `through`.
+std::string encode_release(LogIndex through);
+/// Errors: corruption.
+Result<LogIndex> decode_release(std::string_view record);
+
 /// The values are the kinds of the log records. They must differ from every codec::Kind.
 enum class Tracked : std::uint8_t { offset = 64, sequence = 65, fence = 66 };
 /// Encodes a stored offset of the stream protocol, a publishing id that a load has brought, or the
@@ -52,7 +57,16 @@ Result<StoredOffset> decode_tracking(std::string_view record);
 std::string encode_follow_record(std::string_view step);
 std::string_view step_of_follow_record(std::string_view record);
 
-enum class StreamRecord : std::uint8_t { none, chunk, cut, offset, sequence, fence, follow };
+enum class StreamRecord : std::uint8_t {
+  none,
+  chunk,
+  cut,
+  offset,
+  sequence,
+  fence,
+  follow,
+  release
+};
 /// Classifies a log record. `none` means that it is not a stream record.
 StreamRecord stream_record(std::string_view record);
 

@@ -1,6 +1,7 @@
 #include "node/queues/stream/stream_index.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 
 #include "base/assert.h"
@@ -11,11 +12,19 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::uint32_t kBlockEntries = 256;
-constexpr std::uint64_t kBlockBytes = 1 << 20;
 constexpr unsigned kRowBits = 8;  // blocks of a row: 256
-constexpr std::uint8_t kVersion = 1;
-constexpr char kBlocks = 'b', kProducers = 'p', kHead = 's', kTransfers = 't';
+constexpr std::uint8_t kVersion = 1, kReleasedVersion = 2;
+constexpr char kBlocks = 'b', kChunks = 'e', kProducers = 'p', kHead = 's', kTransfers = 't';
+/// A merge aims at this many blocks, and leaves at most twice as many of similar chunks.
+constexpr std::size_t kMergedBlocks = 256;
+/// A merge visits only this many of the newest blocks, which bounds its time.
+constexpr std::size_t kMergeWindow = 2'048;
+
+std::string numbered_row_key(char prefix, std::uint64_t number) {
+  std::string key(1, prefix);
+  ByteWriter(key).u64(number);
+  return key;
+}
 
 /// Reads a number below 2^48, the limit for all numbers in a row.
 std::uint64_t take_number(ByteReader& in) {
@@ -36,8 +45,11 @@ void StreamIndex::add(LogIndex entry, const Chunk& chunk, std::size_t bytes) {
   if (chunk.count == 0) return;  // A stored offset has an origin, but no messages.
   if (chunk.in_outbox) return follow().add_to_outbox(entry, chunk, bytes);
   const bool begins =
-      blocks_.empty() || chunk.segment || blocks_.back().last_entry() + 1 != entry ||
+      blocks_.empty() || chunk.segment || (!released_ && last_entry() + 1 != entry) ||
       blocks_.back().entries >= kBlockEntries || blocks_.back().bytes >= kBlockBytes;
+  if (begins && released_ && (front_ + blocks_.size()) % kMergedBlocks == 0)
+    merge_blocks(blocks_.size() - std::min(blocks_.size(), kMergeWindow));
+  chunks_.add(entry);
   if (begins) blocks_.push_back({entry, chunk.first, chunk.ms, chunk.ms, 0, 0, chunk.segment});
   Block& block = blocks_.back();
   ++block.entries;
@@ -66,6 +78,67 @@ void StreamIndex::cut(Position first) {
     dirty_.insert(front_ >> kRowBits);
     blocks_.pop_front();
   }
+  chunks_.drop_before(first_entry());
+}
+
+void StreamIndex::release(LogIndex through) {
+  if (!released_) {
+    mark_dirty(0);  // All rows change their version.
+    merge_blocks(0);
+  }
+  released_ = std::max(released_.value_or(0), through);
+}
+
+// ---- merging ------------------------------------------------------------------------------------
+
+std::uint8_t StreamIndex::Block::size_class() const {
+  return static_cast<std::uint8_t>(std::bit_width(bytes / entries));
+}
+
+std::uint64_t StreamIndex::Block::weight() const {
+  return bytes + entries * (kBlockBytes / kBlockEntries);
+}
+
+/// Readers reserve memory by the mean size of a block's chunks, so large chunks must not hide among
+/// small ones. A bisection of very large chunks would read too much.
+bool StreamIndex::Block::absorb(const Block& later, std::uint64_t most_weight) {
+  constexpr int kAlwaysMergedClass = 12, kLargestMergedClass = 18;  // below 4 and 256 KiB
+  constexpr int kClassesAboveMean = 2;
+  if (later.segment || weight() + later.weight() > most_weight ||
+      later.entries > UINT32_MAX - entries)
+    return false;
+  Block both = *this;
+  both.last_ms = later.last_ms;
+  both.bytes += later.bytes;
+  both.entries += later.entries;
+  both.peak_class = std::max({peak_class, size_class(), later.peak_class, later.size_class()});
+  if (both.peak_class >
+      std::clamp(both.size_class() + kClassesAboveMean, kAlwaysMergedClass, kLargestMergedClass))
+    return false;
+  *this = both;
+  return true;
+}
+
+/// Merges neighbours among the blocks from blocks_[from] on.
+void StreamIndex::merge_blocks(std::size_t from) {
+  if (blocks_.size() - from <= kMergedBlocks) return;
+  std::uint64_t total = 0;
+  for (std::size_t n = from; n < blocks_.size(); ++n) total += blocks_[n].weight();
+  std::size_t kept = from;
+  for (std::size_t n = from + 1; n < blocks_.size(); ++n) {
+    if (!blocks_[kept].absorb(blocks_[n], total / kMergedBlocks))
+      blocks_[++kept] = blocks_[n];
+    else if (kept + 1 == n)
+      mark_dirty(kept);  // The first merge changes the numbers of all later blocks.
+  }
+  blocks_.resize(kept + 1);
+}
+
+/// Marks the rows of all blocks from blocks_[from] on.
+void StreamIndex::mark_dirty(std::size_t from) {
+  for (std::uint64_t row = (front_ + from) >> kRowBits; row << kRowBits < front_ + blocks_.size();
+       ++row)
+    dirty_.insert(row);
 }
 
 // ---- lookups ------------------------------------------------------------------------------------
@@ -93,17 +166,10 @@ StreamIndex::At StreamIndex::block_of(LogIndex entry) const {
   return behind == blocks_.begin() ? blocks_.end() : std::prev(behind);
 }
 
-LogIndex StreamIndex::following(LogIndex entry) const {
-  const At at = block_of(entry);
-  if (at == blocks_.end()) return first_entry();
-  if (entry < at->last_entry()) return entry + 1;
-  const At next = std::next(at);
-  return next == blocks_.end() ? 0 : next->entry;
-}
-
 LogIndex StreamIndex::end_of_block(LogIndex entry) const {
   const At at = block_of(entry);
-  return at == blocks_.end() ? entry : at->last_entry();
+  if (at == blocks_.end()) return entry;
+  return std::next(at) == blocks_.end() ? last_entry() : std::next(at)->entry - 1;
 }
 
 std::size_t StreamIndex::mean_entry_bytes(LogIndex entry) const {
@@ -113,8 +179,9 @@ std::size_t StreamIndex::mean_entry_bytes(LogIndex entry) const {
 
 std::size_t StreamIndex::memory_bytes() const {
   return sizeof *this + blocks_.size() * sizeof(Block) + segments_.size() * sizeof(Segment) +
-         transfers_.memory_bytes() + offsets_.memory_bytes() + sequences_.memory_bytes() +
-         fences_.memory_bytes() + (follow_ ? follow_->outbox().memory_bytes() : 0);
+         chunks_.memory_bytes() + transfers_.memory_bytes() + offsets_.memory_bytes() +
+         sequences_.memory_bytes() + fences_.memory_bytes() +
+         (follow_ ? follow_->outbox().memory_bytes() : 0);
 }
 
 // ---- checkpoints --------------------------------------------------------------------------------
@@ -124,7 +191,7 @@ std::size_t StreamIndex::memory_bytes() const {
 std::string StreamIndex::row_of(std::uint64_t row) const {
   const std::uint64_t from = std::max(front_, row << kRowBits);
   const std::uint64_t to = std::min(front_ + blocks_.size(), (row + 1) << kRowBits);
-  std::string out(1, static_cast<char>(kVersion));
+  std::string out(1, static_cast<char>(released_ ? kReleasedVersion : kVersion));
   put_varint(out, from);
   put_varint(out, to - from);
   Block before;
@@ -135,6 +202,7 @@ std::string StreamIndex::row_of(std::uint64_t row) const {
                                   static_cast<std::uint64_t>(block.last_ms - block.ms), block.bytes,
                                   std::uint64_t{block.entries}, std::uint64_t{block.segment}})
       put_varint(out, v);
+    if (released_) put_varint(out, block.peak_class);
     before = block;
   }
   return out;
@@ -142,8 +210,9 @@ std::string StreamIndex::row_of(std::uint64_t row) const {
 
 StreamIndex::Rows StreamIndex::changed_rows() {
   Rows rows;
-  std::string head(1, static_cast<char>(kVersion));
+  std::string head(1, static_cast<char>(released_ ? kReleasedVersion : kVersion));
   put_varint(head, next_);
+  if (released_) put_varint(head, *released_);
   rows.emplace_back(std::string(1, kHead), std::move(head));
   if (!producers_.empty()) rows.emplace_back(std::string(1, kProducers), producers_.encode());
   if (transfers_.take_changed()) rows.emplace_back(std::string(1, kTransfers), transfers_.encode());
@@ -152,11 +221,14 @@ StreamIndex::Rows StreamIndex::changed_rows() {
   fences_.add_changed_rows(rows);
   if (follow_) follow_->add_changed_rows(rows);
   for (const std::uint64_t row : std::exchange(dirty_, {})) {
-    std::string key(1, kBlocks);
-    ByteWriter(key).u64(row);
-    const bool any = ((row + 1) << kRowBits) > front_ && !blocks_.empty();
-    rows.emplace_back(std::move(key), any ? std::optional(row_of(row)) : std::nullopt);
+    const bool any = std::max(front_, row << kRowBits) <
+                     std::min(front_ + blocks_.size(), (row + 1) << kRowBits);
+    rows.emplace_back(numbered_row_key(kBlocks, row),
+                      any ? std::optional(row_of(row)) : std::nullopt);
   }
+  if (released_)
+    for (auto& [row, value] : chunks_.changed_rows())
+      rows.emplace_back(numbered_row_key(kChunks, row), std::move(value));
   return rows;
 }
 
@@ -167,20 +239,34 @@ Result<void> StreamIndex::restore(std::string_view key, std::string_view value) 
   if (sequences_.owns(key)) return sequences_.restore(key, value);
   if (fences_.owns(key)) return fences_.restore(key, value);
   if (FollowIndex::owns(key)) return follow().restore(key, value);
+  if (key.size() == 9 && key.front() == kChunks)
+    return chunks_.restore(load_be<std::uint64_t>(&key[1]), value) ? Result<void>{} : damaged();
   ByteReader in(value);
-  if (in.u8() != kVersion)
+  const std::uint8_t version = in.u8();
+  if (version != kVersion && version != kReleasedVersion)
     return make_error(Errc::unsupported, "stream checkpoint: a row of an unknown version");
-  if (key.size() == 1 && key.front() == kHead) {
+  if (version == kReleasedVersion && blocks_.empty()) released_ = released_.value_or(0);
+  if (released_.has_value() != (version == kReleasedVersion)) return damaged();
+  if (is_stream_head_key(key)) {
     next_ = take_number(in);
+    if (released_) released_ = take_number(in);
     return in.ok() && in.at_end() && next_ != 0 ? Result<void>{} : damaged();
   }
   if (key.size() != 9 || key.front() != kBlocks) return damaged();
+  return restore_blocks(value.substr(1));
+}
+
+Result<void> StreamIndex::restore_blocks(std::string_view value) {
+  ByteReader in(value);
   const std::uint64_t from = take_number(in);
   const std::uint64_t count = take_number(in);
   if (!in.ok() || count == 0 || count > (1U << kRowBits) ||
       (!blocks_.empty() && from != front_ + blocks_.size()))
     return damaged();
-  if (blocks_.empty()) front_ = from;
+  if (blocks_.empty()) {
+    front_ = from;
+    chunks_ = {};  // Its rows come after those of the blocks.
+  }
   Block block;
   for (std::uint64_t i = 0; i < count; ++i) {
     block.entry += take_number(in);
@@ -190,13 +276,16 @@ Result<void> StreamIndex::restore(std::string_view key, std::string_view value) 
     block.bytes = take_number(in);
     block.entries = static_cast<std::uint32_t>(take_number(in));
     block.segment = take_number(in) != 0;
-    const bool behind = blocks_.empty() || (blocks_.back().last_entry() < block.entry &&
-                                            blocks_.back().first < block.first);
+    if (released_) block.peak_class = static_cast<std::uint8_t>(take_number(in));
+    const bool behind =
+        blocks_.empty() || (blocks_.back().entry + blocks_.back().entries <= block.entry &&
+                            blocks_.back().first < block.first);
     if (!in.ok() || !behind || block.entry == 0 || block.entries == 0 ||
-        block.entries > kBlockEntries)
+        (!released_ && block.entries > kBlockEntries))
       return damaged();
     blocks_.push_back(block);
     count_in(block);
+    if (!released_) chunks_.add(block.entry, block.entries);
   }
   return in.at_end() ? Result<void>{} : damaged();
 }
@@ -208,9 +297,12 @@ void StreamIndex::count_in(const Block& block) {
   bytes_ += block.bytes;
 }
 
-bool StreamIndex::is_head_key(std::string_view key) { return key == std::string_view(&kHead, 1); }
+bool is_stream_head_key(std::string_view key) { return key == std::string_view(&kHead, 1); }
 
 Result<void> StreamIndex::restored() {
+  std::uint64_t entries = 0;
+  for (const Block& block : blocks_) entries += block.entries;
+  if (following(0) != first_entry() || chunks_.count(0, last_entry()) != entries) return damaged();
   return blocks_.empty() || blocks_.back().first < next_ ? Result<void>{} : damaged();
 }
 
@@ -221,7 +313,7 @@ void StreamIndex::check_invariants() const {
     bytes += block.bytes;
     WARREN_ASSERT(block.entries != 0 && block.ms <= block.last_ms && block.first < next_);
     if (i == 0) continue;
-    WARREN_ASSERT(blocks_[i - 1].last_entry() < block.entry && blocks_[i - 1].first < block.first);
+    WARREN_ASSERT(blocks_[i - 1].entry < block.entry && blocks_[i - 1].first < block.first);
   }
   WARREN_ASSERT(bytes == bytes_ && segments_.empty() == blocks_.empty());
 }

@@ -79,14 +79,24 @@ QueueStats StreamQueue::stats() const {
 Peeked StreamQueue::look(Position from, const std::function<void(const Delivery&)>& show) {
   if (over() || readers_.has_failed()) return Peeked::none;
   from = std::max(from, index_->first());
-  for (LogIndex entry = index_->entry_for(from); entry != 0 && entry <= durable_;
-       entry = index_->following(entry)) {
-    const CachedChunk* chunk = readers_.cache().find(entry);
+  if (from >= index_->next()) return Peeked::none;
+  if (from != look_.from) look_ = {from, from > look_.from ? look_.passed : 0};
+  for (LogIndex passed = std::max(look_.passed, index_->entry_for(from) - 1);;) {
+    const LogIndex entry = index_->following(passed);
+    if (entry == 0 || entry > durable_) return Peeked::none;
+    // The next message of a listing is usually in the next chunk.
+    const bool is_cached = readers_.cache().find(entry) != nullptr;
+    const LogIndex probe = is_cached ? entry : look_.search.probe(*index_, entry);
+    const CachedChunk* chunk = readers_.cache().find(probe);
     readers_.cache().set_spared(chunk == nullptr);
     if (chunk == nullptr) {
-      ask_log(entry);
+      ask_log(probe);
       return Peeked::reading;
     }
+    const bool is_early = chunk->count != 0 && chunk->end() <= from;
+    if (!look_.search.advances_to(*index_, {entry, probe, durable_}, is_early)) continue;
+    passed = probe;
+    if (is_early) look_.passed = probe;
     if (chunk->end() <= from) continue;
     Delivery delivery;
     ChunkWalk walk(*chunk, std::max(from, chunk->first));
@@ -94,7 +104,6 @@ Peeked StreamQueue::look(Position from, const std::function<void(const Delivery&
     show(delivery);
     return Peeked::shown;
   }
-  return Peeked::none;
 }
 
 std::vector<ConsumerInfo> StreamQueue::consumers() const {

@@ -26,6 +26,11 @@ void StreamMachine::apply(const replica::Command& command) {
     const auto first = decode_cut(record);
     return first ? index_->cut(*first) : unreadable_(first.error());
   }
+  if (kind == StreamRecord::release) {
+    const auto through = decode_release(record);
+    if (!through) return unreadable_(through.error());
+    return index_->release(std::min(*through, command.index - 1));
+  }
   if (kind == StreamRecord::follow) return follow(step_of_follow_record(record), command.index);
   if (kind != StreamRecord::none && kind != StreamRecord::chunk) {
     const auto stored = decode_tracking(record);
@@ -57,10 +62,16 @@ void StreamMachine::follow(std::string_view step, LogIndex entry) {
 
 raft::Index StreamMachine::live_from() const {
   const LogIndex first = index_->first_entry();
+  const LogIndex from = first == 0 ? kNone : std::max(first, index_->released().value_or(0) + 1);
   const FollowIndex* migrated = index_->find_follow();
-  if (migrated == nullptr || migrated->waiting() == 0) return first == 0 ? kNone : first;
-  const LogIndex waiting = migrated->outbox().first_entry();
-  return first == 0 ? waiting : std::min(first, waiting);
+  if (migrated == nullptr || migrated->waiting() == 0) return from;
+  return std::min(from, migrated->outbox().first_entry());
+}
+
+std::shared_ptr<const IndexSet> StreamMachine::live_set() const {
+  if (index_->first_entry() == 0 || index_->released().value_or(0) < index_->first_entry())
+    return nullptr;
+  return std::make_shared<const IndexSet>(index_->chunks());
 }
 
 void StreamMachine::track(StreamRecord kind, std::string_view reference,

@@ -1,6 +1,6 @@
 #pragma once
-// The state machine of a stream on each member of its group: an index over a log that is never
-// compacted, only truncated at its old end. Owner: the group's ReplicaNode.
+// The state machine of a stream on each member of its group: an index over a log whose chunks stay
+// until retention removes them. Owner: the group's ReplicaNode.
 
 #include <functional>
 #include <memory>
@@ -30,6 +30,7 @@ class StreamMachine final : public replica::StateMachine {
   void checkpoint(replica::RowSink& rows) override;
   std::vector<raft::Index> live() const override { return {}; }
   raft::Index live_from() const override;
+  std::shared_ptr<const IndexSet> live_set() const override;
   Result<void> restore(const replica::RowSource& rows, raft::Index index) override;
 
   const std::shared_ptr<StreamIndex>& index() const { return index_; }

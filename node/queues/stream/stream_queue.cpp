@@ -148,6 +148,7 @@ Millis StreamQueue::ms_until_too_old(const StreamIndex::Segment& segment) const 
 
 /// Applies retention. Only whole segments are dropped, and never the last one.
 void StreamQueue::drop_old() {
+  last_ = removals_.release.append_if_due(*index_, log_, durable_).value_or(last_);
   if (follower_ && follower_->suspends_retention()) return;
   const auto& segments = index_->segments();
   std::uint64_t bytes = index_->bytes();
@@ -159,9 +160,9 @@ void StreamQueue::drop_old() {
     if (long_enough && young) break;
     bytes -= segments[gone].bytes;
   }
-  if (gone == 0 || segments[gone].first <= cut_) return;
-  cut_ = segments[gone].first;
-  last_ = log_.append_lazy(encode_cut(cut_));
+  if (gone == 0 || segments[gone].first <= removals_.cut) return;
+  removals_.cut = segments[gone].first;
+  last_ = log_.append_lazy(encode_cut(removals_.cut));
 }
 
 void StreamQueue::apply_settings(QueueSettings settings) {
@@ -353,6 +354,8 @@ void StreamQueue::want_timer() {
     return host_.want_timer(*this, requests_.groups.next_due(now));
   if (follower_ && follower_->has_outgoing())
     return host_.want_timer(*this, now + StreamFollower::kCheckMs);
+  if (removals_.release.is_due(*index_, durable_))
+    return host_.want_timer(*this, now + LogRelease::kRetryMs);
   if (retention_.max_age_ms < 0 || index_->segments().size() < 2) return;
   const Millis due = ms_until_too_old(index_->segments().front());
   constexpr Millis kSoon = 100, kLate = 60'000;

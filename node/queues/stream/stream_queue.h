@@ -15,6 +15,7 @@
 #include "node/queues/stream/consumer_groups.h"
 #include "node/queues/stream/end_waiters.h"
 #include "node/queues/stream/lent_readers.h"
+#include "node/queues/stream/log_release.h"
 #include "node/queues/stream/pack_intake.h"
 #include "node/queues/stream/stream_follower.h"
 #include "node/queues/stream/stream_index.h"
@@ -100,6 +101,17 @@ class StreamQueue final : public ServedQueue {
     Millis wall_ms{0};
     Position first{0}, next{0};
   };
+  /// The removals from the log that this leader has proposed.
+  struct Removals {
+    Position cut{0};
+    LogRelease release;
+  };
+  /// The progress of look(), whose chunks may leave the cache between two calls.
+  struct Look {
+    Position from{0};
+    LogIndex passed{0};
+    ChunkSearch search{};
+  };
   struct Waiting {
     LogIndex entry{0};
     PublishBatchRef batch;
@@ -151,7 +163,8 @@ class StreamQueue final : public ServedQueue {
 
   Position next_;  ///< the position of the next published message
   Newest newest_;
-  Position cut_{0};  ///< the position of the last proposed cut
+  Removals removals_;
+  Look look_;
   LogIndex last_{0}, durable_{0};
   ChunkRing<Waiting, 4> waiting_;
 

@@ -2,6 +2,7 @@
 // One reader of a stream and its place in it. Owned by a StreamReaders.
 
 #include "node/queues/queue/held.h"
+#include "node/queues/stream/chunk_search.h"
 #include "node/queues/stream/chunk_walk.h"
 
 namespace warren::broker {
@@ -25,6 +26,7 @@ struct StreamReader {
   ChunkWalk walk;         ///< over that entry's chunk, while it has messages left
   bool old{false};        ///< the chunk was read from disc
   Position missed_at{0};  ///< `wanted`, when the reader last had to wait for the disc
+  ChunkSearch search{};   ///< for `wanted` and `since`
   /// The entries behind those that have been requested for this reader.
   struct NextRun {
     LogIndex first{0};   ///< 0 if there are none

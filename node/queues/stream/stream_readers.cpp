@@ -102,17 +102,24 @@ StreamReaders::Line* StreamReaders::open_next(StreamReader& reader) {
     if (entry != 0)
       entry = std::max(entry, index_.first_entry());  // Retention may have dropped it.
     if (entry == 0 || entry > last_entry_ || has_failed_) return &lines_.at_end;
-    const CachedChunk* chunk = cache_.open(entry);
+    const LogIndex probe = reader.search.probe(index_, entry);
+    const CachedChunk* chunk = cache_.open(probe);
     reader.old = !cache_.is_new(entry);
     if (chunk == nullptr) {
       reader.entry = entry;
       reader.missed_at = reader.wanted;
-      reader.next_run = {cache_.request(entry, index_, last_entry_, readers_.size()), entry + 1};
-      return &lines_.for_disc[entry];
+      reader.next_run = {
+          cache_.request(probe, index_, probe == entry ? last_entry_ : probe, readers_.size()),
+          entry + 1};
+      return &lines_.for_disc[probe];
     }
+    const bool is_early = chunk->end() <= reader.wanted || chunk->ms < reader.since;
+    if (!reader.search.advances_to(index_, {entry, probe, last_entry_},
+                                   is_early && chunk->count != 0))
+      continue;
     reader.entry = 0;
-    reader.through = entry;
-    if (chunk->end() <= reader.wanted || chunk->ms < reader.since) continue;
+    reader.through = probe;
+    if (is_early) continue;
     reader.since = 0;
     const bool whole = reader.spec.stream_protocol && !reader.spec.again;
     reader.walk = {*chunk, whole ? chunk->first : std::max(chunk->first, reader.wanted), entry};

@@ -6,7 +6,10 @@
 #include <numeric>
 
 #include "cluster/replica/records.h"
+#include "node/queues/logs/copy_machine.h"
 #include "node/queues/references/body_links.h"
+#include "node/queues/stream/entry_pack.h"
+#include "node/queues/stream/offset_origin.h"
 #include "tests/simulation/standby/seeds.h"
 #include "tests/simulation/whole_nodes/operator.h"
 #include "tests/simulation/whole_nodes/process.h"
@@ -296,6 +299,92 @@ TEST(StreamCopiesSetUpTest, AReaderThatRetentionHasOvertakenGoesOnAtTheOldestMes
   site.run_for(1'000);
   EXPECT_EQ(reader.offsets, offsets_between(oldest, site.published));
   EXPECT_EQ(site.take_sent(), 0U);
+}
+
+/// A reader stores its offset many times for each chunk.
+class StreamOffsetsTest : public StreamCopiesTest {
+ protected:
+  void store(std::uint64_t times) {
+    for (; times > 0; --times) {
+      const broker::PublishBatchRef batch(new broker::PublishBatch(nullptr));
+      batch->block = broker::make_carrier(broker::kOffsetRequest,
+                                          broker::encode_offset({"billing", ++stored_}),
+                                          broker::kLogOrigin, 0);
+      const broker::RecordRef record{batch->count++, 0};
+      batch->expect();
+      site_.stream_on(1)->publish(*batch, {&record, 1});
+      batch->answered();
+    }
+    site_.app(1).want_turn();
+    site_.run_for(50);
+  }
+  void publish_and_store() {
+    for (int n = 0; n < 50; ++n) {
+      site_.publish(1, 1, 1);
+      store(world_.prng.below(400));
+    }
+  }
+  storage::GroupUid log_uid(int slot) const {
+    const auto row =
+        site_.machine(slot).disc.get(storage::Keyspace::hard_state, replica::group_key(site_.uid));
+    return replica::decode_record(**row)->log_uid;
+  }
+  void expect_whole_and_small_copies() {
+    Operator(site_).await_whole(site_.machines());
+    site_.run_for(5'000);
+    store(1);
+    site_.run_for(5'000);
+    for (int slot = 0; slot < 3; ++slot) {
+      replica::ReplicaNode& replica = site_.app(slot).group().replica();
+      replica.write_checkpoints([] {});
+      site_.app(slot).want_turn();
+      const EventReader reader(site_, slot);
+      site_.run_for(3'000);
+      EXPECT_EQ(reader.offsets, offsets_between(0, site_.published));
+      const auto index =
+          dynamic_cast<queue_logs::CopyMachine&>(*replica.machine(site_.uid)).stream();
+      EXPECT_EQ(index->offsets().find("billing"), stored_);
+      for (auto entry = index->first_entry(); entry != 0; entry = index->following(entry))
+        ASSERT_TRUE(replica.entry(site_.uid, entry));
+      const storage::Floor floor = site_.machine(slot).disc.floor_of(log_uid(slot));
+      EXPECT_LT(floor.count_live(1, replica.core(site_.uid)->applied_index()), 600U);
+    }
+  }
+
+  std::uint64_t stored_{0};
+};
+
+TEST_F(StreamOffsetsTest, ReplacedOffsetsLeaveEveryDiscAndTheLastSurvivesALossOfPower) {
+  publish_and_store();
+  expect_whole_and_small_copies();
+  for (int n = 0; n < 20; ++n) store(300);
+  site_.run_for(60'000);
+  for (Machine* machine : site_.machines()) machine->kill(true);
+  for (Machine* machine : site_.machines()) machine->start();
+  expect_whole_and_small_copies();
+}
+
+TEST_F(StreamOffsetsTest, AMemberThatWasAwayNeedsNoSnapshotEvenFromANewLeader) {
+  publish_and_store();
+  const storage::GroupUid before = log_uid(2);
+  site_.machine(2).kill();
+  publish_and_store();
+  site_.run_for(1'000);
+  site_.machine(0).kill();
+  site_.machine(2).start();
+  site_.run_for(20'000);
+  site_.machine(0).start();
+  expect_whole_and_small_copies();
+  EXPECT_EQ(log_uid(2), before);
+}
+
+TEST_F(StreamOffsetsTest, ANewCopyGetsTheChunksAndTheLastOffset) {
+  publish_and_store();
+  site_.operations_options.founding_wait_ms = -1;
+  site_.operations_options.replaces_lost_identity = true;
+  site_.machine(2).lose_volume();
+  site_.machine(2).start();
+  expect_whole_and_small_copies();
 }
 
 /// Machine 1 has the clients, and is never killed.

@@ -25,11 +25,20 @@ class StreamTest : public ::testing::Test {
       return records.size();
     }
     LogIndex append_lazy(std::string head) override { return append(std::move(head), {}, nullptr); }
-    void read(LogIndex entry) override { reads.push_back(entry); }
+    void read(LogIndex entry) override {
+      reads.push_back(entry);
+      ++read_count;
+    }
+    std::optional<LogIndex> releasable() const override {
+      if (!stored_by_all) return std::nullopt;
+      return std::min<LogIndex>(*stored_by_all, records.size());
+    }
     void checkpoint(std::vector<std::pair<std::string, std::optional<std::string>>>, LogIndex,
                     std::vector<LogIndex>) override {}
     std::vector<std::string> records;  ///< of entries 1, 2, ...
     std::vector<LogIndex> reads;
+    std::size_t read_count{0};
+    std::optional<LogIndex> stored_by_all;  ///< nothing: the flag stream_compaction is disabled
     bool in_doubt{false}, refuses{false};
   };
 
