@@ -1,5 +1,7 @@
 #include "storage/disc/runs/row_run.h"
 
+#include <rocksdb/perf_level.h>
+
 #include <string>
 
 namespace warren::storage {
@@ -34,6 +36,8 @@ void RowRun::begin(std::string_view key) {
   constexpr std::uint64_t kDeadRowsPerStep = 16;
   const bool has_bodies = rows_ == Rows::bodies;
   if (has_bodies && has_many_new_tables(db_, family_)) return end();
+  // Nothing reads the counters of this thread, and a step would raise a dozen of them.
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
   rocksdb::ReadOptions options;
   options.total_order_seek = true;
   options.fill_cache = !has_bodies;  // A block of entries serves several runs.
