@@ -10,7 +10,7 @@
 namespace warren::replica {
 namespace {
 
-class SplitEntriesTest : public testing::Test, public storage::LogCursor {
+class SplitEntriesTest : public ::testing::Test, public storage::LogCursor {
  protected:
   Result<SplitBytes> read(std::string_view /*key*/) override { return row_; }
 
