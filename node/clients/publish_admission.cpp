@@ -1,10 +1,36 @@
 #include "node/clients/publish_admission.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "node/broker/fairness/fair_admission.h"
 #include "node/broker/memory/client_rooms.h"
+#include "node/broker/quotas/quotas.h"
 
 namespace warren::broker {
+
+WaitReason PublishAdmission::request_body(Broker& broker, const std::string& vhost,
+                                          std::uint64_t bytes, RequestCallback then) {
+  if (broker.alarms().any()) return WaitReason::none;  // request_message() refuses it at once
+  const FlowControl& brakes = broker.flow();
+  FairAdmission& fairness = brakes.fairness();
+  if (brakes.has_room() && fairness.admits_request(vhost, bytes)) return WaitReason::none;
+  if (brakes.waiting_for_room() + fairness.parked_requests(vhost) >= kWaitingRequestsMax)
+    then(false);
+  else
+    fairness.when_request_admitted(vhost, bytes, [repeat = std::move(then)] { repeat(true); });
+  if (!brakes.is_open()) return WaitReason::in_flight;
+  return brakes.turn_has_room() ? WaitReason::fair_share : WaitReason::turn;
+}
+
+WaitReason PublishAdmission::request_message(Broker& broker, const std::string& user,
+                                             const std::string& vhost, RequestCallback then) {
+  if (broker.alarms().any()) return WaitReason::alarm;
+  const bool is_within_rate =
+      !broker.flow().limits_rates() ||
+      broker.clients().quotas().admits_request(user, vhost, std::move(then));
+  return is_within_rate ? WaitReason::none : WaitReason::rate_quota;
+}
 
 void PublishAdmission::note_wait(WaitReason reason) {
   FlowState& state = client_.flow;

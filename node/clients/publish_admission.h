@@ -1,8 +1,11 @@
 #pragma once
-// Decides whether a connection may send more, for every protocol. It asks each brake of the node in
-// turn, and records the reason for a wait.
+// Decides whether a connection of any protocol, or an HTTP request, may publish. It asks each brake
+// of the node in turn, and records the reason for a wait.
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <string>
 
 #include "node/broker/broker.h"
 #include "node/broker/memory/body_room.h"
@@ -77,6 +80,18 @@ class PublishAdmission {
   bool waits_with_body() const;
   /// Call when the connection ends.
   void close();
+
+  // An HTTP request has no connection that could pause, so it is repeated after a wait.
+  static constexpr std::size_t kWaitingRequestsMax = 1'024;
+  /// It is called once for a request that must wait, perhaps at once. The argument is true if the
+  /// request should be repeated, and false if it cannot wait.
+  using RequestCallback = std::function<void(bool)>;
+  /// Ask before the body of a request is parsed.
+  static WaitReason request_body(Broker& broker, const std::string& vhost, std::uint64_t bytes,
+                                 RequestCallback then);
+  /// Ask before the message of a valid request. An alarm refuses it, and `then` is not called.
+  static WaitReason request_message(Broker& broker, const std::string& user,
+                                    const std::string& vhost, RequestCallback then);
 
  private:
   FlowControl& flow() const { return client_.broker().flow(); }

@@ -5,9 +5,8 @@
 #include "base/text.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
-#include "node/broker/fairness/fair_admission.h"
-#include "node/broker/quotas/quotas.h"
 #include "node/clients/message_writer.h"
+#include "node/clients/publish_admission.h"
 #include "node/clients/subscriptions.h"
 #include "node/http/handlers/api_caller.h"
 #include "node/control/message_row.h"
@@ -27,7 +26,6 @@ using access::ResourceKind;
 
 namespace {
 
-constexpr std::size_t kWaitingMax = 1'024;        // publishes that wait for the flow control
 constexpr std::int64_t kGetMax = 10'000;           // messages in one answer
 constexpr std::size_t kGetBytesMax = 64UL << 20;  // and their payloads and properties
 constexpr std::size_t kPropertyGrowth = 8;
@@ -90,39 +88,38 @@ std::string text_of(const json::object& body, const char* key, std::string_view 
   return std::string(value != nullptr && value->is_string() ? std::string_view(value->as_string()) : otherwise);
 }
 
+broker::PublishAdmission::RequestCallback repeat_or_fail(const CallRef& call, int status, const char* error, const char* why) {
+  return [=](bool repeats) {
+    if (!call->answered()) repeats ? publish(call) : call->fail(status, error, why);
+  };
+}
+
 /// If the result is false, the request is repeated in its turn, or is answered with 503.
-bool has_room(const CallRef& call) {
-  broker::FlowControl& flow = call->broker().flow();
-  const std::string vhost(call->at("vhost"));
-  const std::size_t bytes = call->request.body.size();
-  if (call->broker().alarms().any() || (flow.has_room() && flow.fairness().admits_request(vhost, bytes))) return true;
-  if (flow.waiting_for_room() + flow.fairness().parked_requests(vhost) >= kWaitingMax) {
-    call->fail(503, "unavailable", "the node has too many messages in flight; this one was not published");
-    return false;
-  }
-  flow.fairness().when_request_admitted(vhost, bytes, [call] {
-    if (!call->answered()) publish(call);
-  });
-  call->give_up_in_time("the node has too many messages in flight; this one may still arrive");
+bool is_body_admitted(const CallRef& call) {
+  const broker::WaitReason reason = broker::PublishAdmission::request_body(
+      call->broker(), call->at("vhost"), call->request.body.size(),
+      repeat_or_fail(call, 503, "unavailable", "the node has too many messages in flight; this one was not published"));
+  if (reason == broker::WaitReason::none) return true;
+  if (!call->answered()) call->give_up_in_time("the node has too many messages in flight; this one may still arrive");
   return false;
 }
 
-/// If the result is false, the request is repeated in its turn, or is answered with 429.
-bool is_within_rate(const CallRef& call) {
-  if (!call->broker().flow().limits_rates()) return true;
-  return call->broker().clients().quotas().admits_request(call->user.name, call->at("vhost"), [call](bool admitted) {
-    if (call->answered()) return;
-    if (admitted) return publish(call);
-    call->fail(429, "too_many_requests",
-               "the user or the virtual host is over its publish rate limit; the message was not published");
-  });
+/// If the result is false, the request is repeated in its turn, or is answered with 429 or 503.
+bool is_message_admitted(const CallRef& call) {
+  const broker::WaitReason reason = broker::PublishAdmission::request_message(
+      call->broker(), call->user.name, call->at("vhost"),
+      repeat_or_fail(call, 429, "too_many_requests",
+                     "the user or the virtual host is over its publish rate limit; the message was not published"));
+  if (reason == broker::WaitReason::alarm)
+    call->fail(503, "unavailable", "publishing is blocked: " + call->broker().alarms().reason());
+  return reason == broker::WaitReason::none;
 }
 
 }  // namespace
 
 void publish(const CallRef& call) {
   if (auto serves = broker::check_primary(call->broker().catalogue()); !serves) return call->fail(serves.error());
-  if (!has_room(call)) return;
+  if (!is_body_admitted(call)) return;
   json::object body;
   if (!call->read_body(body)) return;
   const std::string exchange = exchange_name(call->at("name"));
@@ -143,7 +140,6 @@ void publish(const CallRef& call) {
   }
   if (payload.size() > broker.options().max_message_size)
     return call->fail(400, "bad_request", "the payload is larger than max_message_size");
-  if (broker.alarms().any()) return call->fail(503, "unavailable", "publishing is blocked: " + broker.alarms().reason());
   amqp::BasicProperties properties;
   if (const auto* given = body.if_contains("properties"); given != nullptr && given->is_object())
     if (auto valid = read_properties(given->as_object(), properties); !valid) return call->fail(valid.error());
@@ -152,7 +148,7 @@ void publish(const CallRef& call) {
     return call->fail(400, "bad_request",
                       fmt::format("the properties do not fit into a frame of {} bytes (frame_max)", frame_max));
   if (broker.vhost(call->at("vhost")) == nullptr) return call->not_found();
-  if (!is_within_rate(call)) return;
+  if (!is_message_admitted(call)) return;
   ApiCaller api(call);
   const auto settled = std::make_shared<Settled>(call);
   broker::MessageWriter writer(api.caller, std::shared_ptr<broker::BatchPublisher>(settled));
