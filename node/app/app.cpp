@@ -225,8 +225,7 @@ void App::check_resources() {
   // The queues of a RAM node take nothing of its disc.
   broker_->alarms().holds().set_headroom(
       identity_.ram ? broker::Headroom() : monitor.disk_headroom(), monitor.memory_headroom());
-  broker_->alarms().bodies().look(used - std::min(used, monitor.memory_alarm_level()),
-                                  broker_->options().max_message_size);
+  broker_->clients().rooms().bodies().set_excess(used - std::min(used, monitor.memory_alarm_level()));
   const auto report = [this](const char* resource, bool active) {
     if (!broker_->alarms().set(settings_.node_name, resource, active)) return false;
     broker_->events().alarm(settings_.node_name, resource, active);

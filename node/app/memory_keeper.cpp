@@ -11,6 +11,7 @@
 #include "node/app/metadata_group.h"
 #include "node/app/resource_monitor.h"
 #include "node/broker/broker.h"
+#include "node/broker/memory/client_rooms.h"
 #include "node/broker/memory/definition_room.h"
 #include "node/broker/publish_holds.h"
 #include "node/net/control_groups.h"
@@ -77,7 +78,8 @@ void MemoryKeeper::relieve(const Parts& parts) {
   const bool is_alarm = links_.monitor.memory_alarm();
   if (std::exchange(in_alarm_, is_alarm) != is_alarm) parts.store.limit_memory(sizes_, is_alarm);
   const bool wants_pages =
-      used > limits_.watermark / 8 * 7 || (is_short && parts.broker.flow().has_waiting_body());
+      used > limits_.watermark / 8 * 7 ||
+      (is_short && parts.broker.clients().rooms().bodies().has_waiting_large_body());
   const Millis now = links_.loop.steady_ms();
   if (!wants_pages || now < return_due_) return;
   return_due_ = now + kBetweenReturnsMs;

@@ -9,8 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "node/broker/partial_message_gate.h"
-
 namespace warren::broker {
 
 class Broker;
@@ -42,9 +40,6 @@ class Alarms {
     return memory_ ? "low on memory" : "low on disk";
   }
 
-  /// While this node's memory is short.
-  PartialMessageGate& bodies() { return bodies_; }
-
   /// The queues whose publishers wait while others go on.
   PublishHolds& holds() const { return *holds_; }
   /// False while no queue is held. The path of a message asks only this.
@@ -58,7 +53,6 @@ class Alarms {
   bool memory_{false}, disk_{false};  // an alarm of this kind blocks the publishers of this node
   bool has_holds_{false};
   std::set<std::pair<std::string, std::string>> active_;
-  PartialMessageGate bodies_;
   const std::unique_ptr<PublishHolds> holds_;
 };
 

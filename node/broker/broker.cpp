@@ -257,6 +257,7 @@ void Broker::alarms_changed() {
 void Broker::check_flow() {
   queues_.release_departures();
   flow_.check();
+  clients_.rooms().bodies().grant_reservations();
 }
 
 void Broker::end_turn() {

@@ -36,8 +36,6 @@ void ClientTable::remove(std::uint64_t id) {
     rooms_->bodies().forget(*removed.mapped());
   }
   rooms_->deliveries().forget(id);
-  broker_.alarms().bodies().forget(id);
-  broker_.flow().end_body(id);
   ++broker_.totals.connections_closed;
 }
 

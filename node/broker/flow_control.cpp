@@ -36,7 +36,6 @@ void FlowControl::set_memory_room(std::uint64_t bytes) {
   set_turn_budget();
   unmeasured_ = 0;
   memory_room_ = bytes;
-  large_bodies_.set_room(memory_share_);
   broker_.pipes().set_memory_room(bytes);
 }
 
@@ -58,27 +57,8 @@ std::uint64_t FlowControl::large_body_limit() const {
   return std::max(left(room, kOverheadMax), room / kCostPerByteMax);
 }
 
-bool FlowControl::admits_body(const Client& client, std::uint64_t missing, std::uint64_t received,
-                              InAlarm in_alarm) {
-  if (missing > LargeBodyAdmission::kLargeBytes) large_bodies_.set_limit(large_body_limit());
-  return large_bodies_.may_send(client.id(), missing, received, broker_.steady_ms(), in_alarm);
-}
-
 bool FlowControl::quotas_admit(const Client& client) {
   return broker_.clients().quotas().admits(client);
-}
-
-void FlowControl::end_body(std::uint64_t client) {
-  large_bodies_.forget(client);
-  if (large_bodies_.has_waiting()) broker_.env().want_turn();
-}
-
-void FlowControl::admit_large_bodies() {
-  if (!large_bodies_.has_waiting()) return;
-  if (closed_ || broker_.alarms().any()) return large_bodies_.excuse_delay(broker_.steady_ms());
-  large_bodies_.set_limit(large_body_limit());
-  for (const std::uint64_t id : large_bodies_.admit(broker_.steady_ms()))
-    if (Client* client = broker_.clients().find(id)) client->gate_changed();
 }
 
 void FlowControl::when_room(std::function<void()> go_on) {
@@ -91,7 +71,7 @@ void FlowControl::check() {
   const std::uint64_t most = std::min(broker_.options().queue.flow_bytes, memory_share_);
   if (!closed_) {
     closed_ = waiting > most;
-    return admit_large_bodies();
+    return;
   }
   if (waiting > most / 2) return;
   closed_ = false;
@@ -100,7 +80,6 @@ void FlowControl::check() {
   for (const auto& [id, client] : broker_.clients().all())
     if (client->info().gate == PublishGate::flow) paused.push_back(client);
   for (Client* client : paused) client->gate_changed();
-  admit_large_bodies();
 }
 
 void FlowControl::published_to(Client& client, const QueueEndpoint& queue) {
@@ -129,7 +108,6 @@ bool FlowControl::still_waits(const FlowState& state) const {
 
 void FlowControl::release_publishers() {
   if (!waiting_.empty() && has_room()) broker_.env().want_turn();
-  admit_large_bodies();
   for (const std::uint64_t id : std::exchange(held_, {})) {
     Client* client = broker_.clients().find(id);
     if (client == nullptr) continue;

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "node/broker/client.h"
-#include "node/broker/large_body_admission.h"
 
 namespace warren::broker {
 
@@ -53,21 +52,6 @@ class FlowControl {
   /// Whether any user or virtual host has a limit of its publish rate.
   bool limits_rates() const { return limits_rates_; }
   void set_limits_rates(bool any) { limits_rates_ = any; }
-  /// Whether the node has memory for a body of which `missing` bytes are still to come. `received`
-  /// is the total of bytes received from the client. If not, Client::gate_changed follows.
-  bool admits_body(const Client& client, std::uint64_t missing, std::uint64_t received,
-                   InAlarm in_alarm = InAlarm::continues);
-  /// Whether the client is sending a large body that has been admitted.
-  bool has_admitted_body(const Client& client) const {
-    return large_bodies_.is_admitted(client.id());
-  }
-  bool waits_for_admission(const Client& client) const {
-    return large_bodies_.is_waiting(client.id());
-  }
-  /// Whether a large body waits for memory.
-  bool has_waiting_body() const { return large_bodies_.has_waiting(); }
-  /// Call when a client has completed or abandoned a large body.
-  void end_body(std::uint64_t client);
   /// Counts bytes that were read from a client, or that queues will have to copy or write.
   void count_bytes(std::uint64_t bytes) {
     bytes_ += bytes;
@@ -93,6 +77,10 @@ class FlowControl {
   void set_memory_room(std::uint64_t bytes);
   /// Whether publishers may have used up the free memory since it was last measured.
   bool memory_may_be_short() const { return unmeasured_ > memory_share_; }
+  /// The part of the free memory that publishers may have in flight.
+  std::uint64_t memory_share() const { return memory_share_; }
+  /// The bytes that large bodies may still add to the memory of this node and of every other.
+  std::uint64_t large_body_limit() const;
 
   /// Compares what the node has in flight with its limit.
   void check();
@@ -110,8 +98,6 @@ class FlowControl {
   bool has_share(Client& client);
   void set_turn_budget();
   void defer(Client& client);
-  std::uint64_t large_body_limit() const;
-  void admit_large_bodies();
 
   Broker& broker_;
   bool limits_rates_{false};
@@ -128,7 +114,6 @@ class FlowControl {
   std::vector<std::uint64_t> next_turn_;  // clients that wait for a turn
   std::vector<std::uint64_t> served_;     // likewise, but already served in this turn
   std::vector<std::uint64_t> held_;       // clients that wait for a queue or its node
-  LargeBodyAdmission large_bodies_;
   const std::unique_ptr<FairAdmission> fairness_;
 };
 

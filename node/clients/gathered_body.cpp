@@ -10,9 +10,8 @@ namespace warren::broker {
 void reserve_gathered(std::string& message, std::size_t more, std::size_t most) {
   constexpr std::size_t kGrownBytesMax = 64 << 10;
   const std::size_t size = message.size() + more;
-  const bool is_known = most <= LargeBodyAdmission::kLargeBytes;
-  if (size > (is_known ? kGrownBytesMax : LargeBodyAdmission::kLargeBytes) &&
-      message.capacity() < most)
+  const bool is_known = most <= kLargeBodyBytes;
+  if (size > (is_known ? kGrownBytesMax : kLargeBodyBytes) && message.capacity() < most)
     message.reserve(most);
 }
 

@@ -163,7 +163,7 @@ void MessageWriter::grow_record(std::size_t more) {
     capacity = done + more > kCopiedBytesMax ? whole : std::min(capacity, kCopiedBytesMax);
   BlockRef grown = Block::make(capacity, kEntryFront);
   std::memcpy(grown->append(capacity), old.data(), done);
-  if (done > LargeBodyAdmission::kLargeBytes && !old.shared()) discard_pages(old.bytes());
+  if (done > kLargeBodyBytes && !old.shared()) discard_pages(old.bytes());
   batch_->block = std::move(grown);
   open_.at = batch_->block->data() + done;
   open_.end = batch_->block->data() + capacity;

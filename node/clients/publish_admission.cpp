@@ -62,88 +62,45 @@ WaitReason PublishAdmission::buffered_message() {
   return flow().is_within_rate(client_) ? command() : note(WaitReason::rate_quota);
 }
 
-WaitReason PublishAdmission::body(const PartialBody& body, BodyInAlarm in_alarm,
-                                  std::uint64_t least_missing) {
+BodyRoom& PublishAdmission::room() const { return client_.broker().clients().rooms().bodies(); }
+
+WaitReason PublishAdmission::body(PartialBody partial) {
   has_body_ = true;
-  Broker& broker = client_.broker();
-  if (broker.alarms().any() && in_alarm != BodyInAlarm::completes && !passes_alarm())
-    return note(in_alarm == BodyInAlarm::stops ? stopped_body(body, least_missing)
-                                               : unstoppable_body(body));
-  PartialBody charged = body;
-  charged.is_message = body.is_message && !(broker.alarms().any() && passes_alarm());
-  if (!broker.clients().rooms().bodies().admits(client_, charged))
-    return note(WaitReason::body_memory);
-  began_before_alarm_ = began_before_alarm_ || !broker.alarms().any();
-  // A large body must also fit into the measured memory of every node.
-  const bool is_paced = body.is_size_known || body.received > LargeBodyAdmission::kLargeBytes;
-  if (is_paced && charged.is_message &&
-      !flow().admits_body(client_, least_missing, client_.traffic().recv_oct,
-                          in_alarm == BodyInAlarm::stops ? InAlarm::stops : InAlarm::continues))
-    return note(WaitReason::body_memory);
-  return command();
-}
-
-/// If incomplete messages sustain the alarm, one client at a time may complete one.
-WaitReason PublishAdmission::stopped_body(const PartialBody& body, std::uint64_t least_missing) {
-  Broker& broker = client_.broker();
-  Alarms& alarms = broker.alarms();
-  const bool has_turn = alarms.is_set(broker.options().node_name, "memory") &&
-                        alarms.bodies().may_send(client_.id(), {1, body.received, least_missing},
-                                                 client_.traffic().recv_oct);
-  return has_turn ? WaitReason::none : WaitReason::alarm;
-}
-
-/// Nothing is admitted during an alarm, so waiting would stop the consumers until it ends. The
-/// protocol's closed windows limit the body instead, as long as the share of all bodies has room.
-WaitReason PublishAdmission::unstoppable_body(const PartialBody& body) {
-  PartialBody urgent = body;
-  urgent.is_urgent = true;
-  if (!client_.broker().clients().rooms().bodies().admits(client_, urgent))
-    return WaitReason::body_memory;
-  if (!flow().has_admitted_body(client_) ||
-      !flow().admits_body(client_, body.missing, client_.traffic().recv_oct))
-    flow().end_body(client_.id());
-  return WaitReason::none;
+  const bool has_alarm = client_.broker().alarms().any();
+  if (has_alarm && passes_alarm()) {
+    partial.is_message = false;
+    partial.in_alarm = BodyInAlarm::completes;
+  }
+  const WaitReason reason = room().admit(client_, partial);
+  const bool is_paced_by_alarm = has_alarm && partial.in_alarm != BodyInAlarm::completes;
+  return reason != WaitReason::none || is_paced_by_alarm ? note(reason) : command();
 }
 
 WaitReason PublishAdmission::last_bytes() {
   const WaitReason reason =
       client_.broker().alarms().any() ? note(WaitReason::none) : begun_message();
-  if (reason == WaitReason::none) flow().end_body(client_.id());
+  if (reason == WaitReason::none) end_large_body();
   return reason;
 }
 
 void PublishAdmission::note_partial(std::uint64_t received) {
-  BodyRoom& bodies = client_.broker().clients().rooms().bodies();
-  if (ClientMemory::Body& body = client_.memory.body; received < body.received) {
-    const Millis promised_ms = body.promised_ms;
-    bodies.end(client_);
-    if (received != 0) body.promised_ms = promised_ms;  // another channel's body has begun too
-  }
   has_body_ = true;
-  bodies.note_received(client_, received);
+  room().note_partial(client_, received);
 }
 
-bool PublishAdmission::has_admitted_body() const {
-  const ClientMemory::Body& body = client_.memory.body;
-  return flow().has_admitted_body(client_) || (began_before_alarm_ && body.is_promised &&
-                                               body.received <= LargeBodyAdmission::kLargeBytes);
-}
-
-bool PublishAdmission::waits_with_body() const {
-  return flow().waits_for_admission(client_) ||
-         client_.broker().clients().rooms().bodies().is_waiting(client_);
+void PublishAdmission::note_unstopped(std::uint64_t received, bool is_idle) {
+  note_partial(received);
+  room().note_unstopped(client_, is_idle);
 }
 
 void PublishAdmission::forget_body() {
-  has_body_ = began_before_alarm_ = false;
-  client_.broker().clients().rooms().bodies().end(client_);
-  flow().end_body(client_.id());
+  has_body_ = false;
+  room().end(client_);
 }
 
 void PublishAdmission::close() {
-  end_body();
-  client_.broker().clients().rooms().bodies().forget(client_);
+  has_body_ = false;
+  room().forget(client_);
 }
 
 }  // namespace warren::broker

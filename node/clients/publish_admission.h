@@ -12,13 +12,6 @@
 
 namespace warren::broker {
 
-/// A protocol's treatment of a body that is under way when an alarm begins.
-enum class BodyInAlarm : std::uint8_t {
-  stops,      ///< it stops reading, and tells the client
-  completes,  ///< it reads an admitted body to its end
-  reads_on,   ///< it must read on, because its consumers share the connection
-};
-
 /// Each question returns WaitReason::none if the client may go on. Otherwise Client::gate_changed
 /// or Client::alarm_changed is called when it should ask again. A held queue is known only after
 /// routing, so MessageWriter reports it. Owner: its ClientSession.
@@ -58,26 +51,26 @@ class PublishAdmission {
     return is_disc_short ? note(WaitReason::alarm) : command();
   }
 
-  /// Ask before bytes that do not complete a body. `least_missing` is what the most complete body
-  /// of the connection lacks.
-  WaitReason body(const PartialBody& body, BodyInAlarm in_alarm, std::uint64_t least_missing);
-  WaitReason body(const PartialBody& partial) {
-    return body(partial, BodyInAlarm::completes, partial.missing);
-  }
+  /// Ask before bytes that do not complete a body.
+  WaitReason body(PartialBody partial);
   /// Ask before the last bytes of a large body. No alarm stops them, because a complete message can
   /// leave memory. Queues get such a message at once, so each turn completes only a few.
   WaitReason last_bytes();
   /// Call when the incomplete input has changed. Fewer bytes mean that a body has ended.
   void note_partial(std::uint64_t received);
+  /// Call at each tick of an alarm for a body that the alarm would stop, but that does not wait.
+  void note_unstopped(std::uint64_t received, bool is_idle);
+  /// Call when no large body is left among the incomplete messages.
+  void end_large_body() { room().end_reservation(client_); }
   /// Call when the connection has no incomplete message any more.
   void end_body() {
     if (has_body_) forget_body();
   }
   bool has_body() const { return has_body_; }
   /// Whether an alarm must leave the client the means to complete its body.
-  bool has_admitted_body() const;
+  bool has_admitted_body() const { return BodyRoom::is_admitted(client_); }
   /// Whether the client has a place among those whose bodies wait for memory.
-  bool waits_with_body() const;
+  bool waits_with_body() const { return room().is_waiting(client_); }
   /// Call when the connection ends.
   void close();
 
@@ -102,13 +95,11 @@ class PublishAdmission {
   }
   void note_wait(WaitReason reason);
   bool passes_alarm() const;
-  WaitReason stopped_body(const PartialBody& body, std::uint64_t least_missing);
-  WaitReason unstoppable_body(const PartialBody& body);
+  BodyRoom& room() const;
   void forget_body();
 
   Client& client_;
   bool has_body_{false};
-  bool began_before_alarm_{false};
 };
 
 constexpr PublishGate gate_of(WaitReason reason) {

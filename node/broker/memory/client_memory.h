@@ -8,16 +8,31 @@
 
 namespace warren::broker {
 
+/// A body above this size must also fit into the measured memory of every node.
+inline constexpr std::uint64_t kLargeBodyBytes = 1 << 20;
+
 /// Times are those of BrokerEnv::running_ms.
 struct ClientMemory {
-  /// Kept by BodyRoom.
+  /// Kept by BodyRoom. The fields `input_*` are values of SessionTraffic::recv_oct.
   struct Body {
+    /// The stage of a large body. A slow one goes on without a reservation.
+    enum class Stage : std::uint8_t { none, waiting, reserved, slow };
+
     MemoryCharge charge;  ///< the received part, and the missing part while that is promised
     std::uint64_t received{0};
+    std::uint64_t missing{0};      ///< of the most complete message, if that is large or stopped
+    std::uint64_t reservation{0};  ///< the missing bytes with which a large body was announced
+    std::uint64_t input_at_start{0}, input_at_progress{0}, input_at_stop{0};
     std::uint64_t prompt_bytes{0};  ///< of the last bodies that arrived without delay
     Millis promised_ms{0};          ///< 0 = this body has had no promise
     Millis heard_ms{0};
+    Millis progress_ms{0};            ///< when the client had last sent another kLargeBodyBytes
+    std::uint32_t wasted_chances{0};  ///< to complete a message during this alarm
+    Stage stage{Stage::none};
     bool is_promised{false};
+    bool began_before_alarm{false};
+    bool stops_in_alarm{false};
+    bool is_stopped{false};  ///< it waits for a chance to be completed during an alarm
   };
   /// Kept by DeliveryRoom.
   struct Output {

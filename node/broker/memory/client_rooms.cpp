@@ -14,7 +14,7 @@ std::size_t ClientRooms::read_limit() const {
 }
 
 void ClientRooms::grant() {
-  bodies_.grant();
+  bodies_.grant_promises();
   deliveries_.grant();
 }
 

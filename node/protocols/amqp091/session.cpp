@@ -35,11 +35,6 @@ static_assert(int(PublishGate::open) == int(amqp::PublishGate::open) &&
               int(PublishGate::alarm) == int(amqp::PublishGate::alarm) &&
               int(PublishGate::flow) == int(amqp::PublishGate::flow));
 
-PartialMessages partial_of(const amqp::Connection& connection) {
-  const amqp::HalfReceived half = connection.half_received();
-  return {half.messages, half.bytes, half.least_left};
-}
-
 }  // namespace
 
 Session::Session(Broker& broker, SessionDriver& driver, PeerInfo peer,
@@ -234,7 +229,8 @@ amqp::PublishGate Session::body_gate() {
   if (peer_gone_) return amqp::PublishGate::open;
   const amqp::HalfReceived half = connection_.half_received();
   admission().note_partial(half.bytes);
-  return tell_of(admission().body({half.bytes, half.left}, BodyInAlarm::stops, half.least_left));
+  return tell_of(admission().body(
+      {.received = half.bytes, .missing = half.left, .in_alarm = BodyInAlarm::stops, .least_missing = half.least_left}));
 }
 
 amqp::PublishGate Session::last_bytes_gate() {
@@ -248,17 +244,12 @@ Protocol::BodyWindow Session::body_window() {
 }
 
 void Session::mind_turn() {
-  auto& alarms = broker().alarms();
-  if (!alarms.any()) return;
+  if (!broker().alarms().any()) return;
   const bool idle = std::exchange(received_before_, traffic().recv_oct) == traffic().recv_oct;
-  const PartialMessages half = partial_of(connection_);
-  if (half.messages == 0) return alarms.bodies().forget(id());
-  const bool held = connection_.gate() == amqp::PublishGate::alarm;
-  if (idle && !held) alarms.bodies().pass_over(id());  // it was allowed to send but did not
-  if (held)
-    gate_changed();
-  else
-    alarms.bodies().note(id(), half);
+  const amqp::HalfReceived half = connection_.half_received();
+  if (half.messages == 0) return admission().end_body();
+  if (connection_.gate() == amqp::PublishGate::alarm) return gate_changed();
+  admission().note_unstopped(half.bytes, idle);
 }
 
 // ---- life ---------------------------------------------------------------------------------------

@@ -227,12 +227,10 @@ bool Connection::admits_transfer(const Session& session, const Transfer& transfe
 bool Connection::admits_partial(std::size_t more) {
   const std::uint64_t most = std::min(options_.message_max, broker().options().max_message_size);
   const std::uint64_t received = partial_bytes + more;
-  const broker::PartialBody body{received, most - std::min(most, received), false};
-  const bool reads_on =
-      broker().alarms().any() && (!admission().waits_with_body() || broker::is_consuming(*this));
-  return passes(admission().body(
-      body, reads_on ? broker::BodyInAlarm::reads_on : broker::BodyInAlarm::completes,
-      body.missing));
+  broker::PartialBody body{received, most - std::min(most, received), false};
+  if (broker().alarms().any() && (!admission().waits_with_body() || broker::is_consuming(*this)))
+    body.in_alarm = broker::BodyInAlarm::reads_on;
+  return passes(admission().body(body));
 }
 
 // ---- the handshake ------------------------------------------------------------------------------

@@ -113,8 +113,7 @@ std::string IncomingLink::drop_parts() {
   broker::PublishAdmission& admission = connection.admission();
   connection.partial_bytes == 0 ? admission.end_body()
                                 : admission.note_partial(connection.partial_bytes);
-  if (connection.partial_bytes <= broker::LargeBodyAdmission::kLargeBytes)
-    connection.broker().flow().end_body(connection.id());
+  if (connection.partial_bytes <= broker::kLargeBodyBytes) admission.end_large_body();
   return std::exchange(parts_, {});
 }
 

@@ -159,7 +159,7 @@ bool MqttSession::read_header(std::string_view bytes, mqtt::FixedHeader& header)
 /// as the hold lasts. `body` is the part that has arrived.
 bool MqttSession::may_gather(const mqtt::FixedHeader& header, std::string_view body) {
   constexpr std::size_t kLengthBytes = 2, kTopicMax = 1024;
-  if (header.type != PacketType::publish || header.body_size <= LargeBodyAdmission::kLargeBytes ||
+  if (header.type != PacketType::publish || header.body_size <= kLargeBodyBytes ||
       !broker().alarms().has_holds())
     return true;
   if (body.size() < kLengthBytes) return false;

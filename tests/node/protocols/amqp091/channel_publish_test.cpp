@@ -1,6 +1,7 @@
 // Publishing and confirms: nothing is confirmed before it is on disc, everything is confirmed once.
 
 #include "node/protocols/amqp091/channel.h"
+#include "node/broker/memory/client_rooms.h"
 #include "tests/node/broker/broker_fixture.h"
 #include "tests/node/broker/leaderless.h"
 
@@ -598,6 +599,9 @@ TEST_F(PublishTest, AlarmsBlockPublishersAlone) {
 }
 
 TEST_F(PublishTest, InAMemoryAlarmLargeMessagesAreFinishedOneByOne) {
+  BrokerOptions options;
+  options.max_message_size = 500'000;
+  start(std::move(options));
   auto& idle = connect();
   auto& a = connect();
   auto& b = connect();
@@ -609,7 +613,7 @@ TEST_F(PublishTest, InAMemoryAlarmLargeMessagesAreFinishedOneByOne) {
   broker_->alarms_changed();
   std::uint64_t excess = 10'000'000;
   const auto tick = [&] {
-    broker_->alarms().bodies().look(excess, 500'000);
+    broker_->clients().rooms().bodies().set_excess(excess);
     for (auto* client : {&idle, &a, &b}) {
       client->session().tick();
       if (!client->connection().paused()) client->offer();
@@ -651,7 +655,7 @@ TEST_F(PublishTest, InAMemoryAlarmNobodySendsPartsOfMoreThanAMessage) {
   broker_->alarms().set(broker_->options().node_name, "memory", true);
   broker_->alarms_changed();
   send(150'000, 100'000);
-  broker_->alarms().bodies().look(100'000, 600'000);
+  broker_->clients().rooms().bodies().set_excess(100'000);
   client.session().tick();
   turn();
   EXPECT_FALSE(client.connection().paused()) << "it may finish its message";
