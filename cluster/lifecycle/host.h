@@ -28,8 +28,9 @@ struct Options {
   Millis metadata_timeout_ms{defaults::kMetadataTimeoutMs};
   Millis stop_timeout_ms{defaults::kStopTimeoutMs};
   Millis force_boot_wait_ms{defaults::kForceBootWaitMs};
-  Millis forget_ram_nodes_after_ms{0};  ///< 0 means never
-  bool autoheal{false};
+  /// 0 means never.
+  Millis forget_ram_nodes_after_ms{defaults::finite_or_zero(defaults::kForgetRamNodesAfterMs)};
+  bool autoheal{defaults::kPartitionHandling == "autoheal"};
   bool returns_after_removal{false};  ///< see membership::Rejoin
   std::map<std::string, std::string> node_tags;
 };

@@ -56,7 +56,7 @@ struct OperationsOptions {
   std::int64_t retries{defaults::kDiscoveryRetryLimit};  ///< rounds of the first start; negative = for ever
   Millis founding_wait_ms{defaults::kFoundingWaitMs};  ///< the founder's wait for silent peers; negative = for ever
   std::function<Millis()> wall_ms{[] { return Millis{0}; }};  ///< dates the founding of a cluster
-  bool replaces_lost_identity{false};  ///< see JoinRequest::takes_name
+  bool replaces_lost_identity{defaults::kReplaceLostIdentity};  ///< see JoinRequest::takes_name
 };
 
 /// Where the names of a first start's peers come from: asked anew for every round.

@@ -97,7 +97,7 @@ struct BrokerOptions {
   std::uint64_t consumers_max_per_channel{0};     ///< 0 = none
   // Of the whole cluster; looked at before something new is asked for. Nothing = no limit.
   std::optional<std::uint64_t> queues_max, exchanges_max, vhosts_max;
-  std::uint32_t default_prefetch{0};
+  std::uint32_t default_prefetch{defaults::kConsumerPrefetch};
   std::size_t routes_per_channel{defaults::kPermissionCache};             ///< remembered, with the permission to publish there
   /// Unsent bytes of a connection above which its consumers get nothing, until half is sent. Large enough for few, big
   /// writes; small enough to stay in the second-level cache.
@@ -105,11 +105,11 @@ struct BrokerOptions {
   /// message_interceptors (PUB-16): set = stamp messages, true = also those that are stamped already.
   std::optional<bool> stamp_time, stamp_node;
   Millis consumer_timeout_ms{defaults::kConsumerTimeoutMs};          ///< 0 = never
-  std::string default_queue_type{"classic"};
+  std::string default_queue_type{defaults::kQueueType};
   /// Each byte counts so many times against a fair share. The simulator's small messages fill the windows that way.
   std::uint64_t share_cost_factor{1};
-  bool hold_runaway_queues{true};
-  bool node_alarm_scope{false};                   ///< an alarm blocks only its own node
+  bool hold_runaway_queues{defaults::kHoldRunawayQueues};
+  bool node_alarm_scope{defaults::kAlarmScope == "node"};                   ///< an alarm blocks only its own node
   access::AccessOptions access;
   QueueOptions queue;
   std::size_t queues_memory{defaults::kQueuesMemory};         ///< bodies of all queues kept in memory

@@ -11,7 +11,7 @@
 namespace warren::config {
 
 struct HttpAuthSettings {
-  bool post{false};
+  bool post{defaults::kAuthHttpMethod == "post"};
   std::string user_url, vhost_url, resource_url, topic_url;
   Millis request_timeout_ms{defaults::kAuthHttpRequestTimeoutMs},
       connection_timeout_ms{defaults::kAuthHttpConnectionTimeoutMs};

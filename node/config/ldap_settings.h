@@ -28,11 +28,11 @@ struct LdapSettings {
   std::uint16_t port{defaults::kLdapPort};
   Encryption encryption{Encryption::none};
   ClientTls tls;
-  std::size_t pool_size{1};
+  std::size_t pool_size{defaults::kLdapPoolSize};
   std::optional<std::int64_t> timeout_ms, idle_timeout_ms;  ///< absent: no limit
   bool log_decisions{false};
 
-  std::string user_dn_pattern{"${username}"};
+  std::string user_dn_pattern{defaults::kLdapUserDnPattern};
   // An empty text means that the setting is not used.
   std::string user_bind_pattern, dn_lookup_attribute, dn_lookup_base, group_lookup_base;
   /// An absent account means `as_user`.

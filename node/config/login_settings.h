@@ -29,7 +29,7 @@ struct LoginSettings {
   std::vector<LoginStepSetting> steps;
   std::vector<LoginStepSetting> http_steps;  ///< empty: the HTTP API uses `steps`
   std::int64_t cache_ttl_ms{defaults::kAuthCacheTtlMs};
-  bool cache_refusals{false};
+  bool cache_refusals{defaults::kAuthCacheRefusals};
 };
 
 /// Leaves out the steps whose backends do not exist in this server.

@@ -23,7 +23,7 @@ struct ResourceServerSettings {
   std::map<std::string, std::string> scope_aliases;  ///< alias -> scopes with spaces between
   std::string resource_server_type{};                ///< the type in `authorization_details`
   std::string provider_id{};                         ///< a key of OAuthSettings::providers
-  bool verify_audience{true};
+  bool verify_audience{defaults::kOauthVerifyAudience};
   bool operator==(const ResourceServerSettings&) const = default;
 };
 
@@ -45,7 +45,7 @@ struct OAuthProviderSettings {
 };
 
 struct OAuthSettings : ResourceServerSettings {
-  bool require_expiry{false};
+  bool require_expiry{defaults::kOauthRequireExpiry};
   Millis key_refresh_ms{defaults::kOauthKeyRefreshMs};
   std::vector<ResourceServerSettings> resource_servers;  ///< further audiences
   /// The top-level settings are the provider with the empty id.

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/defaults.h"
 #include "node/config/settings.h"
 #include "node/config/vhost_defaults.h"
 
@@ -28,16 +29,17 @@ struct RestrictionSettings {
 };
 
 struct ShovelSettings {
-  bool predeclared{false};
+  bool predeclared{defaults::kShovelPredeclared};
   std::map<std::string, std::string> tls_options;     ///< defaults, by their names in a URI
   std::map<std::string, std::string> static_shovels;  ///< name -> JSON
 };
 
 struct HttpGuardSettings {
-  bool passwords_refused{false};  ///< the API takes tokens only
-  bool operator_policies_locked{false}, replicas_locked{false};
+  bool passwords_refused{defaults::kDisableBasicAuth};  ///< the API takes tokens only
+  bool operator_policies_locked{defaults::kOperatorPoliciesLocked};
+  bool replicas_locked{defaults::kReplicaOperationsLocked};
   std::vector<std::pair<std::string, std::string>> security_headers;
-  bool metrics_need_login{false};
+  bool metrics_need_login{defaults::kMetricsNeedLogin};
   bool metrics_only_tls{false};
   TlsSettings api_tls, metrics_tls;  ///< those of HttpSettings, with their versions and ciphers
 };

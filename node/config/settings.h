@@ -24,19 +24,21 @@ struct Listener {
 
 struct TlsSettings {
   std::string ca_file, cert_file, key_file, key_password;
-  bool verify_peer{false};
-  bool fail_if_no_peer_cert{false};
+  bool verify_peer{defaults::kTlsVerify == "verify_peer"};
+  bool fail_if_no_peer_cert{defaults::kTlsFailIfNoPeerCert};
   int depth{defaults::kTlsDepth};  ///< intermediate certificates
   std::vector<std::string> versions;  ///< tlsv1.2, tlsv1.3; empty: both
   std::vector<std::string> ciphers;   ///< empty: OpenSSL's choice
-  bool honor_cipher_order{true};
+  bool honor_cipher_order{defaults::kTlsHonorCipherOrder};
+  bool operator==(const TlsSettings&) const = default;
 };
 
 struct SocketSettings {
   int backlog{defaults::kListenBacklog};
-  bool nodelay{true};
-  bool keepalive{false};
+  bool nodelay{defaults::kTcpNodelay};
+  bool keepalive{defaults::kTcpKeepalive};
   std::optional<std::int64_t> send_buffer, receive_buffer;
+  bool operator==(const SocketSettings&) const = default;
 };
 
 struct ConnectionSettings {
@@ -49,7 +51,7 @@ struct ConnectionSettings {
   std::int64_t handshake_timeout_ms{defaults::kHandshakeTimeoutMs};
   std::int64_t tls_handshake_timeout_ms{defaults::kTlsHandshakeTimeoutMs};
   std::int64_t login_delay_ms{defaults::kLoginDelayMs}, close_timeout_ms{defaults::kCloseTimeoutMs};
-  bool proxy_protocol{false};
+  bool proxy_protocol{defaults::kProxyProtocol};
   std::int64_t read_buffer{defaults::kReadBuffer};
   std::int64_t output_buffer{defaults::kOutputBuffer};
   std::int64_t publish_window{defaults::kPublishWindow};
@@ -57,6 +59,7 @@ struct ConnectionSettings {
   std::uint32_t session_max{defaults::kSessionMax}, link_max{defaults::kLinkMax};  ///< of AMQP 1.0, as the next two
   bool message_size_given{false};                ///< otherwise RabbitMQ 4's default applies
   bool anonymous_user_given{false};              ///< likewise
+  bool operator==(const ConnectionSettings&) const = default;
 };
 
 struct AccessSettings {
@@ -82,31 +85,33 @@ struct AlarmSettings {
   std::int64_t memory_interval_ms{defaults::kMemoryMonitorIntervalMs};
   std::optional<std::int64_t> disk_absolute;  ///< neither of the two: after the size of the disc
   std::optional<double> disk_relative;        ///< set: times the machine's memory
-  bool hold_runaway_queues{true};
-  bool node_scope{false};  ///< an alarm blocks only its own node
+  bool hold_runaway_queues{defaults::kHoldRunawayQueues};
+  bool node_scope{defaults::kAlarmScope == "node"};  ///< an alarm blocks only its own node
+  bool operator==(const AlarmSettings&) const = default;
 };
 
 struct QueueSettings {
   std::int64_t max_message_size{defaults::kMaxMessageSize};
   std::int64_t consumer_timeout_ms{defaults::kConsumerTimeoutMs};  ///< kInfinity: none
-  std::string leader_locator, default_type;
+  std::string leader_locator{defaults::kLeaderLocator}, default_type{defaults::kQueueType};
   std::int64_t queue_limit{defaults::kClusterQueueLimit}, exchange_limit{kInfinity}, vhost_limit{kInfinity};
   int quorum_initial_size{defaults::kQuorumInitialSize};
   bool relaxed_redeclaration{false};
   int replicas{defaults::kReplicas};
   std::int64_t replica_replace_after_ms{defaults::kReplicaReplaceAfterMs};  ///< 0 or kInfinity: never
   std::int64_t rebalance_after_ms{defaults::kRebalanceAfterMs};         ///< kInfinity: never
-  std::int64_t manual_move_hold_ms{0};
+  std::int64_t manual_move_hold_ms{defaults::kManualMoveHoldMs};
   std::int64_t rebuild_rate{defaults::kRebuildRate};
-  std::string confirm_after;
+  std::string confirm_after{defaults::kConfirmAfter};
   std::int64_t min_confirm_discs{defaults::kMinConfirmDiscs};
-  std::uint16_t default_consumer_prefetch{0};  ///< 0: unlimited
+  std::uint16_t default_consumer_prefetch{defaults::kConsumerPrefetch};  ///< 0: unlimited
   std::optional<bool> stamp_time;              ///< set: put the time on messages; true: overwrite
   std::optional<bool> stamp_node;              ///< the same for the routing node
   std::int64_t consumer_grace_ms{defaults::kConsumerGraceMs};
   std::optional<std::int64_t> holders_wait_ms;  ///< the grace, if the operator has set it
   std::int64_t queue_memory{defaults::kQueueMemory}, queues_memory{defaults::kQueuesMemory};
   std::int64_t uncommitted_bytes{0};  ///< 0: a part of StorageSettings::journal_bytes
+  bool operator==(const QueueSettings&) const = default;
 };
 
 struct StorageSettings {
@@ -114,25 +119,26 @@ struct StorageSettings {
   std::int64_t journal_bytes{defaults::kJournalBytes};
   std::int64_t write_buffer{defaults::kStoreWriteBuffer}, block_cache{defaults::kStoreBlockCache};
   std::int64_t scrub_interval_ms{defaults::kScrubIntervalMs};  ///< 0 = never
+  bool operator==(const StorageSettings&) const = default;
 };
 
 struct ClusterSettings {
   std::string name;          ///< empty: the first node's name
   std::string dist_address;  ///< empty: all interfaces
   std::uint16_t dist_port{25672};
-  bool ram_node{false};            ///< kind on joining at first start
-  bool witness_node{false};        ///< the same
-  std::string discovery;           ///< classic_config or dns
+  bool ram_node{defaults::kNodeType == "ram"};            ///< kind on joining at first start
+  bool witness_node{defaults::kNodeType == "witness"};        ///< the same
+  std::string discovery{defaults::kDiscoveryBackend};           ///< classic_config or dns
   std::vector<std::string> peers;  ///< rabbit@host
   std::string dns_hostname;
   std::int64_t discovery_retry_limit{defaults::kDiscoveryRetryLimit};
   std::int64_t discovery_retry_interval_ms{defaults::kDiscoveryRetryIntervalMs};
   std::int64_t size_hint{0};  ///< 0: unknown
-  std::string partition_handling;  ///< autoheal and pause_minority have an effect
+  std::string partition_handling{defaults::kPartitionHandling};  ///< autoheal and pause_minority have an effect
   bool in_kubernetes{false};       ///< the backend of peer discovery is k8s
   bool minority_stops_listening{false};
-  bool replace_lost_identity{false};
-  std::int64_t forget_ram_nodes_after_ms{0};  ///< 0 or kInfinity: never
+  bool replace_lost_identity{defaults::kReplaceLostIdentity};
+  std::int64_t forget_ram_nodes_after_ms{defaults::kForgetRamNodesAfterMs};  ///< 0 or kInfinity: never
   std::map<std::string, std::string> cluster_tags, node_tags;
   std::int64_t peer_heartbeat_ms{defaults::kPeerHeartbeatMs};
   std::int64_t suspect_min_ms{defaults::kSuspectMinMs};
@@ -148,11 +154,12 @@ struct ClusterSettings {
   std::int64_t command_timeout_ms{defaults::kSuspectMaxMs};
   std::int64_t status_timeout_ms{defaults::kStatusTimeoutMs};
   std::int64_t demotion_period_ms{defaults::kDemotionPeriodMs};
-  std::int64_t drain_spread_s{0}, stop_timeout_ms{defaults::kStopTimeoutMs};
+  std::int64_t drain_spread_s{defaults::kDrainSpreadS}, stop_timeout_ms{defaults::kStopTimeoutMs};
   std::string on_leader_elected, on_leader_lost;  ///< lines for `sh -c`; empty: nothing is run
   std::int64_t hook_timeout_ms{defaults::kHookTimeoutMs};
-  std::string compat_level;  ///< 3.10, 4.2, 4.3
+  std::string compat_level{defaults::kCompatLevel};  ///< 3.10, 4.2, 4.3
   std::map<std::string, bool> deprecated_features;
+  bool operator==(const ClusterSettings&) const = default;
 };
 
 struct LogOutput {
@@ -184,7 +191,7 @@ struct HttpSettings {
   TlsSettings tls;
   std::string path_prefix;
   std::string rates_mode;
-  bool disable_stats{false};
+  bool disable_stats{defaults::kDisableStats};
   std::vector<std::string> cors_origins;
   std::int64_t cors_max_age_s{defaults::kCorsMaxAgeS}, session_timeout_min{defaults::kLoginSessionTimeoutMin};
   std::int64_t sample_interval_ms{defaults::kStatisticsIntervalMs};
@@ -193,7 +200,7 @@ struct HttpSettings {
   std::optional<std::uint16_t> metrics_tls_port;
   std::string metrics_tls_address;
   TlsSettings metrics_tls;
-  bool metrics_per_object{false};
+  bool metrics_per_object{defaults::kMetricsPerObject};
 };
 
 /// Which sizes the operator has set. The others follow from the memory limit (memory_sizes.h).
@@ -210,7 +217,7 @@ struct Settings {
   bool keep_pid_file{false};
   int shards{0};                         ///< 0: one per usable processor
   std::vector<std::string> definitions;  ///< files or directories to load at start
-  bool definitions_skip_if_unchanged{false};
+  bool definitions_skip_if_unchanged{defaults::kSkipUnchangedDefinitions};
   std::vector<Listener> listeners;
   TlsSettings tls;
   SocketSettings sockets;

@@ -41,7 +41,7 @@ struct SocketShared {
   int descriptor_max{std::numeric_limits<int>::max()};
   bool out_of_descriptors{false};
   CertLogin cert_login{};
-  bool proxy_protocol{false};  ///< every connection begins with a PROXY header
+  bool proxy_protocol{defaults::kProxyProtocol};  ///< every connection begins with a PROXY header
   Millis tls_handshake_ms{defaults::kTlsHandshakeTimeoutMs};  ///< for that and the PROXY header
   /// Sockets without an opened connection (warren.unauthenticated_connections).
   Shares<SocketSession*> strangers{kStrangersMax, kStrangerPatience};

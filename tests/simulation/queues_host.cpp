@@ -139,8 +139,7 @@ Result<void> Queues::Host::open() {
   if (slot % 2 == 0) options.share_cost_factor = 2'000;  // the sessions of these hosts wait for their fair shares
   broker = std::make_unique<broker::Broker>(*this, options);
   broker->begin_boot();
-  constexpr Millis kShippedOutageWaitMs = 60'000;
-  if (all.protocol_) broker->clients().rooms().requests().set_limit(kShippedOutageWaitMs);
+  if (all.protocol_) broker->clients().rooms().requests().set_limit(defaults::kOutageWaitMs);
   if (all.protocol_) all.protocol_->install(*broker, [this] { return all.proposals_->leads(*this); });
   broker->pipes().start(incarnation, *pipes);
   replica::ReplicaOptions replicas;

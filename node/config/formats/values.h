@@ -8,12 +8,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/defaults.h"
 #include "base/result.h"
 
 namespace warren::config {
 
 /// "infinity", for options that allow it.
-inline constexpr std::int64_t kInfinity = std::numeric_limits<std::int64_t>::max();
+inline constexpr std::int64_t kInfinity = defaults::kInfinity;
 
 std::string_view trim(std::string_view text);
 std::vector<std::string> split_list(std::string_view text, char separator);

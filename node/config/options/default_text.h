@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <string_view>
 
 #include "base/defaults.h"
 
@@ -23,8 +24,13 @@ inline constexpr std::array<char, 24> kSpeltNumber = [] {
 
 template <std::uint64_t Number>
 constexpr const char* number_default() {
-  return kSpeltNumber<Number>.data();
+  return Number == std::uint64_t{defaults::kInfinity} ? "infinity" : kSpeltNumber<Number>.data();
 }
+
+constexpr const char* boolean_default(bool value) { return value ? "true" : "false"; }
+
+/// Requires: the word is a whole string literal.
+constexpr const char* word_default(std::string_view word) { return word.data(); }
 
 template <std::uint64_t Bytes>
 constexpr const char* size_default() {

@@ -21,7 +21,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .example = "node_tags.rack = r7"},
       {.key = "cluster_partition_handling",
        .type = choice,
-       .default_text = "ignore",
+       .default_text = word_default(defaults::kPartitionHandling),
        .choices = "ignore|pause_minority|autoheal|pause_if_all_down",
        .doc = "The behaviour of a node without a majority: keep its clients (`ignore`, `pause_if_all_down`), [close their "
               "connections](../develop/failover.md#clients-of-a-node-that-is-cut-off) (`pause_minority`), or, as one of two "
@@ -52,7 +52,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .doc = "How long the consumers and the exclusive and transient queues of a node that does not answer are kept. If its process has "
               "ended, they are deleted at once."},
       {.key = "cluster_formation.peer_discovery_backend",
-       .default_text = "classic_config",
+       .default_text = word_default(defaults::kDiscoveryBackend),
        .alias = "cluster_formation.backend",
        .doc = "How peers are found at first start: `classic_config`, `dns` or `k8s` (also with "
               "`rabbit_peer_discovery_` in front). Any other refuses the start."},
@@ -107,7 +107,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .doc = "File with the pod's namespace."},
       {.key = "cluster_formation.node_type",
        .type = choice,
-       .default_text = "disc",
+       .default_text = word_default(defaults::kNodeType),
        .choices = "disc|disk|ram|witness",
        .doc = "Kind of this node when it joins at first start."},
       {.key = "cluster_formation.discovery_retry_limit",
@@ -137,7 +137,7 @@ const std::vector<OptionSpec>& cluster_options() {
               "cluster](../operate/clustering.md#peer-discovery) anyway. Use `infinity` if the nodes start in parallel."},
       {.key = "warren.replace_lost_identity",
        .type = boolean,
-       .default_text = "false",
+       .default_text = boolean_default(defaults::kReplaceLostIdentity),
        .doc = "Whether an empty node that finds its name in the cluster of its peers [replaces that "
               "member](../operate/kubernetes.md#a-pod-loses-its-volume) by itself, if every queue can do without it."},
       {.key = "cluster_formation.internal_lock_retries",

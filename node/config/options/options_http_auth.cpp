@@ -11,7 +11,7 @@ const std::vector<OptionSpec>& http_auth_options() {
   static const std::vector<OptionSpec> table{
       {.key = "auth_http.http_method",
        .type = choice,
-       .default_text = "get",
+       .default_text = word_default(defaults::kAuthHttpMethod),
        .choices = "get|post",
        .doc = "With `post`, the parameters are sent as a form, so that passwords stay out of the "
               "service's access log."},

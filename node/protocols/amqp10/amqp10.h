@@ -13,7 +13,7 @@
 namespace warren::broker {
 
 struct Amqp10Options {
-  std::string default_vhost{"/"};
+  std::string default_vhost{defaults::kVhost};
   /// If the broker has no anonymous user, ANONYMOUS tries the login guest with the password guest.
   bool anonymous_is_guest{true};
   std::uint32_t sessions_max{defaults::kSessionMax}, links_max{defaults::kLinkMax};

@@ -15,13 +15,13 @@ namespace warren::broker {
 
 struct StompOptions {
   /// The login of a client that names none. Without a default user, such a client is refused.
-  std::optional<std::string> default_user{"guest"}, default_pass{"guest"};
-  std::string default_vhost{"/"};
-  std::string default_topic_exchange{"amq.topic"};
-  bool default_nack_requeue{true};
-  bool implicit_connect{false};
-  bool ssl_cert_login{false};
-  bool hide_server_info{false};
+  std::optional<std::string> default_user{defaults::kUser}, default_pass{defaults::kPassword};
+  std::string default_vhost{defaults::kVhost};
+  std::string default_topic_exchange{defaults::kTopicExchange};
+  bool default_nack_requeue{defaults::kStompNackRequeue};
+  bool implicit_connect{defaults::kStompImplicitConnect};
+  bool ssl_cert_login{defaults::kSslCertLogin};
+  bool hide_server_info{defaults::kStompHideServerInfo};
   Millis login_timeout_ms{defaults::kLoginTimeoutMs};
   std::size_t max_frame_size{defaults::kStompMaxFrameSize};
   bool web{false};  ///< the session runs over WebSocket, and is listed as "Web STOMP"

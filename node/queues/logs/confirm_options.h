@@ -10,7 +10,7 @@ namespace warren::queue_logs {
 
 struct ConfirmOptions {
   /// A confirm waits for all copies, unless a policy says otherwise (confirm-after).
-  bool all_copies{false};
+  bool all_copies{defaults::kConfirmAfter == "all-disc"};
   /// The default for the policy key min-confirm-discs. It is capped at the number of replicas that
   /// a queue should have.
   std::size_t least_discs{defaults::kMinConfirmDiscs};
