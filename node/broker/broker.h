@@ -242,7 +242,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
 
   struct Totals {
     std::uint64_t connections_created{0}, connections_closed{0}, channels_created{0},
-        channels_closed{0}, queues_declared{0}, queues_deleted{0};
+        channels_closed{0}, queues_created{0}, queues_deleted{0};
+    std::uint64_t queues_redeclared{0};  ///< declarations by clients of this node that found an equal queue
     MessageCounts messages;
     /// From a publish to its confirm, as exact as the clock: 4 ms. By type; one that went to several counts for each.
     std::array<Durations, 3> confirm_times;

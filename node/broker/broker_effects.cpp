@@ -105,7 +105,7 @@ void Broker::on(const metadata::QueuePut& effect) {
 }
 
 void Broker::appear(const metadata::QueueDef& def) {
-  if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_declared;
+  if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_created;
   if (VhostRuntime* vhost = this->vhost(def.vhost))
     def.delays ? vhost->router.set_delay(def.name, def.uid, def.arguments) : vhost->router.put_queue(def.name, def.uid);
   if (def.exclusive && queues_.is_home(def)) clients_.exclusive_queue_added(def);

@@ -165,6 +165,7 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
   if (!existing) return fail_or_retry(existing.error(), attempt, done, again);
   if (*existing) {
     (*existing)->touched();
+    ++caller_.broker().totals.queues_redeclared;
     return done(false);
   }
   // RabbitMQ treats this as an internal error, which closes the connection.

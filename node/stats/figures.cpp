@@ -71,7 +71,8 @@ NodeValues values_of(Node& node) {
   values[N::connection_closed] = number(totals.connections_closed);
   values[N::channel_created] = number(totals.channels_created);
   values[N::channel_closed] = number(totals.channels_closed);
-  values[N::queue_declared] = values[N::queue_created] = number(totals.queues_declared);
+  values[N::queue_declared] = number(totals.queues_created + totals.queues_redeclared);
+  values[N::queue_created] = number(totals.queues_created);
   values[N::queue_deleted] = number(totals.queues_deleted);
   values[N::mem_used] = number(monitor.memory_used());
   values[N::disk_free] = number(monitor.disk_free());

@@ -338,8 +338,8 @@ void put_churn(MetricsText& text, server::Node& node, const std::string& prefix)
   total("connections_closed_total", "Connections closed", t.connections_closed);
   total("channels_opened_total", "Channels opened", t.channels_created);
   total("channels_closed_total", "Channels closed", t.channels_closed);
-  total("queues_declared_total", "Declarations that created a queue", t.queues_declared);
-  total("queues_created_total", "Queues created", t.queues_declared);
+  total("queues_declared_total", "Queues declared", t.queues_created + t.queues_redeclared);
+  total("queues_created_total", "Queues created", t.queues_created);
   total("queues_deleted_total", "Queues deleted", t.queues_deleted);
 }
 

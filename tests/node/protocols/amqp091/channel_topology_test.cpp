@@ -34,6 +34,17 @@ TEST_F(TopologyTest, DeclareIsAnsweredBehindTheSync) {
   EXPECT_EQ(received[0].frame.as<amqp::QueueDeclareOk>().queue, "q");
 }
 
+TEST_F(TopologyTest, RedeclarationsAreCountedUnlessTheyArePassive) {
+  auto& client = connect();
+  for (int i = 0; i < 3; ++i) declare(client, "q");
+  amqp::QueueDeclare passive;
+  passive.queue = "q";
+  passive.passive = true;
+  EXPECT_EQ(call(client, 1, passive).id(), amqp::QueueDeclareOk::kId);
+  EXPECT_EQ(broker_->totals.queues_created, 1U);
+  EXPECT_EQ(broker_->totals.queues_redeclared, 2U);
+}
+
 TEST_F(TopologyTest, ARedeclareWaitsForTheFirstOne) {
   auto& other = connect();
   client.send(declare_frame(1, "q"));
