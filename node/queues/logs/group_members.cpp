@@ -308,6 +308,7 @@ void GroupMembers::change(const metadata::QueueDef& def, const CopyChange& chang
   if (change.add != 0)
     commands.emplace_back(ChangeReplica{def.uid, change.add, ChangeReplica::What::add});
   asked_->insert(def.uid);
+  if (change.add != 0 && links_.expect_replica) links_.expect_replica(def.uid);
   links_.owner.apply_all(std::move(commands), [asked = asked_, uid = def.uid](const Result<void>&) {
     asked->erase(uid);
   });

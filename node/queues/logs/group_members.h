@@ -60,6 +60,8 @@ class GroupMembers {
     std::function<bool(metadata::QueueUid, const raft::Config&, const raft::Config&)> permits{};
     /// The size of the local replica; may be empty.
     std::function<std::uint64_t(metadata::QueueUid)> bytes{};
+    /// Tells the queue's log that a new replica has been requested; may be empty.
+    std::function<void(metadata::QueueUid)> expect_replica{};
   };
   explicit GroupMembers(Links links) : links_(std::move(links)) {}
 

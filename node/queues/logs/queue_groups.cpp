@@ -62,6 +62,10 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
     if (const auto found = copies_.find(uid); found != copies_.end() && found->second.log)
       found->second.log->skip();
   };
+  const auto expect_replica = [this](metadata::QueueUid uid) {
+    if (const auto found = copies_.find(uid); found != copies_.end() && found->second.log)
+      found->second.log->look_at_members();
+  };
   const auto next_copy = [this](metadata::QueueUid behind) {
     const auto next = copies_.upper_bound(behind);
     return next == copies_.end() ? 0 : next->first;
@@ -82,7 +86,7 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
           disputed_[uid] = copies_.at(uid).machine->queue().next_position();
       },
       next_copy, std::bind_front(&WitnessFailover::permits, witness_.get()),
-      [this](metadata::QueueUid uid) { return size_of_copy(uid).stored; }});
+      [this](metadata::QueueUid uid) { return size_of_copy(uid).stored; }, expect_replica});
   // Drops the replicas of queues that were deleted while this node was away.
   for (const auto& [uid, promise] : replica.left())
     if (uid != replica::kMetadataGroup && owner_->catalogue().find_queue(uid) == nullptr)
@@ -242,7 +246,7 @@ bool QueueGroups::more_to_come(metadata::QueueUid uid) const {
   const auto has_room = [this](const auto& member) {
     return member.first != links_.self.value && member.second.holds_copies();
   };
-  return def->replicas.size() > 1 ||
+  return def->replicas.size() > 1 || members_->awaits_catalogue(uid) ||
          (def->copies > 1 && std::ranges::any_of(owner_->catalogue().members(), has_room));
 }
 

@@ -7,6 +7,7 @@
 #include <deque>
 #include <optional>
 
+#include "node/queues/logs/group_members.h"
 #include "tests/simulation/standby/seeds.h"
 #include "tests/simulation/whole_nodes/amqp_client.h"
 #include "tests/simulation/whole_nodes/job_queue.h"
@@ -307,16 +308,9 @@ TEST(BalancingTest, AFullDiscGivesItsCopiesAwayWhenTheHoldOfTheOnlyTargetEnds) {
   });
 }
 
-/// Declares a classic queue with one copy on machine 0, and gives it one large message.
-metadata::QueueUid fill_only_copy(BalancedSite& site, const std::string& name, bool is_persistent) {
+metadata::QueueUid publish_on_first_node(BalancedSite& site, const std::string& name,
+                                         bool is_persistent) {
   constexpr std::uint32_t kBodyBytes = 100'000;
-  metadata::QueueDef def;
-  def.vhost = "/";
-  def.name = name;
-  def.durable = true;
-  def.arguments.set("x-replicas", FieldValue(std::int32_t{1}));
-  site.admin.apply("liveness", site.machine(0), metadata::DeclareQueue{std::move(def)});
-  site.run_for(1'000);
   const broker::PublishBatchRef batch(new broker::PublishBatch(nullptr));
   batch->block = Block::make(broker::record_bytes(0, 1, 2, kBodyBytes));
   batch->count = 1;
@@ -333,6 +327,18 @@ metadata::QueueUid fill_only_copy(BalancedSite& site, const std::string& name, b
   return queue->def().uid;
 }
 
+/// Declares a classic queue with one copy on machine 0, and gives it one large message.
+metadata::QueueUid fill_only_copy(BalancedSite& site, const std::string& name, bool is_persistent) {
+  metadata::QueueDef def;
+  def.vhost = "/";
+  def.name = name;
+  def.durable = true;
+  def.arguments.set("x-replicas", FieldValue(std::int32_t{1}));
+  site.admin.apply("liveness", site.machine(0), metadata::DeclareQueue{std::move(def)});
+  site.run_for(1'000);
+  return publish_on_first_node(site, name, is_persistent);
+}
+
 TEST(BalancingTest, AnOnlyCopyWithTransientMessagesStaysOnAFullDisc) {
   sites::run_seed(1, [](World& world, std::uint64_t) {
     BalancedSite site(world, 0);
@@ -347,6 +353,29 @@ TEST(BalancingTest, AnOnlyCopyWithTransientMessagesStaysOnAFullDisc) {
       EXPECT_EQ(leader->slot == 0, uid == stays);
       EXPECT_EQ(leader->app()->broker().queues().served(uid)->depth().ready, 1U);
     }
+  });
+}
+
+TEST(BalancingTest, TransientMessagesThatArriveAsAnOnlyCopyBeginsToMoveGoWithIt) {
+  sites::run_seed(1, [](World& world, std::uint64_t) {
+    BalancedSite site(world, 0);
+    const metadata::QueueUid uid = fill_only_copy(site, "moves", true);
+    App& source = *site.machine(0).app();
+    site.machine(0).disc_size = kTinyDisc;
+    for (const bool awaits_catalogue : {true, false}) {
+      constexpr int kStepUs = 100, kStepsMax = 200'000;
+      const queue_logs::GroupMembers& members = source.queue_groups().members();
+      for (int step = 0; members.awaits_catalogue(uid) != awaits_catalogue; ++step) {
+        ASSERT_LT(step, kStepsMax);
+        world.run(world.now() + kStepUs);
+      }
+      publish_on_first_node(site, "moves", false);
+    }
+    site.run_for(10'000);
+    const Machine* leader = site.find(raft::NodeId(source.broker().queues().leader_of(uid)));
+    ASSERT_NE(leader, nullptr);
+    EXPECT_NE(leader->slot, 0);
+    EXPECT_EQ(leader->app()->broker().queues().served(uid)->depth().ready, 3U);
   });
 }
 
