@@ -7,6 +7,8 @@
 #include <array>
 #include <utility>
 
+#include "base/net/socket_input.h"
+
 namespace warren::net {
 
 namespace {
@@ -15,20 +17,28 @@ Error refuse(const std::string& what, const SSL* session) {
   return make_error(Errc::invalid_argument, what + ": " + tls_failure_reason(session));
 }
 
+bool has_ciphertext(const TlsPipe& pipe) {
+  return pipe.socket != nullptr ? pipe.socket->may_have_more() : !pipe.incoming.empty();
+}
+
+std::size_t take_ciphertext(TlsPipe& pipe, std::span<char> into) {
+  if (pipe.socket != nullptr) return pipe.socket->read(into);
+  const std::size_t size = pipe.incoming.copy(into.data(), into.size());
+  pipe.incoming.remove_prefix(size);
+  return size;
+}
+
 /// A BIO on a TlsPipe. OpenSSL's memory BIOs would copy every byte once more each way.
 const BIO_METHOD* pipe_method() {
   static const BIO_METHOD* const method = [] {
     BIO_METHOD* made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "pipe");
     BIO_meth_set_read(made, [](BIO* bio, char* into, int size) {
-      std::string_view& incoming = static_cast<TlsPipe*>(BIO_get_data(bio))->incoming;
+      TlsPipe& pipe = *static_cast<TlsPipe*>(BIO_get_data(bio));
+      const std::size_t n = take_ciphertext(pipe, {into, static_cast<std::size_t>(size)});
       BIO_clear_retry_flags(bio);
-      if (incoming.empty()) {
-        BIO_set_retry_read(bio);
-        return -1;
-      }
-      const std::size_t n = incoming.copy(into, static_cast<std::size_t>(size));
-      incoming.remove_prefix(n);
-      return static_cast<int>(n);
+      if (n != 0) return static_cast<int>(n);
+      BIO_set_retry_read(bio);
+      return -1;
     });
     BIO_meth_set_write(made, [](BIO* bio, const char* bytes, int size) {
       static_cast<TlsPipe*>(BIO_get_data(bio))
@@ -75,10 +85,26 @@ Result<void> TlsFilter::decrypt(std::string_view ciphertext, std::string& plain)
 
 Result<std::size_t> TlsFilter::read(std::string_view& ciphertext, std::span<char> into) {
   pipe_.incoming = ciphertext;
+  auto size = read_from_pipe(into);
+  ciphertext = std::exchange(pipe_.incoming, {});
+  return size;
+}
+
+Result<std::size_t> TlsFilter::read(SocketInput& socket, std::span<char> into) {
+  // The header of each record would otherwise take a system call of its own. The buffer keeps the
+  // size of one record, because OpenSSL moves all unread bytes to its front for each record.
+  SSL_set_read_ahead(ssl_.get(), 1);
+  pipe_.socket = &socket;
+  auto size = read_from_pipe(into);
+  pipe_.socket = nullptr;
+  return size;
+}
+
+Result<std::size_t> TlsFilter::read_from_pipe(std::span<char> into) {
   std::size_t got = 0;
   // A call of SSL_read that finds nothing costs almost as much as decrypting a small record.
   const auto has_input = [this] {
-    return !pipe_.incoming.empty() || SSL_has_pending(ssl_.get()) != 0;
+    return has_ciphertext(pipe_) || SSL_has_pending(ssl_.get()) != 0;
   };
   if (has_input() && ERR_peek_error() != 0) ERR_clear_error();
   while (got < into.size() && !failure_ && has_input()) {
@@ -93,10 +119,9 @@ Result<std::size_t> TlsFilter::read(std::string_view& ciphertext, std::span<char
       failure_ = make_error(Errc::cancelled, "the peer closed TLS");
     else if (why != SSL_ERROR_WANT_READ && why != SSL_ERROR_WANT_WRITE)
       failure_ = refuse("TLS record refused", session());
-    else if (pipe_.incoming.empty())
+    else if (!has_ciphertext(pipe_))
       break;
   }
-  ciphertext = std::exchange(pipe_.incoming, {});
   if (got == 0 && failure_) return *failure_;
   return got;
 }
@@ -150,7 +175,7 @@ bool TlsFilter::encrypt(std::string_view plain) {
   return true;
 }
 
-bool TlsFilter::encrypt(Rope& message) {
+bool TlsFilter::encrypt(const Rope& message) {
   std::array<char, kRecordMax> record;  // small pieces share a record
   std::size_t filled = 0;
   bool good = true;
@@ -172,8 +197,6 @@ bool TlsFilter::encrypt(Rope& message) {
     return good;
   });
   if (filled > 0) seal(record.data(), filled);
-  message.clear();
-  message.text().swap(pipe_.outgoing);
   return good;
 }
 

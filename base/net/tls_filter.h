@@ -13,9 +13,12 @@
 
 namespace warren::net {
 
+class SocketInput;
+
 /// The ciphertext on both sides of a TlsFilter. OpenSSL reads and writes it in place.
 struct TlsPipe {
-  std::string_view incoming;  ///< only during a call
+  std::string_view incoming;     ///< only during a call
+  SocketInput* socket{nullptr};  ///< replaces `incoming`; only during a call
   std::string outgoing;
 };
 
@@ -36,12 +39,14 @@ class TlsFilter {
   /// how many bytes it has put there; 0 = more ciphertext is needed. Requires: established().
   /// Errors: as decrypt().
   Result<std::size_t> read(std::string_view& ciphertext, std::span<char> into);
+  /// The same, but OpenSSL receives the records into its own buffer, which saves a copy. The caller
+  /// must read until the result is 0, because no event of the socket announces buffered records.
+  Result<std::size_t> read(SocketInput& socket, std::span<char> into);
   /// Encrypts and takes up to `most` bytes of the output. Small pieces share a record.
   void encrypt(OutputBuffer& output, std::size_t most);
   /// Encrypts and queues. Returns false if the connection is broken. Requires: established().
   bool encrypt(std::string_view plain);
-  /// Replaces `message` with its ciphertext. Requires: outgoing() is empty.
-  bool encrypt(Rope& message);
+  bool encrypt(const Rope& message);
   /// Ciphertext to be sent (also of the handshake); the caller removes what it sent.
   std::string& outgoing() { return pipe_.outgoing; }
   /// Removes sent bytes from outgoing(). An idle connection keeps no large buffer.
@@ -52,6 +57,8 @@ class TlsFilter {
   const ssl_st* session() const { return ssl_.get(); }
 
  private:
+  Result<std::size_t> read_from_pipe(std::span<char> into);
+
   TlsPipe pipe_;
   TlsSession ssl_;
   std::optional<Error> failure_;  // came behind bytes that read() had to give first

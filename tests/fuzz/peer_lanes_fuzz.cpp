@@ -10,9 +10,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   LaneReader whole, pieces;
   std::vector<LaneFrame> from_whole, from_pieces;
   const bool good = static_cast<bool>(whole.feed(bytes, from_whole));
-  bool good_in_pieces = true;
-  for (std::size_t at = 0; at < size && good_in_pieces; at += 3)
-    good_in_pieces = static_cast<bool>(pieces.feed(bytes.substr(at, 3), from_pieces));
+  std::size_t at = 0;
+  const auto source = [&](std::span<char> into) -> warren::Result<std::size_t> {
+    const std::size_t length = bytes.substr(at, 3).copy(into.data(), into.size());
+    at += length;
+    return length;
+  };
+  const bool good_in_pieces = static_cast<bool>(pieces.read_from(source, from_pieces));
   FUZZ_CHECK(good == good_in_pieces);
   FUZZ_CHECK(from_whole.size() == from_pieces.size());
   FUZZ_CHECK(whole.held_bytes() <= size);

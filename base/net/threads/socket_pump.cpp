@@ -98,25 +98,25 @@ void SocketPump::read(std::size_t size, Outcome& outcome) {
   if (memory != 0 || !received) outcome.has_news = std::exchange(input.is_awaited, false);
 }
 
-Result<std::size_t> SocketPump::receive(std::span<char> into) {
-  const ssize_t count = ::recv(descriptor_, into.data(), into.size(), MSG_DONTWAIT);
-  if (count <= 0 && failure_) return *failure_;
-  if (count == 0) return make_error(Errc::unavailable, "its connection ended");
-  if (count < 0 && errno != EAGAIN) return socket_error();
-  const std::size_t size = count < 0 ? 0 : static_cast<std::size_t>(count);
-  is_readable_ = size == into.size() || (size != 0 && reads_until_empty_);
-  return size;
-}
-
 Result<> SocketPump::receive_chunks(std::size_t size, std::vector<InputChunk>& chunks,
                                     Outcome& outcome) {
-  if (tls_ && buffers_.ciphertext.size() < size) buffers_.ciphertext.resize(size);
-  const auto count =
-      receive(tls_ ? std::span(buffers_.ciphertext).first(size) : plain_buffer(size));
-  if (!count) return count.error();
-  outcome.bytes = *count;
-  if (!tls_) return make_chunks(*count, chunks);
-  std::string_view ciphertext(buffers_.ciphertext.data(), *count);
+  SocketInput input(descriptor_, size);
+  Result<> decoded = decode_input(input, size, chunks);
+  outcome.bytes = input.received();
+  is_readable_ = outcome.bytes == size || (outcome.bytes != 0 && reads_until_empty_);
+  if (outcome.bytes == 0 && failure_) return *failure_;
+  if (input.end()) return *input.end();
+  return decoded;
+}
+
+Result<> SocketPump::decode_input(SocketInput& input, std::size_t size,
+                                  std::vector<InputChunk>& chunks) {
+  if (!tls_) return make_chunks(input.read(plain_buffer(size)), chunks);
+  if (in_place_ != nullptr)
+    return in_place_->decode_from([&](std::span<char> into) { return tls_->read(input, into); },
+                                  chunks);
+  if (buffers_.ciphertext.size() < size) buffers_.ciphertext.resize(size);
+  std::string_view ciphertext(buffers_.ciphertext.data(), input.read(buffers_.ciphertext));
   for (;;) {
     const auto decrypted = tls_->read(ciphertext, plain_buffer(size));
     if (!decrypted) return decrypted.error();

@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "base/net/socket_input.h"
+#include "base/net/threads/in_place_codec.h"
 #include "base/net/threads/read_budget.h"
 #include "base/net/threads/socket_exchange.h"
 
@@ -57,8 +59,8 @@ class SocketPump {
   std::size_t begin_read();
   void take_batch();
   void read(std::size_t size, Outcome& outcome);
-  Result<std::size_t> receive(std::span<char> into);
   Result<> receive_chunks(std::size_t size, std::vector<InputChunk>& chunks, Outcome& outcome);
+  Result<> decode_input(SocketInput& input, std::size_t size, std::vector<InputChunk>& chunks);
   std::span<char> plain_buffer(std::size_t size);
   Result<> make_chunks(std::size_t size, std::vector<InputChunk>& chunks);
   std::size_t encoded_bytes();
@@ -71,6 +73,7 @@ class SocketPump {
   std::shared_ptr<TlsFilter> tls_;
   std::unique_ptr<StreamCodec> codec_;
   const bool is_exempt_{dynamic_cast<BudgetExemptCodec*>(codec_.get()) != nullptr};
+  InPlaceCodec* const in_place_{dynamic_cast<InPlaceCodec*>(codec_.get())};
   ReadBuffers& buffers_;
   OutputBuffer plain_;          // the unsent part of the batch
   std::vector<Rope> messages_;  // own the bytes to which plain_ refers

@@ -249,11 +249,8 @@ void DirectIn::read_on() {
 }
 
 Result<> DirectIn::read_frames(std::vector<LaneFrame>& frames) {
-  if (connection_.threaded() == nullptr) {
-    core_->buffer.resize(kTurnBytes);
-    return connection_.read(core_->buffer,
-                            [&](std::string_view text) { return reader_.feed(text, frames); });
-  }
+  if (connection_.threaded() == nullptr)
+    return connection_.read(kTurnBytes, core_->buffer, reader_, frames);
   auto chunks = connection_.read_chunks();
   if (!chunks) return chunks.error();
   LaneDecoder::unpack(*chunks, frames);

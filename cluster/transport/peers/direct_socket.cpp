@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <system_error>
 
+#include "base/net/socket_input.h"
 #include "base/net/threads/io_threads.h"
 #include "cluster/transport/sockets/send_backlog.h"
 
@@ -30,18 +31,6 @@ ssize_t send_from(int fd, const Rope& message, std::size_t offset) {
   return ::sendmsg(fd, &head, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-/// Gives the text that `ciphertext` completes to `take`, a record's size at a time.
-Result<> decrypt_records(net::TlsFilter& tls, std::string_view ciphertext,
-                         const DirectSocket::TakeText& take) {
-  std::array<char, net::TlsFilter::kRecordMax> text;
-  for (;;) {
-    const auto size = tls.read(ciphertext, text);
-    if (!size) return size.error();
-    if (*size == 0) return {};
-    if (auto taken = take(std::string_view(text.data(), *size)); !taken) return taken;
-  }
-}
-
 }  // namespace
 
 void DirectSocket::establish(std::shared_ptr<net::TlsFilter> tls,
@@ -62,10 +51,17 @@ void DirectSocket::close() {
 }
 
 Result<> DirectSocket::begin_write(Rope& message) {
-  std::swap(outgoing_, message);
   sent_ = 0;
-  if (tls_ && !tls_->encrypt(outgoing_))
-    return make_error(Errc::unavailable, "TLS: a record cannot be encrypted");
+  if (!tls_) {
+    std::swap(outgoing_, message);
+    return {};
+  }
+  // All writes use the same memory for their ciphertext, so that it stays in the processor's cache.
+  outgoing_.text().swap(tls_->outgoing());
+  const bool is_encrypted = tls_->encrypt(message);
+  outgoing_.text().swap(tls_->outgoing());
+  message.clear();
+  if (!is_encrypted) return make_error(Errc::unavailable, "TLS: a record cannot be encrypted");
   return {};
 }
 
@@ -85,14 +81,17 @@ Result<bool> DirectSocket::flush() {
 
 void DirectSocket::limit_backlog(int bytes) { hold_back(descriptor(), bytes); }
 
-Result<> DirectSocket::read(std::span<char> buffer, const TakeText& take) {
-  const ssize_t count = ::recv(socket_.native_handle(), buffer.data(), buffer.size(), MSG_DONTWAIT);
-  if (count < 0 && (errno == EAGAIN || errno == EINTR)) return {};
-  if (count < 0) return last_socket_error();
-  if (count == 0) return make_error(Errc::unavailable, "its connection ended");
-  has_received_ = true;
-  const std::string_view bytes(buffer.data(), static_cast<std::size_t>(count));
-  return tls_ ? decrypt_records(*tls_, bytes, take) : take(bytes);
+Result<> DirectSocket::read(std::size_t most, std::vector<char>& buffer, LaneReader& reader,
+                            std::vector<LaneFrame>& frames) {
+  net::SocketInput input(socket_.native_handle(), most);
+  if (!tls_) buffer.resize(most);
+  const auto decrypt = [&](std::span<char> into) { return tls_->read(input, into); };
+  Result<> decoded = tls_ ? reader.read_from(decrypt, frames)
+                          : reader.feed({buffer.data(), input.read(buffer)}, frames);
+  // The last frames are delivered first. The next read finds the end again.
+  if (input.received() == 0 && input.end()) return *input.end();
+  has_received_ |= input.received() != 0;
+  return decoded;
 }
 
 Result<std::vector<InputChunk>> DirectSocket::read_chunks() {

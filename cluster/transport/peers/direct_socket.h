@@ -1,11 +1,9 @@
 #pragma once
-// The bytes and the TLS records of one direct connection (direct.h). This class knows neither
-// frames nor streams. Private to cluster/transport.
+// The bytes and the TLS records of one direct connection (direct.h). This class knows no
+// streams. Private to cluster/transport.
 
 #include <functional>
 #include <memory>
-#include <span>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -14,14 +12,13 @@
 #include "base/net/tls_filter.h"
 #include "base/result.h"
 #include "base/rope.h"
+#include "cluster/transport/peers/lane_codec.h"
 
 namespace warren::transport {
 
 /// Owner: the event loop. Errors: the connection is broken, and the text says why.
 class DirectSocket {
  public:
-  using TakeText = std::function<Result<>(std::string_view)>;
-
   explicit DirectSocket(boost::asio::io_context& io) : socket_(io) {}
 
   /// The greeting and the handshake use the socket itself, until establish() is called.
@@ -43,8 +40,9 @@ class DirectSocket {
   /// Limits the unsent bytes that the kernel buffers.
   void limit_backlog(int bytes);
 
-  /// Receives at most once, into `buffer`, and gives the decrypted text to `take`.
-  Result<> read(std::span<char> buffer, const TakeText& take);
+  /// Gives up to `most` bytes to `reader`. Only a connection in clear text uses `buffer`.
+  Result<> read(std::size_t most, std::vector<char>& buffer, LaneReader& reader,
+                std::vector<LaneFrame>& frames);
   Result<std::vector<InputChunk>> read_chunks();
   void when_readable(std::function<void()> then);
   bool has_received() const { return has_received_; }

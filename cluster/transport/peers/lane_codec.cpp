@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "cluster/transport/peers/append_in_place.h"
 
 namespace warren::transport {
 namespace {
@@ -160,6 +161,23 @@ void LaneReader::take_body(std::string_view& bytes, std::vector<LaneFrame>& out)
   if (partial.bytes.size() + length > partial.bytes.capacity()) partial.bytes.reserve(partial.total);
   partial.bytes.append(bytes.substr(0, length));
   bytes.remove_prefix(length);
+  count_body_bytes(length, out);
+}
+
+Result<std::size_t> LaneReader::read_body(const Source& source, std::vector<LaneFrame>& out) {
+  std::string& frame = lanes_[lane_].bytes;
+  if (frame.size() == frame.capacity()) frame.reserve(lanes_[lane_].total);
+  Result<std::size_t> length = std::size_t{0};
+  append_in_place(frame, std::min(left_, frame.capacity() - frame.size()), [&](std::span<char> room) {
+    length = source(room);
+    return length ? *length : 0;
+  });
+  if (length) count_body_bytes(*length, out);
+  return length;
+}
+
+void LaneReader::count_body_bytes(std::size_t length, std::vector<LaneFrame>& out) {
+  Partial& partial = lanes_[lane_];
   left_ -= length;
   if (left_ > 0) return;
   in_body_ = false;
@@ -186,6 +204,19 @@ Result<> LaneReader::feed(std::string_view bytes, std::vector<LaneFrame>& out) {
     if (left_ == 0) take_body(bytes, out);  // an empty frame has no byte to wait for
   }
   return {};
+}
+
+Result<> LaneReader::read_from(const Source& source, std::vector<LaneFrame>& out) {
+  // Heads and short chunks are copied from here, which costs less than a read for each of them.
+  std::array<char, 2048> buffer;
+  for (;;) {
+    const bool is_long = in_body_ && left_ >= buffer.size();
+    const Result<std::size_t> length = is_long ? read_body(source, out) : source(buffer);
+    if (!length) return length.error();
+    if (*length == 0) return {};
+    if (is_long) continue;
+    if (Result<> fed = feed({buffer.data(), *length}, out); !fed) return fed;
+  }
 }
 
 std::size_t LaneReader::held_bytes() const {

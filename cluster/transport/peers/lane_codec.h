@@ -8,6 +8,8 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -86,6 +88,10 @@ class LaneReader {
   /// Appends the frames completed by `bytes`. After an error the stream is of no more use.
   /// Errors: corruption (unknown lane, chunk out of place, lengths that do not fit).
   Result<> feed(std::string_view bytes, std::vector<LaneFrame>& out);
+  /// Fills the front of a buffer, and returns the number of bytes; 0 if there are no more for now.
+  using Source = std::function<Result<std::size_t>(std::span<char>)>;
+  /// Like feed() with all bytes of `source`, which writes long chunks directly into their frames.
+  Result<> read_from(const Source& source, std::vector<LaneFrame>& out);
   /// Bytes held of frames that are not whole yet.
   std::size_t held_bytes() const;
 
@@ -97,6 +103,8 @@ class LaneReader {
   };
   Result<> take_head();
   void take_body(std::string_view& bytes, std::vector<LaneFrame>& out);
+  Result<std::size_t> read_body(const Source& source, std::vector<LaneFrame>& out);
+  void count_body_bytes(std::size_t length, std::vector<LaneFrame>& out);
 
   std::array<Partial, kLanes> lanes_;
   std::string head_;

@@ -6,22 +6,23 @@
 #include <utility>
 #include <vector>
 
-#include "base/net/threads/read_budget.h"
+#include "base/net/threads/in_place_codec.h"
 #include "cluster/transport/peers/lane_codec.h"
 
 namespace warren::transport {
 
 /// Makes one chunk of each frame. The kind of the chunk is the number of the lane plus one.
-class LaneDecoder final : public net::BudgetExemptCodec {
+class LaneDecoder final : public net::InPlaceCodec {
  public:
   Result<> decode(std::string_view bytes, std::vector<InputChunk>& chunks) override {
     Result<> fed = reader_.feed(bytes, frames_);
-    for (LaneFrame& frame : frames_) {
-      const auto kind = static_cast<std::uint16_t>(static_cast<unsigned>(frame.lane) + 1);
-      chunks.push_back({.text = std::move(frame.bytes), .kind = kind});
-    }
-    frames_.clear();
+    pack(chunks);
     return fed;
+  }
+  Result<> decode_from(const Source& source, std::vector<InputChunk>& chunks) override {
+    Result<> read = reader_.read_from(source, frames_);
+    pack(chunks);
+    return read;
   }
 
   /// Moves the frames out of the chunks that decode() has made.
@@ -32,6 +33,14 @@ class LaneDecoder final : public net::BudgetExemptCodec {
   }
 
  private:
+  void pack(std::vector<InputChunk>& chunks) {
+    for (LaneFrame& frame : frames_) {
+      const auto kind = static_cast<std::uint16_t>(static_cast<unsigned>(frame.lane) + 1);
+      chunks.push_back({.text = std::move(frame.bytes), .kind = kind});
+    }
+    frames_.clear();
+  }
+
   LaneReader reader_;
   std::vector<LaneFrame> frames_;
 };

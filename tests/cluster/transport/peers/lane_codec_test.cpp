@@ -47,6 +47,56 @@ TEST(LaneCodec, FramesSurviveAnyCutting) {
   }
 }
 
+TEST(LaneCodec, ASourceWritesLongChunksDirectlyIntoTheirFrame) {
+  std::string large(700'000, '\0');
+  for (std::size_t i = 0; i < large.size(); ++i) large[i] = static_cast<char>(i % 251);
+  LaneWriter writer;
+  writer.add(Lane::queues, Rope(large));
+  std::string stream;
+  for (std::array<std::size_t, kLanes> taken{}; !writer.empty(); stream += writer.next(taken).flat())
+    writer.add(Lane::heartbeats, Rope("beat"));
+  for (const std::size_t turn : {7u, 5000u, 1u << 20}) {
+    LaneReader reader;
+    std::vector<LaneFrame> out;
+    std::vector<std::span<char>> filled;
+    for (std::size_t at = 0; at < stream.size(); at += turn) {
+      std::string_view rest = std::string_view(stream).substr(at, turn);
+      const auto source = [&](std::span<char> into) -> Result<std::size_t> {
+        filled.push_back(into.first(rest.copy(into.data(), into.size())));
+        rest.remove_prefix(filled.back().size());
+        return filled.back().size();
+      };
+      ASSERT_TRUE(reader.read_from(source, out));
+    }
+    ASSERT_EQ(out.size(), 4u);
+    EXPECT_EQ(out[2].bytes, "beat");
+    EXPECT_TRUE(out[3].bytes == large);
+    const char* frame = out[3].bytes.data();
+    std::size_t in_place = 0;
+    for (const std::span<char> part : filled)
+      if (!std::less<>()(part.data(), frame) && std::less<>()(part.data(), frame + large.size())) in_place += part.size();
+    EXPECT_GT(in_place, large.size() * 95 / 100);
+  }
+}
+
+TEST(LaneCodec, AFailingSourceAddsNothingToAFrameThatHasGrownInSteps) {
+  constexpr std::size_t kArrived = 3u << 20;
+  LaneReader reader;
+  std::vector<LaneFrame> out;
+  ASSERT_TRUE(reader.feed(std::string("\xc0\2\0\0\0", 5), out));  // one chunk of 32 MiB
+  std::size_t given = 0;
+  const auto source = [&](std::span<char> into) -> Result<std::size_t> {
+    if (given == kArrived) return make_error(Errc::io, "broken");
+    EXPECT_TRUE(given > 0 || into.size() < kArrived) << "a claimed length takes no memory";
+    into = into.first(std::min(into.size(), kArrived - given));
+    std::fill(into.begin(), into.end(), 'x');
+    given += into.size();
+    return into.size();
+  };
+  EXPECT_FALSE(reader.read_from(source, out));
+  EXPECT_EQ(reader.held_bytes(), kArrived);
+}
+
 TEST(LaneCodec, ConsensusPassesALargeQueueFrame) {
   LaneWriter writer;
   std::array<std::size_t, kLanes> taken{};
