@@ -114,6 +114,7 @@ bool Producer::publish(std::uint64_t now, std::uint64_t deadline_ns, Totals& tot
 void Producer::settle(std::uint64_t tag, bool multiple, bool ack, std::uint64_t now, Totals& totals) {
   const auto count = [&](std::uint64_t sent) {
     ++settled_;
+    rejected_ += ack ? 0 : 1;
     ++(ack ? totals.confirmed : totals.rejected);
     totals.confirm_latency.add(now - std::min(now, sent));
   };
@@ -189,7 +190,8 @@ bool Consumer::receive(const std::function<void(std::string_view, bool)>& on_mes
     }
     if (!complete) continue;
     on_message(body_, redelivered_);
-    if (!options_.auto_ack && ++unacked_ >= options_.ack_every) acknowledge_rest();
+    // The broker delivers no more than the prefetch, so a larger -A would never be reached.
+    if (!options_.auto_ack && (++unacked_ >= options_.ack_every || unacked_ == options_.prefetch)) acknowledge_rest();
   }
   return flush();
 }

@@ -208,7 +208,7 @@ class LinkLoad {
       }
       step(o_.rate > 0 ? 1 : 20);
     }
-    totals_.lost = missing();
+    if (totals_.failure.empty()) totals_.lost = missing();
   }
 
   const Options& o_;

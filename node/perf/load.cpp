@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 namespace warren::perf {
 
@@ -78,7 +79,7 @@ Result<Client> consuming_client(const Options& o, int number) {
   if (!client) return client.error();
   if (o.prefetch > 0) {
     amqp::BasicQos qos;
-    qos.prefetch_count = static_cast<std::uint16_t>(std::min(o.prefetch, 65535));
+    qos.prefetch_count = static_cast<std::uint16_t>(o.prefetch);
     if (auto ok = client->call<amqp::BasicQosOk>(qos); !ok) return ok.error();
   }
   const std::string name = queue_name(o, number % o.queues);
@@ -108,10 +109,10 @@ class Load {
     if (auto ready = set_up(*admin, o_); !ready) return failed(ready.error());
     if (auto made = connect(); !made) return failed(made.error());
     work();
-    verify();
+    verify(*admin);
     producers_.clear();
     consumers_.clear();
-    if (!o_.keep) tear_down(*admin, o_);
+    if (!o_.keep && !is_admin_closed_) tear_down(*admin, o_);
     return std::move(totals_);
   }
 
@@ -160,25 +161,57 @@ class Load {
                        [&](const auto& p) { return !p->done(deadline_) || !p->idle(); });
   }
 
-  void on_message(int queue, std::string_view body, bool redelivered) {
+  bool is_stream() const { return o_.queue_type == "stream"; }
+
+  /// The consumers of a queue are one reader, but each consumer of a stream is a reader of its own.
+  void on_message(int reader, std::string_view body, bool redelivered) {
     ++totals_.received;
+    last_receive_ = receive_time_;
     if (redelivered) ++totals_.redelivered;
-    if (body.size() < 16) return;
+    if (body.size() < 16) {
+      distinct_ += o_.size_bytes < 16 ? 1 : 0;
+      return;
+    }
     const auto stamp = load_be<std::uint64_t>(body.data());
     const std::uint64_t now = receive_time_;
     const auto sent = load_be<std::uint64_t>(body.data() + 8);
+    // The messages of an earlier run have the same sequence numbers.
+    if (!producers_.empty() && (sent < started_ || sent > now)) return;
     totals_.deliver_latency.add(now - std::min(now, sent));
     const std::uint64_t seq = stamp & ((1ULL << 44) - 1);
-    auto& track = seen_[{queue, stamp >> 44}];
+    auto& track = seen_[{reader, stamp >> 44}];
     if (!track.seen.add(seq)) {
       if (!redelivered) ++totals_.duplicates;
-    } else if (!redelivered && o_.consumers <= o_.queues) {
+      return;
+    }
+    ++distinct_;
+    if (track.seen.count() == 1) track.first = seq;
+    if (!redelivered && (is_stream() || o_.consumers <= o_.queues)) {
       if (seq < track.next) ++totals_.misordered;
       track.next = seq + 1;
     }
   }
 
+  bool receive(std::size_t number) {
+    Consumer& consumer = *consumers_[number];
+    const int reader = is_stream() ? static_cast<int>(number) : consumer.queue();
+    receive_time_ = now_ns();
+    const auto take = [&](std::string_view body, bool again) { on_message(reader, body, again); };
+    if (!consumer.receive(take, totals_.failure)) return broken();
+    if (consumer.wants_write()) unflushed_.insert(&consumer);
+    return true;
+  }
+
+  /// Takes the deliveries that were read together with consume-ok, which epoll does not announce.
+  bool receive_buffered() {
+    for (std::size_t number = 0; number < consumers_.size(); ++number)
+      if (!receive(number)) return false;
+    return true;
+  }
+
   bool step(int timeout_ms) {
+    // A consumer whose acknowledgements are unsent may get no further delivery that would wake it.
+    std::erase_if(unflushed_, [](Consumer* c) { return !c->flush() || !c->wants_write(); });
     std::array<epoll_event, 256> events;
     const int n = epoll_wait(epoll_, events.data(), static_cast<int>(events.size()), timeout_ms);
     for (int i = 0; i < n; ++i) {
@@ -186,11 +219,8 @@ class Load {
       if ((id & 1) == 0) {
         Producer& producer = *producers_[id >> 1];
         if ((events[static_cast<std::size_t>(i)].events & EPOLLIN) != 0 && !producer.receive(totals_)) return broken();
-      } else {
-        Consumer& consumer = *consumers_[id >> 1];
-        receive_time_ = now_ns();
-        const auto take = [&](std::string_view body, bool again) { on_message(consumer.queue(), body, again); };
-        if (!consumer.receive(take, totals_.failure)) return broken();
+      } else if (!receive(id >> 1)) {
+        return false;
       }
     }
     return true;
@@ -216,8 +246,8 @@ class Load {
     started_ = now_ns();
     deadline_ = started_ + static_cast<std::uint64_t>(o_.seconds * 1e9);
     std::uint64_t next_report = started_ + 1'000'000'000;
-    bool running = true;
-    std::uint64_t quiet_since = 0;
+    bool running = receive_buffered();
+    std::uint64_t published_at = 0;
     bool consuming_later = o_.drain;
     while (running) {
       const std::uint64_t now = now_ns();
@@ -238,17 +268,13 @@ class Load {
           totals_.failure = ok.error().text;
           break;
         }
+        running = running && receive_buffered();
       }
-      const std::uint64_t before = totals_.received;
-      if (!running || !step(busy ? sleep_ms(now) : 20)) break;
-      if (totals_.received != before) {
-        last_receive_ = now_ns();
-        quiet_since = 0;
-      }
+      if (!running || !step(busy ? sleep_ms(now) : distinct_ < expected() ? 20 : 0)) break;
       if (!busy) {
-        if (consumers_.empty() || totals_.received >= expected()) break;
-        if (quiet_since == 0) quiet_since = now_ns();
-        if (now_ns() - quiet_since > static_cast<std::uint64_t>(o_.drain_wait * 1e9)) break;
+        if (distinct_ >= expected()) break;
+        if (published_at == 0) published_at = now_ns();
+        if (now_ns() - std::max(published_at, receive_time_) > static_cast<std::uint64_t>(o_.drain_wait * 1e9)) break;
       }
     }
     for (auto& c : consumers_) c->acknowledge_rest(), (void)c->flush();
@@ -256,20 +282,55 @@ class Load {
     totals_.receive_seconds = last_receive_ > from ? static_cast<double>(last_receive_ - from) / 1e9 : 0;
   }
 
+  /// Counts the deliveries that are due. A queue without a consumer keeps its messages.
   std::uint64_t expected() const {
-    const std::uint64_t copies = o_.fanout > 0 ? static_cast<std::uint64_t>(o_.fanout)
-                                 : o_.topic_bindings > 0 ? static_cast<std::uint64_t>(o_.queues) : 1;
-    return totals_.published * copies - totals_.rejected * copies;
+    const int readers = is_stream() ? o_.consumers : std::min(o_.consumers, o_.queues);
+    std::uint64_t sum = 0;
+    for (int i = 0; i < o_.producers; ++i) {
+      const Producer& producer = *producers_[static_cast<std::size_t>(i)];
+      const int copies = o_.fanout > 0 || o_.topic_bindings > 0
+                             ? readers
+                             : readers / o_.queues + (i % o_.queues < readers % o_.queues ? 1 : 0);
+      sum += (producer.published() - producer.rejected()) * static_cast<std::uint64_t>(copies);
+    }
+    return sum;
   }
 
-  void verify() {
-    if (consumers_.empty() || producers_.empty()) return;
-    const std::uint64_t distinct = totals_.received - totals_.duplicates - std::min(totals_.received, totals_.redelivered);
-    if (expected() > distinct && totals_.redelivered == 0) totals_.lost = expected() - distinct;
+  /// A missing message counts as lost only if the run was not cut short and the queues are empty.
+  void verify(Client& admin) {
+    if (!totals_.failure.empty() || distinct_ >= expected()) return;
+    if (is_stream()) return verify_stream();
+    for (int i = 0; i < std::min(o_.consumers, o_.queues); ++i) {
+      const std::string name = queue_name(o_, i);
+      amqp::QueueDeclare declare;
+      declare.queue = name;
+      declare.passive = true;
+      const auto found = admin.call<amqp::QueueDeclareOk>(declare);
+      if (found && found->message_count == 0) continue;
+      totals_.failure = !found ? found.error().text
+                               : "queue '" + name + "' still has " + std::to_string(found->message_count) +
+                                     " messages, but delivered none within the time of --wait";
+      is_admin_closed_ = !found;
+      return;
+    }
+    totals_.lost = expected() - distinct_;
+  }
+
+  /// Only a gap is a loss. The ends may be missing because of the offset, retention or a short wait.
+  void verify_stream() {
+    std::uint64_t gaps = 0;
+    for (const auto& [key, track] : seen_) {
+      const std::uint64_t rejected = key.second < producers_.size() ? producers_[key.second]->rejected() : 0;
+      gaps += track.next - std::min(track.next, track.first + track.seen.count() + rejected);
+    }
+    totals_.lost = gaps;
+    if (gaps == 0)
+      totals_.failure = std::to_string(expected() - distinct_) + " messages at the beginning or the end of the stream were not delivered";
   }
 
   struct Track {
     Seen seen;
+    std::uint64_t first{0};
     std::uint64_t next{0};
   };
   const Options& o_;
@@ -278,7 +339,10 @@ class Load {
   Totals totals_;
   std::vector<std::unique_ptr<Producer>> producers_;
   std::vector<std::unique_ptr<Consumer>> consumers_;
+  std::set<Consumer*> unflushed_;
   std::map<std::pair<int, std::uint64_t>, Track> seen_;
+  std::uint64_t distinct_{0};  // deliveries of this run's messages, without repetitions
+  bool is_admin_closed_{false};
   std::uint64_t started_{0}, deadline_{0}, drain_started_{0}, last_receive_{0}, receive_time_{0};
 };
 

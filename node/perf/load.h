@@ -33,6 +33,7 @@ class Producer {
 
   Client& client() { return client_; }
   std::uint64_t published() const { return next_seq_; }
+  std::uint64_t rejected() const { return rejected_; }
   bool done(std::uint64_t deadline_ns) const;
   bool idle() const { return out_at_ == out_.size() && unconfirmed() == 0; }
   bool wants_write() const { return out_at_ < out_.size(); }
@@ -56,7 +57,7 @@ class Producer {
   std::size_t key_at_{0}, body_at_{0};
   std::string out_;
   std::size_t out_at_{0};
-  std::uint64_t next_seq_{0}, settled_{0};
+  std::uint64_t next_seq_{0}, settled_{0}, rejected_{0};
   std::uint64_t started_{0};
   std::deque<std::pair<std::uint64_t, std::uint64_t>> sent_at_;  // (seq + 1, time), not yet confirmed
 };

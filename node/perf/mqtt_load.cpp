@@ -235,9 +235,9 @@ class MqttLoad {
       if (now - std::min(now, heard_) > patience) break;
       step(sent ? 0 : o_.rate > 0 || !unflushed_.empty() ? 1 : 20);
     }
-    totals_.lost = expected_ - std::min(expected_, distinct_);
     if (totals_.failure.empty() && o_.mqtt_qos > 0 && totals_.confirmed < totals_.published)
       totals_.failure = "the broker did not acknowledge every message";
+    if (totals_.failure.empty()) totals_.lost = expected_ - std::min(expected_, distinct_);
   }
 
   const Options& o_;

@@ -188,6 +188,8 @@ Result<Options> parse_options(const std::vector<std::string>& args) {
   if (o.random_percent > 100) return make_error(Errc::invalid_argument, "--random is at most 100");
   if (auto fits = fit_protocol(o); !fits) return fits.error();
   if (auto fits = fit_links(o); !fits) return fits.error();
+  o.prefetch = std::min(o.prefetch, 65'535);
+  if (o.drain && o.queue_type == "stream" && o.stream_offset.empty()) o.stream_offset = "first";
   if (o.fanout > 0 && o.exchange.empty()) o.exchange = "perf.fanout", o.exchange_type = "fanout";
   if (o.topic_bindings > 0 && o.exchange.empty()) o.exchange = "perf.topic", o.exchange_type = "topic";
   if (o.fanout > 0) o.queues = o.fanout, o.consumers = o.consumers == 1 ? o.fanout : o.consumers;
