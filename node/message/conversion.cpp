@@ -64,6 +64,12 @@ std::string section_for(NativeFormat format, const MessageView& message) {
   return from_basic(merged_properties(message.props(), native_of(message)));
 }
 
+std::string_view native_group_key(const NativeSection& native, const GroupBy& by,
+                                  std::string& scratch) {
+  const auto find_key = converter_of(native.format).group_key;
+  return find_key == nullptr ? std::string_view() : find_key(native.bytes, by, scratch);
+}
+
 RoutingProperties::RoutingProperties(std::string_view stored, std::string_view headers,
                                      const std::optional<NativeSection>& native)
     : props_(stored), headers_(headers) {

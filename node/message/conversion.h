@@ -6,16 +6,20 @@
 #include <string>
 #include <string_view>
 
+#include "node/message/group_by.h"
 #include "node/message/message.h"
 #include "node/message/properties.h"
 
 namespace warren::broker {
 
-/// The two conversions of one native format. Neither may fail: a value that the other side cannot
+/// The conversions of one native format. None may fail: a value that the other side cannot
 /// represent is left out. `to_basic` must cope with any bytes.
 struct NativeConverter {
   amqp::BasicProperties (*to_basic)(std::string_view section){nullptr};
   std::string (*from_basic)(const amqp::BasicProperties& properties){nullptr};
+  /// Finds a header or the group-id in place, with the text that group_key() describes.
+  std::string_view (*group_key)(std::string_view section, const GroupBy& by,
+                                std::string& scratch){nullptr};
 };
 
 /// Sets the converter of a format for the whole process. Requires: no other thread converts.
@@ -29,6 +33,10 @@ std::string basic_properties(const MessageView& message);
 /// Returns the section that a consumer of `format` gets: the publisher's own bytes if it used that
 /// format, and a conversion otherwise. Requires: `format` has a converter.
 std::string section_for(NativeFormat format, const MessageView& message);
+
+/// Returns the section's header or group-id, of any length. It is empty if there is none.
+std::string_view native_group_key(const NativeSection& native, const GroupBy& by,
+                                  std::string& scratch);
 
 /// The properties by which exchanges route a message. Without a native section, these are the
 /// given views and nothing is copied.

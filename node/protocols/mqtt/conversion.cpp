@@ -94,10 +94,21 @@ std::string mqtt_section_from_basic(const amqp::BasicProperties& basic) {
   return bytes;
 }
 
+std::string_view mqtt_group_key(std::string_view bytes, const GroupBy& by, std::string&) {
+  const auto section = mqtt::decode_section(bytes);
+  if (!section || by.part != GroupBy::Part::header) return {};
+  mqtt::FieldReader list(section->properties.encoded);
+  for (mqtt::Property property; mqtt::next_property(list, property);)
+    if (property.id == PropertyId::user_property && property.name == by.header)
+      return property.text;
+  return {};
+}
+
 }  // namespace
 
 void install_mqtt_converter() {
-  install_converter(NativeFormat::mqtt, {mqtt_section_to_basic, mqtt_section_from_basic});
+  install_converter(NativeFormat::mqtt,
+                    {mqtt_section_to_basic, mqtt_section_from_basic, mqtt_group_key});
 }
 
 void MqttEncoder::annotate_with(const std::string& client_id) {

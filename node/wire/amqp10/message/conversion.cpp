@@ -1,5 +1,7 @@
 #include "node/wire/amqp10/message/conversion.h"
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -7,6 +9,7 @@
 #include "base/encoding.h"
 #include "base/uri.h"
 #include "node/message/conversion.h"
+#include "node/wire/amqp10/message/sections.h"
 #include "node/wire/amqp10/message/stored_sections.h"
 
 namespace warren::amqp10 {
@@ -100,6 +103,42 @@ std::string stored_sections_from_basic(const amqp::BasicProperties& basic) {
   return native;
 }
 
+/// Timestamps and UUIDs have the form that to_field() gives them.
+std::string_view value_as_group_key(const Value& value, std::string& scratch) {
+  if (const auto text = value.as_text()) return *text;
+  if (const auto truth = value.as_bool()) return *truth ? "true" : "false";
+  if (const auto count = value.as_unsigned())
+    scratch = fmt::format_int(*count).c_str();
+  else if (const auto number = value.as_integer())
+    scratch = fmt::format_int(*number).c_str();
+  else if (const auto ms = value.as_timestamp())
+    scratch = fmt::format_int(*ms / 1000).c_str();
+  else if (const auto real = value.as_double())
+    scratch = value.type() == Type::float_ ? fmt::to_string(static_cast<float>(*real))
+                                           : fmt::to_string(*real);
+  else if (value.type() == Type::uuid)
+    scratch = uuid_urn(value.payload());
+  else
+    return value.payload();
+  return scratch;
+}
+
+std::string_view stored_group_key(std::string_view native, const broker::GroupBy& by,
+                                  std::string& scratch) {
+  const auto stored = read_stored_sections(native);
+  if (!stored) return {};
+  if (by.part == broker::GroupBy::Part::group_id) {
+    Reader fields = Reader(stored->properties).next().items();
+    fields.skip(static_cast<int>(Property::group_id));
+    return value_as_group_key(fields.next(), scratch);
+  }
+  Value value;
+  if (by.header.starts_with("x-") && !is_annotation_of_broker(by.header))
+    value = Reader(stored->message_annotations).next().find(by.header);
+  if (value.is_null()) value = Reader(stored->application_properties).next().find(by.header);
+  return value_as_group_key(value, scratch);
+}
+
 }  // namespace
 
 std::optional<FieldValue> to_field(const Value& value) {
@@ -182,8 +221,9 @@ amqp::BasicProperties stored_sections_to_basic(std::string_view native) {
 }
 
 void install_message_converter() {
-  broker::install_converter(broker::NativeFormat::amqp10,
-                            {stored_sections_to_basic, stored_sections_from_basic});
+  broker::install_converter(
+      broker::NativeFormat::amqp10,
+      {stored_sections_to_basic, stored_sections_from_basic, stored_group_key});
 }
 
 }  // namespace warren::amqp10
