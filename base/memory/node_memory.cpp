@@ -25,6 +25,7 @@ constexpr std::array<UseFacts, kMemoryUses> kUses{{
     {"in_flight", 8},
     {"waiting_messages", 8},
     {"resident_bodies", 8},
+    {"message_groups", 8, 80},
     {"absent_nodes", 4},
     {"catch_ups", 4},
     {"listings", 8},

@@ -109,10 +109,16 @@ void Queues::drop(const metadata::QueueDef& def) {
                     def.vhost, left.ready + left.unacked);
   timers_.set(def.uid, 0);
   queue->on_deleted();
-  if (queue->forget_some()) deleted_.push_back(queue);
+  free_in_steps([queue] { return queue->forget_some(); });
   dead_letters_.forget(def.uid, DeadLetters::Why::deleted);
   if (def.moves()) return drop_group(def);
   if (is_logged(def)) links_.stores.close_log(def.uid, true);
+}
+
+void Queues::free_in_steps(const std::function<bool()>& step) {
+  if (!step()) return;
+  freeing_.push_back(step);
+  links_.owner.want_turn();
 }
 
 /// Keeps the counters of a departing queue in the node's totals.
@@ -149,8 +155,8 @@ void Queues::begin_pumps() {
   stream_routes_.on_time(steady_ms());
   keep_bodies_within_budget();
   if (came_to_.review.step(served_)) links_.owner.want_turn();
-  if (!deleted_.empty() && !deleted_.back()->forget_some()) deleted_.pop_back();
-  if (!deleted_.empty()) links_.owner.want_turn();
+  if (!freeing_.empty() && !freeing_.back()()) freeing_.pop_back();
+  if (!freeing_.empty()) links_.owner.want_turn();
 }
 
 void Queues::go_on() {

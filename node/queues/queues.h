@@ -172,6 +172,10 @@ class Queues final : public QueueHost,
   }
   Millis default_grace_ms() const override { return links_.options.consumer_grace_ms; }
   bool refuses_client(const PublishBatch& batch, std::span<const RecordRef> records) const override;
+  MemoryAccount* message_groups_account() override {
+    return &links_.node_memory.account(MemoryUse::message_groups);
+  }
+  void free_in_steps(const std::function<bool()>& step) override;
   QueuePages* pages() override { return links_.stores.pages(); }
   void figures_changed(metadata::QueueUid uid) override {
     if (watched_) changed_.push_back(uid);
@@ -305,7 +309,7 @@ class Queues final : public QueueHost,
     std::vector<std::shared_ptr<ServedQueue>> due, running, next_turn;
   };
   Pumps pumps_;
-  std::vector<std::shared_ptr<ServedQueue>> deleted_;  // deleted queues that still hold messages
+  std::vector<std::function<bool()>> freeing_;  // see free_in_steps()
 };
 
 }  // namespace warren::broker

@@ -5,8 +5,24 @@
 #include <map>
 
 #include "node/queues/queue/dispatcher.h"
+#include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
+
+namespace {
+
+MessageGroups* groups_of(Dispatcher* dispatcher) {
+  return dispatcher == nullptr ? nullptr : dispatcher->state().groups.get();
+}
+
+void add_consumer(const Dispatcher& dispatcher, KeyReport& key) {
+  const auto holder = dispatcher.holders().find(key.holder);
+  if (key.unacknowledged != 0 && holder != dispatcher.holders().end() &&
+      holder->second.consumer != nullptr)
+    key.consumer = holder->second.consumer->spec;
+}
+
+}  // namespace
 
 Peeked Browser::peek(std::uint64_t n, const Show& show) {
   if (dispatcher_ == nullptr) return Peeked::none;
@@ -83,6 +99,43 @@ bool Browser::has_received(metadata::QueueUid source, Position p) const {
   const Transfers* transfers =
       dispatcher_ == nullptr ? nullptr : dispatcher_->state().ledger.repeats().transfers();
   return transfers != nullptr && transfers->has_position(source, p);
+}
+
+bool Browser::report_look_ahead(LookAheadReport& report) const {
+  const MessageGroups* const groups = groups_of(dispatcher_);
+  if (groups == nullptr) return false;
+  const KeySchedule& schedule = groups->schedule();
+  QueueStats stats;
+  dispatcher_->fill(stats);
+  const std::uint64_t unread =
+      stats.ready + stats.unacked - dispatcher_->dead_letters().count() - schedule.messages();
+  report = {schedule.keys(), schedule.messages(), unread, unread != 0 && groups->is_full(),
+            schedule.likely_largest()};
+  report.has_free = schedule.has_free_offer();
+  if (report.largest) add_consumer(*dispatcher_, *report.largest);
+  return true;
+}
+
+void Browser::read_keys() {
+  MessageGroups* const groups = groups_of(dispatcher_);
+  if (groups == nullptr) return;
+  groups->read_all();
+  after_();
+}
+
+bool Browser::is_reading_keys() const {
+  const MessageGroups* const groups = groups_of(dispatcher_);
+  return groups != nullptr && groups->is_reading_all();
+}
+
+bool Browser::survey_keys(KeySurvey& survey) const {
+  constexpr std::size_t kKeysPerStep = 1024;
+  const MessageGroups* const groups = groups_of(dispatcher_);
+  if (groups == nullptr) return true;
+  if (!groups->schedule().survey(survey, kKeysPerStep)) return false;
+  for (auto* const list : {&survey.largest, &survey.oldest})
+    for (KeyReport& key : *list) add_consumer(*dispatcher_, key);
+  return true;
 }
 
 }  // namespace warren::broker

@@ -13,6 +13,8 @@
 namespace warren::broker {
 
 class Dispatcher;
+struct KeySurvey;
+struct LookAheadReport;
 
 /// An unsettled delivery and its holder.
 struct HeldBy {
@@ -51,6 +53,16 @@ class Browser {
   void settle(HolderId holder, Position p, bool removes);
   /// Whether the queue has lately got the message at `p` of the queue `source`. See Transfers.
   bool has_received(metadata::QueueUid source, Position p) const;
+
+  // ---- message groups (keys/key_report.h)
+  /// Returns false if the queue does not group its messages now.
+  bool report_look_ahead(LookAheadReport& report) const;
+  /// Lets the queue read the keys of its present messages in its next turns, as far as its
+  /// look-ahead reaches. Otherwise it reads only as many as its consumers need.
+  void read_keys();
+  bool is_reading_keys() const;
+  /// Visits a bounded number of the known keys. Returns true when the survey is complete.
+  bool survey_keys(KeySurvey& survey) const;
 
  private:
   Dispatcher* dispatcher_{nullptr};

@@ -78,11 +78,11 @@ class Consumers {
     }
     return nullptr;
   }
-  /// `c`, just given by next(), has got a message: the turn passes on.
+  /// The listed consumer `c` has got a message. If it was its turn, the turn passes on.
   void served(Consumer& c) {
     if (!c.has_credit()) {
       unlist(c);
-    } else if (c.next != &c) {
+    } else if (first_->head == &c) {
       first_->head = c.next;
     }
   }

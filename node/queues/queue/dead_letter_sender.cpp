@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/keys/message_groups.h"
+
 namespace warren::broker {
 
 void DeadLetterSender::count_death(DeathReason reason) {
@@ -30,6 +32,7 @@ bool DeadLetterSender::awaits_metadata() const {
 }
 
 void DeadLetterSender::bury(const Held& held, DeathReason reason) {
+  if (state_.groups) state_.groups->note_gone(held);
   const Position p = held.position;
   // A policy that this node lacks may give the queue a dead-letter exchange.
   if (!state_.settings->dead_letter_exchange && !at_least_once() &&
@@ -43,7 +46,8 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason) {
   // Only deaths caused by clients are recorded. The next leader can detect expiry and overflow by
   // itself.
   const bool by_client = reason == DeathReason::rejected || reason == DeathReason::delivery_limit;
-  if (state_.leads && state_.settings->marks_dead && by_client && (at_least_once() || lists(p)))
+  if (state_.leads && (state_.settings->marks_dead || state_.groups) && by_client &&
+      (at_least_once() || lists(p)))
     state_.ledger.set_failures(
         p, codec::Returns::of_dead(state_.ledger.failures(p).count,
                                    reason == DeathReason::delivery_limit, held.body_bytes));
@@ -81,6 +85,7 @@ void DeadLetterSender::send_once(Dying dying, const Run& run) {
 }
 
 void DeadLetterSender::keep(const Held& held, DeathReason reason) {
+  if (state_.groups) state_.groups->note_gone(held);
   if (state_.settings->delays) return add_dying({held, reason});
   state_.wants_pump = true;
   Letters& all = letters();

@@ -130,7 +130,7 @@ void DelaySchedule::forget(Position p) {
   remembered_.remove(p);
   state_.ready.take(*state_.ready.next_from(p));
   if (state_.ledger.logged(p)) state_.persistent.sub(1, 0);
-  state_.ledger.remove(p, 0);
+  state_.ledger.remove_range(p, p + 1, 0);
 }
 
 }  // namespace warren::broker

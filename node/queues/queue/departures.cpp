@@ -61,7 +61,7 @@ Departures::Step Departures::expire_heads() {
         break;
       }
       if (!dead_letters_.has_room()) return Step::waits;
-      bury_head(head, *run, cursor, DeathReason::expired);
+      bury_ready(head, *run, cursor, DeathReason::expired);
     }
   }
   return result;
@@ -100,7 +100,7 @@ Departures::Step Departures::enforce_length() {
       return Step::waits;
     }
     if (!dead_letters_.has_room()) return Step::waits;
-    bury_head(head, *run, cursor, DeathReason::maxlen);
+    bury_ready(head, *run, cursor, DeathReason::maxlen);
   }
   return Step::done;
 }
@@ -109,7 +109,7 @@ Departures::Returning Departures::returning(const Consumers& consumers) const {
   Returning together;
   together.limited = !state_.quorum && state_.withheld.empty() && state_.settings->overflow == Overflow::drop_head &&
                      (state_.settings->max_length || state_.settings->max_length_bytes);
-  if (!together.limited) return together;
+  if (!together.limited || state_.groups) return together;
   together.awaited.count = consumers.capacity(state_.ready.count());
   if (together.awaited.count != 0) together.awaited.bytes = state_.ready_bytes;
   return together;
@@ -142,13 +142,13 @@ void Departures::drop_beyond_length(Returning& together) {
   state_.wants_pump = true;
 }
 
-void Departures::bury_head(const ReadyIndex::Head& head, const Run& run, const Cursor& cursor,
+void Departures::bury_ready(const ReadyIndex::Head& at, const Run& run, const Cursor& cursor,
                            DeathReason reason) {
   const Held held = state_.held_of(MessageView(run.block->data() + run.base + cursor.offset),
-                                   head.first, head.level, run.logged());
+                                   at.first, at.level, run.logged());
   ++state_.departed;
   // The message leaves the ready set first, because dead-lettering may publish to this same queue.
-  state_.ready.consume(head, 1);
+  state_.ready.take(at);
   state_.ready_bytes -= held.body_bytes;
   dead_letters_.bury(held, reason);
 }
@@ -158,8 +158,8 @@ std::vector<RecordRef> Departures::admit(PublishBatch& batch, std::span<const Re
   std::vector<RecordRef> admitted;
   admitted.reserve(records.size());
   // Messages that consumers take at once do not count towards the limit, because they are delivered
-  // within this turn.
-  const std::uint64_t room = consumers.capacity(state_.ready.count() + records.size());
+  // within this turn. With message groups, a consumer that has room may still get none.
+  const std::uint64_t room = state_.groups ? 0 : consumers.capacity(state_.ready.count() + records.size());
   std::uint64_t bytes = 0;
   for (const RecordRef& ref : records) {
     const MessageView m(batch.block->data() + ref.offset);

@@ -23,6 +23,10 @@ class Departures {
   Departures(QueueState& state, DeadLetterSender& dead_letters)
       : state_(state), dead_letters_(dead_letters) {}
 
+  /// Lets the first message of `at` die. The cursor is on it.
+  void bury_ready(const ReadyIndex::Head& at, const Run& run, const Cursor& cursor,
+                  DeathReason reason);
+
   // ---- time to live
   bool ttl_active() const {
     return state_.settings->message_ttl_ms.has_value() ||
@@ -58,8 +62,6 @@ class Departures {
  private:
   /// The wall time at which a message expires, or kNeverDue.
   Millis expiry(const MessageView& m) const;
-  void bury_head(const ReadyIndex::Head& head, const Run& run, const Cursor& cursor,
-                 DeathReason reason);
 
   QueueState& state_;
   DeadLetterSender& dead_letters_;

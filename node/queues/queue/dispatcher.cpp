@@ -5,20 +5,9 @@
 
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
+#include "node/queues/queue/keys/keyed_delivery.h"
 
 namespace warren::broker {
-
-namespace {
-
-/// Keeps a large body while the leader has no lease. Reading it again can outlast the next lease,
-/// so it would never be in memory when it may be delivered.
-void spare_if_large(Ledger& ledger, const Run* run) {
-  constexpr std::size_t kLargeBytes = 4 << 20;
-  if (run != nullptr && run->bytes >= kLargeBytes && !ledger.may_leave())
-    ledger.pager().set_spared(true);
-}
-
-}  // namespace
 
 Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settings, QueueHost& host,
                        Ledger& ledger, QueueEndpoint& queue)
@@ -27,7 +16,9 @@ Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settin
       departures_(state_, dead_letters_),
       enqueuer_(state_, departures_, dead_letters_),
       consumers_(settings->single_active, state_.quorum, state_.weighted || state_.ranked),
-      last_used_(host.steady_ms()) {}
+      last_used_(host.steady_ms()) {
+  reconcile_groups();
+}
 
 Dispatcher::~Dispatcher() = default;
 
@@ -35,6 +26,19 @@ AwaitedNodes& Dispatcher::awaited() {
   if (!awaited_) awaited_ = std::make_unique<AwaitedNodes>(*this);
   state_.wants_pump = true;
   return *awaited_;
+}
+
+/// A mirror removes messages from anywhere in a passive queue, which therefore has no groups.
+void Dispatcher::reconcile_groups() {
+  const QueueSettings& settings = *state_.settings;
+  const bool is_wanted = settings.grouping && !settings.passive && !settings.delays;
+  auto& groups = state_.groups;
+  if (groups && (!is_wanted || groups->grouping() != *settings.grouping)) {
+    groups->restart();
+    groups.reset();
+  }
+  if (is_wanted && !groups) groups = std::make_unique<MessageGroups>(*this, *settings.grouping);
+  state_.ready.set_returns_first(state_.quorum && !groups);
 }
 
 // ---- messages come ------------------------------------------------------------------------------
@@ -46,7 +50,10 @@ void Dispatcher::recovered(const IntervalSet& live) {
 }
 
 TakeOver::Holders Dispatcher::holder_calls() {
-  return {[this](HolderId id, const Held& held) { hold(id, held); },
+  return {[this](HolderId id, const Held& held) {
+            hold(id, held);
+            if (state_.groups) state_.groups->note_claimed(held.position, {MessageGroups::Place::Kind::held, id});
+          },
           [this](HolderId id, std::span<const Position> positions) { settle(id, positions, Settle::ack); }};
 }
 
@@ -54,6 +61,7 @@ bool Dispatcher::take_over(TakeOver& rest) {
   state_.leads = true;
   if (!rest.begun() && awaited().expect(rest.reports())) rest.withhold_unclaimed();
   if (!rest.step(state_, dead_letters_, holder_calls())) return false;
+  if (state_.groups) state_.groups->restart();
   enqueuer_.begin_reading();
   state_.wants_pump = true;
   return true;
@@ -116,6 +124,33 @@ void Dispatcher::resume(HolderId id) {
 
 // ---- delivering ---------------------------------------------------------------------------------
 
+Delivery Dispatcher::Choice::delivery(HolderId holder, const BlockRef& block) const {
+  Delivery d{holder, at.first, message, &block, at.returned};
+  d.log_entry = run->entry_of_offsets();
+  d.log_offset = static_cast<std::uint32_t>(message.body().data() - block->data()) - run->base;
+  return d;
+}
+
+/// Keeps a large body while the leader has no lease. Reading it again can outlast the next lease,
+/// so it would never be in memory when it may be delivered.
+Dispatcher::Choice Dispatcher::wait_for(const Run* run) {
+  constexpr std::size_t kLargeBytes = 4 << 20;
+  if (run != nullptr && run->bytes >= kLargeBytes && !state_.ledger.may_leave())
+    state_.ledger.pager().set_spared(true);
+  state_.waits = true;
+  return {.waits = true};
+}
+
+Held Dispatcher::check_out(const Choice& choice) {
+  const Held held =
+      state_.held_of(choice.message, choice.at.first, choice.at.level, choice.run->logged());
+  state_.ready.take(choice.at);
+  state_.ready_bytes -= held.body_bytes;
+  state_.window.note_delivered(1);
+  if (choice.at.returned) ++state_.counters().redeliver;
+  return held;
+}
+
 bool Dispatcher::deliver_stretch() {
   const ReadyIndex::Head head = state_.ready.head();
   Cursor& cursor = state_.cursor_of(head.level);
@@ -123,8 +158,7 @@ bool Dispatcher::deliver_stretch() {
   state_.ledger.pager().read_ahead();
   const Position limit = run == nullptr ? 0 : state_.window.open(state_, &consumers_, *run, head);
   if (limit <= head.first) {
-    spare_if_large(state_.ledger, run);
-    state_.waits = true;
+    wait_for(run);
     return false;
   }
   const Position end = std::min({head.end, run->end(), limit});
@@ -206,6 +240,7 @@ bool Dispatcher::pump() {
   state_.wants_pump = false;
   state_.waits = false;
   state_.departed = 0;
+  if (state_.groups) state_.groups->begin_turn();
   if (purged_) let_go_of_purged(state_.ledger.options().removals_per_turn);
   state_.now_wall = state_.host.wall_ms();
   state_.now_steady = state_.host.steady_ms();
@@ -222,16 +257,18 @@ bool Dispatcher::pump() {
     if (all_read) delayed->pump();  // an unread message may be the first that is due
     return state_.wants_pump;
   }
-  if (!state_.retries.empty() && !state_.retries.wake(state_.now_wall, state_.ready))
+  if (!state_.retries.empty() && !state_.retries.wake(state_.now_wall, state_.ready, state_.groups.get()))
     state_.wants_pump = true;
   bool bound = false;
   if (dead_letters_.count() != 0) dead_letters_.pump();
   if (departures_.ttl_active()) bound |= departures_.expire_heads() == Step::bound;
   if (!gets_.empty()) serve_gets();  // consumers had their turn before these began to wait
   const bool awaited = !bound && (deliver_ready() || !gets_.empty());
-  if (!awaited && !expects_consumers()) {
-    if (departures_.over_length(0, 0)) bound |= departures_.enforce_length() == Step::bound;
-    departures_.end_grace();
+  if (!expects_consumers()) {
+    if (departures_.over_length(0, 0) &&
+        (!awaited || (state_.groups && KeyedDelivery(*this).is_head_blocked())))
+      bound |= departures_.enforce_length() == Step::bound;
+    if (!awaited) departures_.end_grace();
   }
   if (departures_.ttl_active()) {
     bound |= departures_.expire_heads() == Step::bound;
@@ -251,6 +288,7 @@ bool Dispatcher::pump() {
 bool Dispatcher::deliver_ready() {
   if (!returns_.empty() || (awaited_ && awaited_->delays_deliveries())) return consumers_.any_listed();
   RosterKeeper(*this).enter_consumers();
+  if (state_.groups) return KeyedDelivery(*this).deliver();
   while (!state_.paused && !state_.ready.empty() && consumers_.next() != nullptr)
     if (!deliver_stretch()) return true;
   return false;
@@ -265,7 +303,8 @@ void Dispatcher::catch_up() {
 }
 
 void Dispatcher::on_dead_letter(Position p, bool accepted) {
-  if (const auto wait = dead_letters_.on_answer(p, accepted)) enqueuer_.delayed()->retry(p, *wait);
+  const auto wait = dead_letters_.on_answer(p, accepted);
+  if (DelaySchedule* delayed = enqueuer_.delayed()) delayed->on_answer(p, wait);
 }
 
 // ---- basic.get ----------------------------------------------------------------------------------
@@ -296,6 +335,15 @@ void Dispatcher::serve_gets() {
   }
 }
 
+Dispatcher::Choice Dispatcher::choose_head() {
+  const ReadyIndex::Head head = state_.ready.head();
+  Cursor& cursor = state_.cursor_of(head.level);
+  const Run* run = state_.ledger.open(cursor, head.first);
+  if (run == nullptr || state_.window.open(state_, nullptr, *run, head) <= head.first)
+    return wait_for(run);
+  return {head, run, MessageView(run->block->data() + run->base + cursor.offset)};
+}
+
 bool Dispatcher::try_get(PendingGet& get) {
   if (awaited_ && awaited_->delays_deliveries()) return false;
   GetResult result;
@@ -304,34 +352,25 @@ bool Dispatcher::try_get(PendingGet& get) {
   if (departures_.ttl_active() && !state_.ledger.failed() &&
       departures_.expire_heads() != Step::done)
     return false;  // the head now may be delivered
-  if (state_.ready.empty() ||
-      state_.ledger.failed()) {  // no client waits for a message that cannot be read
+  Choice choice;
+  // No client waits for a message that cannot be read.
+  if (!state_.ready.empty() && !state_.ledger.failed()) {
+    RosterKeeper(*this).enter_holder(get.holder);
+    choice = state_.groups ? KeyedDelivery(*this).choose_for_get(get.holder) : choose_head();
+  }
+  if (choice.waits) return false;
+  if (choice.run == nullptr) {
     // The answer implies that x-expires has restarted, so this member must still be the leader.
     if (state_.settings->expires_ms && !state_.ledger.may_leave()) return false;
     ++state_.counters().get_empty;
     get.done(result);
     return true;
   }
-  const ReadyIndex::Head head = state_.ready.head();
-  Cursor& cursor = state_.cursor_of(head.level);
-  Run* run = state_.ledger.open(cursor, head.first);
-  RosterKeeper(*this).enter_holder(get.holder);
-  if (run == nullptr || state_.window.open(state_, nullptr, *run, head) <= head.first) {
-    spare_if_large(state_.ledger, run);
-    return false;
-  }
-  state_.window.note_delivered(1);
-  const BlockRef block = run->block;
-  const MessageView m(block->data() + run->base + cursor.offset);
-  Held held = state_.held_of(m, head.first, head.level, run->logged());
+  const BlockRef block = choice.run->block;
+  const CountedDelivery d(choice.delivery(get.holder, block), state_.ledger.failures(choice.at.first));
+  Held held = check_out(choice);
   held.auto_ack = get.no_ack;
   held.by_get = true;
-  CountedDelivery d({get.holder, head.first, m, &block, head.returned}, state_.ledger.failures(head.first));
-  d.log_entry = run->entry_of_offsets();
-  d.log_offset = static_cast<std::uint32_t>(m.body().data() - block->data()) - run->base;
-  state_.ready.consume(head, 1);
-  state_.ready_bytes -= held.body_bytes;
-  if (head.returned) ++state_.counters().redeliver;
   if (!get.no_ack) ++state_.counters().get;
   hold(get.holder, held);
   result.delivery = d;
@@ -347,6 +386,7 @@ bool Dispatcher::try_get(PendingGet& get) {
 void Dispatcher::hold(HolderId id, const Held& held) {
   holder_of(id).hold(held, state_.host.steady_ms());
   unacked_.hold(held);
+  if (state_.groups) state_.groups->note_moved(held.position, {MessageGroups::Place::Kind::held, id});
 }
 
 Peeked Dispatcher::take(HolderId id, Position p,
@@ -387,6 +427,7 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
     const std::optional<Held> held = holder.held.take(p);
     if (!held) continue;
     unacked_.let_go(*held);
+    if (state_.groups) state_.groups->note_gone(*held);
     QueueCounters& counters = state_.counters();
     ++(!held->auto_ack ? counters.ack : held->by_get ? counters.get_no_ack : counters.deliver_no_ack);
     if (held->persistent) state_.persistent.sub(1, held->body_bytes);
@@ -463,6 +504,7 @@ std::uint64_t Dispatcher::purge() {
   if (!purged_) purged_ = std::make_unique<std::list<ReadyIndex>>();
   purged_->push_back(std::exchange(state_.ready, state_.empty_index()));
   state_.ready_bytes = 0;
+  if (state_.groups) state_.groups->restart();
   if (state_.ledger.log() != nullptr && !state_.ledger.is_copy()) let_go_of_purged(SIZE_MAX);
   return removed;
 }
@@ -492,6 +534,7 @@ void Dispatcher::close(QueueError why) {
   state_.ready.clear();
   state_.retries.clear();
   state_.withheld.clear();
+  if (state_.groups) state_.groups->restart();
   purged_.reset();
   auto gets = std::move(gets_);
   gets_.clear();

@@ -31,6 +31,16 @@ std::optional<std::uint64_t> timestamp_property(std::string_view props);
 /// (DeliveryWindow).
 class Dispatcher final : public LiveSource {
  public:
+  /// A single ready message that may be delivered now, if `run` is not null.
+  struct Choice {
+    ReadyIndex::Head at{};
+    const Run* run{nullptr};
+    MessageView message{};
+    bool waits{false};  ///< there may be one in a later turn
+
+    Delivery delivery(HolderId holder, const BlockRef& block) const;
+  };
+
   Dispatcher(const metadata::QueueDef& def, const KeptSettings& settings, QueueHost& host,
              Ledger& ledger, QueueEndpoint& queue);
   ~Dispatcher() override;
@@ -115,6 +125,7 @@ class Dispatcher final : public LiveSource {
   friend class QueueLoader;  // node/queues/contents
   friend class AwaitedNodes;
   friend class RosterKeeper;
+  friend class KeyedDelivery;
 
   using Step = Departures::Step;
   struct PendingGet {
@@ -126,6 +137,13 @@ class Dispatcher final : public LiveSource {
   /// Delivers ready messages as far as the consumers and the store allow.
   bool deliver_ready();
   bool deliver_stretch();
+  Choice choose_head();
+  /// The next message is in `run`, but may not leave yet. `run` is null while it is being read.
+  Choice wait_for(const Run* run);
+  /// Takes the chosen message out of the ready ones.
+  Held check_out(const Choice& choice);
+  /// Starts or ends message groups, as the settings say.
+  void reconcile_groups();
   bool try_get(PendingGet& get);
   void hold(HolderId id, const Held& held);
   TakeOver::Holders holder_calls();

@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "node/queues/queue/dispatcher.h"
 #include "node/queues/queue/grace/awaited_nodes.h"
+#include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
 
@@ -34,6 +35,7 @@ void Dispatcher::on_timer() {
 void Dispatcher::settings_changed(bool new_lease) {
   if (new_lease) last_used_ = state_.host.steady_ms();
   departures_.forget_expiries();
+  reconcile_groups();
   state_.wants_pump = true;
   dead_letters_.retry_now();
 }
@@ -138,6 +140,7 @@ void Dispatcher::fill(QueueStats& stats) {
                        returns_.memory_bytes();
   if (const DelaySchedule* delayed = enqueuer_.delayed())
     stats.memory_bytes += delayed->memory_bytes();
+  if (state_.groups) stats.memory_bytes += state_.groups->schedule().memory_bytes();
   for (const auto& [id, holder] : holders_)
     stats.memory_bytes += sizeof holder + holder.held.memory_bytes();
 }
@@ -237,6 +240,14 @@ void Dispatcher::check_invariants() const {
     WARREN_ASSERT(holder.consumer != nullptr || !holder.held.empty());
     if (holder.consumer != nullptr) WARREN_ASSERT(holder.consumer->holder == &holder);
     holder.held.each(add_held);
+  }
+  if (state_.groups) {
+    std::uint64_t read = 0;
+    live.each(0, state_.groups->first_unread(), [&](const Range& r) { read += r.end - r.first; });
+    const KeySchedule& schedule = state_.groups->schedule();
+    for (auto p = schedule.next_known(state_.groups->first_unread()); p; p = schedule.next_known(*p + 1))
+      read += live.contains(*p) ? 1 : 0;
+    WARREN_ASSERT(read == schedule.messages());
   }
   dead_letters_.check_invariants();
   std::vector<Range> dying;

@@ -226,13 +226,6 @@ void Ledger::cool(Position p) {
 
 // ---- removing -----------------------------------------------------------------------------------
 
-void Ledger::remove(Position p, std::uint32_t body_bytes) {
-  const std::uint64_t id = runs_.find(p, hint_);
-  WARREN_ASSERT(runs_.valid(id) && runs_.at(id).contains(p));
-  hint_ = id;
-  gone(id, p, 1, body_bytes);
-}
-
 void Ledger::remove_range(Position first, Position end, std::uint64_t body_bytes) {
   while (first < end) {
     const std::uint64_t id = runs_.find(first, hint_);

@@ -126,6 +126,7 @@ class Ledger {
   /// confirmed.
   void answer_at(LogIndex index, PublishBatch& batch, std::span<const RecordRef> records = {});
   LogIndex last_index() const { return last_index_; }
+  LogIndex durable() const { return durable_; }
   /// The state that detects duplicates.
   Repeats& repeats() { return repeats_; }
 
@@ -157,8 +158,6 @@ class Ledger {
   void replace_marks(const DeliveryMarks& marks);
 
   // ---- removing messages
-  /// Removes one message. Requires: it is live.
-  void remove(Position p, std::uint32_t body_bytes);
   /// Removes consecutive messages. Requires: they are live, and either all or none are logged.
   void remove_range(Position first, Position end, std::uint64_t body_bytes);
   /// Removes consecutive messages of one run. Requires: they are live.

@@ -57,7 +57,7 @@ class Pager final : public BodyHolder {
   void looked_at(std::uint64_t run_id) { trimmed_ = std::min(trimmed_, run_id); }
   /// Gives up the run's body, if it can be read again.
   void cool(Run& run, LogIndex durable) {
-    if (log_ != nullptr && can_leave(run, durable)) evict(run);
+    if (can_leave(run, durable)) evict(run);
   }
   /// The queue has had a turn with the bodies that were read.
   void end_turn();

@@ -6,6 +6,7 @@
 #include "node/queues/queue/accounting/queue_watch.h"
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
+#include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
 
@@ -228,6 +229,7 @@ void Queue::pump() {
   // A new leader would publish again what this one has not logged as gone.
   if (settings_->delays && ledger_.has_pending()) ledger_.hurry();
   ledger_.end_turn(dispatcher_, dispatcher_.reader_run());
+  if (const auto& groups = dispatcher_.state().groups) groups->end_turn();
   ledger_.pager().end_turn();
   const Millis at = settings_->passive ? 0 : dispatcher_.next_timer();
   if (at != 0 && (timer_at_ == 0 || at < timer_at_)) {
@@ -302,6 +304,10 @@ void Queue::shrink_if_idle() {
 void Queue::review(ReviewReads& reads) {
   if (over() || take_over_) return;
   if (ledger_.marks().is_durable()) RosterKeeper(dispatcher_).remove_departed();
+  if (const auto& groups = dispatcher_.state().groups; groups && groups->review()) {
+    dispatcher_.ask_pump();
+    after();
+  }
   if (QueueWatch(dispatcher_).review(reads)) note_change();
 }
 

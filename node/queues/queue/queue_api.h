@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/field_table.h"
+#include "base/memory/memory_account.h"
 #include "base/result.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
@@ -483,6 +484,13 @@ class QueueHost {
   virtual std::optional<std::uint64_t> member_of(HolderId holder) const { return holder / kHoldersPerSession; }
   /// How long the consumers of a silent node keep their rights, unless a policy says otherwise.
   virtual Millis default_grace_ms() const { return 0; }
+  /// Counts the look-ahead of message groups; null = it has no share of a budget. Outlives the queue.
+  virtual MemoryAccount* message_groups_account() { return nullptr; }
+  /// Calls `step` until it returns false, once in each turn. It may outlive the queue.
+  virtual void free_in_steps(const std::function<bool()>& step) {
+    while (step()) {
+    }
+  }
   /// Where unlogged bodies may go; null = they stay in memory. Outlives the queue.
   virtual QueuePages* pages() { return nullptr; }
 };

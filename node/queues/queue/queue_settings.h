@@ -8,6 +8,8 @@
 #include <string>
 #include <utility>
 
+#include "node/message/group_by.h"
+
 namespace warren::broker {
 
 /// What happens to a publish that finds the queue at its length limit.
@@ -45,6 +47,13 @@ struct StreamRetention {
   bool operator==(const StreamRetention&) const = default;
 };
 
+/// Message groups: the messages of a key go to one consumer at a time, in their order.
+struct Grouping {
+  GroupBy by{};
+  std::uint32_t window{1};  ///< the messages of a key that may be in work together; at least 1
+  bool operator==(const Grouping&) const = default;
+};
+
 /// The effective settings of one queue. Nothing in an optional = no limit, not set.
 struct QueueSettings {
   std::optional<std::int64_t> message_ttl_ms;    ///< >= 0
@@ -64,6 +73,7 @@ struct QueueSettings {
   bool marks_dead{false};  ///< the log says which messages are kept as dead letters
   bool requeues_to_back{false};  ///< a message that a client returns goes behind the ready ones
   std::optional<RetryWait> retry;  ///< nothing = returned messages are ready at once
+  std::optional<Grouping> grouping;
   bool deduplicates{false};   ///< takes no message with the key of another one that is in it
   std::int64_t remembers{0};  ///< keys of messages that have left it
   StreamRetention retention{};  ///< only of streams

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/message/added_headers.h"
+#include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
 namespace {
@@ -65,10 +66,12 @@ QueueState::QueueState(const metadata::QueueDef& def, const KeptSettings& kept_s
       ready(empty_index()),
       cursors(1) {}
 
+QueueState::~QueueState() = default;
+
 ReadyIndex QueueState::empty_index() const {
   using Order = ReadyIndex::Order;
   const Order order = weighted ? Order::weighted : Order::plain;
-  return {top_level + 1U, quorum, ranked ? Order::strict : order};
+  return {top_level + 1U, quorum && !groups, ranked ? Order::strict : order};
 }
 
 void QueueState::note_settlement(Position p, Settle how, std::string_view headers) {

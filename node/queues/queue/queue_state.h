@@ -20,6 +20,8 @@
 
 namespace warren::broker {
 
+class MessageGroups;
+
 /// The delivery of a message with the counts of its returns. If consumers have added headers, it
 /// owns a copy of the record that has them.
 class CountedDelivery : public Delivery {
@@ -42,6 +44,7 @@ struct QueueState {
 
   QueueState(const metadata::QueueDef& def, const KeptSettings& kept_settings,
              QueueHost& queue_host, Ledger& queue_ledger, QueueEndpoint& endpoint);
+  ~QueueState();
 
   /// Adds the records to the ledger as one run, and makes them ready. `last`: no later run of the
   /// batch is logged. Returns the log index to wait for, 0 = none. See Ledger::append.
@@ -50,7 +53,7 @@ struct QueueState {
   /// Removes a message that is neither ready nor held any more from the ledger.
   void take_out(const Held& held) {
     if (held.persistent) persistent.sub(1, held.body_bytes);
-    ledger.remove(held.position, held.body_bytes);
+    ledger.remove_range(held.position, held.position + 1, held.body_bytes);
   }
   Held held_of(const MessageView& m, Position p, unsigned level, bool logged) const {
     Held held{};
@@ -136,6 +139,7 @@ struct QueueState {
   RetryDelays retries;
   IntervalSet
       withheld;  ///< a former leader may have delivered these to a node that has not reported
+  std::unique_ptr<MessageGroups> groups;  ///< null unless the queue groups its messages
   DeliveryWindow window;
   std::vector<Cursor> cursors;   ///< see cursor_of()
   Cursor side;                   ///< for messages that are not at a head

@@ -39,6 +39,16 @@ void ReadyIndex::put_back(unsigned level, Range r) {
   added(level, r.end - r.first);
 }
 
+void ReadyIndex::set_returns_first(bool returns_first) {
+  returns_first_ = returns_first;
+  for (Level& l : levels_) {
+    if (returns_first || !l.ahead) continue;
+    if (l.ahead->all.range_count() > l.returned.range_count()) std::swap(l.ahead->all, l.returned);
+    l.ahead->all.each([&l](const Range& r) { l.returned.insert(r.first, r.end); });
+    l.ahead.reset();
+  }
+}
+
 void ReadyIndex::put_behind(unsigned level, Position p, Position next) {
   auto& behind = make_level(level).behind;
   if (!behind) behind = std::make_unique<RequeuedLine>();
@@ -185,6 +195,22 @@ void ReadyIndex::skip_holes(unsigned level) {
   }
 }
 
+/// Ranges that consist of holes would pile up behind a message that stays at the head.
+void ReadyIndex::drop_empty_ranges(Level& level) {
+  constexpr std::uint64_t kSpareRanges = 1024;
+  if (level.fresh.size() <= 2 * level.count + kSpareRanges) return;
+  ChunkRing<Range, 3> kept;
+  for (; !level.fresh.empty(); level.fresh.pop_front()) {
+    const Range r = level.fresh.front();
+    if (present(r).end != 0)
+      kept.push_back(r);
+    else
+      holes_->erase(r.first, r.end);
+  }
+  level.fresh = std::move(kept);
+  if (holes_->empty()) holes_.reset();
+}
+
 std::optional<ReadyIndex::Head> ReadyIndex::next_from(Position from) const {
   std::optional<Head> best;
   const auto offer = [&](unsigned level, Range r, bool returned, bool behind = false) {
@@ -213,16 +239,40 @@ std::optional<ReadyIndex::Head> ReadyIndex::next_from(Position from) const {
   return best;
 }
 
+ReadyIndex::Head ReadyIndex::locate(Position p, unsigned level) const {
+  const unsigned front = order_ == Order::strict ? kStrictLevels - 1 : level;
+  // A message stays in the front level if it was returned there.
+  for (const unsigned one : {front, level}) {
+    if (level_empty(one)) continue;
+    const Level& l = at_level(one);
+    if (l.returned.contains(p)) return {one, p, p + 1, true};
+    if (l.behind && l.behind->positions().contains(p)) return {one, p, p + 1, true, true};
+  }
+  WARREN_ASSERT(!level_empty(level) && !(holes_ && holes_->contains(p)));
+  return {level, p, p + 1, false};
+}
+
+Position ReadyIndex::end_of(unsigned level) const {
+  if (level_empty(level)) return 0;
+  const Level& l = at_level(level);
+  return std::max(l.fresh.empty() ? 0 : l.fresh.back().end, l.returned.last_below(~Position{0}) + 1);
+}
+
 void ReadyIndex::take(const Head& at) {
   Level& l = at_level(at.level);
   const Position p = at.first;
   if (!at.returned) {
+    if (l.fresh.front().first == p) return consume(at, 1);
     if (!holes_) holes_ = std::make_unique<IntervalSet>();
     holes_->insert(p, p + 1);
-    skip_holes(at.level);
+    drop_empty_ranges(l);
     return removed(at.level, 1);
   }
   if (at.behind || (l.ahead && l.ahead->order.front().first == p)) return consume(at, 1);
+  if (l.returned.contains(p)) {
+    l.returned.erase(p, p + 1);
+    return removed(at.level, 1);
+  }
   IntervalSet one;
   one.insert(p, p + 1);
   take_returned(one);

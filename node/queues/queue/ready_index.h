@@ -44,6 +44,8 @@ class ReadyIndex {
   unsigned levels() const { return order_ == Order::strict ? kStrictLevels : static_cast<unsigned>(levels_.size()); }
   bool level_empty(unsigned level) const { return ((mask_[level / 64] >> (level % 64)) & 1) == 0; }
 
+  /// Without `returns_first`, the positions that are ahead go back to their place in their level.
+  void set_returns_first(bool returns_first);
   /// Adds [first, end) behind everything. Requires: above all fresh positions of the level.
   void push(unsigned level, Position first, Position end) {
     Level& l = make_level(level);
@@ -85,6 +87,11 @@ class ReadyIndex {
   void consume(const Head& head, std::uint64_t n);
   /// The first position at or behind `from`, whatever its level, as a head that begins there.
   std::optional<Head> next_from(Position from) const;
+  /// The head that consists of `p` alone, whose message has that level.
+  /// Requires: it is in, and returns do not go first.
+  Head locate(Position p, unsigned level) const;
+  /// A position above all that wait in their place in the level; 0 if there are none.
+  Position end_of(unsigned level) const;
   /// Takes that position out, wherever it waits. Requires: next_from(p) begins with it.
   void take(const Head& at);
   /// Takes many positions out in one pass. Requires: they were returned, but not with put_behind().
@@ -152,6 +159,7 @@ class ReadyIndex {
     if (!has_level(level)) [[unlikely]] insert_level(level);
     return at_level(level);
   }
+  void drop_empty_ranges(Level& level);
   void insert_level(unsigned level);
   unsigned top_level() const {
     for (unsigned w = 4; w-- > 0;)

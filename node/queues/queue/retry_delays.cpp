@@ -2,6 +2,8 @@
 
 #include <iterator>
 
+#include "node/queues/queue/keys/message_groups.h"
+
 namespace warren::broker {
 
 void RetryDelays::add(Position p, Millis until, unsigned level) {
@@ -20,13 +22,14 @@ void RetryDelays::add(Position p, Millis until, unsigned level) {
   stretches.emplace_hint(next, p, Stretch{p + 1, until, static_cast<std::uint8_t>(level)});
 }
 
-bool RetryDelays::wake(Millis now, ReadyIndex& ready) {
+bool RetryDelays::wake(Millis now, ReadyIndex& ready, MessageGroups* groups) {
   constexpr std::uint32_t kWokenPerPump = 4096;
   auto& [index, stretches, messages] = *waiting_;
   for (std::uint32_t n = 0; !index.empty() && index.front().at <= now; ++n) {
     if (n == kWokenPerPump) return false;
     const auto due = stretches.extract(index.pop().position);
     ready.put_back(due.mapped().level, Range{due.key(), due.mapped().end});
+    if (groups != nullptr) groups->note_ready({due.key(), due.mapped().end});
     messages -= due.mapped().end - due.key();
   }
   if (index.empty()) waiting_.reset();

@@ -12,15 +12,18 @@
 
 namespace warren::broker {
 
+class MessageGroups;
+
 /// Takes one pointer while no message waits. All times are wall times.
 class RetryDelays {
  public:
   bool empty() const { return !waiting_; }
   std::uint64_t size() const { return waiting_ ? waiting_->messages : 0; }
   void add(Position p, Millis until, unsigned level);
-  /// Makes a bounded number of due messages ready. Returns false when more are due.
+  /// Makes a bounded number of due messages ready, and tells `groups` unless it is null. Returns
+  /// false when more are due.
   /// Requires: !empty().
-  bool wake(Millis now, ReadyIndex& ready);
+  bool wake(Millis now, ReadyIndex& ready, MessageGroups* groups = nullptr);
   /// Makes all messages ready, whatever their time.
   void wake_all(ReadyIndex& ready);
   void clear() { waiting_.reset(); }

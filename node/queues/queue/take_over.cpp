@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "node/queues/queue/keys/message_groups.h"
+
 namespace warren::broker {
 
 namespace {
@@ -69,6 +71,7 @@ void restore_at_back(QueueState& state, RequeuedStretches& stretches) {
 /// Whether the messages are ready in the place that their positions give them. With strict
 /// priorities, a returned message stays ahead of those with a higher one.
 bool keep_their_places(const QueueState& state, const codec::Returns& returns) {
+  if (state.settings->delays) return true;  // the count marks a release
   return returns.until <= state.host.wall_ms() && !state.ranked && returns.before == 0;
 }
 
@@ -149,6 +152,8 @@ void restore_messages(QueueState& state, const IntervalSet& live) {
 
 void release_withheld(QueueState& state) {
   if (state.withheld.empty()) return;
+  if (state.groups)
+    state.withheld.each([&](const Range& range) { state.groups->note_ready(range); });
   place_messages(state, std::exchange(state.withheld, {}), Delivered::release);
   state.wants_pump = true;
 }
@@ -156,8 +161,10 @@ void release_withheld(QueueState& state) {
 void withhold_returned(QueueState& state, std::span<const Position> positions) {
   IntervalSet taken;
   for (const Position p : positions)
-    if (state.ledger.recorded().live.contains(p) && waits_for_redelivery(state, p))
+    if (state.ledger.recorded().live.contains(p) && waits_for_redelivery(state, p)) {
       taken.insert(p, p + 1);
+      if (state.groups) state.groups->note_claimed(p, {MessageGroups::Place::Kind::withheld});
+    }
   taken.each([&](const Range& range) { state.withheld.insert(range.first, range.end); });
   state.ready.take_returned(taken);
 }

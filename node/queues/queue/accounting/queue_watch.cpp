@@ -6,6 +6,7 @@
 
 #include "cluster/metadata/session_queues.h"
 #include "node/queues/queue/dispatcher.h"
+#include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
 
@@ -177,6 +178,9 @@ Stall QueueWatch::find_stall(Millis age_ms, StallEvidence& evidence) const {
   evidence.lasted_ms = waited_ms;
   const Consumers& consumers = dispatcher_.consumers();
   if (consumers.empty()) return Stall::no_consumer;
+  // All keys wait for a retry or for a silent node, for which the consumers are not to blame.
+  if (state_.groups && consumers.any_listed() && !state_.groups->schedule().has_free_offer())
+    return Stall::none;
   const Consumer* active = state_.settings->single_active ? consumers.active() : nullptr;
   name_consumer(active != nullptr ? active : consumers.all().front().get(), evidence);
   return Stall::idle_consumers;

@@ -113,7 +113,8 @@ bool AwaitedNodes::move_holding(const Node& node, const Holding& holding) {
       const auto held = at->second.held.take(holding.position);
       if (!held) continue;
       queue_.drop_holder_if_idle(at->first);
-      queue_.holder_of(holding.holder).hold(*held, now());
+      queue_.unacked_.let_go(*held);
+      queue_.hold(holding.holder, *held);
       return true;
     }
   }

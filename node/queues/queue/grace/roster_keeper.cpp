@@ -8,7 +8,9 @@ namespace warren::broker {
 
 bool RosterKeeper::is_logged() const {
   QueueLog* const log = state_.ledger.log();
-  return log != nullptr && log->takes_roster();
+  if (log == nullptr) return false;
+  // Workers on other nodes keep their keys through a restart of the only copy.
+  return log->takes_roster() || (state_.groups && state_.ledger.is_copy() && log->takes_marks());
 }
 
 Roster RosterKeeper::current() const {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/keys/message_groups.h"
+
 namespace warren::broker {
 
 std::uint64_t ReturnBacklog::allowance() const {
@@ -89,6 +91,8 @@ void ReturnBacklog::carry_out(Departures::Returning& together, const Held& held,
     state_.requeue_to_back(held);
   else
     state_.ready.put_back(held.level, p);
+  using Kind = MessageGroups::Place::Kind;
+  if (state_.groups) state_.groups->note_moved(p, {until != 0 ? Kind::retrying : Kind::ready});
   if (together.limited) together.messages.push_back(held);
 }
 

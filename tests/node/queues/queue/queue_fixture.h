@@ -181,8 +181,10 @@ class FakeHost final : public QueueHost {
   Millis remembered_for{1'000'000};
   void want_delete(QueueEndpoint&, std::string_view) override { ++deletes_wanted; }
   QueuePages* pages() override { return scratch; }
+  MemoryAccount* message_groups_account() override { return &message_groups; }
 
   ManualClock clock;
+  MemoryAccount message_groups;
   QueuePages* scratch{nullptr};
   int pumps_wanted{0};
   int deletes_wanted{0};
@@ -238,6 +240,7 @@ struct Message {
   bool persistent{true};
   std::uint8_t priority{0};
   std::uint64_t expiration_ms{kNoExpiration};
+  std::string routing_key{"rk"};
 };
 
 /// Settled batches, by name.
@@ -260,7 +263,7 @@ inline PublishBatchRef make_batch(Publisher& publisher, const std::vector<Messag
   PublishBatchRef batch(new PublishBatch(&publisher));
   std::size_t bytes = 0;
   const std::string_view props("\0\0", 2);
-  for (const Message& m : messages) bytes += record_bytes(1, 2, props.size(), m.body.size());
+  for (const Message& m : messages) bytes += record_bytes(1, m.routing_key.size(), props.size(), m.body.size());
   batch->block = Block::make(bytes);
   batch->first_seq = seq;
   for (const Message& m : messages) {
@@ -271,7 +274,7 @@ inline PublishBatchRef make_batch(Publisher& publisher, const std::vector<Messag
     h.timestamp_ms = static_cast<std::uint64_t>(now);
     h.expiration_ms = m.expiration_ms;
     refs.push_back({batch->count++, static_cast<std::uint32_t>(batch->block->size())});
-    char* body = append_record(*batch->block, h, "x", "rk", props);
+    char* body = append_record(*batch->block, h, "x", m.routing_key, props);
     std::memcpy(body, m.body.data(), m.body.size());
   }
   return batch;

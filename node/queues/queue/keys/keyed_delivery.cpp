@@ -1,0 +1,124 @@
+#include "node/queues/queue/keys/keyed_delivery.h"
+
+namespace warren::broker {
+
+bool KeyedDelivery::deliver() {
+  Consumers& consumers = queue_.consumers_;
+  if (state_.paused || state_.ready.empty() || consumers.next() == nullptr) return false;
+  if (!groups_.prepare()) return true;
+  state_.ledger.pager().read_ahead();
+  Reading reading = Reading::advanced;
+  bool waits = false;
+  while (reading == Reading::advanced && consumers.next() != nullptr) {
+    // A long search for a free key must not use up the turns of the keys that have a holder.
+    if (!groups_.schedule().has_free_offer()) waits = !serve_owners();
+    Consumer* const consumer = consumers.next();
+    if (consumer == nullptr) break;
+    reading = read_until_free_offer();
+    if (reading == Reading::advanced && !serve(*consumer)) reading = Reading::waits;
+  }
+  return !serve_owners() || waits || reading == Reading::waits;
+}
+
+/// Whether an unread message has a higher priority than the best offer.
+bool KeyedDelivery::has_unread_priority() const {
+  const auto offer = groups_.schedule().next_for(KeySchedule::kAnybody);
+  if (!offer) return false;
+  for (unsigned level = state_.top_level; level > offer->level; --level)
+    if (state_.ready.end_of(level) > groups_.first_unread()) return true;
+  return false;
+}
+
+KeyedDelivery::Reading KeyedDelivery::read_until_free_offer() {
+  while (!groups_.schedule().has_free_offer() || (state_.top_level != 0 && has_unread_priority())) {
+    const Reading reading = groups_.read_more();
+    if (reading == Reading::ended && groups_.schedule().has_free_offer()) break;
+    if (reading != Reading::advanced) return reading;
+  }
+  return Reading::advanced;
+}
+
+/// Returns false if a delivery waits.
+bool KeyedDelivery::serve_owners() {
+  for (auto owner = groups_.schedule().next_owner(0); owner;) {
+    const auto holder = queue_.holders().find(*owner);
+    Consumer* const consumer = holder == queue_.holders().end() ? nullptr : holder->second.consumer;
+    const bool has_room = consumer != nullptr && consumer->listed && consumer->sink->can_take();
+    if (has_room && !serve(*consumer)) return false;
+    owner = groups_.schedule().next_owner(has_room ? *owner : *owner + 1);
+  }
+  return true;
+}
+
+/// Has no message if the offered one has expired. Requires: there is an offer for the holder.
+Dispatcher::Choice KeyedDelivery::open_offer(HolderId holder) {
+  if (!groups_.take_steps(2)) return {.waits = true};
+  const KeySchedule::Offer offer = *groups_.schedule().next_for(holder);
+  const ReadyIndex::Head at = state_.ready.locate(offer.position, offer.level);
+  Cursor& cursor = state_.cursors[0];
+  const Run* const run = groups_.bodies().open(cursor, at.first, ScatteredReads::Neighbours::few);
+  if (run == nullptr || state_.window.open_at(state_, *run, at) <= at.first)
+    return queue_.wait_for(run);
+  const MessageView message(run->block->data() + run->base + cursor.offset);
+  Departures& departures = queue_.departures_;
+  if (!departures.ttl_active() || !departures.expired(message, at.first)) return {at, run, message};
+  if (!queue_.dead_letters_.has_room()) return {.waits = true};
+  departures.bury_ready(at, *run, cursor, DeathReason::expired);
+  return {};
+}
+
+/// Returns false if the delivery waits.
+bool KeyedDelivery::serve(Consumer& consumer) {
+  const ConsumerSpec& spec = consumer.spec;
+  const Dispatcher::Choice choice = open_offer(spec.holder);
+  if (choice.run == nullptr) return !choice.waits;
+  const std::size_t bytes = choice.message.record_size();
+  if (bytes >= ConsumerSink::kSmallBytes &&
+      !consumer.sink->has_memory_for(bytes, choice.run->block.get()))
+    return true;
+  const Delivery delivery = choice.delivery(spec.holder, choice.run->block);
+  if (choice.at.returned && state_.counts_returns())
+    consumer.sink->deliver(CountedDelivery(delivery, state_.ledger.failures(choice.at.first)));
+  else
+    consumer.sink->deliver(delivery);
+  Held held = queue_.check_out(choice);
+  held.auto_ack = spec.no_ack;
+  groups_.note_moved(held.position, {MessageGroups::Place::Kind::held, spec.holder});
+  if (spec.removes_on_delivery()) {
+    ++state_.counters().deliver_no_ack;
+    groups_.note_gone(held);
+    state_.take_out(held);
+  } else {
+    if (!spec.no_ack) ++state_.counters().deliver;
+    consumer.holder->hold(held, state_.now_steady);
+    queue_.unacked_.hold(held);
+  }
+  queue_.consumers_.served(consumer);
+  return true;
+}
+
+Dispatcher::Choice KeyedDelivery::choose_for_get(HolderId holder) {
+  if (!groups_.prepare()) return {.waits = true};
+  for (;;) {
+    const bool has_own = groups_.schedule().next_owner(holder) == holder;
+    const Reading reading = has_own ? Reading::advanced : read_until_free_offer();
+    if (reading == Reading::advanced || groups_.schedule().next_owner(holder) == holder) {
+      const Dispatcher::Choice choice = open_offer(holder);
+      if (choice.run != nullptr || choice.waits) return choice;
+      continue;
+    }
+    // A client that has acknowledged a message expects the next one of that key.
+    const bool awaits_commit = groups_.schedule().commit_frees_key();
+    if (awaits_commit) groups_.hurry_commit();
+    return {.waits = awaits_commit || reading == Reading::waits};
+  }
+}
+
+bool KeyedDelivery::is_head_blocked() const {
+  if (state_.ready.empty()) return false;
+  const Position head = state_.ready.head().first;
+  const auto offer = groups_.schedule().next_for(KeySchedule::kAnybody);
+  return head < groups_.first_unread() && (!offer || offer->position != head);
+}
+
+}  // namespace warren::broker
