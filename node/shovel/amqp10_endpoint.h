@@ -33,6 +33,7 @@ class Amqp10Endpoint final : public Endpoint, private amqp10::LinkClient::Handle
   bool running() const override { return link_.attached(); }
   void acknowledge(std::uint64_t tag) override { link_.accept_up_to(tag); }
   void requeue(std::uint64_t tag) override { link_.release(tag); }
+  void lower_prefetch(std::uint16_t prefetch) { link_.set_prefetch(prefetch); }
   void stop_consuming() override { link_.set_prefetch(0); }
   void close() override { link_.close(); }
   void abandon() override;

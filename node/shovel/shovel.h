@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "node/shovel/amqp10_endpoint.h"
 #include "node/shovel/definition.h"
@@ -37,7 +38,8 @@ struct Status {
 
 /// Owner: the host's thread. Invariants: 1. a message is acknowledged to the source only when the
 /// destination has it, as the mode says; 2. with `src-delete-after` no more messages are taken than
-/// are to be moved; 3. at most `prefetch` messages are between the ends.
+/// are to be moved, except from an AMQP 0-9-1 queue with message groups, which gets them back; 3.
+/// at most `prefetch` messages are between the ends.
 class Shovel final : public Engine {
  public:
   Shovel(ShovelHost& host, Definition definition, std::string cluster);
@@ -99,6 +101,8 @@ class Shovel final : public Engine {
   std::optional<std::uint64_t> left_;  ///< messages to acknowledge before the shovel deletes itself
   Millis delivered_at_{0};             ///< time of the last delivery or queue check
   Millis returned_at_{0};              ///< when refused messages were last requeued
+  bool source_awaits_acks_{false};  ///< it holds messages back until earlier ones are acknowledged
+  std::vector<std::uint64_t> surplus_;  ///< deliveries beyond `left_`; at most `prefetch_`
   Status status_;
 };
 

@@ -54,6 +54,12 @@ void Shovel::on_delivery(const Incoming& message) {
   delivered_at_ = now_;
   // A message that is too large and all later ones stay unacknowledged until settle() stops.
   if (is_held_up(to)) return;
+  if (source_awaits_acks_ && left_ &&
+      (!surplus_.empty() ||
+       unsettled_.sent() + unsettled_.accepted() + unsettled_.refused() >= *left_)) {
+    if (surplus_.size() >= prefetch_) return fail(End::source, "it ignores the prefetch limit");
+    return surplus_.push_back(message.tag);
+  }
   if (const auto sent = publish(message); !sent) return fail(End::source, sent.error().text);
   if (is_held_up(to)) {
     // Without acknowledgements, every further delivery would be lost.
@@ -80,12 +86,16 @@ void Shovel::acknowledge(std::size_t most) {
   const auto tag = unsettled_.take_accepted(most);
   if (!tag) return;
   if (left_) *left_ -= before - unsettled_.accepted();
+  if (Amqp10Endpoint* source = amqp10_end(End::source);
+      source != nullptr && left_ && *left_ < prefetch_)
+    source->lower_prefetch(static_cast<std::uint16_t>(*left_));
   endpoint(End::source)->acknowledge(*tag);
 }
 
 /// The source sends another message for each acknowledgement. The final messages are therefore
 /// acknowledged only when the destination has them all, so that the shovel takes no message that
-/// should stay in the source.
+/// should stay in the source. That would stall a queue with message groups. AMQP 1.0 does not need
+/// it, because its link can get less credit.
 void Shovel::settle() {
   if (phase_ != Phase::running) return;
   // The shovel stops at a message that is too large only when the earlier ones have arrived.
@@ -98,6 +108,7 @@ void Shovel::settle() {
   }
   if (!left_) return acknowledge(std::numeric_limits<std::size_t>::max());
   if (*left_ <= unsettled_.accepted()) return finish();
+  if (source_awaits_acks_ || speaks_amqp10(End::source)) return acknowledge(*left_);
   if (*left_ > prefetch_) acknowledge(*left_ - prefetch_);
 }
 
@@ -107,24 +118,33 @@ void Shovel::return_refused() {
   if (unsettled_.refused() == 0 || now_ - returned_at_ < kRefusedPause) return;
   returned_at_ = now_;
   status_.refused += requeue_refused();
+  // The acknowledgement of a later delivery would include these.
+  for (const std::uint64_t tag : surplus_) client(End::source).requeue(tag);
+  surplus_.clear();
 }
 
 /// With queue-length, other consumers may have taken some of the counted messages, so an empty
-/// queue also ends the shovel.
+/// queue also ends the shovel. A queue that has messages and sends none waits for acknowledgements.
 void Shovel::look_for_end() {
+  const bool ends_when_empty =
+      definition_.source.delete_after.kind == DeleteAfter::Kind::queue_length;
+  const bool withholds_acks = left_ && unsettled_.accepted() > 0 && !speaks_amqp10(End::source);
   if (phase_ != Phase::running || now_ - delivered_at_ < kIdle || unsettled_.sent() > 0 ||
       unsettled_.refused() > 0 || is_held_up(endpoint(End::destination)) ||
-      definition_.source.delete_after.kind != DeleteAfter::Kind::queue_length ||
-      client(End::source).calling())
+      (!ends_when_empty && !withholds_acks) || client(End::source).calling())
     return;
   amqp::QueueDeclare look;
   look.queue = queue_;
   look.passive = true;
   const Millis since = delivered_at_ = now_;
   client(End::source)
-      .call<amqp::QueueDeclareOk>(look, [this, since](const amqp::QueueDeclareOk& ok) {
-        if (ok.message_count == 0 && delivered_at_ == since && unsettled_.sent() == 0) finish();
-      });
+      .call<amqp::QueueDeclareOk>(look,
+                                  [this, since, ends_when_empty](const amqp::QueueDeclareOk& ok) {
+                                    if (delivered_at_ != since || unsettled_.sent() > 0) return;
+                                    if (ok.message_count == 0 && ends_when_empty) return finish();
+                                    if (ok.message_count > 0 && unsettled_.accepted() > 0)
+                                      source_awaits_acks_ = true;
+                                  });
 }
 
 void Shovel::finish() {

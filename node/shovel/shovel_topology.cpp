@@ -76,6 +76,7 @@ void Shovel::declare_own_queue() {
 
 void Shovel::consume(std::string queue, std::uint32_t messages) {
   queue_ = std::move(queue);
+  surplus_.clear();
   const DeleteAfter& after = definition_.source.delete_after;
   if (!left_ && after.kind != DeleteAfter::Kind::never)
     left_ = after.kind == DeleteAfter::Kind::count ? after.count : messages;

@@ -158,6 +158,27 @@ TEST(Shovel, an_empty_queue_ends_at_once_and_a_shorter_one_soon) {
   EXPECT_THAT(shorter.source.acks, ElementsAre("2+"));
 }
 
+TEST(Shovel, a_source_that_waits_for_acknowledgements_gets_them_and_keeps_the_surplus) {
+  Bench bench(R"(,"src-delete-after":3)");
+  bench.start();
+  bench.deliver(1, 2);
+  bench.say(FakeServer::confirm(2, true));
+  for (int tick = 0; tick < 2; ++tick) bench.pass(1'500);
+  EXPECT_THAT(bench.source.acks, IsEmpty()) << "the queue is only empty";
+  bench.source.queues["a"] = 5;
+  bench.pass(1'500);
+  EXPECT_THAT(bench.source.acks, ElementsAre("2+"));
+  bench.deliver(3, 4);
+  EXPECT_EQ(bench.destination.published.size(), 3U);
+  bench.say(FakeServer::refuse(3));
+  bench.pass(1'500);
+  bench.deliver(5, 6);
+  bench.say(FakeServer::confirm(4));
+  EXPECT_THAT(bench.source.acks, ElementsAre("2+", "-3", "-4", "5+"));
+  EXPECT_EQ(bench.destination.published.size(), 4U);
+  EXPECT_TRUE(bench.is_finished);
+}
+
 TEST(Shovel, without_acknowledgements_nothing_that_was_taken_is_left_out) {
   Bench bench(R"(,"src-delete-after":"queue-length","ack-mode":"no-ack")");
   bench.source.queues["a"] = 2;
