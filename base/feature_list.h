@@ -46,6 +46,7 @@
   FLAG(log_terms, stable, "a copy of a queue knows the term of a log entry that it cannot read")   \
   FLAG(maintenance_mode_status, required, "nodes know which nodes are in maintenance mode")        \
   FLAG(message_deduplication, stable, "exchanges and queues leave out messages that came before")  \
+  FLAG(message_groups, stable, "queues may keep the order of each key among many consumers")       \
   FLAG(message_restore, stable, "messages may be loaded from a backup or from a primary cluster")  \
   FLAG(metadata_leases, stable,                                                                    \
        "a node whose metadata may be outdated confirms no durable message by it")                  \

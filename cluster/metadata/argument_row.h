@@ -30,8 +30,9 @@ struct Values {
     not_negative,
     positive,
     text,
-    word,  ///< one of `words`
-    age,   ///< such as 7D
+    word,      ///< one of `words`
+    age,       ///< such as 7D
+    group_by,  ///< a part of a message, such as header:customer
   };
   Kind kind{Kind::any};
   std::uint64_t least{0}, most{UINT64_MAX};  ///< range of a number; `most` also limits a text

@@ -54,6 +54,11 @@ inline constexpr Values kLeader = one_of(kLeaderLocators, "invalid_queue_locator
 inline constexpr Values kMaster = one_of(kMasterLocators, "invalid_queue_locator_arg");
 inline constexpr Values kRetry = one_of(kRetries, "invalid_delayed_retry_type");
 inline constexpr Values kEnd = one_of(kEnds, "\"expected front or back, got '{}'\"");
+inline constexpr Values kGroupBy{
+    .kind = Kind::group_by,
+    .refusal = "\"expected routing-key, header:NAME or group-id, got '{}'\""};
+inline constexpr Values kGroupWindow =
+    number(Kind::positive, 1, 65'535, "\"expected at most 65535 messages, got {}\"");
 
 constexpr DecidesOn always(Decides who) { return {who, who, who}; }
 inline constexpr DecidesOn kNobody = always(Decides::nobody), kArgument = always(Decides::argument),
@@ -128,6 +133,11 @@ inline constexpr QueueArgument kRows[] = {
     // The policy wins, so that an operator can change the order that a migration has chosen.
     {"x-requeue-to",                    kNotStream,  kEnd,      {},            kPolicy,
      {"requeue-to", kNotStream, kEnd, "end of a queue (front or back)", Operators::decide}},
+    {"x-group-by",                      kNotStream,  kGroupBy,  {kNotStream, Feature::message_groups}, kArgument,
+     {"group-by", kNotStream, kGroupBy, "key: use routing-key, header:NAME or group-id", Operators::decide}},
+    {"x-group-window",                  kNotStream,  kGroupWindow, {kNotStream, Feature::message_groups}, kArgument,
+     {"group-window", kNotStream, kGroupWindow, "number of messages (1 to 65535)", Operators::decide},
+     "x-group-by", "it needs the argument x-group-by"},
     // A declare accepts a value of any type for x-consumer-timeout and x-quorum-target-group-size,
     // but only an integer has an effect.
     {"x-consumer-timeout",              kEvery,      kAny,      {},            kLower,

@@ -1,6 +1,7 @@
 #include "cluster/metadata/equivalence.h"
 
 #include "cluster/metadata/argument_table.h"
+#include "cluster/metadata/group_arguments.h"
 
 #include <fmt/format.h>
 
@@ -120,7 +121,7 @@ std::optional<std::string> find_inequivalence(const QueueDef& existing, const Qu
   if (existing.auto_delete != requested.auto_delete)
     return differs("auto_delete", place, requested.auto_delete, existing.auto_delete);
   for (const QueueArgument& row : queue_arguments()) {  // the first that differs is named, as in RabbitMQ
-    if (!is_compared(row, existing.type, cluster)) continue;
+    if (!is_compared(row, existing.type, cluster) || ignores_argument(existing, row.name)) continue;
     if (auto text = row.name == kTypeArgument
                         ? compare_type(place, existing, requested)
                         : compare_argument(row.name, place, existing.arguments, requested.arguments))

@@ -1,5 +1,7 @@
 #include "cluster/metadata/records.h"
 
+#include "cluster/metadata/group_arguments.h"
+
 namespace warren::metadata {
 
 namespace {
@@ -138,6 +140,7 @@ void write(const QueueDef& from, pb::Queue& to) {
   to.set_owner_stamp(from.owner_stamp);
   to.set_user(from.user);
   to.set_delays(from.delays);
+  to.set_grouped(obeys_group_arguments(from));
 }
 
 bool read(const pb::Queue& from, QueueDef& to) {
@@ -164,7 +167,9 @@ bool read(const pb::Queue& from, QueueDef& to) {
   to.source = from.source();
   to.owner_stamp = from.owner_stamp();
   to.user = from.user();
-  return read_table(from.arguments(), to.arguments);
+  if (!read_table(from.arguments(), to.arguments)) return false;
+  to.ignores_grouping = !from.grouped() && has_group_arguments(to);
+  return true;
 }
 
 void write(const BindingDef& from, pb::Binding& to) {

@@ -91,6 +91,7 @@ struct QueueDef {
   bool delays{false};  ///< holds back the messages of the delayed exchange of this name; no client sees it
   bool own{false};     ///< its home alone decides about it, and tells the others; no row, no log (NodeLocalQueues)
   bool paused{false};  ///< delivers nothing to its consumers, whoever leads it
+  bool ignores_grouping{false};  ///< its arguments for message groups have no effect (group_arguments.h)
   CompatLevel level{CompatLevel::v3_10};  ///< fixed when the queue is declared
   std::int64_t kept_ms{0};  ///< of a stream: how long messages are kept; 0 = as its arguments say
   std::uint64_t source{0};  ///< names the queue of a primary that this one was made as a copy of; 0 = none

@@ -27,6 +27,8 @@ x-delayed-retry-type: Returned messages [wait](../develop/consuming.md#messages-
 x-delayed-retry-min: A returned message waits this long for each failed delivery.
 x-delayed-retry-max: A returned message waits at most this long.
 x-requeue-to: A returned message goes to [this end of the queue](../develop/consuming.md#the-order-of-returned-messages), by default the front.
+x-group-by: The messages of one key go to one consumer at a time, [in their order](../develop/consuming.md#message-groups).
+x-group-window: This many messages of a key may be unacknowledged, by default 1. It needs `group-by` beside it, and a policy's window applies only with that policy's key.
 x-consumer-timeout: A delivery may stay unacknowledged for this time. Only an integer has an effect.
 x-replicas: A durable queue gets this many [copies](../operate/policies.md#copies), at most one on each disc node.
 x-quorum-target-group-size: The queue gets exactly this many copies, even two. Only an integer has an effect, and one above 7 counts as 7.

@@ -6,6 +6,7 @@
 
 #include "base/error_cause.h"
 #include "cluster/metadata/equivalence.h"
+#include "node/broker/policies/group_conflicts.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
 #include "node/broker/routing/holding.h"
@@ -153,6 +154,9 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
   if (auto valid = validate_queue_arguments(def); !valid) return valid.error();
   if (auto made = check_type_available(def, broker.catalogue().cluster()); !made)
     return made.error();
+  if (!def.arguments.empty())
+    if (auto fits = check_grouping_with_policies(def, broker.policies_for(def)); !fits)
+      return fits.error();
   if (const auto dlx = text_argument(def.arguments, "x-dead-letter-exchange"))
     if (auto ok = may_forward(broker, asker, def.vhost, ResourceKind::queue, def.name, *dlx,
                               text_argument(def.arguments, "x-dead-letter-routing-key"));

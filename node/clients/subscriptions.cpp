@@ -7,6 +7,7 @@
 #include "node/broker/memory/client_rooms.h"
 #include "node/broker/memory/object_costs.h"
 #include "node/broker/policies/consumer_arguments.h"
+#include "node/broker/policies/group_conflicts.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
@@ -144,6 +145,8 @@ Result<void> Subscriptions::check_consumer(const metadata::QueueDef& def,
   if (auto fits = validate_consumer_arguments(def, spec.arguments); !fits) return fits;
   if (is_stream(def))
     if (auto fits = check_stream_consumer(def, spec); !fits) return fits;
+  if (spec.no_ack && !spec.exclusive)
+    if (auto fits = check_auto_ack(def, caller_.broker().policies_for(def)); !fits) return fits;
   if (def.type != metadata::QueueType::classic && shared_prefetch_ != 0)
     return make_error(Errc::unsupported,
                       caller_.where("queue", def.name) + " does not support global qos");

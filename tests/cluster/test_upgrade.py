@@ -63,7 +63,7 @@ def test_CLU_25_flags_of_one_release(bed):
         "connection_queues", "consumer_grace", "copy_digests", "copy_repair", "data_stamps", "delayed_messages",
         "delivery_marks",
         "encrypted_links", "extended_arguments", "inert_queues", "local_owners", "log_terms",
-        "message_deduplication", "message_restore", "metadata_leases",
+        "message_deduplication", "message_groups", "message_restore", "metadata_leases",
         "migration", "migration_gradual", "migration_vhosts", "min_confirm_discs", "mqtt",
         "named_bodies", "native_messages", "node_health", "node_zones", "offset_origins",
         "paced_recovery", "paused_queues", "publisher_fences", "queue_safeguards", "quotas",
@@ -155,7 +155,7 @@ def test_CLU_26_queues_of_an_earlier_release_get_copies(bed):
     channel.basic_publish("", "q", "3000", PERSISTENT)
     channel.connection.close()
     policies = {"min_confirm_discs": '{"min-confirm-discs": 2}', "requeue_to": '{"requeue-to": "back"}',
-                "queue_safeguards": '{"protected": true}'}
+                "queue_safeguards": '{"protected": true}', "message_groups": '{"group-by": "group-id"}'}
     for flag, policy in policies.items():
         shows(bed.ctl("n1", "set_policy", flag, "^none$", policy, code=None).text,
               f"needs the feature flag {flag}")

@@ -7,6 +7,7 @@
 #include "base/json_text.h"
 #include "base/text.h"
 #include "cluster/metadata/balancing_record.h"
+#include "cluster/metadata/group_arguments.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
@@ -263,6 +264,7 @@ std::optional<json::object> DefinitionsExport::queue(const metadata::QueueDef& d
   const bool has_level_4 =
       std::max(def.level, catalogue_.cluster().level) >= metadata::CompatLevel::v4_2;
   if (has_level_4) out["compat_level"] = compat_level_name(def.level);
+  if (has_group_arguments(def)) out[metadata::kObeysGroupingField] = !def.ignores_grouping;
   if ((has_level_4 || def.type != kClassic || usual != kClassic) &&
       !arguments.contains("x-queue-type"))
     arguments["x-queue-type"] = metadata::queue_type_name(def.type);

@@ -1,6 +1,8 @@
+#include "base/feature_list.h"
 #include "base/lenient_json.h"
 #include "cluster/metadata/balancing_record.h"
 #include "cluster/metadata/equivalence.h"
+#include "cluster/metadata/group_arguments.h"
 #include "node/access/access.h"
 #include "node/access/patterns.h"
 #include "node/broker/definitions/admission.h"
@@ -35,6 +37,9 @@ namespace {
 
 /// The global parameter with what came from each source: {source: hash}.
 constexpr const char* kImported = "imported_definition_hash_value";
+
+/// The most objects that the warnings of an import name.
+constexpr std::size_t kWarnedObjectsMax = 20;
 
 /// RabbitMQ 4 names a queue type by its module in some places, and no type by "undefined".
 std::string plain_queue_type(std::string word) {
@@ -349,9 +354,26 @@ class Importer {
     const auto* vhost = work_.find_vhost(def.vhost);
     WARREN_TAKE(def.type, queue_type_of(def, vhost ? vhost->def.default_queue_type : "",
                                         options_.default_queue_type));
+    if (auto ok = take_grouping(fields, def); !ok) return ok;
     if (auto ok = validate_queue_arguments(without_inert_mark(def)); !ok) return named(fields, ok.error());
     if (auto ok = check_type_available(def, work_.cluster()); !ok) return named(fields, ok.error());
     return emit(fields, metadata::DeclareQueue{std::move(def)});
+  }
+
+  Result<void> take_grouping(const Fields& fields, metadata::QueueDef& def) {
+    if (!has_group_arguments(def)) return {};
+    // A file that is loaded at each start declares such a queue again, also during an upgrade.
+    const bool is_from_before = predates_message_groups(document_) ||
+                                (!def.durable && !work_.has_flag(Feature::message_groups));
+    bool obeys = true;
+    WARREN_TAKE(obeys, fields.boolean(metadata::kObeysGroupingField, !is_from_before));
+    def.ignores_grouping = !obeys;
+    if (!obeys && options_.left_out && options_.left_out->size() < kWarnedObjectsMax)
+      options_.left_out->push_back(fmt::format(
+          "{} ignores x-group-by and x-group-window, as releases before 0.6.0 did; a policy with group-by "
+          "gives it message groups, and so does \"message_groups\": true when it is first imported",
+          fields.what()));
+    return {};
   }
 
   Result<void> binding(Fields& fields) {
@@ -404,9 +426,8 @@ class Importer {
   }
 
   void leave_out(const std::string& binding, const char* missing) {
-    constexpr std::size_t kNamed = 20;
-    if (!options_.left_out || options_.left_out->size() > kNamed) return;
-    const bool named = options_.left_out->size() < kNamed;
+    if (!options_.left_out || options_.left_out->size() > kWarnedObjectsMax) return;
+    const bool named = options_.left_out->size() < kWarnedObjectsMax;
     options_.left_out->push_back(
         named ? fmt::format("{} was left out: there is no such {}", binding, missing) : "more bindings were left out");
   }

@@ -76,4 +76,18 @@ ImportedLevel imported_level(const boost::json::object& document,
                       name, compat_level_name(cluster.level), difference(source, cluster.level))};
 }
 
+bool predates_message_groups(const boost::json::object& document) {
+  if (header_text(document, "product_name") == "Warren") {
+    const std::string_view version = header_text(document, "product_version");
+    constexpr std::string_view kEarlier[] = {"0.1.", "0.2.", "0.3.", "0.4.", "0.5."};
+    return std::ranges::count(kEarlier, version.substr(0, 4)) != 0;
+  }
+  // Only the export of one virtual host has this field, and queues without a virtual host.
+  const boost::json::value* queues = document.if_contains("queues");
+  if (!document.contains("rabbit_version") || queues == nullptr || !queues->is_array())
+    return false;
+  const boost::json::value* first = queues->get_array().if_contains(0);
+  return first != nullptr && first->is_object() && !first->get_object().contains("vhost");
+}
+
 }  // namespace warren::broker

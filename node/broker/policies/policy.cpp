@@ -6,7 +6,10 @@
 
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
+#include "cluster/metadata/group_arguments.h"
+#include "cluster/metadata/session_queues.h"
 #include "node/broker/policies/queue_arguments.h"
+#include "node/message/group_key.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
@@ -89,6 +92,7 @@ class ArgumentsAndPolicies {
   template <class Value>
   Value decided(const QueueArgument& row, Value own, Value theirs) const {
     const Decides who = row.decides[queue_.type];
+    if (ignores_argument(queue_, row.name)) return theirs;
     if (who == Decides::nobody) return std::nullopt;
     if (who == Decides::policy) std::swap(own, theirs);
     return own ? own : theirs;
@@ -117,6 +121,21 @@ std::optional<RetryWait> effective_retry(const ArgumentsAndPolicies& merged,
   if (has_types && *type == "failed") wait.type = RetryWait::Type::failed;
   if (has_types && *type == "returned") wait.type = RetryWait::Type::returned;
   return wait;
+}
+
+std::optional<Grouping> effective_grouping(const QueueDef& queue, const ArgumentsAndPolicies& merged) {
+  const auto key = merged.word(queue_argument("x-group-by"));
+  auto by = parse_group_by(key.value_or(""));
+  if (!by) return std::nullopt;
+  // The client of a session expects one order for all keys, whatever a broad policy says.
+  if (metadata::is_session_queue_name(queue.name) && !queue.name.ends_with(metadata::kMqttSharedSuffix) &&
+      !obeys_group_arguments(queue))
+    return std::nullopt;
+  // A window weakens the order, so that of a policy applies only together with the policy's key.
+  const auto window = merged.policy_word(queue_argument("x-group-by")) == key
+                          ? merged.integer(queue_argument("x-group-window"))
+                          : integer_argument(queue.arguments, metadata::kGroupWindowArgument);
+  return Grouping{std::move(*by), static_cast<std::uint32_t>(window.value_or(1))};
 }
 
 /// Each of these arguments sets the number of replicas. An argument overrides all policies.
@@ -169,7 +188,8 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
   out.dead_letter_exchange = merged.word(queue_argument("x-dead-letter-exchange"));
   out.dead_letter_routing_key = merged.word(queue_argument("x-dead-letter-routing-key"));
   out.retry = effective_retry(merged, queue.level);
-  out.requeues_to_back = merged.word(queue_argument("x-requeue-to")) == "back";
+  out.grouping = effective_grouping(queue, merged);
+  out.requeues_to_back = !out.grouping && merged.word(queue_argument("x-requeue-to")) == "back";
   out.deduplicates = merged.boolean(queue_argument("x-message-deduplication")).value_or(false);
   const FieldValue* single = queue.arguments.find(queue_argument("x-single-active-consumer").name);
   out.single_active = single != nullptr && single->as_bool().value_or(false);

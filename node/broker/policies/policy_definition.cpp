@@ -12,6 +12,7 @@
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "node/access/patterns.h"
+#include "node/message/group_key.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
@@ -47,6 +48,7 @@ bool accepts(const Values& values, const value& v) {
     case Kind::text: return is_text(v) && v.get_string().size() <= values.most;
     case Kind::word:
       return is_text(v) && std::ranges::count(values.words, std::string_view(v.get_string())) > 0;
+    case Kind::group_by: return is_text(v) && parse_group_by(v.get_string()).has_value();
     case Kind::age: return is_text(v) && parse_max_age_ms(v.get_string()).has_value();
   }
   return false;
@@ -155,6 +157,15 @@ Result<void> check_federation(const PolicyDefinition& definition) {
       "federation-upstream-pattern together");
 }
 
+Result<void> check_grouping(const PolicyDefinition& definition) {
+  const bool groups = definition.contains("group-by");
+  if (!groups && definition.contains("group-window"))
+    return refused("group-window needs group-by in the same policy");
+  if (const value* end = definition.if_contains("requeue-to"); groups && end != nullptr && end->get_string() == "back")
+    return refused("requeue-to 'back' would break the order that group-by keeps");
+  return {};
+}
+
 }  // namespace
 
 Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_operator) {
@@ -182,6 +193,7 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
   if (auto ok = check_mirroring(*object); !ok) return ok.error();
   if (auto ok = check_cache(*object); !ok) return ok.error();
   if (auto ok = check_federation(*object); !ok) return ok.error();
+  if (auto ok = check_grouping(*object); !ok) return ok.error();
   return std::move(*object);
 }
 
@@ -206,6 +218,7 @@ Result<void> check_policy_flags(const metadata::PolicyDef& policy,
       {"member-placement-tag", Feature::node_zones},
       {"protected", Feature::queue_safeguards},
       {"stuck-after", Feature::queue_safeguards},
+      {"group-by", Feature::message_groups},
       {"requeue-to", Feature::requeue_to}};
   for (const auto& [key, flag] : kFlagOfKey) {
     if (catalogue.has_flag(flag)) continue;

@@ -5,7 +5,9 @@
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/equivalence.h"
+#include "cluster/metadata/group_arguments.h"
 #include "cluster/metadata/inert.h"
+#include "node/message/group_key.h"
 #include "node/queues/stream/stream_start.h"
 
 #include <fmt/format.h>
@@ -47,6 +49,7 @@ Finding check_text(const Values& values, const FieldValue& value) {
   const auto* text = std::get_if<std::string>(&value.v);
   if (text == nullptr) return unacceptable(value);
   const bool good = values.kind == Kind::age    ? parse_max_age_ms(*text).has_value()
+                    : values.kind == Kind::group_by ? parse_group_by(*text).has_value()
                     : values.kind == Kind::word ? std::ranges::count(values.words, *text) > 0
                                                 : text->size() <= values.most;
   return good ? std::nullopt : Finding(fmt::format(fmt::runtime(values.refusal), *text));
@@ -63,6 +66,7 @@ Finding check_value(const Values& values, const FieldValue& value) {
     case Kind::positive: return check_number(values, value);
     case Kind::text:
     case Kind::word:
+    case Kind::group_by:
     case Kind::age: return check_text(values, value);
   }
   return std::nullopt;
@@ -138,12 +142,13 @@ Result<void> validate_queue_arguments(const QueueDef& def) {
   for (const metadata::QueueArgument& row : metadata::queue_arguments()) {
     const FieldValue* value = def.arguments.find(row.name);
     if (value == nullptr || !includes(row.types, def.type)) continue;
+    if (ignores_argument(def, row.name)) continue;
     if (const auto finding = check_argument(row, *value, def.arguments))
       return refused(row.name, def, *finding);
   }
   for (const auto& [name, value] : def.arguments) {
     const auto* row = metadata::find_queue_argument(name);
-    if (row != nullptr && !includes(row->types, def.type))
+    if (row != nullptr && !includes(row->types, def.type) && !ignores_argument(def, name))
       return make_error(
           Errc::invalid_argument,
           fmt::format("invalid arg '{}' for queue '{}' in vhost '{}' of queue type rabbit_{}_queue",
@@ -153,11 +158,16 @@ Result<void> validate_queue_arguments(const QueueDef& def) {
       metadata::kSegmentBytesMax)
     return make_error(Errc::invalid_argument,
                       "Exceeded max value for x-stream-max-segment-size-bytes");
+  if (obeys_group_arguments(def) && text_argument(def.arguments, "x-requeue-to") == "back")
+    return refused("x-requeue-to", def, "'back' would break the order that x-group-by keeps");
   return check_properties(def);
 }
 
 /// Members of an earlier release take a stream for a queue, and would delete a client's history.
 Result<void> check_type_available(const QueueDef& def, const metadata::ClusterDef& cluster) {
+  if (obeys_group_arguments(def) && !has_feature(cluster.flags, Feature::message_groups))
+    return refused(metadata::kGroupByArgument, def,
+                   fmt::format("it needs the feature flag {}", feature_name(Feature::message_groups)));
   if (def.type != QueueType::stream || has_feature(cluster.flags, Feature::replicated_streams)) return {};
   return make_error(Errc::invalid_argument,
                     fmt::format("cannot declare queue '{}' in vhost '{}' of type 'stream': the feature flag {} is not enabled",

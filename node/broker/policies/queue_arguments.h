@@ -23,7 +23,7 @@ Result<metadata::QueueType> queue_type_of(const metadata::QueueDef& def,
 /// properties.
 /// Errors: invalid_argument (406), with the text.
 Result<void> validate_queue_arguments(const metadata::QueueDef& def);
-/// Whether this release can make a queue of that type. Those that an earlier one made stay.
+/// Whether this release can make a queue of that type, or with message groups. Those that an earlier one made stay.
 /// Errors: invalid_argument (406), with the text.
 Result<void> check_type_available(const metadata::QueueDef& def, const metadata::ClusterDef& cluster);
 /// Errors: invalid_argument (406), with the text. The exchange's type is not looked at.

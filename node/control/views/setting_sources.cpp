@@ -10,10 +10,12 @@
 
 #include "base/table_json.h"
 #include "cluster/metadata/argument_table.h"
+#include "cluster/metadata/group_arguments.h"
 #include "cluster/metadata/inert.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/routing/holding.h"
+#include "node/message/group_key.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/queue/accounting/queue_watch.h"
 
@@ -45,7 +47,8 @@ std::vector<GivenSetting> given_settings(const metadata::QueueDef& def,
   std::vector<GivenSetting> all;
   for (const auto& entry : table_to_json(def.arguments)) {
     const std::string key(entry.key());
-    const bool is_known = metadata::find_queue_argument(key) != nullptr;
+    const bool is_known =
+        metadata::find_queue_argument(key) != nullptr && !ignores_argument(def, key);
     all.push_back({is_known ? setting_of_key(key) : "", key, entry.value(), nullptr});
   }
   for (const metadata::PolicyDef* policy : {policies.operator_policy, policies.policy})
@@ -99,6 +102,12 @@ json::object message_settings(metadata::QueueType type, const broker::QueueSetti
     out["delivery-limit"] = setting_or_null(settings.delivery_limit);
   out["single-active-consumer"] = settings.single_active;
   out["message-deduplication"] = settings.deduplicates;
+  out["group-by"] = nullptr;
+  out["group-window"] = nullptr;
+  if (settings.grouping) {
+    out["group-by"] = broker::group_by_text(settings.grouping->by);
+    out["group-window"] = settings.grouping->window;
+  }
   out["requeue-to"] = settings.requeues_to_back ? "back" : "front";
   out["stuck-after"] = settings.stuck_after_ms.value_or(broker::kDefaultStuckAfterMs);
   out["delayed-retry-type"] = retry_type_name(settings.retry);
@@ -124,10 +133,11 @@ json::object unused_setting(const GivenSetting& given) {
 
 void erase_policy_key(metadata::PolicyDef& policy, std::string_view key) {
   json::object kept;
-  // The other ha- keys are invalid without ha-mode.
+  // The other ha- keys are invalid without ha-mode, and so is group-window without group-by.
   for (const auto& entry : broker::merge_policies(&policy, nullptr))
     if (key == "ha-mode" ? !entry.key().starts_with("ha-") : entry.key() != key)
       kept[entry.key()] = entry.value();
+  if (key == "group-by") kept.erase("group-window");
   policy.definition = json::serialize(kept);
 }
 

@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include "cluster/metadata/group_arguments.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/imported_level.h"
 #include "node/broker/definitions/json_values.h"
@@ -194,6 +195,7 @@ std::string import_text(std::vector<Definition> definitions, const Estate& estat
     if (definition.section != "queues") continue;
     json::object& row = definition.value;
     row["compat_level"] = compat_level_name(level_of(estate));
+    row[metadata::kObeysGroupingField] = false;  // RabbitMQ ignores those arguments.
     // The type may come from a default of the old broker, which its definitions do not have.
     const auto queue = estate.queues.find({text_in(row, "vhost"), text_in(row, "name")});
     if (queue == estate.queues.end()) continue;
@@ -210,6 +212,7 @@ std::string import_text(std::vector<Definition> definitions, const Estate& estat
 
 std::string export_text(Definition definition) {
   definition.value.erase("compat_level");
+  definition.value.erase(metadata::kObeysGroupingField);
   if (json::value* arguments = definition.value.if_contains("arguments");
       arguments != nullptr && arguments->is_object() && definition.section == "queues")
     arguments->get_object().erase(kRequeueArgument);

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "node/broker/policies/group_conflicts.h"
 #include "node/protocols/amqp10/faults.h"
 
 namespace warren::amqp10 {
@@ -123,6 +124,11 @@ void ConsumerLink::subscribe(broker::Attempt attempt) {
   };
   const auto queue = caller().readable_queue(queue_);
   if (!queue) return retry_or_fail(queue.error(), attempt, again);
+  if (request().snd_settle_mode == SenderSettles::settled) {
+    const metadata::QueueDef& def = (*queue)->def();
+    const auto fits = broker::check_auto_ack(def, caller().broker().policies_for(def));
+    if (!fits) return fail(fits.error());
+  }
   const auto done = [this, is_wanted, attempt, again](const Result<void>& subscribed) {
     if (!is_wanted()) return;
     if (!subscribed && (broker::is_outage(subscribed.error()) ||

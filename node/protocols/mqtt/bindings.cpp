@@ -31,7 +31,7 @@ std::string mqtt_session_queue(std::string_view client_id, bool acknowledged) {
 }
 
 std::string mqtt_shared_queue(std::string_view filter) {
-  return mqtt_queue_name(filter, "/shared");
+  return mqtt_queue_name(filter, metadata::kMqttSharedSuffix);
 }
 
 std::string_view mqtt_matching_filter(std::string_view filter) {

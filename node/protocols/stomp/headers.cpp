@@ -51,11 +51,13 @@ constexpr std::array kNumberArguments{"x-message-ttl",
                                       "x-max-length",
                                       "x-max-length-bytes",
                                       "x-max-priority",
+                                      "x-group-window",
                                       "x-stream-max-segment-size-bytes",
                                       "x-stream-filter-size-bytes"};
 constexpr std::array kTextArguments{"x-queue-type",
                                     "x-max-age",
                                     "x-overflow",
+                                    "x-group-by",
                                     "x-dead-letter-exchange",
                                     "x-dead-letter-routing-key",
                                     "x-dead-letter-strategy"};

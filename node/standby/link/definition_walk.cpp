@@ -127,6 +127,7 @@ metadata::QueueDef portable_queue(const metadata::QueueDef& def) {
   portable.delays = def.delays;
   portable.paused = def.paused;
   portable.level = def.level;
+  portable.ignores_grouping = def.ignores_grouping;
   portable.kept_ms = def.kept_ms;
   return portable;
 }

@@ -41,6 +41,7 @@ std::pair<Sample, Sample> samples(const Values& values) {
     case Kind::text: return {word("a"), word("b")};
     case Kind::word: return {word(values.words.front()), word(values.words.back())};
     case Kind::age: return {word("1h"), word("2h")};
+    case Kind::group_by: return {word("routing-key"), word("header:a")};
     default: return {number(1), number(2)};
   }
 }
@@ -53,12 +54,19 @@ QueueDef queue(QueueType type) {
   return def;
 }
 
+std::string policy_with(const QueueArgument& row, const std::string& json) {
+  const std::string needed = row.needs == "x-group-by" ? R"("group-by":"group-id",)" : "";
+  return "{" + needed + '"' + std::string(row.policy.name) + "\":" + json + "}";
+}
+
 TEST(ArgumentTable, declares_check_every_row) {
   for (const QueueArgument& row : metadata::queue_arguments()) {
     for (const QueueType type : kTypes) {
       SCOPED_TRACE(std::string(row.name) + " on " + metadata::queue_type_name(type));
       QueueDef def = queue(type);
-      if (!row.needs.empty()) def.arguments.set(std::string(row.needs), "x");
+      if (!row.needs.empty())
+        def.arguments.set(std::string(row.needs),
+                          samples(metadata::find_queue_argument(row.needs)->values).first.argument);
       def.arguments.set(std::string(row.name), samples(row.values).first.argument);
       EXPECT_EQ(validate_queue_arguments(def).has_value(), includes(row.types, type));
       def.arguments.set(std::string(row.name), FieldValue());
@@ -72,14 +80,11 @@ TEST(ArgumentTable, policies_have_every_key) {
   for (const QueueArgument& row : metadata::queue_arguments()) {
     if (row.policy.name.empty()) continue;
     SCOPED_TRACE(row.policy.name);
-    const auto definition = [&](const std::string& json) {
-      return "{\"" + std::string(row.policy.name) + "\":" + json + "}";
-    };
-    const std::string good = definition(samples(row.policy.values).first.json);
+    const std::string good = policy_with(row, samples(row.policy.values).first.json);
     EXPECT_TRUE(parse_policy_definition(good, false));
     EXPECT_EQ(parse_policy_definition(good, true).has_value(),
               row.policy.operators != metadata::Operators::refused);
-    EXPECT_FALSE(parse_policy_definition(definition("{}"), false));
+    EXPECT_FALSE(parse_policy_definition(policy_with(row, "{}"), false));
     for (const QueueType type : kTypes)
       EXPECT_EQ(suits_queue_type(*parse_policy_definition(good, false), type),
                 includes(row.policy.types, type));
@@ -95,11 +100,11 @@ auto outcome(const QueueArgument& row, QueueType type, const Sample* argument,
   def.arguments.set("x-overflow", "reject-publish");
   def.arguments.set("x-delayed-retry-type", "all");
   def.arguments.set("x-delayed-retry-min", std::int32_t{1000});
+  if (row.needs == "x-group-by") def.arguments.set("x-group-by", "group-id");
   def.arguments.erase(row.name);
   if (argument != nullptr) def.arguments.set(std::string(row.name), argument->argument);
   PolicyDef policy;
-  if (in_policy != nullptr)
-    policy.definition = "{\"" + std::string(row.policy.name) + "\":" + in_policy->json + "}";
+  if (in_policy != nullptr) policy.definition = policy_with(row, in_policy->json);
   const AppliedPolicies policies{in_policy == nullptr ? nullptr : &policy, nullptr};
   return std::tuple(effective_settings(def, policies), effective_copies(def, policies),
                     queue_locator(def, policies));

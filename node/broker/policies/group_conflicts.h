@@ -1,0 +1,20 @@
+#pragma once
+// Refuses the requests with which a queue could not keep the order of its message groups. Pure.
+
+#include "base/result.h"
+#include "node/broker/policies/policy.h"
+
+namespace warren::broker {
+
+/// Refuses a new queue if one of `group-by` and `requeue-to: back` is its argument, and the other
+/// comes from a policy.
+/// Errors: invalid_argument (406), with the text.
+Result<void> check_grouping_with_policies(const metadata::QueueDef& queue,
+                                          const AppliedPolicies& policies);
+
+/// Refuses a consumer without acknowledgements if another client could consume beside it.
+/// Requires: the consumer is not exclusive.
+/// Errors: invalid_argument (406), with the text.
+Result<void> check_auto_ack(const metadata::QueueDef& queue, const AppliedPolicies& policies);
+
+}  // namespace warren::broker
