@@ -30,6 +30,7 @@
   FLAG(data_stamps, stable,                                                                        \
        "a node whose data went back in time is detected before it leads or votes")                 \
   FLAG(delayed_messages, stable, "exchanges of type x-delayed-message hold messages back")         \
+  FLAG(delayed_release, stable, "a delayed message may be released before it is due")              \
   FLAG(delivery_marks, stable,                                                                     \
        "a queue logs which messages were never delivered, and that it has had a consumer")         \
   FLAG(drop_unroutable_metric, required, "counts published messages that were routed to no queue") \

@@ -61,7 +61,7 @@ def test_CLU_25_flags_of_one_release(bed):
     eq([row["name"] for row in rows if row["stability"] != "required"],
        ["body_references", "body_tables", "compared_replicas", "compat_level", "compat_level_4_3",
         "connection_queues", "consumer_grace", "copy_digests", "copy_repair", "data_stamps", "delayed_messages",
-        "delivery_marks",
+        "delayed_release", "delivery_marks",
         "encrypted_links", "extended_arguments", "inert_queues", "local_owners", "log_terms",
         "message_deduplication", "message_groups", "message_restore", "metadata_leases",
         "migration", "migration_gradual", "migration_vhosts", "min_confirm_discs", "mqtt",

@@ -3,7 +3,7 @@
 file(GLOB simulation_sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER simulation_sources EXCLUDE REGEX "_test.cpp$|_main.cpp$")
 large_units(together shipped SOURCES ${simulation_sources})
-file(GLOB protocol_sources CONFIGURE_DEPENDS protocols/*.cpp)
+file(GLOB protocol_sources CONFIGURE_DEPENDS protocols/*.cpp delays/*.cpp keys/*.cpp)
 list(FILTER protocol_sources EXCLUDE REGEX "_test.cpp$")
 large_units(protocol_units protocols SOURCES ${protocol_sources})
 add_library(warren_simulation STATIC ${together} ${protocol_units})

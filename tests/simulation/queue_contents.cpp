@@ -21,11 +21,17 @@ void QueueContents::delivered(const Delivered& delivery) {
   if (found == published_.end()) fail("delivered-was-published", delivery, "was never published");
   const Published& message = found->second;
   if (delivery.arrived_ms < message.due_ms) fail("delay-is-kept", delivery, "came too early");
+  if (cancelled_.contains(id)) fail("cancellation-holds", delivery, "was cancelled");
   if (message.key != 0 && message_with_key_.try_emplace(message.key, id).first->second != id)
     fail("key-once", delivery, "has the key of another message");
   check_position(delivery);
   if (promises_.stream) check_reader(delivery);
   read_.insert(id);
+}
+
+void QueueContents::cancelled(MessageId id) {
+  if (!cancelled_.insert(id.value()).second || position_of_.contains(id.value()))
+    fail("cancellation-holds", {.id = id}, "was cancelled after it had left");
 }
 
 void QueueContents::check_position(const Delivered& delivery) {
@@ -53,8 +59,10 @@ void QueueContents::check_reader(const Delivered& delivery) {
   read_.clear();  // Retention has overtaken the reader.
 }
 
-/// Another message with the same key has come, or retention may have removed this one.
+/// Another message with the same key has come, or retention or an operator may have removed this
+/// one.
 bool QueueContents::is_excused(std::uint64_t id) const {
+  if (optional_.contains(id)) return !promised_.contains(id);
   if (const std::uint32_t key = published_.at(id).key; key != 0) {
     const auto first = message_with_key_.find(key);
     return first != message_with_key_.end() && read_.contains(first->second);

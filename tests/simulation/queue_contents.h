@@ -37,6 +37,12 @@ class QueueContents {
   void published(MessageId id, Published what) { published_[id.value()] = what; }
   void confirmed(MessageId id) { confirmed_.insert(id.value()); }
   void delivered(const Delivered& delivery);
+  /// These two note an operator's attempt, whose answer may be lost.
+  void may_come_early(MessageId id) { published_.at(id.value()).due_ms = 0; }
+  void may_stay_away(MessageId id) { optional_.insert(id.value()); }
+  /// These two note an answer, which overrides all attempts.
+  void must_come(MessageId id) { promised_.insert(id.value()); }
+  void cancelled(MessageId id);
   /// Forgets which messages were delivered so far: they all have to come once more.
   void begin_final_read() { read_.clear(); }
   /// Names a confirmed message that the final read has not delivered yet; "" when there is none.
@@ -52,7 +58,7 @@ class QueueContents {
   const std::string name_;
   const Promises promises_;
   std::map<std::uint64_t, Published> published_;
-  std::set<std::uint64_t> confirmed_, read_;
+  std::set<std::uint64_t> confirmed_, read_, optional_, promised_, cancelled_;
   std::map<std::uint64_t, broker::Position> position_of_;
   std::map<broker::Position, std::uint64_t> message_at_;
   std::map<std::uint32_t, std::uint64_t> message_with_key_;

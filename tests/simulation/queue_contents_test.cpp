@@ -72,6 +72,18 @@ TEST(QueueContentsTest, ADelayedMessageMustNotComeEarly) {
   EXPECT_EQ(deliver(contents, 2, 2, 1, 99), "delay-is-kept");
 }
 
+TEST(QueueContentsTest, ACancelledMessageMustNotComeAndAReleasedOneMust) {
+  auto contents = with_three_messages({});
+  for (std::uint32_t number = 1; number <= 3; ++number) contents.may_stay_away({1, number});
+  EXPECT_EQ(contents.missing(), "");
+  contents.must_come({1, 1});
+  EXPECT_NE(contents.missing(), "");
+  EXPECT_EQ(deliver(contents, 1, 1), "");
+  EXPECT_THROW(contents.cancelled({1, 1}), Violation);
+  contents.cancelled({1, 2});
+  EXPECT_EQ(deliver(contents, 2, 2), "cancellation-holds");
+}
+
 TEST(QueueContentsTest, ExactlyOneMessageOfAKeyComes) {
   auto contents = with_three_messages({}, {.key = 7});
   EXPECT_NE(contents.missing(), "");

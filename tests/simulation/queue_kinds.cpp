@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/message/properties.h"
+#include "tests/simulation/delays/delay_operator.h"
 
 namespace warren::simulation {
 
@@ -75,7 +76,9 @@ struct QueueKinds::Kind {
   Header header{Header::none};
   /// From `first_use` on, the queue is used for `busy` and then left alone for `idle`, in turns.
   Micros first_use{0}, busy{1}, idle{0};
-  std::uint32_t keys{0};  ///< The keys 1 to `keys` may have been used.
+  std::uint32_t keys{0};            ///< The keys 1 to `keys` may have been used.
+  metadata::QueueUid delay_uid{0};  ///< The queue of its delayed exchange.
+  std::unique_ptr<DelayOperator> delay_operator{};
 
   bool is_used_at(Micros now) const {
     return now >= first_use && (now - first_use) % (busy + idle) < busy;
@@ -92,6 +95,10 @@ class QueueKinds::Channel final : public broker::Publisher, public broker::Consu
     if (!kind_.is_used_at(world_.now())) return;
     if (kind_.is_stream && world_.prng.chance(1, 4)) return consume(20);
     for (std::int64_t n = world_.prng.between(1, 3); n > 0; --n) publish();
+  }
+
+  void operate(int slot) {
+    if (kind_.delay_operator) kind_.delay_operator->act(slot, broker_);
   }
 
   /// Acknowledges what has come, and subscribes unless it has a consumer.
@@ -138,7 +145,11 @@ class QueueKinds::Channel final : public broker::Publisher, public broker::Consu
     QueueContents::Published what;
     FieldTable headers;
     if (kind_.header == Kind::Header::delay) {
-      const Millis delay = prng.between(1, prng.chance(1, 2) ? 500 : 6'000);
+      Millis delay = prng.between(1, prng.chance(1, 2) ? 500 : 6'000);
+      if (kind_.delay_operator && prng.chance(1, 3)) {
+        delay = 86'400'000;  // It comes only if it is released.
+        kind_.contents.may_stay_away(id);
+      }
       what.due_ms = broker_.wall_ms() + delay;
       headers.set("x-delay", FieldValue(std::int64_t{delay}));
     } else if (kind_.header == Kind::Header::key) {
@@ -156,6 +167,7 @@ class QueueKinds::Channel final : public broker::Publisher, public broker::Consu
     amqp::BasicProperties properties;
     properties.delivery_mode = 2;
     properties.headers = announce(id);
+    if (kind_.delay_operator) properties.message_id = kind_.delay_operator->name(id);
     const std::string props = amqp::encode_properties(properties);
     amqp::PropertiesScan scan;
     std::vector<metadata::QueueUid> uids;
@@ -237,6 +249,7 @@ QueueKinds::QueueKinds(World& world, std::uint64_t seed, std::uint64_t hosts,
   delayed.header = Kind::Header::delay;
   declare.exchange(delayed.exchange, "x-delayed-message",
                    one_argument("x-delayed-type", FieldValue(std::string("fanout"))), delayed.name);
+  delayed.delay_uid = declare.uids.back();
 
   Kind& filtered = add("deduplicated", any_type(), {false});
   filtered.exchange = "deduplicates";
@@ -248,6 +261,13 @@ QueueKinds::QueueKinds(World& world, std::uint64_t seed, std::uint64_t hosts,
 
 QueueKinds::~QueueKinds() = default;
 
+void QueueKinds::add_delay_operator() {
+  for (const auto& kind : kinds_)
+    if (kind->delay_uid != 0)
+      kind->delay_operator =
+          std::make_unique<DelayOperator>(world_, kind->delay_uid, kind->contents);
+}
+
 void QueueKinds::connect(int slot, broker::Broker& broker) {
   for (const auto& kind : kinds_)
     channels_[slot].push_back(std::make_unique<Channel>(world_, broker, *kind, next_publisher_++));
@@ -255,7 +275,10 @@ void QueueKinds::connect(int slot, broker::Broker& broker) {
 
 void QueueKinds::disconnect(int slot) { channels_.erase(slot); }
 
-void QueueKinds::act(int slot) { channels_.at(slot)[world_.prng.below(kinds_.size())]->act(); }
+void QueueKinds::act(int slot) {
+  channels_.at(slot)[world_.prng.below(kinds_.size())]->act();
+  for (const auto& channel : channels_.at(slot)) channel->operate(slot);
+}
 
 std::string QueueKinds::unanswered() const {
   for (const auto& [slot, channels] : channels_)
@@ -280,7 +303,11 @@ std::string QueueKinds::missing() const {
 
 std::map<std::string, std::uint64_t> QueueKinds::read() const {
   std::map<std::string, std::uint64_t> out;
-  for (const auto& kind : kinds_) out[kind->name] = kind->contents.read();
+  for (const auto& kind : kinds_) {
+    out[kind->name] = kind->contents.read();
+    if (const auto& with = kind->delay_operator)
+      out.insert(with->answers().begin(), with->answers().end());
+  }
   return out;
 }
 

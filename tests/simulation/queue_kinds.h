@@ -23,6 +23,9 @@ class QueueKinds {
   /// The Raft groups of all these queues, and of the exchanges' own queues.
   const std::vector<metadata::QueueUid>& groups() const { return groups_; }
 
+  /// From now on, delayed messages are also cancelled and released.
+  void add_delay_operator();
+
   /// The process of a host has started, or is about to end.
   void connect(int slot, broker::Broker& broker);
   void disconnect(int slot);
@@ -36,7 +39,8 @@ class QueueKinds {
   void read_all(int slot);
   /// Names a confirmed message that the final read has not delivered yet; "" when there is none.
   std::string missing() const;
-  /// How many messages the final read delivered, by the name of the queue.
+  /// How many messages the final read delivered, by the name of the queue, and how often the
+  /// operator got each answer.
   std::map<std::string, std::uint64_t> read() const;
 
  private:

@@ -169,6 +169,7 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, S
   truths_[5] = std::make_shared<QueueTruth>(world_, classic, false);
   first.commands.emplace_back(metadata::DeclareQueue{std::move(classic)});
   if (has_kinds) kinds_ = std::make_unique<QueueKinds>(world_, seed, size_, first.commands);
+  if (scene == Scene::mixed_queues && setback == Setback::none) kinds_->add_delay_operator();
   if (scene == Scene::backups) backups_ = std::make_unique<Backups>(*this, seed, first.commands);
   if (has_protocol) {
     sockets_ = std::make_unique<Sockets>(*this, first.commands);

@@ -175,7 +175,7 @@ TEST(SimulationTest, QueuesGoOnWhenTheirNodesStopInOrder) {
 
 TEST(SimulationTest, REP_8_EveryKindOfQueueKeepsItsMessagesAcrossIdleTimesAndARestart) {
   const RunResult sum = run_seeds({.scene = Scene::mixed_queues}, 16, "--mixed-queues", {&RunResult::acks, &RunResult::rests});
-  EXPECT_EQ(sum.read_back.size(), 6u);
+  EXPECT_EQ(sum.read_back.size(), 9u);  // with the three answers of the DelayOperator
   for (const auto& [queue, messages] : sum.read_back) EXPECT_GT(messages, 0u) << queue;
 }
 

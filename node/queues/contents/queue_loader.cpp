@@ -15,7 +15,7 @@ constexpr std::size_t kMirrorRunCost = 64;  // reading a run costs about as much
 /// Requires: it is ready.
 void put_ahead(QueueState& state, Position p) {
   const auto ready = state.ranked ? state.ready.next_from(p) : std::nullopt;
-  if (!ready) return;
+  if (!ready || state.settings->delays) return;
   state.ready.take(*ready);
   state.ready.put_back(ready->level, p);
 }

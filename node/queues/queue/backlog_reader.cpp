@@ -10,7 +10,7 @@ void BacklogReader::begin() {
 }
 
 bool BacklogReader::read(LiveSource& source, const Note& note) {
-  constexpr std::uint32_t kReadPerPump = 4096;
+  constexpr std::uint32_t kReadPerPump = 512;
   const RunTable& runs = state_.ledger.runs();
   std::vector<Range> live;
   for (std::uint32_t n = 0; unread_.first < unread_.end;) {
@@ -25,7 +25,7 @@ bool BacklogReader::read(LiveSource& source, const Note& note) {
       for (Position p = range.first; p < range.end; ++p, ++n) {
         unread_.first = p;
         if (n == kReadPerPump) {
-          state_.wants_pump = true;
+          state_.wants_pump = state_.had_its_turn = true;
           return false;
         }
         const Run* run = open(p);

@@ -95,6 +95,13 @@ void Browser::settle(HolderId holder, Position p, bool removes) {
   after_();
 }
 
+void Browser::with_delay_schedule(const std::function<void(DelaySchedule&)>& use) {
+  DelaySchedule* schedule = gives_ ? dispatcher_->enqueuer().delayed() : nullptr;
+  if (schedule == nullptr) return;
+  use(*schedule);
+  after_();
+}
+
 bool Browser::has_received(metadata::QueueUid source, Position p) const {
   const Transfers* transfers =
       dispatcher_ == nullptr ? nullptr : dispatcher_->state().ledger.repeats().transfers();

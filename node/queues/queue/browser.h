@@ -12,6 +12,7 @@
 
 namespace warren::broker {
 
+class DelaySchedule;
 class Dispatcher;
 struct KeySurvey;
 struct LookAheadReport;
@@ -51,6 +52,8 @@ class Browser {
   /// Settles a message that was taken. It leaves as removed by an operator, or returns to its
   /// place.
   void settle(HolderId holder, Position p, bool removes);
+  /// Calls `use` if the queue belongs to an exchange, and messages may be taken from it.
+  void with_delay_schedule(const std::function<void(DelaySchedule&)>& use);
   /// Whether the queue has lately got the message at `p` of the queue `source`. See Transfers.
   bool has_received(metadata::QueueUid source, Position p) const;
 

@@ -15,18 +15,60 @@ constexpr std::uint32_t kStepsPerPump = 32;          // two per message; a turn 
 constexpr std::uint32_t kKeysPerPump = 256;          // expired keys that are forgotten
 constexpr std::size_t kReadAhead = 64;               // due messages whose bodies are read together
 constexpr Millis kClockCheck = 10'000;               // the wall clock may be set
+constexpr Millis kClockLead = 5'000;  // by which a former leader's clock may have been ahead
 
 }  // namespace
 
 void DelaySchedule::note(const MessageView& m, Position p) {
   if (state_.settings->deduplicates && (m.flags() & kRemembered) != 0)
-    remembered_.add(p, state_.host.due_ms(state_.queue, m));
-  else
-    index_.push({state_.host.due_ms(state_.queue, m), p});
+    return remembered_.add(p, state_.host.due_ms(state_.queue, m));
+  if (!reader_.done()) inherited_end_ = std::max(inherited_end_, p + 1);
+  const bool is_released = state_.ledger.failures(p).count != 0;
+  index_.insert({{is_released ? DelayStage::released : DelayStage::waiting,
+                  state_.host.due_ms(state_.queue, m), p},
+                 hash_of_message_id(message_id_of(m)),
+                 static_cast<std::uint32_t>(m.body_size())});
 }
 
 void DelaySchedule::added_from(Position first) {
-  if (index_.empty() || index_.front().position >= first) state_.wants_pump = true;
+  const DelayIndex::Entry* next = index_.first_in(DelayStage::waiting);
+  if (next == nullptr || next->place.position() >= first) state_.wants_pump = true;
+}
+
+void DelaySchedule::move_to(DelayStage stage, DelayPlace place) {
+  DelayIndex::Entry entry = index_.take(place);
+  entry.place = place.in_stage(stage);
+  index_.insert(entry);
+}
+
+/// The earliest time wins, so released messages do not hold up those that are due.
+std::optional<Position> DelaySchedule::take_next_due() {
+  const DelayIndex::Entry* next = index_.first_in(DelayStage::waiting);
+  if (next != nullptr && next->place.due_ms() > state_.now_wall) next = nullptr;
+  if (const DelayIndex::Entry* released = index_.first_in(DelayStage::released)) {
+    if (!state_.ledger.returned().find(released->place.position()))
+      state_.waits = true;  // for the commit of the release
+    else if (next == nullptr || released->place.in_stage(DelayStage::waiting) < next->place)
+      next = released;
+  }
+  if (!retries_.empty() && retries_.front().at <= state_.now_wall &&
+      (next == nullptr || retries_.front().at <= next->place.due_ms()))
+    return retries_.pop().position;
+  if (next == nullptr) return std::nullopt;
+  const DelayPlace place = next->place;
+  move_to(DelayStage::routing, place);
+  routing_.emplace(place.position(), place.due_ms());
+  return place.position();
+}
+
+void DelaySchedule::on_answer(Position p, std::optional<Millis> wait) {
+  if (wait) return retries_.push({state_.host.wall_ms() + *wait, p});
+  const auto found = routing_.find(p);
+  if (found == routing_.end() || sender_.lists(p)) return;
+  // The answer to an earlier leadership may name a message that this one has not sent yet.
+  if (std::ranges::find(due_, p) != due_.end()) return;
+  index_.take({DelayStage::routing, found->second, p});
+  routing_.erase(found);
 }
 
 void DelaySchedule::pump() {
@@ -39,10 +81,11 @@ void DelaySchedule::pump() {
   state_.wants_pump |= forgotten == kKeysPerPump;
   std::uint32_t steps = 0;
   for (; steps < kStepsPerPump && sender_.under_way() + in_doubt < kWindow; ++steps) {
-    for (; steps < kStepsPerPump && due_.size() < kReadAhead && !index_.empty() &&
-           index_.front().at <= state_.now_wall;
-         ++steps)
-      due_.push_back(index_.pop().position);
+    for (; steps < kStepsPerPump && due_.size() < kReadAhead; ++steps) {
+      const std::optional<Position> next = take_next_due();
+      if (!next) break;
+      due_.push_back(*next);
+    }
     if (due_.empty()) break;
     if (!send_due(due_.front())) {
       state_.waits = true;
@@ -84,11 +127,55 @@ Millis DelaySchedule::next_due(Millis now) const {
   Millis wait = kNeverDue;
   // A message that is already due needs no timer: a pump is scheduled, or an awaited answer or body
   // will schedule one.
-  if (!index_.empty() && due_.empty()) wait = index_.front().at - state_.host.wall_ms();
+  Millis at = retries_.empty() ? kNeverDue : retries_.front().at;
+  if (const DelayIndex::Entry* next = index_.first_in(DelayStage::waiting))
+    at = std::min(at, next->place.due_ms());
+  if (at != kNeverDue && due_.empty()) wait = at - state_.host.wall_ms();
   if (wait <= 0 && (state_.waits || sender_.under_way() >= kWindow)) wait = kNeverDue;
   if (!remembered_.empty())
     wait = std::min(wait, remembered_.first_to_expire().at - state_.host.wall_ms());
   return wait == kNeverDue ? kNeverDue : now + std::clamp<Millis>(wait, 0, kClockCheck);
+}
+
+std::size_t DelaySchedule::memory_bytes() const {
+  return sizeof *this + index_.memory_bytes() + retries_.memory_bytes() +
+         remembered_.memory_bytes() +
+         routing_.size() * (sizeof(DueIndex::Entry) + 4 * sizeof(void*));
+}
+
+// ---- requests of operators ----------------------------------------------------------------------
+
+std::optional<MessageView> DelaySchedule::open(Position p) {
+  const Run* run = reader_.open(p);
+  state_.ledger.pager().set_spared(run == nullptr);
+  if (run == nullptr) return std::nullopt;
+  return MessageView(run->block->data() + run->base + state_.side.offset);
+}
+
+bool DelaySchedule::cancel(DelayPlace place) {
+  const Position p = place.position();
+  if (place.stage() != DelayStage::waiting || place.due_ms() <= state_.host.wall_ms() ||
+      (p < inherited_end_ && place.due_ms() <= state_.served_since + kClockLead))
+    return false;
+  Held held{};
+  held.position = p;
+  held.body_bytes = index_.take(place).body_bytes;
+  held.persistent = held.logged = state_.ledger.logged(p);
+  state_.ready.take(*state_.ready.next_from(p));
+  state_.ready_bytes -= held.body_bytes;
+  state_.take_out(held);
+  ++state_.history().account.removed;
+  state_.wants_pump = true;
+  return true;
+}
+
+bool DelaySchedule::release(DelayPlace place) {
+  if (place.stage() == DelayStage::released) return true;
+  if (place.stage() == DelayStage::routing || place.due_ms() <= state_.host.wall_ms()) return false;
+  state_.ledger.set_failures(place.position(), {.count = 1});
+  move_to(DelayStage::released, place);
+  state_.wants_pump = true;
+  return true;
 }
 
 // ---- keys that an exchange remembers after their messages have left -----------------------------

@@ -5,6 +5,7 @@
 #include <boost/container/deque.hpp>
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "node/queues/queue/backlog_reader.h"
 #include "node/queues/queue/dead_letter_sender.h"
 #include "node/queues/queue/deduplicator.h"
+#include "node/queues/queue/delays/delay_index.h"
 #include "node/queues/queue/due_index.h"
 #include "node/queues/queue/queue_state.h"
 
@@ -60,15 +62,28 @@ class DelaySchedule {
   /// Sends a bounded number of due messages, and forgets expired keys.
   /// Requires: every message of the queue has been noted.
   void pump();
-  /// A target queue has refused the message: it is due again after `wait`.
-  void retry(Position p, Millis wait) { index_.push({state_.host.wall_ms() + wait, p}); }
+  /// The targets have answered. If one has refused the message, it is due again after `wait`.
+  void on_answer(Position p, std::optional<Millis> wait);
   /// The steady time at which a pump has work again, or kNeverDue.
   Millis next_due(Millis now) const;
-  std::size_t memory_bytes() const {
-    return sizeof *this + index_.memory_bytes() + remembered_.memory_bytes();
-  }
+  std::size_t memory_bytes() const;
+
+  // ---- for a DelayedSearch; each place and position must be in the index
+  const DelayIndex& index() const { return index_; }
+  /// Whether the index has every message, and no other member can be the leader.
+  bool is_current() const { return reader_.done() && state_.ledger.may_leave(); }
+  bool is_damaged() const { return state_.ledger.failed(); }
+  /// The message, until the next call. If it is not in memory, it is read for a later attempt.
+  std::optional<MessageView> open(Position p);
+  void read_ahead(Position p) { state_.ledger.open(state_.side, p); }
+  /// Removes the message. Returns false if it stays, because a leader may have sent it.
+  bool cancel(DelayPlace place);
+  /// Lets the message leave before its time. Returns false if it is due anyway.
+  bool release(DelayPlace place);
 
  private:
+  std::optional<Position> take_next_due();
+  void move_to(DelayStage stage, DelayPlace place);
   bool send_due(Position p);
   void remember(const MessageView& m);
   void log_remembered();
@@ -78,8 +93,11 @@ class DelaySchedule {
   DeadLetterSender& sender_;
   BacklogReader& reader_;
   Deduplicator& deduplicator_;
-  DueIndex index_;
-  /// Taken from the index, in order; bodies are being read.
+  DelayIndex index_;
+  std::map<Position, Millis> routing_;  ///< the due times of the messages in that stage
+  DueIndex retries_;                    ///< those of them that a target has refused
+  Position inherited_end_{0};           ///< a former leader may have had the messages below it
+  /// The next messages to send, in order; bodies are being read.
   boost::container::deque<Position> due_;
   RememberedKeys remembered_;
   std::vector<std::string> to_remember_;  ///< the records of this turn's keys
