@@ -54,11 +54,12 @@ bool restricts_keys(const Broker& broker, const access::Identity& who, std::stri
 }
 
 /// A token's wildcard matches the empty key only if it matches every key.
-bool may_write_every_key(const Broker& broker, const access::Identity& who, std::string_view vhost,
-                         std::string_view exchange) {
-  if (who.token) return who.token->can_use_topic(vhost, exchange, "", Permission::write);
+bool may_use_every_key(const Broker& broker, const access::Identity& who, std::string_view vhost,
+                       std::string_view exchange, Permission permission) {
+  if (who.token) return who.token->can_use_topic(vhost, exchange, "", permission);
   const auto* internal = internal_topic_permission(broker, who, vhost, exchange);
-  return internal == nullptr || matches_everything(internal->write);
+  return internal == nullptr ||
+         matches_everything(permission == Permission::read ? internal->read : internal->write);
 }
 
 bool delays_topics(const metadata::ExchangeDef& exchange) {
@@ -132,6 +133,17 @@ Result<void> may_read_topics(Broker& broker, const Asker& asker,
   return matched == binding.routing_key ? allowed : require(matched);
 }
 
+Result<void> may_read_all_topics(const Broker& broker, const access::Identity& who,
+                                 std::string_view vhost, std::string_view exchange) {
+  if (!restricts_keys(broker, who, vhost, exchange, Permission::read) ||
+      may_use_every_key(broker, who, vhost, exchange, Permission::read))
+    return {};
+  return make_error(
+      Errc::permission_denied,
+      fmt::format("access to topic '#' in exchange '{}' in vhost '{}' refused for user '{}'",
+                  exchange, vhost, who.name));
+}
+
 Result<void> may_write_topics(Broker& broker, const Asker& asker,
                               const metadata::ExchangeDef& exchange,
                               std::span<const std::string_view> keys) {
@@ -160,7 +172,7 @@ Result<void> may_forward_topics(Broker& broker, const Asker& asker, std::string_
   // A dead letter's key is cut to the length of a routing key.
   if (key)
     return may_write_key(broker, asker, vhost, exchange, key->substr(0, kMaxNameBytes), true);
-  if (may_write_every_key(broker, asker.who, vhost, exchange)) return {};
+  if (may_use_every_key(broker, asker.who, vhost, exchange, Permission::write)) return {};
   return make_error(Errc::permission_denied,
                     fmt::format("access to topic '#' in exchange '{}' in vhost '{}' refused for "
                                 "user '{}': forwarded messages may have any routing key",

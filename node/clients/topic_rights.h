@@ -21,6 +21,9 @@ bool matches_everything(std::string_view pattern);
 Result<void> may_read_topics(Broker& broker, const Asker& asker,
                              const metadata::ExchangeDef& source,
                              const metadata::BindingDef& binding);
+/// Checks that no topic permission keeps the user from reading some keys of the exchange.
+Result<void> may_read_all_topics(const Broker& broker, const access::Identity& who,
+                                 std::string_view vhost, std::string_view exchange);
 /// Checks the write permission for each key, and for the MQTT topic under which it is delivered.
 Result<void> may_write_topics(Broker& broker, const Asker& asker,
                               const metadata::ExchangeDef& exchange,

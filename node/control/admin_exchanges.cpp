@@ -12,6 +12,7 @@
 #include "node/broker/routing/holding.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/messages/delayed_messages.h"
 #include "node/control/rates.h"
 #include "node/control/row_mergers.h"
 #include "node/stats/sampler.h"
@@ -169,6 +170,7 @@ void add_exchange_methods(AdminTable& table) {
   table["list_exchange_counts"] =
       cluster_list(Needs::app_and_vhost, list_exchange_counts, merge_exchange_counts);
   table["list_delayed"] = reading(Needs::app_and_vhost, list_delayed);
+  add_delayed_message_methods(table);
 }
 
 }  // namespace warren::server

@@ -33,10 +33,12 @@ constexpr std::string_view kAuditedArguments[] = {
     "vhost_pattern", "queue_pattern", "strategy", "count", "partitions", "global", "offline", "ids",
     "relative", "absolute", "mem_relative", "resource", "active", "level", "category", "enabled",
     "backup_id", "backup_file", "message_count", "file_bytes", "complete", "reason", "filter",
-    "addresses", "discard_data", "rotate", "revoke", "link_id", "client_id", "rate", "cancel"};
+    "addresses", "discard_data", "rotate", "revoke", "link_id", "client_id", "rate", "cancel",
+    "message_ids", "base64", "all"};
 // clang-format on
-constexpr std::string_view kAuditedResults[] = {"purged",  "messages", "moved", "closed",
-                                                "cleared", "sent",     "kept",  "finished"};
+constexpr std::string_view kAuditedResults[] = {"purged",   "messages", "moved",     "closed",
+                                                "cleared",  "sent",     "kept",      "cancelled",
+                                                "released", "too_late", "uncertain", "finished"};
 
 void add_audited_value(AuditLine& line, std::string_view key, const json::value* value) {
   if (value == nullptr || value->is_null()) return;

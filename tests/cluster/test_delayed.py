@@ -4,7 +4,8 @@ import time
 
 import pika
 
-from harness import case, eq, until
+from harness import case, eq, shows, until
+from test_previous_release import previous_programs
 
 DELAYED = {"x-delayed-type": "direct"}
 
@@ -80,6 +81,40 @@ def test_a_leader_killed_while_it_sends_repeats_nothing(bed, queue_leader):
           last=lambda: (held(bed, "n3"), count(other, "work")))
     got = bed.drain("n3", "work", settle=0.5)
     eq(sorted(map(int, got)), list(range(total)))
+
+
+@case(3, weight=15, oracle=False)
+def test_cancellations_and_releases_survive_a_failover_and_a_restart(bed):
+    """The queue refuses the released message until the end, so the exchange has to remember the release."""
+    bed.ctl("n1", "set_policy", "full", "^work$", '{"max-length": 0, "overflow": "reject-publish"}')
+    channel = declare(bed, "n1")
+    for name in ("first", "second", "released", "stays"):
+        channel.basic_publish("later", "work", name, pika.BasicProperties(
+            delivery_mode=2, message_id=name, headers={"x-delay": 3_600_000}))
+    bed.await_copies("n1")
+    bed.ctl("n2", "release_delayed_messages", "later", "released")
+    bed.ctl("n3", "cancel_delayed_messages", "later", "first")
+    bed["n1"].kill()
+    shows(bed.ctl("n2", "cancel_delayed_messages", "later", "first", "second", "released", code=69).stdout,
+          "of 3 delayed messages", "Too late for 1", "has the id 'first'")
+    for name in ("n2", "n3"):
+        bed[name].kill()
+    bed.start("n1", "n2", "n3")
+    until(lambda: bed.ctl("n1", "clear_policy", "full"), "the end of the limit")
+    until(lambda: held(bed, "n1") == 1, "the released message leaves", last=lambda: held(bed, "n1"))
+    eq([row["message_id"] for row in bed.rows("n1", "list_delayed_messages", "later")], ["stays"])
+    eq(bed.drain("n2", "work"), ["released"])
+
+
+@case(2, stage="upgrade", oracle=False, joined=False, start=False, weight=5)
+def test_a_mixed_cluster_refuses_what_the_previous_release_cannot_do_with_delayed_messages(bed):
+    bed["n1"].bin = previous_programs()
+    bed.start("n1", "n2")
+    publish(declare(bed, "n1"), "m", 3_600_000)
+    bed.join("n2", "n1")
+    shows(bed.ctl("n2", "cancel_delayed_messages", "later", "--all", code=None).text, "finish the upgrade")
+    shows(bed.ctl("n2", "release_delayed_messages", "later", "--all", code=64).text, "flag delayed_release")
+    eq(held(bed, "n1"), 1)
 
 
 @case(1, weight=5, oracle=False)

@@ -1,5 +1,6 @@
 // Listings of queues, exchanges, connections and the commands on them.
 #include "node/ctl/invocation/command.h"
+#include "node/ctl/runners/delayed_messages.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/send_back.h"
 
@@ -201,6 +202,31 @@ const Command kTable[] = {
      .flags = kApp | kVhost,
      .banner = "Examining dead letters in queue '{name}' in vhost '{vhost}' ...",
      .run = run_send_back},
+    {.name = "list_delayed_messages",
+     .group = Group::queues,
+     .summary = "Lists the messages that wait in a delayed exchange, the next one due first",
+     .arguments = "name message_ids*",
+     .options = "limit=int from=str base64!",
+     .flags = kApp | kVhost | kRows | kFixed,
+     .banner = "Listing delayed messages of exchange '{name}' in vhost '{vhost}' ...",
+     .columns = "due_at=time state message_id routing_key payload_bytes=number message_id_base64",
+     .default_columns = "due_at state message_id routing_key payload_bytes message_id_base64"},
+    {.name = "cancel_delayed_messages",
+     .group = Group::queues,
+     .summary = "Removes messages of a delayed exchange before they are due",
+     .arguments = "name message_ids*",
+     .options = "all! base64!",
+     .flags = kApp | kVhost,
+     .banner = "Cancelling delayed messages of exchange '{name}' in vhost '{vhost}' ...",
+     .run = run_change_delayed},
+    {.name = "release_delayed_messages",
+     .group = Group::queues,
+     .summary = "Routes messages of a delayed exchange before they are due",
+     .arguments = "name message_ids*",
+     .options = "all! base64!",
+     .flags = kApp | kVhost,
+     .banner = "Releasing delayed messages of exchange '{name}' in vhost '{vhost}' ...",
+     .run = run_change_delayed},
     {.name = "pause_queue",
      .group = Group::queues,
      .summary = "Pauses the deliveries of a queue; its consumers stay",

@@ -5,6 +5,7 @@
 
 #include "node/http/handlers/balancing.h"
 #include "node/http/handlers/dead_letters.h"
+#include "node/http/handlers/delayed_messages.h"
 #include "node/http/handlers/federation.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/handlers/mqtt_state.h"
@@ -116,6 +117,9 @@ const std::vector<Route>& all_routes() {
       {"GET", "/exchanges/:vhost/:name/bindings/destination", kAny, exchange_destination_bindings},
       {"GET", "/exchanges/:vhost/:name/unroutable", kAny, list_unroutable_keys},
       {"POST", "/exchanges/:vhost/:name/publish", kAny, publish},
+      {"GET", "/exchanges/:vhost/:name/delayed", kAny, list_delayed_messages},
+      {"POST", "/exchanges/:vhost/:name/delayed/cancel", kAny, cancel_delayed_messages},
+      {"POST", "/exchanges/:vhost/:name/delayed/release", kAny, release_delayed_messages},
 
       {"GET", "/queues", kAny, list_queues},
       {"GET", "/queues/detailed", kAny, list_queues},

@@ -137,6 +137,21 @@ handlers:
     put_exchange: {summary: Declares an exchange, body: ExchangeSettings, returns: created or updated}
     delete_exchange: {summary: Deletes an exchange, query: [if-unused]}
     list_unroutable_keys: {summary: Lists the last keys that reached no queue, returns: list}
+    list_delayed_messages:
+      summary: Lists the messages that wait in a delayed exchange
+      returns: DelayedPage
+      query: [from, limit, message_id, base64]
+      statuses: {501: The exchange's leader runs a release before 0.6.0.}
+    cancel_delayed_messages:
+      summary: Removes delayed messages before they are due
+      body: DelayedChoice
+      returns: DelayedReport
+      statuses: {501: The exchange's leader runs a release before 0.6.0., 503: The work was interrupted.}
+    release_delayed_messages:
+      summary: Routes delayed messages before they are due
+      body: DelayedChoice
+      returns: DelayedReport
+      statuses: {501: The feature flag `delayed_release` is not enabled., 503: The work was interrupted.}
     explain_route: {summary: Explains where an exchange would route a message, returns: Explanation, query: [key]}
 
   Queues:
@@ -304,6 +319,7 @@ query:
   node_stats_incr: integer. The seconds between samples of a node's figures.
   after: string. The value of `next` in the previous page.
   allow_unknown_counts: boolean. Returns a queue whose counts are unknown, instead of the status 503.
+  base64: boolean. Says that `message_id` is given in base64.
   contains: string. Keeps the sessions whose client id contains this text.
   download: string. A file name under which a browser saves the answer.
   dry_run: boolean. Reports what would change, and changes nothing.
@@ -315,6 +331,7 @@ query:
   key: string. The routing key.
   limit: integer. The number of rows, at most 1,000. The default is 100 messages or 200 audit events.
   memory: boolean. Adds the parts of the node's memory.
+  message_id: string. Keeps the delayed messages that have exactly this id.
   offline: boolean. Omits the sessions of connected clients.
   payload_from: integer. The offset of the first payload byte to return.
   q: required string. The text to search for, 1 to 255 bytes.
@@ -354,6 +371,31 @@ objects:
     bindings: array of object. Bindings.
   DefinitionsFile:
     file: required file. The definitions in JSON.
+  DelayedChoice:
+    message_ids: array of string. Up to 256 values of the property `message_id`. A request has either this or `all`.
+    base64: boolean. The ids are given in base64.
+    all: boolean. Selects every message that the exchange has when the request begins.
+    progress: boolean. Answers in `application/x-ndjson`, with a report on each line.
+  DelayedMessage:
+    message_id: required string. The property `message_id`, or an empty string.
+    message_id_base64: string. The exact id, if it has control characters or is not UTF-8.
+    due_at: required integer. The end of the delay, in Unix milliseconds.
+    published_at: required integer. The start of the delay, in Unix milliseconds.
+    state: required routing|released|waiting. A message stays in `routing` until all its queues have accepted it.
+    routing_key: required string. The routing key.
+    payload_bytes: required integer. The size of the body.
+  DelayedPage:
+    messages: required array of DelayedMessage. The messages, ordered by state and then by due time.
+    next: required nullable string. The value of `from` for the next page, or null at the end.
+    total: required integer. The number of messages in the exchange.
+  DelayedReport:
+    cancelled: integer. The number of messages that were removed, and will never be routed.
+    released: integer. The number of messages that will be routed at once.
+    too_late: required integer. The number of selected messages that were due or released already.
+    not_found: array of string. The ids whose messages have been routed or cancelled, or were never published.
+    total: required integer. The number of messages that the exchange had before.
+    uncertain: required boolean. An answer of the leader was lost. The count may be too low, and this request may itself have handled ids in `not_found`.
+    finished: boolean. Whether all messages were examined.
   Error:
     error: required string. The kind of error, such as `bad_request`.
     reason: required string. The cause.

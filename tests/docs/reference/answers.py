@@ -21,6 +21,8 @@ VALUES = {"component": "shovel", "protocol": "amqp", "unit": "days", "within": "
 BODIES = {
     "BalancingRate": {"rate": "default"},
     "BindingSettings": {"routing_key": "x"},
+    "DelayedChoice": {"all": True},
+    "ExchangeSettings": {"arguments": {"x-delayed-exchange": True}},
     "Limit": {"value": 100},
     "Login": {"username": "guest", "password": "guest"},
     "MessageChoice": {"all": True},

@@ -1,0 +1,75 @@
+#include "node/ctl/runners/delayed_messages.h"
+
+#include <fmt/format.h>
+
+#include <ostream>
+
+#include "base/text.h"
+#include "node/ctl/invocation/context.h"
+#include "node/ctl/output/format.h"
+#include "node/ctl/runners/show.h"
+
+namespace warren::ctl {
+namespace {
+
+std::string delayed_figures(const json::value& report) {
+  const bool cancels = find_at(report, "cancelled") != nullptr;
+  const std::int64_t total = number_at(report, "total");
+  return fmt::format("{} {} of {} delayed {}", cancels ? "Cancelled" : "Released",
+                     number_at(report, cancels ? "cancelled" : "released"), total,
+                     total == 1 ? "message" : "messages");
+}
+
+bool lacks_an_answer(const json::value& report) {
+  const json::value* uncertain = find_at(report, "uncertain");
+  return uncertain != nullptr && *uncertain == true;
+}
+
+/// One line for each part of the request that came too late.
+std::string delayed_shortfalls(const json::value& report) {
+  std::string lines;
+  if (const std::int64_t late = number_at(report, "too_late"); late != 0)
+    lines = fmt::format("Too late for {}, which {} due or released already\n", late,
+                        late == 1 ? "was" : "were");
+  if (const json::value* ids = find_at(report, "not_found"); ids != nullptr && ids->is_array())
+    for (const json::value& id : ids->get_array())
+      lines += fmt::format("{}: no waiting message has the id '{}'\n",
+                           lacks_an_answer(report) ? "Uncertain" : "Too late or unknown",
+                           printable(plain_text(id)));
+  return lines;
+}
+
+}  // namespace
+
+int run_change_delayed(Context& context, const Invocation& invocation) {
+  if (invocation.flag("all") != invocation.text("message_ids").empty())
+    return usage_error(
+        context, invocation,
+        "Error: give either --all or message ids, which list_delayed_messages shows");
+  if (const int code = connect(context, invocation); code != kExitOk) return code;
+  const bool quiet = invocation.globals.quiet || invocation.globals.silent;
+  constexpr int kReportsPerLine = 4;  // the node reports twice a second
+  int reports = 0;
+  const Outcome outcome =
+      ask(context, invocation, call_args(invocation), [&](const json::object& row) {
+        if (quiet || ++reports % kReportsPerLine != 0) return;
+        context.world.err << (number_at(row, "total") == 0
+                                  ? "Waiting for the leader of the exchange"
+                                  : delayed_figures(row))
+                          << " ...\n";
+      });
+  if (outcome.exit != kExitOk) return outcome.exit;
+  const json::value& report = outcome.result;
+  const std::string shortfalls = delayed_shortfalls(report);
+  if (!print_formatted(context, invocation, report)) {
+    context.world.out << delayed_figures(report) << "\n" << shortfalls;
+    if (lacks_an_answer(report))
+      context.world.out << "An answer of the leader was lost, so this request may have affected "
+                           "more messages than it reports\n";
+  }
+  if (const std::string reason = text_at(report, "reason"); !reason.empty())
+    return print_error(context, invocation, make_error(Errc::cancelled, "interrupted: " + reason));
+  return shortfalls.empty() ? kExitOk : kExitUnavailable;
+}
+
+}  // namespace warren::ctl

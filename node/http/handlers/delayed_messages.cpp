@@ -1,0 +1,104 @@
+#include "node/http/handlers/delayed_messages.h"
+
+#include <charconv>
+
+#include "base/json_text.h"
+#include "cluster/transport/calls/call_args.h"
+#include "node/clients/topic_rights.h"
+#include "node/control/admin.h"
+#include "node/http/handlers/report_answer.h"
+#include "node/http/server/call.h"
+
+namespace warren::http {
+
+namespace json = boost::json;
+
+namespace {
+
+/// Requires the read permission, as a purge does. Returns false after a refusal.
+bool may_read_delayed(const CallRef& call) {
+  if (!permitted(call, access::Permission::read, access::ResourceKind::exchange, call->at("name")))
+    return false;
+  broker::Broker& broker = call->broker();
+  const auto* exchange = broker.catalogue().find_exchange(call->at("vhost"), call->at("name"));
+  if (exchange == nullptr) return call->not_found(), false;
+  // A remote backend does not reveal its patterns, so it is asked as for a binding to all keys.
+  const auto may =
+      call->user.remote && exchange->type == "topic"
+          ? broker.access().require_topic(call->user, exchange->vhost, exchange->name, "#",
+                                          access::Permission::read)
+          : broker::may_read_all_topics(broker, call->user, exchange->vhost, exchange->name);
+  if (!may) call->fail(may.error());
+  return static_cast<bool>(may);
+}
+
+void change_delayed_messages(const CallRef& call, const char* method) {
+  json::object args;
+  if (!may_read_delayed(call) || !call->read_body(args)) return;
+  // A restriction that this route does not know must not be ignored.
+  bool is_known = call->request.query.empty();
+  for (const auto& field : args) {
+    const bool is_flag =
+        field.key() == "all" || field.key() == "base64" || field.key() == "progress";
+    is_known &= is_flag ? field.value().is_bool() : field.key() == "message_ids";
+  }
+  if (!is_known)
+    return call->fail(400, "bad_request",
+                      "the request takes only a body with message_ids, and the booleans all, "
+                      "base64 and progress");
+  args["vhost"] = call->at("vhost");
+  args["name"] = call->at("name");
+  const auto sink = report_answer(call, transport::flag_arg(args, "progress"));
+  server::handle_admin_call(call->node, method, std::move(args), sink);
+}
+
+/// Encodes one row in each step.
+Response delayed_page(Call::Outcome outcome) {
+  Response response;
+  response.body =
+      fmt::format(R"({{"total":{},"next":{},"messages":[)", json_text(outcome.result.at("total")),
+                  json_text(outcome.result.at("next")));
+  response.more = [rows = std::move(outcome.rows), at = std::size_t{0}](std::string& out,
+                                                                        const auto&) mutable {
+    if (at == rows.size()) {
+      out += "]}";
+      return Next::end;
+    }
+    if (at != 0) out += ',';
+    append_json(out, rows[at++]);
+    return Next::more;
+  };
+  return response;
+}
+
+}  // namespace
+
+void list_delayed_messages(const CallRef& call) {
+  if (!may_read_delayed(call)) return;
+  json::object args{{"vhost", call->at("vhost")},
+                    {"name", call->at("name")},
+                    {"base64", call->request.parameter("base64") == "true"},
+                    {"from", call->request.parameter("from")}};
+  if (const std::string id = call->request.parameter("message_id"); !id.empty())
+    args["message_ids"].emplace_array().emplace_back(id);
+  if (const std::string text = call->request.parameter("limit"); !text.empty()) {
+    std::int64_t limit = 0;
+    const char* const end = text.data() + text.size();
+    const bool is_number = std::from_chars(text.data(), end, limit).ptr == end;
+    args["limit"] = is_number ? limit : 0;  // which is refused
+  }
+  call->attempt("list_delayed_messages", args, [call](Call::Outcome outcome) {
+    if (outcome.error) return call->fail(*outcome.error);
+    call->respond(delayed_page(std::move(outcome)));
+  });
+}
+
+void cancel_delayed_messages(const CallRef& call) {
+  change_delayed_messages(call, "cancel_delayed_messages");
+}
+
+void release_delayed_messages(const CallRef& call) {
+  change_delayed_messages(call, "release_delayed_messages");
+}
+
+}  // namespace warren::http
