@@ -3,6 +3,7 @@
 import { end } from "./browser.mjs";
 import { day } from "./day.mjs";
 import { deadLetters } from "./dead_letters.mjs";
+import { delayedMessages } from "./delayed.mjs";
 import { everybody } from "./everybody.mjs";
 import { many } from "./many.mjs";
 import { why } from "./why.mjs";
@@ -10,6 +11,7 @@ import { why } from "./why.mjs";
 const [url, port, pictures] = process.argv.slice(2);
 await day(url);
 await deadLetters(url, pictures);
+await delayedMessages(url, pictures);
 await why(url, port);
 await everybody(url, pictures);
 await many(url);

@@ -180,6 +180,7 @@ export interface Exchange {
   durable: boolean;
   auto_delete: boolean;
   internal: boolean;
+  messages_delayed?: number;
   arguments: Record<string, unknown>;
   policy?: string;
   message_stats?: Stats;

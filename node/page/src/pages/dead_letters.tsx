@@ -9,17 +9,15 @@ import { Command, Link } from "../parts/basics";
 import { Dialog } from "../parts/dialog";
 import type { Column } from "../parts/table";
 import { addressOf } from "../queue_actions";
+import { followReports, type WorkReport } from "../reports";
 import { shell } from "../shell";
 
-interface Report {
+interface Report extends WorkReport {
   total: number;
   sent: number;
   kept: number;
   missing: number;
   queues: { queue: string; outcome: string; messages: number; description: string }[];
-  /** Only the last report has it. */
-  finished?: boolean;
-  reason?: string;
 }
 
 const times = (number: number) => (number === 1 ? "once" : `${count(number)} times`);
@@ -60,22 +58,6 @@ export function DeathHistory(props: { vhost: string; headers: Record<string, unk
       {typeof sentBack === "number" && <p>It has been sent back {times(sentBack)}.</p>}
     </section>
   );
-}
-
-/** Shows each report of the answer, and throws unless the work was finished. */
-async function follow(answer: Response, show: (report: Report) => void): Promise<void> {
-  const reader = answer.body?.pipeThrough(new TextDecoderStream()).getReader();
-  let last: Report | undefined;
-  let rest = "";
-  for (;;) {
-    const piece = await reader?.read().catch(() => undefined);
-    if (!piece || piece.done) break;
-    const lines = (rest + piece.value).split("\n");
-    rest = lines.pop() ?? "";
-    for (const line of lines) last = JSON.parse(line) as Report;
-    if (last) show(last);
-  }
-  if (!last?.finished) throw new Error(`Interrupted: ${last?.reason ?? "the connection was lost"}.`);
 }
 
 function Figures({ report, preview }: { report: Report; preview: boolean }) {
@@ -130,7 +112,10 @@ function SendBackDialog({ queue, ids, done, close }: SendBackProps & { close: ()
     setFailure("");
     const body = JSON.stringify({ ...(ids ? { ids } : { all: true }), dry_run: dry, progress: true });
     try {
-      await follow(await fetchApi("POST", `${addressOf(queue)}/send-back`, body, signal), setReport);
+      await followReports<Report>(
+        await fetchApi("POST", `${addressOf(queue)}/send-back`, body, signal),
+        setReport,
+      );
     } catch (error) {
       if (!signal.aborted) setFailure((error as Error).message);
     }

@@ -13,6 +13,7 @@ import { confirm } from "../parts/confirm";
 import { PublishForm } from "../parts/publish";
 import { go } from "../router";
 import { Bindings } from "./bindings";
+import { DelayedMessages, delays } from "./delayed";
 import { shownName } from "./exchanges";
 import type { PageProps } from "./props";
 import { UnroutableKeys } from "./unroutable";
@@ -159,6 +160,7 @@ export function ExchangePage({ names: [vhost = "", name = ""] }: PageProps) {
         />
       )}
       <UnroutableKeys address={address} />
+      {one && delays(one) && <DelayedMessages key={address} address={address} name={name} />}
       {isDefault ? (
         <p>Every queue is bound to this exchange by its own name.</p>
       ) : (

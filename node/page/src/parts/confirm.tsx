@@ -13,6 +13,8 @@ export interface Destruction {
   name?: string;
   /** The equivalent shell command. */
   command?: string;
+  /** The words of the other button, for an action that is itself called "Cancel". */
+  dismiss?: string;
   /** `tell` shows how far it is. */
   go: (tell: (text: string) => void) => Promise<void>;
 }
@@ -97,7 +99,7 @@ export function ConfirmDialog() {
               {now.what}
             </button>
             <button type="button" onClick={close}>
-              Cancel
+              {now.dismiss ?? "Cancel"}
             </button>
           </p>
         </form>
