@@ -80,9 +80,10 @@ json::object copy_row(const AdminCall& call, const metadata::QueueDef& def, std:
 
 }  // namespace
 
-void ask_there(AdminCall& call, const std::string& node, const char* method) {
+void ask_there(AdminCall& call, const std::string& node, const char* method, Millis patience_ms) {
   call.node.cluster().ask_members(
-      {node}, method, call.args, call.within(call.node.settings().cluster.status_timeout_ms),
+      {node}, method, call.args,
+      call.within(std::max(patience_ms, call.node.settings().cluster.status_timeout_ms)),
       [sink = call.sink, node](const std::vector<transport::NodeAnswer>& answers) {
         if (answers.empty())
           return sink->fail(Errc::unavailable, fmt::format("node {} does not answer", node));

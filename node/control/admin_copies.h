@@ -33,7 +33,7 @@ Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::s
 void remove_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node);
 /// Hands the lead to that node's copy, through the leader when that is another node, and answers with `answer` when it leads.
 void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::string& node, const boost::json::object& answer = {});
-/// Passes the call on to the member it is about, and its answer back.
-void ask_there(AdminCall& call, const std::string& node, const char* method);
+/// Passes the call on to the member it is about, and its answer back. The member has `warren.status_timeout`, or `patience_ms` if that is longer.
+void ask_there(AdminCall& call, const std::string& node, const char* method, Millis patience_ms = 0);
 
 }  // namespace warren::server

@@ -9,6 +9,7 @@
 
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/impairments.h"
+#include "cluster/metadata/group_arguments.h"
 #include "cluster/metadata/witness.h"
 #include "cluster/placement/zone_losses.h"
 #include "node/app/app.h"
@@ -184,6 +185,8 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
   const DiscNotes discs = disc_notes(call, queue.def().uid);
   if (!discs.refusal.empty()) why.reasons.insert(why.reasons.begin(), discs.refusal);
   std::string notes;
+  if (!facts.groups && queue.def().ignores_grouping && metadata::has_group_arguments(queue.def()))
+    notes = "\nit ignores x-group-by, because it dates from a release before 0.6.0; the policy key group-by would apply";
   bool is_sound = why.reasons.empty() && discs.warning.empty();
   for (const auto& one : impaired_copies(call, queue.def().uid)) {
     notes += "\n" + one.text;

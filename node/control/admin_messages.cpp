@@ -8,6 +8,7 @@
 #include "node/control/admin_copies.h"
 #include "node/control/message_row.h"
 #include "node/control/messages/arrival.h"
+#include "node/control/messages/key_listing.h"
 #include "node/control/messages/queue_work.h"
 #include "node/control/messages/send_back.h"
 #include "node/message/copy_record.h"
@@ -242,7 +243,7 @@ class Move final : public QueueWork {
 
 /// Calls `here` with the queue when it lives here, else passes the call on.
 void at_home(AdminCall& call, const char* method,
-             const std::function<void(const metadata::QueueDef&)>& here) {
+             const std::function<void(const metadata::QueueDef&)>& here, Millis patience_ms = 0) {
   const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
   if (def == nullptr)
     return call.sink->fail(Errc::not_found, fmt::format("no queue '{}' in vhost '{}'",
@@ -250,7 +251,7 @@ void at_home(AdminCall& call, const char* method,
   const auto* home = call.broker().catalogue().find_member(
       def->moves() ? call.broker().queues().leader_of(def->uid) : def->home);
   if (home != nullptr && home->name != call.node.settings().node_name)
-    return ask_there(call, home->name, method);
+    return ask_there(call, home->name, method, patience_ms);
   if (call.broker().queues().served(def->uid) == nullptr)
     return call.sink->fail(Errc::unavailable, call.broker().home_down_text(*def));
   here(*def);
@@ -266,6 +267,11 @@ void browse_messages(AdminCall& call) {
       return call.sink->fail(Errc::invalid_argument, "the text to look for has at most 255 bytes");
     std::make_shared<Look>(call, def.uid, *position)->go_on();
   });
+}
+
+void list_message_groups(AdminCall& call) {
+  const auto list = [&](const metadata::QueueDef& def) { list_keys_here(call, def.uid); };
+  at_home(call, "list_message_groups", list, kKeyListingMs);
 }
 
 void move_messages(AdminCall& call) {
@@ -297,6 +303,8 @@ void move_messages(AdminCall& call) {
 
 void add_message_methods(AdminTable& table) {
   table["browse_messages"] = reading(Needs::app_and_vhost, browse_messages);
+  table["list_message_groups"] =
+      reading(Needs::app_and_vhost, list_message_groups, Awaits::leaders);
   table["move_messages"] = {Needs::app_and_vhost, move_messages};
   add_dead_letter_methods(table);
 }

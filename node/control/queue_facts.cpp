@@ -95,8 +95,16 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
     out.dead_letter_exchange = settings.dead_letter_exchange.value_or("");
     out.single_active = settings.single_active;
     if (const auto* former = plain->former_consumer()) out.former = *former;
+    if (KeyFacts groups{.shows_keys = call.flag("shows_keys")};
+        plain->browser().report_look_ahead(groups.look_ahead))
+      out.groups = std::move(groups);
   }
-  for (const auto& consumer : queue.consumers()) out.consumers.push_back(facts_of(call, consumer));
+  for (const auto& consumer : queue.consumers()) {
+    out.consumers.push_back(facts_of(call, consumer));
+    // A consumer that has the queue to itself keeps the order of each key anyway.
+    const bool is_alone = consumer.spec.exclusive || out.single_active || queue.def().exclusive;
+    out.consumers.back().auto_ack = consumer.spec.no_ack && !is_alone;
+  }
   out.now_ms = call.node.loop().wall_ms();
   out.behind = copies_behind(call, queue.def());
   if (!call.node.sampler) return out;  // rates need the sampler

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
+
 namespace warren::server {
 
 namespace {
@@ -81,6 +83,16 @@ std::string consumers_wait(const QueueFacts& facts) {
         "{}: each active consumer ({}) holds as many unacknowledged messages as its prefetch "
         "allows: {}",
         wait, active.size(), named_holders(full));
+  if (const auto& groups = facts.groups; groups && !groups->look_ahead.has_free) {
+    if (groups->look_ahead.is_full) return wait + ": every key within the look-ahead is busy";
+    if (groups->look_ahead.unread == 0)
+      return wait +
+             ": every key is busy with an earlier message, so more consumers would not help" +
+             largest_key_clause(*groups);
+    if (sharing.empty() && unread.empty())
+      return wait + ": the queue is still searching for a free key, or the consumers take no more" +
+             largest_key_clause(*groups);
+  }
   if (!sharing.empty())
     return fmt::format("{}: the prefetch of a whole channel is used up: {}", wait,
                        named_holders(sharing));
@@ -91,6 +103,21 @@ std::string consumers_wait(const QueueFacts& facts) {
          " although the consumers' prefetch allows more: clients do not read from their "
          "connections, or the "
          "prefetch of a whole channel is used up";
+}
+
+/// Requires: the queue groups its messages.
+void add_group_reasons(const QueueFacts& facts, std::vector<std::string>& out) {
+  const broker::LookAheadReport& ahead = facts.groups->look_ahead;
+  // A look-ahead that is full of small, free keys holds nothing up.
+  const bool has_large_key = ahead.largest && ahead.largest->waiting >= ahead.messages / 10;
+  if (ahead.is_full && (has_large_key || !ahead.has_free))
+    out.push_back(full_look_ahead_reason(*facts.groups));
+  const auto automatic = std::ranges::find(facts.consumers, true, &ConsumerFacts::auto_ack);
+  if (automatic != facts.consumers.end())
+    out.push_back(fmt::format(
+        "consumer {} acknowledges automatically, so the next message of a key does not wait for "
+        "its work; let it subscribe with manual acknowledgements",
+        printable(automatic->who)));
 }
 
 /// Adds the reasons why publishers to this queue are held up.
@@ -149,6 +176,7 @@ QueueReasons why_slow(const QueueFacts& facts) {
     reasons.push_back(nobody_consumes(facts));
   else if (facts.ready > 0 && facts.state == "running")
     reasons.push_back(consumers_wait(facts));
+  if (facts.groups) add_group_reasons(facts, reasons);
   if (purpose == nullptr && facts.died > kRateNoise && facts.died > facts.out)
     reasons.push_back(fmt::format(
         "more messages leave unconsumed ({:.1f}/s: expired, dropped or rejected) than consumers "

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "node/queues/queue/queue_api.h"
+#include "node/stats/key_reasons.h"
 
 namespace warren::server {
 
@@ -20,6 +21,7 @@ struct ConsumerFacts {
   Millis oldest_ms{0};            ///< age of its oldest unacknowledged message; 0 = unknown
   bool shares_prefetch{false};    ///< the channel's shared prefetch limit is reached
   std::uint64_t unread_bytes{0};  ///< bytes that the client has not read yet
+  bool auto_ack{false};
 };
 
 /// The publishing connections of one node that wait for the same reason.
@@ -47,6 +49,7 @@ struct QueueFacts {
   double in{0}, out{0}, died{0};    ///< recent rates, in messages a second
   double confirm_s{0}, sync_s{0};   ///< recent means; 0 = nothing was confirmed or written
   std::vector<std::string> behind;  ///< descriptions of the replicas that lag
+  std::optional<KeyFacts> groups;   ///< if the queue groups its messages
 };
 
 struct QueueReasons {

@@ -6,6 +6,7 @@ import { deadLetters } from "./dead_letters.mjs";
 import { delayedMessages } from "./delayed.mjs";
 import { everybody } from "./everybody.mjs";
 import { many } from "./many.mjs";
+import { messageGroups } from "./message_groups.mjs";
 import { why } from "./why.mjs";
 
 const [url, port, pictures] = process.argv.slice(2);
@@ -13,6 +14,7 @@ await day(url);
 await deadLetters(url, pictures);
 await delayedMessages(url, pictures);
 await why(url, port);
+await messageGroups(url, port, pictures);
 await everybody(url, pictures);
 await many(url);
 await end();

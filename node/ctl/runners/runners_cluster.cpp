@@ -207,6 +207,7 @@ int run_explain(Context& context, const Invocation& invocation) {
   }
   json::object args = call_args(invocation);
   args["subject"] = subject[0];
+  if (kind == "queue") args["shows_keys"] = true;
   if (!zone.empty()) args["kind"] = "zone";
   if (wanted == 2) args["routing_key"] = subject[1];
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;

@@ -1,6 +1,7 @@
 // The routes for `rabbitmqctl explain`: why a queue's messages wait, where a message would go, and
 // what happens if a node stops.
 
+#include "node/clients/rights.h"
 #include "node/http/handlers/handlers.h"
 
 namespace warren::http {
@@ -8,9 +9,18 @@ namespace warren::http {
 namespace json = boost::json;
 
 void explain_queue(const CallRef& call) {
+  const std::string vhost = call->at("vhost"), name = call->at("name");
+  // The keys of message groups are a part of the messages.
+  const auto readable = call->broker().access().require(call->user, vhost, access::Permission::read,
+                                                        access::ResourceKind::queue, name);
+  if (!readable && access::is_pending(readable.error())) return call->fail(readable.error());
+  const auto* def = call->broker().catalogue().find_queue(vhost, name);
+  const bool shows_keys =
+      readable && def != nullptr && broker::may_use_queue(call->broker(), {call->user}, *def);
   call->pass_on(
       "explain",
-      json::object{{"kind", "queue"}, {"vhost", call->at("vhost")}, {"subject", call->at("name")}});
+      json::object{
+          {"kind", "queue"}, {"vhost", vhost}, {"subject", name}, {"shows_keys", shows_keys}});
 }
 
 void explain_connection(const CallRef& call) {

@@ -132,6 +132,7 @@ void get_messages(const CallRef&);
 
 // queue_messages.cpp
 void browse_messages(const CallRef&);
+void list_message_groups(const CallRef&);
 void remove_messages(const CallRef&);
 void move_messages(const CallRef&);
 

@@ -1,6 +1,8 @@
 // The routes that inspect, remove and move queued messages. The queue's node works in batches, so
 // that neither its work nor an answer is ever large.
 
+#include <charconv>
+
 #include "base/json_text.h"
 #include "node/clients/rights.h"
 #include "node/http/handlers/api_caller.h"
@@ -178,6 +180,21 @@ void browse_messages(const CallRef& call) {
     limit = std::min<std::size_t>(static_cast<std::size_t>(wanted->get_int64()), kShownMax);
   if (limit == 0) return call->fail(400, "bad_request", "limit must be above 0");
   std::make_shared<MessageList>(call, std::move(args), limit)->begin();
+}
+
+void list_message_groups(const CallRef& call) {
+  if (!open_queue(call, true) ||
+      !permitted(call, Permission::read, ResourceKind::queue, call->at("name")))
+    return;
+  json::object args{{"vhost", call->at("vhost")}, {"name", call->at("name")}, {"both", true}};
+  if (const std::string text = call->request.parameter("limit"); !text.empty()) {
+    std::int64_t limit = 0;
+    const char* const end = text.data() + text.size();
+    if (std::from_chars(text.data(), end, limit).ptr != end)
+      return call->fail(400, "bad_request", "limit is not a number");
+    args["limit"] = limit;
+  }
+  call->pass_on("list_message_groups", args);
 }
 
 void remove_messages(const CallRef& call) {

@@ -131,6 +131,7 @@ const std::vector<Route>& all_routes() {
       {"DELETE", "/queues/:vhost/:name/contents", kAny, purge_queue},
       {"POST", "/queues/:vhost/:name/get", kAny, get_messages},
       {"GET", "/queues/:vhost/:name/messages", kAny, browse_messages},
+      {"GET", "/queues/:vhost/:name/groups", kAny, list_message_groups},
       {"DELETE", "/queues/:vhost/:name/messages", kAny, remove_messages},
       {"POST", "/queues/:vhost/:name/move", kAny, move_messages},
       {"POST", "/queues/:vhost/:name/send-back", kAny, send_back_messages},

@@ -184,6 +184,10 @@ handlers:
       summary: Shows a queue's messages without delivering them
       returns: MessagePage
       query: [from, limit, text, state, truncate, payload_from]
+    list_message_groups:
+      summary: Lists a queue's keys with the most and with the oldest waiting messages, 20 of each by default and at most 100
+      returns: MessageGroups
+      query: [limit]
     remove_messages: {summary: Removes chosen messages from a queue, body: MessageChoice, returns: object}
     move_messages:
       summary: Moves messages to another queue
@@ -448,6 +452,25 @@ objects:
   MessageChoice: &choice
     ids: array of string. At most 1,000 ids. A request has either `ids` or `all`.
     all: boolean. Chooses the messages that are in the queue when the request starts.
+  MessageGroup:
+    key: required string. The key, with `\xNN` for control characters and invalid UTF-8.
+    key_base64: required string. The key's bytes. A key above 255 bytes is shortened to a prefix and a hash.
+    state: required free|held|retrying|withheld. A key is `withheld` while a client of a silent node may hold it.
+    waiting: required integer. The number of its waiting messages.
+    unacknowledged: required integer. The number of its messages that a client holds.
+    oldest_id: required nullable string. The id of its first waiting message.
+    oldest_age_ms: required nullable integer. The age of that message.
+    consumer_tag: required nullable string. The consumer that holds the key.
+    channel: required nullable string. That consumer's channel.
+    user: required nullable string. That consumer's user.
+  MessageGroups:
+    largest: required array of MessageGroup. The keys with the most waiting messages.
+    oldest: required array of MessageGroup. The keys with the oldest waiting messages.
+    keys: required integer. The number of keys among the examined messages.
+    messages_examined: required integer. The number of messages that the lists are based on.
+    messages_unexamined: required integer. The number of messages behind them.
+    look_ahead_full: required boolean. The unexamined messages wait until others have left.
+    warnings: required array of string. The reasons why the lists are incomplete.
   MessagePage:
     messages: required array of Message. The messages, oldest first.
     next: required nullable string. The value of `from` for the next page, or null at the end.

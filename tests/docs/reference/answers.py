@@ -30,7 +30,7 @@ BODIES = {
     "Parameter": {"value": {"src-uri": "amqp://", "src-queue": "a", "dest-uri": "amqp://",
                             "dest-queue": "b"}},
     "Policy": {"definition": {"max-length": 10}},
-    "QueueSettings": {"arguments": {"x-queue-type": "quorum"}},
+    "QueueSettings": {"arguments": {"x-queue-type": "quorum", "x-group-by": "routing-key"}},
     "SendBack": {"all": True},
     "SuperStream": {"partitions": 1},
 }

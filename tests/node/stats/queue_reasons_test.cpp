@@ -34,6 +34,42 @@ TEST(QueueReasons, AQueueThatNothingHoldsUpHasNone) {
   EXPECT_THAT(why.ruled_out, ElementsAre("a confirm takes 0.4 ms", HasSubstr("disc takes 0.3 ms")));
 }
 
+QueueFacts with_busy_key() {
+  QueueFacts facts = waiting({{"idle", true, 20, 0}});
+  broker::KeyReport key{"big\n", broker::KeyReport::State::held, 40, 1};
+  key.consumer.emplace().tag = "slow\x1b";
+  facts.groups = KeyFacts{{.keys = 1, .messages = 41, .largest = key}, true};
+  return facts;
+}
+
+TEST(QueueReasons, IdleConsumersAreBlamedOnlyIfAKeyIsFree) {
+  auto facts = with_busy_key();
+  EXPECT_THAT(why_slow(facts).reasons, ElementsAre(HasSubstr("every key is busy")));
+  facts.groups->look_ahead.unread = 5;
+  EXPECT_THAT(why_slow(facts).reasons, ElementsAre(HasSubstr("searching for a free key")));
+  facts.groups->look_ahead.has_free = true;
+  EXPECT_THAT(why_slow(facts).reasons, ElementsAre(HasSubstr("clients do not read")));
+}
+
+TEST(QueueReasons, AFullLookAheadNamesItsKeyToReadersOnly) {
+  auto facts = with_busy_key();
+  facts.groups->look_ahead.unread = 5;
+  facts.groups->look_ahead.is_full = true;
+  EXPECT_THAT(why_slow(facts).reasons.back(),
+              AllOf(HasSubstr("full with 41 messages, so the 5 behind"),
+                    HasSubstr("key 'big\\x0a' has 40 waiting"), HasSubstr("consumer 'slow\\x1b'")));
+  facts.groups->shows_keys = false;
+  EXPECT_THAT(why_slow(facts).reasons, testing::Each(testing::Not(HasSubstr("big"))));
+}
+
+TEST(QueueReasons, ALookAheadFullOfFreeKeysIsNoReason) {
+  auto facts = with_busy_key();
+  facts.groups->look_ahead.is_full = facts.groups->look_ahead.has_free = true;
+  EXPECT_EQ(why_slow(facts).reasons.size(), 2U);
+  facts.groups->look_ahead.messages = 100'000;
+  EXPECT_EQ(why_slow(facts).reasons.size(), 1U);
+}
+
 TEST(QueueReasons, WhatBlocksPublishersComesFirst) {
   auto facts = waiting({});
   facts.alarm = "low on memory";

@@ -19,6 +19,7 @@ import { shell } from "../shell";
 import { isAway } from "../verdict";
 import { Bindings } from "./bindings";
 import { Consumers } from "./consumers";
+import { MessageGroups } from "./message_groups";
 import { MoveForm } from "./move";
 import type { PageProps } from "./props";
 import { QueueAccount } from "./queue_account";
@@ -277,6 +278,9 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
           />
           <QueueAccount queue={queue} />
           {queue.type === "stream" && <StreamOffsets address={`/queues${address}`} />}
+          {queue.effective_settings?.some((one) => one.name === "group-by" && one.value !== null) && (
+            <MessageGroups address={`/queues${address}`} />
+          )}
           <h2>Copies</h2>
           <Copies queue={queue} done={live.again} />
           <h2>Consumers</h2>

@@ -1,0 +1,20 @@
+#pragma once
+// Explains why the messages of a queue with message groups wait. Pure.
+
+#include <string>
+
+#include "node/queues/queue/keys/key_report.h"
+
+namespace warren::server {
+
+struct KeyFacts {
+  broker::LookAheadReport look_ahead{};
+  bool shows_keys{false};  ///< the caller may read the queue's messages
+};
+
+/// Describes the key with the most waiting messages, after a semicolon; "" if there is none.
+std::string largest_key_clause(const KeyFacts& facts);
+/// Requires: the look-ahead is full.
+std::string full_look_ahead_reason(const KeyFacts& facts);
+
+}  // namespace warren::server
