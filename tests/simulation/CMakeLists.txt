@@ -32,7 +32,7 @@ warren_use_headers(broker warren_simulation)
 foreach(target warren_simulation_mutants warren-simulate warren-simulate-mutants)
   warren_use_headers(base ${target})
 endforeach()
-warren_test(simulation_test FOLDERS protocols DEPS warren_simulation warren_storage_memory)
+warren_test(simulation_test FOLDERS keys protocols DEPS warren_simulation warren_storage_memory)
 # A fifth of a run is allocation.
 if(TARGET PkgConfig::JEMALLOC)
   foreach(program warren-simulate warren-simulate-mutants simulation_test)

@@ -67,6 +67,12 @@ class QueueTruth {
     return 0;
   }
   std::uint64_t live() const { return live_; }
+  /// Calls `visit` with the position and the id of each earlier message that has not been removed.
+  template <class Visit>
+  void each_live_before(broker::Position end, const Visit& visit) const {
+    for (auto at = positions_.begin(); at != positions_.end() && at->first < end; ++at)
+      if (at->second.gone_at == 0) visit(at->first, at->second.id);
+  }
   broker::Position oldest() const;  ///< that lives; 0 = none does
   /// Since when a majority knows that the message is gone; 0 = it is not.
   Micros removed_at(broker::Position position) const;

@@ -9,6 +9,7 @@
 #include "tests/simulation/queue_forced_boots.h"
 #include "tests/simulation/queue_freezes.h"
 #include "tests/simulation/queue_holds.h"
+#include "tests/simulation/keys/queue_keys.h"
 #include "tests/simulation/queue_restores.h"
 #include "tests/simulation/protocols/worlds.h"
 #include "tests/simulation/queue_proposals.h"
@@ -97,7 +98,8 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, S
   constexpr std::array<Micros, 4> kGaps{1'000, 4'000, 15'000, 60'000};
   client_gap_us_ = kGaps[prng.below(kGaps.size())];
   const bool has_protocol = scene >= Scene::mqtt, has_kinds = scene >= Scene::mixed_queues && !has_protocol;
-  if (has_protocol) client_gap_us_ = kGaps.back();
+  const bool has_keys = setback == Setback::message_groups || setback == Setback::ignored_keys;
+  if (has_protocol || has_keys) client_gap_us_ = kGaps.back();
   if (has_kinds) client_gap_us_ = std::max<Micros>(client_gap_us_, 15'000);
   raft_.quiet = has_kinds || has_protocol;  // as a real node has it: idle groups come to rest
   for (int slot = 0; slot < kHosts; ++slot) hosts_.push_back(std::make_unique<Host>(*this, slot, store));
@@ -171,6 +173,7 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, S
   if (has_kinds) kinds_ = std::make_unique<QueueKinds>(world_, seed, size_, first.commands);
   if (scene == Scene::mixed_queues && setback == Setback::none) kinds_->add_delay_operator();
   if (scene == Scene::backups) backups_ = std::make_unique<Backups>(*this, seed, first.commands);
+  if (has_keys) keys_ = std::make_unique<Keys>(*this, seed, setback == Setback::message_groups, first.commands);
   if (has_protocol) {
     sockets_ = std::make_unique<Sockets>(*this, first.commands);
     proposals_ = std::make_unique<Proposals>(*this);
@@ -245,6 +248,7 @@ Queues::~Queues() {
 
 void Queues::connect(Host& host) {
   if (host.is_witness()) return;
+  if (keys_) keys_->connect(host);
   if (kinds_) kinds_->connect(host.slot, *host.broker);
   for (const QueueUid uid : {QueueUid{5}, QueueUid{7}, QueueUid{9}})
     for (std::uint64_t n = world_.prng.below(3); n > 0; --n)
@@ -308,7 +312,7 @@ void Queues::inject(const Fault& fault) {
     case FaultKind::disc_full: return host.disc.fill(fault.ms * 1000);
     case FaultKind::clock_jump: host.clock.wall_offset += (fault.b % 2 ? 1 : -1) * 3'600'000; return;
     case FaultKind::coup:
-      if (Host* leader = leader_of(fault.b % 2 ? 7 : 9)) network_.isolate(leader->slot, kHosts, fault.ms * 1000);
+      if (Host* leader = leader_of(keys_ ? keys_->some_queue(fault.b) : fault.b % 2 ? 7 : 9)) network_.isolate(leader->slot, kHosts, fault.ms * 1000);
       return;
     case FaultKind::transfer:
       for (const QueueUid uid : all_groups())
@@ -496,6 +500,7 @@ std::string Queues::unsettled() {
     for (const auto& client : host->clients)
       if (auto what = client->waits_for(); !what.empty()) return fmt::format("a client of n{} waits for {}", host->id.value, what);
   if (auto why = witness_ ? witness_->pending() : zones_ ? zones_->pending() : ""; !why.empty()) return why;
+  if (auto why = keys_ ? keys_->pending() : ""; !why.empty()) return why;
   if (auto why = forced_boots_ ? forced_boots_->pending() : ""; !why.empty()) return why;
   if (flips_)
     for (const std::string& why : {flips_->unrepaired(), digests_ ? digests_->pending() : ""})
@@ -550,6 +555,7 @@ void Queues::demand(Millis within) {
     digests_->disarm();
   }
   if (protocol_) protocol_->before_restart();
+  if (keys_) keys_->leave_backlogs();
   restart_all();
   if (protocol_) protocol_->after_restart();
   drain(world_.now() + allowed);
@@ -604,6 +610,7 @@ void Queues::add_to(RunResult& result) const {
   result.beyond_majority += beyond_majority_;
   if (backups_) backups_->add_to(result);
   if (protocol_) protocol_->add_to(result);
+  if (keys_) keys_->add_to(result);
   if (kinds_) result.read_back = kinds_->read();
 }
 

@@ -209,6 +209,7 @@ class Queues {
   class Restores;    // queue_restores.h
   class ForcedBoots;  // queue_forced_boots.h
   class Holds;       // queue_holds.h
+  class Keys;        // keys/queue_keys.h
   class Freezes;     // queue_freezes.h
   class Witness;     // queue_witness.h
   class Zones;       // queue_zones.h
@@ -354,6 +355,7 @@ class Queues {
   std::unique_ptr<Restores> restores_;         ///< null without that setback
   std::unique_ptr<ForcedBoots> forced_boots_;  ///< the same
   std::unique_ptr<Holds> holds_;               ///< the same
+  std::unique_ptr<Keys> keys_;                 ///< the same
   std::optional<std::set<int>> demoted_;       ///< with Setback::limping: the hosts that were ever demoted
   std::unique_ptr<Freezes> freezes_;           ///< null in all scenes but that of the devices
   std::unique_ptr<Witness> witness_;  ///< null in all scenes but its own

@@ -9,6 +9,7 @@
 #include "tests/simulation/queue_digests.h"
 #include "tests/simulation/queue_flips.h"
 #include "tests/simulation/queue_freezes.h"
+#include "tests/simulation/keys/queue_keys.h"
 #include "tests/simulation/queue_proposals.h"
 #include "tests/simulation/queue_restores.h"
 #include "tests/simulation/queue_sockets.h"
@@ -136,6 +137,7 @@ Result<void> Queues::Host::open() {
   options.self = id.value;
   options.node_name = name();
   options.queue.removals_per_turn = 3;
+  if (all.keys_) options.queue.consumer_grace_ms = all.keys_->grace_ms();
   if (slot % 2 == 0) options.share_cost_factor = 2'000;  // the sessions of these hosts wait for their fair shares
   broker = std::make_unique<broker::Broker>(*this, options);
   broker->begin_boot();
@@ -218,6 +220,7 @@ void Queues::Host::stop(bool silent) {
   if (all.protocol_) all.proposals_->stopped(*this);
   if (all.protocol_) all.sockets_->stopped(*this, silent);
   clients.clear();  // they hold queues, which use all of the following
+  if (all.keys_) all.keys_->disconnect(*this);
   if (all.kinds_) all.kinds_->disconnect(slot);
   if (repair) all.repaired_ += repair->counts().entries_repaired;
   repair.reset();

@@ -43,6 +43,7 @@ std::vector<Fault> plan_for(std::uint64_t seed, Millis chaos_ms, Scene scene, Se
   const bool forces = setback == Setback::forced_boots;
   std::vector<Fault> plan = plan_for(seed, chaos_ms, forces ? Scene::queues : scene);
   if (setback == Setback::none || setback == Setback::lost_owners || setback == Setback::small_windows) return plan;
+  if (setback == Setback::message_groups || setback == Setback::ignored_keys) return plan;
   if (setback == Setback::limping) {
     add_limping(plan, seed, chaos_ms);
     return plan;

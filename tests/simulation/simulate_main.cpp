@@ -2,7 +2,8 @@
 // Usage: warren-simulate [--seed N] [--count N] [--step N] [--seconds CPU] [--chaos MS] [--trace] [--shrink]
 //        [--store rows|disc] [--rough | --members | --queues | --damaged-queues | --planned-stops |
 //        --mixed-queues | --lone-survivor | --flipped-bits | --witness | --zones | --backups | --mqtt | --streams |
-//        --amqp10 | --devices | --all] [--restores | --forced-boots | --holds | --lost-owners] [--mutant N]
+//        --amqp10 | --devices | --all] [--restores | --forced-boots | --holds | --lost-owners |
+//        --message-groups | --ignored-keys] [--mutant N]
 // With --step 6 all seeds have the same plot, with --all each seed is of the next kind.
 
 #include "cluster/raft/mutant.h"
@@ -48,6 +49,8 @@ int main(int argc, char** argv) {
     else if (!std::strcmp(argv[i], "--limping")) options.setback = warren::simulation::Setback::limping;
     else if (!std::strcmp(argv[i], "--holds")) options.setback = warren::simulation::Setback::holds;
     else if (!std::strcmp(argv[i], "--small-windows")) options.setback = warren::simulation::Setback::small_windows;
+    else if (!std::strcmp(argv[i], "--message-groups")) options.setback = warren::simulation::Setback::message_groups;
+    else if (!std::strcmp(argv[i], "--ignored-keys")) options.setback = warren::simulation::Setback::ignored_keys;
     else if (!std::strcmp(argv[i], "--shrink")) shrinking = true;
     else if (!std::strcmp(argv[i], "--rough")) options.scene = warren::simulation::Scene::rough;
     else if (!std::strcmp(argv[i], "--members")) options.scene = warren::simulation::Scene::members;

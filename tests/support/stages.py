@@ -15,7 +15,8 @@ WORLDS = (("--all", 0, 10), ("--all", 1, 10), ("--store disc", 0, 1),
           ("--witness --restores --step 6", 2, 1), ("--witness --restores --step 6", 4, 1),
           ("--zones --restores --step 2", 2, 1), ("--damaged-queues --forced-boots", 0, 1),
           ("--mixed-queues --holds", 0, 1), ("--mqtt --holds", 0, 1), ("--streams --holds", 0, 1),
-          ("--amqp10 --holds", 0, 1))
+          ("--amqp10 --holds", 0, 1), ("--mixed-queues --message-groups", 0, 2),
+          ("--planned-stops --message-groups", 0, 1))
 SHARE_S = 30
 # The test programs that take their first seed from WARREN_SEED, and their random tests.
 SEEDED = {"standby_simulation_test": "*", "migration_simulation_test": "*", "shared_copies_test": "*Seeded*",
