@@ -35,7 +35,7 @@ std::string delayed_shortfalls(const json::value& report) {
     for (const json::value& id : ids->get_array())
       lines += fmt::format("{}: no waiting message has the id '{}'\n",
                            lacks_an_answer(report) ? "Uncertain" : "Too late or unknown",
-                           printable(plain_text(id)));
+                           warren::printable(plain_text(id)));
   return lines;
 }
 
