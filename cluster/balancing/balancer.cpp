@@ -300,7 +300,10 @@ std::vector<NodeStatus> Balancer::node_statuses(const Controls& controls) const 
     node.is_being_emptied = controls.emptied.contains(figures.id);
     // The catalogue also counts the queues that have no leader to report them.
     const std::size_t listed = copies.contains(figures.id) ? copies.at(figures.id) : 0;
-    node.is_empty = node.is_being_emptied &&
+    // A survey that the node has not answered lacks the queues that it leads.
+    const auto& surveyed = last_->situation.conditions.nodes;
+    const bool has_answered = surveyed.contains(figures.id) && surveyed.at(figures.id).answers;
+    node.is_empty = node.is_being_emptied && has_answered &&
                     last_->situation.controls.emptied.contains(figures.id) &&
                     last_->obstacle.empty() && !last_->missed_queues &&
                     figures.leaders + figures.remaining.waiting == 0 &&

@@ -116,6 +116,28 @@ TEST_F(BalancerTest, SeveralNodesAreEmptiedOnlyIfTheRestHasRoomForAllOfThem) {
   EXPECT_FALSE(is_being_emptied(catalogue, 1));
 }
 
+TEST_F(BalancerTest, ASilentNodeDoesNotCountAsEmpty) {
+  add_nodes({100, 100, 100, 100});
+  add_queue({4, 1, 2}, 50 * kGiB);
+  EXPECT_THAT(empty_nodes({4}), ElementsAre());
+  nodes[4].standing = {Reason::down};
+  for (int seconds = 0; seconds < 30; ++seconds) {
+    run_for(1'000);
+    EXPECT_FALSE(status().nodes.at(3).is_empty);
+  }
+}
+
+TEST_F(BalancerTest, ANodeWhoseLastCopyIsLeavingDoesNotCountAsEmptyInAPause) {
+  add_nodes({100, 100, 100, 100});
+  add_queue({1, 2, 4}, 50 * kGiB);
+  EXPECT_THAT(empty_nodes({4}), ElementsAre());
+  run_for(2 * kMinute);
+  apply(record_pause(true));
+  run_for(2 * kMinute);
+  ASSERT_THAT(queues[0].leaving, ElementsAre(4U));
+  EXPECT_FALSE(status().nodes.at(3).is_empty);
+}
+
 TEST(Balancer, APeriodicLoadStopsCausingMoves) {
   for (const Millis period : {2 * kMinute, kHour, 24 * kHour}) {
     ModelCluster cluster;
