@@ -9,6 +9,10 @@ bool LogRelease::is_due(const StreamIndex& index, LogIndex through) const {
   // An index merges its blocks only after the first release.
   constexpr std::size_t kLargeIndexBytes = 24 << 10;
   if (!proposed_ && !index.released() && index.memory_bytes() > kLargeIndexBytes) return true;
+  // Each release merges only a part of an old index, so releases go on for as long as it shrinks.
+  if (index.memory_bytes() > 2 * kLargeIndexBytes &&
+      (!proposed_ || index.memory_bytes() + kLargeIndexBytes < index_bytes_))
+    return true;
   const LogIndex done =
       std::max({proposed_.value_or(0), index.released().value_or(0), index.first_entry()});
   return through >= done + kLeastEntries &&
@@ -20,6 +24,7 @@ std::optional<LogIndex> LogRelease::append_if_due(const StreamIndex& index, Queu
   const auto through = is_due(index, committed) ? log.releasable() : std::nullopt;
   if (!through || !is_due(index, *through)) return std::nullopt;
   proposed_ = through;
+  index_bytes_ = index.memory_bytes();
   return log.append(encode_release(*through), {}, nullptr);
 }
 

@@ -23,6 +23,7 @@ class LogRelease {
 
  private:
   std::optional<LogIndex> proposed_;
+  std::size_t index_bytes_{0};  ///< when that release was proposed
 };
 
 }  // namespace warren::broker

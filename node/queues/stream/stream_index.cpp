@@ -82,10 +82,10 @@ void StreamIndex::cut(Position first) {
 }
 
 void StreamIndex::release(LogIndex through) {
-  if (!released_) {
-    mark_dirty(0);  // All rows change their version.
-    merge_blocks(0);
-  }
+  // Older rows keep their version, and the last one tells restore() of the release.
+  if (!released_ && !blocks_.empty()) mark_dirty(blocks_.size() - 1);
+  if (!released_ || blocks_.size() > kMergeWindow / 2)
+    merge_blocks(blocks_.size() - std::min(blocks_.size(), kMergeWindow));
   released_ = std::max(released_.value_or(0), through);
 }
 
@@ -245,28 +245,28 @@ Result<void> StreamIndex::restore(std::string_view key, std::string_view value) 
   const std::uint8_t version = in.u8();
   if (version != kVersion && version != kReleasedVersion)
     return make_error(Errc::unsupported, "stream checkpoint: a row of an unknown version");
-  if (version == kReleasedVersion && blocks_.empty()) released_ = released_.value_or(0);
-  if (released_.has_value() != (version == kReleasedVersion)) return damaged();
+  if (version == kReleasedVersion && (blocks_.empty() || !is_stream_head_key(key)))
+    released_ = released_.value_or(0);
   if (is_stream_head_key(key)) {
+    if (released_.has_value() != (version == kReleasedVersion)) return damaged();
     next_ = take_number(in);
     if (released_) released_ = take_number(in);
     return in.ok() && in.at_end() && next_ != 0 ? Result<void>{} : damaged();
   }
   if (key.size() != 9 || key.front() != kBlocks) return damaged();
-  return restore_blocks(value.substr(1));
+  return restore_blocks(value);
 }
 
 Result<void> StreamIndex::restore_blocks(std::string_view value) {
   ByteReader in(value);
+  const bool may_be_merged = in.u8() == kReleasedVersion;
   const std::uint64_t from = take_number(in);
   const std::uint64_t count = take_number(in);
   if (!in.ok() || count == 0 || count > (1U << kRowBits) ||
       (!blocks_.empty() && from != front_ + blocks_.size()))
     return damaged();
-  if (blocks_.empty()) {
-    front_ = from;
-    chunks_ = {};  // Its rows come after those of the blocks.
-  }
+  if (blocks_.empty()) front_ = from;
+  if (blocks_.empty() || released_) chunks_ = {};  // Its rows come after those of the blocks.
   Block block;
   for (std::uint64_t i = 0; i < count; ++i) {
     block.entry += take_number(in);
@@ -276,12 +276,12 @@ Result<void> StreamIndex::restore_blocks(std::string_view value) {
     block.bytes = take_number(in);
     block.entries = static_cast<std::uint32_t>(take_number(in));
     block.segment = take_number(in) != 0;
-    if (released_) block.peak_class = static_cast<std::uint8_t>(take_number(in));
+    if (may_be_merged) block.peak_class = static_cast<std::uint8_t>(take_number(in));
     const bool behind =
         blocks_.empty() || (blocks_.back().entry + blocks_.back().entries <= block.entry &&
                             blocks_.back().first < block.first);
     if (!in.ok() || !behind || block.entry == 0 || block.entries == 0 ||
-        (!released_ && block.entries > kBlockEntries))
+        (!may_be_merged && block.entries > kBlockEntries))
       return damaged();
     blocks_.push_back(block);
     count_in(block);

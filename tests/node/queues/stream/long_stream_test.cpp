@@ -47,15 +47,19 @@ TEST(LongStreamIndexTest, ItsMemoryAndItsRowsDoNotGrowWithTheStream) {
   EXPECT_EQ(saved.index.chunks().previous(3'900'000), 3'899'998U);
 }
 
-TEST(LongStreamIndexTest, ItsRowsKeepVersionOneUntilTheFirstReleaseShrinksThem) {
+TEST(LongStreamIndexTest, ItsRowsKeepVersionOneUntilReleasesShrinkThemInSteps) {
   SavedIndex saved;
   saved.add(20'000, 100);
   saved.restart();
   for (const auto& [key, value] : saved.rows) EXPECT_EQ(value.front(), 1);
   EXPECT_TRUE(LogRelease().is_due(saved.index, 0));
-  saved.index.release(30'000);
-  saved.restart();
-  EXPECT_LT(saved.index.memory_bytes(), 20'000U);
+  for (int step = 0; step < 15; ++step) {
+    const std::size_t before = saved.index.memory_bytes();
+    saved.index.release(30'000);
+    EXPECT_LT(before - saved.index.memory_bytes(), 100'000U);
+    saved.restart();
+  }
+  EXPECT_LT(saved.index.memory_bytes(), 50'000U);
   EXPECT_EQ(saved.index.released(), 30'000U);
   for (LogIndex entry = 0; entry < 40'000; entry += 2)
     ASSERT_EQ(saved.index.following(entry), entry + 2);
@@ -97,6 +101,18 @@ TEST_F(LongStreamTest, OffsetsAreReleasedOnlyWithTheFlagAndAsFarAsAllMembersHave
   host_.clock.advance(LogRelease::kRetryMs);
   run();
   EXPECT_EQ(log_.records.size(), 1'202U) << "An idle stream writes nothing.";
+  EXPECT_EQ(host_.timer, 0);
+}
+
+TEST_F(LongStreamTest, AnIdleStreamMergesAllOfAnOldIndex) {
+  publish_and_store(12'000);
+  ASSERT_GT(machine_.index()->memory_bytes(), 300'000U);
+  log_.stored_by_all = UINT64_MAX;
+  for (int seconds = 0; seconds < 10; ++seconds) {
+    host_.clock.advance(LogRelease::kRetryMs);
+    run();
+  }
+  EXPECT_LT(machine_.index()->memory_bytes(), 60'000U);
   EXPECT_EQ(host_.timer, 0);
 }
 
