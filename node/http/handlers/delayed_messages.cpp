@@ -1,8 +1,7 @@
 #include "node/http/handlers/delayed_messages.h"
 
-#include <charconv>
-
 #include "base/json_text.h"
+#include "base/lenient_values.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/clients/topic_rights.h"
 #include "node/control/admin.h"
@@ -81,12 +80,8 @@ void list_delayed_messages(const CallRef& call) {
                     {"from", call->request.parameter("from")}};
   if (const std::string id = call->request.parameter("message_id"); !id.empty())
     args["message_ids"].emplace_array().emplace_back(id);
-  if (const std::string text = call->request.parameter("limit"); !text.empty()) {
-    std::int64_t limit = 0;
-    const char* const end = text.data() + text.size();
-    const bool is_number = std::from_chars(text.data(), end, limit).ptr == end;
-    args["limit"] = is_number ? limit : 0;  // which is refused
-  }
+  if (const std::string text = call->request.parameter("limit"); !text.empty())
+    args["limit"] = lenient_integer(json::value(text)).value_or(0);  // The method refuses 0.
   call->attempt("list_delayed_messages", args, [call](Call::Outcome outcome) {
     if (outcome.error) return call->fail(*outcome.error);
     call->respond(delayed_page(std::move(outcome)));

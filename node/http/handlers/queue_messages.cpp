@@ -1,9 +1,8 @@
 // The routes that inspect, remove and move queued messages. The queue's node works in batches, so
 // that neither its work nor an answer is ever large.
 
-#include <charconv>
-
 #include "base/json_text.h"
+#include "base/lenient_values.h"
 #include "node/clients/rights.h"
 #include "node/http/handlers/api_caller.h"
 #include "node/http/handlers/handlers.h"
@@ -187,13 +186,8 @@ void list_message_groups(const CallRef& call) {
       !permitted(call, Permission::read, ResourceKind::queue, call->at("name")))
     return;
   json::object args{{"vhost", call->at("vhost")}, {"name", call->at("name")}, {"both", true}};
-  if (const std::string text = call->request.parameter("limit"); !text.empty()) {
-    std::int64_t limit = 0;
-    const char* const end = text.data() + text.size();
-    if (std::from_chars(text.data(), end, limit).ptr != end)
-      return call->fail(400, "bad_request", "limit is not a number");
-    args["limit"] = limit;
-  }
+  if (const std::string text = call->request.parameter("limit"); !text.empty())
+    args["limit"] = lenient_integer(json::value(text)).value_or(0);  // The method refuses 0.
   call->pass_on("list_message_groups", args);
 }
 
