@@ -244,7 +244,7 @@ void begin_delayed_request(AdminCall& call) {
 
 void add_delayed_message_methods(AdminTable& table) {
   table["list_delayed_messages"] =
-      reading(Needs::app_and_vhost, begin_delayed_request<DelayedAction::list>, Awaits::catalogue);
+      reading(Needs::app_and_vhost, begin_delayed_request<DelayedAction::list>, Awaits::leaders);
   table["cancel_delayed_messages"] = {Needs::app_and_vhost,
                                       begin_delayed_request<DelayedAction::cancel>};
   table["release_delayed_messages"] = {Needs::app_and_vhost,
