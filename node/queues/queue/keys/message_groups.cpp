@@ -160,12 +160,14 @@ bool MessageGroups::read_deliveries() {
   }
 }
 
-/// A queue leaves as much of the account to the others as it takes.
+/// A queue leaves as much of the account to the others as it takes. The second half of the
+/// account is for look-aheads of the usual size.
 bool MessageGroups::is_full() const {
-  constexpr std::size_t kLeastMessages = 256;
+  constexpr std::size_t kLeastMessages = 256, kUsualMessages = 1 << 17;
   if (schedule_->messages() >= state_.ledger.options().look_ahead_messages) return true;
   const MemoryAccount* const account = state_.host.message_groups_account();
-  return account != nullptr && schedule_->messages() >= kLeastMessages &&
+  if (account == nullptr || schedule_->messages() < kLeastMessages) return false;
+  return (schedule_->messages() >= kUsualMessages && account->is_short()) ||
          2 * schedule_->memory_bytes() >= account->room() + charge_.bytes();
 }
 

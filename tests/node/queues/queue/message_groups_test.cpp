@@ -229,6 +229,16 @@ TEST_F(MessageGroupsTest, TheLookAheadStopsAtItsShareAndNamesTheKey) {
   EXPECT_EQ(sink.bodies().back(), "b1");
 }
 
+TEST_F(MessageGroupsTest, ALookAheadKeepsToItsUsualSizeWhenOthersHaveHalfOfTheAccount) {
+  host_.message_groups.set_share(200 << 20);
+  const MemoryCharge others(host_.message_groups, 100 << 20);
+  make(transient, grouped());
+  consume(1);
+  send(Bodies(140'000, "a"));
+  EXPECT_TRUE(look_ahead().is_full);
+  EXPECT_GT(look_ahead().messages, 100'000U);
+}
+
 TEST_F(MessageGroupsTest, AHeldMessageBeyondTheLookAheadBlocksOnlyItsKey) {
   options_.look_ahead_messages = 10;
   QueueSettings settings;
