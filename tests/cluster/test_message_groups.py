@@ -4,7 +4,7 @@ import pika
 from harness import case, eq, until
 from test_backup import backup
 from test_copies import ALL, QUORUM, leader
-from test_hiccups import ENDLESS_GRACE, Subscriber
+from test_hiccups import Subscriber
 from test_standby import caught_up, follow, standby
 
 KEYS = "abc"
@@ -41,7 +41,8 @@ class Workers:
             worker.deliveries.clear()
 
 
-@case(weight=10, oracle=False, conf=ENDLESS_GRACE)
+# The roster may still name the stalled leader for its former worker. The keys then wait for the grace.
+@case(weight=10, oracle=False, conf="warren.consumer_grace = 10000\n")
 def test_each_key_stays_in_order_through_a_crash_a_restart_of_all_and_a_stall(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     fill(bed.channel("n1"), 4)
