@@ -4,7 +4,8 @@ import { chromium } from "playwright-core";
 
 const browser = await chromium.launch({
   executablePath: "/usr/bin/chromium",
-  args: ["--no-sandbox", "--disable-gpu"],
+  // A late wheel event could interrupt the animated scrolling of a key.
+  args: ["--no-sandbox", "--disable-gpu", "--disable-smooth-scrolling"],
 });
 
 let passed = 0;
