@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "node/message/conversion.h"
+#include "node/message/mqtt_topic.h"
 #include "node/message/properties.h"
 
 namespace warren::broker {
@@ -82,10 +83,7 @@ std::string_view group_key(const MessageView& message, const GroupBy& by, std::s
   if (key.size() <= kGroupKeyBytesMax) return key;
   // Two keys with one prefix and one hash share a group, which keeps the order of both.
   constexpr std::size_t kPrefixBytes = 200;
-  std::size_t prefix = kPrefixBytes;
-  // The cut splits no character of UTF-8.
-  while (prefix > 0 && (static_cast<unsigned char>(key[prefix]) & 0xC0U) == 0x80U) --prefix;
-  scratch = fmt::format("{}...{:08x}", key.substr(0, prefix), crc32c(0, key));
+  scratch = fmt::format("{}...{:08x}", mqtt::cut_text(key, kPrefixBytes), crc32c(0, key));
   return scratch;
 }
 
