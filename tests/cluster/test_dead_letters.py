@@ -70,3 +70,33 @@ def test_a_crash_loses_no_dead_letter(bed):
         return {row["name"]: row["messages"] for row in bed.rows("n1", "list_queues", "name", "messages")}
     until(lambda: lengths()["q"] == 0, "all have left", 60, last=lengths)
     eq({int(body) for body in bed.drain("n1", "dead")}, set(range(COUNT)))
+
+
+@case(weight=8, oracle=False)
+def test_a_new_leader_sends_the_dead_letters_that_the_killed_one_still_had(bed):
+    """The only copy of the target is down for as long as the first leader lives."""
+    bed.channel("n3").queue_declare("dead", durable=True, arguments={
+        "x-queue-type": "quorum", "x-quorum-initial-group-size": 1})
+    channel, count = bed.channel("n1", confirm=True), 20
+    sources = {"classic": {}, "quorum": {"x-queue-type": "quorum"}, "at-least-once": AT_LEAST_ONCE}
+    for queue, arguments in sources.items():
+        channel.queue_declare(queue, durable=True, arguments={
+            "x-message-ttl": 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead",
+            **arguments})
+    bed.await_copies("n1")
+    bed["n3"].kill()
+    sent = {f"{queue} {n}": queue for queue in sources for n in range(count)}
+    for body, queue in sent.items():
+        channel.basic_publish("", queue, body, PERSISTENT)
+
+    def await_sources(column, wanted):
+        def counts():
+            rows = bed.rows("n2", "list_queues", "name", column)
+            return [row[column] for row in rows if row["name"] in sources]
+        until(lambda: counts() == [wanted] * len(sources), f"each source has {wanted} {column}", last=counts)
+    await_sources("messages_unacknowledged", count)
+    bed["n1"].kill()
+    bed.start("n3")
+    bed.await_leaders("n2", "n3")
+    await_sources("messages", 0)
+    eq(set(bed.drain("n3", "dead")), set(sent))

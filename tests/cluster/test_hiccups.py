@@ -21,10 +21,10 @@ JOBS = [f"job {number}" for number in range(5)]
 
 
 class Subscriber:
-    """A consumer on a connection of its own, which acknowledges only when the test says so."""
+    """A consumer that acknowledges only when the test says so. By default, it has its own connection."""
 
-    def __init__(self, bed, node, queue, prefetch=len(JOBS), **options):
-        self.name, self.channel = f"the consumer of {queue} on {node}", bed.channel(node)
+    def __init__(self, bed, node, queue, prefetch=len(JOBS), channel=None, **options):
+        self.name, self.channel = f"the consumer of {queue} on {node}", channel or bed.channel(node)
         self.deliveries, self.cancels = [], []
         self.channel.add_on_cancel_callback(self.cancels.append)
         self.channel.basic_qos(prefetch_count=prefetch)
@@ -35,12 +35,12 @@ class Subscriber:
         self.channel.connection.process_data_events(0)
         return [body for _, body in self.deliveries]
 
-    def expect(self, bodies):
-        """The consumer has received exactly these bodies since it subscribed."""
+    def expect(self, bodies, order=list):
+        """The consumer has received exactly these bodies. With `sorted`, their order does not count."""
         until(lambda: len(self.bodies()) >= len(bodies) or self.cancels,
               f"{self.name} gets {len(bodies)} messages", last=self.bodies)
         check(not self.cancels, self.name, "was cancelled")
-        eq(self.bodies(), bodies, self.name)
+        eq(order(self.bodies()), order(bodies), self.name)
 
     def acknowledge_all(self):
         self.channel.basic_ack(self.deliveries[-1][0].delivery_tag, multiple=True)
@@ -73,14 +73,17 @@ def stalled(bed, node):
 
 
 @contextlib.contextmanager
-def cut_off(bed, node):
-    bed.cut(node)
+def cut_off(bed, node, *peers):
+    bed.cut(node, *peers)
     yield
     bed.heal()
 
 
-@case(oracle=False, weight=10, env=PLUGINS, steady=False)
-def test_auto_ack_consumers_of_each_protocol_miss_nothing_over_a_cut_link(bed):
+SILENCES = {"stalls": stalled, "is_cut_off": cut_off}
+
+
+def check_auto_ack_consumers(bed, fault, fault_s, order):
+    """Consumers on n1 get each message of queues that n3 leads once."""
     owner = bed.channel("n3")
     for queue in ("quorum", "classic", "amqp10", "stomp"):
         owner.queue_declare(queue, durable=True, arguments=None if queue == "classic" else QUORUM)
@@ -100,17 +103,45 @@ def test_auto_ack_consumers_of_each_protocol_miss_nothing_over_a_cut_link(bed):
             publisher.basic_publish("amq.topic", "events", sent[-1], PERSISTENT)
             time.sleep(0.02)
     publish_for(0.3)
-    bed.cut("n1", "n3")
-    publish_for(3)
-    bed.heal()
+    with fault:
+        publish_for(fault_s)
     publish_for(0.5)
 
     for subscriber in subscribers:
-        subscriber.expect(sent)
-    for body in sent:
-        eq(by_amqp10.receive(link).data.decode(), body, "AMQP 1.0")
-        eq(by_stomp.expect("MESSAGE").body.decode(), body, "STOMP")
-        eq(device.expect(PUBLISH).partition(b"events")[2].decode(), body, "MQTT")
+        subscriber.expect(sent, order)
+    eq(order(by_amqp10.receive(link).data.decode() for _ in sent), order(sent), "AMQP 1.0")
+    eq(order(by_stomp.expect("MESSAGE").body.decode() for _ in sent), order(sent), "STOMP")
+    eq(order(device.expect(PUBLISH).partition(b"events")[2].decode() for _ in sent), order(sent), "MQTT")
+    await_empty_queues(bed, "n2")
+
+
+@case(oracle=False, weight=10, env=PLUGINS, steady=False)
+def test_auto_ack_consumers_of_each_protocol_miss_nothing_over_a_cut_link(bed):
+    check_auto_ack_consumers(bed, cut_off(bed, "n1", "n3"), 3, order=list)
+
+
+@case(oracle=False, weight=10, conf=ENDLESS_GRACE, env=PLUGINS, table=SILENCES, steady=False)
+def test_auto_ack_consumers_of_each_protocol_get_each_message_once_when_their_node(bed, silence):
+    """The order is not promised, because a new leader would withhold some messages."""
+    check_auto_ack_consumers(bed, silence(bed, "n1"), SILENCE_S, order=sorted)
+
+
+@case(oracle=False, weight=4)
+def test_auto_ack_messages_that_a_crashed_node_had_not_passed_on_reach_the_next_consumer(bed):
+    """The timers are steady, so that the leader still sends to the paused node."""
+    publisher, later = bed.channel("n1", confirm=True), [f"later {job}" for job in JOBS]
+    queues = {"classic": None, "quorum": QUORUM}
+    for queue, arguments in queues.items():
+        publisher.queue_declare(queue, durable=True, arguments=arguments)
+        busy_worker(bed, "n3", queue, auto_ack=True)
+    bed.await_copies("n3")
+    await_empty_queues(bed, "n1")
+    bed["n3"].pause()
+    for queue in queues:
+        publish(publisher, queue, later)
+    bed["n3"].kill()
+    for queue in queues:
+        Subscriber(bed, "n2", queue, auto_ack=True).expect(later, order=sorted)
     await_empty_queues(bed, "n2")
 
 
@@ -127,7 +158,7 @@ def test_an_auto_ack_consumer_misses_nothing_in_a_cut_beyond_the_grace(bed):
     await_empty_queues(bed, "n1")
 
 
-@case(oracle=False, weight=12, table={"stalls": stalled, "is_cut_off": cut_off}, steady=False)
+@case(oracle=False, weight=12, table=SILENCES, steady=False)
 def test_consumers_keep_their_jobs_places_and_queues_while_their_node(bed, silence):
     """The workers are on n3, which leads one queue of each kind. n1 leads the others."""
     kinds = {"quorum": {"durable": True, "arguments": QUORUM},
@@ -175,6 +206,30 @@ def test_consumers_keep_their_jobs_places_and_queues_while_their_node(bed, silen
     await_empty_queues(bed, "n2")
     for waiting in others.values():
         waiting.expect([])
+
+
+@case(oracle=False, weight=10, conf=f"net_ticktime = {SILENCE_S}\n", table=SILENCES, steady=False,
+      outage_wait=True)
+def test_non_durable_queues_end_after_net_ticktime_when_their_node(bed, silence):
+    """Their consumers are told, and no old message appears in a new queue of the same name."""
+    queues, workers = {"plain": {}, "exclusive": {"exclusive": True}}, []
+    for queue, flags in queues.items():
+        owner = bed.channel("n3")
+        owner.queue_declare(queue, **flags)
+        workers.append(busy_worker(bed, "n3", queue, channel=owner))
+    successor = bed.channel("n2", confirm=True)
+    with silence(bed, "n3"):
+        bed.until_running(["n2"], ["n1", "n2"])
+        until(lambda: bed.rows("n2", "list_queues", "name") == [], "the queues are deleted")
+        for queue, flags in queues.items():
+            successor.queue_declare(queue, **flags)
+    for worker in workers:
+        until(lambda: worker.bodies() and worker.cancels, f"{worker.name} is cancelled")
+        eq(worker.bodies(), JOBS, worker.name)
+        worker.channel.close()
+    for queue in queues:
+        publish(successor, queue, ["new"])
+        eq([successor.basic_get(queue)[2] for _ in range(2)], [b"new", None], queue)
 
 
 def workers_on_n3_and_n2(bed, name):

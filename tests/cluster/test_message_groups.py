@@ -4,7 +4,7 @@ import pika
 from harness import case, eq, until
 from test_backup import backup
 from test_copies import ALL, QUORUM, leader
-from test_hiccups import Subscriber
+from test_hiccups import Subscriber, publish, stalled
 from test_standby import caught_up, follow, standby
 
 KEYS = "abc"
@@ -62,10 +62,31 @@ def test_each_key_stays_in_order_through_a_crash_a_restart_of_all_and_a_stall(be
         bed[node].kill()
     bed.start(*ALL)
     bed.await_complete(*ALL)
-    stalled, workers = work_through("pause", 1)
-    bed[stalled].resume()
+    paused, workers = work_through("pause", 1)
+    bed[paused].resume()
     workers.acknowledge()
     workers.expect(3)
+
+
+@case(weight=8, oracle=False, conf="warren.consumer_grace = 4000\n")
+def test_after_the_grace_a_second_worker_gets_the_held_message_of_each_key_and_no_later_one(bed):
+    """The timers are steady, so that only the stalled node loses its messages."""
+    bed.channel("n1").queue_declare("q", durable=True, arguments={**QUORUM, "x-group-by": "header:k"})
+    fill(bed.channel("n1"), 2)
+    bed.await_copies("n3")
+    first, second = ([f"{key}{number}" for key in KEYS] for number in range(2))
+    late = Subscriber(bed, "n3", "q", prefetch=10)
+    late.expect(first, order=sorted)
+    successor = Subscriber(bed, "n1", "q", prefetch=10)
+    with stalled(bed, "n3"):
+        successor.expect(first, order=sorted)
+    bed.until_running(ALL, ALL)
+    late.acknowledge_all()  # This must not free the keys, on which the successor still works.
+    late.channel.close()
+    publish(bed.channel("n3"), "q", ["no key"])
+    successor.expect([*first, "no key"], order=sorted)
+    successor.acknowledge_all()
+    successor.expect([*first, "no key", *second], order=sorted)
 
 
 @case(1, second_site=1, weight=4, oracle=False)

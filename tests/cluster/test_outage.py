@@ -142,6 +142,35 @@ def test_a_node_that_stops_during_an_outage_logs_its_waiting_messages(bed):
     shows(bed["n1"].tail(20000), "stops while 3 messages without confirms wait")
 
 
+@case(oracle=False, weight=6, table={"crashes": "kill", "stops": "stop"})
+def test_messages_without_confirms_are_neither_doubled_nor_reordered_when_their_node(bed, end):
+    """The publisher is on n3. Each queue is named after the node that leads it."""
+    queues, stored = ("n1", "n3"), 100
+    for queue in queues:
+        bed.channel(queue).queue_declare(queue, durable=True)
+    bed.await_copies("n3")
+    publisher, observer = bed.channel("n3"), bed.channel("n2", confirm=True)
+
+    def publish(numbers):
+        for number in numbers:
+            for queue in queues:
+                publisher.basic_publish("", queue, str(number), PERSISTENT)
+    publish(range(stored))
+    for queue in queues:
+        until(lambda: observer.queue_declare(queue, passive=True).method.message_count >= stored,
+              "they arrive")
+        observer.basic_publish("", queue, str(stored), PERSISTENT)  # Its confirm covers the earlier ones.
+    bed.delay(50, "n3")  # The last messages are still on their way when the node ends.
+    publish(range(stored + 1, 2000))
+    getattr(bed["n3"], end)()
+    bed.delay(0, "n3")
+    bed.start("n3")
+    bed.await_leaders("n2", "n3")
+    for queue in queues:
+        got = [int(body) for body in bed.drain("n2", queue)]
+        eq(got, sorted({*range(stored + 1), *got}), queue)
+
+
 @case(1, oracle=False)
 def test_a_stomp_commit_acknowledges_only_if_its_messages_are_stored(bed):
     enable_plugins(bed)
