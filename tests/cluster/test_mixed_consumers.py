@@ -1,12 +1,13 @@
 """Consumers of every kind stay connected to both releases while their queues change between those."""
 
+import pika
 import test_stream_protocol_state as stream
 from harness import case, eq, until
 from protocol_load import PLUGINS
 from test_amqp10_failover import amqp10
 from test_faults import ALL
 from test_hiccups import Subscriber, await_empty_queues, publish
-from test_mqtt_failover import PUBACK, Device
+from test_mqtt_failover import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, Device, text
 from test_previous_release import previous_programs
 from test_stomp_failover import stomp
 
@@ -25,10 +26,16 @@ def start_mixed_cluster(bed, not_upgraded):
     bed.await_votes(*ALL)
 
 
+def leaders(bed, host):
+    """The leader of each replicated queue. The other queues stay on their nodes."""
+    rows = bed.rows(host, "list_queues", "name", "durable", "exclusive", "leader")
+    return {row["name"]: row.get("leader") for row in rows
+            if row.get("durable") is not False and row.get("exclusive") is not True}
+
+
 def move_leaders(bed, host):
     def led_elsewhere():
-        return [row["name"] for row in bed.rows(host, "list_queues", "name", "leader")
-                if row["leader"] != bed[host].node]
+        return [queue for queue, node in leaders(bed, host).items() if node != bed[host].node]
     for queue in led_elsewhere():
         until(lambda q=queue: bed.ctl(host, "transfer_leadership", q, bed[host].node, tool="rabbitmq-queues"),
               f"{host} leads {queue}")
@@ -44,15 +51,14 @@ def leader_changes(bed):
     bed.power_off(THIRD)
     survivors = {bed[PREVIOUS].node, bed[CURRENT].node}
     for host in OTHER:
-        until(lambda h=host: {row.get("leader") for row in bed.rows(h, "list_queues", "leader")} <= survivors,
-              f"{host} knows the new leaders")
+        until(lambda h=host: set(leaders(bed, h).values()) <= survivors, f"{host} knows the new leaders")
     yield
 
 
 class Reader:
     """Reads a queue of its own, to which a client of the other release publishes."""
 
-    arguments = {}
+    arguments, flags = {}, {"durable": True}
 
     def __init__(self, bed, host):
         self.bed, self.host, self.queue = bed, host, f"{type(self).__name__}.{host}"
@@ -61,7 +67,7 @@ class Reader:
         self.subscribe()
 
     def declare(self):
-        self.writer.queue_declare(self.queue, durable=True, arguments=self.arguments)
+        self.writer.queue_declare(self.queue, arguments=self.arguments, **self.flags)
 
     def publish(self, body):
         publish(self.writer, self.queue, [body])
@@ -99,6 +105,46 @@ class AutoAck(Manual):
         pass
 
 
+class NonDurable(Manual):
+    """The queue is on the writer's node."""
+
+    flags = {}
+
+
+class AutoDelete(Manual):
+    flags = {"auto_delete": True}
+
+    def finish(self):
+        self.subscriber.channel.close()
+        until(lambda: {"name": self.queue} not in self.bed.rows(self.host, "list_queues", "name"),
+              f"{self.queue} ends with its consumer")
+
+
+class DurableAutoDelete(AutoDelete):
+    flags = {"durable": True, "auto_delete": True}
+
+
+class ExclusiveQueue(Manual):
+    def declare(self):
+        owner = self.bed.channel(self.host)
+        owner.queue_declare(self.queue, exclusive=True)
+        self.options = {"channel": owner}
+
+
+class DirectReply(AutoAck):
+    """The writer learns the address from one request, and sends all its messages there."""
+
+    def subscribe(self):
+        reply_to = "amq.rabbitmq.reply-to"
+        self.subscriber, self.seen = Subscriber(self.bed, self.host, reply_to, **self.options), []
+        self.subscriber.channel.basic_publish("", self.queue, "", pika.BasicProperties(reply_to=reply_to))
+        request = until(lambda: self.writer.basic_get(self.queue, auto_ack=True)[1], "the request")
+        self.address = request.reply_to
+
+    def publish(self, body):
+        self.writer.basic_publish("", self.address, body)
+
+
 class SingleActive(Manual):
     """The waiting consumer is on the other release, and gets nothing before the active one leaves.
 
@@ -133,9 +179,11 @@ class Get(Reader):
 
 
 class Amqp10(Reader):
+    options = {}
+
     def subscribe(self):
         self.client = amqp10(self.bed, self.host)
-        self.link = self.client.receiver(f"/queues/{self.queue}", 100)
+        self.link = self.client.receiver(f"/queues/{self.queue}", 100, **self.options)
 
     def expect(self, body):
         self.held = self.client.receive(self.link)
@@ -145,10 +193,19 @@ class Amqp10(Reader):
         self.client.settle(self.held)
 
 
+class Amqp10AutoAck(Amqp10):
+    options = {"snd_settle_mode": 1}
+
+    def acknowledge(self):
+        pass
+
+
 class Stomp(Reader):
+    ack = "client"
+
     def subscribe(self):
         self.client = stomp(self.bed, self.host)
-        self.client.call("SUBSCRIBE", {"destination": f"/amq/queue/{self.queue}", "id": "s", "ack": "client"})
+        self.client.call("SUBSCRIBE", {"destination": f"/amq/queue/{self.queue}", "id": "s", "ack": self.ack})
 
     def expect(self, body):
         self.held = self.client.expect("MESSAGE")
@@ -158,16 +215,27 @@ class Stomp(Reader):
         self.client.send("ACK", {"id": self.held["ack"]})
 
 
+class StompAutoAck(Stomp):
+    ack = "auto"
+
+    def acknowledge(self):
+        pass
+
+
 class Mqtt(Reader):
+    qos, clean, share = 1, False, ""
+
     def declare(self):
         """The subscription makes the queue."""
 
     def subscribe(self):
-        self.device = Device(self.bed, self.host, self.queue).subscribe(self.host, 1)
-        self.sender = Device(self.bed, OTHER[self.host], f"to-{self.host}", clean=True)
+        self.topic = self.queue.replace(".", "/")
+        self.device = Device(self.bed, self.host, self.queue, clean=self.clean)
+        self.device.subscribe(self.share + self.topic, self.qos)
+        self.sender = Device(self.bed, OTHER[self.host], f"to-{self.queue}", clean=self.clean)
 
     def publish(self, body):
-        self.sender.publish(self.host, body)
+        self.sender.publish(self.topic, body)
 
     def expect(self, body):
         self.held, got = self.device.message()
@@ -177,11 +245,46 @@ class Mqtt(Reader):
         self.device.answer(PUBACK, self.held)
 
 
-@case(**MIXED)
-def test_consumers_keep_their_messages_beside_the_previous_release(bed, not_upgraded):
+class MqttClean(Mqtt):
+    clean = True
+
+
+class MqttShared(Mqtt):
+    share = "$share/workers/"
+
+
+class MqttQos0(Mqtt):
+    qos = 0
+
+    def expect(self, body):
+        eq(self.device.expect(PUBLISH), text(self.topic) + body.encode(), self.queue)
+
+    def acknowledge(self):
+        pass
+
+
+class MqttCleanQos0(MqttQos0):
+    clean = True
+
+
+class MqttQos2(Mqtt):
+    qos = 2
+
+    def publish(self, body):
+        self.sender.begin_publish(self.topic, body, qos=2, number=1)
+        self.sender.expect(PUBREC)
+        self.sender.answer(PUBREL, 1)
+        self.sender.expect(PUBCOMP)
+
+    def acknowledge(self):
+        self.device.answer(PUBREC, self.held)
+        self.device.expect(PUBREL)
+        self.device.answer(PUBCOMP, self.held)
+
+
+def check_readers(bed, not_upgraded, *kinds):
     """Each consumer holds a message through every change of the leader, and acknowledges it afterwards."""
     start_mixed_cluster(bed, not_upgraded)
-    kinds = (Manual, Quorum, Exclusive, AutoAck, SingleActive, Get, Amqp10, Stomp, Mqtt)
     readers = [kind(bed, host) for kind in kinds for host in OTHER]
     for reader in readers:
         reader.publish("first")
@@ -194,6 +297,22 @@ def test_consumers_keep_their_messages_beside_the_previous_release(bed, not_upgr
     for reader in readers:
         reader.finish()
     await_empty_queues(bed, CURRENT)
+
+
+@case(**MIXED)
+def test_consumers_keep_their_messages_beside_the_previous_release(bed, not_upgraded):
+    check_readers(bed, not_upgraded, Manual, Quorum, Exclusive, AutoAck, SingleActive, Get,
+                  Amqp10, Amqp10AutoAck, Stomp, StompAutoAck)
+
+
+@case(**MIXED)
+def test_consumers_keep_their_temporary_queues_beside_the_previous_release(bed, not_upgraded):
+    check_readers(bed, not_upgraded, NonDurable, AutoDelete, DurableAutoDelete, ExclusiveQueue, DirectReply)
+
+
+@case(**MIXED)
+def test_mqtt_subscribers_get_each_message_once_beside_the_previous_release(bed, not_upgraded):
+    check_readers(bed, not_upgraded, Mqtt, MqttClean, MqttShared, MqttQos0, MqttCleanQos0, MqttQos2)
 
 
 @case(**MIXED)
