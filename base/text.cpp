@@ -56,6 +56,12 @@ bool is_control(std::string_view sequence) {
 
 }  // namespace
 
+std::string_view cut_text(std::string_view text, std::size_t bytes) {
+  if (text.size() <= bytes) return text;
+  while (bytes > 0 && (text[bytes] & 0xC0) == 0x80) --bytes;
+  return text.substr(0, bytes);
+}
+
 std::string printable(std::string_view text) {
   std::string out;
   out.reserve(text.size());

@@ -11,6 +11,8 @@ namespace warren {
 /// The length of the well-formed UTF-8 sequence at the start of `text`; 0 if there is none.
 std::size_t utf8_length(std::string_view text);
 bool is_utf8(std::string_view bytes);
+/// Cuts a text to at most `bytes`, between two characters.
+std::string_view cut_text(std::string_view text, std::size_t bytes);
 
 /// Escapes text for a terminal. Invalid UTF-8 and all control characters, including line feeds,
 /// tabs and those beyond ASCII, become \xNN.

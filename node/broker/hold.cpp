@@ -10,12 +10,9 @@ namespace warren::broker {
 
 namespace {
 
-/// Cuts between two characters of UTF-8.
 std::string cut_for_reason(std::string text, std::size_t most) {
   if (text.size() <= most) return text;
-  std::size_t end = most - 3;
-  while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0) == 0x80) --end;
-  return text.substr(0, end) + "...";
+  return std::string(cut_text(text, most - 3)) + "...";
 }
 
 std::string whole_hold_reason(Broker& broker, const metadata::QueueDef& queue, const Hold& hold) {

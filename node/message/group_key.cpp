@@ -8,8 +8,8 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/text.h"
 #include "node/message/conversion.h"
-#include "node/message/mqtt_topic.h"
 #include "node/message/properties.h"
 
 namespace warren::broker {
@@ -83,7 +83,7 @@ std::string_view group_key(const MessageView& message, const GroupBy& by, std::s
   if (key.size() <= kGroupKeyBytesMax) return key;
   // Two keys with one prefix and one hash share a group, which keeps the order of both.
   constexpr std::size_t kPrefixBytes = 200;
-  scratch = fmt::format("{}...{:08x}", mqtt::cut_text(key, kPrefixBytes), crc32c(0, key));
+  scratch = fmt::format("{}...{:08x}", cut_text(key, kPrefixBytes), crc32c(0, key));
   return scratch;
 }
 

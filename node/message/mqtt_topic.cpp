@@ -45,10 +45,4 @@ void to_topic(std::string_view key, std::string& topic) {
         topic, [](char c) { return (c & 0x80) != 0; }, '_');
 }
 
-std::string_view cut_text(std::string_view text, std::size_t bytes) {
-  if (text.size() <= bytes) return text;
-  while (bytes > 0 && (text[bytes] & 0xC0) == 0x80) --bytes;
-  return text.substr(0, bytes);
-}
-
 }  // namespace warren::mqtt

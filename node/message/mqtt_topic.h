@@ -24,7 +24,4 @@ std::string to_filter(std::string_view key);
 /// becomes "/", because a client must disconnect when it receives an invalid topic.
 void to_topic(std::string_view key, std::string& topic);
 
-/// Cuts a text to at most `bytes`, between two characters.
-std::string_view cut_text(std::string_view text, std::size_t bytes);
-
 }  // namespace warren::mqtt

@@ -9,6 +9,11 @@
 namespace warren {
 namespace {
 
+TEST(Text, ATextIsCutBetweenCharacters) {
+  EXPECT_EQ(cut_text("a\xC3\xA4z", 2), "a");
+  EXPECT_EQ(cut_text("a\xC3\xA4z", 3), "a\xC3\xA4");
+}
+
 TEST(Text, KnowsTextFromBytes) {
   EXPECT_TRUE(is_utf8("plain \xC3\xA4 \xE2\x82\xAC \xF0\x9F\x90\x87"));
   for (const char* bad :

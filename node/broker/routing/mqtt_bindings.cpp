@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "node/message/mqtt_topic.h"
 
 namespace warren::broker::routing {
@@ -80,7 +81,7 @@ std::string mqtt_members_topic(std::string_view shared_filter) {
 }
 
 bool is_key_of_mqtt_topic(std::string_view key, std::string_view topic) {
-  return std::ranges::equal(key, mqtt::cut_text(topic, kMaxNameBytes), {}, {},
+  return std::ranges::equal(key, cut_text(topic, kMaxNameBytes), {}, {},
                             [](char c) { return c == '/' ? '.' : c; });
 }
 

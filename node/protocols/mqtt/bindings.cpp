@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 
+#include "base/text.h"
 #include "node/access/passwords.h"
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/message/message.h"
@@ -21,7 +22,7 @@ std::string mqtt_queue_name(std::string_view middle, std::string_view suffix) {
   const auto no_salt = [](std::span<std::uint8_t> salt) { std::ranges::fill(salt, 0); };
   const std::string digest =
       access::hash_password(access::kDefaultHashing, middle, no_salt).value();
-  return name.append(mqtt::cut_text(middle, room - digest.size())).append(digest).append(suffix);
+  return name.append(cut_text(middle, room - digest.size())).append(digest).append(suffix);
 }
 
 }  // namespace
@@ -39,7 +40,7 @@ std::string_view mqtt_matching_filter(std::string_view filter) {
 }
 
 std::string mqtt_binding_key(std::string_view filter) {
-  return mqtt::to_routing_key(mqtt::cut_text(mqtt_matching_filter(filter), kMaxNameBytes));
+  return mqtt::to_routing_key(cut_text(mqtt_matching_filter(filter), kMaxNameBytes));
 }
 
 FieldTable mqtt_binding_arguments(std::string_view filter, const mqtt::SubscriptionOptions& options,

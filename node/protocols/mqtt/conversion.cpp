@@ -6,6 +6,7 @@
 #include <set>
 #include <variant>
 
+#include "base/text.h"
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/message/conversion.h"
 #include "node/message/frame_fit.h"
@@ -126,7 +127,7 @@ void MqttEncoder::set_topic(std::string_view topic) {
   if (topic == topic_) return;
   topic_.assign(topic);
   is_exact_ = mqtt::survives_translation(topic);
-  key_.assign(mqtt::cut_text(topic, kMaxNameBytes));
+  key_.assign(cut_text(topic, kMaxNameBytes));
   std::ranges::replace(key_, '/', '.');
 }
 

@@ -1,4 +1,5 @@
 #include "node/wire/amqp091/constants.h"
+#include "base/text.h"
 
 namespace warren::amqp {
 
@@ -44,11 +45,7 @@ std::string reply_text(const AmqpError& error) {
   std::string text = reply_code_name(error.code);
   text += " - ";
   text += error.text;
-  if (text.size() > 255) {
-    std::size_t end = 255;
-    while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0) == 0x80) --end;
-    text.resize(end);
-  }
+  text.resize(cut_text(text, 255).size());
   return text;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "node/broker/broker.h"
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/wire/mqtt/topic.h"
@@ -15,7 +16,7 @@ bool has_members(Broker& broker, const std::string& vhost, std::string_view exch
   VhostRuntime* runtime = broker.vhost(vhost);
   if (runtime == nullptr) return false;
   const std::string key = mqtt::to_routing_key(
-      mqtt::cut_text(mqtt::shared_filter(shared_filter).value_or(""), kMaxNameBytes));
+      cut_text(mqtt::shared_filter(shared_filter).value_or(""), kMaxNameBytes));
   std::vector<metadata::QueueUid> found;
   runtime->router.route(exchange, key, {}, {}, found, {}, routing::Hold::none,
                         routing::mqtt_members_topic(shared_filter));

@@ -44,11 +44,6 @@ TEST(MqttWireTest, FiltersMatchByLevels) {
   EXPECT_TRUE(matches("+/+", "/"));
 }
 
-TEST(MqttWireTest, ATextIsCutBetweenCharacters) {
-  EXPECT_EQ(cut_text("a\xC3\xA4z", 2), "a");
-  EXPECT_EQ(cut_text("a\xC3\xA4z", 3), "a\xC3\xA4");
-}
-
 TEST(MqttSection, ExchangesFindItsTopicWithoutTheCodec) {
   Section section;
   section.topic = "a.b/c";
