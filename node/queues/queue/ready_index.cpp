@@ -108,11 +108,11 @@ ReadyIndex::Head ReadyIndex::nth(std::uint64_t n) const {
   if (l.ahead)
     for (std::uint64_t id = l.ahead->order.front_id(); id < l.ahead->order.end_id(); ++id)
       if (reached(l.ahead->order.at(id), true)) return out;
-  std::uint64_t id = l.fresh.front_id();
+  std::uint64_t id = 0;
   std::size_t requeued = 0;
   for (Position at = 0;;) {
     const Range back = l.returned.next_from(at);
-    Range fresh = id < l.fresh.end_id() ? l.fresh.at(id) : Range{};
+    Range fresh = id < l.fresh.size() ? l.fresh.at(id) : Range{};
     fresh.first = std::max(fresh.first, at);
     if (holes_ && fresh.end != 0) {
       fresh = present(fresh);
@@ -134,7 +134,7 @@ ReadyIndex::Head ReadyIndex::nth(std::uint64_t n) const {
     }
     if (reached(next, returned)) return out;
     at = next.end;
-    if (id < l.fresh.end_id() && at >= l.fresh.at(id).end) ++id;
+    if (id < l.fresh.size() && at >= l.fresh.at(id).end) ++id;
   }
 }
 
@@ -142,7 +142,7 @@ ReadyIndex::Skipped ReadyIndex::skip_fresh(unsigned level, std::uint64_t n) cons
   Skipped out{0, n};
   if (level_empty(level)) return out;
   const auto& fresh = at_level(level).fresh;
-  for (std::uint64_t id = fresh.front_id(); id < fresh.end_id() && out.missing != 0; ++id) {
+  for (std::uint64_t id = 0; id < fresh.size() && out.missing != 0; ++id) {
     const Range r = fresh.at(id);
     out.end = std::min(r.end, r.first + out.missing);
     out.missing -= out.end - r.first;
@@ -198,16 +198,13 @@ void ReadyIndex::skip_holes(unsigned level) {
 /// Ranges that consist of holes would pile up behind a message that stays at the head.
 void ReadyIndex::drop_empty_ranges(Level& level) {
   constexpr std::uint64_t kSpareRanges = 1024;
-  if (level.fresh.size() <= 2 * level.count + kSpareRanges) return;
-  ChunkRing<Range, 3> kept;
-  for (; !level.fresh.empty(); level.fresh.pop_front()) {
-    const Range r = level.fresh.front();
-    if (present(r).end != 0)
-      kept.push_back(r);
-    else
-      holes_->erase(r.first, r.end);
-  }
-  level.fresh = std::move(kept);
+  constexpr unsigned kRangesPerCall = 16;
+  if (!level.fresh.is_sweeping() && level.fresh.size() <= 2 * level.count + kSpareRanges) return;
+  level.fresh.sweep(kRangesPerCall, [this](const Range& r) {
+    if (present(r).end != 0) return true;
+    holes_->erase(r.first, r.end);
+    return false;
+  });
   if (holes_->empty()) holes_.reset();
 }
 
@@ -223,7 +220,7 @@ std::optional<ReadyIndex::Head> ReadyIndex::next_from(Position from) const {
     offer(level, l.returned.next_from(from), true);
     if (l.behind) offer(level, l.behind->positions().next_from(from), true, true);
     if (l.ahead) offer(level, l.ahead->all.next_from(from), true);
-    std::uint64_t lo = l.fresh.front_id(), hi = l.fresh.end_id();
+    std::uint64_t lo = 0, hi = l.fresh.size();
     while (lo < hi) {  // the first range that ends above `from`
       const std::uint64_t mid = lo + (hi - lo) / 2;
       if (l.fresh.at(mid).end <= from)
@@ -232,7 +229,7 @@ std::optional<ReadyIndex::Head> ReadyIndex::next_from(Position from) const {
         hi = mid;
     }
     Range fresh;
-    for (; lo < l.fresh.end_id() && fresh.end == 0; ++lo)
+    for (; lo < l.fresh.size() && fresh.end == 0; ++lo)
       fresh = present({std::max(from, l.fresh.at(lo).first), l.fresh.at(lo).end});
     offer(level, fresh, false);
   }
@@ -343,7 +340,7 @@ void ReadyIndex::check_invariants() const {
     const Level& l = at_level(level);
     Position last_end = 0;
     std::uint64_t n = 0;
-    for (std::uint64_t id = l.fresh.front_id(); id < l.fresh.end_id(); ++id) {
+    for (std::uint64_t id = 0; id < l.fresh.size(); ++id) {
       const Range r = l.fresh.at(id);
       WARREN_ASSERT(r.first < r.end && (n == 0 || r.first > last_end));
       last_end = r.end;

@@ -2,6 +2,7 @@
 // Which messages wait, and in which order they go. Owned by a queue's Dispatcher.
 
 #include "node/queues/queue/chunk_ring.h"
+#include "node/queues/queue/delivery/range_line.h"
 #include "node/queues/queue/delivery/requeued_line.h"
 #include "node/queues/queue/interval_set.h"
 
@@ -106,7 +107,7 @@ class ReadyIndex {
       if (l.ahead) l.ahead->all.each([&](const Range& r) { f(level, r, true); });
       l.returned.each([&](const Range& r) { f(level, r, true); });
       if (l.behind) l.behind->positions().each([&](const Range& r) { f(level, r, true); });
-      for (std::uint64_t id = l.fresh.front_id(); id < l.fresh.end_id(); ++id)
+      for (std::uint64_t id = 0; id < l.fresh.size(); ++id)
         each_present(l.fresh.at(id), [&](const Range& r) { f(level, r, false); });
     }
   }
@@ -138,7 +139,7 @@ class ReadyIndex {
     IntervalSet all;            ///< the same
   };
   struct Level {
-    ChunkRing<Range, 3> fresh;
+    RangeLine fresh;
     IntervalSet returned;          ///< in their place
     std::unique_ptr<Ahead> ahead;  ///< returned with returns_first; null: none
     std::unique_ptr<RequeuedLine> behind;  ///< null: none
@@ -193,12 +194,12 @@ void ReadyIndex::each_in(Position first, Position end, F&& f) const {
     l.returned.each(first, end, f);
     if (l.behind) l.behind->positions().each(first, end, f);
     if (l.ahead) l.ahead->all.each(first, end, f);
-    std::uint64_t lo = l.fresh.front_id(), hi = l.fresh.end_id();
+    std::uint64_t lo = 0, hi = l.fresh.size();
     while (lo < hi) {  // the first range that ends above `first`
       const std::uint64_t mid = lo + (hi - lo) / 2;
       if (l.fresh.at(mid).end <= first) lo = mid + 1; else hi = mid;
     }
-    for (; lo < l.fresh.end_id() && l.fresh.at(lo).first < end; ++lo) clip(l.fresh.at(lo));
+    for (; lo < l.fresh.size() && l.fresh.at(lo).first < end; ++lo) clip(l.fresh.at(lo));
   }
 }
 
