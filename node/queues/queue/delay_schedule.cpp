@@ -155,7 +155,7 @@ std::optional<MessageView> DelaySchedule::open(Position p) {
 bool DelaySchedule::cancel(DelayPlace place) {
   const Position p = place.position();
   if (place.stage() != DelayStage::waiting || place.due_ms() <= state_.host.wall_ms() ||
-      (p < inherited_end_ && place.due_ms() <= state_.served_since + kClockLead))
+      (p < inherited_end_ && place.due_ms() <= inherited_at_ms_ + kClockLead))
     return false;
   Held held{};
   held.position = p;

@@ -97,6 +97,8 @@ class DelaySchedule {
   std::map<Position, Millis> routing_;  ///< the due times of the messages in that stage
   DueIndex retries_;                    ///< those of them that a target has refused
   Position inherited_end_{0};           ///< a former leader may have had the messages below it
+  /// The wall time at which this node took over, from another leader or from a primary cluster.
+  const Millis inherited_at_ms_{state_.host.wall_ms()};
   /// The next messages to send, in order; bodies are being read.
   boost::container::deque<Position> due_;
   RememberedKeys remembered_;

@@ -151,6 +151,19 @@ TEST_F(DelayedSearchTest, ItIsTooLateForAMessageThatALeaderWithAFasterClockHasSe
   EXPECT_EQ(cancel("new").handled, 1U);
 }
 
+TEST_F(DelayedSearchTest, ItIsTooLateOnAPromotedStandbyForAMessageThatThePrimaryMayHaveSent) {
+  delay("soon");
+  delay("later", 2 * kHour);
+  settings_.passive = true;
+  crash();
+  advance(kHour - 3'000);
+  settings_.passive = false;
+  queue_->apply_settings(settings_);
+  run();
+  EXPECT_EQ(cancel("soon").too_late, 1U);
+  EXPECT_EQ(cancel("later").handled, 1U);
+}
+
 TEST_F(DelayedSearchTest, AReleasedMessageLeavesOnlyAfterTheCommit) {
   delay("a");
   EXPECT_EQ(search({DelayedAction::release}).handled, 1U);
