@@ -10,7 +10,7 @@ namespace warren::broker {
 
 class LogRelease {
  public:
-  /// A release covers at least this many entries without messages.
+  /// A release is due after this many entries without messages, or earlier if the index is large.
   static constexpr std::uint64_t kLeastEntries = 256;
   /// The interval at which an idle stream tries a due release again.
   static constexpr Millis kRetryMs = 1'000;

@@ -50,7 +50,7 @@ class StreamFollower {
   bool suspends_retention() const { return state_.follows && !state_.own.empty(); }
   void add_to_outbox(Chunk chunk, CachedChunk kept, std::size_t bytes);
   void advance();
-  /// Returns false if the entry was not read for the outbox. `block` is null after an error.
+  /// Returns false if the entry was not read for the outbox. `record` is empty after an error.
   bool on_read(LogIndex entry, const SplitBytes& record);
 
  private:
