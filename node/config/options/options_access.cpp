@@ -48,7 +48,7 @@ const std::vector<OptionSpec>& access_options() {
        .example = "loopback_users.guest = false"},
       {.key = "anonymous_login_user",
        .default_text = "none",
-       .doc = "User that SASL ANONYMOUS logs in as; `none` turns it off."},
+       .doc = "User that SASL ANONYMOUS logs in as; `none` turns it off. If the setting is absent, AMQP 1.0 tries `guest`."},
       {.key = "anonymous_login_pass",
        .secret = true,
        .doc = "If this is set, ANONYMOUS logins succeed only while it is the password of that user."},

@@ -49,8 +49,8 @@ const std::vector<OptionSpec>& cluster_options() {
        .max = 1000000,
        .unit = "s",
        .scope = OptionScope::cluster,
-       .doc = "How long the consumers and the exclusive and transient queues of a node that does not answer are kept. If its process has "
-              "ended, they are deleted at once."},
+       .doc = "How long the exclusive and non-durable queues of a node that does not answer are kept. If its process has ended, they are "
+              "deleted at once. Its consumers lose their messages earlier, after `warren.consumer_grace`."},
       {.key = "cluster_formation.peer_discovery_backend",
        .default_text = word_default(defaults::kDiscoveryBackend),
        .alias = "cluster_formation.backend",

@@ -37,7 +37,8 @@ const std::vector<OptionSpec>& http_auth_options() {
        .min = 1,
        .max = kHourMs,
        .unit = "ms",
-       .doc = "A request that has no complete answer after this time counts as a refusal."},
+       .doc = "A request that has no complete answer after this time counts as a failure of the "
+              "backend."},
       {.key = "auth_http.connection_timeout",
        .type = duration,
        .default_text = number_default<defaults::kAuthHttpConnectionTimeoutMs>(),
