@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/defaults.h"
 #include "base/result.h"
 #include "node/config/config.h"
 
@@ -27,8 +28,8 @@ Result<std::vector<std::string>> pods_of_set(const Config& config);
 /// ordinal use them.
 struct KubernetesSettings {
   std::string host, service, hostname_suffix;
-  std::uint16_t port{443};
-  bool tls{true};
+  std::uint16_t port{defaults::kKubernetesPort};
+  bool tls{defaults::kKubernetesScheme == "https"};
   bool by_ip{false};   ///< the nodes' names have addresses, not host names
   bool dashed{false};  ///< with by_ip: as in a pod's DNS name, `10-1-2-3.default.pod.cluster.local`
   bool by_pod_name{false};  ///< an endpoint without a host name is named after its pod

@@ -62,7 +62,8 @@ struct StreamSettings {
 struct WebSocketSettings {
   PortSettings ports;
   std::string path;
-  std::int64_t max_connections{kInfinity}, max_frame_size{kInfinity}, idle_timeout_ms{kInfinity};
+  std::int64_t max_connections{defaults::kWebMaxConnections},
+      max_frame_size{defaults::kWebMaxFrameSize}, idle_timeout_ms{defaults::kWebIdleTimeoutMs};
 };
 
 struct ProtocolSettings {

@@ -46,8 +46,8 @@ struct ConnectionSettings {
   std::uint32_t frame_max{defaults::kFrameMax};
   std::uint32_t initial_frame_max{defaults::kInitialFrameMax};
   std::uint16_t channel_max{defaults::kChannelMax};
-  std::int64_t channel_max_per_node{kInfinity}, connection_max{kInfinity};
-  std::int64_t consumer_max_per_channel{kInfinity};
+  std::int64_t channel_max_per_node{defaults::kChannelMaxPerNode}, connection_max{defaults::kConnectionMax};
+  std::int64_t consumer_max_per_channel{defaults::kConsumerMaxPerChannel};
   std::int64_t handshake_timeout_ms{defaults::kHandshakeTimeoutMs};
   std::int64_t tls_handshake_timeout_ms{defaults::kTlsHandshakeTimeoutMs};
   std::int64_t login_delay_ms{defaults::kLoginDelayMs}, close_timeout_ms{defaults::kCloseTimeoutMs};
@@ -79,7 +79,7 @@ struct AccessSettings {
 };
 
 struct AlarmSettings {
-  double memory_relative{0.4};
+  double memory_relative{defaults::kMemoryWatermarkPercent / 100.0};
   std::optional<std::int64_t> memory_absolute;  ///< goes before the relative one
   std::optional<std::int64_t> memory_total;     ///< stands for the machine's memory
   std::int64_t memory_interval_ms{defaults::kMemoryMonitorIntervalMs};
@@ -94,7 +94,8 @@ struct QueueSettings {
   std::int64_t max_message_size{defaults::kMaxMessageSize};
   std::int64_t consumer_timeout_ms{defaults::kConsumerTimeoutMs};  ///< kInfinity: none
   std::string leader_locator{defaults::kLeaderLocator}, default_type{defaults::kQueueType};
-  std::int64_t queue_limit{defaults::kClusterQueueLimit}, exchange_limit{kInfinity}, vhost_limit{kInfinity};
+  std::int64_t queue_limit{defaults::kClusterQueueLimit};
+  std::int64_t exchange_limit{defaults::kClusterExchangeLimit}, vhost_limit{defaults::kVhostMax};
   int quorum_initial_size{defaults::kQuorumInitialSize};
   bool relaxed_redeclaration{false};
   int replicas{defaults::kReplicas};

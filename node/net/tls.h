@@ -32,7 +32,7 @@ struct TlsFacts {
 struct CertLogin {
   enum class From : std::uint8_t { distinguished_name, common_name, alternative_name };
   From from{From::distinguished_name};
-  std::string kind{"dns"};  ///< of alternative names
+  std::string kind{defaults::kCertLoginSanType};  ///< of alternative names
   std::size_t index{0};     ///< of that kind
 };
 /// The user, "" when the certificate was not verified or has no such part.

@@ -27,6 +27,16 @@ constexpr const char* number_default() {
   return Number == std::uint64_t{defaults::kInfinity} ? "infinity" : kSpeltNumber<Number>.data();
 }
 
+template <int Percent>
+inline constexpr std::array<char, 5> kSpeltFraction{'0', '.', '0' + Percent / 10,
+                                                    Percent % 10 == 0 ? 0 : '0' + Percent % 10};
+
+template <int Percent>
+constexpr const char* fraction_default() {
+  static_assert(Percent >= 0 && Percent < 100);
+  return kSpeltFraction<Percent>.data();
+}
+
 constexpr const char* boolean_default(bool value) { return value ? "true" : "false"; }
 
 /// Requires: the word is a whole string literal.

@@ -70,7 +70,7 @@ const std::vector<OptionSpec>& access_options() {
        .doc = "Which part of a client's certificate is the user (EXTERNAL)."},
       {.key = "ssl_cert_login_san_type",
        .type = choice,
-       .default_text = "dns",
+       .default_text = word_default(defaults::kCertLoginSanType),
        .choices = "dns|ip|email|uri|other_name",
        .doc = "Which kind of alternative name."},
       {.key = "ssl_cert_login_san_index",

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/defaults.h"
 #include "node/clients/protocol.h"
 
 namespace warren::broker {
@@ -26,7 +27,7 @@ struct WebSocketEndpoint {
   std::size_t (*message_size)(std::string_view output){nullptr};
   std::uint64_t frame_max{std::numeric_limits<std::uint64_t>::max()};
   std::size_t connections_max{std::numeric_limits<std::size_t>::max()};
-  Millis handshake_ms{10'000};
+  Millis handshake_ms{defaults::kLoginTimeoutMs};
   Millis idle_ms{0};  ///< closes a connection that sends nothing for this long; 0 = never
   /// Makes the inner protocol. `authorization` is that header of the upgrade request.
   std::function<std::unique_ptr<Protocol>(SessionDriver&, PeerInfo, std::string_view authorization)>
