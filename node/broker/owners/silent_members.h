@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <set>
 
+#include "base/defaults.h"
 #include "cluster/membership/silence.h"
 
 namespace warren::broker {
@@ -24,8 +25,9 @@ class SilentMembers {
 
  private:
   /// The node replaces these with its settings.
-  membership::SilenceLimits limits_{
-      .suspect_max_ms = 3'000, .consumer_grace_ms = 0, .net_ticktime_ms = 60'000};
+  membership::SilenceLimits limits_{.suspect_max_ms = defaults::kSuspectMaxMs,
+                                    .consumer_grace_ms = defaults::kConsumerGraceMs,
+                                    .net_ticktime_ms = defaults::kNetTicktimeS * 1000};
   std::set<std::uint64_t> ended_;
 };
 

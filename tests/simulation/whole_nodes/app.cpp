@@ -6,6 +6,7 @@
 #include "cluster/placement/copy_places.h"
 #include "cluster/replica/takeover.h"
 #include "node/broker/groups_owner.h"
+#include "node/broker/memory/client_rooms.h"
 #include "node/queues/references/body_links.h"
 
 namespace warren::simulation::whole_nodes {
@@ -37,6 +38,7 @@ App::App(Machine& machine, server::AppIdentity identity)
   options.node_name = machine.name;
   broker_ = std::make_unique<broker::Broker>(*this, options);
   broker_->begin_boot();
+  broker_->clients().rooms().requests().set_limit(defaults::kOutageWaitMs);
   make_group();
   const server::Maintenance::Clients clients{[this] { return connect_client(); }, [] {},
                                              [this] { return std::size_t{client_ != nullptr}; },

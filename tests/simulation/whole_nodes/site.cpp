@@ -60,8 +60,6 @@ Site::Site(World& world, int size)
                 });
               }),
       lanes_(world, network, size, lane_events()) {
-  lifecycle_options.force_boot_wait_ms = 3'000;
-  operations_options.founding_wait_ms = 3'000;
   operations_options.retries = -1;
   operations_options.wall_ms = [&world] { return SimClock(world).wall_ms(); };
   for (int slot = 0; slot < size; ++slot)

@@ -1,5 +1,4 @@
 // Sessions, wills, QoS 2 packet ids and retained messages in a cluster of three brokers.
-#include "node/broker/owners/local_owners.h"
 #include "node/protocols/mqtt/state/saved_state.h"
 #include "tests/node/protocols/mqtt_state/state_fixture.h"
 
@@ -158,11 +157,8 @@ TEST_F(MqttStateTest, TheWillsOfADeadNodeGoOutOnceUnlessTheClientIsBack) {
 TEST_F(MqttStateTest, TheWillsOfASilentNodeWaitForTheGraceUnlessItsProcessHasEnded) {
   const auto silent = connect(2, with_will({"/", "silent"}, "silent"));
   const auto ended = connect(3, with_will({"/", "ended"}, "ended"));
-  SilentMembers& members = broker(1).clients().owners().silent_members;
-  members.set_limits({3'000, 15'000, 60'000});
-  crash(2);
+  lose_power(2);
   crash(3);
-  members.on_process_ended(3);
   run(14'000);
   EXPECT_EQ(published(), Bodies{"ended"});
   run(3'000);

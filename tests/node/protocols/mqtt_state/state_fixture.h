@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/broker/owners/local_owners.h"
 #include "node/message/properties.h"
 #include "node/protocols/mqtt/state/retained.h"
 #include "node/protocols/mqtt/state/sessions.h"
@@ -87,18 +88,27 @@ class StateCluster : public test::ClusterTest {
     node(id).env->prng = Prng(++incarnation_);
     install_sessions(broker(id), [id] { return id == 1; });
   }
-  void crash(MemberId id) {
+  /// The other nodes cannot tell this from a stall.
+  void lose_power(MemberId id) {
     const ManualClock clock = node(id).env->clock;
     kill(id);
     node(id).env->clock = clock;
     (*deaths_)[id] = clock.steady_ms();
   }
+  void crash(MemberId id) {
+    lose_power(id);
+    for (const Node& other : nodes_)
+      if (other.alive) silent_members_of(other.id).on_process_ended(id);
+  }
   void start(MemberId id) {
     restart(id);
     install(id);
     deaths_->erase(id);
-    for (const Node& other : nodes_)
-      if (other.id != id && other.alive) join(id, other.id);
+    for (const Node& other : nodes_) {
+      if (other.id == id || !other.alive) continue;
+      silent_members_of(other.id).on_connected(id);
+      join(id, other.id);
+    }
     settle();
   }
   void run(Millis ms) {
@@ -165,6 +175,10 @@ class StateCluster : public test::ClusterTest {
   }
 
  private:
+  SilentMembers& silent_members_of(MemberId id) {
+    return broker(id).clients().owners().silent_members;
+  }
+
   Deaths deaths_;
 };
 
