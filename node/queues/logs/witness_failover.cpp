@@ -218,17 +218,19 @@ bool WitnessFailover::permits(metadata::QueueUid uid, const raft::Config& now,
                               const raft::Config& next) {
   const auto* def = links_.owner.catalogue().find_queue(uid);
   if (def == nullptr || next.voters == now.voters || WARREN_MUTANT(104)) return true;
+  const std::uint64_t partner = partner_in(*def, links_.self);
+  const bool needs_marks = is_witnessed() && (partner != 0 || next.voters.size() == 1);
+  if (needs_marks && !next.is_voter(links_.self)) {
+    // The other node takes this node's vote away, once it leads. It may have marked this node
+    // already, for the sake of other queues.
+    const raft::NodeId heir = next.voters.front();
+    if (links_.connected(heir) && !rests(heir)) (void)links_.replica.transfer(uid, heir);
+    return false;
+  }
   for (const raft::NodeId voter : now.voters)  // That node may have taken the group over.
     if (is_out_for(voter.value) && only_these_vote(now, links_.self, voter)) return false;
   bool permitted = true;
-  const std::uint64_t partner = partner_in(*def, links_.self);
-  if (is_witnessed() && (partner != 0 || next.voters.size() == 1)) {
-    if (!next.is_voter(links_.self)) {
-      // The other node takes this node's vote away, once it leads.
-      const raft::NodeId heir = next.voters.front();
-      if (links_.connected(heir) && !rests(heir)) (void)links_.replica.transfer(uid, heir);
-      return false;
-    }
+  if (needs_marks) {
     // A failed disc keeps up with a quiet queue, but with a vote it would delay every confirm.
     if (const raft::NodeId other(partner);
         next.is_voter(other) && !now.is_voter(other) && !rests(links_.self) &&
