@@ -70,13 +70,13 @@ bool Queues::Flips::flip(Host& victim, QueueUid uid) {
   const std::string key = storage::log_key(stored_log_of(victim.disc, uid), index);
   const auto row = victim.disc.get(storage::Keyspace::log, key);
   if (!row || !*row || !victim.disc.flip(key)) return false;
-  if (all_.witness_) undo_if_beyond_repair(victim, {uid, index, key, **row}, false);
+  undo_if_beyond_repair(victim, {uid, index, key, **row}, false);
   all_.world_.trace("a bit flips in entry {} of q{} on n{}", index, uid, victim.id.value);
   return true;
 }
 
-/// The other copy may drop an entry after the flip, because its checkpoint covers it. If that copy
-/// is also behind the damaged one, it can neither supply the entry nor lead a rebuild.
+/// The last sound copy may drop an entry after the flip, because its checkpoint covers it. If that
+/// copy is also behind the damaged ones, it can neither supply the entry nor lead a rebuild.
 bool Queues::Flips::is_beyond_repair(const Host& victim, const Original& entry) const {
   const replica::ClosedCopy* closed = victim.up() ? victim.repair->closed(entry.uid) : nullptr;
   if (closed == nullptr || !victim.repair->is_lost(entry.uid, entry.index)) return false;
