@@ -8,7 +8,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace warren;
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
   migration::NamedNumbers spent_ids;
-  migration::StreamMerge merge("s", "r", migration::StreamDialect::current, spent_ids);
+  migration::EchoNotes echoes;
+  migration::StreamMerge merge("s", "r", migration::StreamDialect::current, spent_ids, echoes);
   migration::StreamClient client(
       {}, "s",
       {[](const auto&, const auto&) {},

@@ -45,7 +45,7 @@ StreamLane::StreamLane(Context& context, ObjectName name, StreamProgress& progre
       dialect_(dialect_of(*context.estate, context.record.source)),
       opened_at_(context.env.steady_ms()),
       merge_(name_.name, fmt::format("{}{:x}.{:x}", kOwnPrefix, context.record.id, progress.uid),
-             dialect_, progress.spent_ids) {
+             dialect_, progress.spent_ids, progress.echoes) {
   store();
 }
 

@@ -28,6 +28,7 @@ struct StreamProgress {
   std::size_t address{0};
   NamedNumbers confirmed{};  ///< see AmqpStream
   NamedNumbers spent_ids{};  ///< see StreamMerge
+  EchoNotes echoes{};
 
   void reveal(NamedNumbers TrackedNames::*kind, std::string_view name);
 };

@@ -25,28 +25,33 @@ bool has_id(const NamedNumbers& last_ids, const std::string& reference, std::uin
 }  // namespace
 
 StreamMerge::StreamMerge(std::string stream, std::string reference, StreamDialect dialect,
-                         NamedNumbers& spent_ids)
+                         NamedNumbers& spent_ids, EchoNotes& echoes)
     : name_(std::move(stream)),
       reference_(std::move(reference)),
       second_reference_(reference_ + ".again"),
       dialect_(dialect),
-      spent_ids_(spent_ids) {}
+      spent_ids_(spent_ids),
+      early_(echoes) {}
 
 void StreamMerge::on_answer(broker::FollowAnswer answer) {
   stream_ = std::move(answer);
   request_ = {stream_.state.version};
+  early_.note_stored(stream_.state);
   if (!std::exchange(has_asked_, false) || !stream_.state.follows) return;
   outgoing_ = outgoing_of(stream_, name_, dialect_);
   stream_.outgoing.clear();
+  early_.restore(stream_.state, outgoing_);
   // Retention or a repair has removed these messages here.
   const auto [first, end] = stream_.first_outgoing();
   const std::uint64_t missing =
       outgoing_.empty() ? end - first : outgoing_.front().number - stream_.state.first_outgoing;
   if (missing != 0) add_step({FollowStep::Kind::copy, missing});
+  settle_early_echoes();
 }
 
 broker::FollowRequest StreamMerge::take_request(bool sends) {
   request_.wants_outgoing = has_asked_ = sends && outgoing_.empty();
+  early_.note_request(stream_.state);
   return std::exchange(request_, {});
 }
 

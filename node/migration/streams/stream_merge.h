@@ -15,9 +15,10 @@ namespace warren::migration {
 class StreamMerge {
  public:
   /// `reference` names the migration's publisher on the old stream. `spent_ids` outlives this
-  /// object, and has the ids that the old stream had when an echo failed to come.
+  /// object, and has the ids that the old stream had when an echo failed to come. `echoes`
+  /// outlives it too.
   StreamMerge(std::string stream, std::string reference, StreamDialect dialect,
-              NamedNumbers& spent_ids);
+              NamedNumbers& spent_ids, EchoNotes& echoes);
 
   /// Takes the answer to the last request.
   void on_answer(broker::FollowAnswer answer);
@@ -36,7 +37,7 @@ class StreamMerge {
   void add_chunk(const OldChunk& chunk);
 
   bool awaits_echo() const { return !outgoing_.empty() && is_sent(outgoing_.front()); }
-  /// Whether a successor of this object would send messages again whose echo has come.
+  /// Whether a successor without the EchoNotes would send messages again whose echo has come.
   bool has_early_echoes() const { return !early_.empty(); }
   /// The messages to send when the next request is answered. They point into this object.
   std::vector<Publication> offer() { return make_batch(false); }

@@ -118,6 +118,8 @@ void SpentIdBudget::charge(StreamProgress& stream, bool has_lane) {
   const bool is_sending = has_lane && stream.outgoing != 0;
   if (kept + stream.spent_ids.size() > kIdsMax && !is_sending) stream.spent_ids.clear();
   kept += stream.spent_ids.size();
+  if (kept + stream.echoes.range_count() > kIdsMax && !is_sending) stream.echoes.outcomes.clear();
+  kept += stream.echoes.range_count();
 }
 
 /// Streams take a quarter of the connections that the limit of a virtual host leaves.

@@ -8,7 +8,7 @@
 
 namespace warren::migration {
 
-/// One pass over all streams, in which those beyond the budget lose their spent ids.
+/// One pass over all streams, in which those beyond the budget lose their spent ids and echo notes.
 struct SpentIdBudget {
   static constexpr std::size_t kIdsMax = 20'000;
 

@@ -19,8 +19,8 @@ TEST(StreamMergeTest, AnEntryThatWasSentTwiceWithoutAnEchoIsAppendedHere) {
   answer.state.old_next = answer.next = 8;
   answer.waiting = 1;
   answer.outgoing = {{1, pack}};
-  NamedNumbers spent;
-  StreamMerge merge("s", "r", StreamDialect::current, spent);
+  StreamProgress progress;
+  StreamMerge merge("s", "r", StreamDialect::current, progress.spent_ids, progress.echoes);
   (void)merge.take_request(true);
   merge.on_answer(answer);
   merge.note_ids({{"r", 1}, {"r.again", 1}});
@@ -42,9 +42,8 @@ std::string entry_of(std::uint64_t number) {
   return std::string("\0\0\0\1", 4) + static_cast<char>('0' + number);
 }
 
-/// There is one outgoing message for each id. The old stream has the id 20 of the publisher
-/// "twice".
-StreamMerge merge_of(const Ids& published, NamedNumbers& spent, bool are_own = false) {
+/// There is one outgoing message for each id.
+broker::FollowAnswer answer_of(const Ids& published, bool are_own) {
   broker::FollowAnswer answer;
   answer.state.follows = true;
   if (are_own) answer.state.own = {{1, answer.next = 1 + published.size()}};
@@ -56,9 +55,19 @@ StreamMerge merge_of(const Ids& published, NamedNumbers& spent, bool are_own = f
     answer.outgoing.push_back(
         {number, std::string(broker::make_pack(reference, {&entry, 1}, 99)->bytes())});
   }
-  StreamMerge merge("s", "r", StreamDialect::current, spent);
+  return answer;
+}
+
+StreamMerge merge_from(const broker::FollowAnswer& answer, StreamProgress& progress) {
+  StreamMerge merge("s", "r", StreamDialect::current, progress.spent_ids, progress.echoes);
   (void)merge.take_request(true);
   merge.on_answer(answer);
+  return merge;
+}
+
+/// The old stream has the id 20 of the publisher "twice".
+StreamMerge merge_of(const Ids& published, StreamProgress& progress, bool are_own = false) {
+  StreamMerge merge = merge_from(answer_of(published, are_own), progress);
   merge.note_ids({{"twice", 20}});
   return merge;
 }
@@ -70,19 +79,19 @@ Ids ids_of(const std::vector<Publication>& publications) {
 }
 
 TEST(StreamMergeTest, AfterOneMissingEchoNoMessageWithASpentIdWaitsForAnother) {
-  NamedNumbers spent;
-  StreamMerge first = merge_of({{"twice", 6}, {"", 0}}, spent);
+  StreamProgress progress;
+  StreamMerge first = merge_of({{"twice", 6}, {"", 0}}, progress);
   EXPECT_TRUE(first.offer().empty());
   EXPECT_EQ(ids_of(first.offer_again()), (Ids{{"r.again", 1}}));
 
-  StreamMerge next = merge_of({{"twice", 7}, {"", 0}, {"twice", 8}, {"twice", 21}}, spent);
+  StreamMerge next = merge_of({{"twice", 7}, {"", 0}, {"twice", 8}, {"twice", 21}}, progress);
   EXPECT_EQ(ids_of(next.offer()), (Ids{{"r.again", 1}, {"r", 2}, {"r.again", 3}, {"twice", 21}}));
   EXPECT_EQ(next.stream().state.duplicates, 2U);
 }
 
 TEST(StreamMergeTest, ASecondAttemptNeverFollowsAnIdThatAClientMayStillUse) {
-  NamedNumbers spent{{"twice", 20}};
-  StreamMerge merge = merge_of({{"twice", 7}, {"other", 1}, {"twice", 8}}, spent);
+  StreamProgress progress{.spent_ids = {{"twice", 20}}};
+  StreamMerge merge = merge_of({{"twice", 7}, {"other", 1}, {"twice", 8}}, progress);
   EXPECT_EQ(ids_of(merge.offer()), (Ids{{"r.again", 1}, {"other", 1}}));
 }
 
@@ -92,8 +101,8 @@ class DroppedMessageTest : public ::testing::TestWithParam<bool> {};
 INSTANTIATE_TEST_SUITE_P(StreamMerge, DroppedMessageTest, ::testing::Bool());
 
 TEST_P(DroppedMessageTest, OnlyThatMessageIsSentAgainAndEachIsHereOnce) {
-  NamedNumbers spent;
-  StreamMerge merge = merge_of({{"twice", 21}, {"", 0}, {"twice", 23}}, spent, GetParam());
+  StreamProgress progress;
+  StreamMerge merge = merge_of({{"twice", 21}, {"", 0}, {"twice", 23}}, progress, GetParam());
   EXPECT_EQ(merge.offer().size(), 3U);
   merge.note_ids({{"twice", 23}, {"r", 2}});
   merge.add_chunk({1, 3, 100, entry_of(9) + entry_of(2) + entry_of(3)});
@@ -108,9 +117,73 @@ TEST_P(DroppedMessageTest, OnlyThatMessageIsSentAgainAndEachIsHereOnce) {
   EXPECT_EQ(merge.stream().state.old_next, 5U);
 }
 
+/// A lane has sent three messages and has ended. The old stream has dropped the first one.
+class InterruptedLaneTest : public ::testing::TestWithParam<bool> {
+ protected:
+  void SetUp() override { ASSERT_EQ(merge_from(unread_, progress_).offer().size(), 3U); }
+
+  StreamMerge lane_from(const broker::FollowAnswer& stored) {
+    StreamMerge merge = merge_from(stored, progress_);
+    merge.note_ids({{"twice", 23}, {"r", 2}});
+    return merge;
+  }
+
+  /// Another lane reads the chunk and gets no answer. Returns the stream with its steps.
+  broker::FollowAnswer read_and_end(broker::FollowAnswer stored, const OldChunk& chunk) {
+    StreamMerge merge = lane_from(stored);
+    merge.add_chunk(chunk);
+    (void)merge.take_request(true);
+    stored.state = merge.stream().state;
+    stored.next = merge.stream().next;
+    return stored;
+  }
+
+  StreamProgress progress_;
+  const broker::FollowAnswer unread_ =
+      answer_of({{"twice", 21}, {"", 0}, {"twice", 23}}, GetParam());
+  const OldChunk echoes_{1, 3, 100, entry_of(9) + entry_of(2) + entry_of(3)};
+  const Ids only_dropped_{{"r.again", 1}};
+};
+INSTANTIATE_TEST_SUITE_P(StreamMerge, InterruptedLaneTest, ::testing::Bool());
+
+TEST_P(InterruptedLaneTest, TheNextLaneSendsOnlyTheDroppedMessageAgain) {
+  StreamMerge merge = lane_from(read_and_end(unread_, echoes_));
+  EXPECT_EQ(ids_of(merge.offer_again()), only_dropped_);
+  merge.note_ids({{"twice", 23}, {"r", 2}, {"r.again", 1}});
+  merge.add_chunk({4, 1, 101, entry_of(1)});
+  EXPECT_EQ(merge.stream().state.first_outgoing, 4U);
+  EXPECT_EQ(merge.stream().next, 5U);
+  merge.on_answer(merge.stream());
+  EXPECT_TRUE(progress_.echoes.outcomes.empty());
+}
+
+TEST_P(InterruptedLaneTest, TheEchoesOfARequestThatIsStoredLateCount) {
+  const broker::FollowAnswer late = read_and_end(unread_, echoes_);
+  read_and_end(unread_, {1, 2, 100, entry_of(9) + entry_of(2)});
+  EXPECT_EQ(ids_of(lane_from(late).offer_again()), only_dropped_);
+}
+
+TEST_P(InterruptedLaneTest, EchoesThatNeitherStreamHasKeptDoNotCount) {
+  read_and_end(unread_, echoes_);
+  const OldChunk replaced{1, 3, 200, entry_of(7) + entry_of(8) + entry_of(9)};
+  EXPECT_EQ(lane_from(read_and_end(unread_, replaced)).offer_again().size(), 3U);
+}
+
+TEST_P(InterruptedLaneTest, ManyLostRequestsNeitherPileUpNorDisplaceTheStoredEchoes) {
+  const broker::FollowAnswer stored = read_and_end(unread_, echoes_);
+  for (OldChunk more{4, 1, 101, entry_of(9)}; more.count < 20; ++more.count) {
+    read_and_end(stored, more);
+    more.data += entry_of(9);
+  }
+  EXPECT_EQ(progress_.echoes.outcomes.size(), EchoNotes::kOutcomesMax);
+  EXPECT_EQ(ids_of(lane_from(stored).offer_again()), only_dropped_);
+  SpentIdBudget{SpentIdBudget::kIdsMax}.charge(progress_, false);
+  EXPECT_TRUE(progress_.echoes.outcomes.empty());
+}
+
 TEST(StreamMergeTest, TheIdsOfAReplacedStreamAreUsedAgain) {
-  NamedNumbers spent{{"twice", 20}};
-  StreamMerge merge = merge_of({{"twice", 7}}, spent);
+  StreamProgress progress{.spent_ids = {{"twice", 20}}};
+  StreamMerge merge = merge_of({{"twice", 7}}, progress);
   merge.note_ids({{"twice", 0}});
   EXPECT_EQ(ids_of(merge.offer()), (Ids{{"twice", 7}}));
   merge.note_ids({{"twice", 7}});
@@ -118,11 +191,11 @@ TEST(StreamMergeTest, TheIdsOfAReplacedStreamAreUsedAgain) {
 }
 
 TEST(StreamMergeTest, TheSpentIdsOfFormerPublishersDoNotPileUp) {
-  NamedNumbers spent;
-  for (int n = 0; n < 2000; ++n) spent[std::to_string(n)] = 1;
-  StreamMerge merge = merge_of({{"twice", 6}}, spent);
+  StreamProgress progress;
+  for (int n = 0; n < 2000; ++n) progress.spent_ids[std::to_string(n)] = 1;
+  StreamMerge merge = merge_of({{"twice", 6}}, progress);
   EXPECT_EQ(ids_of(merge.offer_again()), (Ids{{"r.again", 1}}));
-  EXPECT_EQ(spent, (NamedNumbers{{"twice", 20}}));
+  EXPECT_EQ(progress.spent_ids, (NamedNumbers{{"twice", 20}}));
 }
 
 TEST(SpentIdBudgetTest, BeyondTheBudgetOnlyAStreamThatIsSendingKeepsItsIds) {

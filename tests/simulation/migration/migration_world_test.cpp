@@ -277,6 +277,11 @@ TEST(MigrationSimulation, MessagesBehindOneThatTheOldStreamDropsAreNotSentAgain)
   run_seed(145'157'034, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
 }
 
+/// The same happens, and a lost answer ends the lane before the dropped message is sent again.
+TEST(MigrationSimulation, ALostAnswerDoesNotRepeatTheMessagesBehindADroppedOne) {
+  run_seed(612'590'294, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
+}
+
 /// The old broker has no stream plugin, and the node of the idle reader loses power.
 TEST(MigrationSimulation, ADeadConnectionIsNotTakenForTheEndOfAStream) {
   run_seed(5'000'103, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
