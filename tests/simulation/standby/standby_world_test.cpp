@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "tests/simulation/standby/contents_calls.h"
 #include "tests/simulation/standby/link_env.h"
@@ -26,7 +27,9 @@ class TwoSites {
   TwoSites(World& world, std::uint64_t seed)
       : TwoSites(world, seed % 4 == 2 ? 1 : 3, seed % 4 == 3 ? 1 : 3) {
     a_.offers_read_ahead = seed % 5 != 0;
-    if (has_only_short_slices(seed)) a_.short_slice_percent = b_.short_slice_percent = 100;
+    // One short slice in each round trip can carry fewer messages than the clients publish.
+    for (Site* site : {&a_, &b_})
+      if (has_only_short_slices(seed) && site->offers_read_ahead) site->short_slice_percent = 100;
   }
 
   TwoSites(World& world, int first_nodes, int second_nodes)
@@ -84,6 +87,25 @@ class TwoSites {
     replace_hosts(a_);
     promote_after_loss_of(b_);
     bring_back(b_);
+  }
+
+  /// A queue without consumers grows by 20 large messages a second, and the link carries five.
+  void run_with_overloaded_link() {
+    a_.offers_read_ahead = false;
+    a_.link_delay = b_.link_delay = 100'000;
+    pass(1'000'000);
+    follow(b_);
+    settle();
+    const std::uint64_t usual_percent = std::exchange(a_.short_slice_percent, 100);
+    ClusterNode& source = a_.nodes.front();
+    for (int second = 0; second < 5; ++second) {
+      source.run([&] { publish_bulk(source, "inert", 20); });
+      pass(1'000'000);
+    }
+    expect_switchover_refused_for_lag(b_);
+    a_.short_slice_percent = usual_percent;
+    switch_over();
+    settle();
   }
 
   struct Peaks {
@@ -234,6 +256,20 @@ class TwoSites {
       throw Violation{"one-primary", "the promotion has not found the primary: " + *refusal};
   }
 
+  void expect_switchover_refused_for_lag(Site& site) {
+    const std::uint64_t revision = site.other->role().revision;
+    const auto refusal = std::make_shared<std::string>();
+    ClusterNode& leader = *site.leader();
+    leader.link->driver().switchover({{}, false, false, leader.steady_ms() + 2000},
+                                     [refusal](const auto& outcome) {
+                                       if (!outcome) *refusal = outcome.error().text;
+                                     });
+    pass(3'000'000);
+    EXPECT_EQ(*refusal,
+              "the standby has not caught up with the primary. The roles have not changed");
+    EXPECT_EQ(site.other->role().revision, revision) << "the primary has paused its clients";
+  }
+
   /// Nodes fail and the clusters switch over while the messages of the inert queue expire.
   void activate() {
     Site& site = primary();
@@ -360,6 +396,11 @@ TEST(StandbySimulation, TheClustersFindAndFenceEachOtherAfterAllHostsAreReplaced
 /// The node returns just after the former primary has deleted its queues to copy them again.
 TEST(StandbySimulation, ALeaderThatIsCutOffDuringASwitchoverConfirmsNothing) {
   run_seed(258, [](World& world, std::uint64_t seed) { TwoSites(world, seed).run(); });
+}
+
+TEST(StandbySimulation, ASwitchoverIsRefusedWithoutAPauseWhileTheLinkIsSlowerThanTheClients) {
+  run_seeds(2, 20,
+            [](World& world, std::uint64_t) { TwoSites(world, 1, 1).run_with_overloaded_link(); });
 }
 
 TEST(StandbySimulation, AStandbyKeepsUpWithAGrowingBacklogAcrossALongRoundTrip) {
