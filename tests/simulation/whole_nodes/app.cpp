@@ -166,7 +166,10 @@ Result<void> App::bring_up() {
   if (result) result = journal_->sweep_retired();
   if (!result) return result;
   machine_.disc.floors_loaded();
-  machine_.disc.begin_serving(std::bind_front(&ProcessLoop::defer, &loop_));
+  // The disc outlives the process, and may finish a read after its end.
+  machine_.disc.begin_serving([this, life = loop_.life()](std::function<void()> work) {
+    if (!life.expired()) loop_.defer(std::move(work));
+  });
   loop_.every(500, [this] { tick(); });
   loop_.every(200, [this] {
     if (client_ && !machine_.site.is_idle) client_->publish();
