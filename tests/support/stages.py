@@ -18,12 +18,13 @@ WORLDS = (("--all", 0, 10), ("--all", 1, 10), ("--store disc", 0, 1),
           ("--amqp10 --holds", 0, 1), ("--mixed-queues --message-groups", 0, 2),
           ("--planned-stops --message-groups", 0, 1))
 SHARE_S = 30
-# The test programs that take their first seed from WARREN_SEED, and their random tests.
-SEEDED = {"standby_simulation_test": "*", "migration_simulation_test": "*", "shared_copies_test": "*Seeded*",
+# The test programs that take their first seed from WARREN_SEED, and their random tests. The first one takes
+# longer than all other jobs together, so the stage begins with it.
+SEEDED = {"node_simulation_test": "*",
+          "standby_simulation_test": "*", "migration_simulation_test": "*", "shared_copies_test": "*Seeded*",
           "cluster_metadata_test": "*.random_*", "cluster_membership_test": "ForcedStartTest.*",
           "app_test": "RecoveryTest.RandomCrashes*", "broker_queue_test": "*AgreesWithTheDumbOne*",
-          "broker_group_test": "GroupModel/*/0", "bit_flips_test": "BitFlipRuns.NoMessageIsLost*",
-          "node_simulation_test": "*"}
+          "broker_group_test": "GroupModel/*/0", "bit_flips_test": "BitFlipRuns.NoMessageIsLost*"}
 # These cluster tests take every protocol through failovers, and judge neither time nor memory.
 FAILOVERS = ("kill_9_of_(each_node|all_at_once|a_ram_node)|links_on_surviving_nodes|drill_with_mqtt_clients|"
              "a_session_is_resumed_after_the_death|receipted_messages_survive|has_entries_ids_and_offsets|"
@@ -91,15 +92,15 @@ def fuzz(_build):
 def seeds(build):
     first = max(1, int(os.environ.get("WARREN_SEED") or random.randrange(10**6, 10**9)) // 6) * 6
     print(f"   WARREN_SEED={first} repeats these seeds", flush=True)
+    for program, tests in SEEDED.items():
+        yield Job(f"seeds/{program}", [build / "bin" / program, f"--gtest_filter={tests}"],
+                  {"WARREN_SEED": str(first), "WARREN_SEED_COUNT": "60", "WARREN_RUNS": "100"})
     for arguments, distance, shares in WORLDS:
         words = [*arguments.split(), "--seed", str(first + distance)]
         limits = ["--count", "1000000", "--seconds", str(shares * SHARE_S)]
         yield Job("seeds/" + "_".join(word.lstrip("-") for word in words),
                   [build / "bin/warren-simulate", *words, *limits])
     yield Job("seeds/crowd", [build / "bin/warren-simulate-crowd", "--queues", "3000", "--seed", str(first)])
-    for program, tests in SEEDED.items():
-        yield Job(f"seeds/{program}", [build / "bin" / program, f"--gtest_filter={tests}"],
-                  {"WARREN_SEED": str(first), "WARREN_SEED_COUNT": "60", "WARREN_RUNS": "100"})
 
 
 def on_clusters(stage):
