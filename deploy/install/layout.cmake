@@ -103,7 +103,7 @@ file(INSTALL DESTINATION ${prefix}/${DOCDIR} TYPE DIRECTORY FILES ${WARREN_SOURC
      FILES_MATCHING PATTERN "*.md" PATTERN "*.png" PATTERN "*.json")
 # The manual and the README link to these pages.
 foreach(page CONTRIBUTING.md deploy/kubernetes/from-bitnami.md node/broker/README.md node/broker/fairness/README.md
-             node/control/control-methods.md storage/disc/bodies/README.md tests/README.md tests/bench/results.md)
+             node/control/control-methods.md storage/disc/bodies/README.md tests/README.md)
   get_filename_component(folder ${prefix}/${DOCDIR}/${page} DIRECTORY)
   file(INSTALL DESTINATION ${folder} TYPE FILE FILES ${WARREN_SOURCE}/${page})
 endforeach()

@@ -1,5 +1,5 @@
 // The traffic of large clusters. The shipped replica runs on every node with the metadata's
-// group, whose members the shipped rules choose. Its figures are in tests/bench/results.md.
+// group, whose members the shipped rules choose.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
