@@ -1,6 +1,7 @@
 # How far each room is optimised, and which precompiled headers it uses. Included after all rooms have been defined.
 
 option(WARREN_QUICK_BUILD "Optimise only the code that messages pass through, as deploy/up and tests/run do" OFF)
+option(WARREN_OPTIMISE_NODE "Optimise the rooms of node/ in a quick build; OFF shortens the rebuild after an edit" ON)
 
 # Messages do not pass through these rooms, so a quick build does not optimise them.
 set(administrative_rooms
@@ -17,12 +18,16 @@ set(innermost_rooms "^warren_(base|message|raft|replica|storage.*)$")
 get_property(all_rooms GLOBAL PROPERTY WARREN_ROOMS)
 set(optimised_rooms)
 foreach(room ${all_rooms} warren_calls)
+  get_target_property(folder ${room} SOURCE_DIR)
+  file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${folder})
   if(WARREN_QUICK_BUILD AND WARREN_SANITIZE)
     if(room MATCHES "${innermost_rooms}")
       target_compile_options(${room} PRIVATE -O1)
       list(APPEND optimised_rooms ${room})
     endif()
   elseif(WARREN_QUICK_BUILD AND room MATCHES "${administrative_rooms}")
+    target_compile_options(${room} PRIVATE -O0)
+  elseif(WARREN_QUICK_BUILD AND NOT WARREN_OPTIMISE_NODE AND folder MATCHES "^node/")
     target_compile_options(${room} PRIVATE -O0)
   else()
     list(APPEND optimised_rooms ${room})
