@@ -21,10 +21,8 @@ def on_config(config: dict[str, Any]) -> None:
 
 
 def on_files(files: Any, **_: object) -> None:
-    """Leaves out symbolic links, from whose folder the links of their pages lead nowhere."""
-    for page in list(files.documentation_pages()):
-        if pathlib.Path(page.abs_src_path).is_symlink():
-            files.remove(page)
+    """Leaves out the second copy of the settings, so that a search finds each of them once."""
+    files.remove(files.get_file_from_path("configuration.md"))
 
 
 def on_page_markdown(markdown: str, **_: object) -> str:
