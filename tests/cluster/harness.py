@@ -55,7 +55,7 @@ class Skip(Exception):
 
 class Test:
     second = ()  # the hosts of a second site
-    on_disc = steady = outage_wait = False
+    on_disc = steady = False
     io_threads = ""
 
     def __init__(self, function, name, args, settings):
@@ -69,7 +69,7 @@ class Test:
 
 def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cookie=None, disc_mb=0,
          env=None, long=False, alone=False, weight=1, oracle=True, waits="", table=None, second_site=0,
-         stage="", on_disc=False, steady=True, outage_wait=False):
+         stage="", on_disc=False, steady=True):
     """Registers a test and says what it needs.
 
     count, names  hosts (n1, n2, ... without names)
@@ -82,7 +82,6 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     on_disc       its files are on a real file system, also where those of other tests are in memory
     steady        a short stall must not move leaders or drop nodes from listings; a kill is noticed as usual.
                   A test of failure detection says False, and gets the shipped timers and spare processor time
-    outage_wait   requests wait for an outage to pass, as shipped; otherwise they fail at once
     alone, weight it measures time and runs by itself, with the shipped timers; its seconds, roughly
     oracle        False when RabbitMQ 3.10 cannot or does not do this
     waits         what is missing for it to pass; such a test runs only with --pending
@@ -92,7 +91,7 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
                 "start": start, "ram": tuple(ram), "conf": conf, "cookie": cookie, "disc_mb": disc_mb,
                 "env": env, "long": long, "alone": alone, "weight": weight, "oracle": oracle,
                 "waits": waits, "second": tuple(sites.second_names(second_site)), "stage": stage,
-                "on_disc": on_disc, "steady": steady and not alone, "outage_wait": outage_wait}
+                "on_disc": on_disc, "steady": steady and not alone}
 
     def register(function):
         assert not isinstance(long, set) or long < set(table), f"{function.__name__}: wrong entries in `long`"
@@ -213,8 +212,6 @@ class Bed:
             return
         own, other_release = (host.etc / "rabbitmq.conf").read_text(), str(host.bin) != str(self.bin)
         text = timers.steady_conf(own, other_release) if self.test.steady else ""
-        if not (self.test.outage_wait or other_release or "outage_wait" in own):
-            text += timers.NO_OUTAGE_WAIT
         threads = os.environ.get("WARREN_TEST_IO_THREADS", self.test.io_threads)
         if threads and not other_release and "io_threads" not in own:
             text += f"warren.io_threads = {threads}\n"

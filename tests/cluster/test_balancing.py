@@ -7,6 +7,7 @@ import os
 from harness import case, check, eq, shows, until
 from test_http import ask, by_name, get
 from test_standby import caught_up, follow
+from timers import LATE_BALANCING
 from traffic import PERSISTENT, Publisher, drained, nothing_lost
 
 MIB = 1 << 20
@@ -201,7 +202,7 @@ def test_a_node_is_emptied_under_load_and_then_leaves_without_a_loss(bed):
     nothing_lost(publishers, drained(bed, "n1"))
 
 
-@case(4, conf="warren.rebalance_after = infinity\n", weight=10, **OWN_DISCS)
+@case(4, conf=LATE_BALANCING, weight=10, **OWN_DISCS)
 def test_empty_node_waits_through_a_change_of_the_metadata_leader_until_it_is_cancelled(bed):
     """The queues are too many to have moved before the pause begins."""
     channel = bed.channel("n4")

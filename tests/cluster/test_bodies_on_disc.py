@@ -7,13 +7,14 @@ import pika
 
 from harness import case, check, eq, shows, until
 from store_files import flip_bit, store_of
+from timers import LATE_BALANCING
 from traffic import PERSISTENT
 
 ALL = ("n1", "n2", "n3")
 QUEUES = {f"{kind}{number}": {"x-queue-type": kind} for kind in ("classic", "quorum") for number in range(4)}
 BODIES = [random.Random(number).randbytes(100_000).hex() for number in range(5)]
 BYTES = sum(map(len, BODIES))
-CONF = "warren.rebalance_after = infinity\nqueue_leader_locator = client-local\n"
+CONF = LATE_BALANCING + "queue_leader_locator = client-local\n"
 
 
 def fan_out(bed):

@@ -5,12 +5,13 @@ import os
 import re
 
 from harness import case, check, eq
+from timers import LATE_BALANCING
 from traffic import PERSISTENT
 
 ALL = ("n1", "n2", "n3")
 COUNT, SIZE = 200, 20_000
 BY_PURPOSE = re.compile(r'^warren_link_payload_bytes_total{purpose="(\w+)"} (\S+)', re.M)
-CONF = "warren.rebalance_after = infinity\nqueue_leader_locator = client-local\n"
+CONF = LATE_BALANCING + "queue_leader_locator = client-local\n"
 
 
 def sent(bed, names=ALL):

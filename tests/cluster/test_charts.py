@@ -5,12 +5,13 @@ import datetime
 from harness import case, check, eq, until
 from test_clients import ONE_COPY
 from test_http import PLUGIN, ask, get
+from timers import LATE_BALANCING
 from traffic import PERSISTENT
 
 RANGE = "?lengths_age=300&lengths_incr=5&msg_rates_age=300&msg_rates_incr=5"
 # RabbitMQ shows 0 for a figure that it does not know.
 OURS = {"oracle": False, "env": PLUGIN, "weight": 20,
-        "conf": "collect_statistics_interval = 1000\nwarren.rebalance_after = infinity\n"}
+        "conf": "collect_statistics_interval = 1000\n" + LATE_BALANCING}
 
 
 def samples(holder, name="messages_ready"):

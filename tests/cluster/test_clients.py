@@ -8,6 +8,7 @@ import time
 
 import pika
 from harness import case, check, closes, eq, shows, until
+from timers import SHORT_OUTAGE_WAIT
 from traffic import PERSISTENT
 
 ALL = ("n1", "n2", "n3")
@@ -255,7 +256,7 @@ def test_CLU_19_exclusive_is_exclusive_everywhere(bed):
     until(free, "the name is free on n2")
 
 
-@case(weight=6, oracle=False, steady=False)
+@case(weight=6, oracle=False, steady=False, conf=SHORT_OUTAGE_WAIT)
 def test_CLU_19_queues_of_a_node_that_hangs_are_refused(bed):
     """Its clients may still use them: nobody gets a new one of the same name."""
     bed.channel("n3").queue_declare("passing")
@@ -318,7 +319,7 @@ def test_ACC_14_limits_hold_for_the_cluster(bed):
     until(lambda: not refused(), "and that it is closed")
 
 
-@case(4, names=("n1", "n2", "n3", "n4"), weight=8, oracle=False)
+@case(4, names=("n1", "n2", "n3", "n4"), weight=8, oracle=False, conf=SHORT_OUTAGE_WAIT)
 def test_CLU_19_a_node_that_waits_for_the_others_is_down(bed):
     """Its process runs, but knows no queues before a majority is back: who asked it waited for ever."""
     bed.channel("n4").queue_declare("passing")
@@ -356,7 +357,7 @@ def test_CLU_19_a_frozen_node_keeps_its_clients_queues(bed):
         until(lambda q=queue: owner.basic_get(q, auto_ack=True)[2] == b"still here", f"{queue} works")
 
 
-@case(weight=6, oracle=False)
+@case(weight=6, oracle=False, conf=SHORT_OUTAGE_WAIT)
 def test_CLU_19_queue_whose_node_is_down(bed):
     """Its only copy is on a dead node: listed as down, 541 with the node's name; never a false confirm."""
     queue_at(bed, "n3", "away", arguments=ONE_COPY).basic_publish("", "away", "kept", PERSISTENT)
@@ -472,7 +473,7 @@ def test_CLU_06_clients_of_a_ram_node(bed):
 # -- minorities ------------------------------------------------------------------------------------
 
 
-@case(weight=20, oracle=False, conf="metadata_store.khepri.default_timeout = 6000\n",
+@case(weight=20, oracle=False, conf="metadata_store.khepri.default_timeout = 6000\n" + SHORT_OUTAGE_WAIT,
       steady=False)  # 30 s by itself
 def test_CLU_15_changes_need_a_majority(bed):
     """Two of three down: a declare fails in time with a text that names who is missing; reads go on."""

@@ -14,13 +14,14 @@ from test_charts import RANGE, samples
 from test_faults import ALL
 from test_http import get
 from test_mqtt_failover import Device
+from timers import LATE_BALANCING
 from traffic import PERSISTENT
 from wall_clock import shift_clock
 
 HOURS = 5 * 3600
 JUMPS = (HOURS, 0, -HOURS, 0)
 NODES = {"start": False, "oracle": False, "weight": 12,
-         "conf": "collect_statistics_interval = 1000\nwarren.rebalance_after = infinity\n"}
+         "conf": "collect_statistics_interval = 1000\n" + LATE_BALANCING}
 
 
 def start_cluster(bed, **shifts):

@@ -8,6 +8,7 @@ import time
 
 import pika
 from harness import case, check, eq, shows, until
+from timers import SHORT_DEMOTION
 from traffic import PERSISTENT
 
 KINDS = {"classic": {}, "quorum": {"x-queue-type": "quorum"}, "stream": {"x-queue-type": "stream"}}
@@ -161,7 +162,7 @@ def begin_to_replace_n3(bed, queue):
           "n3 has its votes", 60)
 
 
-@case(weight=40, oracle=False, conf="warren.demotion_period = 0\n", steady=False)
+@case(weight=40, oracle=False, conf=SHORT_DEMOTION, steady=False)
 def test_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
     begin_to_replace_n3(bed, "quorum")
     bed.ctl("n2", "stop_app")
@@ -175,7 +176,7 @@ def test_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
 
 
 @case(weight=25, oracle=False, table={kind: kind for kind in ("classic", "stream")},
-      conf="warren.demotion_period = 0\n", steady=False)
+      conf=SHORT_DEMOTION, steady=False)
 def test_the_survivor_finishes_the_new_copy(bed, queue):
     begin_to_replace_n3(bed, queue)
     bed["n1"].kill()

@@ -9,6 +9,7 @@ import time
 from harness import case, check, closes, eq, shows, until
 from test_faults import Load, one_fault
 from test_lost_entries import said_by
+from timers import LATE_BALANCING, SHORT_OUTAGE_WAIT
 from traffic import PERSISTENT, Consumer, Publisher
 
 ALL = ("n1", "n2", "n3")
@@ -301,7 +302,7 @@ def import_queues(bed, count):
     await_rest()  # A copy that is late counts as a recovery only once its leader's timer is due.
 
 
-@case(weight=10, oracle=False, conf="warren.rebalance_after = infinity\n")
+@case(weight=10, oracle=False, conf=LATE_BALANCING)
 def test_rebalance_and_drain_move_more_leaders_than_fit_into_their_windows(bed):
     import_queues(bed, 900)
 
@@ -381,7 +382,7 @@ def test_CLU_07_no_durable_queue_in_a_ram_nodes_memory(bed, arguments):
     eq(bed.drain("n2", "q"), [str(i) for i in range(10)])
 
 
-@case(weight=15, oracle=False)
+@case(weight=15, oracle=False, conf=SHORT_OUTAGE_WAIT)
 def test_D7_a_queue_without_a_majority_is_explained_and_can_be_deleted(bed):
     """The metadata have their majority, the queue has not: who declared it is not to blame."""
     two = {**QUORUM, "x-quorum-initial-group-size": 2}

@@ -5,6 +5,7 @@ import json
 
 from harness import case, check, eq, until
 from store_files import rewrite_row, store_of
+from timers import LATE_BALANCING
 from traffic import PERSISTENT
 
 KINDS = {"classic": {}, "quorum": {"x-queue-type": "quorum"}, "stream": {"x-queue-type": "stream"}}
@@ -46,7 +47,7 @@ def test_sound_copies_agree_also_after_a_restart(bed):
     all_agree(bed)
 
 
-@case(weight=20, oracle=False, conf="warren.copy_compare_interval = 200\nwarren.rebalance_after = infinity\n",
+@case(weight=20, oracle=False, conf="warren.copy_compare_interval = 200\n" + LATE_BALANCING,
       env={"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_prometheus"})
 def test_a_copy_with_another_stored_state_is_logged_counted_and_rebuilt(bed):
     channel = bed.channel("n1")

@@ -6,11 +6,12 @@ import urllib.request
 from harness import case, check, eq, shows, until
 from test_clients import ONE_COPY
 from test_http import ask, by_name, get, queue_at
+from timers import LATE_BALANCING
 from traffic import PERSISTENT
 
 OURS = {"oracle": False, "weight": 15,
         "env": {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_management,rabbitmq_prometheus"},
-        "conf": "collect_statistics_interval = 1000\nwarren.rebalance_after = infinity\n"}
+        "conf": "collect_statistics_interval = 1000\n" + LATE_BALANCING}
 TYPES = ("classic", "quorum", "stream")
 QUORUM = {"x-queue-type": "quorum"}
 

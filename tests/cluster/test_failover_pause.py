@@ -2,6 +2,7 @@
 
 from harness import case, check, eq, until
 from test_copies import STRIKES, leader
+from timers import LATE_BALANCING
 from traffic import Publisher, drained, nothing_lost
 
 KINDS = ("classic", "quorum")
@@ -9,7 +10,7 @@ KINDS = ("classic", "quorum")
 LONGEST_PAUSE_S = {"dies": 3, "hangs": 6}
 
 
-@case(alone=True, oracle=False, weight=4, conf="warren.rebalance_after = infinity\n",
+@case(alone=True, oracle=False, weight=4, conf=LATE_BALANCING,
       table={fault: fault for fault in LONGEST_PAUSE_S})
 def test_confirms_resume_within_seconds_when_the_leader(bed, fault):
     for kind in KINDS:

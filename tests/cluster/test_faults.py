@@ -12,6 +12,7 @@ import time
 
 import pika
 from harness import case, check, closes, eq, until
+from timers import SHORT_OUTAGE_WAIT
 from traffic import PERSISTENT, Consumer, Publisher, drained, missing, nothing_lost
 
 ALL = ("n1", "n2", "n3")
@@ -299,7 +300,7 @@ def test_C3_consumers_see_everything_once_more_or_once(bed):
         consumer.finish()
 
 
-@case(weight=8, oracle=False, steady=False)
+@case(weight=8, oracle=False, steady=False, conf=SHORT_OUTAGE_WAIT)
 def test_CLU_16_a_node_that_is_cut_off_confirms_nothing_for_a_queue_it_does_not_know(bed):
     channel, transaction = bed.channel("n3", confirm=True), bed.channel("n3")
     transaction.tx_select()
@@ -313,7 +314,7 @@ def test_CLU_16_a_node_that_is_cut_off_confirms_nothing_for_a_queue_it_does_not_
             channel.basic_publish(exchange, "new", "for nobody", matches)
             check(False, f"the message to '{exchange}' is confirmed, and in no queue")
     transaction.basic_publish("", "new", "for nobody", PERSISTENT)
-    with closes(541, "partial tx completion"):
+    with closes(541, "may lack the latest bindings"):
         transaction.tx_commit()
     bed.heal()
     until(lambda: channel.basic_publish("", "new", "kept", PERSISTENT) is None, "a confirm", pause=0.005)

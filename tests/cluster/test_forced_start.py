@@ -6,12 +6,13 @@ import shlex
 import shutil
 
 from harness import case, check, eq, incidents, shows, until
+from timers import LATE_BALANCING
 from traffic import PERSISTENT
 
 ALL = ("n1", "n2", "n3")
 FIVE = ALL + ("n4", "n5")
 QUORUM = {"x-queue-type": "quorum"}
-SHORT = "warren.force_boot_wait = 1000\nwarren.rebalance_after = infinity\n"
+SHORT = "warren.force_boot_wait = 1000\n" + LATE_BALANCING
 LONG = "warren.force_boot_wait = 600000\n"
 
 

@@ -12,6 +12,7 @@ from test_amqp10_failover import amqp10
 from test_copies import ALL, QUORUM, leader
 from test_mqtt_failover import PUBLISH, Device
 from test_stomp_failover import stomp
+from timers import SHORT_OUTAGE_WAIT
 from traffic import PERSISTENT, Consumer
 
 PLUGINS = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_mqtt,rabbitmq_stomp"}
@@ -158,7 +159,7 @@ def test_an_auto_ack_consumer_misses_nothing_in_a_cut_beyond_the_grace(bed):
     await_empty_queues(bed, "n1")
 
 
-@case(oracle=False, weight=12, table=SILENCES, steady=False)
+@case(oracle=False, weight=12, table=SILENCES, steady=False, conf=SHORT_OUTAGE_WAIT)
 def test_consumers_keep_their_jobs_places_and_queues_while_their_node(bed, silence):
     """The workers are on n3, which leads one queue of each kind. n1 leads the others."""
     kinds = {"quorum": {"durable": True, "arguments": QUORUM},
@@ -208,8 +209,7 @@ def test_consumers_keep_their_jobs_places_and_queues_while_their_node(bed, silen
         waiting.expect([])
 
 
-@case(oracle=False, weight=10, conf=f"net_ticktime = {SILENCE_S}\n", table=SILENCES, steady=False,
-      outage_wait=True)
+@case(oracle=False, weight=10, conf=f"net_ticktime = {SILENCE_S}\n", table=SILENCES, steady=False)
 def test_non_durable_queues_end_after_net_ticktime_when_their_node(bed, silence):
     """Their consumers are told, and no old message appears in a new queue of the same name."""
     queues, workers = {"plain": {}, "exclusive": {"exclusive": True}}, []

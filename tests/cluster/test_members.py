@@ -11,6 +11,7 @@ from test_copies import ALL, QUORUM, fill, leader, members, until_copies
 from test_durable import copies, may_stop
 from test_http import PLUGIN, get
 from test_links import rss_mb
+from timers import SHORT_OUTAGE_WAIT
 from traffic import PERSISTENT, cut_socket
 
 
@@ -208,7 +209,7 @@ def test_a_backlog_waits_on_the_disc(bed):
     check(grown < 350, f"the node grew by {grown} MB")
 
 
-@case(weight=15, oracle=False, env=PLUGIN)
+@case(weight=15, oracle=False, env=PLUGIN, conf=SHORT_OUTAGE_WAIT)
 def test_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
     """The queue's state says so. All goes on with the next node."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)

@@ -8,6 +8,7 @@ from harness import case, closes, eq, shows, until
 from test_amqp10_failover import amqp10, durable, message
 from test_mqtt_failover import PLUGIN, Device, text
 from test_stomp_failover import stomp
+from timers import SHORT_OUTAGE_WAIT
 from traffic import PERSISTENT
 
 
@@ -20,7 +21,7 @@ def outage_metric(bed, name):
                 if line.startswith(f"warren_outage_{name} "))
 
 
-@case(oracle=False, weight=20, steady=False)
+@case(oracle=False, weight=20, steady=False, conf=SHORT_OUTAGE_WAIT)
 def test_publishers_and_subscribers_of_each_protocol_outlast_a_lost_majority(bed):
     enable_plugins(bed)
     for queue in ("amqp091", "amqp10", "stomp"):
@@ -120,7 +121,7 @@ def test_a_commit_that_loses_a_required_disc_closes_the_connection(bed):
         channel.tx_commit()
 
 
-@case(oracle=False, weight=15, env=PLUGIN, steady=False)
+@case(oracle=False, weight=15, env=PLUGIN, steady=False, conf=SHORT_OUTAGE_WAIT)
 def test_an_mqtt_subscription_that_an_outage_prevents_closes_the_connection(bed):
     device = Device(bed, "n1", "worker", clean=True)
     bed.cut("n1")

@@ -6,7 +6,7 @@ import struct
 from proton import Endpoint
 from proton.utils import BlockingConnection
 
-from harness import case, closes, eq, shows, until
+from harness import case, closes, eq, shows, until, within
 from large_bodies import amqp10_wire, connect, mqtt_wire
 from test_amqp10_failover import amqp10
 from test_outage import enable_plugins, outage_metric
@@ -193,6 +193,13 @@ def test_the_latest_offset_of_each_reference_waits_for_its_stream(bed):
     query("passed", "away")
     eq(answer(), (1, 900), "a possible repetition does not lower an offset")
     until(lambda: outage_metric(bed, "waiting_requests") == 0, "no request waits")
+
+
+@case(2, oracle=False, weight=9, steady=False, conf="warren.outage_wait = 0\n")
+def test_a_request_fails_in_an_outage_if_the_wait_is_switched_off(bed):
+    bed.power_off("n2")
+    with within(45, "the refusal"), closes(541, "no answer from rabbit@n2"):  # The shipped wait takes 60 s.
+        bed.channel("n1").exchange_declare("new")
 
 
 @case(2, oracle=False, weight=8, steady=False, conf="warren.outage_wait = 1000\n")

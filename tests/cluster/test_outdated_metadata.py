@@ -11,6 +11,7 @@ from test_mqtt_routing import connect
 from test_slow_discs import slow_down
 from test_stomp_failover import stomp
 from test_stream_protocol_nodes import PUBLISH_ERROR, connect as connect_stream, message, sized
+from timers import SHORT_OUTAGE_WAIT
 from traffic import PERSISTENT
 
 PLUGINS = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_mqtt,rabbitmq_stomp,rabbitmq_management,rabbitmq_stream"}
@@ -25,7 +26,7 @@ def declare_queues(bed):
     return channel
 
 
-@case(start=False, weight=15, oracle=False, steady=False)
+@case(start=False, weight=15, oracle=False, steady=False, conf=SHORT_OUTAGE_WAIT)
 def test_a_node_with_a_hung_disc_refuses_durable_messages_and_logins(bed):
     for host in bed:
         host.start(env={**bed.slow_disc(), **PLUGINS})
@@ -52,7 +53,7 @@ def test_a_node_with_a_hung_disc_refuses_durable_messages_and_logins(bed):
         confirming.basic_publish("amq.topic", "key", "m", PERSISTENT, mandatory=True)
         check(False, "the message is confirmed")
     transaction.basic_publish("amq.topic", "key", "m", PERSISTENT)
-    with closes(541, "partial tx completion"):
+    with closes(541, "may lack the latest bindings"):
         transaction.tx_commit()
     check(by_mqtt.publish("key") >= 128, "the MQTT message is acknowledged")
     check(by_amqp10.publish(link, durable(b"m")).kind != "accepted", "the AMQP 1.0 message is accepted")

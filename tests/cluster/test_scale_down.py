@@ -7,6 +7,7 @@ from harness import case, eq, shows, until
 from test_copies import QUORUM, fill, leader, members, until_copies
 from test_durable import ALL, copies, may_stop
 from test_lag import BACKLOG, QUEUES, SLOW, UPGRADE, fails, leave_behind, publish_backlog
+from timers import SHORT_DEMOTION
 
 ONE_COPY = {**QUORUM, "x-quorum-initial-group-size": 1}
 
@@ -116,7 +117,7 @@ def test_drain_says_what_the_node_still_leads(bed):
     eq(len(bed.drain("n2", "q")), BACKLOG)
 
 
-@case(weight=25, oracle=False, conf="warren.demotion_period = 0\n", steady=False)
+@case(weight=25, oracle=False, conf=SHORT_DEMOTION, steady=False)
 def test_transfer_leadership_says_whether_the_leader_moved(bed):
     leave_behind(bed, "n3", ALL)
     bed.ctl("n2", "transfer_leadership", "q", bed["n3"].node, "-t", "2", code=69, **QUEUES)
@@ -124,14 +125,14 @@ def test_transfer_leadership_says_whether_the_leader_moved(bed):
     bed.rate(0)
     bed.ctl("n2", "sync_queue", "q")
     bed.ctl("n3", "check_if_new_quorum_queue_replicas_have_finished_initial_sync", **QUEUES)
-    bed.ctl("n2", "transfer_leadership", "q", bed["n3"].node, **QUEUES)
+    until(lambda: bed.ctl("n2", "transfer_leadership", "q", bed["n3"].node, **QUEUES), "n3 may lead again")
     eq(leader(bed, "n2"), "n3")
     bed.ctl("n1", "drain", **UPGRADE)
     shows(bed.ctl("n2", "transfer_leadership", "q", bed["n1"].node, code=69, **QUEUES).text, "in maintenance")
 
 
 @case(weight=6, oracle=False,
-      conf="warren.suspect_min = 20000\nwarren.suspect_max = 20000\nwarren.demotion_period = 0\n")
+      conf="warren.suspect_min = 20000\nwarren.suspect_max = 20000\n")
 def test_transfer_leadership_outlasts_a_short_stall_of_its_target(bed):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments=QUORUM)

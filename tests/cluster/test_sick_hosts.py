@@ -86,7 +86,7 @@ def test_leaders_avoid_a_link_that_drops_large_packets_and_the_doctor_finds_it(b
 
 
 @case(weight=20, oracle=False, conf="warren.demotion_period = 0\n", steady=False)
-def test_drain_moves_the_leaders_off_a_starved_host(bed):
+def test_without_demotion_drain_moves_the_leaders_off_a_starved_host(bed):
     publisher = load_on_n3(bed)
     with limping.starved(bed["n3"]):
         time.sleep(5)  # A backlog builds up, behind which a transfer times out.

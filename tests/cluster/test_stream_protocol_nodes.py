@@ -6,6 +6,7 @@ import sys
 import time
 
 from harness import case, check, eq, until
+from timers import SHORT_OUTAGE_WAIT
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "conformance"))
 import amqp10_wire  # noqa: E402
@@ -58,7 +59,7 @@ def test_metadata_names_the_nodes_that_serve_and_lists_cover_all_nodes(bed):
     until(lambda: places() == [("n2", 5552)], "a dead node is left out", 60)
 
 
-@case(oracle=False, weight=8, env=PLUGIN)
+@case(oracle=False, weight=8, env=PLUGIN, conf=SHORT_OUTAGE_WAIT)
 def test_ids_that_a_query_has_shown_as_free_are_not_taken_by_a_forsaken_connection(bed):
     old, new = connect(bed, "n2"), connect(bed, "n1")
     eq([new.create("s"), old.declare(0, "s", "named"), old.declare(1, "s")], [1, 1, 1])
@@ -100,7 +101,7 @@ def test_frames_that_waited_for_a_quota_or_a_hold_do_not_pass_a_fence(bed):
         eq(new.query(QUERY_SEQUENCE, "named", limit), (1, 1))
 
 
-@case(oracle=False, weight=8, env=PLUGIN)
+@case(oracle=False, weight=8, env=PLUGIN, conf=SHORT_OUTAGE_WAIT)
 def test_a_named_publishers_messages_wait_while_the_stream_refuses_them(bed):
     client = connect(bed, "n2")
     eq([client.create("s"), client.declare(0, "s", "named"), client.declare(1, "s")], [1, 1, 1])

@@ -5,6 +5,7 @@ import struct
 import zlib
 
 from harness import case, check, eq, sites, until
+from timers import SHORT_OUTAGE_WAIT
 
 PLUGIN = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_stream"}
 CONFIRM, DELIVER, TUNE, CONSUMER_UPDATE, ANSWER = 3, 8, 20, 26, 0x8000
@@ -157,7 +158,7 @@ def test_clients_go_on_after_the_death_of_the_leader(bed):
     eq(read_with_amqp(bed, "n1", 210), [("", "events", number) for number in range(210)])
 
 
-@case(2, oracle=False, weight=5, env=PLUGIN)
+@case(2, oracle=False, weight=5, env=PLUGIN, conf=SHORT_OUTAGE_WAIT)
 def test_offsets_for_an_unavailable_stream_are_reported_once(bed):
     Client(bed, "n1").call(13, text("events") + table({"queue-leader-locator": "client-local",
                                                        "initial-cluster-size": "1"}))
@@ -169,7 +170,7 @@ def test_offsets_for_an_unavailable_stream_are_reported_once(bed):
         client.send(10, text("reader") + text("events") + struct.pack(">Q", offset))
     client.send(11, bytes(4) + text("reader") + text("events"))
     client.expect(11 | ANSWER)  # The query ends after both offsets.
-    line = "no offset was stored for stream 'events': the stream is unavailable"
+    line = "no offset was stored for stream 'events': the stream has no leader"
     until(lambda: line in bed["n2"].tail(200000), "the warning", 60)
     eq(bed["n2"].tail(200000).count(line), 1)
 

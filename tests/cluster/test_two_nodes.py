@@ -6,6 +6,7 @@ import time
 
 import pika
 from harness import case, check, closes, eq, shows, until, within
+from timers import SHORT_OUTAGE_WAIT
 from traffic import PERSISTENT
 
 QUORUM = {"x-queue-type": "quorum"}
@@ -216,7 +217,7 @@ def test_new_queues_of_the_last_node_go_on_with_the_first_that_is_back(bed):
         eq(bed.drain("n2", queue), [queue])
 
 
-@case(2, weight=15, oracle=False)
+@case(2, weight=15, oracle=False, conf=SHORT_OUTAGE_WAIT)
 def test_after_a_crash_one_command_lets_the_other_go_on(bed):
     """It serves what needs no change, says at once what is missing, goes on without a restart."""
     theirs = bed.channel("n2", confirm=True)
@@ -245,7 +246,7 @@ def test_after_a_crash_one_command_lets_the_other_go_on(bed):
     eq((bed.drain("n1", "theirs"), bed.drain("n2", "copied")), (["kept"], ["alone"]))
 
 
-@case(2, weight=15, oracle=False)
+@case(2, weight=15, oracle=False, conf=SHORT_OUTAGE_WAIT)
 def test_queues_of_the_lost_one_are_listed_until_they_are_recovered(bed):
     """Classic queues have one vote, on the lost node: commands say that they are down, and what to do."""
     channel = bed.channel("n1", confirm=True)
@@ -270,7 +271,7 @@ def test_queues_of_the_lost_one_are_listed_until_they_are_recovered(bed):
     eq(bed.drain("n2", "q"), ["kept"])
 
 
-@case(2, weight=15, oracle=False, steady=False)
+@case(2, weight=15, oracle=False, steady=False, conf=SHORT_OUTAGE_WAIT)
 def test_cut_off_from_each_other_only_who_is_told_goes_on(bed):
     """The other half waits and follows when the network heals, without a restart."""
     until(lambda: voters(bed, "n1") == BOTH, "both vote")

@@ -72,8 +72,7 @@ def await_unreachable_peers(bed, count):
                       for name in PAIR), f"each node misses {count} peers", timeout=90, pause=0.3)
 
 
-@case(2, joined=False, start=False, oracle=False, env=PLUGINS, conf="net_ticktime = 5\n", outage_wait=True,
-      weight=20)
+@case(2, joined=False, start=False, oracle=False, env=PLUGINS, conf="net_ticktime = 5\n", weight=20)
 def test_nodes_link_again_when_their_expired_certificates_are_renewed(bed):
     certify_pair(bed, 40, 40)
     for host in bed:

@@ -5,8 +5,9 @@ than the others will have. Exclusive queues always stay on their client's node.
 """
 
 from amqp_wire import Connection
+from timers import LATE_BALANCING
 
-CONFIG = "queue_leader_locator = balanced\nwarren.rebalance_after = infinity\n"
+CONFIG = "queue_leader_locator = balanced\n" + LATE_BALANCING
 VHOST, BALLAST = "ballast", 600
 LOCAL = {"x-queue-master-locator": "client-local"}  # for a queue that the client's own node must lead
 

@@ -28,7 +28,7 @@ def _fail(site, condition):
 
 @case(**NEW)
 def test_every_protocol_outlasts_a_failure_of_each_question(env):
-    site, seen = _site_with_protocols(env, "blips", outage_wait=True), set()
+    site, seen = _site_with_protocols(env, "blips"), set()
 
     def is_first(request):
         question = (request.path, request.fields["username"])
@@ -48,7 +48,7 @@ def test_every_protocol_outlasts_a_failure_of_each_question(env):
 
 @case(**NEW)
 def test_a_request_waits_beside_other_channels_and_is_checked_afterwards(env):
-    site, is_back = Site(env, "waits-for-backend", outage_wait=True), threading.Event()
+    site, is_back = Site(env, "waits-for-backend"), threading.Event()
     conn = env.conn(**ANN)
     allowed, denied, other = conn.channel(), conn.channel(), conn.channel()
     _fail(site, lambda _: not is_back.is_set())
@@ -66,8 +66,7 @@ def test_a_request_waits_beside_other_channels_and_is_checked_afterwards(env):
 def _site_that_cannot_check(env, name, *resources):
     """Also returns the event that ends the failure."""
     settings, is_back = "auth_backends.1 = internal\nauth_backends.2 = http\n", threading.Event()
-    site = _site_with_protocols(env, name, settings=settings + "warren.outage_wait = 3600000\n",
-                                outage_wait=True)
+    site = _site_with_protocols(env, name, settings=settings + "warren.outage_wait = 3600000\n")
     _fail(site, lambda request: request.fields.get("name") in resources and not is_back.is_set())
     return site, is_back
 
@@ -208,7 +207,7 @@ def test_a_stomp_commit_sends_nothing_while_one_destination_waits(env):
 @case(**NEW)
 def test_a_client_that_leaves_while_its_request_waits_frees_its_deliveries(env):
     settings = "auth_backends.1 = internal\nauth_backends.2 = http\nwarren.outage_wait = 3600000\n"
-    site = _site_with_protocols(env, "leaves", settings=settings, outage_wait=True)
+    site = _site_with_protocols(env, "leaves", settings=settings)
     ch = env.ch()
     ch.declare("q", durable=True)
     ch.publish("", "q", "job")
@@ -226,7 +225,7 @@ def test_a_client_that_leaves_while_its_request_waits_frees_its_deliveries(env):
 
 @case(**NEW)
 def test_a_login_that_cannot_be_checked_is_closed_only_after_tune(env):
-    site = Site(env, "after-tune", outage_wait=True)
+    site = Site(env, "after-tune")
     _fail(site, lambda _: True)
     clients = [env.wire(), env.wire()]
     for client, capabilities in zip(clients, (None, {})):
@@ -257,7 +256,7 @@ def test_a_waiting_login_that_loses_its_place_is_closed_only_after_tune(env):
 
 @case(**NEW)
 def test_a_failed_check_of_the_vhost_or_the_will_is_reported_as_an_outage(env):
-    site, failing = _site_with_protocols(env, "vhost-fails"), ["/vhost"]
+    site, failing = _site_with_protocols(env, "vhost-fails", short_wait=True), ["/vhost"]
     _fail(site, lambda request: request.path in failing)
     with closes_connection(541, "INTERNAL_ERROR - access to vhost"):
         env.conn(**ANN)

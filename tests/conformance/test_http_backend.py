@@ -4,7 +4,7 @@ import threading
 
 from auth_server import WebService
 from harness import case, closes_channel, closes_connection, eq, until
-from timers import NO_OUTAGE_WAIT
+from timers import SHORT_OUTAGE_WAIT
 from transports import certify
 
 AWKWARD = "a b&c=d+%ü/?#"
@@ -55,7 +55,7 @@ def test_parameters_of_each_question(env, method):
 
 @case(node="own", oracle=False, reason="3.10.8 takes any text that begins with allow, and logs passwords")
 def test_only_allow_lets_a_client_in(env):
-    service = _start(env, "answers", NO_OUTAGE_WAIT)
+    service = _start(env, "answers", SHORT_OUTAGE_WAIT)
     refusals = ("deny", "DENY for a reason")
     for answer in (*refusals, "", "allowed users only", "<html>hidden-pw</html>",
                    (500, "allow"), (302, "allow", ("Location", "/vhost")), "allow " + "x" * 70000):
@@ -80,7 +80,7 @@ def test_only_allow_lets_a_client_in(env):
 
 @case(node="own")
 def test_a_service_that_hangs_refuses_the_login(env):
-    settings = "auth_http.request_timeout = 300\n" + ("" if env.oracle else NO_OUTAGE_WAIT)
+    settings = "auth_http.request_timeout = 300\n" + ("" if env.oracle else SHORT_OUTAGE_WAIT)
     service = _start(env, "waits", settings)
     released = threading.Event()
     env.undo(released.set)

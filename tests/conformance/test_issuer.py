@@ -11,7 +11,7 @@ import urllib.request
 
 from harness import case, closes_connection, eq, has, until
 from issuer import DISCOVERY, KEYS, HttpsIssuer
-from timers import NO_OUTAGE_WAIT
+from timers import SHORT_OUTAGE_WAIT
 from tokens import b64
 
 OURS = dict(node="own", oracle=False, reason="3.10 has no discovery and no providers")
@@ -25,7 +25,7 @@ def _issuer(env):
 
 
 def _node(env, config, **kw):
-    node = env.suite.nodes.make(env.name("issuer"), config=NO_OUTAGE_WAIT + config, **kw).start()
+    node = env.suite.nodes.make(env.name("issuer"), config=SHORT_OUTAGE_WAIT + config, **kw).start()
     env.undo(node.stop)
     return node
 

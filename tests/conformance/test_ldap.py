@@ -8,7 +8,7 @@ import transports
 from harness import case, closes_channel, closes_connection, eq, has, until
 from ldap_server import AWKWARD, GROUPS, PASSWORD, PEOPLE, BrokenServer, Slapd
 from node import free_port
-from timers import NO_OUTAGE_WAIT
+from timers import SHORT_OUTAGE_WAIT
 from transports import certify
 
 OURS = dict(node="own", oracle=False, reason="3.10.8 neither escapes names nor verifies certificates")
@@ -25,7 +25,7 @@ def _slapd(env, settings=""):
 def _start(env, port, settings, advanced=None, servers=("127.0.0.1",), plugins=()):
     config = f"auth_backends.1 = ldap\nauth_backends.2 = internal\nauth_ldap.port = {port}\n"
     config += "".join(f"auth_ldap.servers.{n} = {host}\n" for n, host in enumerate(servers, 1))
-    config += "" if env.oracle else NO_OUTAGE_WAIT
+    config += "" if env.oracle else SHORT_OUTAGE_WAIT
     env.node = env.suite.nodes.make(
         env.name("ldap"), config=config + settings, advanced=advanced,
         plugins=("rabbitmq_management", "rabbitmq_auth_backend_ldap", *plugins))

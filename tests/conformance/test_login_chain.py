@@ -15,7 +15,7 @@ from issuer import HttpsIssuer
 from test_amqp10_management import Management
 from test_http import ask, get
 from test_http_login import log_in
-from timers import NO_OUTAGE_WAIT
+from timers import SHORT_OUTAGE_WAIT
 
 NEW = dict(node="own", oracle=False, reason="the rules are those of RabbitMQ 4.2, or our own")
 ANN = dict(user="ann", password="pw")
@@ -26,8 +26,8 @@ class Site:
     `denied`. It holds back all answers while `released` is not set."""
 
     def __init__(self, env, name, settings="auth_backends.1 = http\nauth_backends.2 = internal\n",
-                 protocols=False, advanced=None, outage_wait=False):
-        settings += "" if outage_wait or env.oracle else NO_OUTAGE_WAIT
+                 protocols=False, advanced=None, short_wait=False):
+        settings += SHORT_OUTAGE_WAIT if short_wait else ""
         self.denied, self.tags, self.released = {"private"}, "management policymaker", threading.Event()
         self.released.set()
         plugins = ["rabbitmq_management", "rabbitmq_shovel"]
@@ -238,7 +238,7 @@ def test_a_backend_that_hangs_delays_only_its_own_clients(env):
 
 @case(**NEW)
 def test_a_failure_goes_on_to_the_next_backend_and_is_logged_once(env):
-    site = Site(env, "fails")
+    site = Site(env, "fails", short_wait=True)
     conn = env.conn(**ANN)
     working, site.service.answer = site.service.answer, lambda _: (500, "")
     for _ in range(3):
@@ -257,7 +257,7 @@ def test_a_failure_goes_on_to_the_next_backend_and_is_logged_once(env):
 
 @case(**NEW)
 def test_a_backend_that_is_down_is_not_reported_as_a_wrong_password(env):
-    site = Site(env, "down", protocols=True)
+    site = Site(env, "down", protocols=True, short_wait=True)
     until(lambda: site.node.http("GET", "/api/health/checks/protocol-listener/stream")[0] == 200, "the port")
 
     def answers():
@@ -378,7 +378,7 @@ def test_the_cache_answers_for_later_connections(env):
 
 @case(**NEW)
 def test_a_grant_outlasts_a_new_channel_while_the_backend_fails(env):
-    site = Site(env, "outage")
+    site = Site(env, "outage", short_wait=True)
     conn, other = env.conn(**ANN), env.conn(**ANN)
     ch = conn.channel()
     for name in ("kept", "revoked"):
@@ -396,7 +396,7 @@ def test_a_grant_outlasts_a_new_channel_while_the_backend_fails(env):
 
 @case(**NEW)
 def test_a_failing_backend_closes_amqp10_and_mqtt_connections_as_unavailable(env):
-    site = Site(env, "passing", protocols=True)
+    site = Site(env, "passing", protocols=True, short_wait=True)
     publisher = amqp10_wire.connect(env).start(**ANN)
     handle = publisher.sender("/exchanges/amq.topic/key")
     filters = {name: site.client(mqtt_wire, "mqtt") for name in ("news", "$share/readers/news")}

@@ -10,10 +10,11 @@ import shutil
 
 import pika
 from harness import TOP, case, check, closes, eq, shows, until
+from timers import LATE_BALANCING, SHORT_OUTAGE_WAIT
 
 ABC = ("a", "b", "c")
 BODIES = ["one", "two", "three"]
-CONF = "warren.force_boot_wait = 1000\nwarren.rebalance_after = infinity\n"
+CONF = "warren.force_boot_wait = 1000\n" + LATE_BALANCING + SHORT_OUTAGE_WAIT
 STEP = re.compile(r"^```sh\n# on (\w+)\n(.*?)^```$", re.M | re.S)
 
 
