@@ -218,10 +218,10 @@ class Bed:
         (host.etc / "conf.d").mkdir(exist_ok=True)
         (host.etc / "conf.d" / "00-harness.conf").write_text(text)
 
-    def start(self, *names, wait=True, timeout=60):
+    def start(self, *names, wait=True, timeout=60, env=None):
         for name in names:
             self._configure(self[name])
-            self[name].start(env=self.test.env, wait=False)
+            self[name].start(env={**(self.test.env or {}), **(env or {})}, wait=False)
         # The ports of plugins open later than the AMQP port.
         has_plugins = "RABBITMQ_ENABLED_PLUGINS" in (self.test.env or {})
         for name in names if wait else ():

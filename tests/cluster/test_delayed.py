@@ -107,14 +107,17 @@ def test_cancellations_and_releases_survive_a_failover_and_a_restart(bed):
 
 
 @case(2, stage="upgrade", oracle=False, joined=False, start=False, weight=5)
-def test_a_mixed_cluster_refuses_what_the_previous_release_cannot_do_with_delayed_messages(bed):
+def test_delayed_messages_on_the_previous_release_are_cancelled_and_released(bed):
     bed["n1"].bin = previous_programs()
     bed.start("n1", "n2")
-    publish(declare(bed, "n1"), "m", 3_600_000)
+    channel = declare(bed, "n1")
+    publish(channel, "cancelled", 3_600_000)
     bed.join("n2", "n1")
-    shows(bed.ctl("n2", "cancel_delayed_messages", "later", "--all", code=None).text, "finish the upgrade")
-    shows(bed.ctl("n2", "release_delayed_messages", "later", "--all", code=64).text, "flag delayed_release")
-    eq(held(bed, "n1"), 1)
+    bed.ctl("n2", "cancel_delayed_messages", "later", "--all")
+    publish(channel, "released", 3_600_000)
+    bed.ctl("n2", "release_delayed_messages", "later", "--all")
+    until(lambda: held(bed, "n1") == 0, "no message waits")
+    eq(bed.drain("n2", "work"), ["released"])
 
 
 @case(1, weight=5, oracle=False)

@@ -7,6 +7,7 @@ from protocol_load import PLUGINS
 from test_amqp10_failover import amqp10
 from test_faults import ALL
 from test_hiccups import Subscriber, await_empty_queues, publish
+from test_message_groups import Workers, fill
 from test_mqtt_failover import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, Device, text
 from test_previous_release import previous_programs
 from test_stomp_failover import stomp
@@ -146,24 +147,19 @@ class DirectReply(AutoAck):
 
 
 class SingleActive(Manual):
-    """The waiting consumer is on the other release, and gets nothing before the active one leaves.
-
-    A leader of 0.5.0 that hands a queue over may give the place to a consumer that waits on its own node,
-    also in a cluster of that release alone. That consumer therefore subscribes after the changes.
-    """
+    """The waiting consumer is on the other release, and gets nothing before the active one leaves."""
 
     arguments = {"x-single-active-consumer": True}
 
     def subscribe(self):
         super().subscribe()
-        self.waiting = Subscriber(self.bed, CURRENT, self.queue) if self.host == PREVIOUS else None
+        self.waiting = Subscriber(self.bed, OTHER[self.host], self.queue)
 
     def finish(self):
-        waiting = self.waiting or Subscriber(self.bed, PREVIOUS, self.queue)
-        waiting.expect([])
+        self.waiting.expect([])
         self.subscriber.channel.close()
-        waiting.expect(self.seen[-1:])
-        waiting.acknowledge_all()
+        self.waiting.expect(self.seen[-1:])
+        self.waiting.acknowledge_all()
 
 
 class Get(Reader):
@@ -345,3 +341,15 @@ def test_stream_readers_keep_their_roles_and_offsets_beside_the_previous_release
         leaving.close()
         successor.become_active()
         successor.reads(0, end)
+
+
+@case(**MIXED)
+def test_message_groups_keep_their_order_beside_the_previous_release(bed, not_upgraded):
+    start_mixed_cluster(bed, not_upgraded)
+    bed.channel(PREVIOUS).queue_declare("q", durable=True, arguments={"x-group-by": "header:k"})
+    fill(bed.channel(CURRENT), 6)
+    workers = Workers(bed, [PREVIOUS, CURRENT])
+    workers.expect(0)
+    for number, _ in enumerate(leader_changes(bed), 1):
+        workers.acknowledge()
+        workers.expect(number)

@@ -11,8 +11,8 @@ def previous_programs():
     return programs_of((TOP / "tests" / "cluster" / "releases" / "previous").read_text().strip())
 
 
-def disabled_flags(bed):
-    rows = bed.rows("n1", "list_feature_flags", "name", "state", "stability")
+def disabled_flags(bed, name="n1"):
+    rows = bed.rows(name, "list_feature_flags", "name", "state", "stability")
     return [row["name"] for row in rows if row["state"] != "enabled" and row["stability"] != "experimental"]
 
 
@@ -41,7 +41,8 @@ def test_a_rolling_upgrade_from_the_previous_release_loses_nothing(bed, kill):
     install("n2", current)
     install("n1", previous)  # A node can go back as long as the new flags are disabled.
     install("n3", current)
-    shows(bed.ctl("n2", "enable_feature_flag", "all", code=64).stderr, "rabbit@n1")
+    if disabled_flags(bed, "n2"):  # A release need not have new flags.
+        shows(bed.ctl("n2", "enable_feature_flag", "all", code=64).stderr, "rabbit@n1")
     install("n1", current)
     bed.ctl("n1", "enable_feature_flag", "all")
     eq(disabled_flags(bed), [])

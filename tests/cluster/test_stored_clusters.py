@@ -1,6 +1,7 @@
 """The data and backups of clusters of earlier releases open whole. stored/README.md says what they hold."""
 
 import contextlib
+import hashlib
 import tarfile
 import time
 
@@ -8,6 +9,8 @@ import pika
 import test_stream_protocol_state as stream
 from harness import PATIENCE_S, TOP, case, check, eq, until
 from test_amqp10_failover import proton
+from test_delayed import held
+from test_message_groups import Workers
 from test_mqtt_failover import Device, retained
 from wall_clock import shift_clock
 
@@ -15,9 +18,14 @@ STORED = TOP / "tests" / "cluster" / "stored"
 PLUGINS = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_mqtt,rabbitmq_stream"}
 NODES = [f"case{number}@localhost" for number in (1, 2, 3)]
 # Just after the archives of each release were made. Their MQTT session lasts a day.
-RECORDED_S = {"0.2.0": 1_798_358_400, "0.3.0": 1_798_358_400, "0.4.0": 1_798_634_400, "0.5.0": 1_798_782_900}
-WITH_PROTOCOLS = {release: release for release in ("0.3.0", "0.4.0", "0.5.0")}
+RECORDED_S = {"0.2.0": 1_798_358_400, "0.3.0": 1_798_358_400, "0.4.0": 1_798_634_400, "0.5.0": 1_798_782_900,
+              "0.6.0": 1_798_887_600}
+WITH_PROTOCOLS = {release: release for release in ("0.3.0", "0.4.0", "0.5.0", "0.6.0")}
 ONE_HOST = {"count": 1, "start": False, "oracle": False, "weight": 10}
+DAY_S = 86_400
+# A node cannot compress such a body, but the archive stores the noise only once.
+NOISE = hashlib.shake_128(b"backlog").digest(100_000)
+BACKLOG = [b"%d:" % number + NOISE for number in range(60)]
 
 
 def start_nodes(bed, release):
@@ -130,3 +138,46 @@ def test_the_state_of_all_protocols_opens_whole_from_release(bed, release):
 def test_a_backup_is_restored_whole_from_release(bed, release):
     bed.ctl("n1", "backup", "restore", STORED / f"{release}-protocols.bak")
     has_protocol_state(bed)
+
+
+def members_of_queues(bed):
+    return {row["name"]: set(row["members"]) for row in bed.rows("n1", "list_queues", "name", "members")}
+
+
+def start_hosts(bed, wall_s):
+    for host in bed:
+        bed.start(host.name, wait=False, env=shift_clock(bed, host.name, wall_s - int(time.time())))
+    for host in bed:
+        host.wait_ready(PATIENCE_S)
+    bed.await_leaders(*bed.test.hosts)
+
+
+@case(4, start=False, oracle=False, weight=20, table={"0.6.0": "0.6.0"})
+def test_a_move_with_message_groups_and_delayed_messages_is_finished_from_release(bed, release):
+    with tarfile.open(STORED / f"{release}-moving.tar.xz") as archive:
+        for host in bed:
+            archive.extractall(host.lib / "mnesia", [entry for entry in archive.getmembers()
+                                                     if entry.name.startswith(host.node)])
+    start_hosts(bed, RECORDED_S[release])
+    wanted = dict.fromkeys(("q", "work", "backlog"), {"rabbit@n1", "rabbit@n2", "rabbit@n4"})
+    until(lambda: members_of_queues(bed) == wanted, "n3 is emptied", pause=0.5,
+          last=lambda: members_of_queues(bed))
+    bed.ctl("n1", "clear_policy", "full")
+    eq(until(lambda: bed.drain("n1", "work"), "the released message arrives"), ["released"])
+    until(lambda: held(bed, "n1") == 1, "one message waits", last=lambda: held(bed, "n1"))
+    bed.channel("n1").queue_purge("work")  # Its answer shows that the removal of the message is stored.
+
+    until(lambda: bed.ctl("n1", "enable_feature_flag", "all"), "the flags are enabled")
+    bed.power_off(*bed.test.hosts)
+    start_hosts(bed, RECORDED_S[release] + DAY_S)
+    eq(until(lambda: bed.drain("n1", "work", settle=0.5), "the delay ends"), ["waiting"])
+    for queue in ("q", "backlog"):
+        until(lambda: bed.ctl("n4", "transfer_leadership", queue, "rabbit@n4", tool="rabbitmq-queues"),
+              f"the new copy leads {queue}")
+    reader = bed.channel("n4")
+    check([reader.basic_get("backlog")[2] for _ in range(len(BACKLOG) + 1)] == [*BACKLOG, None],
+          "the bodies of the backlog")
+    workers = Workers(bed, ["n1", "n4"])
+    for number in (1, 2, 3):
+        workers.expect(number)
+        workers.acknowledge()
