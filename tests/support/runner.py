@@ -273,6 +273,13 @@ def excerpt(text, half=1200):
     return text.rstrip().replace("\n", "\n         ")
 
 
+def slowest(outcomes, count=10):
+    """A line for each of the longest jobs. A job in the background also waits for spare processor time."""
+    return [f"{outcome.seconds:6.0f} s  {outcome.name}"
+            + (" (may run in the background)" if plan.runs_in_background(outcome.name) else "")
+            for outcome in sorted(outcomes, key=lambda outcome: -outcome.seconds)[:count]]
+
+
 class Report:
     """Prints a line per program and suite and keeps the sum."""
 
@@ -408,6 +415,7 @@ def main():
         parser.error(f"cannot write {junit}: {error.strerror}")
     run_rounds(options, report, logs)
     results.write_junit(report.outcomes, junit)
+    print("== the slowest programs and suites", *slowest(report.outcomes), sep="\n   ")
     print(f"== {time.monotonic() - begin:.0f} s; logs: {logs}", flush=True)
     return report.end()
 
