@@ -1,4 +1,4 @@
-"""Which tests the short run takes, and which jobs may run beside the suites that start brokers."""
+"""Which tests the short run takes, what each job needs built, and which jobs may run in the background."""
 
 import re
 
@@ -10,8 +10,8 @@ def without(*patterns):
     return ["--gtest_filter=-" + ":".join(patterns)]
 
 
-# The short run gives these jobs the following arguments, and leaves out those with None.
-# Every other suite and program runs whole.
+# The short run gives these jobs the following arguments, and leaves out those with None. It also leaves
+# out the replays of the fuzzers' inputs, which take minutes to compile. Every other job runs whole.
 SHORT_RUN = {
     "tests/cluster": ["--sample"],
     "tests/conformance/three_nodes": None,
@@ -32,6 +32,10 @@ SHORT_RUN = {
     "storage_tests": without("Disc*.Cuts*", "*.SurvivesFlushes*", "SmallNeighboursTest.*"),
 }
 
+# Every other suite needs the target `warren`.
+SUITE_TARGETS = {"tests/cluster": ["warren", "other_releases"],
+                 "tests/deploy": [], "tests/lint": [], "tests/support": [], "tests/tidy": []}
+
 # These jobs only compute: they read no real clock and open no port. They run at the lowest priority, on the
 # processor time that the other jobs leave while they wait for timers.
 BACKGROUND = re.compile(r"tests/(deploy|lint|lint/clang_tidy|tidy|docs/site)|"
@@ -43,7 +47,14 @@ def arguments(name, full):
     """The further arguments of a program or suite, or None if this run leaves it out."""
     if name == "tests/lint/clang_tidy" and not full:
         return sources.changed_cpp_files() or None
-    return [] if full else SHORT_RUN.get(name, [])
+    return [] if full else SHORT_RUN.get(name, None if name.startswith("fuzz_") else [])
+
+
+def targets(name):
+    """The targets of ninja that a program or suite needs."""
+    if name.startswith("tests/"):
+        return SUITE_TARGETS.get(name, ["warren"])
+    return ["fuzz_replay" if name.startswith("fuzz_") else name]
 
 
 def runs_in_background(name):

@@ -26,9 +26,11 @@ import sys
 import threading
 import time
 
+import changes
 import plan
 import requirements
 import results
+import sources
 import stages
 from build_folder import BUILD
 from summary import summary
@@ -50,6 +52,7 @@ UNAVOIDABLE = ("this host has only loopback addresses", "this file system punche
 # `skips` has lines of the form "name: reason". One line may stand for many of the `skipped` tests.
 Outcome = collections.namedtuple("Outcome", "name passed failed failures seconds log skipped skips",
                                  defaults=(0, ()))
+Program = collections.namedtuple("Program", "command cwd source_folders")
 
 
 running = set()  # the process groups of all jobs
@@ -183,15 +186,15 @@ def run_program(name, command, cwd, logs, timeout, env=None):
 
 
 def programs(build):
-    """(name, command, folder) of every ctest entry."""
+    """{name: Program} of every ctest entry. The command of a program that is not built is unknown."""
     listed = subprocess.run(["ctest", "--show-only=json-v1"], cwd=build, capture_output=True,
                             text=True, check=True)
-    found = []
+    found = {}
     for test in json.loads(listed.stdout)["tests"]:
-        folder = [p["value"] for p in test.get("properties", [])
-                  if p["name"] == "WORKING_DIRECTORY"]
-        found.append((test["name"], test.get("command", ["missing"]),
-                      folder[0] if folder else str(build)))
+        properties = {p["name"]: p["value"] for p in test.get("properties", [])}
+        found[test["name"]] = Program(test.get("command", ["missing"]),
+                                      properties.get("WORKING_DIRECTORY", str(build)),
+                                      properties.get("LABELS", []))
     return found
 
 
@@ -319,18 +322,36 @@ class Report:
         return 1 if failed else 0
 
 
+def selection(options, long):
+    """{name: further arguments} of this run's programs and suites."""
+    folders = {name: program.source_folders for name, program in programs(options.build).items()}
+    folders |= {name: [name] for name in (str(path.parent.relative_to(ROOT)) for path in suites())}
+    if options.changed:
+        chosen = changes.jobs_for(sources.changed_files(), folders)
+    else:
+        chosen = {name: plan.arguments(name, long or options.full or bool(options.only)) for name in folders}
+    return {name: more for name, more in chosen.items() if more is not None and re.search(options.only, name)}
+
+
+def build_targets(options):
+    """The targets of ninja that this run needs. A whole full run also builds the simulators' tools."""
+    long = bool(options.stage)
+    if (long or options.full) and not options.only:
+        return ["all"]
+    return sorted({target for name in selection(options, long) for target in plan.targets(name)})
+
+
 def chosen_jobs(options, logs, long):
     """{name: function that takes a time-out and returns an Outcome} of this run's programs and suites."""
     env = {**os.environ, "WARREN_LONG": "1"} if long else None
-    full, jobs = long or options.full or bool(options.only), {}
-    for name, command, folder in programs(options.build):
-        if (more := plan.arguments(name, full)) is not None:
-            jobs[name] = functools.partial(run_program, name, command + more, folder, logs, env=env)
-    for path in suites():
-        name = str(path.parent.relative_to(ROOT))
-        if (more := plan.arguments(name, full)) is not None:
-            jobs[name] = functools.partial(run_suite, path, logs, long=long, arguments=more)
-    return {name: job for name, job in jobs.items() if re.search(options.only, name)}
+    known, jobs = programs(options.build), {}
+    for name, more in selection(options, long).items():
+        if program := known.get(name):
+            command = program.command + more
+            jobs[name] = functools.partial(run_program, name, command, program.cwd, logs, env=env)
+        else:
+            jobs[name] = functools.partial(run_suite, ROOT / name / "run", logs, long=long, arguments=more)
+    return jobs
 
 
 def run_tree(options, report, logs, long):
@@ -393,6 +414,8 @@ def main():
     parser.add_argument("--build", type=lambda name: pathlib.Path(name).absolute(), default=BUILD)
     parser.add_argument("--stage", action="append", default=[], choices=("suites", *stages.JOBS))
     parser.add_argument("--full", action="store_true", help="also what the short run leaves out")
+    parser.add_argument("--changed", action="store_true", help="only the tests of the changed folders")
+    parser.add_argument("--targets", action="store_true", help="print what must be built, and run nothing")
     parser.add_argument("--no-skips", action="store_true", help="a skipped test fails")
     parser.add_argument("--only", default="", metavar="REGEX")
     parser.add_argument("--program-timeout", type=float, default=900)
@@ -405,6 +428,11 @@ def main():
     options = parser.parse_args()
     if options.repeat < 1:
         parser.error("--repeat needs a number of at least 1")
+    if options.changed and (options.full or options.stage):
+        parser.error("--changed cannot be combined with --full, --long or --stage")
+    if options.targets:
+        print(*build_targets(options))
+        return 0
     logs = options.build / "test-logs"
     logs.mkdir(parents=True, exist_ok=True)
     report, begin = Report(options.no_skips), time.monotonic()

@@ -1,5 +1,6 @@
 # The same program as an earlier release and two later ones: only the object that says what this release is differs
 # (base/release.h). For tests/cluster/test_upgrade.py; in build/next/RELEASE/.
+add_custom_target(other_releases)
 function(warren_release_program name protocol_min protocol_max)
   add_executable(warren_${name} $<TARGET_OBJECTS:warren> release.cpp)
   get_target_property(libraries warren LINK_LIBRARIES)
@@ -19,6 +20,7 @@ function(warren_release_program name protocol_min protocol_max)
   target_link_libraries(warren_${name}_ctl PRIVATE warren_ctl)
   target_link_options(warren_${name}_ctl PRIVATE ${options})
   set_target_properties(warren_${name}_ctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${folder} OUTPUT_NAME warren-ctl)
+  add_dependencies(other_releases warren_${name})
   add_dependencies(warren_${name} warren_${name}_ctl)
   foreach(link rabbitmqctl rabbitmq-plugins rabbitmq-queues rabbitmq-streams rabbitmq-diagnostics rabbitmq-upgrade)
     add_custom_command(TARGET warren_${name}_ctl POST_BUILD
