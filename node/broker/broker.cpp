@@ -26,7 +26,7 @@ Broker::Broker(BrokerEnv& env, BrokerOptions options)
       options_(std::move(options)),
       access_(catalogue_, options_.access),
       policies_(env.log()),
-      queues_({*this, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory, memory()}) {}
+      queues_({*this, env, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory, memory()}) {}
 
 void Broker::change_options(BrokerOptions now) {
   options_ = std::move(now);

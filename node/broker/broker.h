@@ -6,7 +6,6 @@
 #include "base/defaults.h"
 #include "base/log.h"
 #include "base/memory/node_memory.h"
-#include "cluster/metadata/freshness.h"
 #include "cluster/metadata/owner.h"
 #include "cluster/metadata/walk.h"
 #include "node/access/access.h"
@@ -41,46 +40,24 @@
 namespace warren::broker {
 
 /// What the broker needs from the node it runs in. Owner: the shard's thread.
-class BrokerEnv : public Clock {
+class BrokerEnv : public Clock, public ClusterView {
  public:
   virtual void random(std::span<char> into) = 0;
   /// The steady clock in microseconds. It is read anew with each call.
-  virtual std::int64_t steady_us() const { return steady_ms() * 1000; }
+  virtual std::int64_t steady_us() const = 0;
   /// A steady clock without the time in which the node was paused. Only its differences have a meaning.
-  virtual Millis running_ms() const { return steady_ms(); }
+  virtual Millis running_ms() const = 0;
   /// Brings commands before all nodes, as one: they are carried out in order until the first that
   /// fails. When they are committed, Broker::commit is called for each, in the order that all nodes
   /// have; then `done` gets a result per command, or the error that kept them from it.
   virtual void propose(std::vector<metadata::Command> commands,
                        std::function<void(std::vector<Result<void>>)> done) = 0;
-  /// True when another node may know of changes that are not carried out here yet; catch_up() calls `done`,
-  /// never at once, when they are (true), or when that cannot be had now.
-  virtual bool may_be_behind() const { return false; }
-  /// This node hears no majority of the metadata's voters: the others may go on without it.
-  virtual bool lacks_majority() const { return false; }
-  /// Nothing was heard of that member for too long, though its streams may stand.
-  bool suspects(std::uint64_t member) const { return dead_for_ms(member) != 0; }
-  /// How long nothing has been heard of a member that is taken for dead; 0 = it is not.
-  virtual Millis dead_for_ms(std::uint64_t) const { return 0; }
-  /// As the member said last.
-  virtual bool disc_stalls(std::uint64_t) const { return false; }
-  /// What other nodes have of something with a limit: connections ("vhosts", "users") or "channels" of users.
-  virtual std::uint64_t used_elsewhere(std::string_view /*kind*/, std::string_view /*name*/) const { return 0; }
-  virtual void catch_up(std::function<void(bool)> done) { done(true); }
-  /// Whether this node may confirm messages and admit logins by its catalogue.
-  virtual metadata::Freshness freshness() const { return {}; }
-  /// Calls `again` later, when freshness() or lacks_majority() has changed. Requires: freshness().is_worth_waiting.
-  virtual void await_freshness(std::function<void()> again) { again(); }
   /// What makes queues last.
   virtual QueueStores& stores() = 0;
-  /// The name of a member of the cluster, for texts; "" when it is not known.
-  virtual std::string member_name(std::uint64_t) const { return {}; }
   /// Calls Broker::end_turn soon.
   virtual void want_turn() = 0;
   /// Does work between turns until `step` says that nothing is left; no step comes once the broker is gone.
-  virtual void in_slices(std::string_view /*cause*/, std::function<bool()> step) {
-    while (step()) continue;
-  }
+  virtual void in_slices(std::string_view cause, std::function<bool()> step) = 0;
   virtual Logger& log() = 0;
 };
 
@@ -270,6 +247,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
                   std::function<void(Result<void>)> done);
   // ---- pipe::PipeHost (broker_pipes.cpp) ----
   pipe::LocalQueues& local_queues() override { return queues_; }
+  const ClusterView& cluster() const override { return env_; }
   void want_pipe_turn() override;
   void deliver_reply(std::string_view token, MessageView message, const BlockRef& block) override;
   bool reply_known(std::string_view token) override { return replies_.find(token) != nullptr; }
@@ -293,17 +271,13 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell) override;
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.due_ms(queue, message); }
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.key_of(queue, message); }
-  metadata::Freshness freshness() const override { return env_.freshness(); }
   bool holds_queues() const override { return alarms_.has_holds(); }
   void fed_held_queue(metadata::QueueUid source, metadata::QueueUid target) override;
   void size_changed(metadata::QueueUid uid) override;
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
   void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }
-  bool suspects(std::uint64_t member) const override { return env_.suspects(member); }
-  Millis silence_ms(std::uint64_t member) const override { return env_.dead_for_ms(member); }
   std::vector<std::uint64_t> member_ids() const override;
-  bool lacks_majority() const override { return env_.lacks_majority(); }
   bool is_ending(metadata::QueueUid uid) const override { return queue_deleter_.state(uid) != QueueDeleter::State::open; }
   void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) override;
 

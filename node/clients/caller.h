@@ -20,7 +20,7 @@ namespace warren::broker {
 struct Attempt {
   bool caught_up{false};     ///< the node has tried to catch up with the cluster for this call
   bool in_vain{false};       ///< the catch-up failed, so an unknown name may exist after all
-  bool awaits_lease{false};  ///< the next catch-up waits for BrokerEnv::freshness instead
+  bool awaits_lease{false};  ///< the next catch-up waits for ClusterView::freshness instead
   int waited{0};             ///< how often the call has waited for the deletion of a queue
   int answers{0};            ///< how many answers of a remote backend the call has waited for
 

@@ -116,14 +116,14 @@ void DeadLetters::attempt(const QueueEndpoint& queue, Position position, const D
 
 /// The rules follow those for a publish with a confirm, because the source forgets the message.
 bool DeadLetters::awaits_metadata(const metadata::QueueDef& source, const std::string* exchange) {
-  const metadata::Freshness freshness = owner_.freshness();
+  const metadata::Freshness freshness = cluster_.freshness();
   // An exclusive queue may end at any moment, and would take its waiting dead letters along.
   if (freshness.is_current || source.exclusive) return false;
   if (!outlives_its_node(source) && (source.auto_delete || !freshness.is_worth_waiting))
     return false;
-  if (exchange == nullptr ? !freshness.knows_newer : exchange->empty() && owner_.lacks_majority())
+  if (exchange == nullptr ? !freshness.knows_newer : exchange->empty() && cluster_.lacks_majority())
     return false;
-  if (awaiting_metadata_.empty()) awaited_in_ = {freshness, owner_.lacks_majority()};
+  if (awaiting_metadata_.empty()) awaited_in_ = {freshness, cluster_.lacks_majority()};
   if (awaiting_metadata_.insert(source.uid).second && !freshness.is_worth_waiting)
     tell_kept(source, "this node may lack the latest bindings");
   return true;
@@ -131,7 +131,7 @@ bool DeadLetters::awaits_metadata(const metadata::QueueDef& source, const std::s
 
 void DeadLetters::follow_freshness() {
   if (!awaiting_metadata_.empty() &&
-      awaited_in_ != std::pair(owner_.freshness(), owner_.lacks_majority()))
+      awaited_in_ != std::pair(cluster_.freshness(), cluster_.lacks_majority()))
     waiting_.merge(std::exchange(awaiting_metadata_, {}));
 }
 

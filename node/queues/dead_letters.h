@@ -26,8 +26,9 @@ class Queues;
 /// Owner: the queues.
 class DeadLetters {
  public:
-  DeadLetters(Queues& queues, QueuesOwner& owner, const Clock& clock, Logger& log)
-      : queues_(queues), owner_(owner), clock_(clock), log_(log) {}
+  DeadLetters(Queues& queues, QueuesOwner& owner, const ClusterView& cluster, const Clock& clock,
+              Logger& log)
+      : queues_(queues), owner_(owner), cluster_(cluster), clock_(clock), log_(log) {}
 
   /// Sends a dead letter at most once. The source queue has already removed the message.
   void send(QueueEndpoint& queue, const Delivery& message, DeathReason reason);
@@ -106,6 +107,7 @@ class DeadLetters {
 
   Queues& queues_;
   QueuesOwner& owner_;
+  const ClusterView& cluster_;
   const Clock& clock_;
   Logger& log_;
   std::map<Key, Kept> kept_;  // dead letters in flight

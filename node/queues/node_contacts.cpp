@@ -51,9 +51,9 @@ void NodeContacts::note_running(Millis now) {
 }
 
 /// The end of a session makes the consumers report, so later silence does not matter.
-void NodeContacts::note_silences(const QueueHost& host) {
+void NodeContacts::note_silences(const ClusterView& cluster) {
   for (const auto& [member, node] : nodes_)
-    if (const Millis length = node.first_holder != 0 ? host.silence_ms(member) : 0)
+    if (const Millis length = node.first_holder != 0 ? cluster.dead_for_ms(member) : 0)
       interruptions_.note_silence(member, length);
 }
 

@@ -33,7 +33,7 @@ class NodeContacts {
 
   /// Call several times a second, and before anything that reads interruptions().
   void note_running(Millis now);
-  void note_silences(const QueueHost& host);
+  void note_silences(const ClusterView& cluster);
   const Interruptions& interruptions() const { return interruptions_; }
 
  private:

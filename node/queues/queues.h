@@ -43,6 +43,7 @@ class Queues final : public QueueHost,
  public:
   struct Links {
     QueuesOwner& owner;
+    const ClusterView& cluster;
     const Clock& clock;
     Logger& log;
     QueueStores& stores;
@@ -129,6 +130,14 @@ class Queues final : public QueueHost,
   std::uint64_t leads_taken() const { return leads_taken_; }
 
  private:
+  // ---- PeerView
+  const ClusterView& cluster() const override { return links_.cluster; }
+  bool is_silent(std::uint64_t member) const override {
+    return is_disconnected(member) || (member != links_.self && cluster().suspects(member));
+  }
+  bool is_disconnected(std::uint64_t member) const override {
+    return member != links_.self && !links_.pipes.answers(member);
+  }
   // ---- QueueHost
   Millis wall_ms() const override { return links_.clock.wall_ms(); }
   Millis steady_ms() const override { return links_.clock.steady_ms(); }
@@ -160,13 +169,6 @@ class Queues final : public QueueHost,
   void want_delete(QueueEndpoint& queue, std::string_view) override {
     links_.owner.unused(queue.def().uid);
   }
-  bool is_silent(std::uint64_t member) const override {
-    return is_disconnected(member) || (member != links_.self && suspects(member));
-  }
-  bool is_disconnected(std::uint64_t member) const override {
-    return member != links_.self && !links_.pipes.answers(member);
-  }
-  Millis silence_ms(std::uint64_t member) const override { return links_.owner.silence_ms(member); }
   std::optional<std::uint64_t> member_of(HolderId holder) const override {
     return holder < kHoldersPerSession ? links_.self : contacts_.member_of(holder);
   }
@@ -216,7 +218,6 @@ class Queues final : public QueueHost,
   // ---- GroupQueueHost
   Origin origin() const override { return {links_.self, links_.pipes.incarnation(), 0}; }
   bool is_overdue(metadata::QueueUid uid, Millis since) const override;
-  bool suspects(std::uint64_t member) const override { return links_.owner.suspects(member); }
   void ask_who_leads(metadata::QueueUid uid) override;
   WaitingQueues& waiting_queues() override { return waiting_; }
   void waiting_for_leader(std::int64_t bytes) override;
@@ -265,7 +266,7 @@ class Queues final : public QueueHost,
   };
 
   const Links links_;
-  DeadLetters dead_letters_{*this, links_.owner, links_.clock, links_.log};
+  DeadLetters dead_letters_{*this, links_.owner, links_.cluster, links_.clock, links_.log};
   MemoryBudget budget_;  // declared before the queues, whose destructors use it
   StreamRoutes stream_routes_;
   NodeContacts contacts_;

@@ -147,7 +147,7 @@ void Queues::tell_lead_news() {
 
 std::vector<pipe::MemberId> Queues::heard() const {
   auto members = links_.pipes.heard();
-  std::erase_if(members, [&](pipe::MemberId member) { return links_.owner.suspects(member); });
+  std::erase_if(members, [&](pipe::MemberId member) { return cluster().suspects(member); });
   return members;
 }
 
@@ -175,7 +175,7 @@ void Queues::on_session_lost(pipe::MemberId member) {
 
 /// The queues are notified in batches, because there may be many.
 void Queues::tick_leaderships() {
-  contacts_.note_silences(*this);
+  contacts_.note_silences(cluster());
   constexpr int kAtOnce = 2'000;
   leaderships_.tick();
   if (leaderless_.note_members(heard(), steady_ms())) links_.owner.reachable_changed();

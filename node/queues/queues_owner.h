@@ -7,7 +7,6 @@
 
 #include "base/block.h"
 #include "base/clock.h"
-#include "cluster/metadata/freshness.h"
 #include "cluster/metadata/site.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
@@ -31,31 +30,24 @@ class QueuesOwner {
   virtual void want_turn() = 0;
   /// The queue's current definition; null if it has been deleted.
   virtual const metadata::QueueDef* listed(metadata::QueueUid uid) const = 0;
-  virtual metadata::SiteRole site_role() const { return metadata::SiteRole::primary; }
+  virtual metadata::SiteRole site_role() const = 0;
   virtual QueueSettings settings_for(const metadata::QueueDef& def) const = 0;
   /// Routes a dead letter or a due delayed message. With `tell`, any obstacle is logged.
   virtual Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason,
                            bool tell) = 0;
-  /// As in BrokerEnv.
-  virtual metadata::Freshness freshness() const { return {}; }
-  virtual bool lacks_majority() const { return false; }
   /// As QueueHost::due_ms and key_of.
   virtual Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const = 0;
   virtual MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const = 0;
   /// As QueueHost::holds_queues.
-  virtual bool holds_queues() const { return false; }
+  virtual bool holds_queues() const = 0;
   /// `source` has sent a held queue a dead letter that it could not keep.
-  virtual void fed_held_queue(metadata::QueueUid /*source*/, metadata::QueueUid /*target*/) {}
+  virtual void fed_held_queue(metadata::QueueUid source, metadata::QueueUid target) = 0;
   /// The queue may have changed its size, or this node has begun or ceased to serve it.
-  virtual void size_changed(metadata::QueueUid) {}
+  virtual void size_changed(metadata::QueueUid) = 0;
   /// Nobody needs the queue any more: it may be deleted.
   virtual void unused(metadata::QueueUid uid) = 0;
   /// Another member leads the queue from now on, and decides whether it is unused.
   virtual void left(metadata::QueueUid uid) = 0;
-  /// Whether the member has been silent for too long, even if its streams are still open.
-  virtual bool suspects(std::uint64_t member) const = 0;
-  /// As BrokerEnv::dead_for_ms.
-  virtual Millis silence_ms(std::uint64_t member) const = 0;
   virtual std::vector<std::uint64_t> member_ids() const = 0;
   /// Member `to` serves the queue from `term` on, `pause` after this node lost contact with `from`.
   virtual void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to,

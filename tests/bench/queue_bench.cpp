@@ -2,6 +2,7 @@
 // again; sinks only count. Prints a line each; judges nothing.
 
 #include "node/queues/queue/queue.h"
+#include "tests/node/queues/queue/standalone_host.h"
 
 #include <malloc.h>
 
@@ -17,7 +18,7 @@ namespace {
 using namespace warren;
 using namespace warren::broker;
 
-class Host final : public QueueHost {
+class Host final : public StandaloneHost {
  public:
   Millis wall_ms() const override { return 1'700'000'000'000; }
   Millis steady_ms() const override { return 1'000; }

@@ -4,6 +4,7 @@
 #include "node/queues/pipe/pipes.h"
 #include "node/queues/queue/queue.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/node/queues/queue/standalone_host.h"
 
 using namespace warren;
 using namespace warren::broker;
@@ -17,7 +18,7 @@ class Wire final : public replica::Transport {
   std::vector<std::string> sent;
 };
 
-class World final : public QueueHost, public pipe::PipeHost, public pipe::LocalQueues {
+class World final : public StandaloneHost, public pipe::PipeHost, public pipe::LocalQueues {
  public:
   World() {
     def.vhost = "/";
@@ -46,6 +47,20 @@ class World final : public QueueHost, public pipe::PipeHost, public pipe::LocalQ
   void node_alarms(const std::string&, const std::vector<std::string>&) override {}
   void reachable_changed() override {}
   void window_opened() override {}
+  void own_wanted(pipe::MemberId, bool) override {}
+  OwnTaken on_own(pipe::MemberId, std::string_view) override { return OwnTaken::refused; }
+  void own_lost(pipe::MemberId) override {}
+  bool on_usage(pipe::MemberId, std::string_view) override { return true; }
+  void when_judged(metadata::QueueUid, std::function<void()> done) override { done(); }
+  void end_queue(metadata::QueueUid, DeleteIf, std::function<void(const QueueDeletion&)> done) override {
+    done({QueueError::unsupported, {}, 0});
+  }
+  MemoryAccount* delivery_account() override { return nullptr; }
+  MemoryAccount* consumer_account() const override { return nullptr; }
+  MemoryAccount* absence_account() const override { return nullptr; }
+  pipe::DeliveryLimits delivery_limits() const override { return {}; }
+  bool is_ending(metadata::QueueUid) const override { return false; }
+  const ClusterView& cluster() const override { return StandaloneHost::cluster(); }
   std::string name_of(pipe::MemberId) override { return "rabbit@n2"; }
   Millis pipe_now() const override { return now; }
   Millis pipe_wall_ms() const override { return now; }

@@ -7,6 +7,7 @@
 #include "node/broker/broker.h"
 #include "node/protocols/amqp091/session.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/node/broker/standalone_env.h"
 
 #include <array>
 #include <deque>
@@ -60,7 +61,7 @@ class MemoryLog final : public broker::QueueLog {
   broker::LogIndex last_{0}, told_{0};
 };
 
-class World final : public broker::BrokerEnv, public broker::QueueStores {
+class World final : public broker::StandaloneEnv, public broker::QueueStores {
  public:
   broker::QueueStores& stores() override { return *this; }
   Millis wall_ms() const override { return 1'700'000'000'000 + now; }

@@ -10,6 +10,7 @@
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/logs/stored_queues.h"
+#include "tests/node/broker/standalone_env.h"
 #include "tests/simulation/cluster.h"
 #include "tests/simulation/disc.h"
 #include "tests/simulation/lanes.h"
@@ -126,7 +127,7 @@ class Queues {
   };
 
   /// A process on a machine of its own; the disc outlives it.
-  class Host final : public broker::BrokerEnv {
+  class Host final : public broker::StandaloneEnv {
    public:
     Host(Queues& all, int slot, StoreKind store);
 

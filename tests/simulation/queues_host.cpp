@@ -333,7 +333,7 @@ void Queues::Host::catch_up(std::function<void(bool)> done) {
 
 /// Sessions rely on the steps coming between turns.
 void Queues::Host::in_slices(std::string_view cause, std::function<bool()> step) {
-  if (!all.protocol_) return BrokerEnv::in_slices(cause, std::move(step));
+  if (!all.protocol_) return StandaloneEnv::in_slices(cause, std::move(step));
   all.world_.after(5, [this, was = life, step = std::move(step)]() mutable {
     if (was != life || !up()) return;
     all.on(*this, [this, step = std::move(step)]() mutable {

@@ -81,7 +81,7 @@ void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records
   if (is_down) batch.watcher->on_waiting(batch, def_->uid);
   outbox_.bytes += bytes_of(outbox_.all.back());
   if (is_next) {
-    if (way_.remote && host_.suspects(leader_)) enter_line(QueueTurn::single);
+    if (way_.remote && host_.cluster().suspects(leader_)) enter_line(QueueTurn::single);
     return send(outbox_.all.back());
   }
   host_.waiting_for_leader(bytes_of(outbox_.all.back()));
@@ -155,7 +155,7 @@ void GroupQueue::leave_line() {
 /// Enters the line that suits the clients that wait, if any do.
 void GroupQueue::wait_for_turn() {
   if (given_up_) return;
-  if (serving_ && !(way_.remote && host_.suspects(leader_))) {
+  if (serving_ && !(way_.remote && host_.cluster().suspects(leader_))) {
     if (has_unsent()) enter_line(QueueTurn::bulk);
     return;
   }
@@ -171,7 +171,8 @@ void GroupQueue::wait_for_turn() {
 bool GroupQueue::on_admitted(QueueTurn line) {
   if (turn_ != line) return false;
   turn_ = QueueTurn::admitted;
-  if (serving_ ? way_.remote && host_.suspects(leader_) : !attached_ || host_.suspects(leader_)) {
+  if (serving_ ? way_.remote && host_.cluster().suspects(leader_)
+               : !attached_ || host_.cluster().suspects(leader_)) {
     asked_who_leads_ = host_.steady_ms();
     host_.ask_who_leads(def_->uid);
   }

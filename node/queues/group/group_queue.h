@@ -26,8 +26,6 @@ class GroupQueueHost : public ProxyHost {
   virtual Origin origin() const = 0;
   /// Whether clients have waited long enough for a queue that has had no leader `since` then.
   virtual bool is_overdue(metadata::QueueUid uid, Millis since) const = 0;
-  /// Whether the member has been silent for too long.
-  virtual bool suspects(std::uint64_t member) const = 0;
   /// Asks all members who leads, which also hurries the election.
   virtual void ask_who_leads(metadata::QueueUid uid) = 0;
   virtual WaitingQueues& waiting_queues() = 0;

@@ -13,12 +13,9 @@ namespace warren::broker {
 
 class ClientConsumers;
 
-class ProxyHost {
+class ProxyHost : public PeerView {
  public:
-  virtual ~ProxyHost() = default;
   virtual Millis steady_ms() const = 0;
-  /// Whether the member is suspected, or its stream is broken.
-  virtual bool is_silent(std::uint64_t member) const = 0;
   /// Calls QueueProxy::tick() now and then, until it says that it has nothing left to wait for.
   virtual void want_ticks(metadata::QueueUid uid) = 0;
   /// Calls QueueProxy::pump() at this steady time, or in the next turn if that is 0.

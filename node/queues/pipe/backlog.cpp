@@ -18,8 +18,8 @@ bool tolerates_gaps(const metadata::QueueDef& def) {
 /// A node without a majority may be the one that is cut off, while the peer and its subscribers are
 /// well. Nor can it delete a dead node's transient queues, so their publishers must be told.
 bool Backlog::confirms(Lifespan lifespan) const {
-  if (is_subscription(lifespan)) return has_ended_ || !host_.lacks_majority();
-  return lifespan == Lifespan::transient && has_ended_ && !host_.lacks_majority();
+  if (is_subscription(lifespan)) return has_ended_ || !host_.cluster().lacks_majority();
+  return lifespan == Lifespan::transient && has_ended_ && !host_.cluster().lacks_majority();
 }
 
 bool Backlog::keep(Entry entry) {

@@ -85,40 +85,35 @@ class PipeHost {
   /// The alarms of a node, all of them; none when it is gone.
   virtual void node_alarms(const std::string& node, const std::vector<std::string>& resources) = 0;
   /// The member needs this node's own queues, because a session has `opened` or because it has asked for them.
-  virtual void own_wanted(MemberId, bool /*opened*/) {}
+  virtual void own_wanted(MemberId, bool opened) = 0;
   /// That member has decided about one of its own.
   enum class OwnTaken : std::uint8_t { yes, later, refused };  ///< later: this node is behind, and has to ask again
-  virtual OwnTaken on_own(MemberId, std::string_view /*command*/) { return OwnTaken::refused; }
+  virtual OwnTaken on_own(MemberId, std::string_view command) = 0;
   /// The member's reports of its own queues and of its use of limits are no longer valid.
-  virtual void own_lost(MemberId) {}
+  virtual void own_lost(MemberId) = 0;
   /// That member has reported its use of limits. False: the report is malformed.
-  virtual bool on_usage(MemberId, std::string_view /*report*/) { return true; }
+  virtual bool on_usage(MemberId, std::string_view report) = 0;
   /// Queues of some node became reachable, or are not any more.
   virtual void reachable_changed() = 0;
   /// Fewer bytes wait for answers than before.
   virtual void window_opened() = 0;
   /// `done` when it is known whether the queue ends that no client uses any more; mostly at once.
-  virtual void when_judged(metadata::QueueUid, std::function<void()> done) { done(); }
+  virtual void when_judged(metadata::QueueUid, std::function<void()> done) = 0;
   /// A client of another node wants a queue of this one deleted if the condition holds.
-  virtual void end_queue(metadata::QueueUid, DeleteIf, std::function<void(const QueueDeletion&)> done) {
-    done({QueueError::unsupported, {}, 0});
-  }
+  virtual void end_queue(metadata::QueueUid, DeleteIf, std::function<void(const QueueDeletion&)> done) = 0;
 
   /// Counts the deliveries that wait on this node for their consumers. May be null.
-  virtual MemoryAccount* delivery_account() { return nullptr; }
+  virtual MemoryAccount* delivery_account() = 0;
   /// Counts the consumers that other nodes have on this node's queues. May be null.
-  virtual MemoryAccount* consumer_account() const { return nullptr; }
+  virtual MemoryAccount* consumer_account() const = 0;
   /// Counts what is kept for absent nodes, and for queues that are not known yet. May be null.
-  virtual MemoryAccount* absence_account() const { return nullptr; }
-  virtual DeliveryLimits delivery_limits() const { return {}; }
+  virtual MemoryAccount* absence_account() const = 0;
+  virtual DeliveryLimits delivery_limits() const = 0;
 
   /// The queue of this node takes no more messages, because its deletion is decided.
-  virtual bool is_ending(metadata::QueueUid) const { return false; }
+  virtual bool is_ending(metadata::QueueUid) const = 0;
 
-  /// This node may be the one that is cut off.
-  virtual bool lacks_majority() const { return false; }
-  /// The member does not answer, and may be dead.
-  virtual bool suspects(MemberId) const { return false; }
+  virtual const ClusterView& cluster() const = 0;
   virtual std::string name_of(MemberId member) = 0;
   virtual Millis pipe_now() const = 0;  ///< steady
   virtual Millis pipe_wall_ms() const = 0;

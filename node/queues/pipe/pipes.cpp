@@ -306,7 +306,7 @@ void Pipes::on_node_down(MemberId id, bool process_ended) {
 void Pipes::tick() {
   host_.local_queues().note_running();
   const Millis now = host_.pipe_now();
-  own_told_.give_up(now, [this](MemberId id) { return host_.suspects(id); });
+  own_told_.give_up(now, [this](MemberId id) { return host_.cluster().suspects(id); });
   for (auto& [id, p] : peers_) {
     const Millis patience = p->link.open() ? options_.stream_lost_ms : options_.first_contact_ms;
     const bool silent = !p->up || !p->link.open();
@@ -411,7 +411,7 @@ void Pipes::tell_own(std::string_view command, bool strict, std::function<void(b
   constexpr MemberId kSelf = 0;  // until all have been told
   std::vector<MemberId> awaited{kSelf};
   for (const auto& [id, p] : peers_)
-    if (strict || !host_.suspects(id)) awaited.push_back(id);
+    if (strict || !host_.cluster().suspects(id)) awaited.push_back(id);
   const std::uint64_t number = own_told_.begin(std::move(awaited), strict, host_.pipe_now(), std::move(done));
   for (auto& [id, p] : peers_)
     p->client.tell(Op::own, command, [this, number, id = id](bool) { own_told_.heard(number, id); });

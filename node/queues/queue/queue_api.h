@@ -12,6 +12,7 @@
 #include "node/queues/queue/accounting/queue_report.h"
 #include "node/queues/queue/publishing/publish_batch.h"
 #include "node/queues/queue/queue_settings.h"
+#include "node/queues/view/cluster_view.h"
 
 #include <array>
 #include <bit>
@@ -432,9 +433,8 @@ struct MessageKey {
 };
 
 /// What a queue needs from the node it lives on. Owner: the queue's thread.
-class QueueHost {
+class QueueHost : public PeerView {
  public:
-  virtual ~QueueHost() = default;
   virtual Millis wall_ms() const = 0;
   virtual Millis steady_ms() const = 0;
   /// Calls Queue::pump() at the end of this loop turn (once, however often asked).
@@ -446,53 +446,41 @@ class QueueHost {
   virtual void dead_letter(QueueEndpoint& queue, const Delivery& message, DeathReason reason) = 0;
   /// The same for a message that is in the queue's log. True: a crash could lose the dead letter, so the queue keeps the
   /// message until Queue::on_dead_letter, which never comes inside this call.
-  virtual bool dead_letter_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
-    dead_letter(queue, message, reason);
-    return false;
-  }
+  virtual bool dead_letter_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) = 0;
   /// False while too much is on its way to discs and other nodes: the queue keeps what is to die, and is pumped
   /// when it may go on.
-  virtual bool takes_dead_letters(QueueEndpoint&) { return true; }
+  virtual bool takes_dead_letters(QueueEndpoint&) = 0;
   /// Whether the publishers of some queue are held back, so that a dead letter may have to wait.
-  virtual bool holds_queues() const { return false; }
+  virtual bool holds_queues() const = 0;
   /// The node is about to hand the queue over or to stop: messages that the queue keeps for others stay. A pump comes when that ends.
-  virtual bool holds_back(QueueEndpoint&) { return false; }
+  virtual bool holds_back(QueueEndpoint&) = 0;
   /// The node may lack bindings or policies that apply to a message which leaves the queue for `exchange`, so the message
   /// stays. `exchange` is null if the message would be dropped. A pump comes when that ends.
-  virtual bool awaits_metadata(QueueEndpoint&, const std::string* /*exchange*/) { return false; }
+  virtual bool awaits_metadata(QueueEndpoint&, const std::string* exchange) = 0;
   /// The same as dead_letter for a queue that keeps the message until all that it was routed to have it: answered,
   /// never inside this call, by Queue::on_dead_letter.
-  virtual void dead_letter_kept(QueueEndpoint&, const Delivery&, DeathReason) {}
+  virtual void dead_letter_kept(QueueEndpoint&, const Delivery&, DeathReason) = 0;
   /// The wall time at which a delayed message is to leave a queue that delays (QueueSettings). It goes as a dead letter
   /// that is kept: through the exchange that held it back.
-  virtual Millis due_ms(const QueueEndpoint&, const MessageView&) const { return 0; }
+  virtual Millis due_ms(const QueueEndpoint&, const MessageView&) const = 0;
   /// What makes a message equal to another for queues that deduplicate; MessageKey() = nothing.
-  virtual MessageKey key_of(const QueueEndpoint&, const MessageView&) const { return {}; }
+  virtual MessageKey key_of(const QueueEndpoint&, const MessageView&) const = 0;
   /// QueueStats may have changed. Told once; then not before Queue::looked_at().
-  virtual void figures_changed(metadata::QueueUid) {}
+  virtual void figures_changed(metadata::QueueUid) = 0;
   /// The queue's life is over: last consumer of an auto-delete queue went, or x-expires passed.
   virtual void want_delete(QueueEndpoint& queue, std::string_view reason) = 0;
   /// Whether the cluster serves no clients, and these records come from one. The queue must refuse them.
-  virtual bool refuses_client(const PublishBatch&, std::span<const RecordRef>) const { return false; }
-  /// Whether another member does not answer.
-  virtual bool is_silent(std::uint64_t /*member*/) const { return false; }
-  /// How long a suspected member has been silent; 0 if it is not suspected.
-  virtual Millis silence_ms(std::uint64_t /*member*/) const { return 0; }
-  /// Whether the connection to another member is broken, so that its process may turn out to have ended.
-  virtual bool is_disconnected(std::uint64_t /*member*/) const { return false; }
+  virtual bool refuses_client(const PublishBatch&, std::span<const RecordRef>) const = 0;
   /// The member whose client the holder is; nothing if its session has ended. Holder 0 belongs to this node.
-  virtual std::optional<std::uint64_t> member_of(HolderId holder) const { return holder / kHoldersPerSession; }
+  virtual std::optional<std::uint64_t> member_of(HolderId holder) const = 0;
   /// How long the consumers of a silent node keep their rights, unless a policy says otherwise.
-  virtual Millis default_grace_ms() const { return 0; }
+  virtual Millis default_grace_ms() const = 0;
   /// Counts the look-ahead of message groups; null = it has no share of a budget. Outlives the queue.
-  virtual MemoryAccount* message_groups_account() { return nullptr; }
+  virtual MemoryAccount* message_groups_account() = 0;
   /// Calls `step` until it returns false, once in each turn. It may outlive the queue.
-  virtual void free_in_steps(const std::function<bool()>& step) {
-    while (step()) {
-    }
-  }
+  virtual void free_in_steps(const std::function<bool()>& step) = 0;
   /// Where unlogged bodies may go; null = they stay in memory. Outlives the queue.
-  virtual QueuePages* pages() { return nullptr; }
+  virtual QueuePages* pages() = 0;
 };
 
 }  // namespace warren::broker

@@ -265,13 +265,14 @@ bool StreamQueue::take_over(std::vector<Holding> holdings, NodeReports reports) 
     if (holding.claim == Claim::role)
       requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
   for (const std::uint64_t member : reports.missing)
-    if (host_.silence_ms(member) != 0) requests_.groups.await_node(member, end_of_grace(member));
+    if (host_.cluster().dead_for_ms(member) != 0)
+      requests_.groups.await_node(member, end_of_grace(member));
   reclaim(0, holdings);
   return true;
 }
 
 Millis StreamQueue::end_of_grace(std::uint64_t member) const {
-  return host_.steady_ms() - host_.silence_ms(member) +
+  return host_.steady_ms() - host_.cluster().dead_for_ms(member) +
          grace_ms_.value_or(host_.default_grace_ms());
 }
 

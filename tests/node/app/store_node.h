@@ -15,13 +15,14 @@
 #include "storage/journal/inline_committer.h"
 #include "storage/memory/memory_store.h"
 #include "tests/node/broker/broker_fixture.h"
+#include "tests/node/broker/standalone_env.h"
 
 namespace warren::server::test {
 
 using broker::test::TestClient;
 
 /// One life of a node, from start-up to a crash or a stop. Owner: the test; `store` outlives it.
-class StoreNode final : public broker::BrokerEnv {
+class StoreNode final : public broker::StandaloneEnv {
  public:
   explicit StoreNode(storage::FaultyStore& store, broker::BrokerOptions options = {})
       : store_(store),

@@ -7,6 +7,7 @@
 #include "node/broker/broker.h"
 #include "node/protocols/amqp091/session.h"
 #include "base/prng.h"
+#include "tests/node/broker/standalone_env.h"
 #include "tests/node/wire/amqp091/connection_fixture.h"
 #include "tests/node/queues/queue/queue_fixture.h"
 
@@ -28,7 +29,7 @@ using amqp::test::header_frame;
 
 /// Everything is kept until sync(): completions of metadata in the order of the calls, logs each for
 /// itself, so that a test may let one queue's records reach the disc before another's.
-class FakeEnv : public BrokerEnv, public QueueStores {
+class FakeEnv : public StandaloneEnv, public QueueStores {
  public:
   QueueStores& stores() override { return *this; }
   Millis wall_ms() const override { return clock.wall_ms(); }

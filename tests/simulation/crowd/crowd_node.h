@@ -14,13 +14,14 @@
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/logs/stored_queues.h"
+#include "tests/node/broker/standalone_env.h"
 #include "tests/simulation/crowd/finite_host.h"
 
 namespace warren::simulation {
 
 class Crowd;
 
-class CrowdNode final : public broker::BrokerEnv, private Logger {
+class CrowdNode final : public broker::StandaloneEnv, private Logger {
  public:
   CrowdNode(Crowd& crowd, std::uint64_t id);
   ~CrowdNode() override;

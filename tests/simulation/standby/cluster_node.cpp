@@ -181,7 +181,7 @@ void ClusterNode::propose(std::vector<metadata::Command> commands, Proposed done
 }
 
 void ClusterNode::in_slices(std::string_view cause, std::function<bool()> step) {
-  if (!site.defers_slices) return BrokerEnv::in_slices(cause, std::move(step));
+  if (!site.defers_slices) return StandaloneEnv::in_slices(cause, std::move(step));
   after(5, [this, step = std::move(step)]() mutable {
     if (step()) in_slices({}, std::move(step));
   });

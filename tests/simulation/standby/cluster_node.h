@@ -13,6 +13,7 @@
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/logs/stored_queues.h"
+#include "tests/node/broker/standalone_env.h"
 #include "tests/simulation/disc.h"
 
 namespace warren::simulation::sites {
@@ -23,7 +24,7 @@ class Site;
 
 using Proposed = std::function<void(std::vector<Result<void>>)>;
 
-class ClusterNode final : public broker::BrokerEnv, private Logger {
+class ClusterNode final : public broker::StandaloneEnv, private Logger {
  public:
   ClusterNode(Site& of, int number);
   ~ClusterNode() override;

@@ -12,11 +12,12 @@
 #include "node/app/queue_placement.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/stored_queues.h"
+#include "tests/node/broker/standalone_env.h"
 #include "tests/simulation/whole_nodes/site.h"
 
 namespace warren::simulation::whole_nodes {
 
-class App final : public broker::BrokerEnv {
+class App final : public broker::StandaloneEnv {
  public:
   App(Machine& machine, server::AppIdentity identity);
   ~App() override;

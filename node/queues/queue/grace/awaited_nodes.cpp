@@ -28,7 +28,7 @@ membership::SilenceLimits AwaitedNodes::limits() const {
 
 /// A longer silence is not counted, because the former leader may have heard the member.
 Millis AwaitedNodes::silent_since(std::uint64_t member) const {
-  return now() - std::min(state_.host.silence_ms(member), limits().suspect_max_ms);
+  return now() - std::min(state_.host.cluster().dead_for_ms(member), limits().suspect_max_ms);
 }
 
 // ---- nodes leave and return ---------------------------------------------------------------------

@@ -4,6 +4,7 @@
 
 #include "node/queues/queue/queue.h"
 #include "tests/node/queues/queue/fake_copy.h"
+#include "tests/node/queues/queue/standalone_host.h"
 
 #include <gtest/gtest.h>
 
@@ -151,7 +152,7 @@ struct Dead {
   bool operator==(const Dead&) const = default;
 };
 
-class FakeHost final : public QueueHost {
+class FakeHost final : public StandaloneHost {
  public:
   Millis wall_ms() const override { return clock.wall_ms(); }
   Millis steady_ms() const override { return clock.steady_ms(); }

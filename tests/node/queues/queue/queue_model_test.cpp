@@ -4,6 +4,7 @@
 #include "base/prng.h"
 #include "node/queues/queue/log_codec.h"
 #include "tests/node/queues/queue/queue_fixture.h"
+#include "tests/node/queues/queue/standalone_host.h"
 #include "tests/support/seeds.h"
 
 #include <deque>
@@ -60,7 +61,7 @@ class ModelSink final : public ConsumerSink {
   std::vector<std::pair<Position, int>> held;
 };
 
-class Model : public Publisher, public QueueHost {
+class Model : public Publisher, public StandaloneHost {
  public:
   Model(const Shape& shape, std::uint64_t seed) : shape_(shape), rng_(seed) {
     def_.name = "q";

@@ -1,0 +1,21 @@
+#pragma once
+// The base for test doubles that run a broker without a node. Its catalogue is always current, its
+// process never pauses, and sliced work is done at once.
+
+#include <functional>
+
+#include "node/broker/broker.h"
+#include "tests/node/queues/queue/standalone_host.h"
+
+namespace warren::broker {
+
+class StandaloneEnv : public WithoutPeers<BrokerEnv> {
+ public:
+  std::int64_t steady_us() const override { return steady_ms() * 1000; }
+  Millis running_ms() const override { return steady_ms(); }
+  void in_slices(std::string_view, std::function<bool()> step) override {
+    while (step()) continue;
+  }
+};
+
+}  // namespace warren::broker
