@@ -6,7 +6,6 @@
 #include "node/broker/broker.h"
 #include "node/config/config.h"
 #include "node/config/settings.h"
-#include "node/queues/logs/queue_groups.h"
 #include "node/net/loop.h"
 #include "node/app/app_identity.h"
 #include "node/app/app_store.h"
@@ -24,6 +23,7 @@
 
 namespace warren::queue_logs {
 class Journal;
+class QueueGroups;
 class StoredQueues;
 }  // namespace warren::queue_logs
 

@@ -3,6 +3,8 @@
 #include <set>
 #include <utility>
 
+#include "node/queues/queue/queue.h"
+
 namespace warren::server {
 namespace {
 

@@ -11,6 +11,7 @@
 #include "cluster/metadata/own.h"
 #include "node/broker/policies/policy.h"
 #include "node/broker/routing/holding.h"
+#include "node/queues/queue/queue.h"
 
 namespace warren::broker {
 

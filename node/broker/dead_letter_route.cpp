@@ -6,6 +6,7 @@
 #include "node/message/conversion.h"
 #include "node/message/copy_record.h"
 #include "node/message/properties.h"
+#include "node/queues/queue/queue.h"
 
 namespace warren::broker {
 

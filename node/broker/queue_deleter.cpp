@@ -7,6 +7,7 @@
 #include "node/broker/broker.h"
 #include "node/broker/publish_holds.h"
 #include "node/queues/contents/served_contents.h"
+#include "node/queues/queue/queue.h"
 
 namespace warren::broker {
 

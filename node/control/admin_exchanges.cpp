@@ -15,6 +15,7 @@
 #include "node/control/messages/delayed_messages.h"
 #include "node/control/rates.h"
 #include "node/control/row_mergers.h"
+#include "node/queues/queue/queue.h"
 #include "node/stats/sampler.h"
 
 namespace warren::server {

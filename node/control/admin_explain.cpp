@@ -27,6 +27,8 @@
 #include "node/message/message.h"
 #include "node/message/properties.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/logs/queue_groups.h"
+#include "node/queues/queue/queue.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::server {

@@ -17,6 +17,7 @@
 #include "node/control/admin_values.h"
 #include "node/control/copy_lag.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/content_comparison.h"
 #include "node/runtime/copy_comparison.h"
 

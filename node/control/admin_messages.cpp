@@ -12,6 +12,7 @@
 #include "node/control/messages/queue_work.h"
 #include "node/control/messages/send_back.h"
 #include "node/message/copy_record.h"
+#include "node/queues/queue/queue.h"
 
 namespace warren::server {
 

@@ -20,6 +20,7 @@
 #include "node/control/views/queue_account.h"
 #include "node/control/views/unserved_queues.h"
 #include "node/queues/logs/confirm_discs.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/compat_level.h"
 #include "node/stats/name_filter.h"
 #include "node/stats/queue_columns.h"

@@ -17,6 +17,7 @@
 #include "node/control/await_leaders.h"
 #include "node/control/lost_queues.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/logs/queue_groups.h"
 
 namespace warren::server {
 

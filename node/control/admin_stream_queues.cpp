@@ -10,6 +10,7 @@
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
 #include "node/control/admin_values.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/queues/stream/stream_index.h"
 #include "node/queues/stream/stream_start.h"
 

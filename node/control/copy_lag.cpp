@@ -13,6 +13,7 @@
 #include "node/app/app.h"
 #include "node/app/balancing.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/logs/queue_groups.h"
 
 namespace warren::server {
 

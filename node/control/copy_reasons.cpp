@@ -5,6 +5,7 @@
 
 #include "cluster/membership/majority.h"
 #include "node/queues/logs/confirm_discs.h"
+#include "node/queues/logs/queue_groups.h"
 
 namespace warren::server {
 

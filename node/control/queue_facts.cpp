@@ -7,6 +7,7 @@
 #include "node/broker/publish_holds.h"
 #include "node/control/admin_copies.h"
 #include "node/control/views/queue_account.h"
+#include "node/queues/queue/queue.h"
 #include "node/stats/sampler.h"
 
 namespace warren::server {

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "node/queues/queue/queue.h"
 #include "node/queues/queues.h"
 
 namespace warren::broker {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/queues/handover/homed_queue.h"
+#include "node/queues/queue/queue.h"
 
 namespace warren::broker {
 

@@ -6,6 +6,7 @@
 #include "cluster/membership/silence.h"
 #include "cluster/raft/quorum.h"
 #include "node/queues/handover/homed_queue.h"
+#include "node/queues/queue/queue.h"
 #include "node/queues/queues.h"
 #include "node/queues/stream/stream_queue.h"
 #include "node/queues/stream/stream_route.h"

@@ -7,6 +7,7 @@
 #include "cluster/membership/fault_tolerance.h"
 #include "node/app/app.h"
 #include "node/net/system_clock.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/connection_counts.h"
 #include "node/runtime/kept_stores.h"
 #include "node/runtime/node.h"

@@ -10,6 +10,7 @@
 #include "base/feature_list.h"
 #include "node/app/data_repair.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
 

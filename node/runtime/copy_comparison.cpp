@@ -16,6 +16,7 @@
 #include "node/queues/logs/copy_audit.h"
 #include "node/queues/logs/extra_messages.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/content_comparison.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"

@@ -6,6 +6,7 @@
 #include "node/config/plugins.h"
 #include "node/net/usable_cores.h"
 #include "node/net/system_clock.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/full_disc.h"
 #include "node/runtime/advertised_addresses.h"
 #include "node/runtime/connection_counts.h"

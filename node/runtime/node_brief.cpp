@@ -13,6 +13,7 @@
 #include "cluster/placement/zone_losses.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "node/net/client_ports.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/advertised_addresses.h"
 #include "node/runtime/connection_counts.h"
 #include "node/runtime/node.h"

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/app/app_member.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/compat_level.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"

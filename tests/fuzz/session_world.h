@@ -2,6 +2,7 @@
 // The surroundings of a whole broker for fuzzing: a disc that is memory, a clock that is a number,
 // and a client's end of a connection that checks every frame it gets.
 
+#include "node/queues/queue/queue.h"
 #include "node/wire/amqp091/codec.h"
 #include "node/message/properties.h"
 #include "node/broker/broker.h"

@@ -7,6 +7,7 @@
 
 #include "node/control/admin_copies.h"
 #include "node/control/await_leaders.h"
+#include "node/queues/logs/queue_groups.h"
 
 namespace warren::server {
 

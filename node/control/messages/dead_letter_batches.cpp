@@ -14,6 +14,7 @@
 #include "node/control/messages/queue_work.h"
 #include "node/control/messages/send_back_report.h"
 #include "node/queues/contents/served_contents.h"
+#include "node/queues/queue/queue.h"
 #include "node/queues/queue/transfers.h"
 
 namespace warren::server {

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "node/control/messages/queue_work.h"
 #include "node/queues/queue/delays/delayed_search.h"
+#include "node/queues/queue/queue.h"
 
 namespace warren::server {
 

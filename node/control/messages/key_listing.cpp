@@ -7,6 +7,7 @@
 #include "cluster/transport/auth/crypto.h"
 #include "node/control/messages/queue_work.h"
 #include "node/queues/queue/keys/key_report.h"
+#include "node/queues/queue/queue.h"
 
 namespace warren::server {
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "node/app/app.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/cluster_service.h"
 
 namespace warren::server {

@@ -19,6 +19,7 @@
 #include "node/control/admin_damage.h"
 #include "node/control/await_leaders.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/logs/queue_groups.h"
 
 namespace warren::server {
 namespace {

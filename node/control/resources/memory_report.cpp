@@ -9,6 +9,7 @@
 #include "cluster/metadata/walk.h"
 #include "cluster/replica/views/replica_memory.h"
 #include "node/broker/memory/definition_room.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/stats/ranking.h"
 #include "node/stats/sampler.h"
 

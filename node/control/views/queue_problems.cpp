@@ -15,6 +15,7 @@
 #include "node/control/row_mergers.h"
 #include "node/control/views/queue_account.h"
 #include "node/queues/contents/served_contents.h"
+#include "node/queues/queue/queue.h"
 
 namespace warren::server {
 

@@ -17,6 +17,7 @@
 #include "node/broker/routing/holding.h"
 #include "node/message/group_key.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/queues/queue/accounting/queue_watch.h"
 
 namespace warren::server {

@@ -21,6 +21,7 @@
 #include "node/http/metrics/metrics_threads.h"
 #include "node/net/client_ports.h"
 #include "node/net/descriptor_limit.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/queues/references/body_links.h"
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/version.h"

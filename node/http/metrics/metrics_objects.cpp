@@ -15,6 +15,7 @@
 #include "node/control/admin_values.h"
 #include "node/http/metrics/metrics_text.h"
 #include "node/http/metrics/object_columns.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/queues/stream/stream_index.h"
 #include "node/stats/copy_survey.h"
 #include "node/stats/queue_samples.h"

@@ -5,6 +5,7 @@
 #include "base/error_cause.h"
 #include "node/bridges/bridges.h"
 #include "node/net/client_ports.h"
+#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/node.h"
 #include "node/runtime/own_call.h"
 #include "node/standby/link/fitness.h"

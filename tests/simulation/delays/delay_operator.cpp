@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/queues/queue/queue.h"
+
 namespace warren::simulation {
 
 std::string DelayOperator::name(MessageId id) {
