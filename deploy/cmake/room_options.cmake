@@ -9,7 +9,7 @@ set(administrative_rooms
 # These rooms make up most of the tools, and a release build optimises them for size.
 set(small_rooms "^warren_(config|ctl|membership|offline)$")
 set(rooms_above_broker
-    "^warren_(amqp091|amqp10.*|app|bridges|broker|clients|mqtt.*|net|stats|stomp|stream_protocol|websocket)$")
+    "^warren_(amqp091|amqp10.*|app|bridges|broker|clients|mqtt.*|net|stack|stats|stomp|stream_protocol|websocket)$")
 set(rooms_above_node "^warren_(control|http|migration|runtime|standby)$")
 
 # Optimising instrumented code takes several times as long, so a quick build with sanitizers optimises only these rooms.

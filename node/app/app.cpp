@@ -4,37 +4,21 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ctime>
 
 #include "base/bytes.h"
-#include "cluster/replica/frame_filler.h"
-#include "node/app/balancing.h"
+#include "node/app/core/node_core.h"
 #include "node/app/data_repair.h"
 #include "node/app/initial_definitions.h"
-#include "node/app/maintenance.h"
-#include "node/app/queue_placement.h"
 #include "node/bridges/bridges.h"
 #include "node/broker/memory/client_rooms.h"
-#include "node/broker/owners/local_owners.h"
 #include "node/broker/publish_holds.h"
 #include "node/config/plugins.h"
 #include "node/message/properties.h"
 #include "node/net/client_ports.h"
-#include "node/queues/logs/journal.h"
-#include "node/queues/logs/stored_queues.h"
-#include "node/queues/references/body_links.h"
 #include "storage/disc/room.h"
 
 namespace warren::server {
-
-namespace {
-
-constexpr std::chrono::milliseconds kTick{500};
-constexpr std::chrono::milliseconds kLazyDelay{20};
-constexpr Millis kTimerMax = 24 * 3600 * 1000;
-constexpr int kLetterTicks = 6;  // ticks (0.5 s) to wait for dead letters to arrive
-constexpr int kStopTicks = 10;   // ticks (0.5 s) to wait for connection.close-ok
-
-}  // namespace
 
 App::App(Loop& loop, const config::Settings& settings, AppIdentity identity, Logger& log,
          std::function<void(const Error&)> on_failure)
@@ -42,15 +26,22 @@ App::App(Loop& loop, const config::Settings& settings, AppIdentity identity, Log
       settings_(settings),
       identity_(identity),
       log_(log),
-      on_failure_([this](const Error& why) { store_failed(why); }),
       stop_node_(std::move(on_failure)),
       resources_{{settings.alarms, settings.data_dir},
                  MemoryKeeper({loop, log, settings, identity_, resources_.monitor})},
-      ticker_(loop.io()),
-      timer_(loop.io()),
-      lazy_timer_(loop.io()) {}
+      timer_(loop.io()) {}
 
 App::~App() = default;
+
+MetadataGroup* App::group() { return core_ ? &core_->group() : nullptr; }
+const MetadataGroup* App::group() const { return core_ ? &core_->group() : nullptr; }
+broker::Broker& App::broker() { return core_->broker(); }
+const broker::Broker& App::broker() const { return core_->broker(); }
+queue_logs::QueueGroups& App::queue_groups() const { return core_->queue_groups(); }
+Maintenance& App::maintenance() const { return core_->maintenance(); }
+Balancing& App::balancing() const { return core_->balancing(); }
+lifecycle::Member& App::member() const { return core_->member(); }
+std::string App::member_name(std::uint64_t member) const { return core_->broker().env().member_name(member); }
 
 // ---- settings and plugins -----------------------------------------------------------------------
 
@@ -74,161 +65,104 @@ void follow_flags(ClientPorts& ports, const broker::Broker& broker) {
 }  // namespace
 
 MemoryKeeper::Parts App::memory_parts() {
-  return {*broker_, storage_, group_.get(), balancing_ ? balancing_->memory_bytes() : 0};
+  return {broker(), storage_, core_->group(), balancing().memory_bytes()};
 }
 
 void App::settings_changed() { resources_.memory.resize(memory_parts()); }
 
 void App::apply_plugins(const std::vector<std::string>& enabled) {
   const auto plugins = config::with_dependencies({enabled.begin(), enabled.end()});
-  follow_flags(*ports_, *broker_);
+  follow_flags(*ports_, broker());
   if (auto open = ports_->follow_plugins(plugins); !open)
     log_.error(LogArea::general, "plugins: {}", open.error().text);
   bridges_->shovels().configure(identity_.protection.shovels, plugins.contains("rabbitmq_shovel"));
-  if (broker_->vhost("/") == nullptr) return;
+  if (broker().vhost("/") == nullptr) return;
   const auto propose = [this](metadata::Command command) {
-    broker_->apply(command, [this](const Result<void>& result) {
+    broker().apply(command, [this](const Result<void>& result) {
       if (!result) log_.error(LogArea::general, "plugins: {}", result.error().text);
     });
   };
   const std::string name(broker::kEventExchange);
   const bool wanted =
       std::find(enabled.begin(), enabled.end(), "rabbitmq_event_exchange") != enabled.end();
-  const bool there = broker_->catalogue().find_exchange("/", name) != nullptr;
+  const bool there = broker().catalogue().find_exchange("/", name) != nullptr;
   if (wanted && !there) propose(own_exchange(name.c_str()));
   if (!wanted && there) propose(metadata::DeleteExchange{"/", name, false});
   if (settings_.logs.exchange.on &&
-      broker_->catalogue().find_exchange("/", "amq.rabbitmq.log") == nullptr)
+      broker().catalogue().find_exchange("/", "amq.rabbitmq.log") == nullptr)
     propose(own_exchange("amq.rabbitmq.log"));
 }
 
 void App::publish_log_line(LogLevel level, std::string line) {
-  broker::VhostRuntime* vhost = broker_ ? broker_->vhost("/") : nullptr;
-  if (vhost == nullptr || stopping_) return;
+  broker::VhostRuntime* vhost = core_ ? broker().vhost("/") : nullptr;
+  if (vhost == nullptr || core_->is_stopping()) return;
   const std::string key = log_level_name(level);
   amqp::BasicProperties properties;
   properties.content_type = "text/plain";
-  properties.timestamp = static_cast<std::uint64_t>(wall_ms()) / 1000;
-  broker_->publish_internal(*vhost, "amq.rabbitmq.log", {&key, 1},
+  properties.timestamp = static_cast<std::uint64_t>(loop_.wall_ms()) / 1000;
+  broker().publish_internal(*vhost, "amq.rabbitmq.log", {&key, 1},
                             amqp::encode_properties(properties), line);
 }
 
 // ---- running ------------------------------------------------------------------------------------
 
 void App::turn() {
-  if (down_) return;
-  if (broker_->flow().memory_may_be_short() && !resources_.monitor.memory_alarm())
+  if (core_->is_down()) return;
+  if (broker().flow().memory_may_be_short() && !resources_.monitor.memory_alarm())
     resources_.monitor.doubt_memory();
   if (resources_.monitor.is_due(loop_.steady_ms())) check_resources();
-  broker_->end_turn();
-  queue_groups_->before_turn();
-  group_->turn();
-  queue_groups_->after_turn();
-  journal_->flush();
-  if ((journal_->lazy_waiting() || queue_groups_->lazy_waiting()) && !lazy_armed_) {
-    lazy_armed_ = true;
-    lazy_timer_.expires_after(kLazyDelay);
-    lazy_timer_.async_wait([this](boost::system::error_code ec) {
-      if (ec) return;  // cancelled, perhaps because the app is gone
-      lazy_armed_ = false;
-      if (down_) return;
-      journal_->flush_lazy();
-      queue_groups_->flush_lazy();
-    });
-  }
-  arm_timer();
-  if (stopping_ && may_finish_stop())
-    loop_.post([this, life = life()] {
-      if (!life.expired()) finish_stop();
-    });
+  core_->turn();
 }
 
-std::int64_t App::steady_us() const {
-  const auto now = std::chrono::steady_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
-}
-
-void App::in_slices(std::string_view cause, std::function<bool()> step) {
-  loop_.background_tasks().add(std::string(cause), [this, life = life(), step = std::move(step)] {
-    return !life.expired() && !down_ && step();
+void App::set_timer(Millis delay, std::function<void()> work) {
+  timer_.expires_after(std::chrono::milliseconds(delay));
+  timer_.async_wait([&loop = loop_, work = std::move(work)](boost::system::error_code ec) {
+    if (ec) return;
+    loop.refresh();
+    work();
   });
 }
 
-void App::arm_timer() {
-  const Millis next = broker_->next_timer();
-  if (next == timer_at_ || next == 0) return;
-  timer_at_ = next;
-  // A policy may name any number; the timer's nanoseconds must not overflow.
-  const Millis wait = std::clamp<Millis>(next - loop_.steady_ms() + 4, 1, kTimerMax);
-  timer_.expires_after(std::chrono::milliseconds(wait));
-  timer_.async_wait([this](boost::system::error_code ec) {
-    if (ec || down_) return;
-    timer_at_ = 0;
-    loop_.refresh();
-    broker_->on_time(loop_.steady_ms());
-    loop_.want_turn();
-  });
+void App::run_in_slices(std::string_view cause, std::function<bool()> step) {
+  loop_.background_tasks().add(std::string(cause), std::move(step));
 }
 
-void App::tick() {
-  ticker_.expires_after(kTick);
-  ticker_.async_wait([this](boost::system::error_code ec) {
-    if (ec || down_) return;
-    const LongTurns::Watch watch(loop_.long_turns(), "tick");
-    loop_.refresh();
-    std::vector<std::shared_ptr<SocketSession>> all;
-    for (auto& [key, session] : sockets_->sessions) all.push_back(session);
-    for (auto& session : all) session->tick();
-    bridges_->tick();
-    resources_.memory.tick(memory_parts());
-    check_resources();
-    ports_->follow_majority(group_->outvoted(),
-                            !group_->standings().can(identity_.self, membership::Ability::write));
-    follow_flags(*ports_, *broker_);
-    broker_->queues().relieve_memory();
-    broker_->tick();
-    queue_groups_->reconcile();
-    group_->repair().tick();
-    if (group_ && !stopping_) balancing_->tick();
-    maintenance_->tick();
-    journal_->flush_lazy();
-    if (stopping_ && (++stop_ticks_ >= kStopTicks || may_finish_stop())) return finish_stop();
-    tick();
-  });
+void App::run_measured(std::string_view cause, const std::function<void()>& work) {
+  const LongTurns::Watch watch(loop_.long_turns(), cause);
+  work();
 }
 
-void App::write_checkpoints() {
-  if (stopping_) return;
-  const LongTurns::Watch watch(loop_.long_turns(), "checkpoints");
-  journal_->write_checkpoints();
-  auto both = std::make_shared<int>(2);
-  const auto done = [this, both] {
-    if (--*both == 0) store().floors_current();
-  };
-  group_->replica().write_checkpoints(done);
-  journal_->when_durable(done);
-  loop_.want_turn();
+void App::on_tick() {
+  std::vector<std::shared_ptr<SocketSession>> all;
+  for (auto& [key, session] : sockets_->sessions) all.push_back(session);
+  for (auto& session : all) session->tick();
+  bridges_->tick();
+  resources_.memory.tick(memory_parts());
+  check_resources();
+  ports_->follow_majority(group()->outvoted(),
+                          !group()->standings().can(identity_.self, membership::Ability::write));
+  follow_flags(*ports_, broker());
 }
 
 void App::check_resources() {
   ResourceMonitor& monitor = resources_.monitor;
-  monitor.set_client_memory(broker_->clients().rooms().held_bytes(), loop_.steady_ms());
+  monitor.set_client_memory(broker().clients().rooms().held_bytes(), loop_.steady_ms());
   monitor.check(loop_.steady_ms());
   resources_.memory.follow_monitor(memory_parts());
   if (storage::Room* room = storage_.room()) {
     monitor.set_disk_full(room->is_short());
     room->keep_free(monitor.disk_limit());
-    if (group_) group_->repair().log_budget().set_room(monitor.disk_room());
+    group()->repair().log_budget().set_room(monitor.disk_room());
   }
   const std::uint64_t used = monitor.memory_counted(), limit = monitor.memory_limit();
-  broker_->flow().set_memory_room(used < limit ? limit - used : 0);
+  broker().flow().set_memory_room(used < limit ? limit - used : 0);
   // The queues of a RAM node take nothing of its disc.
-  broker_->alarms().holds().set_headroom(
+  broker().alarms().holds().set_headroom(
       identity_.ram ? broker::Headroom() : monitor.disk_headroom(), monitor.memory_headroom());
-  broker_->clients().rooms().bodies().set_excess(used - std::min(used, monitor.memory_alarm_level()));
+  broker().clients().rooms().bodies().set_excess(used - std::min(used, monitor.memory_alarm_level()));
   const auto report = [this](const char* resource, bool active) {
-    if (!broker_->alarms().set(settings_.node_name, resource, active)) return false;
-    broker_->events().alarm(settings_.node_name, resource, active);
+    if (!broker().alarms().set(settings_.node_name, resource, active)) return false;
+    broker().events().alarm(settings_.node_name, resource, active);
     if (active)
       log_.warning(
           LogArea::general,
@@ -241,143 +175,64 @@ void App::check_resources() {
   };
   const bool memory = report("memory", monitor.memory_alarm());
   const bool disk = report("disk", monitor.disk_alarm());
-  if (memory || disk) broker_->alarms_changed();
+  if (memory || disk) broker().alarms_changed();
 }
 
-// ---- from other members
-// --------------------------------------------------------------------------
+// ---- from other members -------------------------------------------------------------------------
 
 void App::on_frame(raft::NodeId peer, transport::Lane lane,
                    const std::shared_ptr<std::string>& frame) {
-  using references::Traffic;
-  if (!group_ || down_) return;
-  if (lane == transport::Lane::metadata) return group_->on_frame_metadata(peer, *frame);
-  // Heartbeats and the metadata group never wait behind a frame that lacks a body.
-  if ((lane == transport::Lane::heartbeats && !references::kind_of(*frame)) ||
-      (lane == transport::Lane::consensus && replica::is_metadata_frame(*frame)))
-    return group_->on_frame_consensus(peer, frame);
-  const Traffic traffic = lane == transport::Lane::queues ? Traffic::pipes : Traffic::replication;
-  group_->body_links().on_frame(peer, traffic, frame);
-}
-
-void App::on_pipe_frame(raft::NodeId peer, const std::string* frame) {
-  // The positions that this node's consumers hold may be other messages on the new leaders.
-  if (group_->guard().is_abandoned()) return;
-  broker_->pipes().on_frame(peer.value, frame != nullptr ? *frame : std::string_view());
+  if (core_) core_->on_frame(peer, lane, frame);
 }
 
 void App::on_peer_up(raft::NodeId peer, std::uint64_t) {
-  if (!group_ || down_) return;
-  group_->on_peer_up(peer);
-  broker_->clients().owners().silent_members.on_connected(peer.value);
-  broker_->pipes().on_peer_up(peer.value);
-  queue_groups_->members_changed();  // the peer's queue copies may vote again
+  if (core_) core_->on_peer_up(peer);
 }
 
 void App::on_peer_down(raft::NodeId peer) {
-  if (!group_ || down_) return;
-  group_->on_peer_down(peer);
-  broker_->pipes().on_peer_down(peer.value);
-}
-
-void App::on_node_down(raft::NodeId peer, bool process_ended) {
-  if (!broker_ || down_) return;
-  broker_->pipes().on_node_down(peer.value, process_ended);
-  if (process_ended) {
-    broker_->clients().owners().silent_members.on_process_ended(peer.value);
-    broker_->clients().owners().peer_queues.begin_sweep(peer.value);
-  }
-  loop_.want_turn();
+  if (core_) core_->on_peer_down(peer);
 }
 
 void App::tick_members() {
-  if (!broker_ || down_) return;
+  if (!core_ || core_->is_down()) return;
   bridges_->look();
-  queue_groups_->tick();
-  const bool in_cluster = broker_->catalogue().members().size() > 1;
-  sockets_->after_pause.tick(loop_.steady_ms(), in_cluster);
-  if (!in_cluster) return;
-  maintenance_->look_at_dead_letters();
-  broker_->pipes().tick();
-  broker_->queues().tick_leaderships();
-  loop_.want_turn();
+  sockets_->after_pause.tick(loop_.steady_ms(), broker().catalogue().members().size() > 1);
+  core_->tick_members();
 }
 
-// ---- stop ---------------------------------------------------------------------------------------
+// ---- clients, and the stop ----------------------------------------------------------------------
 
-void App::stop(std::function<void()> done) {
-  if (start_done_) started(make_error(Errc::unavailable, "the app was stopped while it started"));
-  if (down_) return done();
-  stopped_ = std::move(done);
-  stopping_ = true;
-  maintenance_->app_stops();
-  broker_->queues().dead_letters().hold_back_all();
-  if (group_) queue_groups_->hand_leaders_over();  // so that no peer waits for a timeout
+Result<void> App::open_ports() { return ports_->open(); }
+
+void App::close_ports() { ports_->close(); }
+
+std::size_t App::client_count() const { return sockets_->sessions.size(); }
+
+void App::send_clients_away(const char* reason, std::size_t may_stay) {
+  ports_->send_away(reason, may_stay);
+}
+
+void App::stop_serving() {
   ports_->close();
-  if (bridges_) bridges_->close();
+  bridges_->close();
   ports_->send_away("shutdown");
-  loop_.want_turn();
 }
 
-/// Once a queue has released a message, its dead letter exists only in this process. The dead
-/// letter first waits until the release is logged, and then for the target queue. The stop waits
-/// for both, and for messages without confirms unless their queues are known to be unavailable.
-bool App::may_finish_stop() {
-  if (!sockets_->sessions.empty()) return false;
-  const auto& unconfirmed = broker_->alarms().holds().unconfirmed().counts();
-  const bool all_arrived = unconfirmed.unanswered == unconfirmed.waiting &&
-                           queue_groups_->bytes_in_flight() == 0 &&
-                           broker_->queues().dead_letters().under_way() == 0;
-  return all_arrived || stop_ticks_ >= kLetterTicks;
-}
-
-void App::finish_stop() {
-  if (!stopped_ || down_) return;  // a turn and a tick may both call this
-  if (const std::size_t letters = broker_->queues().dead_letters().under_way(); letters != 0)
-    log_.warning(LogArea::queue,
-                 "this node stops while {} dead letters or delayed messages have no answer from "
-                 "their queues; "
-                 "dead letters that are sent at most once may be lost",
-                 letters);
-  if (const auto left = broker_->alarms().holds().unconfirmed().counts().unanswered; left != 0)
-    log_.warning(LogArea::queue,
-                 "this node stops while {} messages without confirms wait for their queues; "
-                 "they may be lost",
-                 left);
-  ticker_.cancel();
-  timer_.cancel();
-  lazy_timer_.cancel();
+void App::drop_clients() {
   std::vector<std::shared_ptr<SocketSession>> all;
   for (auto& [key, session] : sockets_->sessions) all.push_back(session);
   for (auto& session : all) session->drop("shutdown");
-  broker_->access().logins().stop();
-  broker_->end_turn();
-  queue_groups_->flush_before_stop();
-  group_->turn(true);
-  journal_->write_checkpoints();
-  journal_->flush_lazy();
-  down_ = true;
-  group_->stop();
-  storage_.stop_writing();
-  // The completions of the last write batches are still being posted to this thread. The app must
-  // not be destroyed before they have run.
-  if (!journal_->waiting()) return close_store();
-  journal_->on_progress([this] {
-    if (!journal_->waiting()) close_store();
-  });
 }
 
-/// Requires: down_ is set, and the journal has no writes in flight.
-void App::close_store() {
-  loop_.post([this] {
-    storage_.close();
-    auto done = std::move(stopped_);
-    stopped_ = nullptr;
+void App::stop(std::function<void()> done) {
+  if (!core_ || core_->is_down()) return done();
+  core_->stop([this, done = std::move(done)] {
+    if (core_->is_stopping()) storage_.close();  // an interrupted start has closed it already
     done();
   });
 }
 
-// ---- broker::BrokerEnv --------------------------------------------------------------------------
+// ---- the machine --------------------------------------------------------------------------------
 
 void App::random(std::span<char> into) {
   std::size_t got = 0;
@@ -387,16 +242,25 @@ void App::random(std::span<char> into) {
   }
 }
 
-void App::propose(std::vector<metadata::Command> commands,
-                  std::function<void(std::vector<Result<void>>)> done) {
-  placement_->propose(std::move(commands), std::move(done));
+std::int64_t App::steady_us() const {
+  const auto now = std::chrono::steady_clock::now().time_since_epoch();
+  return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
 }
 
-broker::QueueStores& App::stores() { return *stores_; }
-
-std::string App::member_name(std::uint64_t member) const {
-  const auto* found = broker_->catalogue().find_member(member);
-  return found == nullptr ? std::string() : found->name;
+Millis App::processor_ms() const {
+  timespec used{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return Millis{used.tv_sec} * 1000 + used.tv_nsec / 1'000'000;
 }
+
+placement::DiscSpace App::disc_space() const {
+  constexpr std::uint64_t kUnknown = placement::DiscSpace::kUnknown;
+  const std::uint64_t total = resources_.monitor.disk_total();
+  const broker::Headroom headroom = resources_.monitor.disk_headroom();
+  return {total == 0 ? kUnknown : total, std::min(headroom.room, kUnknown),
+          std::min(headroom.deficit, kUnknown)};
+}
+
+bool App::is_disc_full() const { return storage_.room() != nullptr && storage_.room()->is_short(); }
 
 }  // namespace warren::server

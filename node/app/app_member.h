@@ -1,6 +1,6 @@
 #pragma once
 // Presents the parts of an app to the decisions of cluster/lifecycle. It forwards calls and decides
-// nothing. Owner: the runtime, for as long as those parts live.
+// nothing. Owner: NodeCore.
 
 #include <functional>
 #include <utility>

@@ -1,6 +1,6 @@
 #pragma once
 // This node's part in the balancing of the cluster. Every node answers the balancer and obeys the
-// operators' controls, and the metadata's leader also runs the balancer. Owner: the app.
+// operators' controls, and the metadata's leader also runs the balancer. Owner: NodeCore.
 
 #include <cstdint>
 #include <memory>

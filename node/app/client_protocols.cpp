@@ -16,7 +16,6 @@
 #include "node/protocols/amqp091/session.h"
 #include "node/protocols/amqp10/amqp10.h"
 #include "node/protocols/mqtt/mqtt.h"
-#include "node/protocols/mqtt/state/sessions.h"
 #include "node/protocols/stomp/stomp.h"
 #include "node/protocols/stream/access/entry_conversion.h"
 #include "node/protocols/websocket/websocket.h"
@@ -260,15 +259,6 @@ std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
   rows.push_back(stream_protocol_row(broker, settings, identity));
   if (plugins->management_websocket) rows.push_back(web_amqp091_row(broker, settings));
   return rows;
-}
-
-void install_mqtt_sessions(broker::Broker& broker, const config::ProtocolSettings* plugins,
-                           std::function<bool()> leads) {
-  auto budgets = broker::mqtt_state::kDefaultBudgets;
-  if (plugins != nullptr)
-    budgets = {static_cast<std::uint64_t>(plugins->mqtt.retained_messages_max_bytes),
-               static_cast<std::uint64_t>(plugins->mqtt.sessions_max_bytes)};
-  broker::mqtt_state::install_sessions(broker, std::move(leads), budgets);
 }
 
 }  // namespace warren::server

@@ -1,7 +1,6 @@
 #pragma once
 // The protocols that this node speaks with clients. A new protocol gets its row here.
 
-#include <functional>
 #include <vector>
 
 #include "node/app/app_identity.h"
@@ -16,9 +15,5 @@ std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
                                              const config::Settings& settings,
                                              const AppIdentity& identity);
 broker::MakeProtocol amqp091_protocol(broker::Broker& broker, const config::Settings& settings);
-/// Gives the broker its MQTT sessions, with the budgets of `plugins` if there are any. `leads` says
-/// whether this node leads the metadata.
-void install_mqtt_sessions(broker::Broker& broker, const config::ProtocolSettings* plugins,
-                           std::function<bool()> leads);
 
 }  // namespace warren::server

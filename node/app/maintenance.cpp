@@ -4,6 +4,7 @@
 
 #include "cluster/replica/health/health_monitor.h"
 #include "node/app/app_identity.h"
+#include "node/app/core/node_shell.h"
 #include "node/app/metadata_group.h"
 #include "node/broker/broker.h"
 #include "node/queues/logs/queue_groups.h"
@@ -24,17 +25,17 @@ void Maintenance::drain(Millis spread_ms) {
       LogArea::general,
       "this node enters maintenance mode: it closes client connections and transfers its "
       "leaderships");
-  links_.clients.close_ports();
+  links_.shell.close_ports();
   links_.broker.queues().dead_letters().hold_back_movable(links_.clock.steady_ms() + kHoldBack +
                                                           links_.queue_groups.syncs_ms(8));
-  drain_ = Drain{links_.clock.steady_ms(), spread_ms, links_.clients.count()};
+  drain_ = Drain{links_.clock.steady_ms(), spread_ms, links_.shell.client_count()};
   links_.queue_groups.members_changed();
   tick();
 }
 
 Result<void> Maintenance::revive() {
   if (!drain_) return {};
-  if (auto open = links_.identity.witness ? Result<void>() : links_.clients.open_ports(); !open)
+  if (auto open = links_.identity.witness ? Result<void>() : links_.shell.open_ports(); !open)
     return open;
   drain_.reset();
   links_.broker.queues().dead_letters().hold_back_movable(0);
@@ -103,7 +104,7 @@ bool Maintenance::somebody_has_room() const {
 /// ends.
 void Maintenance::tick() {
   if (stopping_) return;
-  const bool full = links_.disc_is_short() || has_node_alarm(links_.identity.self);
+  const bool full = links_.shell.is_disc_full() || has_node_alarm(links_.identity.self);
   // The monitor judges slow and broken links itself, and must not get its own verdict back.
   membership::Standing own = links_.group.standings().of(links_.identity.self);
   own.set(membership::Reason::slow, false).set(membership::Reason::cut, false);
@@ -118,7 +119,7 @@ void Maintenance::tick() {
   if (passed < drain_->spread_ms)
     may_stay = drain_->clients * static_cast<std::size_t>(drain_->spread_ms - passed) /
                static_cast<std::size_t>(drain_->spread_ms);
-  links_.clients.send_away("Node was put into maintenance mode", may_stay);
+  links_.shell.send_clients_away("Node was put into maintenance mode", may_stay);
 }
 
 void Maintenance::look_at_dead_letters() {

@@ -4,7 +4,6 @@
 // away; in maintenance mode it also closes its client ports and connections.
 
 #include <cstddef>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -25,18 +24,12 @@ class QueueGroups;
 namespace warren::server {
 
 class MetadataGroup;
+class NodeShell;
 struct AppIdentity;
 
-/// Owner: the app, on the loop's thread.
+/// Owner: NodeCore, on the loop's thread.
 class Maintenance {
  public:
-  /// The node's client ports and connections.
-  struct Clients {
-    std::function<Result<void>()> open_ports;
-    std::function<void()> close_ports;
-    std::function<std::size_t()> count;
-    std::function<void(const char* reason, std::size_t may_stay)> send_away;
-  };
   struct Links {
     const Clock& clock;
     Logger& log;
@@ -44,8 +37,7 @@ class Maintenance {
     broker::Broker& broker;
     queue_logs::QueueGroups& queue_groups;
     const MetadataGroup& group;
-    Clients clients;
-    std::function<bool()> disc_is_short;
+    NodeShell& shell;
   };
 
   explicit Maintenance(Links links) : links_(std::move(links)) {}

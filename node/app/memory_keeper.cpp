@@ -49,7 +49,7 @@ void MemoryKeeper::resize(const Parts& parts) {
   parts.broker.memory().set_limits(limits_.limit, limits_.watermark);
   parts.broker.change_options(broker_options(links_.settings, links_.identity, sizes_));
   parts.store.limit_memory(sizes_, in_alarm_);
-  if (parts.group != nullptr) resize_groups(parts.group->replica(), sizes_);
+  resize_groups(parts.group.replica(), sizes_);
   measure(parts);
   links_.loop.background().run([retention = sizes_.page_retention_ms] {
     retain_free_pages_for(retention);
@@ -114,15 +114,11 @@ void MemoryKeeper::measure(const Parts& parts) const {
   const AppIdentity& identity = links_.identity;
   const RuntimeMemory runtime =
       identity.runtime_memory ? identity.runtime_memory() : RuntimeMemory();
-  std::uint64_t entries = 0, snapshots = 0, referenced = 0;
-  if (parts.group != nullptr) {
-    const replica::ReplicaMemory groups(parts.group->replica());
-    entries = groups.entry_bytes();
-    snapshots = groups.snapshot_bytes();
-    references::BodyLinks& bodies = parts.group->body_links();
-    bodies.set_memory_share(memory.account(MemoryUse::in_flight).share());
-    referenced = bodies.memory_bytes();
-  }
+  const replica::ReplicaMemory groups(parts.group.replica());
+  const std::uint64_t entries = groups.entry_bytes(), snapshots = groups.snapshot_bytes();
+  references::BodyLinks& bodies = parts.group.body_links();
+  bodies.set_memory_share(memory.account(MemoryUse::in_flight).share());
+  const std::uint64_t referenced = bodies.memory_bytes();
   // The publishes, their log entries and the frames that carry them share the same blocks.
   const std::uint64_t in_flight =
       std::max({parts.broker.queues().waiting_bytes(), entries, runtime.unsent_messages});

@@ -38,12 +38,13 @@ class MemoryKeeper {
   struct Parts {
     broker::Broker& broker;
     AppStore& store;
-    MetadataGroup* group;  ///< null until it is made
+    MetadataGroup& group;
     std::uint64_t balancing_bytes{0};
   };
 
   explicit MemoryKeeper(Links links);
 
+  config::MemoryLimits limits() const { return limits_; }
   const config::MemorySizes& sizes() const { return sizes_; }
   /// The heap and the stacks of the process when its first app was made.
   std::uint64_t runtime_bytes() const;

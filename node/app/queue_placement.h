@@ -33,7 +33,7 @@ namespace warren::server {
 class MetadataGroup;
 struct AppIdentity;
 
-/// Owner: the app, on the loop's thread. It must outlive the group, which answers its proposals.
+/// Owner: NodeCore, on the loop's thread. It must outlive the group, which answers its proposals.
 class QueuePlacement {
  public:
   struct Links {

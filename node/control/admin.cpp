@@ -154,9 +154,9 @@ void carry_out(Node& node, const std::string& name, const AdminMethod& method, j
       call.broker().catalogue().find_vhost(call.vhost()) == nullptr)
     return sink->fail(Errc::not_found, "Virtual host '" + call.vhost() + "' does not exist");
   if (needs_app(method) && method.awaits == Awaits::catalogue && !caught_up &&
-      call.app->may_be_behind()) {
+      call.app->broker().env().may_be_behind()) {
     auto kept = std::make_shared<json::object>(std::move(call.args));
-    return call.app->catch_up([&node, name, &method, kept, sink](bool) {
+    return call.app->broker().env().catch_up([&node, name, &method, kept, sink](bool) {
       carry_out(node, name, method, std::move(*kept), sink, true);
     });
   }

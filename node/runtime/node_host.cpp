@@ -1,11 +1,8 @@
 #include "node/runtime/node_host.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
-#include "node/app/app_member.h"
-#include "node/queues/logs/queue_groups.h"
 #include "node/runtime/compat_level.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
@@ -52,13 +49,7 @@ class NodeHost final : public lifecycle::Host {
   lifecycle::Member* member() const override {
     App* const app = node_.member_app();
     if (app == nullptr || app->group() == nullptr) return nullptr;
-    if (app_life_.expired()) {
-      app_life_ = app->life();
-      member_.emplace(AppMember::Links{
-          *app->group(), app->broker(), app->queue_groups(), app->maintenance(),
-          [app] { return app->monitor().disk_alarm(); }, std::bind_front(&App::on_node_down, app)});
-    }
-    return &*member_;
+    return &app->member();
   }
   bool serves() const override { return node_.app() != nullptr; }
   bool app_stops() const override { return node_.app_stops(); }
@@ -100,8 +91,6 @@ class NodeHost final : public lifecycle::Host {
   Node& node_;
   ClusterService& cluster_;
   mutable lifecycle::Options options_;
-  mutable std::optional<AppMember> member_;
-  mutable std::weak_ptr<const void> app_life_;  ///< of the app that `member_` refers to
 };
 
 }  // namespace

@@ -7,7 +7,7 @@ file(GLOB protocol_sources CONFIGURE_DEPENDS protocols/*.cpp delays/*.cpp keys/*
 list(FILTER protocol_sources EXCLUDE REGEX "_test.cpp$")
 large_units(protocol_units protocols SOURCES ${protocol_sources})
 add_library(warren_simulation STATIC ${together} ${protocol_units})
-target_link_libraries(warren_simulation PUBLIC warren_lifecycle warren_replica warren_membership warren_metadata warren_storage_disc warren_contents warren_broker
+target_link_libraries(warren_simulation PUBLIC warren_lifecycle warren_replica warren_membership warren_metadata warren_storage_disc warren_contents warren_stack
                       warren_mqtt warren_stream_protocol warren_amqp10)
 
 file(GLOB mutant_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cluster/raft/*.cpp

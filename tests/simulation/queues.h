@@ -3,13 +3,11 @@
 // broker, its pipes, its queue groups and the replica below, put together as a real node does; the catalogue is one
 // list that everybody hears of in its time (the catalogue's own group has its plot in cluster.h).
 
+#include "node/app/stack/broker_stack.h"
 #include "node/broker/broker.h"
 #include "cluster/placement/copy_places.h"
 #include "cluster/replica/copy_repair.h"
 #include "cluster/replica/rollback_guard.h"
-#include "node/queues/logs/journal.h"
-#include "node/queues/logs/queue_groups.h"
-#include "node/queues/logs/stored_queues.h"
 #include "tests/node/broker/standalone_env.h"
 #include "tests/simulation/cluster.h"
 #include "tests/simulation/disc.h"
@@ -154,7 +152,7 @@ class Queues {
     bool may_be_behind() const override { return all.proposals_ != nullptr; }
     void catch_up(std::function<void(bool)> done) override;
     void in_slices(std::string_view cause, std::function<bool()> step) override;
-    broker::QueueStores& stores() override { return *kept; }
+    broker::QueueStores& stores() override { return stack.stores(); }
     void want_turn() override { turn_due = true; }
     Logger& log() override { return logger; }
 
@@ -179,10 +177,9 @@ class Queues {
     // the process; ends in reverse order
     std::unique_ptr<replica::Transport> frames, pipes;
     std::vector<std::unique_ptr<Client>> clients;
-    std::unique_ptr<queue_logs::Journal> journal;
-    std::unique_ptr<broker::Broker> broker;
-    std::unique_ptr<queue_logs::QueueGroups> groups;
-    std::unique_ptr<queue_logs::StoredQueues> kept;
+    server::BrokerStack stack;
+    broker::Broker* broker{nullptr};
+    queue_logs::QueueGroups* groups{nullptr};
     std::unique_ptr<replica::ReplicaNode> replica;
     std::unique_ptr<replica::CopyRepair> repair;  ///< null unless bits flip
     std::unique_ptr<replica::RollbackGuard> guard;  ///< null unless discs are restored

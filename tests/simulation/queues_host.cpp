@@ -4,8 +4,6 @@
 #include "tests/simulation/queues.h"
 
 #include "cluster/metadata/zones.h"
-#include "node/broker/memory/client_rooms.h"
-#include "node/broker/groups_owner.h"
 #include "tests/simulation/queue_digests.h"
 #include "tests/simulation/queue_flips.h"
 #include "tests/simulation/queue_freezes.h"
@@ -119,8 +117,6 @@ Result<void> Queues::Host::open() {
   };
   const queue_logs::Turns turns{[this] { turn_due = true; }, post};
   const auto on_failure = [this](const Error& why) { failed(why); };
-  journal = std::make_unique<queue_logs::Journal>(turns, disc, disc, on_failure);
-  journal->on_progress([this] { broker->check_flow(); });
   const membership::Standings standings([this](NodeId node) {
     return membership::observed_standing(*replica, id, node)
         .set(membership::Reason::down, suspects(node.value))
@@ -131,17 +127,15 @@ Result<void> Queues::Host::open() {
                                        [this](const metadata::QueueDef& def) { return copy_plan(def); }};
   links.incarnation = incarnation;
   if (all.damage_) disc.on_broken = on_failure;
-  groups = std::make_unique<WatchedGroups>(std::move(links), *this);
-  kept = std::make_unique<queue_logs::StoredQueues>(disc, *journal, groups.get());
   broker::BrokerOptions options;
   options.self = id.value;
   options.node_name = name();
   options.queue.removals_per_turn = 3;
   if (all.keys_) options.queue.consumer_grace_ms = all.keys_->grace_ms();
   if (slot % 2 == 0) options.share_cost_factor = 2'000;  // the sessions of these hosts wait for their fair shares
-  broker = std::make_unique<broker::Broker>(*this, options);
-  broker->begin_boot();
-  if (all.protocol_) broker->clients().rooms().requests().set_limit(defaults::kOutageWaitMs);
+  stack.assemble({*this, disc, disc, turns, on_failure}, std::make_unique<WatchedGroups>(std::move(links), *this), options);
+  broker = &stack.broker();
+  groups = &stack.groups();
   if (all.protocol_) all.protocol_->install(*broker, [this] { return all.proposals_->leads(*this); });
   broker->pipes().start(incarnation, *pipes);
   replica::ReplicaOptions replicas;
@@ -168,7 +162,7 @@ Result<void> Queues::Host::open() {
   return brought_up;
 }
 
-/// As App::copy_plan; where no node is lost for good, without those that are away.
+/// As QueuePlacement::copy_plan; where no node is lost for good, without those that are away.
 queue_logs::CopyPlan Queues::Host::copy_plan(const metadata::QueueDef& def) {
   queue_logs::CopyPlan plan{def.copies, {}};
   const auto& copies = broker->catalogue().queue_shares().copies();
@@ -193,21 +187,8 @@ Micros Queues::Host::silence(NodeId node) const {
   return since == 0 ? 0 : all.world_.now() - since;
 }
 
-/// As App::bring_up.
 Result<void> Queues::Host::bring_up() {
-  const auto restored = kept->restore([this] {
-    groups->start(*replica, std::make_unique<broker::GroupsOwner>(*broker));
-    broker->bring_up();
-  });
-  if (!restored) return restored;
-  const auto known = [this](storage::GroupUid uid) {
-    const auto* def = broker->catalogue().find_queue(uid);
-    return broker->queues().served().contains(uid) || (uid & replica::kLocalUid) != 0 || (def != nullptr && def->moves());
-  };
-  auto swept = journal->sweep_retired();
-  if (swept) swept = journal->retire_others(known);
-  if (!swept) return swept;
-  disc.floors_loaded();
+  if (auto recovered = stack.bring_up(*replica); !recovered) return recovered;
   broker->on_members([this] { groups->members_changed(); });
   return {};
 }
@@ -226,10 +207,9 @@ void Queues::Host::stop(bool silent) {
   repair.reset();
   guard.reset();
   replica.reset();
-  kept.reset();
-  broker.reset();
-  groups.reset();
-  journal.reset();
+  broker = nullptr;
+  stack.dismantle();
+  groups = nullptr;
   if (all.protocol_) all.proposals_->forget(*this);
   backlog.clear();
   disc.crash();
@@ -250,17 +230,14 @@ void Queues::Host::failed(const Error& why) {
   });
 }
 
-/// As App::turn.
 void Queues::Host::after_step() {
   for (int i = 0; i < 100 && turn_due; ++i) {
     turn_due = false;
     const Disc::OnLoop on_loop(disc, !repair);  // A damaged copy is mended on the loop.
-    broker->end_turn();
-    groups->before_turn();
-    replica->turn();
-    if (repair) repair->tick();
-    groups->after_turn();
-    journal->flush();
+    stack.turn([this] {
+      replica->turn();
+      if (repair) repair->tick();
+    });
   }
   if (all.witness_) all.witness_->check_votes(*this);
 }
@@ -279,10 +256,7 @@ void Queues::Host::tick() {
       const Micros now = all.world_.now();
       if (now / 60'000 != (now - 20'000) / 60'000) watch_peers();
       if (now / 500'000 == (now - 20'000) / 500'000) return;
-      broker->queues().relieve_memory();
-      broker->tick();
-      groups->reconcile();
-      journal->flush_lazy();
+      stack.tick();
     });
     tick();
   });
@@ -296,9 +270,7 @@ void Queues::Host::watch_peers() {
       if (member != id.value) others.emplace_back(member);
     replica->set_cluster(kCluster, std::move(others));
   }
-  groups->tick();
-  broker->pipes().tick();
-  broker->queues().tick_leaderships();
+  stack.tick_members();
   turn_due = true;
   for (auto& [peer, since] : absent_since) {
     if (since == kGivenUp || all.world_.now() - since < kPatience) continue;

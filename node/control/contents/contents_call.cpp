@@ -88,10 +88,10 @@ void ContentsCall::start() {
   if (const auto read = read_items(); !read)
     return call_.sink->fail(read.error().code, read.error().text);
   const auto known = [this](const Item& item) { return find_queue(item.args) != nullptr; };
-  if (!call_.app->may_be_behind() || std::ranges::all_of(items_, known))
+  if (!call_.app->broker().env().may_be_behind() || std::ranges::all_of(items_, known))
     return await_elections(true);
   // A caller takes "not found" as final, so the catalogue has to be up to date for that answer.
-  call_.app->catch_up([self = shared_from_this()](bool up_to_date) {
+  call_.app->broker().env().catch_up([self = shared_from_this()](bool up_to_date) {
     if (self->call_.goes_on()) self->await_elections(up_to_date);
   });
 }

@@ -27,10 +27,11 @@ class MigrationEnv final : public migration::Env {
 
   void propose(std::vector<metadata::Command> commands,
                std::function<void(std::vector<Result<void>>)> done) override {
-    app_.propose(std::move(commands), [&loop = node_.loop(), done = watched(std::move(done))](
-                                          const std::vector<Result<void>>& results) {
-      loop.post([done, results] { done(results); });
-    });
+    app_.broker().env().propose(std::move(commands),
+                                [&loop = node_.loop(), done = watched(std::move(done))](
+                                    const std::vector<Result<void>>& results) {
+                                  loop.post([done, results] { done(results); });
+                                });
     node_.loop().want_turn();
   }
   void call(const std::string& method, migration::Body request, migration::Reply reply) override {
@@ -40,9 +41,10 @@ class MigrationEnv final : public migration::Env {
                   watched(std::move(reply)));
   }
   void in_slices(std::function<bool()> step) override {
-    app_.in_slices("migration", [alive = std::weak_ptr(alive_), step = std::move(step)] {
-      return !alive.expired() && step();
-    });
+    app_.broker().env().in_slices("migration",
+                                  [alive = std::weak_ptr(alive_), step = std::move(step)] {
+                                    return !alive.expired() && step();
+                                  });
   }
   std::shared_ptr<ShovelLink> connect(LinkUser& user, const shovel::Uri& uri,
                                       const std::string& name) override {

@@ -101,17 +101,19 @@ std::uint64_t NodeSite::catalogue_version() const {
 }
 
 void NodeSite::in_slices(std::function<bool()> step) {
-  app_.in_slices("standby", [this, alive = std::weak_ptr(alive_), step = std::move(step)] {
-    return !alive.expired() && app_runs() && step();
-  });
+  app_.broker().env().in_slices("standby",
+                                [this, alive = std::weak_ptr(alive_), step = std::move(step)] {
+                                  return !alive.expired() && app_runs() && step();
+                                });
 }
 
 void NodeSite::propose(std::vector<metadata::Command> commands,
                        std::function<void(std::vector<Result<void>>)> done) {
-  app_.propose(std::move(commands), [&loop = node_.loop(), done = guarded(std::move(done))](
-                                        std::vector<Result<void>> results) {
-    loop.post([done, results = std::move(results)]() mutable { done(std::move(results)); });
-  });
+  app_.broker().env().propose(
+      std::move(commands),
+      [&loop = node_.loop(), done = guarded(std::move(done))](std::vector<Result<void>> results) {
+        loop.post([done, results = std::move(results)]() mutable { done(std::move(results)); });
+      });
   node_.loop().want_turn();
 }
 
@@ -158,7 +160,8 @@ json::object NodeSite::describe(bool count) {
   }
   json::array suspects;
   for (const auto& [id, member] : catalogue().members())
-    if (id != app_.group()->self().value && app_.suspects(id)) suspects.emplace_back(member.name);
+    if (id != app_.group()->self().value && app_.broker().env().suspects(id))
+      suspects.emplace_back(member.name);
   const bool quiet = count && site().passive() && !has_clients() && all_queues_passive(broker) &&
                      app_.queue_groups().bytes_in_flight() == 0 &&
                      broker.queues().dead_letters().under_way() == 0;

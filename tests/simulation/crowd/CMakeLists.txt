@@ -1,7 +1,7 @@
 together(sources crowd SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/crowd.cpp ${CMAKE_CURRENT_SOURCE_DIR}/crowd_node.cpp
          ${CMAKE_CURRENT_SOURCE_DIR}/finite_host.cpp)
 add_library(warren_crowd STATIC ${sources})
-target_link_libraries(warren_crowd PUBLIC warren_broker warren_queue_logs warren_replica warren_storage_memory)
+target_link_libraries(warren_crowd PUBLIC warren_stack warren_storage_memory)
 warren_use_headers(broker warren_crowd)
 add_executable(warren-simulate-crowd crowd_main.cpp)
 target_link_libraries(warren-simulate-crowd PRIVATE warren_crowd)

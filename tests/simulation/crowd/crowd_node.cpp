@@ -5,7 +5,6 @@
 #include "cluster/membership/member_table.h"
 #include "cluster/metadata/zones.h"
 #include "cluster/placement/copy_places.h"
-#include "node/broker/groups_owner.h"
 #include "tests/simulation/crowd/crowd.h"
 
 namespace warren::simulation {
@@ -103,15 +102,13 @@ void CrowdNode::start() {
   if (!broker) return;
   heard_ = 0;
   learn();
-  groups->start(*replica, std::make_unique<broker::GroupsOwner>(*broker));
-  broker->bring_up();
+  if (const auto up = stack_.bring_up(*replica); !up) fail(up.error());
   broker->on_members([this] { groups->members_changed(); });
   every(50'000, &CrowdNode::tick_members);
   every(500'000, &CrowdNode::tick_broker);
 }
 
 void CrowdNode::make_broker(const queue_logs::Turns& turns) {
-  journal_ = std::make_unique<queue_logs::Journal>(turns, host.store, host, fail);
   const membership::Standings standings([this](raft::NodeId node) {
     return membership::observed_standing(*replica, raft::NodeId(id), node)
         .set(membership::Reason::maintenance, crowd_.node(node.value).rests);
@@ -125,12 +122,12 @@ void CrowdNode::make_broker(const queue_logs::Turns& turns) {
       standings,
       [this](const metadata::QueueDef& def) { return copy_plan(def); }};
   links.incarnation = life;
-  groups = std::make_unique<queue_logs::QueueGroups>(std::move(links));
-  stores_ = std::make_unique<queue_logs::StoredQueues>(host.store, *journal_, groups.get());
   broker::BrokerOptions options;
   options.self = id;
-  broker = std::make_unique<broker::Broker>(*this, options);
-  broker->begin_boot();
+  stack_.assemble({*this, host.store, host, turns, fail},
+                  std::make_unique<queue_logs::QueueGroups>(std::move(links)), options);
+  broker = &stack_.broker();
+  groups = &stack_.groups();
   broker->pipes().start(life, *pipes_);
 }
 
@@ -138,10 +135,9 @@ void CrowdNode::kill() {
   ++life;
   host.crash();
   replica.reset();
-  broker.reset();
-  stores_.reset();
-  groups.reset();
-  journal_.reset();
+  broker = nullptr;
+  stack_.dismantle();
+  groups = nullptr;
   host.crash();  // Their ends may have asked for turns.
   given_up_.clear();
 }
@@ -176,11 +172,11 @@ void CrowdNode::want_turn() {
 bool CrowdNode::turn() {
   wants_turn_ = false;
   if (!runs()) return false;
-  if (broker) broker->end_turn();
-  if (broker) groups->before_turn();
-  replica->turn();
-  replica->turn();
-  if (broker) groups->after_turn();
+  const auto replicate = [this] {
+    replica->turn();
+    replica->turn();
+  };
+  broker ? stack_.turn(replicate) : replicate();
   return wants_turn_;
 }
 
@@ -196,20 +192,15 @@ void CrowdNode::every(Micros interval, void (CrowdNode::*work)()) {
 
 void CrowdNode::tick_members() {
   constexpr Millis kGivenUpMs = 3'000;
-  groups->tick();
-  groups->flush_lazy();
-  broker->pipes().tick();
-  broker->queues().tick_leaderships();
+  stack_.tick_members();
+  stack_.flush_lazy();
   for (const auto& [member, listed] : broker->catalogue().members()) {
     const bool is_gone = dead_for_ms(member) >= kGivenUpMs;
     if (!std::exchange(given_up_[member], is_gone) && is_gone) broker->pipes().on_node_down(member);
   }
 }
 
-void CrowdNode::tick_broker() {
-  broker->tick();
-  groups->reconcile();
-}
+void CrowdNode::tick_broker() { stack_.tick(); }
 
 // ---- the other nodes ----------------------------------------------------------------------------
 

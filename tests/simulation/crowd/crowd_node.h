@@ -10,10 +10,8 @@
 #include <vector>
 
 #include "cluster/replica/replica_node.h"
+#include "node/app/stack/broker_stack.h"
 #include "node/broker/broker.h"
-#include "node/queues/logs/journal.h"
-#include "node/queues/logs/queue_groups.h"
-#include "node/queues/logs/stored_queues.h"
 #include "tests/node/broker/standalone_env.h"
 #include "tests/simulation/crowd/finite_host.h"
 
@@ -43,7 +41,7 @@ class CrowdNode final : public broker::StandaloneEnv, private Logger {
   void propose(std::vector<metadata::Command> commands,
                std::function<void(std::vector<Result<void>>)> done) override;
   Millis dead_for_ms(std::uint64_t member) const override;
-  broker::QueueStores& stores() override { return *stores_; }
+  broker::QueueStores& stores() override { return stack_.stores(); }
   void want_turn() override;
   Logger& log() override { return *this; }
 
@@ -51,8 +49,8 @@ class CrowdNode final : public broker::StandaloneEnv, private Logger {
   FiniteHost host;
   std::uint64_t life{0};
   bool rests{false};  ///< it is in maintenance mode
-  std::unique_ptr<queue_logs::QueueGroups> groups;
-  std::unique_ptr<broker::Broker> broker;  ///< null in a crowd without brokers
+  queue_logs::QueueGroups* groups{nullptr};
+  broker::Broker* broker{nullptr};  ///< null in a crowd without brokers
   std::unique_ptr<replica::ReplicaNode> replica;
 
  private:
@@ -72,8 +70,7 @@ class CrowdNode final : public broker::StandaloneEnv, private Logger {
   Crowd& crowd_;
   SimClock clock_;
   std::unique_ptr<Wire> frames_, pipes_;
-  std::unique_ptr<queue_logs::Journal> journal_;
-  std::unique_ptr<queue_logs::StoredQueues> stores_;
+  server::BrokerStack stack_;
   std::size_t heard_{0};  ///< changes of the catalogue
   std::map<std::uint64_t, bool> given_up_;
   bool wants_turn_{false};

@@ -2,7 +2,6 @@
 
 #include "cluster/membership/member_table.h"
 #include "cluster/placement/copy_places.h"
-#include "node/broker/groups_owner.h"
 #include "node/queues/logs/copy_machine.h"
 #include "tests/simulation/standby/link_env.h"
 #include "tests/simulation/standby/site.h"
@@ -58,15 +57,7 @@ void ClusterNode::start() {
       replica->load([this](storage::GroupUid uid) { return groups->make_machine(uid); }));
   applied = 0;
   site.apply_changes(*this, site.changes());
-  require_success(stores_->restore([this] {
-    groups->start(*replica, std::make_unique<broker::GroupsOwner>(*broker));
-    broker->bring_up();
-  }));
-  require_success(journal_->sweep_retired());
-  require_success(journal_->retire_others([this](storage::GroupUid uid) {
-    return (uid & replica::kLocalUid) != 0 || broker->catalogue().find_queue(uid) != nullptr;
-  }));
-  disc_.floors_loaded();
+  require_success(stack_.bring_up(*replica));
   disc_.begin_serving([this, was = life](std::function<void()> work) {
     if (was == life) after(5, std::move(work));
   });
@@ -78,21 +69,19 @@ void ClusterNode::start() {
 void ClusterNode::assemble() {
   const auto post = [this](std::function<void()> work) { after(5, std::move(work)); };
   const queue_logs::Turns turns{[this] { want_turn(); }, post};
-  journal_ = std::make_unique<queue_logs::Journal>(turns, disc_, disc_, fail_node);
-  journal_->on_progress([this] { broker->check_flow(); });
   const membership::Standings standings(
       [this](raft::NodeId node) { return membership::observed_standing(*replica, id, node); });
   const auto plan = [this](const metadata::QueueDef& def) { return copy_plan(def); };
   queue_logs::QueueGroups::Links links{clock_, log(), turns, id, fail_node, standings, plan};
   links.incarnation = life;
-  groups = std::make_unique<queue_logs::QueueGroups>(std::move(links));
-  stores_ = std::make_unique<queue_logs::StoredQueues>(disc_, *journal_, groups.get());
   broker::BrokerOptions options;
   options.self = id.value;
   options.node_name = "rabbit@" + name;
   options.cluster_name = site.name;
-  broker = std::make_unique<broker::Broker>(*this, options);
-  broker->begin_boot();
+  stack_.assemble({*this, disc_, disc_, turns, fail_node},
+                  std::make_unique<queue_logs::QueueGroups>(std::move(links)), options);
+  broker = &stack_.broker();
+  groups = &stack_.groups();
   broker->pipes().start(life, *pipes_);
   replica::ReplicaOptions replicas;
   replicas.self = id;
@@ -120,10 +109,9 @@ void ClusterNode::stop(bool silent) {
   link.reset();
   ++life;
   replica.reset();
-  stores_.reset();
-  broker.reset();
-  groups.reset();
-  journal_.reset();
+  broker = nullptr;
+  stack_.dismantle();
+  groups = nullptr;
   disc_.crash();
   site.lanes.stopped(slot, silent);
 }
@@ -133,11 +121,7 @@ void ClusterNode::run(const std::function<void()>& work) {
   work();
   want_turn();
   for (int turn = 0; turn < 100 && std::exchange(turn_due_, false); ++turn) {
-    broker->end_turn();
-    groups->before_turn();
-    replica->turn();
-    groups->after_turn();
-    journal_->flush();
+    stack_.turn([this] { replica->turn(); });
   }
 }
 
@@ -154,15 +138,8 @@ void ClusterNode::tick(unsigned count) {
     broker->on_time(steady_ms());
   if (role().passive()) client.reset();
   link->tick();
-  if (count % 3 == 0) {
-    groups->tick();
-    broker->pipes().tick();
-    broker->queues().tick_leaderships();
-  }
-  if (count % 25 != 0) return;
-  broker->tick();
-  groups->reconcile();
-  journal_->flush_lazy();
+  if (count % 3 == 0) stack_.tick_members();
+  if (count % 25 == 0) stack_.tick();
 }
 
 broker::ContentsHost ClusterNode::contents() {

@@ -8,11 +8,9 @@
 #include <vector>
 
 #include "cluster/replica/replica_node.h"
+#include "node/app/stack/broker_stack.h"
 #include "node/broker/broker.h"
 #include "node/queues/contents/contents_jobs.h"
-#include "node/queues/logs/journal.h"
-#include "node/queues/logs/queue_groups.h"
-#include "node/queues/logs/stored_queues.h"
 #include "tests/node/broker/standalone_env.h"
 #include "tests/simulation/disc.h"
 
@@ -45,7 +43,7 @@ class ClusterNode final : public broker::StandaloneEnv, private Logger {
   void random(std::span<char> into) override;
   void propose(std::vector<metadata::Command> commands, Proposed done) override;
   Millis dead_for_ms(std::uint64_t member) const override;
-  broker::QueueStores& stores() override { return *stores_; }
+  broker::QueueStores& stores() override { return stack_.stores(); }
   void want_turn() override { turn_due_ = true; }
   void in_slices(std::string_view cause, std::function<bool()> step) override;
   Logger& log() override { return *this; }
@@ -57,8 +55,8 @@ class ClusterNode final : public broker::StandaloneEnv, private Logger {
   std::string host{name};  ///< at which the other cluster reaches the node
   std::uint64_t life{0};   ///< changes with each start and stop
   std::size_t applied{0};  ///< changes of the catalogue
-  std::unique_ptr<broker::Broker> broker;
-  std::unique_ptr<queue_logs::QueueGroups> groups;
+  broker::Broker* broker{nullptr};
+  queue_logs::QueueGroups* groups{nullptr};
   std::unique_ptr<replica::ReplicaNode> replica;
   std::unique_ptr<LinkEnv> link;
   std::unique_ptr<Client> client;
@@ -73,8 +71,7 @@ class ClusterNode final : public broker::StandaloneEnv, private Logger {
   Disc disc_;
   SimClock clock_;
   std::unique_ptr<replica::Transport> frames_, pipes_;
-  std::unique_ptr<queue_logs::Journal> journal_;
-  std::unique_ptr<queue_logs::StoredQueues> stores_;
+  server::BrokerStack stack_;
   bool turn_due_{false};
 };
 

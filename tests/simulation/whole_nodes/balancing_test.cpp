@@ -24,7 +24,6 @@ constexpr std::uint64_t kTinyDisc = 4 << 20, kLargeDisc = 1 << 30;
 class BalancedSite : public Site {
  public:
   BalancedSite(World& in, int spares) : Site(in, 3 + spares), spares_(spares) {
-    has_balancing = true;
     settings.queues.rebalance_after_ms = 2'000;
     settings.queues.replica_replace_after_ms = 15'000;
     settings.queues.manual_move_hold_ms = 60'000;

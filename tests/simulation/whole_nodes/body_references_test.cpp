@@ -207,6 +207,7 @@ TEST(BodyReferencesTest, TheReadersOfAStreamShareTheBodiesOfTheirNodesCopy) {
   constexpr std::size_t kMessages = 20, kBytes = 20'000;
   World world(1);
   Site site(world, 3);
+  site.settings.queues.rebalance_after_ms = 3'600'000;  // The stream's leader must stay in place.
   Operator(site).install();
   App& declaring = *site.machine(0).app();
   metadata::QueueDef def;

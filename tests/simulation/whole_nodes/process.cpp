@@ -65,6 +65,7 @@ void Process::launch() {
   state_.incarnation = membership::next_incarnation(state_.incarnation, loop_.wall_ms(), 0);
   machine_.state_file = state_;
   server::AppIdentity identity = server::identity_from(state_);
+  identity.protection = machine_.site.protection;
   identity.introduction = introduction();
   identity.disc_nodes = [this] { return membership::other_disc_nodes(state_); };
   identity.ask = std::bind_front(&Process::ask, this);
@@ -75,7 +76,7 @@ void Process::launch() {
     return lifecycle_.peer_status().reported_standing(node, self);
   };
   app_ = std::make_unique<App>(machine_, std::move(identity));
-  app_->start([this, run = state_.incarnation](const Result<void>& started) {
+  app_->core().start([this, run = state_.incarnation](const Result<void>& started) {
     app_failed_ = !started;
     if (!started)
       return loop_.defer([this, run, started] { on_launch_failed(started.error(), run); });
@@ -86,7 +87,7 @@ void Process::launch() {
     lifecycle_.app_started();
     app_->loop().every(50, [this] {
       lifecycle_.tick();
-      app_->tick_members();
+      app_->core().tick_members();
     });
     serves_ = true;
     lifecycle_.await_vote([this] { finish_start({}); });
@@ -114,7 +115,7 @@ void Process::finish_start(const Result<void>& result) {
 void Process::outrun(std::uint64_t known) {
   if (app() == nullptr || app_stops()) return;
   state_.incarnation = known + 1;
-  app_->stop();
+  app_->core().stop([] {});
 }
 
 void Process::stop_app(std::function<void()> done) {
@@ -126,10 +127,11 @@ void Process::stop_app(std::function<void()> done) {
   lifecycle_.vote_hand_over().start([this] {
     votes_left_behind_ = serves_ ? lifecycle_.vote_hand_over().votes_to_give() : 0;
     serves_ = false;
-    app_->stop();
-    app_->loop().after(kLastWritesMs, [this] {
-      drop_app();
-      finish_stop();
+    app_->core().stop([this] {
+      app_->loop().after(kLastWritesMs, [this] {
+        drop_app();
+        finish_stop();
+      });
     });
   });
 }

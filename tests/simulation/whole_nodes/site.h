@@ -9,6 +9,8 @@
 
 #include "base/log.h"
 #include "cluster/lifecycle/host.h"
+#include "cluster/transport/peers/lane_codec.h"
+#include "node/config/protection_settings.h"
 #include "node/config/settings.h"
 #include "tests/simulation/disc.h"
 #include "tests/simulation/lanes.h"
@@ -22,7 +24,7 @@ class App;
 class Process;
 class Site;
 
-enum class Lane : char { consensus, metadata, queues };
+using transport::Lane;
 
 /// The disc and the state file outlive the process. The log goes to the world's trace.
 struct Machine final : Logger {
@@ -88,12 +90,12 @@ class Site {
   Network network;
   History history;
   Processor client_processor{world};  ///< It outlives the timers of clients that have ended.
-  /// A process reads these three when it starts.
+  /// A process reads these four when it starts.
   config::Settings settings{config::make_settings(config::Config())};
+  config::ProtectionSettings protection{config::make_protection_settings(config::Config())};
   lifecycle::Options lifecycle_options;
   membership::OperationsOptions operations_options;
-  bool has_balancing{false};  ///< An app reads this when it starts.
-  bool is_idle{false};        ///< The nodes' own clients publish nothing.
+  bool is_idle{false};  ///< The nodes' own clients publish nothing.
 
  private:
   Lanes::Events lane_events();

@@ -1,0 +1,1 @@
+warren_room(warren_stack DEPS warren_broker warren_queue_logs warren_replica)
