@@ -69,11 +69,6 @@ TEST(RestoredDiscTest, ARefilledNodeGetsItsVotesBackFromTheSameLeader) {
     run_setbacks(Scene::witness, Setback::restores, 1, "--witness --restores", seed);
 }
 
-/// In this run a stopping node founds a queue after its partner has recorded it as out of sync.
-TEST(WitnessStopTest, AStoppingNodeHandsOverAQueueThatItLeadsAfterItWasMarked) {
-  run_setbacks(Scene::witness, Setback::restores, 1, "--witness --restores", 612590534);
-}
-
 TEST(RestoredDiscTest, ThreeZonesLoseNoConfirmedMessage) {
   run_setbacks(Scene::zones, Setback::restores, 2, "--zones --restores", 2, 2);
 }

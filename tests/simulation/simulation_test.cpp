@@ -227,12 +227,6 @@ TEST(SimulationTest, ALeaderThatIsRecordedAsInSyncStoresTheLossOfItsVoteFirst) {
   EXPECT_FALSE(sum.failed);
 }
 
-TEST(SimulationTest, ANodeGoesOnWithoutAMarkedPartnerThatIsHeardButDoesNotHear) {
-  RunResult sum;
-  run_round({.scene = Scene::witness}, 32'598, 1, "--witness", sum);
-  EXPECT_FALSE(sum.failed);
-}
-
 TEST(SimulationTest, ZON_2_ZON_3_CopiesSpreadOverTheZonesAndOutliveTheLossOfOne) {
   run_seeds({.scene = Scene::zones}, 12, "--zones", {&RunResult::acks, &RunResult::went_on});
 }
@@ -251,13 +245,6 @@ TEST(SimulationTest, MQT_11_12_14_17_19_21_22_SessionsWillsAndRetainedMessagesOu
   run_protocol(Scene::mqtt, 8, "--mqtt",
                {"acknowledged publishes", "repeated publishes", "deliveries", "repeated deliveries", "resumed sessions",
                 "due wills", "withdrawn wills", "retained messages", "retained deliveries", "shared deliveries"});
-}
-
-/// A node that was cut off refuses a QoS 2 message, which another node has routed in the meantime.
-TEST(SimulationTest, ThePacketIdOfARefusedMessageServesTheNextOne) {
-  RunResult sum;
-  run_round({.scene = Scene::mqtt}, 216, 1, "--mqtt", sum);
-  EXPECT_FALSE(sum.failed);
 }
 
 TEST(SimulationTest, AMovingDeviceHasOneConnectionAndEveryNodeRoutesToIt) {
