@@ -35,7 +35,7 @@ endforeach()
 warren_test(simulation_test FOLDERS keys protocols DEPS warren_simulation warren_storage_memory)
 # A fifth of a run is allocation.
 if(TARGET PkgConfig::JEMALLOC)
-  foreach(program warren-simulate warren-simulate-mutants simulation_test)
+  foreach(program warren-simulate warren-simulate-mutants)
     target_link_libraries(${program} PRIVATE PkgConfig::JEMALLOC)
   endforeach()
 endif()
