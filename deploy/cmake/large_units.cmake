@@ -3,12 +3,13 @@
 
 string(REGEX MATCH "^Rel" release_build "${CMAKE_BUILD_TYPE}")
 include(CMakeDependentOption)
-cmake_dependent_option(WARREN_LARGE_UNITS "Compile the upper layers and the tests in large combined units" ON
+cmake_dependent_option(WARREN_LARGE_UNITS "Compile most rooms and the tests in large combined units" ON
                        "WARREN_UNITY;release_build" OFF)
 set(WARREN_LARGE_UNIT_FILES 24)
-# The rooms with the heaviest headers. Lower rooms keep small units, because tests and tools link only parts of them.
-set(WARREN_LARGE_UNIT_FOLDERS
-    "^(cluster/transport|node/(app|bridges|broker|clients|control|ctl|http|migration|net|protocols|runtime|stats))(/|$)")
+# The rooms with heavy headers. The others keep small units, because tests and tools link only parts of them.
+string(JOIN "|" WARREN_LARGE_UNIT_FOLDERS storage/disc cluster
+       "node/(app|bridges|broker|clients|config|control|ctl|http|migration|net|protocols|queues|runtime|stats)")
+set(WARREN_LARGE_UNIT_FOLDERS "^(${WARREN_LARGE_UNIT_FOLDERS})(/|$)")
 
 # defined_names(<variable> <source>): the types, functions and variables that a source defines outside classes.
 # clang-format does not indent inside a namespace, so each of them begins in the first column.
