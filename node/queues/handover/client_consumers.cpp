@@ -152,8 +152,9 @@ void ClientConsumers::forget_confirmed() {
 
 bool ClientConsumers::begin_drain(const LeaderWay& next) {
   const auto can_drain = [&](const pipe::RemoteQueue& way) {
-    return answers(way) && (!next.remote || (&next.remote->link() != &way.link() &&
-                                             next.remote->link().takes_hand_over()));
+    return answers(way) &&
+           (!next.remote || (&next.remote->link() != &way.link() &&
+                             next.remote->link().peer_offered(pipe::Capability::hand_over)));
   };
   if (former_) {  // The consumers have not subscribed at the leader in between.
     if (!can_drain(*former_)) end_drain();
@@ -231,7 +232,8 @@ void ClientConsumers::on_leader_lost() {
 
 void ClientConsumers::report(Attachment& attachment) {
   // A leader of an earlier release withholds nothing for a node that reports late.
-  keeps_buffers_ &= !proxy_.way_.remote || proxy_.way_.remote->link().takes_hand_over();
+  keeps_buffers_ &=
+      !proxy_.way_.remote || proxy_.way_.remote->link().peer_offered(pipe::Capability::hand_over);
   for (const auto& [holder, consumer] : all_) consumer.report_held(attachment.holdings);
   report_waiting(attachment);
   settlements_.claim(!proxy_.way_.remote || takes_counts(proxy_.way_.remote->link()),

@@ -66,7 +66,8 @@ void EarlierHome::send_report(metadata::QueueUid uid, std::uint64_t term, Attach
   for (Holding& holding : report.holdings)
     if (holding.is_settled() && !holding.is_acknowledged())
       holding.holder = holder_of_repeated(holding.claim == Claim::rejected);
-  const Op uncounted = side_.link().second() ? Op::attach_active : Op::attach;
+  const Op uncounted =
+      side_.link().peer_offered(Capability::active_consumers) ? Op::attach_active : Op::attach;
   const Op op = takes_counts(side_.link()) ? Op::attach_counted : uncounted;
   Out out = side_.op(op);
   out.num(uid);

@@ -120,14 +120,16 @@ void HomeSide::write_wants(HolderId holder, std::size_t bytes) {
 }
 
 void HomeSide::write_notice(HolderId holder, std::string_view notice) {
-  if (!link_.takes_hand_over()) return EarlierClient(*this).write_notice(holder, notice);
+  if (!link_.peer_offered(Capability::hand_over))
+    return EarlierClient(*this).write_notice(holder, notice);
   Out out = op(Op::notice);
   out.num(holder);
   out.text(notice);
 }
 
 void HomeSide::write_role(HolderId holder, RoleNotice notice) {
-  if (!link_.takes_hand_over()) return EarlierClient(*this).write_role(holder, notice);
+  if (!link_.peer_offered(Capability::hand_over))
+    return EarlierClient(*this).write_role(holder, notice);
   Out out = op(Op::role);
   out.num(holder);
   out.num(notice.number);

@@ -201,7 +201,7 @@ void HomeSide::end_turn() {
     }
   }
   if (answers_.empty()) return;
-  if (!refusals_.empty() && link_.takes_version(5)) tell_reasons();
+  if (!refusals_.empty() && link_.peer_takes(Capability::refusal_reasons)) tell_reasons();
   Out out = op(Op::answered);
   out.num(answers_.size());
   for (const std::uint64_t id : answers_) {
@@ -249,7 +249,7 @@ void HomeSide::write_cancelled(HolderId holder) {
 }
 
 void HomeSide::write_active(HolderId holder, bool active) {
-  if (link_.second()) op(active ? Op::active : Op::inactive).num(holder);
+  if (link_.peer_offered(Capability::active_consumers)) op(active ? Op::active : Op::inactive).num(holder);
 }
 
 bool HomeSide::on_subscribe(In& in) {
@@ -265,7 +265,7 @@ bool HomeSide::on_subscribe(In& in) {
   }
   // A consumer of a former leader is never refused, because its client would not subscribe again. Nor is a
   // request of the stream protocol, which names no connection, or of a peer that does not know this error.
-  if (!spec.again && spec.connection != 0 && link_.takes_version(6) && !peer_memory_.charges.admits(host_.consumer_account(), spec.connection)) {
+  if (!spec.again && spec.connection != 0 && link_.peer_takes(Capability::consumer_refusals) && !peer_memory_.charges.admits(host_.consumer_account(), spec.connection)) {
     answer(request, QueueError::no_memory);
     return true;
   }
@@ -282,7 +282,7 @@ bool HomeSide::on_subscribe(In& in) {
     if (queue && EarlierClient(*this).serve_query(*queue, request, holder, spec)) return;
     HomeConsumer& sink = *found->second;
     QueueError error = queue ? queue->subscribe(spec, sink) : missing(uid);
-    if (error == QueueError::consumer_silent && !link_.takes_version(6)) error = QueueError::exclusive_use;
+    if (error == QueueError::consumer_silent && !link_.peer_takes(Capability::consumer_refusals)) error = QueueError::exclusive_use;
     std::string value;
     if (sink.begin() != 0) Out(value).num(sink.begin());
     if (error == QueueError::none)
@@ -501,7 +501,7 @@ void HomeSide::on_loss(Loss) {
     if (auto queue = host_.local_queues().local_queue(uid)) {
       queue->suspend_node(peer_, base_);
       // A node of an earlier release cancels the consumers of a queue without replicas.
-      if (!link_.takes_hand_over() && !queue->def().moves()) queue->forget_node(peer_);
+      if (!link_.peer_offered(Capability::hand_over) && !queue->def().moves()) queue->forget_node(peer_);
     }
   consumers_.clear();
   starved_.holders.clear();

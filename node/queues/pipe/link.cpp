@@ -14,10 +14,6 @@ constexpr std::size_t kWholeBytesMax = references::kBodyBytesMax + (256 << 10);
 /// A delivery is copied if it would keep a block in memory that is this many times larger.
 constexpr std::size_t kPinnedFactorMax = 4;
 
-std::uint8_t version_of(const Frame& hello) {
-  return !hello.second ? 1 : !hello.third ? 2 : !hello.fourth ? 3 : !hello.fifth ? 4 : !hello.sixth ? 5 : !hello.seventh ? 6 : 7;
-}
-
 }  // namespace
 
 /// Records that stay whole begin a message where a crowded link would begin a frame. The receiver then joins no frames.
@@ -97,7 +93,7 @@ void Link::hello(bool ask, Millis now) {
   if (transport_ == nullptr) return;
   Frame frame = frame_of(FrameKind::hello);
   frame.ask = ask;
-  frame.second = frame.third = frame.fourth = frame.fifth = frame.sixth = frame.seventh = true;
+  frame.version = kLatestVersion;
   if (ask) asked_at_ = now;
   told_ = received_;
   transport_->send(peer_, encode_frame(frame));
@@ -159,7 +155,7 @@ void Link::on_hello(const Frame& frame, Millis now) {
     // What the peer said before is old news, though it may arrive late.
     if (frame.from.incarnation < known_.incarnation) return;
     if (frame.from.incarnation == known_.incarnation && frame.from.session < known_.session) return;
-    version_ = version_of(frame);
+    version_ = frame.version;
     // A session that never opened has carried nothing: there is nothing to lose, and two sides that
     // begin anew at once would never agree if each of them did so again for the other.
     if (known_.incarnation != 0 && frame.from.incarnation != known_.incarnation)
@@ -169,7 +165,7 @@ void Link::on_hello(const Frame& frame, Millis now) {
     known_ = frame.from;
     changed = true;
   }
-  version_ = version_of(frame);
+  version_ = frame.version;
   const bool agreed = frame.about == me_;
   if (agreed) {
     if (!confirmed(frame.received)) return start_over(now);

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "cluster/replica/transport.h"
+#include "node/queues/pipe/capability.h"
 #include "node/queues/pipe/message_assembly.h"
 #include "node/queues/pipe/outgoing_message.h"
 #include "node/queues/pipe/wire.h"
@@ -90,12 +91,10 @@ class Link {
   /// The number of the frame that out() begins, and whether the peer has confirmed such a frame.
   std::uint64_t next_frame() const { return first_seq_ + outbox_.size(); }
   bool is_confirmed(std::uint64_t frame) const { return frame < first_seq_; }
-  /// The peer takes operations of version 2.
-  bool second() const { return version_ >= 2; }
-  /// The peer of this session is known to take the operations of this version, from 3 on.
-  bool takes_version(unsigned version) const { return opened_ && version_ >= version; }
-  /// The peer's last hello has offered version 7. Otherwise the forms of earlier_releases.h apply.
-  bool takes_hand_over() const { return version_ >= 7; }
+  /// The peer's last hello has offered the capability, perhaps in an earlier session.
+  bool peer_offered(Capability capability) const { return includes(version_, capability); }
+  /// The peer of this session is known to have the capability.
+  bool peer_takes(Capability capability) const { return opened_ && peer_offered(capability); }
   std::uint64_t peer_incarnation() const { return known_.incarnation; }
   std::uint64_t session() const { return me_.session; }
 
@@ -108,7 +107,7 @@ class Link {
   bool confirmed(std::uint64_t received);
   void lose(Loss loss);
   void send_some();
-  Frame frame_of(FrameKind kind) const { return {kind, me_, known_, 0, received_, false, false, false, {}}; }
+  Frame frame_of(FrameKind kind) const { return {kind, me_, known_, 0, received_, false, false, 1, {}}; }
 
   raft::NodeId peer_;
   const LinkOptions& options_;
@@ -139,6 +138,8 @@ class Link {
 };
 
 /// Whether the peer is told Holding::counts, and knows Claim::returned.
-inline bool takes_counts(const Link& link) { return link.takes_hand_over() || link.takes_version(5); }
+inline bool takes_counts(const Link& link) {
+  return link.peer_offered(Capability::hand_over) || link.peer_takes(Capability::return_counts);
+}
 
 }  // namespace warren::broker::pipe

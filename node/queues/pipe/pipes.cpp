@@ -39,7 +39,7 @@ void RemoteQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
 }
 
 void RemoteQueue::ask_settled(std::function<void(Asked<bool>)> done) {
-  if (!deleted_ && !side_.link().second()) return done({false});
+  if (!deleted_ && !side_.link().peer_offered(Capability::settlement_receipts)) return done({false});
   ask<bool>(Question::settled, std::move(done), [](In&) { return true; });
 }
 
@@ -222,7 +222,7 @@ struct Pipes::Peer final : LinkUser {
   }
 
   void tell_gap(metadata::QueueUid uid) {
-    if (!link.takes_version(5))
+    if (!link.peer_takes(Capability::gap_notices))
       return all.host_.pipe_log().warning(LogArea::queue, "a subscriber on node {} has missed messages, and the "
                                           "release of that node cannot tell it", all.host_.name_of(id));
     const metadata::ChangeClientState notice{.vhost = "", .expect = {{kGapNotice, uid}}};
@@ -232,7 +232,7 @@ struct Pipes::Peer final : LinkUser {
   }
 
   void tell_memory_room() {
-    if (told_room == all.memory_room_ || !link.takes_version(4) || !client.reachable()) return;
+    if (told_room == all.memory_room_ || !link.peer_takes(Capability::memory_reports) || !client.reachable()) return;
     told_room = all.memory_room_;
     std::string number;
     Out(number).num(told_room);
@@ -379,7 +379,7 @@ void Pipes::queue_deleted(const metadata::QueueDef& def, bool was_here) {
 bool Pipes::end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition,
                       std::function<void(const QueueDeletion&)> done) {
   Peer& at = peer(home);
-  if (!at.link.open() || !at.link.second()) return false;
+  if (!at.link.peer_takes(Capability::conditional_deletion)) return false;
   const Question question = !condition.empty    ? Question::end_unused
                             : !condition.unused ? Question::end_empty
                                                 : Question::end_unused_empty;

@@ -1,5 +1,9 @@
 #include "node/queues/pipe/wire.h"
 
+#include <algorithm>
+#include <bit>
+#include <utility>
+
 namespace warren::broker::pipe {
 
 std::uint64_t In::num() {
@@ -19,7 +23,20 @@ std::uint64_t In::num() {
 
 namespace {
 
-constexpr std::uint8_t kAsk = 1, kMore = 2, kSecond = 4, kThird = 8, kFourth = 16, kFifth = 32, kSixth = 64, kSeventh = 128;
+constexpr std::uint8_t kAsk = 1, kMore = 2;
+/// Bit n of the flags offers version n, from 2 up to this one. A later version stands in the place of the hello's
+/// sequence number, which earlier releases ignore.
+constexpr std::uint8_t kLastFlaggedVersion = 7;
+
+unsigned version_flags(std::uint8_t version) {
+  return ((2U << std::min(version, kLastFlaggedVersion)) - 1) & ~unsigned{kAsk | kMore};
+}
+
+std::uint8_t offered_version(std::uint8_t flags, std::uint64_t number) {
+  const int flagged = std::countr_one(static_cast<std::uint8_t>(flags | kAsk | kMore)) - 1;
+  if (flagged < kLastFlaggedVersion) return static_cast<std::uint8_t>(flagged);
+  return static_cast<std::uint8_t>(std::clamp<std::uint64_t>(number, kLastFlaggedVersion, UINT8_MAX));
+}
 
 }  // namespace
 
@@ -29,14 +46,12 @@ std::string encode_frame(const Frame& frame) {
   Out out(bytes);
   out.u8(kVersion);
   out.u8(static_cast<std::uint8_t>(frame.kind));
-  out.u8(static_cast<std::uint8_t>((frame.ask ? kAsk : 0) | (frame.more ? kMore : 0) | (frame.second ? kSecond : 0) |
-                                   (frame.third ? kThird : 0) | (frame.fourth ? kFourth : 0) | (frame.fifth ? kFifth : 0) |
-                                   (frame.sixth ? kSixth : 0) | (frame.seventh ? kSeventh : 0)));
+  out.u8(static_cast<std::uint8_t>((frame.ask ? kAsk : 0) | (frame.more ? kMore : 0) | version_flags(frame.version)));
   out.fixed(frame.from.incarnation);
   out.num(frame.from.session);
   out.fixed(frame.about.incarnation);
   out.num(frame.about.session);
-  out.num(frame.seq);
+  out.num(frame.version > kLastFlaggedVersion ? frame.version : frame.seq);
   out.num(frame.received);
   out.raw(frame.payload);
   return bytes;
@@ -58,12 +73,7 @@ std::optional<Frame> decode_frame(std::string_view bytes) {
   frame.kind = static_cast<FrameKind>(kind);
   frame.ask = (flags & kAsk) != 0;
   frame.more = (flags & kMore) != 0;
-  frame.second = (flags & kSecond) != 0;
-  frame.third = (flags & kThird) != 0;
-  frame.fourth = (flags & kFourth) != 0;
-  frame.fifth = (flags & kFifth) != 0;
-  frame.sixth = (flags & kSixth) != 0;
-  frame.seventh = (flags & kSeventh) != 0;
+  if (frame.kind == FrameKind::hello) frame.version = offered_version(flags, std::exchange(frame.seq, 0));
   frame.payload = in.raw(in.remaining());
   if (frame.kind != FrameKind::data && !frame.payload.empty()) return std::nullopt;
   if (frame.kind == FrameKind::data && frame.seq == 0) return std::nullopt;

@@ -90,13 +90,8 @@ struct Frame {
   std::uint64_t received{0};  ///< the sender has everything up to here
   bool ask{false};         ///< hello: wants one back
   bool more{false};        ///< data: the message goes on in the next frame
-  bool second{false};      ///< hello: the sender takes the operations of version 2, too
+  std::uint8_t version{1};  ///< hello: the sender takes the operations up to this version
   std::string_view payload;
-  bool third{false};       ///< hello: and those of version 3
-  bool fourth{false};      ///< hello: and those of version 4
-  bool fifth{false};       ///< hello: and those of version 5
-  bool sixth{false};       ///< hello: and those of version 6
-  bool seventh{false};     ///< hello: and those of version 7
 };
 
 std::string encode_frame(const Frame& frame);
