@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/log.h"
+#include "base/requester.h"
 #include "base/result.h"
 
 namespace warren {
@@ -20,11 +21,12 @@ struct Actor {
   std::string address{};
   std::string via{};     ///< the entry point: cli, http, amqp or boot; empty = no line is written
   std::string client{};  ///< the name of the connection or of the tool's process
+  Requester requester{};
 
   bool audited() const { return !via.empty(); }
   /// Returns the same user without auditing, for a change whose audit line the caller writes
   /// itself.
-  Actor for_events() const { return {user}; }
+  Actor for_events() const { return {.user = user, .requester = requester}; }
 };
 
 /// Shape: `action user=... address=... via=... key=value ...`. A value that is not one plain word

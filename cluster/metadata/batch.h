@@ -19,7 +19,7 @@ struct BatchHead {
   std::uint64_t incarnation{0};  ///< of that member; its sequence begins anew with each
   std::uint64_t sequence{0};     ///< from 1 without gaps; makes a batch sent twice apply once
   QueueUid uid_base{0};          ///< by the leader: the first uid for the queues declared here
-  Millis stamp_ms{0};            ///< by the leader: its wall clock
+  Millis stamp_ms{0};            ///< by the leader: its wall clock; on the way to it: a deadline, or 0
   std::uint32_t declares{0};     ///< how many uids are needed
 
   bool operator==(const BatchHead&) const = default;

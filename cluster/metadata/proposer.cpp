@@ -16,11 +16,20 @@ namespace {
 constexpr std::uint8_t kFrameVersion = 1;
 constexpr Millis kExpireEvery = 250;
 
+/// The other commands remove or replace something. A change of a client's state names the revision that it expects,
+/// which also guards the DeleteQueues behind it.
+bool is_harmless_if_late(const Command& command) {
+  return std::holds_alternative<DeclareQueue>(command) || std::holds_alternative<DeclareExchange>(command) ||
+         std::holds_alternative<Bind>(command) || std::holds_alternative<ChangeClientState>(command) ||
+         std::holds_alternative<DeleteQueues>(command);
+}
+
 }  // namespace
 
 // ---- the origin ---------------------------------------------------------------------------------
 
-void Proposer::submit(const std::vector<Command>& commands, ProposeDone done, Deadline deadline) {
+void Proposer::submit(const std::vector<Command>& commands, ProposeDone done, Deadline deadline,
+                      const Requester& requester) {
   Part part;
   part.commands = commands.size();
   part.done = std::move(done);
@@ -32,6 +41,9 @@ void Proposer::submit(const std::vector<Command>& commands, ProposeDone done, De
   part.bytes = std::move(encoded.bytes);
   part.declares = encoded.declares;
   if (deadline == Deadline::normal) part.deadline = link_.steady_ms() + options_.timeout_ms;
+  part.requester = requester;
+  part.valid_until = link_.steady_ms() + part.validity.ms();
+  part.harms_if_late = requester.may_go() && !std::ranges::all_of(commands, is_harmless_if_late);
   waiting_bytes_ += part.bytes.size();
   waiting_.push_back(std::move(part));
   link_.want_flush();
@@ -39,7 +51,7 @@ void Proposer::submit(const std::vector<Command>& commands, ProposeDone done, De
 
 void Proposer::flush() {
   if (std::exchange(send_again_, false) && can_send())
-    for (const SentBatch& batch : sent_) send(batch);
+    for (SentBatch& batch : sent_) send(batch);
   while (can_send() && !waiting_.empty() && sent_.size() < options_.in_flight) {
     SentBatch batch{next_sequence_++, {}};
     std::size_t bytes = 0;
@@ -56,23 +68,31 @@ void Proposer::flush() {
   }
 }
 
-void Proposer::send(const SentBatch& batch) {
+void Proposer::send(SentBatch& batch) {
   last_sent_ms_ = link_.steady_ms();
   BatchHead head;
   head.origin = options_.self.value;
   head.incarnation = options_.incarnation;
   head.sequence = batch.sequence;
   // What a caller was told had failed is left out, so that it rather does not happen late.
-  for (const Part& part : batch.parts)
-    if (part.done) head.declares += part.declares;
+  std::vector<const Part*> included;
+  for (Part& part : batch.parts) {
+    const Millis valid_for = part.valid_until - last_sent_ms_;
+    if (!part.done || (valid_for <= 0 && (part.harms_if_late || part.requester.has_gone()))) continue;
+    included.push_back(&part);
+    head.declares += part.declares;
+    if (!part.harms_if_late) continue;
+    part.valid_until = last_sent_ms_;
+    const Millis deadline = link_.wall_ms() + valid_for;
+    if (head.stamp_ms == 0 || deadline < head.stamp_ms) head.stamp_ms = deadline;
+  }
   std::string bytes;
   if (!leading_) {
     bytes += static_cast<char>(kFrameVersion);
     bytes += static_cast<char>(Kind::forward);
   }
   bytes += encode_head(head);
-  for (const Part& part : batch.parts)
-    if (part.done) bytes += part.bytes;
+  for (const Part* part : included) bytes += part->bytes;
   if (leading_)
     take(options_.self, head, std::move(bytes));
   else
@@ -92,17 +112,36 @@ void Proposer::on_decided(std::uint64_t sequence, std::vector<PartResults> resul
     if (part.deadline != 0) part.deadline = deadline;
   };
   std::ranges::for_each(waiting_, renew);
+  std::ranges::for_each(batch.parts, renew);
   for (SentBatch& later : sent_) std::ranges::for_each(later.parts, renew);
   link_.want_flush();
+  // A part that the batch lacks has certainly not acted. This node now knows all earlier changes, and so does its requester.
+  std::vector<Part> again;
   for (Part& part : batch.parts) {
     if (!part.done) continue;
     const auto found = std::find_if(results.begin(), results.end(),
                                     [&](const PartResults& r) { return r.number == part.number; });
-    if (found == results.end())
-      answer(part, timed_out(true));
-    else
+    if (found != results.end())
       std::exchange(part.done, nullptr)(std::move(found->results));
+    else if (!part.requester.may_go())
+      answer(part, timed_out(true));
+    else if (part.requester.has_gone())
+      answer(part, make_error(Errc::cancelled, "the change was delayed and its caller has gone; nothing was changed"));
+    else
+      again.push_back(std::move(part));
   }
+  submit_again(std::move(again));
+}
+
+void Proposer::submit_again(std::vector<Part> parts) {
+  if (parts.empty()) return;
+  for (Part& part : parts) {
+    waiting_bytes_ += part.bytes.size();
+    part.validity.extend();
+    part.valid_until = link_.steady_ms() + part.validity.ms();
+  }
+  waiting_.insert(waiting_.begin(), std::make_move_iterator(parts.begin()), std::make_move_iterator(parts.end()));
+  link_.want_flush();
 }
 
 void Proposer::on_skipped_to(std::uint64_t sequence) {
@@ -118,10 +157,7 @@ void Proposer::on_skipped_to(std::uint64_t sequence) {
                                 "the change was decided while this node was behind; its outcome is unknown"));
     }
   }
-  if (again.empty()) return;
-  for (const Part& part : again) waiting_bytes_ += part.bytes.size();
-  waiting_.insert(waiting_.begin(), std::make_move_iterator(again.begin()), std::make_move_iterator(again.end()));
-  link_.want_flush();
+  submit_again(std::move(again));
 }
 
 void Proposer::on_leadership(const replica::Leadership& now) {
@@ -226,6 +262,7 @@ void Proposer::take(raft::NodeId from, const BatchHead& head, std::string batch)
     next = std::max(next, known->second.sequence + 1);
   if (head.sequence < next && !WARREN_MUTANT(34)) return;  // sent again while it is on its way
   if (head.sequence > next) return refuse(from, head.incarnation);  // one before it was lost
+  if (head.stamp_ms != 0 && link_.wall_ms() > head.stamp_ms) return refuse(from, head.incarnation);  // it comes too late
   append(from, head, std::move(batch));
 }
 

@@ -3,6 +3,7 @@
 // back: gathers, numbers, forwards, sends again, gives up. Pure; both sides, as every member may lead.
 
 #include "base/defaults.h"
+#include "base/requester.h"
 #include "cluster/metadata/machine.h"
 #include "cluster/raft/types.h"
 
@@ -52,17 +53,20 @@ using ProposeDone = std::function<void(std::vector<Result<void>>)>;
 /// once more, so it must be commands that may be carried out twice. Never refused because too much waits.
 enum class Deadline : std::uint8_t { normal, none };
 
-/// Owner: the loop's thread. Order: parts are carried out in the order of submit().
+/// Owner: the loop's thread. Order: parts are carried out in the order of submit(), except that a delayed part with a
+/// requester may be overtaken.
 /// Invariants: 1. a sequence names one batch for ever; sent again it may only lack parts whose
-/// callers were told that they failed; 2. every `done` is called once.
+/// callers were told that they failed, or that have a requester; 2. every `done` is called once.
 class Proposer {
  public:
   /// Requires: `link` outlives this.
   Proposer(ProposerOptions options, ProposerLink& link) : options_(options), link_(link) {}
 
   /// Brings commands forward as one part. `done` gets a result per command.
-  /// Errors: exhausted (too much waits), timeout (no majority; sometimes the outcome is unknown).
-  void submit(const std::vector<Command>& commands, ProposeDone done, Deadline deadline = Deadline::normal);
+  /// Errors: exhausted (too much waits), timeout (no majority; sometimes the outcome is unknown), cancelled (the
+  /// part was delayed and its requester has gone; nothing was changed).
+  void submit(const std::vector<Command>& commands, ProposeDone done, Deadline deadline = Deadline::normal,
+              const Requester& requester = {});
   /// Sends what gathered. Once per loop turn.
   void flush();
   /// Deadlines and repeats. While !idle(), every 20 ms or so.
@@ -92,6 +96,10 @@ class Proposer {
     std::size_t commands{0};
     Millis deadline{0};  // 0 = none
     ProposeDone done;    // empty: was told already
+    Requester requester{};
+    Validity validity{};
+    Millis valid_until{0};     // steady time
+    bool harms_if_late{false};  // it goes out once in each batch, and only while it is valid
   };
   struct SentBatch {
     std::uint64_t sequence;
@@ -104,7 +112,8 @@ class Proposer {
   enum class Kind : std::uint8_t { forward = 1, refusal = 2 };
 
   bool can_send() const { return leading_ || (leader_ != raft::kNoNode && leader_ != options_.self); }
-  void send(const SentBatch& batch);
+  void send(SentBatch& batch);
+  void submit_again(std::vector<Part> parts);
   void answer(Part& part, const Error& error);
   Error timed_out(bool sent, bool waited = true) const;
   void expire(Millis now, bool waited = true);

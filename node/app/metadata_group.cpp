@@ -213,7 +213,8 @@ void MetadataGroup::boot(std::function<void(Result<void>)> done,
   arm();
 }
 
-void MetadataGroup::propose(const std::vector<metadata::Command>& commands, metadata::ProposeDone done) {
+void MetadataGroup::propose(const std::vector<metadata::Command>& commands, metadata::ProposeDone done,
+                            const Requester& requester) {
   if (stopped_)
     return done(std::vector<Result<void>>(commands.size(), make_error(Errc::unavailable, "the node is stopping")));
   if (majority_is_lost())
@@ -230,7 +231,7 @@ void MetadataGroup::propose(const std::vector<metadata::Command>& commands, meta
     fence_.wait(index, [this, index, at = links_.loop.exact_clock().steady_ms(), answer = std::move(answer)]() mutable {
       leases_->wait(index, at, std::move(answer));
     });
-  });
+  }, metadata::Deadline::normal, requester);
   arm();
 }
 

@@ -83,7 +83,8 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   void boot(std::function<void(Result<void>)> done, std::function<void(const std::string&)> progress);
 
   /// `done` when every member that serves clients has carried it out.
-  void propose(const std::vector<metadata::Command>& commands, metadata::ProposeDone done);
+  void propose(const std::vector<metadata::Command>& commands, metadata::ProposeDone done,
+               const Requester& requester = {});
   /// This node's listeners open soon: changes wait for it from now on, until stop().
   void serve();
   /// How long the group has had no majority, as this member sees it; 0 while it has one. After `command_timeout_ms` changes

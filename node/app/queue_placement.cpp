@@ -220,7 +220,8 @@ void QueuePlacement::warn_of_unknown_tag(const metadata::QueueDef& def) {
 }
 
 void QueuePlacement::propose(std::vector<metadata::Command> commands,
-                             std::function<void(std::vector<Result<void>>)> done) {
+                             std::function<void(std::vector<Result<void>>)> done,
+                             const Requester& requester) {
   for (const auto& command : commands)
     if (const auto* policy = std::get_if<metadata::PutPolicy>(&command))
       if (auto known = broker::check_policy_flags(policy->def, links_.broker.catalogue()); !known)
@@ -237,16 +238,19 @@ void QueuePlacement::propose(std::vector<metadata::Command> commands,
     ++placed[declare->def.home];
     ++placing_[declare->def.home];
   }
-  if (placed.empty()) return links_.group.propose(commands, std::move(done));
-  links_.group.propose(commands, [this, placed = std::move(placed),
-                                  done = std::move(done)](std::vector<Result<void>> results) {
-    for (const auto& [home, count] : placed) {
-      const auto found = placing_.find(home);
-      if (found != placing_.end() && (found->second -= std::min(found->second, count)) == 0)
-        placing_.erase(found);
-    }
-    if (done) done(std::move(results));
-  });
+  if (placed.empty()) return links_.group.propose(commands, std::move(done), requester);
+  links_.group.propose(
+      commands,
+      [this, placed = std::move(placed),
+       done = std::move(done)](std::vector<Result<void>> results) {
+        for (const auto& [home, count] : placed) {
+          const auto found = placing_.find(home);
+          if (found != placing_.end() && (found->second -= std::min(found->second, count)) == 0)
+            placing_.erase(found);
+        }
+        if (done) done(std::move(results));
+      },
+      requester);
 }
 
 }  // namespace warren::server

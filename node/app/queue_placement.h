@@ -55,7 +55,7 @@ class QueuePlacement {
 
   /// Places the queues that the commands declare, and proposes the commands to the group.
   void propose(std::vector<metadata::Command> commands,
-               std::function<void(std::vector<Result<void>>)> done);
+               std::function<void(std::vector<Result<void>>)> done, const Requester& requester);
   /// The number of copies that an existing queue should have, and the state of the disc nodes.
   queue_logs::CopyPlan copy_plan(const metadata::QueueDef& def) const;
   bool has_copies(const metadata::QueueDef& def) const;

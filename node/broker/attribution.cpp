@@ -47,11 +47,14 @@ void apply_as(Broker& broker, const Actor& actor, const metadata::Command& comma
   if (std::holds_alternative<metadata::PutVhost>(command))
     return broker.apply_all(std::vector<metadata::Command>{command}, std::move(done), actor);
   auto attribution = Attribution::begin(broker, actor, {&command, 1});
-  if (!attribution) return broker.apply(command, std::move(done));
-  broker.apply(command, [attribution, done = std::move(done)](Result<void> result) {
-    attribution->end(result);
-    done(std::move(result));
-  });
+  if (!attribution) return broker.apply(command, std::move(done), actor.requester);
+  broker.apply(
+      command,
+      [attribution, done = std::move(done)](Result<void> result) {
+        attribution->end(result);
+        done(std::move(result));
+      },
+      actor.requester);
 }
 
 namespace {

@@ -43,7 +43,7 @@ bool binding_exists(const metadata::Catalogue& catalogue, const metadata::Bindin
   return vhost != nullptr && vhost->bindings.contains(metadata::binding_key(metadata::normalised(def)));
 }
 
-void Broker::apply(const metadata::Command& command, std::function<void(Result<void>)> done) {
+void Broker::apply(const metadata::Command& command, std::function<void(Result<void>)> done, const Requester& requester) {
   if (auto room = check_limits(*this, {&command, 1}); !room) return done(std::move(room));
   if (auto room = reserve_definition(*this, command); !room) return done(std::move(room));
   if (auto fits = check_against_own(command); !fits) return done(std::move(fits));
@@ -66,7 +66,7 @@ void Broker::apply(const metadata::Command& command, std::function<void(Result<v
     for (auto& result : results)
       if (!result) return done(std::move(result));
     done({});
-  });
+  }, requester);
 }
 
 void Broker::apply_all(std::vector<metadata::Command> commands, std::function<void(Result<void>)> done) {
@@ -95,6 +95,7 @@ void Broker::apply_all(std::vector<metadata::Command> commands,
       const auto rest = std::span(commands).subspan(from);
       const auto part = rest.first(std::min(kBatch, rest.size()));
       const auto attribution = Attribution::begin(*broker, actor, part);
+      // A change that has begun is completed, even if its caller goes.
       broker->apply_rest(
           std::make_shared<std::vector<metadata::Command>>(std::make_move_iterator(part.begin()),
                                                            std::make_move_iterator(part.end())),
@@ -103,7 +104,7 @@ void Broker::apply_all(std::vector<metadata::Command> commands,
             if (attribution) attribution->end(result);
             if (!result || next == self->commands.size()) return self->done(std::move(result));
             self->go_on(next);
-          });
+          }, from == 0 ? actor.requester : Requester());
     }
   };
   const auto batches = std::make_shared<Batches>();
@@ -116,7 +117,7 @@ void Broker::apply_all(std::vector<metadata::Command> commands,
 
 /// A long list goes in pieces: carrying out one entry of the log must not hold everybody up.
 void Broker::apply_rest(std::shared_ptr<std::vector<metadata::Command>> all, std::size_t from,
-                        std::function<void(Result<void>)> done) {
+                        std::function<void(Result<void>)> done, const Requester& requester) {
   // A binding takes a few microseconds, a queue some thirty; a policy is looked for in many queues at once.
   constexpr std::size_t kPiece = 128;
   const auto cost_of = [](const metadata::Command& command) -> std::size_t {
@@ -132,7 +133,7 @@ void Broker::apply_rest(std::shared_ptr<std::vector<metadata::Command>> all, std
       if (!result) return done(std::move(result));
     if (until == all->size()) return done({});
     apply_rest(std::move(all), until, std::move(done));
-  });
+  }, requester);
 }
 
 // ---- look-up ------------------------------------------------------------------------------------

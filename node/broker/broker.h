@@ -49,9 +49,10 @@ class BrokerEnv : public Clock, public ClusterView {
   virtual Millis running_ms() const = 0;
   /// Brings commands before all nodes, as one: they are carried out in order until the first that
   /// fails. When they are committed, Broker::commit is called for each, in the order that all nodes
-  /// have; then `done` gets a result per command, or the error that kept them from it.
+  /// have; then `done` gets a result per command, or the error that kept them from it. Delayed commands are dropped
+  /// when `requester` has gone.
   virtual void propose(std::vector<metadata::Command> commands,
-                       std::function<void(std::vector<Result<void>>)> done) = 0;
+                       std::function<void(std::vector<Result<void>>)> done, const Requester& requester) = 0;
   /// What makes queues last.
   virtual QueueStores& stores() = 0;
   /// Calls Broker::end_turn soon.
@@ -124,7 +125,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   /// For what begins from now on; the keys of tokens and the queues' common memory stay as they are.
   void change_options(BrokerOptions now);
   /// Proposes a command; `done` when it is committed and carried out here, or with the error.
-  void apply(const metadata::Command& command, std::function<void(Result<void>)> done);
+  void apply(const metadata::Command& command, std::function<void(Result<void>)> done, const Requester& requester = {});
   /// Proposes several; one answer, as `apply`. Stops at the first error; what was before it stays.
   void apply_all(std::vector<metadata::Command> commands, std::function<void(Result<void>)> done);
   /// The same in the actor's name, which events and the audit log give.
@@ -244,7 +245,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void ask_own();
   void own_lost(pipe::MemberId member) override;
   void apply_rest(std::shared_ptr<std::vector<metadata::Command>> all, std::size_t from,
-                  std::function<void(Result<void>)> done);
+                  std::function<void(Result<void>)> done, const Requester& requester = {});
   // ---- pipe::PipeHost (broker_pipes.cpp) ----
   pipe::LocalQueues& local_queues() override { return queues_; }
   const ClusterView& cluster() const override { return env_; }

@@ -86,7 +86,8 @@ void QueueDeleter::ask_majority() {
                           }
                           for (const Asked& asked : std::exchange(asked_, {}))
                             asked.done({QueueError::none, results.front(), 0});
-                        });
+                        },
+                        {});
 }
 
 /// Checks the conditions. Unless `agreed` is set, only queues that need no majority are checked.

@@ -59,7 +59,9 @@ struct SuperStreamCreation : std::enable_shared_from_this<SuperStreamCreation> {
     }
     const auto* made = broker.catalogue().find_exchange(vhost, exchange);
     if (made == nullptr || made->arguments.find("x-super-stream") == nullptr) return done(refusal);
-    apply_as(broker, actor, metadata::DeleteExchange{vhost, exchange, true},
+    Actor unawaited = actor;
+    unawaited.requester = {};
+    apply_as(broker, unawaited, metadata::DeleteExchange{vhost, exchange, true},
              [self = shared_from_this(), refusal](const Result<void>&) { self->done(refusal); });
   }
 

@@ -222,7 +222,7 @@ void change_copy(AdminCall& call, const metadata::QueueDef& def, const std::stri
   } else if (!adds && def.has_copy(member->id) && def.replicas.size() > 1) {
     call.app->balancing().note_move_by_hand(def.uid, member->id);
   }
-  call.broker().apply(change, std::move(done));
+  call.broker().apply(change, std::move(done), call.sink->caller().requester);
 }
 
 Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::string& node) {

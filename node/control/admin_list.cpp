@@ -327,11 +327,13 @@ void pause_queue(AdminCall& call) {
   const bool lasts =
       queue->def().moves() && call.broker().catalogue().has_flag(Feature::paused_queues);
   if (lasts)
-    return call.broker().apply(metadata::PauseQueue{queue->def().uid, paused},
-                               [sink = call.sink](const Result<void>& result) {
-                                 result ? sink->done(json::object{})
-                                        : sink->fail(result.error().code, result.error().text);
-                               });
+    return call.broker().apply(
+        metadata::PauseQueue{queue->def().uid, paused},
+        [sink = call.sink](const Result<void>& result) {
+          result ? sink->done(json::object{})
+                 : sink->fail(result.error().code, result.error().text);
+        },
+        call.sink->caller().requester);
   // The depth request waits for a leader, so its answer proves that the queue is reachable.
   queue->ask_depth([call, queue](const broker::Asked<broker::QueueDepth>& depth) {
     if (depth.error != broker::QueueError::none)

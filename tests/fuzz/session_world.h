@@ -71,7 +71,7 @@ class World final : public broker::StandaloneEnv, public broker::QueueStores {
     for (char& c : into) c = static_cast<char>(++counter_ * 37);
   }
   void propose(std::vector<metadata::Command> commands,
-               std::function<void(std::vector<Result<void>>)> done) override {
+               std::function<void(std::vector<Result<void>>)> done, const Requester&) override {
     waiting_.push_back([this, commands = std::move(commands), done = std::move(done)] {
       std::vector<Result<void>> results;
       for (const auto& command : commands) {

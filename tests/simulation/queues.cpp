@@ -370,7 +370,7 @@ void Queues::change_copies(std::uint64_t random) {
     const auto what = def->has_copy(member) ? metadata::ChangeReplica::What::remove : metadata::ChangeReplica::What::add;
     if (what == metadata::ChangeReplica::What::remove && !is_whole()) return;  // it may be the last one that can be read
     world_.trace("q{} {} a copy on n{}", def->uid, def->has_copy(member) ? "loses" : "gets", member);
-    host.propose({metadata::ChangeReplica{def->uid, member, what}}, {});
+    host.propose({metadata::ChangeReplica{def->uid, member, what}}, {}, {});
   });
 }
 

@@ -147,7 +147,7 @@ class Queues {
     Millis steady_ms() const override { return clock.steady_ms(); }
     void random(std::span<char> into) override;
     void propose(std::vector<metadata::Command> commands,
-                 std::function<void(std::vector<Result<void>>)> done) override;
+                 std::function<void(std::vector<Result<void>>)> done, const Requester& requester) override;
     Millis dead_for_ms(std::uint64_t member) const override;
     bool may_be_behind() const override { return all.proposals_ != nullptr; }
     void catch_up(std::function<void(bool)> done) override;

@@ -287,7 +287,7 @@ void Queues::Host::watch_peers() {
 // ---- the catalogue --------------------------------------------------------------------------------------
 
 void Queues::Host::propose(std::vector<metadata::Command> commands,
-                           std::function<void(std::vector<Result<void>>)> done) {
+                           std::function<void(std::vector<Result<void>>)> done, const Requester&) {
   for (const auto& command : commands)
     if (const auto* ended = std::get_if<metadata::DeleteQueues>(&command)) {
       for (const QueueUid uid : ended->uids) all.expired(uid);

@@ -164,6 +164,15 @@ void CallReactor::OnDone() {
 
 StreamSink::~StreamSink() { state_->fail(Errc::internal, "the node gave no answer to this call"); }
 
+Actor StreamSink::caller() const {
+  Actor actor = caller_;
+  actor.requester = Requester([call = std::weak_ptr(state_)] {
+    const auto state = call.lock();
+    return state && !state->closed() && !state->answered();
+  });
+  return actor;
+}
+
 bool StreamSink::row(const boost::json::object& row) {
   if (const Result<> allowed = permission_ ? permission_() : Result<>(); !allowed) {
     fail(allowed.error().code, allowed.error().text);

@@ -115,7 +115,7 @@ class StreamSink final : public CallSink {
   bool closed() const override { return state_->closed(); }
   Millis deadline_ms() const override { return state_->deadline_ms; }
   const PeerIdentity& peer() const override { return state_->peer; }
-  Actor caller() const override { return caller_; }
+  Actor caller() const override;
 
  private:
   std::shared_ptr<CallState> state_;

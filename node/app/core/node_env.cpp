@@ -47,8 +47,9 @@ Millis NodeEnv::running_ms() const { return core_.links().shell.running_ms(); }
 void NodeEnv::random(std::span<char> into) { core_.links().shell.random(into); }
 
 void NodeEnv::propose(std::vector<metadata::Command> commands,
-                      std::function<void(std::vector<Result<void>>)> done) {
-  core_.placement().propose(std::move(commands), std::move(done));
+                      std::function<void(std::vector<Result<void>>)> done,
+                      const Requester& requester) {
+  core_.placement().propose(std::move(commands), std::move(done), requester);
 }
 
 broker::QueueStores& NodeEnv::stores() { return core_.stack().stores(); }

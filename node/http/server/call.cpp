@@ -449,6 +449,14 @@ void check_credentials(server::Node& node, const Request& request,
   });
 }
 
+Actor actor_of(const Call& call) {
+  const auto is_waiting = [weak = call.weak_from_this()] {
+    const auto request = weak.lock();
+    return request && !request->answered();
+  };
+  return {call.user.name, call.request.peer_host, "http", {}, Requester(is_waiting)};
+}
+
 void log_in_again(const Call& call, std::function<void(Result<access::Identity>)> done) {
   authenticate(call.node, call.request, std::move(done), true);
 }

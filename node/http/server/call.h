@@ -129,7 +129,7 @@ class Call : public std::enable_shared_from_this<Call> {
 };
 
 /// The user of a request, as the audit log and events name them.
-inline Actor actor_of(const Call& call) { return {call.user.name, call.request.peer_host, "http"}; }
+Actor actor_of(const Call& call);
 
 /// Answers one request, from the page to a 404; `answer` is called once, now or later.
 void handle(server::Node& node, Request request, std::function<void(Response)> answer);

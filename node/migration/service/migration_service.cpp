@@ -31,7 +31,8 @@ class MigrationEnv final : public migration::Env {
                                 [&loop = node_.loop(), done = watched(std::move(done))](
                                     const std::vector<Result<void>>& results) {
                                   loop.post([done, results] { done(results); });
-                                });
+                                },
+                                {});
     node_.loop().want_turn();
   }
   void call(const std::string& method, migration::Body request, migration::Reply reply) override {

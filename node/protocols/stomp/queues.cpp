@@ -198,7 +198,7 @@ void DestinationQueues::abandon_subscription() {
         def.user == actor.user)
       broker::undo_declaration_as(broker, actor, queue, [](const broker::QueueDeletion&) {});
   };
-  broker.env().propose({metadata::DeleteQueues{}}, std::move(clean_up));
+  broker.env().propose({metadata::DeleteQueues{}}, std::move(clean_up), {});
 }
 
 void DestinationQueues::remove(const std::string& queue, const Then& then) {

@@ -113,7 +113,8 @@ void NodeSite::propose(std::vector<metadata::Command> commands,
       std::move(commands),
       [&loop = node_.loop(), done = guarded(std::move(done))](std::vector<Result<void>> results) {
         loop.post([done, results = std::move(results)]() mutable { done(std::move(results)); });
-      });
+      },
+      {});
   node_.loop().want_turn();
 }
 

@@ -121,8 +121,9 @@ class StoreNode final : public broker::StandaloneEnv {
     for (char& c : into) c = static_cast<char>(prng.next());
   }
   void propose(std::vector<metadata::Command> commands,
-               std::function<void(std::vector<Result<void>>)> done) override {
-    group_->propose(commands, std::move(done));
+               std::function<void(std::vector<Result<void>>)> done,
+               const Requester& requester) override {
+    group_->propose(commands, std::move(done), requester);
   }
   broker::QueueStores& stores() override { return stores_; }
   void want_turn() override { loop_.want_turn(); }

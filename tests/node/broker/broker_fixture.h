@@ -38,7 +38,7 @@ class FakeEnv : public StandaloneEnv, public QueueStores {
     for (char& c : into) c = static_cast<char>(prng.next());
   }
   void propose(std::vector<metadata::Command> commands,
-               std::function<void(std::vector<Result<void>>)> done) override {
+               std::function<void(std::vector<Result<void>>)> done, const Requester&) override {
     waiting.push_back([this, commands = std::move(commands), done = std::move(done)] {
       if (!majority) return done(std::vector<Result<void>>(commands.size(), make_error(Errc::timeout, "no majority")));
       std::vector<Result<void>> results;
@@ -139,7 +139,7 @@ class LoneNodeEnv final : public FakeEnv {
   static constexpr std::uint64_t kSelf = 1;
 
   void propose(std::vector<metadata::Command> commands,
-               std::function<void(std::vector<Result<void>>)> done) override {
+               std::function<void(std::vector<Result<void>>)> done, const Requester& requester) override {
     for (auto& command : commands) {
       auto* declare = std::get_if<metadata::DeclareQueue>(&command);
       if (declare == nullptr || journals || !declare->def.durable || declare->def.exclusive) continue;
@@ -147,7 +147,7 @@ class LoneNodeEnv final : public FakeEnv {
       if (declare->def.home == 0) declare->def.home = kSelf;
       if (declare->def.home == kSelf) declare->def.replicas = {kSelf};
     }
-    FakeEnv::propose(std::move(commands), std::move(done));
+    FakeEnv::propose(std::move(commands), std::move(done), requester);
   }
   void keep_copy(const metadata::QueueDef& def) override {
     if (logs.contains(def.uid)) return;

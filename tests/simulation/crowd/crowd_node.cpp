@@ -222,7 +222,7 @@ Millis CrowdNode::dead_for_ms(std::uint64_t member) const {
 }
 
 void CrowdNode::propose(std::vector<metadata::Command> commands,
-                        std::function<void(std::vector<Result<void>>)> done) {
+                        std::function<void(std::vector<Result<void>>)> done, const Requester&) {
   crowd_.agree({std::move(commands), id, life, std::move(done)});
 }
 

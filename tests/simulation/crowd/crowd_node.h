@@ -39,7 +39,8 @@ class CrowdNode final : public broker::StandaloneEnv, private Logger {
   Millis steady_ms() const override { return clock_.steady_ms(); }
   void random(std::span<char>) override {}
   void propose(std::vector<metadata::Command> commands,
-               std::function<void(std::vector<Result<void>>)> done) override;
+               std::function<void(std::vector<Result<void>>)> done,
+               const Requester& requester) override;
   Millis dead_for_ms(std::uint64_t member) const override;
   broker::QueueStores& stores() override { return stack_.stores(); }
   void want_turn() override;

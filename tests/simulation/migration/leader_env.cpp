@@ -32,7 +32,8 @@ void LeaderEnv::propose(std::vector<metadata::Command> commands, Proposed done) 
                 lifetime_.guard([this, done = std::move(done)](std::vector<Result<void>> results) {
                   if (loses_answer()) results.assign(results.size(), lost_answer());
                   done(std::move(results));
-                }));
+                }),
+                {});
 }
 
 void LeaderEnv::call(const std::string& method, Body request, Reply reply) {

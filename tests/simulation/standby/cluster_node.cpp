@@ -153,7 +153,8 @@ void ClusterNode::random(std::span<char> into) {
   for (char& byte : into) byte = static_cast<char>(site.world.prng.next());
 }
 
-void ClusterNode::propose(std::vector<metadata::Command> commands, Proposed done) {
+void ClusterNode::propose(std::vector<metadata::Command> commands, Proposed done,
+                          const Requester&) {
   site.propose(*this, std::move(commands), std::move(done));
 }
 

@@ -41,7 +41,7 @@ class ClusterNode final : public broker::StandaloneEnv, private Logger {
   Millis wall_ms() const override { return clock_.wall_ms(); }
   Millis steady_ms() const override { return clock_.steady_ms(); }
   void random(std::span<char> into) override;
-  void propose(std::vector<metadata::Command> commands, Proposed done) override;
+  void propose(std::vector<metadata::Command> commands, Proposed done, const Requester&) override;
   Millis dead_for_ms(std::uint64_t member) const override;
   broker::QueueStores& stores() override { return stack_.stores(); }
   void want_turn() override { turn_due_ = true; }

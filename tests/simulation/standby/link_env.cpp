@@ -148,7 +148,7 @@ void LinkEnv::follow() {
 }
 
 void LinkEnv::propose(std::vector<metadata::Command> commands, Proposed done) {
-  node_.propose(std::move(commands), std::move(done));
+  node_.propose(std::move(commands), std::move(done), {});
 }
 
 void LinkEnv::call(const std::string& method, standby::Body request, standby::Reply reply) {

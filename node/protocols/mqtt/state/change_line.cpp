@@ -22,14 +22,16 @@ void ChangeLine::propose_waiting() {
       continue;
     }
     ++in_flight_;
-    broker_.apply_all(std::move(job.commands),
-                      [this, alive = std::weak_ptr<char>(alive_),
-                       done = std::move(job.done)](const Result<void>& result) {
-                        if (alive.expired()) return;
-                        --in_flight_;
-                        done(result);
-                        propose_waiting();
-                      });
+    broker_.apply_all(
+        std::move(job.commands),
+        [this, alive = std::weak_ptr<char>(alive_),
+         done = std::move(job.done)](const Result<void>& result) {
+          if (alive.expired()) return;
+          --in_flight_;
+          done(result);
+          propose_waiting();
+        },
+        Actor{.requester = Requester(std::move(job.is_wanted))});
   }
   proposing_ = false;
 }

@@ -28,7 +28,8 @@ class ChangeLine {
     std::vector<metadata::Command> commands;
     /// It is not called once the line is destroyed.
     std::function<void(const Result<void>&)> done;
-    /// If this returns false when the job's turn comes, the job fails with `cancelled`.
+    /// If this returns false when the job's turn comes or while it is delayed, the job fails with
+    /// `cancelled`.
     std::function<bool()> is_wanted{};
   };
 

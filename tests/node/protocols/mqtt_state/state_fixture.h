@@ -41,14 +41,15 @@ class StateCluster : public test::ClusterTest {
     Env(Group group, Disc disc, Deaths deaths)
         : ClusterEnv(std::move(group), std::move(disc)), deaths_(std::move(deaths)) {}
     void propose(std::vector<metadata::Command> commands,
-                 std::function<void(std::vector<Result<void>>)> done) override {
-      if (!is_busy) return ClusterEnv::propose(std::move(commands), std::move(done));
+                 std::function<void(std::vector<Result<void>>)> done,
+                 const Requester& requester) override {
+      if (!is_busy) return ClusterEnv::propose(std::move(commands), std::move(done), requester);
       backlog.emplace_back(std::move(commands), std::move(done));
     }
     void work_off_backlog() {
       is_busy = false;
       for (auto& [commands, done] : std::exchange(backlog, {}))
-        propose(std::move(commands), std::move(done));
+        propose(std::move(commands), std::move(done), {});
     }
     /// While this is set, the node's changes of the metadata wait in `backlog`.
     bool is_busy{false};
