@@ -75,6 +75,7 @@
        "a paused durable queue stays paused when its leader changes or its nodes restart")         \
   FLAG(publisher_fences, stable,                                                                   \
        "a stream stores no late message of a publisher whose last id has been queried since")      \
+  FLAG(purge_ids, stable, "a purge whose answer was lost is repeated without acting twice")        \
   FLAG(queue_safeguards, stable, "policies may have the keys protected and stuck-after")           \
   FLAG(quorum_queue, required, "replicated queues")                                                \
   FLAG(quotas, stable,                                                                             \

@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/feature_list.h"
 #include "node/broker/command_lines.h"
 #include "node/broker/oversight/queue_protection.h"
 
@@ -59,8 +60,15 @@ void apply_as(Broker& broker, const Actor& actor, const metadata::Command& comma
 
 namespace {
 
+/// A durable queue without a Raft group would forget the id in a restart. A single node loses no
+/// answer, and would only pay for the record.
+bool takes_purge_id(const Broker& broker, const metadata::QueueDef& def) {
+  return broker.catalogue().has_flag(Feature::purge_ids) &&
+         broker.catalogue().members().size() != 1 && (def.moves() || !def.durable);
+}
+
 void delete_and_audit(Broker& broker, const Actor& actor,
-                      const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
+                      const std::shared_ptr<QueueEndpoint>& queue, const DeleteIf& condition,
                       QueueDeleter::Done done) {
   const AuditLine line =
       *command_line(metadata::DeleteQueue{queue->def().vhost, queue->def().name, 0});
@@ -85,6 +93,7 @@ void delete_queue_as(Broker& broker, const Actor& actor,
                      QueueDeleter::Done done) {
   if (const auto allowed = check_unprotected(broker, queue->def()); !allowed)
     return done({QueueError::none, allowed, 0});
+  condition.requester = actor.requester;
   delete_and_audit(broker, actor, queue, condition, std::move(done));
 }
 
@@ -94,11 +103,14 @@ void undo_declaration_as(Broker& broker, const Actor& actor,
 }
 
 void purge_as(Broker& broker, const Actor& actor, QueueEndpoint& queue,
+              const PendingRequest& request,
               std::function<void(const Asked<std::uint64_t>&)> done) {
   AuditLine line("purge_queue");
   line.add("vhost", queue.def().vhost).add("name", queue.def().name);
-  queue.purge([&log = broker.log(), actor, line,
-               done = std::move(done)](const Asked<std::uint64_t>& removed) {
+  if (request.id().sequence == 0 && takes_purge_id(broker, queue.def()))
+    request.set_id({broker.options().self, broker.pipes().incarnation(), broker.next_holder()});
+  queue.purge(request, [&log = broker.log(), actor, line,
+                        done = std::move(done)](const Asked<std::uint64_t>& removed) {
     if (removed.error == QueueError::none)
       AuditLine(line)
           .add_number("purged", static_cast<std::int64_t>(removed.value))

@@ -49,8 +49,9 @@ void delete_queue_as(Broker& broker, const Actor& actor,
 /// A policy does not protect such a queue.
 void undo_declaration_as(Broker& broker, const Actor& actor,
                          const std::shared_ptr<QueueEndpoint>& queue, QueueDeleter::Done done);
-/// QueueEndpoint::purge in the actor's name.
+/// QueueEndpoint::purge in the actor's name. The first call gives the request its id, if the queue
+/// can remember one.
 void purge_as(Broker& broker, const Actor& actor, QueueEndpoint& queue,
-              std::function<void(const Asked<std::uint64_t>&)> done);
+              const PendingRequest& request, std::function<void(const Asked<std::uint64_t>&)> done);
 
 }  // namespace warren::broker

@@ -232,6 +232,7 @@ void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf 
   // Without a condition, or it lives on a node of an earlier release, which can only be asked how things stand.
   queue->ask_depth([this, queue, condition, done = std::move(done)](const Asked<QueueDepth>& depth) {
     const auto& def = queue->def();
+    if (condition.requester.has_gone()) return done({QueueError::expired, {}, 0});
     QueueDeletion end{depth.error, {}, depth.value.ready};
     // The queue's node has decided to delete it, but may lack the majority that this node has.
     if (end.refused == QueueError::gone && !condition.any() && catalogue_.find_queue(def.uid)) end.refused = QueueError::none;
@@ -244,7 +245,7 @@ void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf 
       // Somebody else was quicker: gone is what was asked for.
       const bool gone = !result && result.error().code == Errc::not_found;
       done({end.refused, gone ? Result<void>{} : result, end.messages});
-    });
+    }, condition.requester);
   });
 }
 

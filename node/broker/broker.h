@@ -11,6 +11,7 @@
 #include "node/access/access.h"
 #include "node/broker/alarms.h"
 #include "node/broker/client_table.h"
+#include "node/broker/oversight/removal_watches.h"
 #include "node/broker/queue_deleter.h"
 #include "node/broker/events.h"
 #include "node/broker/failovers.h"
@@ -230,6 +231,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
     UnroutableKeys unroutable;
   };
   Totals totals;
+  RemovalWatches removal_watches;
 
  private:
   friend class PeerQueues;  // applies what other members decide about their own queues

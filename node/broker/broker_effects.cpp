@@ -44,6 +44,7 @@ void Broker::replace(metadata::Catalogue next) {
   applied_.clear();  // they lay in the former one
   policies_.clear();
   if (booting_) return;
+  removal_watches.on_snapshot();
   const auto effects = catalogue_.difference(next);
   clients_.owners().peer_queues.note_replaced(effects);
   carry_out(effects, false);
@@ -60,6 +61,7 @@ void Broker::bring_up() {
 void Broker::carry_out(const std::vector<metadata::Effect>& effects, bool tell) {
   for (const auto& effect : effects) {
     std::visit([this](const auto& e) { on(e); }, effect);
+    removal_watches.on_effect(effect);
     if (hooks_.effect) hooks_.effect(effect);
     if (tell) events_.of_effect(effect, true);
   }

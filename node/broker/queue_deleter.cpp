@@ -58,12 +58,13 @@ void QueueDeleter::end_unused(metadata::QueueUid uid) {
 
 /// The queue may have just been declared, or its leader may be changing. The next leader checks the
 /// condition, and by then has the messages that this node's clients have published.
-void QueueDeleter::end_if(metadata::QueueUid uid, DeleteIf condition, Done done) {
+void QueueDeleter::end_if(metadata::QueueUid uid, const DeleteIf& condition, Done done) {
   const auto queue = broker_.queues().endpoint(uid);
   if (!queue) return done({QueueError::gone, {}, 0});
   queue->ask_depth(
       [this, queue, condition, done = std::move(done)](const broker::Asked<QueueDepth>& depth) {
         if (depth.error != QueueError::none) return done({depth.error, {}, 0});
+        if (condition.requester.has_gone()) return done({QueueError::expired, {}, 0});
         const auto uid = queue->def().uid;
         if (!broker_.queues().served(uid)) return broker_.delete_queue(queue, condition, done);
         asked_.push_back({uid, condition, done});
@@ -132,7 +133,9 @@ void QueueDeleter::judge(bool agreed) {
     }
     const QueueDepth depth = queue->depth();
     QueueDeletion end{QueueError::none, {}, depth.ready};
-    if (asked.condition.unused && depth.consumers > 0)
+    if (asked.condition.requester.has_gone())
+      end.refused = QueueError::expired;
+    else if (asked.condition.unused && depth.consumers > 0)
       end.refused = QueueError::in_use;
     else if (asked.condition.empty && depth.ready > 0)
       end.refused = QueueError::not_empty;

@@ -33,7 +33,7 @@ class QueueDeleter {
   /// Deletes an auto-delete or expired queue, unless a client uses it again first.
   void end_unused(metadata::QueueUid uid);
   using Done = std::function<void(const QueueDeletion&)>;
-  void end_if(metadata::QueueUid uid, DeleteIf condition, Done done);
+  void end_if(metadata::QueueUid uid, const DeleteIf& condition, Done done);
 
   enum class State : std::uint8_t {
     open,

@@ -57,7 +57,17 @@ Asker Caller::asker() const {
   return {who_, connection_->id(), connection_->client_id(), connection_->peer().name.empty()};
 }
 
-Actor Caller::actor() const { return connection_ == nullptr ? *actor_ : actor_of(*connection_); }
+Actor Caller::actor(std::function<bool()> has_given_up) const {
+  Actor actor = connection_ == nullptr ? *actor_ : actor_of(*connection_);
+  actor.requester =
+      Requester([this, alive = alive(), &broker = broker_, since = broker_.steady_ms(),
+                 has_given_up = std::move(has_given_up)] {
+        if (broker.steady_ms() - since < Validity::kFirstMs) return true;
+        if (alive.expired() || (has_given_up && has_given_up())) return false;
+        return connection_ != nullptr || !actor_->requester.has_gone();
+      });
+  return actor;
+}
 
 TracedClient Caller::traced() const {
   if (connection_ == nullptr) return {actor_->via, who_.name, 0};
@@ -109,6 +119,10 @@ Error final_error(const Caller& caller, const Error& error, const Attempt& attem
                     "no_majority: this node cannot ask the cluster, and knows " + error.text);
 }
 
+Error abandoned_error() {
+  return make_error(Errc::cancelled, "the request was delayed, and its caller has gone");
+}
+
 void wait_for_hold(const Caller& caller, metadata::QueueUid queue, Caller::Retry again) {
   caller.broker().alarms().holds().wait(*caller.connection(), queue, caller.alive(),
                                         [again = std::move(again)] { again({}); });
@@ -146,6 +160,7 @@ Error Caller::error_of(QueueError refused, const metadata::QueueDef& def) const 
                         "the node that leads " + queue + " has no memory for another consumer",
                         Cause::no_memory);
     case QueueError::home_down: return unreachable_error(broker_, asker(), def);
+    case QueueError::expired: return abandoned_error();
     case QueueError::in_use: return make_error(Errc::conflict, queue + " in use");
     case QueueError::not_empty: return make_error(Errc::conflict, queue + " not empty");
     default: return make_error(Errc::not_found, "no " + queue);

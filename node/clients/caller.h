@@ -51,7 +51,10 @@ class Caller {
   std::uint16_t number() const { return number_; }
   const access::Identity& who() const { return who_; }
   Asker asker() const;
-  Actor actor() const;
+  /// The actor of a request that begins now. Its requester goes with this object, with its socket,
+  /// or when `has_given_up` says so, but never within the request's first Validity. A client can
+  /// therefore send a request and close at once.
+  Actor actor(std::function<bool()> has_given_up = {}) const;
   TracedClient traced() const;
 
   /// Whether a body of this size exceeds max_message_size.
@@ -138,6 +141,8 @@ class Caller {
 /// application that a name is missing, because the cluster may know it. A refusal by a failing
 /// login backend is reported as an outage too.
 Error final_error(const Caller& caller, const Error& error, const Attempt& attempt);
+/// The error of a request that is not sent anew: cancelled.
+Error abandoned_error();
 /// Calls `again` when the hold of the queue may have ended. Requires: the caller has a connection.
 void wait_for_hold(const Caller& caller, metadata::QueueUid queue, Caller::Retry again);
 

@@ -25,85 +25,149 @@ std::size_t kept_size(const FieldTable& arguments) { return arguments.encode().s
 
 }  // namespace
 
-template <class T, class Again>
-void Topology::fail_or_retry(const Error& error, Attempt attempt, const Done<T>& done,
-                             const Again& again) {
+/// Begins each attempt. Returns false if it has answered the operation.
+template <class T>
+bool Topology::begin(RequestKind kind, Operation& operation, const Done<T>& done) {
+  if (operation.request.kind() == RequestKind::unlisted)
+    operation.request = {
+        kind, operation.is_awaited ? caller_.actor(operation.has_given_up).requester : Requester()};
+  if (!operation.request.is_abandoned()) return true;
+  done(abandoned_error());
+  return false;
+}
+
+/// Returns false if the operation has been answered, or waits until its target is certain.
+template <class T>
+bool Topology::has_target(RequestTarget::Verdict verdict, const Operation& operation,
+                          const Done<T>& done, const Caller::Retry& again) {
+  const bool must_be_current =
+      operation.has_waited() && operation.request.safeguard() == Safeguard::watched_object;
+  if (verdict == RequestTarget::Verdict::replaced)
+    done(Result<T>());
+  else if (verdict == RequestTarget::Verdict::doubtful)
+    done(make_error(Errc::unavailable,
+                    "the request has waited for an outage, and the object of that name may have "
+                    "been declared since; it is left as it is"));
+  else if (must_be_current && caller_.may_catch_up(operation.attempt))
+    caller_.catch_up(operation.attempt, again);
+  else if (must_be_current && operation.attempt.in_vain)
+    repeat_if_safe(make_error(Errc::unavailable, "no_majority: this node cannot ask the cluster"),
+                   operation, done, again);
+  else
+    return true;
+  return false;
+}
+
+/// Handles a failed check, after which this attempt has sent nothing.
+template <class T>
+void Topology::fail_or_retry(const Error& error, const Operation& operation, const Done<T>& done,
+                             const Caller::Retry& again) {
+  const Attempt& attempt = operation.attempt;
   if (!caller_.may_retry(error, attempt)) return done(final_error(caller_, error, attempt));
   caller_.retry(error, attempt, again);
 }
 
-/// Handles an answer of the cluster or of a queue, which a catch-up would not change. All
-/// operations are idempotent, so one whose outcome is unknown may be repeated.
+/// Handles an answer of the cluster or of a queue, which a catch-up would not change.
 template <class T>
-void Topology::fail_or_wait(const Error& error, Attempt attempt, const Done<T>& done,
-                            const Caller::Retry& again) {
+void Topology::repeat_if_safe(const Error& error, const Operation& operation, const Done<T>& done,
+                              const Caller::Retry& again) {
+  if (!operation.request.is_safe_to_repeat())
+    return done(make_error(error.code,
+                           error.text + "; whether the request was carried out is not known",
+                           error.cause));
+  Attempt attempt = operation.attempt;
   attempt.in_vain = false;
   if (!caller_.outage_wait.admits(error, attempt)) return done(error);
   caller_.retry(error, attempt, again);
 }
 
-template <class T, class Again>
-void Topology::nothing_to_delete(Attempt attempt, const Done<T>& done, const Again& again) {
-  if (caller_.may_catch_up(attempt)) return caller_.catch_up(attempt, again);
-  if (!attempt.in_vain) return done(Result<T>());
-  fail_or_wait(
+template <class T>
+void Topology::nothing_to_delete(const Operation& operation, const Done<T>& done,
+                                 const Caller::Retry& again) {
+  if (caller_.may_catch_up(operation.attempt)) return caller_.catch_up(operation.attempt, again);
+  if (!operation.attempt.in_vain) return done(Result<T>());
+  repeat_if_safe(
       make_error(Errc::unavailable,
                  "no_majority: this node does not know the object and cannot ask the cluster; "
                  "nothing was changed"),
-      attempt, done, again);
+      operation, done, again);
 }
 
-void Topology::apply(const metadata::Command& command, Attempt attempt, Done<> done,
+Actor Topology::actor_for(const Operation& operation) const {
+  Actor actor = caller_.actor();
+  actor.requester = Requester([request = operation.request, target = operation.target] {
+    return !request.is_abandoned() && !target.has_changed();
+  });
+  return actor;
+}
+
+void Topology::apply(const metadata::Command& command, const Operation& operation, Done<> done,
                      Caller::Retry again) {
   const bool deletes = std::holds_alternative<metadata::DeleteExchange>(command);
-  apply_as(caller_.broker(), caller_.actor(), command,
-           [this, alive = caller_.alive(), deletes, attempt, done = std::move(done),
+  apply_as(caller_.broker(), actor_for(operation), command,
+           [this, alive = caller_.alive(), deletes, operation, done = std::move(done),
             again = std::move(again)](const Result<void>& result) {
              if (alive.expired()) return;
              // If another client has deleted the object first, the deletion counts as a success.
              const bool gone = deletes && !result && result.error().code == Errc::not_found;
              if (result || gone) return done({});
-             fail_or_wait(result.error(), attempt, done, again);
+             if (operation.target.has_changed()) return again(operation.attempt);
+             repeat_if_safe(result.error(), operation, done, again);
            });
 }
 
 // ---- exchanges and bindings ---------------------------------------------------------------------
 
 void Topology::declare_exchange(const metadata::ExchangeDef& def, const Done<bool>& done,
-                                Attempt attempt) {
-  attempt.kept_bytes = kept_size(def.arguments);
-  const auto again = [=, this](Attempt next) { declare_exchange(def, done, next); };
+                                Operation operation) {
+  if (!begin(RequestKind::declaration, operation, done)) return;
+  operation.attempt.kept_bytes = kept_size(def.arguments);
+  const auto again = [=, this](Attempt next) { declare_exchange(def, done, operation.with(next)); };
   const auto exists = may_declare_exchange(caller_.broker(), caller_.asker(), def);
-  if (!exists) return fail_or_retry(exists.error(), attempt, done, again);
+  if (!exists) return fail_or_retry(exists.error(), operation, done, again);
   if (*exists) return done(false);
-  apply(metadata::DeclareExchange{def}, attempt, as_made(done), again);
+  apply(metadata::DeclareExchange{def}, operation, as_made(done), again);
 }
 
 void Topology::delete_exchange(const std::string& name, bool if_unused, const Done<>& done,
-                               Attempt attempt) {
-  const auto again = [=, this](Attempt next) { delete_exchange(name, if_unused, done, next); };
+                               Operation operation) {
+  if (!begin(RequestKind::deletion_by_name, operation, done)) return;
   const std::string& vhost = caller_.vhost_name();
+  const bool exists = caller_.broker().catalogue().find_exchange(vhost, name) != nullptr;
+  const auto verdict =
+      operation.target.check(caller_.broker().removal_watches, RemovalWatches::key_of(vhost, name),
+                             exists, operation.has_waited());
+  const auto again = [=, this](Attempt next) {
+    delete_exchange(name, if_unused, done, operation.with(next));
+  };
+  if (!has_target(verdict, operation, done, again)) return;
   if (auto allowed = may_delete_exchange(caller_.broker(), caller_.asker(), vhost, name); !allowed)
-    return fail_or_retry(allowed.error(), attempt, done, again);
-  if (caller_.broker().catalogue().find_exchange(vhost, name) == nullptr)
-    return nothing_to_delete(attempt, done, again);
-  apply(metadata::DeleteExchange{vhost, name, if_unused}, attempt, done, again);
+    return fail_or_retry(allowed.error(), operation, done, again);
+  if (!exists) return nothing_to_delete(operation, done, again);
+  apply(metadata::DeleteExchange{vhost, name, if_unused}, operation, done, again);
 }
 
-void Topology::bind(const metadata::BindingDef& def, const Done<>& done, Attempt attempt) {
-  attempt.kept_bytes = kept_size(def.arguments);
-  const auto again = [=, this](Attempt next) { bind(def, done, next); };
+void Topology::bind(const metadata::BindingDef& def, const Done<>& done, Operation operation) {
+  if (!begin(RequestKind::declaration, operation, done)) return;
+  operation.attempt.kept_bytes = kept_size(def.arguments);
+  const auto again = [=, this](Attempt next) { bind(def, done, operation.with(next)); };
   if (auto allowed = may_bind(caller_.broker(), caller_.asker(), def); !allowed)
-    return fail_or_retry(allowed.error(), attempt, done, again);
-  apply(metadata::Bind{def}, attempt, done, again);
+    return fail_or_retry(allowed.error(), operation, done, again);
+  apply(metadata::Bind{def}, operation, done, again);
 }
 
-void Topology::unbind(const metadata::BindingDef& def, const Done<>& done, Attempt attempt) {
+void Topology::unbind(const metadata::BindingDef& def, const Done<>& done, Operation operation) {
+  if (!begin(RequestKind::deletion_by_name, operation, done)) return;
   const auto allowed = may_unbind(caller_.broker(), caller_.asker(), def);
-  attempt.kept_bytes = kept_size(def.arguments);
-  const auto again = [=, this](Attempt next) { unbind(def, done, next); };
-  if (allowed) return apply(metadata::Unbind{def}, attempt, done, again);
+  operation.attempt.kept_bytes = kept_size(def.arguments);
   const auto& catalogue = caller_.broker().catalogue();
+  const bool exists = binding_exists(catalogue, def);
+  const auto verdict =
+      operation.target.check(caller_.broker().removal_watches, RemovalWatches::key_of(def), exists,
+                             operation.has_waited());
+  const auto again = [=, this](Attempt next) { unbind(def, done, operation.with(next)); };
+  if (!has_target(verdict, operation, done, again)) return;
+  if (allowed) return apply(metadata::Unbind{def}, operation, done, again);
   const bool has_ends =
       catalogue.find_exchange(def.vhost, def.source) != nullptr &&
       (def.to_queue ? catalogue.find_queue(def.vhost, def.destination) != nullptr
@@ -111,10 +175,9 @@ void Topology::unbind(const metadata::BindingDef& def, const Done<>& done, Attem
   // A binding whose source or destination is missing does not exist. If the binding does not exist,
   // it does not matter that the queue is exclusive to another connection.
   const Errc code = allowed.error().code;
-  if ((code == Errc::not_found && !has_ends) ||
-      (code == Errc::already_exists && !binding_exists(catalogue, def)))
-    return nothing_to_delete(attempt, done, again);
-  fail_or_retry(allowed.error(), attempt, done, again);
+  if ((code == Errc::not_found && !has_ends) || (code == Errc::already_exists && !exists))
+    return nothing_to_delete(operation, done, again);
+  fail_or_retry(allowed.error(), operation, done, again);
 }
 
 // ---- queues -------------------------------------------------------------------------------------
@@ -122,8 +185,9 @@ void Topology::unbind(const metadata::BindingDef& def, const Done<>& done, Attem
 /// Returns true if a queue of that name may be about to be deleted. The declare is then either
 /// retried once the deletion is decided, or has already been refused.
 bool Topology::wait_for_end(const QueueDeclaration& queue, const Done<bool>& done,
-                            Attempt attempt) {
+                            const Operation& operation) {
   Broker& broker = caller_.broker();
+  Attempt attempt = operation.attempt;
   const auto* def = broker.catalogue().find_queue(queue.def.vhost, queue.def.name);
   if (def == nullptr || !queue.waits_for_end) return false;
   if (find_stranded_queue(broker, queue.def) != nullptr) return false;
@@ -136,33 +200,35 @@ bool Topology::wait_for_end(const QueueDeclaration& queue, const Done<bool>& don
       broker.queue_deleter().judges(def->uid) && (!elsewhere || attempt.waited < kOften);
   if (state == QueueDeleter::State::open && !judged) return false;
   if (state == QueueDeleter::State::stuck) {
-    fail_or_wait(
+    repeat_if_safe(
         make_error(caller_.asker().is_application ? Errc::unavailable : Errc::conflict,
                    caller_.where("queue", def->name) +
                        " is being deleted, and the cluster has no majority to agree to it"),
-        attempt, done, [=, this](Attempt next) { declare_queue(queue, done, next); });
+        operation, done,
+        [=, this](Attempt next) { declare_queue(queue, done, operation.with(next)); });
     return true;
   }
   ++attempt.waited;
   attempt.caught_up = attempt.in_vain = false;
   broker.queue_deleter().when_gone(def->uid, [=, this, alive = caller_.alive()] {
-    if (!alive.expired()) declare_queue(queue, done, attempt);
+    if (!alive.expired()) declare_queue(queue, done, operation.with(attempt));
   });
   return true;
 }
 
 void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& done,
-                             Attempt attempt) {
+                             Operation operation) {
+  if (!begin(RequestKind::declaration, operation, done)) return;
   if (const ClientSession* connection = caller_.connection())
     caller_.broker().clients().owners().peer_queues.make_room(queue.def.vhost, queue.def.name,
                                                               connection->owner_stamp);
-  attempt.kept_bytes = kept_size(queue.def.arguments);
-  if (wait_for_end(queue, done, attempt)) return;
-  const auto again = [=, this](Attempt next) { declare_queue(queue, done, next); };
+  operation.attempt.kept_bytes = kept_size(queue.def.arguments);
+  if (wait_for_end(queue, done, operation)) return;
+  const auto again = [=, this](Attempt next) { declare_queue(queue, done, operation.with(next)); };
   metadata::QueueDef def = queue.def;
   def.level = level_of_new_queue(def.level, caller_.broker().catalogue().cluster());
   const auto existing = may_declare_queue(caller_.broker(), caller_.asker(), def, queue.generated);
-  if (!existing) return fail_or_retry(existing.error(), attempt, done, again);
+  if (!existing) return fail_or_retry(existing.error(), operation, done, again);
   if (*existing) {
     (*existing)->touched();
     ++caller_.broker().totals.queues_redeclared;
@@ -174,24 +240,30 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
         !ok)
       return done(make_error(Errc::internal, ok.error().text));
   if (find_stranded_queue(caller_.broker(), def) == nullptr)
-    return apply(metadata::DeclareQueue{std::move(def)}, attempt, as_made(done), again);
+    return apply(metadata::DeclareQueue{std::move(def)}, operation, as_made(done), again);
   delete_stranded_queue(caller_.broker(), def,
                         [=, this, alive = caller_.alive()](const Result<void>& deleted) {
                           if (alive.expired()) return;
-                          if (deleted) return again(attempt);
-                          fail_or_wait(deleted.error(), attempt, done, again);
+                          if (deleted) return again(operation.attempt);
+                          repeat_if_safe(deleted.error(), operation, done, again);
                         });
 }
 
-void Topology::delete_queue(const std::string& name, DeleteIf condition,
-                            const Done<std::uint64_t>& done, Attempt attempt) {
+void Topology::delete_queue(const std::string& name, const DeleteIf& condition,
+                            const Done<std::uint64_t>& done, Operation operation) {
+  if (!begin(RequestKind::queue_deletion, operation, done)) return;
   if (auto serves = check_primary(caller_.broker().catalogue()); !serves)
     return done(serves.error());
-  const auto again = [=, this](Attempt next) { delete_queue(name, condition, done, next); };
+  const auto verdict = operation.target.check(
+      caller_.broker().catalogue().find_queue(caller_.vhost_name(), name), operation.has_waited());
+  const auto again = [=, this](Attempt next) {
+    delete_queue(name, condition, done, operation.with(next));
+  };
+  if (!has_target(verdict, operation, done, again)) return;
   const auto found =
       may_delete_queue(caller_.broker(), caller_.asker(), caller_.vhost_name(), name);
-  if (!found) return fail_or_retry(found.error(), attempt, done, again);
-  if (!*found) return nothing_to_delete(attempt, done, again);
+  if (!found) return fail_or_retry(found.error(), operation, done, again);
+  if (!*found) return nothing_to_delete(operation, done, again);
   const auto& queue = *found;
   const auto type = queue->def().type;
   // The first release kept a stream as a plain queue.
@@ -205,40 +277,39 @@ void Topology::delete_queue(const std::string& name, DeleteIf condition,
                     "by {} queues",
                     caller_.where("queue", name), condition.unused ? "if-unused" : "if-empty",
                     metadata::queue_type_name(type))));
-  // An attempt with an unknown outcome may have deleted the queue. A new one of that name stays.
-  const auto again_if_same = [this, again, done, uid = queue->def().uid](Attempt next) {
-    if (caller_.broker().catalogue().find_queue(uid) != nullptr) return again(next);
-    done(std::uint64_t{0});
-  };
   auto ended = [=, this, alive = caller_.alive()](const QueueDeletion& end) {
     if (alive.expired()) return;
     if (end.refused != QueueError::none)
-      return fail_or_wait(caller_.error_of(end.refused, queue->def()), attempt, done,
-                          again_if_same);
-    if (!end.result) return fail_or_wait(end.result.error(), attempt, done, again_if_same);
+      return repeat_if_safe(caller_.error_of(end.refused, queue->def()), operation, done, again);
+    if (!end.result) return repeat_if_safe(end.result.error(), operation, done, again);
     done(std::uint64_t{end.messages});
   };
-  delete_queue_as(caller_.broker(), caller_.actor(), queue, condition, std::move(ended));
+  delete_queue_as(caller_.broker(), actor_for(operation), queue, condition, std::move(ended));
 }
 
-void Topology::purge(const std::string& name, const Done<std::uint64_t>& done, Attempt attempt) {
+void Topology::purge(const std::string& name, const Done<std::uint64_t>& done,
+                     Operation operation) {
+  if (!begin(RequestKind::purge, operation, done)) return;
   if (auto serves = check_primary(caller_.broker().catalogue()); !serves)
     return done(serves.error());
-  const auto again = [=, this](Attempt next) { purge(name, done, next); };
+  const auto verdict = operation.target.check(
+      caller_.broker().catalogue().find_queue(caller_.vhost_name(), name), operation.has_waited());
+  const auto again = [=, this](Attempt next) { purge(name, done, operation.with(next)); };
+  if (!has_target(verdict, operation, done, again)) return;
   const auto found = caller_.readable_queue(name);
-  if (!found) return fail_or_retry(found.error(), attempt, done, again);
+  if (!found) return fail_or_retry(found.error(), operation, done, again);
   const auto& queue = *found;
   if (queue->def().type == metadata::QueueType::stream)
     return done(
         make_error(Errc::unsupported, "purge of a stream: " + caller_.where("queue", name)));
   if (const auto allowed = check_unprotected(caller_.broker(), queue->def()); !allowed)
     return done(allowed.error());
-  purge_as(caller_.broker(), caller_.actor(), *queue,
+  purge_as(caller_.broker(), actor_for(operation), *queue, operation.request,
            [=, this, alive = caller_.alive()](const Asked<std::uint64_t>& removed) {
              if (alive.expired()) return;
              if (removed.error != QueueError::none)
-               return fail_or_wait(caller_.error_of(removed.error, queue->def()), attempt, done,
-                                   again);
+               return repeat_if_safe(caller_.error_of(removed.error, queue->def()), operation, done,
+                                     again);
              done(removed.value);
            });
 }

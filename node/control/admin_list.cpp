@@ -309,12 +309,15 @@ void purge_queue(AdminCall& call) {
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
   if (const auto allowed = broker::check_unprotected(call.broker(), queue->def()); !allowed)
     return call.sink->fail(allowed.error().code, allowed.error().text);
-  queue->purge([sink = call.sink, broker = &call.broker(),
-                queue](const broker::Asked<std::uint64_t>& removed) {
-    if (removed.error != broker::QueueError::none)
-      return sink->fail(Errc::unavailable, broker->home_down_text(queue->def()));
-    sink->done(json::object{{"purged", removed.value}});
-  });
+  const broker::PendingRequest request(broker::RequestKind::purge, call.sink->caller().requester);
+  // The call has its own line in the audit log.
+  broker::purge_as(call.broker(), {}, *queue, request,
+                   [sink = call.sink, broker = &call.broker(),
+                    queue](const broker::Asked<std::uint64_t>& removed) {
+                     if (removed.error != broker::QueueError::none)
+                       return sink->fail(Errc::unavailable, broker->home_down_text(queue->def()));
+                     sink->done(json::object{{"purged", removed.value}});
+                   });
 }
 
 template <bool paused>

@@ -84,7 +84,7 @@ void Queues::Client::act() {
     case 12: return get();
     case 13:
       if (prng.chance(1, 8)) return leave();
-      if (prng.chance(1, 40) && !is_classic(uid_)) queue().purge([](broker::Asked<std::uint64_t>) {});
+      if (prng.chance(1, 40) && !is_classic(uid_)) queue().purge(broker::PendingRequest(), [](broker::Asked<std::uint64_t>) {});
       return;
     default:
       if (consumer_ == 0) subscribe();

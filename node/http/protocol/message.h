@@ -34,6 +34,7 @@ struct Request {
   std::string body;
   bool loopback{false};                    ///< the peer is on this host
   std::string peer_host;                   ///< its address
+  std::function<bool()> has_hung_up{};     ///< whether the client has closed its socket; empty without one
 
   /// A query parameter; "" when absent.
   std::string parameter(const std::string& name) const;

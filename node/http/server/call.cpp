@@ -451,8 +451,8 @@ void check_credentials(server::Node& node, const Request& request,
 
 Actor actor_of(const Call& call) {
   const auto is_waiting = [weak = call.weak_from_this()] {
-    const auto request = weak.lock();
-    return request && !request->answered();
+    const auto open = weak.lock();
+    return open && !open->answered() && !(open->request.has_hung_up && open->request.has_hung_up());
   };
   return {call.user.name, call.request.peer_host, "http", {}, Requester(is_waiting)};
 }

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "node/wire/amqp091/waiting_close.h"
+
 namespace warren::broker {
 
 using amqp::MethodId;
@@ -35,6 +37,10 @@ ReplyCode unknown_type_code(const Broker& broker) {
              : ReplyCode::command_invalid;
 }
 
+bool closes_next(const ChannelCalls& channel) {
+  return amqp::WaitingClose(channel.session().connection()).is_next_for(channel.number());
+}
+
 }  // namespace
 
 // ---- names and locks ----------------------------------------------------------------------------
@@ -49,13 +55,19 @@ bool ChannelTopology::resolve_name(std::string& name, MethodId id) {
   return true;
 }
 
+Operation ChannelTopology::begin_operation(bool no_wait) {
+  has_unawaited_ = no_wait;
+  return {.is_awaited = !no_wait, .has_given_up = [this] { return closes_next(channel_); }};
+}
+
 template <class T, class Then>
 Topology::Done<T> ChannelTopology::answer(MethodId id, Then then) {
   return [this, id, then = std::move(then), resume = channel_.suspend()](const Result<T>& result) {
+    has_unawaited_ = false;
     if (result) then(result);
     else if (id == amqp::ExchangeDeclare::kId && result.error().code == Errc::unsupported)
       channel_.error(unknown_type_code(channel_.session().broker()), result.error().text, id);
-    else
+    else if (result.error().code != Errc::cancelled || !closes_next(channel_))
       channel_.error(result.error(), id);
     resume();
   };
@@ -93,7 +105,7 @@ void ChannelTopology::on_exchange_declare(std::string_view arguments) {
   def.internal = method.internal;
   def.arguments = std::move(*table);
   def.user = channel_.session().user();
-  topology_.declare_exchange(def, answer<bool>(id, [ok](const auto&) { ok(); }));
+  topology_.declare_exchange(def, answer<bool>(id, [ok](const auto&) { ok(); }), begin_operation(no_wait));
 }
 
 void ChannelTopology::on_exchange_delete(std::string_view arguments) {
@@ -104,7 +116,7 @@ void ChannelTopology::on_exchange_delete(std::string_view arguments) {
   topology_.delete_exchange(name, method.if_unused,
                             answer<void>(method.kId, [this, no_wait](const auto&) {
                               if (!no_wait) channel_.reply(amqp::ExchangeDeleteOk{});
-                            }));
+                            }), begin_operation(no_wait));
 }
 
 void ChannelTopology::on_exchange_bind(MethodId id, std::string_view arguments) {
@@ -167,7 +179,7 @@ void ChannelTopology::declare_queue(const ChannelCalls::KeptCall& call, int trie
         call, name, no_wait, false, [this, call, tried] { declare_queue(call, tried + 1); },
         tried < kOften);
   };
-  topology_.declare_queue({std::move(def), generated, tried == 0}, answer<bool>(id, declared));
+  topology_.declare_queue({std::move(def), generated, tried == 0}, answer<bool>(id, declared), begin_operation(no_wait));
 }
 
 /// Tells a replier whether the direct reply-to requester is still connected.
@@ -285,7 +297,8 @@ void ChannelTopology::bind(const metadata::BindingDef& def, bool remove, MethodI
     if (!to_queue && remove) channel_.reply(amqp::ExchangeUnbindOk{});
     if (!to_queue && !remove) channel_.reply(amqp::ExchangeBindOk{});
   };
-  remove ? topology_.unbind(def, answer<void>(id, ok)) : topology_.bind(def, answer<void>(id, ok));
+  remove ? topology_.unbind(def, answer<void>(id, ok), begin_operation(no_wait))
+         : topology_.bind(def, answer<void>(id, ok), begin_operation(no_wait));
 }
 
 void ChannelTopology::on_queue_purge(std::string_view arguments) {
@@ -298,7 +311,7 @@ void ChannelTopology::on_queue_purge(std::string_view arguments) {
                               amqp::QueuePurgeOk ok;
                               ok.message_count = static_cast<std::uint32_t>(*removed);
                               if (!no_wait) channel_.reply(ok);
-                            }));
+                            }), begin_operation(method.no_wait));
 }
 
 void ChannelTopology::on_queue_delete(std::string_view arguments) {
@@ -313,7 +326,7 @@ void ChannelTopology::on_queue_delete(std::string_view arguments) {
     done.message_count = static_cast<std::uint32_t>(*messages);
     if (!no_wait) channel_.reply(done);
   };
-  topology_.delete_queue(name, {method.if_unused, method.if_empty}, answer<std::uint64_t>(id, ok));
+  topology_.delete_queue(name, {method.if_unused, method.if_empty}, answer<std::uint64_t>(id, ok), begin_operation(no_wait));
 }
 
 }  // namespace warren::broker

@@ -26,8 +26,11 @@ class ChannelTopology {
 
   /// Replaces an empty name with the last declared queue. Returns false after raising an error.
   bool resolve_name(std::string& name, amqp::MethodId id);
+  /// Whether a method with `nowait` is under way.
+  bool has_unawaited() const { return has_unawaited_; }
 
  private:
+  Operation begin_operation(bool no_wait);
   /// Later frames wait for the answer. An error closes the channel, and a value goes to `then`.
   template <class T, class Then>
   Topology::Done<T> answer(amqp::MethodId id, Then then);
@@ -41,6 +44,7 @@ class ChannelTopology {
   ChannelCalls& channel_;
   Topology topology_;
   std::string last_queue_;
+  bool has_unawaited_{false};
 };
 
 }  // namespace warren::broker

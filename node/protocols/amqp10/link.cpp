@@ -109,7 +109,7 @@ void Link::stop(const Then& done) {
     if (queue.empty()) return done();
     // If this fails, the queue goes with the connection.
     session.topology().delete_queue(queue, {}, [done](const Result<std::uint64_t>&) { done(); },
-                                    {.is_optional = true});
+                                    {.attempt = {.is_optional = true}, .is_awaited = false});
   });
 }
 

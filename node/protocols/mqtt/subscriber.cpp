@@ -190,24 +190,19 @@ void MqttSubscriber::plan_subscribe(const mqtt::FilterList::Entry& entry) {
     const std::uint8_t handling = wanted.options.retain_handling;
     if (!shared && (handling == 0 || (handling == 1 && is_new)))
       return deliveries_.send_retained(filter, wanted.options, done);
-    shared&& is_new ? purge_abandoned_group(filter, done, {}) : done({});
+    shared&& is_new ? purge_abandoned_group(filter, done) : done({});
   });
   if (shared) plan_joining(filter);
 }
 
 /// Messages that a group without members has collected belong to nobody. The group may gain a
 /// member during an outage, so each repetition looks again.
-void MqttSubscriber::purge_abandoned_group(const std::string& filter, const Done& done,
-                                           Attempt attempt) {
+void MqttSubscriber::purge_abandoned_group(const std::string& filter, const Done& done) {
   const std::string group = mqtt_shared_queue(filter);
   if (!context_.broker().endpoint(context_.caller.vhost_name(), group) || has_other_members(filter))
     return done({});
-  const auto purged = [=, this](const Result<std::uint64_t>& result) {
-    if (result || !context_.caller.outage_wait.admits(result.error(), attempt)) return done({});
-    context_.caller.retry(result.error(), attempt,
-                          [=, this](Attempt next) { purge_abandoned_group(filter, done, next); });
-  };
-  topology_.purge(group, purged, {.is_optional = true});
+  topology_.purge(group, [done](const Result<std::uint64_t>&) { done({}); },
+                  {.has_given_up = [this, filter] { return has_other_members(filter); }});
 }
 
 /// The binding of the session's own queue only records the membership, and matches no topic.

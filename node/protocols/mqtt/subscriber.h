@@ -47,7 +47,7 @@ class MqttSubscriber {
 
   void plan_subscribe(const mqtt::FilterList::Entry& entry);
   void plan_unsubscribe(const std::string& filter);
-  void purge_abandoned_group(const std::string& filter, const Done& done, Attempt attempt);
+  void purge_abandoned_group(const std::string& filter, const Done& done);
   void plan_joining(const std::string& filter);
   void step_ended(const Result<void>& result);
   void finish();

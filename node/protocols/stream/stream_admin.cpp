@@ -144,12 +144,16 @@ void StreamAdmin::create() {
 }
 
 void StreamAdmin::remove() {
-  context_.find_stream(Permission::configure, [this](Code code, const Stream& stream) {
+  broker::Operation deletion;  // The stream is chosen now, because the search may wait.
+  deletion.target.check(context_.broker().catalogue().find_queue(context_.caller.vhost_name(),
+                                                                 context_.command().name),
+                        false);
+  context_.find_stream(Permission::configure, [this, deletion](Code code, const Stream& stream) {
     if (!stream) return context_.respond(code);
     const auto answer = [this](const Result<std::uint64_t>& removed) {
       removed ? context_.respond(Code::ok) : context_.refuse(removed.error());
     };
-    topology_.delete_queue(stream->def().name, {}, context_.commands.resuming(answer));
+    topology_.delete_queue(stream->def().name, {}, context_.commands.resuming(answer), deletion);
   });
 }
 

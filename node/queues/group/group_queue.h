@@ -87,7 +87,7 @@ class GroupQueue final : public QueueProxy, private Publisher {
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
   void request(HolderId holder, const LeaderRequest& request, const OnReply& done) override;
   void release(HolderId holder) override;
-  void purge(std::function<void(Asked<std::uint64_t>)> done) override;
+  void purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t>)> done) override;
   void ask_settled(std::function<void(Asked<bool>)> done) override;
   void ask_depth(std::function<void(Asked<QueueDepth>)> done) override;
   void ask_stats(std::function<void(Asked<QueueStats>)> done) override;
@@ -126,9 +126,9 @@ class GroupQueue final : public QueueProxy, private Publisher {
   void answer(Sending& sending, std::span<const std::uint32_t> rejected);
   void lose_leader() override;
   void leave_way(bool drains = false);
-  /// Calls `send(on_answer)` when a leader serves, and again at the next leader if that one is lost.
+  /// Calls `send(on_answer)` when a leader serves, and again at the next leader if that one is lost, as far as `pending` allows.
   template <class Answer, class Send>
-  void send_to_leader(HolderId holder, Send send, std::function<void(const Answer&)> done);
+  void send_to_leader(const PendingRequest& pending, HolderId holder, Send send, std::function<void(const Answer&)> done);
   void wait(std::function<void()> again, std::function<void()> give_up, HolderId holder = 0);
   template <class T>
   void ask(void (QueueEndpoint::*question)(std::function<void(Asked<T>)>), std::function<void(Asked<T>)> done);

@@ -1,4 +1,5 @@
-// Requests from this node to a replicated queue. They are repeated at the next leader.
+// Requests from this node to a replicated queue. They wait for a leader, and each one's
+// PendingRequest says whether it is repeated.
 
 #include <utility>
 
@@ -8,20 +9,28 @@
 namespace warren::broker {
 
 template <class Answer, class Send>
-void GroupQueue::send_to_leader(HolderId holder, Send send,
+void GroupQueue::send_to_leader(const PendingRequest& pending, HolderId holder, Send send,
                                 std::function<void(const Answer&)> done) {
-  Answer failure{};
-  failure.error = deleted_ ? QueueError::gone : QueueError::home_down;
-  if (deleted_) return done(failure);
-  const auto wait_for_leader = [this, holder, send, done, failure] {
-    wait([this, holder, send, done] { send_to_leader(holder, send, done); },
-         [done, failure] { done(failure); }, holder);
+  const auto fail = [done](QueueError error) {
+    Answer failure{};
+    failure.error = error;
+    done(failure);
   };
-  if (!check_session() || !is_ready_for_requests()) return wait_for_leader();
-  send([this, done, wait_for_leader](const Answer& answer) {
+  if (deleted_) return fail(QueueError::gone);
+  const auto again = [=, this] {
+    pending.is_abandoned() ? fail(QueueError::expired)
+                           : send_to_leader(pending, holder, send, done);
+  };
+  const auto give_up = [fail] { fail(QueueError::home_down); };
+  if (!check_session() || !is_ready_for_requests()) return wait(again, give_up, holder);
+  send([=, this](const Answer& answer) {
+    if (answer.error == QueueError::consumer_silent && !deleted_) {  // tick() asks again.
+      waiting_.push_back({holder, again, give_up});
+      return host_.want_ticks(def_->uid);
+    }
     if (answer.error != QueueError::home_down || deleted_) return done(answer);
     lose_leader();
-    wait_for_leader();
+    pending.is_safe_to_repeat() ? wait(again, give_up, holder) : give_up();
   });
 }
 
@@ -29,13 +38,14 @@ template <class T>
 void GroupQueue::ask(void (QueueEndpoint::*question)(std::function<void(Asked<T>)>),
                      std::function<void(Asked<T>)> done) {
   send_to_leader<Asked<T>>(
-      0, [this, question](const auto& on_answer) { ((*way_.queue).*question)(on_answer); },
+      PendingRequest(RequestKind::question), 0,
+      [this, question](const auto& on_answer) { ((*way_.queue).*question)(on_answer); },
       std::move(done));
 }
 
 void GroupQueue::get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) {
   send_to_leader(
-      holder,
+      PendingRequest(RequestKind::get), holder,
       [this, holder, no_ack](const auto& on_answer) { consumers().get(holder, no_ack, on_answer); },
       std::move(done));
 }
@@ -46,7 +56,7 @@ void GroupQueue::request(HolderId holder, const LeaderRequest& request, const On
     return;
   }
   send_to_leader<LeaderReply>(
-      holder,
+      PendingRequest(RequestKind::question), holder,
       [this, holder, request](const auto& on_answer) {
         way_.queue->request(holder, request, on_answer);
       },
@@ -55,8 +65,11 @@ void GroupQueue::request(HolderId holder, const LeaderRequest& request, const On
       });
 }
 
-void GroupQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
-  ask(&QueueEndpoint::purge, std::move(done));
+void GroupQueue::purge(const PendingRequest& request,
+                       std::function<void(Asked<std::uint64_t>)> done) {
+  send_to_leader<Asked<std::uint64_t>>(
+      request, 0, [this, request](const auto& on_answer) { way_.queue->purge(request, on_answer); },
+      std::move(done));
 }
 
 /// A leader that hears of this node only after it has begun to serve may ignore what its clients

@@ -29,8 +29,9 @@ class HomedQueue final : public QueueProxy {
   void publish(PublishBatch& batch, std::span<const RecordRef> records) override {
     way_.remote->publish(batch, records);
   }
-  void purge(std::function<void(Asked<std::uint64_t>)> done) override {
-    way_.remote->purge(std::move(done));
+  void purge(const PendingRequest& request,
+             std::function<void(Asked<std::uint64_t>)> done) override {
+    way_.remote->purge(request, std::move(done));
   }
   void ask_settled(std::function<void(Asked<bool>)> done) override {
     way_.remote->ask_settled(std::move(done));

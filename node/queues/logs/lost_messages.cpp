@@ -117,7 +117,8 @@ std::map<raft::Index, std::string> records_around_holes(std::span<const raft::In
     if (!record) continue;
     if (record_is(record->bytes, Kind::remove)) {
       if (const auto remove = broker::codec::decode_remove(record->bytes))
-        records[index] = broker::codec::encode_remove(remove->why, 0, remove->ranges);
+        records[index] =
+            broker::codec::encode_remove(remove->why, 0, remove->ranges, remove->receipt);
     } else if (record_is(record->bytes, Kind::last_piece)) {
       ByteReader in(record->bytes.substr(2));
       const raft::Index first = index - std::min(index, broker::take_varint(in));

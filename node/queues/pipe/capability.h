@@ -7,7 +7,7 @@
 namespace warren::broker::pipe {
 
 /// The version that this release offers in its hello.
-inline constexpr std::uint8_t kLatestVersion = 7;
+inline constexpr std::uint8_t kLatestVersion = 8;
 
 /// The value is the first version that has the capability.
 enum class Capability : std::uint8_t {
@@ -24,6 +24,7 @@ enum class Capability : std::uint8_t {
   delivery_limits = 6,
   unconfirmed_publishes = 6,
   hand_over = 7,  ///< without it, the forms of earlier_releases.h apply
+  deadlines = 8,
 };
 
 constexpr bool includes(std::uint8_t version, Capability capability) {

@@ -167,12 +167,17 @@ void ClientSide::ask(metadata::QueueUid uid, Question question, Answer done) {
     In nothing({});
     return done(QueueError::home_down, nothing, nullptr);
   }
+  write_question(Op::ask, uid, question, std::move(done));
+}
+
+Out ClientSide::write_question(Op form, metadata::QueueUid uid, Question question, Answer done) {
   const bool ends = question >= Question::end_unused;  // its answer comes behind the end of the queue
   const std::uint64_t id = request(ends ? 0 : uid, 0, std::move(done));
-  Out out = op(Op::ask);
+  Out out = op(form);
   out.num(id);
   out.num(uid);
   out.u8(static_cast<std::uint8_t>(question));
+  return out;
 }
 
 void ClientSide::get(metadata::QueueUid uid, HolderId holder, bool no_ack,
@@ -396,7 +401,7 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
     case Op::answer: {
       const std::uint64_t id = in.num();
       const std::uint64_t code = in.num();
-      const bool is_known = code <= static_cast<std::uint64_t>(QueueError::no_memory);
+      const bool is_known = code <= static_cast<std::uint64_t>(QueueError::expired);
       const QueueError error = is_known ? static_cast<QueueError>(code) : QueueError::unsupported;
       const std::string_view value = in.text();
       if (!in.ok()) return false;

@@ -74,6 +74,7 @@ class ClientSide {
 
  private:
   friend class EarlierHome;
+  friend class DeadlineQuestion;
 
   using Part = PublishPart;
   using Unanswered = UnansweredBlocks::Entry;
@@ -94,6 +95,7 @@ class ClientSide {
   };
 
   Out op(Op op);
+  Out write_question(Op form, metadata::QueueUid uid, Question question, Answer done);
   void set_reachable(bool reachable);
   /// Confirms the queue's publishes, cancels its consumers and fails its requests.
   void forget(metadata::QueueUid uid);

@@ -43,6 +43,7 @@ Out HomeSide::op(Op op) {
 void HomeSide::answer(std::uint64_t request, QueueError error, std::string_view value, const Delivery* with,
                       metadata::QueueUid uid) {
   const std::string_view record = with != nullptr ? with->message.record() : std::string_view();
+  if (error == QueueError::consumer_silent && !link_.peer_takes(Capability::consumer_refusals)) error = QueueError::exclusive_use;
   link_.prepare(record.size());
   Out out = op(Op::answer);
   out.num(request);
@@ -281,8 +282,7 @@ bool HomeSide::on_subscribe(In& in) {
       return answer(request, QueueError::gone);  // given up meanwhile
     if (queue && EarlierClient(*this).serve_query(*queue, request, holder, spec)) return;
     HomeConsumer& sink = *found->second;
-    QueueError error = queue ? queue->subscribe(spec, sink) : missing(uid);
-    if (error == QueueError::consumer_silent && !link_.peer_takes(Capability::consumer_refusals)) error = QueueError::exclusive_use;
+    const QueueError error = queue ? queue->subscribe(spec, sink) : missing(uid);
     std::string value;
     if (sink.begin() != 0) Out(value).num(sink.begin());
     if (error == QueueError::none)
@@ -364,19 +364,27 @@ bool HomeSide::on_request(In& in) {
   return true;
 }
 
-bool HomeSide::on_ask(In& in) {
+bool HomeSide::on_ask(In& in, Op op) {
   const std::uint64_t request = in.num();
   const metadata::QueueUid uid = in.num();
   const std::uint8_t what = in.u8();
+  PendingRequest pending;
+  if (op == Op::ask_until) {
+    // The peer vouches for the caller until the deadline.
+    const auto deadline = static_cast<Millis>(in.num());
+    pending = {RequestKind::unlisted, Requester([&host = host_, deadline] { return host.pipe_wall_ms() <= deadline; })};
+    pending.set_id({peer_, incarnation_, in.num()});
+  }
   if (!in.ok()) return false;
   if (what < 1 || what > static_cast<std::uint8_t>(Question::end_unused_empty)) {
     note_refusal("an unknown request");
     answer(request, QueueError::unsupported);
     return true;
   }
-  in_session(uid, [this, request, uid, question = static_cast<Question>(what)](const auto& queue) {
+  in_session(uid, [this, request, uid, pending, question = static_cast<Question>(what)](const auto& queue) {
     if (!queue) return answer(request, missing(uid));
-    if (question >= Question::end_unused) return end_queue(request, uid, question);
+    if (pending.is_abandoned()) return answer(request, QueueError::expired);
+    if (question >= Question::end_unused) return end_queue(request, uid, question, pending.requester());
     if (question == Question::depth) return answer_depth(request, uid);
     std::string value;
     Out out(value);
@@ -387,7 +395,7 @@ bool HomeSide::on_ask(In& in) {
       answer(request, answer_of.error, number);
     };
     switch (question) {
-      case Question::purge: return queue->purge(later);
+      case Question::purge: return queue->purge(pending, later);
       case Question::settled: return queue->ask_settled(later);
       case Question::stats: put_stats(out, queue->stats()); break;
       case Question::consumers: put_infos(out, queue->consumers()); break;
@@ -417,8 +425,8 @@ void HomeSide::answer_depth(std::uint64_t request, metadata::QueueUid uid) {
   });
 }
 
-void HomeSide::end_queue(std::uint64_t request, metadata::QueueUid uid, Question question) {
-  const DeleteIf condition{question != Question::end_empty, question != Question::end_unused};
+void HomeSide::end_queue(std::uint64_t request, metadata::QueueUid uid, Question question, const Requester& requester) {
+  const DeleteIf condition{question != Question::end_empty, question != Question::end_unused, requester};
   host_.end_queue(uid, condition, [this, request, session = session_](const QueueDeletion& end) {
     if (session != session_) return;
     std::string value;
@@ -441,7 +449,7 @@ bool HomeSide::on_op(Op op, In& in) {
     case Op::delivery_limits: return on_delivery_limits(in);
     case Op::settle:
     case Op::settle_with: return on_settle(in, op == Op::settle_with);
-    case Op::ask: return on_ask(in);
+    case Op::ask: case Op::ask_until: return on_ask(in, op);
     case Op::report: case Op::attach: case Op::attach_active: case Op::attach_counted: return on_attach(in, op);
     case Op::who_leads: {
       const metadata::QueueUid uid = in.num();

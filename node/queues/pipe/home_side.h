@@ -169,9 +169,9 @@ class HomeSide {
   void drop_unused_permits();
   bool on_get(In& in);
   bool on_settle(In& in, bool with_headers);
-  bool on_ask(In& in);
+  bool on_ask(In& in, Op op);
   void answer_depth(std::uint64_t request, metadata::QueueUid uid);
-  void end_queue(std::uint64_t request, metadata::QueueUid uid, Question question);
+  void end_queue(std::uint64_t request, metadata::QueueUid uid, Question question, const Requester& requester);
   void answer(std::uint64_t request, QueueError error, std::string_view value = {}, const Delivery* with = nullptr,
               metadata::QueueUid uid = 0);
   void forget_sent_records();

@@ -19,6 +19,7 @@ namespace warren::broker {
 /// When a client wants a queue deleted; neither = in any case.
 struct DeleteIf {
   bool unused{false}, empty{false};
+  Requester requester{};  ///< a deletion that has had to wait ends as expired when this has gone
   bool any() const { return unused || empty; }
 };
 

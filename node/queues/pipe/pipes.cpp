@@ -6,12 +6,23 @@
 
 #include "cluster/metadata/catalogue.h"
 #include "node/queues/pipe/backlog.h"
+#include "node/queues/pipe/deadline_question.h"
 
 namespace warren::broker::pipe {
 
 namespace {
 constexpr Millis kAskOwnEvery = 1'000;
+
+template <class T, class Read>
+ClientSide::Answer reading_answer(std::function<void(Asked<T>)> done, Read read) {
+  return [done = std::move(done), read](QueueError error, In& in, const BlockRef&) {
+    Asked<T> answer{T{}, error};
+    if (error == QueueError::none) answer.value = read(in);
+    if (error == QueueError::none && !in.ok()) answer = {T{}, QueueError::gone};
+    done(std::move(answer));
+  };
 }
+}  // namespace
 
 // ---- RemoteQueue --------------------------------------------------------------------------------------
 
@@ -25,17 +36,13 @@ void RemoteQueue::get(HolderId holder, bool no_ack, std::function<void(const Get
 template <class T, class Read>
 void RemoteQueue::ask(Question question, std::function<void(Asked<T>)> done, Read read) {
   if (deleted_) return done({T{}, QueueError::gone});
-  side_.ask(def_->uid, question,
-            [done = std::move(done), read](QueueError error, In& in, const BlockRef&) {
-              Asked<T> answer{T{}, error};
-              if (error == QueueError::none) answer.value = read(in);
-              if (error == QueueError::none && !in.ok()) answer = {T{}, QueueError::gone};
-              done(std::move(answer));
-            });
+  side_.ask(def_->uid, question, reading_answer(std::move(done), read));
 }
 
-void RemoteQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
-  ask<std::uint64_t>(Question::purge, std::move(done), [](In& in) { return in.num(); });
+void RemoteQueue::purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t>)> done) {
+  if (deleted_) return done({0, QueueError::gone});
+  DeadlineQuestion(side_, def_->uid, Question::purge, request)
+      .send(reading_answer(std::move(done), [](In& in) { return in.num(); }));
 }
 
 void RemoteQueue::ask_settled(std::function<void(Asked<bool>)> done) {
@@ -383,7 +390,8 @@ bool Pipes::end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition,
   const Question question = !condition.empty    ? Question::end_unused
                             : !condition.unused ? Question::end_empty
                                                 : Question::end_unused_empty;
-  at.client.ask(uid, question, [done = std::move(done)](QueueError refused, In& in, const BlockRef&) {
+  const PendingRequest request(RequestKind::queue_deletion, condition.requester);
+  DeadlineQuestion(at.client, uid, question, request).send([done = std::move(done)](QueueError refused, In& in, const BlockRef&) {
     QueueDeletion end{refused, {}, 0};
     if (refused == QueueError::none) {
       end.messages = in.num();

@@ -52,7 +52,7 @@ class RemoteQueue final : public QueueEndpoint {
   void release(HolderId holder) override {
     if (!deleted_) side_.release(def_->uid, holder);
   }
-  void purge(std::function<void(Asked<std::uint64_t>)> done) override;
+  void purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t>)> done) override;
   void ask_settled(std::function<void(Asked<bool>)> done) override;
   void ask_depth(std::function<void(Asked<QueueDepth>)> done) override;
   void ask_stats(std::function<void(Asked<QueueStats>)> done) override;

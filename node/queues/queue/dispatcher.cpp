@@ -475,20 +475,23 @@ void Dispatcher::release_range(HolderId first, HolderId end) {
   for (const HolderId id : ids) release(id, fails ? Settle::failed : Settle::requeue);
 }
 
-std::uint64_t Dispatcher::purge() {
+std::uint64_t Dispatcher::purge(const Origin& id) {
   catch_up();
   returns_.finish_for_purge();
   release_withheld(state_);
   state_.retries.wake_all(state_.ready);
   const std::uint64_t removed = state_.ready.count();
   state_.wants_pump = true;
-  if (removed == 0) return 0;
+  if (removed == 0) {
+    state_.ledger.purge({}, state_.ledger.logged_tally(), {id, 0});
+    return 0;
+  }
   Tally logged = unacked_.logged;
   std::vector<Range> pieces;
   state_.persistent = unacked_.persistent;
   dead_letters_.positions_in(0, ~Position{0}, pieces);
   dead_letters_.add_to(logged, state_.persistent);
-  for (const auto& [id, holder] : holders_)
+  for (const auto& [holder_id, holder] : holders_)
     holder.held.each([&](const Held& held) {
       const Position p = held.position;
       pieces.push_back({p, p + 1});
@@ -500,7 +503,7 @@ std::uint64_t Dispatcher::purge() {
     if (stay.empty() || stay.back().end != piece.first) stay.push_back(piece);
     stay.back().end = piece.end;
   }
-  state_.ledger.purge(stay, logged);
+  state_.ledger.purge(stay, logged, {id, removed});
   if (!purged_) purged_ = std::make_unique<std::list<ReadyIndex>>();
   purged_->push_back(std::exchange(state_.ready, state_.empty_index()));
   state_.ready_bytes = 0;

@@ -69,7 +69,7 @@ class Dispatcher final : public LiveSource {
   /// range is a node that was lost, for which the messages are not to blame.
   void release_range(HolderId first, HolderId end);
   /// Removes the ready messages at once. Their memory is released in later turns.
-  std::uint64_t purge();
+  std::uint64_t purge(const Origin& id = {});
   /// Cancels every consumer and answers every waiting get: the queue is gone, or has another
   /// leader.
   void close(QueueError why = QueueError::gone);

@@ -165,7 +165,8 @@ class Ledger {
   /// Removes everything except the ranges `stay` (ascending), whose logged messages add up to
   /// `logged`. A replica appends one record at once, and releases its runs in bounded steps when
   /// that record is applied. All other runs are released by discard().
-  void purge(const std::vector<Range>& stay, const Tally& logged);
+  void purge(const std::vector<Range>& stay, const Tally& logged,
+             const codec::PurgeReceipt& receipt);
   /// Releases purged messages from `range.first` on, in at most `left` runs. Returns the position
   /// where it stopped.
   Position discard(Range range, std::size_t& left);

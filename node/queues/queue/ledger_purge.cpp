@@ -5,8 +5,25 @@
 
 namespace warren::broker {
 
-void Ledger::purge(const std::vector<Range>& stay, const Tally& logged) {
-  if (logged_.count == logged.count) return;
+namespace {
+
+std::vector<Range> gaps_between(const std::vector<Range>& ranges, Range within) {
+  std::vector<Range> gaps;
+  for (const Range& range : ranges) {
+    if (within.first < range.first) gaps.push_back({within.first, range.first});
+    within.first = range.end;
+  }
+  if (within.first < within.end) gaps.push_back(within);
+  return gaps;
+}
+
+}  // namespace
+
+void Ledger::purge(const std::vector<Range>& stay, const Tally& logged,
+                   const codec::PurgeReceipt& receipt) {
+  repeats_.producers().note_purge(receipt.id, receipt.removed);
+  const bool removes = logged_.count != logged.count;
+  if (!removes && (!copy_ || receipt.id.sequence == 0)) return;
   if (!copy_) {
     // A journal also holds messages in between that recovery has dropped, so discard() names the
     // removed ranges.
@@ -16,16 +33,11 @@ void Ledger::purge(const std::vector<Range>& stay, const Tally& logged) {
   }
   flush_counted();
   flush_removed();
-  std::vector<Range> purged;
-  Position from = runs_.at(runs_.front_id()).first;
-  for (const Range& range : stay) {
-    if (from < range.first) purged.push_back({from, range.first});
-    from = range.end;
-  }
-  if (from < next_) purged.push_back({from, next_});
+  const auto purged = removes ? gaps_between(stay, {runs_.at(runs_.front_id()).first, next_})
+                              : std::vector<Range>();
   for (const Range& range : purged) repeats_.gone(range.first, range.end);
   std::string head =
-      codec::encode_remove(codec::Gone::purged, logged_.bytes - logged.bytes, purged);
+      codec::encode_remove(codec::Gone::purged, logged_.bytes - logged.bytes, purged, receipt);
   log_bytes_ += head.size();
   last_index_ = log_->append_lazy(std::move(head));
   copy_->purged += logged_.count - logged.count;

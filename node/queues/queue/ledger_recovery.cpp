@@ -227,6 +227,7 @@ bool Ledger::replay_remove(const codec::Remove& remove) {
     }
   }
   r.tally.bytes -= std::min(r.tally.bytes, remove.body_bytes);
+  r.producers.note_purge(remove.receipt.id, remove.receipt.removed);
   if (copy_ && !led_) tidy();
   return true;
 }

@@ -184,11 +184,13 @@ std::string encode_enqueue(Position first, std::uint32_t count, Position waterma
   return out;
 }
 
-std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges) {
+std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges, const PurgeReceipt& receipt) {
   std::string out = head(Kind::remove);
   out.push_back(static_cast<char>(why));
   put(out, body_bytes);
   put_ranges(out, ranges, 0);
+  if (const Origin& id = receipt.id; id.sequence != 0)
+    for (const std::uint64_t number : {id.member, id.incarnation, id.sequence, receipt.removed}) put(out, number);
   return out;
 }
 
@@ -257,6 +259,7 @@ Result<Remove> decode_remove(std::string_view record) {
   out.why = static_cast<Gone>(in.u8());
   out.body_bytes = take(in);
   out.ranges = take_ranges(in, 0);
+  if (out.why == Gone::purged && !in.at_end()) out.receipt = {{take(in), take(in), take(in)}, take(in)};
   if (!in.ok() || !in.at_end()) return damaged("remove record");
   return out;
 }

@@ -38,10 +38,16 @@ inline constexpr std::uint64_t kMaxRecordBytes = (1u << 28) - 1;
 
 enum class Gone : std::uint8_t { settled = 0, purged = 1 };
 
+/// Lets a later leader answer a repeated purge. It is logged only if it has an id, which needs the feature flag purge_ids.
+struct PurgeReceipt {
+  Origin id{};
+  std::uint64_t removed{0};
+};
 struct Remove {
   Gone why{Gone::settled};
   std::uint64_t body_bytes{0};  ///< of all the messages named
   std::vector<Range> ranges;    ///< ascending
+  PurgeReceipt receipt{};
 };
 /// Bounds the memory of a queue's added headers.
 inline constexpr std::size_t kReturnedWithHeadersMax = 10'000;
@@ -98,7 +104,8 @@ struct Returned {
 /// Only the origin of a load (Producers::of_load) may have `counts`.
 std::string encode_enqueue(Position first, std::uint32_t count, Position watermark, const Origin& origin = {},
                            std::uint64_t refused = 0, const ReturnedMessages& counts = {}, bool ranked = false);
-std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges);
+std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges,
+                          const PurgeReceipt& receipt = {});
 std::string encode_returned(const ReturnedMessages& counts);
 std::string encode_watermark(Position watermark);
 std::string encode_marks(const DeliveryMarks& marks);

@@ -59,6 +59,19 @@ Position Producers::loaded(std::uint64_t source) const {
   return found == taken_.end() || found->second.incarnation != kLoad ? 1 : found->second.last;
 }
 
+/// The complement of the member's id keeps its purges apart from its publishes.
+void Producers::note_purge(const Origin& id, std::uint64_t removed) {
+  if (id.sequence != 0) taken_[~id.member] = {id.incarnation, id.sequence, removed};
+}
+
+std::optional<std::uint64_t> Producers::purged_by(const Origin& id) const {
+  const auto found = taken_.find(~id.member);
+  if (id.sequence == 0 || found == taken_.end()) return std::nullopt;
+  const Taken& last = found->second;
+  if (last.incarnation != id.incarnation || last.last < id.sequence) return std::nullopt;
+  return last.last == id.sequence ? last.refused : 0;
+}
+
 std::string Producers::encode() const {
   std::string out(1, static_cast<char>(kVersion));
   put_varint(out, taken_.size());

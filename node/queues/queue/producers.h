@@ -9,6 +9,7 @@
 #include <boost/container/flat_map.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -42,6 +43,11 @@ class Producers {
   /// The position in `source` from which a load goes on; 1 if nothing has been loaded.
   Position loaded(std::uint64_t source) const;
 
+  /// The purges of a node count as a producer too. A purge without an id is not remembered.
+  void note_purge(const Origin& id, std::uint64_t removed);
+  /// The answer to a purge that has acted, or that a later purge of its node has overtaken.
+  std::optional<std::uint64_t> purged_by(const Origin& id) const;
+
   bool empty() const { return taken_.empty(); }
   std::string encode() const;
   /// Errors: corruption, unsupported.
@@ -51,7 +57,7 @@ class Producers {
   struct Taken {
     std::uint64_t incarnation{0};
     std::uint64_t last{0};     ///< highest number in the log
-    std::uint64_t refused{0};  ///< highest number that was refused, also in part
+    std::uint64_t refused{0};  ///< highest number that was refused, also in part; of purges: the last answer
   };
   struct Expected {
     std::uint64_t incarnation{0}, next{0};

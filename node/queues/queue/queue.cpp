@@ -151,13 +151,20 @@ void Queue::release_range(HolderId first, HolderId end) {
   after();
 }
 
-void Queue::purge(std::function<void(Asked<std::uint64_t> removed)> done) {
+void Queue::purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) {
   if (over()) return done({0, why_deposed()});
   if (settings_->passive) return done({0, QueueError::unsupported});
-  const std::uint64_t removed = dispatcher_.purge();
-  if (removed != 0) dispatcher_.state().history().account.purged += removed;
-  after();
-  when_durable([removed, done = std::move(done)](QueueError error) { done({removed, error}); });
+  std::optional<std::uint64_t> removed = ledger_.repeats().producers().purged_by(request.id());
+  if (!removed) {
+    if (!dispatcher_.state().withheld.empty()) return done({0, QueueError::consumer_silent});
+    removed = dispatcher_.purge(request.id());
+    if (*removed != 0) dispatcher_.state().history().account.purged += *removed;
+    after();
+  }
+  when_durable([request, count = *removed, done = std::move(done)](QueueError error) {
+    if (error != QueueError::none) request.note_unknown_outcome();
+    done({count, error});
+  });
 }
 
 void Queue::ask_settled(std::function<void(Asked<bool>)> done) {

@@ -42,7 +42,7 @@ class Queue final : public ServedQueue {
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
   void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {}) override;
   void release_range(HolderId first, HolderId end) override;
-  void purge(std::function<void(Asked<std::uint64_t> removed)> done) override;
+  void purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) override;
   void ask_settled(std::function<void(Asked<bool>)> done) override;
   QueueDepth depth() const override;
   Peeked look(Position from, const std::function<void(const Delivery&)>& show) override {

@@ -12,6 +12,7 @@
 #include "node/queues/queue/accounting/queue_report.h"
 #include "node/queues/queue/publishing/publish_batch.h"
 #include "node/queues/queue/queue_settings.h"
+#include "node/queues/queue/requests/pending_request.h"
 #include "node/queues/view/cluster_view.h"
 
 #include <array>
@@ -143,6 +144,7 @@ enum class QueueError : std::uint8_t {
   none, exclusive_use, in_use, not_empty, gone, unsupported, home_down,
   consumer_silent,  ///< as exclusive_use, but the consumers in the way are on nodes that do not answer
   no_memory,        ///< the leader's node has no memory for another consumer of this connection
+  expired,          ///< the request was delayed and has not acted
 };
 
 /// Says what has become of a delivery that a node reports.
@@ -350,7 +352,8 @@ class QueueEndpoint {
   /// The holder is gone (channel closed): unsubscribes it and requeues whatever it holds.
   virtual void release(HolderId holder) = 0;
 
-  virtual void purge(std::function<void(Asked<std::uint64_t> removed)> done) = 0;
+  /// Removes the ready messages. Errors: consumer_silent while a new leader does not know which messages are ready; expired.
+  virtual void purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) = 0;
   /// Answers when all that was settled before this call is as durable as the queue's messages. False: that cannot be
   /// known, since the queue's node is of an older release, or the way to its leader has changed since the deliveries.
   virtual void ask_settled(std::function<void(Asked<bool>)> done) = 0;

@@ -47,7 +47,7 @@ bool StreamQueue::has_reached(const Reader& reader, Position end) const {
   return reader.walk.at_end() && reader.entry == 0 && index_->following(reader.through) == 0;
 }
 
-void StreamQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
+void StreamQueue::purge(const PendingRequest&, std::function<void(Asked<std::uint64_t>)> done) {
   done({0, QueueError::unsupported});
 }
 

@@ -47,7 +47,8 @@ class StreamQueue final : public ServedQueue {
   void settle(HolderId holder, std::span<const Position> positions, Settle how,
               std::string_view headers = {}) override;
   void release_range(HolderId first, HolderId end) override;
-  void purge(std::function<void(Asked<std::uint64_t>)> done) override;
+  void purge(const PendingRequest& request,
+             std::function<void(Asked<std::uint64_t>)> done) override;
   void ask_settled(std::function<void(Asked<bool>)> done) override { done({true, why_deposed()}); }
   void touched() override {}
   void set_paused(bool paused) override;

@@ -45,8 +45,9 @@ class StreamRoute final : public QueueEndpoint, public std::enable_shared_from_t
   void publish(PublishBatch& batch, std::span<const RecordRef> records) override {
     leader_->publish(batch, records);
   }
-  void purge(std::function<void(Asked<std::uint64_t>)> done) override {
-    leader_->purge(std::move(done));
+  void purge(const PendingRequest& request,
+             std::function<void(Asked<std::uint64_t>)> done) override {
+    leader_->purge(request, std::move(done));
   }
   void ask_settled(std::function<void(Asked<bool>)> done) override {
     leader_->ask_settled(std::move(done));

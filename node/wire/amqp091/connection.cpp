@@ -171,7 +171,7 @@ bool Connection::take_frame(std::uint8_t type, std::uint16_t channel, std::strin
   }
   const auto id = load_be<MethodId>(payload.data());
   // What a client sent before it closes is done first, as with RabbitMQ.
-  close_waits_ = id == ConnectionClose::kId && state_ == ConnectionState::running && inbox_bytes_ > 0;
+  close_waits_ = id == ConnectionClose::kId && state_ == ConnectionState::running && has_work_before_close();
   if (close_waits_) return false;
   connection_method(id, payload.substr(4));
   if (state_ > ConnectionState::running || !handler_.waits()) return true;

@@ -50,6 +50,8 @@ class ChannelHandler {
   /// True while an operation is under way that later frames of this channel must wait for; the
   /// handler calls Connection::channel_ready when it is done.
   virtual bool busy() const = 0;
+  /// True while busy() with a request that has no answer. The client's connection.close waits for it.
+  virtual bool delays_close() const { return false; }
   /// True while busy() with something that no command may follow: one that comes is an error of the
   /// connection (504).
   virtual bool refuses_commands() const { return false; }
@@ -152,7 +154,8 @@ class Connection {
   /// while channels still have something to do.
   /// `inbox_max` lowers the limit of the inboxes.
   bool paused(std::size_t inbox_max = SIZE_MAX) const {
-    return gate_ != PublishGate::open || inbox_bytes_ > (close_waits_ ? 0 : std::min(inbox_max, limits_.inbox_bytes));
+    return gate_ != PublishGate::open ||
+           (close_waits_ ? has_work_before_close() : inbox_bytes_ > std::min(inbox_max, limits_.inbox_bytes));
   }
   /// The driver writes what is left and closes the socket.
   bool finished() const { return state_ == ConnectionState::closed; }
@@ -219,6 +222,8 @@ class Connection {
   void mark_dirty(std::uint16_t number, Slot& slot);
   void end_turn();
   void finish();
+  friend class WaitingClose;
+  bool has_work_before_close() const;
   Slot* slot(std::uint16_t number) const;
 
   ConnectionHandler& handler_;

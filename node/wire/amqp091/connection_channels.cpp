@@ -83,6 +83,11 @@ void Connection::channel_ready(std::uint16_t channel) {
   end_turn();
 }
 
+bool Connection::has_work_before_close() const {
+  return inbox_bytes_ > 0 ||
+         std::ranges::any_of(channels_, [](const auto& s) { return s && s->handler && s->handler->delays_close(); });
+}
+
 void Connection::forget_inbox(Slot& s) {
   inbox_bytes_ -= s.inbox.size() - s.inbox_done;
   s.inbox.clear();

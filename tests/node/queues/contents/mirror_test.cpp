@@ -71,7 +71,7 @@ TEST_F(MirrorTest, MoreGapsThanOneSliceListsAreFollowedInSeveral) {
 TEST_F(MirrorTest, APurgeIsFollowedWithoutReadingTheMessages) {
   source_.publish(numbered(3'000));
   expect_in_step();
-  source_.queue->purge([](Asked<std::uint64_t>) {});
+  source_.queue->purge({}, [](Asked<std::uint64_t>) {});
   source_.publish({{"after"}});
   mirror_.records.front().clear();
   expect_in_step();
@@ -117,7 +117,7 @@ TEST_F(MirrorTest, NothingLeavesAPassiveQueueUntilItIsPromoted) {
   ASSERT_TRUE(mirror_.follow(source_));
   bool refused = false;
   mirror_.queue->purge(
-      [&](Asked<std::uint64_t> purged) { refused = purged.error != QueueError::none; });
+      {}, [&](Asked<std::uint64_t> purged) { refused = purged.error != QueueError::none; });
   mirror_.advance(1'000);
   EXPECT_TRUE(refused);
   EXPECT_EQ(mirror_.bodies().size(), 4U);

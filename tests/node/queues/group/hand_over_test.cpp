@@ -64,7 +64,7 @@ TEST_F(HandOverTest, NoMessageOvertakesThoseOfAKilledLeader) {
   EXPECT_EQ(bodies(moved.receive()), (Texts{"a", "b"}));
 }
 
-TEST_F(HandOverTest, APurgeAlsoRemovesTheWithheldMessages) {
+TEST_F(HandOverTest, APurgeRemovesTheWithheldMessagesWhenTheGraceEnds) {
   begin(GracePlot::leader_is_silent);
   worker_on(1, {1});
   submit({"a", "b"});

@@ -111,7 +111,7 @@ TEST_F(AdoptTest, AnEntryThatNoNodeCouldReceiveKeepsTheLogOutOfAGroup) {
   EXPECT_FALSE(fits()) << "behind the checkpoint";
   checkpoint();
   EXPECT_FALSE(fits()) << "in the checkpoint";
-  queue_->purge([](const auto&) {});
+  queue_->purge({}, [](const auto&) {});
   checkpoint();
   EXPECT_TRUE(fits());
 }

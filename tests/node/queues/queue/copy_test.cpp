@@ -199,7 +199,7 @@ class PurgeTest : public CopyTest {
     FakeSink& sink = consume(5, prefetch(3));
     for (int i = 0; i < 20 && sink.got.size() < 3; ++i) commit();
     EXPECT_EQ(sink.got.size(), 3U);
-    queue_->purge([this](Asked<std::uint64_t> answer) { answer_ = answer; });
+    queue_->purge({}, [this](Asked<std::uint64_t> answer) { answer_ = answer; });
   }
   std::optional<Asked<std::uint64_t>> answer_;
 };
@@ -526,7 +526,7 @@ TEST_F(ClassicCopyTest, PurgedTransientMessagesGoInStepsToo) {
   lead_alone(1);
   for (int i = 0; i < 40; ++i) publish({{"a", i % 4 == 0}});
   std::uint64_t removed = 0;
-  queue_->purge([&](Asked<std::uint64_t> answer) { removed = answer.value; });
+  queue_->purge({}, [&](Asked<std::uint64_t> answer) { removed = answer.value; });
   publish({{"later", false}});
   int turns = 0;
   for (; budget_.used() > 100; ++turns) {

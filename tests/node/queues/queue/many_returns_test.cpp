@@ -132,7 +132,7 @@ TEST_F(ManyReturnsTest, APurgeTakesTheMessagesThatAreOnTheirWayBack) {
   hold(durable);
   queue_->release(1);
   std::uint64_t purged = 0;
-  queue_->purge([&](Asked<std::uint64_t> answer) { purged = answer.value; });
+  queue_->purge({}, [&](Asked<std::uint64_t> answer) { purged = answer.value; });
   run();
   EXPECT_EQ(purged, kHeld + 1);
   restart();

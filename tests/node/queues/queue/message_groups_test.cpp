@@ -187,7 +187,7 @@ TEST_F(MessageGroupsTest, APurgeLeavesAHeldKeyWithItsConsumer) {
   make(durable, grouped());
   const FakeSink& sink = consume(1);
   send({"a1", "a2"});
-  queue_->purge([](Asked<std::uint64_t>) {});
+  queue_->purge({}, [](Asked<std::uint64_t>) {});
   send({"a3", "b1"});
   EXPECT_EQ(sink.bodies(), (Bodies{"a1", "b1"}));
   finish(sink, 0);

@@ -69,7 +69,7 @@ TEST_F(QueueBasics, CNS12_AWaitingConsumerComesBeforeAGet) {
   EXPECT_EQ(queue_->depth().ready, 0u);
   settle(1, {sink.got[1].position});
   publish({"d", "e"});
-  queue_->purge([](const auto& removed) { EXPECT_EQ(removed.value, 1u); });
+  queue_->purge({}, [](const auto& removed) { EXPECT_EQ(removed.value, 1u); });
   settle(1, {sink.got[2].position});
   publish({"f"});
   queue_->unsubscribe(1);
@@ -272,7 +272,7 @@ TEST_F(QueueBasics, QUE31_PurgeTakesReadyOnly) {
   FakeSink& sink = consume(1, prefetch(1));
   run();
   std::uint64_t removed = 0;
-  queue_->purge([&](Asked<std::uint64_t> n) { removed = n.value; });
+  queue_->purge({}, [&](Asked<std::uint64_t> n) { removed = n.value; });
   sync();
   EXPECT_EQ(removed, 5u);
   EXPECT_EQ(ready(), 0u);

@@ -205,7 +205,7 @@ TEST_F(QueueDeadLetters, DLX07_ManyWithoutATargetTakeLittleMemory) {
   const QueueStats stats = queue_->stats();
   EXPECT_LT(stats.memory_bytes - stats.bytes_ram, 100'000U) << "one by one they take 130 bytes each";
   publish({"purged"});
-  queue_->purge([](Asked<std::uint64_t> removed) { EXPECT_EQ(removed.value, 1U); });
+  queue_->purge({}, [](Asked<std::uint64_t> removed) { EXPECT_EQ(removed.value, 1U); });
   run();
   advance(1'000);
   EXPECT_EQ(answer_all(true), std::size_t{kMessages}) << "each one is tried again";

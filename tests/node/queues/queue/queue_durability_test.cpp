@@ -270,7 +270,7 @@ TEST_P(QueueDurability, APurgeIsAnsweredWhenItHolds) {
   publish_numbered(0, 6);
   run();
   std::optional<std::uint64_t> removed;
-  queue_->purge([&](Asked<std::uint64_t> n) { removed = n.value; });
+  queue_->purge({}, [&](Asked<std::uint64_t> n) { removed = n.value; });
   queue_->pump();
   EXPECT_FALSE(removed) << "a power cut would bring them back";
   sync();

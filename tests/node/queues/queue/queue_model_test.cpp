@@ -451,7 +451,7 @@ class Model : public Publisher, public StandaloneHost {
       note_unseen_deaths();
     }
     const auto purge = std::make_shared<Purge>();  // answered now, or when the log has it
-    queue_->purge([purge](Asked<std::uint64_t> n) {
+    queue_->purge({}, [purge](Asked<std::uint64_t> n) {
       purge->removed = n.value;
       if (purge->expected) EXPECT_EQ(n.value, *purge->expected);
     });

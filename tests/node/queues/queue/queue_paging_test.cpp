@@ -201,7 +201,7 @@ TEST_F(QueuePaging, PurgedAndDeletedPagesAreGivenBack) {
   for (int i = 0; i < 100; ++i) publish_one(i);
   queue_->pump();
   EXPECT_FALSE(pages_.pending.empty());
-  queue_->purge([](Asked<std::uint64_t>) {});
+  queue_->purge({}, [](Asked<std::uint64_t>) {});
   queue_->pump();
   while (!pages_.pending.empty()) pages_.answer_write(*queue_, true);
   EXPECT_TRUE(pages_.pages.empty());

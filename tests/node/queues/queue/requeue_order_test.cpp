@@ -74,7 +74,7 @@ TEST_F(RequeueToBackTest, AReturnedMessageSurvivesACheckpointButNotAPurge) {
     checkpoint();
     restart();
     EXPECT_EQ(return_head(), "a");
-    queue_->purge([](Asked<std::uint64_t> removed) { EXPECT_EQ(removed.value, 2U); });
+    queue_->purge({}, [](Asked<std::uint64_t> removed) { EXPECT_EQ(removed.value, 2U); });
     EXPECT_EQ(rest(), Bodies{});
   }
 }

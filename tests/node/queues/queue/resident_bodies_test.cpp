@@ -204,7 +204,7 @@ TEST_F(ResidentBodiesTest, AWaitingReadIsDroppedWithItsMessageOrItsQueue) {
     subscribe(member, 1);
     turn(member);
   }
-  members_[1].queue->purge([](Asked<std::uint64_t>) {});
+  members_[1].queue->purge({}, [](Asked<std::uint64_t>) {});
   turn(members_[1]);
   members_[2].queue->on_deleted();
   members_[2].answers_reads = false;

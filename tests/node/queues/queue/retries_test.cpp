@@ -88,7 +88,7 @@ TEST_F(RetriesTest, RestingMessagesCountAndCanBePurged) {
   run();
   give_back(sink);
   std::optional<std::uint64_t> purged;
-  queue_->purge([&](const auto& removed) { purged = removed.value; });
+  queue_->purge({}, [&](const auto& removed) { purged = removed.value; });
   run();
   EXPECT_EQ(purged, 1u);
   advance(1'000);

@@ -1,0 +1,23 @@
+#include "node/queues/pipe/deadline_question.h"
+
+namespace warren::broker::pipe {
+
+void DeadlineQuestion::send(ClientSide::Answer done) const {
+  if (!side_.reachable()) return side_.ask(uid_, question_, std::move(done));
+  auto answered = [next = *this, done = std::move(done)](QueueError error, In& in,
+                                                         const BlockRef& block) mutable {
+    if (error == QueueError::home_down) next.request_.note_unknown_outcome();
+    if (error != QueueError::expired || next.request_.is_abandoned()) return done(error, in, block);
+    next.validity_.extend();
+    next.send(done);
+  };
+  // An id needs a feature flag, which proves the capability before the peer's hello has come.
+  const std::uint64_t number = request_.id().sequence;
+  if (number == 0 && !side_.link().peer_takes(Capability::deadlines))
+    return side_.ask(uid_, question_, std::move(answered));
+  Out out = side_.write_question(Op::ask_until, uid_, question_, std::move(answered));
+  out.num(static_cast<std::uint64_t>(side_.host_.pipe_wall_ms() + validity_.ms()));
+  out.num(number);
+}
+
+}  // namespace warren::broker::pipe
