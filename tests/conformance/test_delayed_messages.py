@@ -35,6 +35,13 @@ class Delays:
         eq(status, code, str(answer))
         return answer
 
+    def user(self, configure="^$", write="^$", read="^later$"):
+        return self.env.user(configure, write, read, vhost=self.vhost, tags=("management",))
+
+    def expect_changes(self, user, code):
+        for route in ("/cancel", "/release"):
+            self.http(route, {"message_ids": ["unknown"]}, code, user=user, password="pw")
+
     def ctl(self, verb, *words):
         return self.env.ctl(f"{verb}_delayed_messages", "-p", self.vhost, "later", *words, check=False)
 
@@ -113,13 +120,52 @@ def test_bad_or_forbidden_requests_leave_delayed_messages_alone(env):
     at.http(code=404, exchange="none")
     has(at.http(code=400, exchange="amq.direct")["reason"], "does not delay")
     eq([at.ctl("cancel", *words).rc for words in ((), ("a", "--all"))], [64, 64])
-    blind, narrow, reader = (env.user(write="^$", read=read, vhost=at.vhost, tags=("management",))
-                             for read in ("^work$", "^later$", "^later$"))
+    blind, narrow = (env.user(read=read, vhost=at.vhost, tags=("management",))
+                     for read in ("^work$", "^later$"))
     env.ctl("set_topic_permissions", "-p", at.vhost, narrow, "later", ".*", "^mine$")
     for user in (blind, narrow):
         for rest, body in (("", None), ("/cancel", {"all": True}), ("/release", {"all": True})):
             at.http(rest, body, 401, user=user, password="pw")
-    eq(at.http("/cancel", {"all": True}, user=reader, password="pw")["cancelled"], 1)
+    eq(at.http()["total"], 1)
+
+
+@case(**OURS)
+def test_changing_delayed_messages_needs_more_than_the_rights_of_a_subscriber(env):
+    at = Delays(env)
+    at.put("a")
+    subscriber, publisher, owner = at.user(), at.user(write="^later$"), at.user(configure="^later$")
+    eq(at.http(user=subscriber, password="pw")["total"], 1)
+    has(at.http("/cancel", {"all": True}, 401, user=subscriber, password="pw")["reason"], "purge every queue")
+    for user, code in ((subscriber, 401), (publisher, 200), (owner, 200)):
+        at.expect_changes(user, code)
+    env.ctl("set_topic_permissions", "-p", at.vhost, publisher, "later", "^mine$", ".*")
+    at.expect_changes(publisher, 401)
+    eq(at.http("/cancel", {"all": True}, user=owner, password="pw")["cancelled"], 1)
+
+
+@case(**OURS)
+def test_a_user_who_may_purge_every_queue_behind_a_delayed_exchange_may_change_its_messages(env):
+    at = Delays(env)
+    worker = at.user(read="^(later|work.*)$")
+    at.ch.exchange("next", "fanout")
+    at.ch.declare("foreign", durable=True)
+    at.ch.declare("work.log", {"x-queue-type": "stream"}, durable=True)
+    at.ch.declare("work.own", exclusive=True)
+    for source, destination in (("later", "next"), ("next", "later")):
+        eq(env.http("POST", f"/api/bindings/{at.vhost}/e/{source}/e/{destination}", {})[0], 201)
+    for queue, source in (("foreign", "later"), ("foreign", "next"), ("work.log", "later"),
+                          ("work.own", "later")):
+        at.expect_changes(worker, 200)
+        at.ch.bind(queue, source, "other")
+        at.expect_changes(worker, 401)
+        at.ch.unbind(queue, source, "other")
+    at.ch.bind("foreign", "amq.fanout", "")
+    env.ctl("set_policy", "-p", at.vhost, "rest", "^next$", '{"alternate-exchange": "amq.fanout"}')
+    at.expect_changes(worker, 401)
+    at.ch.unbind("foreign", "amq.fanout", "")
+    at.expect_changes(worker, 200)
+    at.ch.unbind("work", "later", "#")
+    at.expect_changes(worker, 401)
 
 
 @case(node="own", **OURS)

@@ -3,6 +3,7 @@
 #include "base/json_text.h"
 #include "base/lenient_values.h"
 #include "cluster/transport/calls/call_args.h"
+#include "node/clients/delay_rights.h"
 #include "node/clients/topic_rights.h"
 #include "node/control/admin.h"
 #include "node/http/handlers/report_answer.h"
@@ -14,7 +15,7 @@ namespace json = boost::json;
 
 namespace {
 
-/// Requires the read permission, as a purge does. Returns false after a refusal.
+/// Requires the read permission for all topics. Returns false after a refusal.
 bool may_read_delayed(const CallRef& call) {
   if (!permitted(call, access::Permission::read, access::ResourceKind::exchange, call->at("name")))
     return false;
@@ -32,8 +33,13 @@ bool may_read_delayed(const CallRef& call) {
 }
 
 void change_delayed_messages(const CallRef& call, const char* method) {
+  if (!may_read_delayed(call)) return;
+  broker::Broker& broker = call->broker();
+  const auto* exchange = broker.catalogue().find_exchange(call->at("vhost"), call->at("name"));
+  if (const auto may = broker::may_change_delayed_messages(broker, {call->user}, *exchange); !may)
+    return call->fail(may.error());
   json::object args;
-  if (!may_read_delayed(call) || !call->read_body(args)) return;
+  if (!call->read_body(args)) return;
   // A restriction that this route does not know must not be ignored.
   bool is_known = call->request.query.empty();
   for (const auto& field : args) {
