@@ -71,6 +71,7 @@
        "a stored offset that a node repeats to a new leader does not replace a newer one")         \
   FLAG(paced_recovery, stable,                                                                     \
        "idle queues send few heartbeats of their own while leaders change")                        \
+  FLAG(partial_snapshots, stable, "a lagging copy of a queue is sent only the messages it lacks")  \
   FLAG(paused_queues, stable,                                                                      \
        "a paused durable queue stays paused when its leader changes or its nodes restart")         \
   FLAG(publisher_fences, stable,                                                                   \

@@ -151,8 +151,8 @@ class Core {
   void compact(Index index);
   /// The chunk of the last ChunkOrder with these numbers is durable under the staging uid.
   void chunk_stored(NodeId from, std::uint64_t transfer, std::uint64_t number);
-  /// The stream ordered by SnapshotOrder ended without success.
-  void snapshot_failed(NodeId to);
+  /// The stream ordered by SnapshotOrder ended without success, or the shell has discarded the chunks that `peer` sent.
+  void snapshot_failed(NodeId peer);
   /// The stream to `node` broke or its heartbeats stopped: campaign after `delay` if it led us.
   /// `now` moves the clock, too: a tick before would have this member stand at once when its timer is long over.
   void peer_suspected(NodeId node, Millis delay, Millis now = 0);

@@ -154,6 +154,7 @@ void Core::on_snapshot_chunk(const Message& m, SnapshotChunk& chunk) {
     return send(m.from, SnapshotReply{chunk.transfer, staging_->stored});
   }
   if (staging_->ordered - staging_->stored >= kMaxChunksInFlight) return;
+  if (chunk.conflict > hard_.commit && chunk.conflict <= log_.last_index()) truncate_from(chunk.conflict);
   ++staging_->ordered;
   if (chunk.last) staging_->last = chunk.number;
   out().chunks.push_back({m.from, m.term, std::move(chunk)});
@@ -199,9 +200,10 @@ void Core::on_snapshot_reply(const Message& m, const SnapshotReply&) {
   // The shell that streams reads the numbers; for the core it is contact only through appends.
 }
 
-void Core::snapshot_failed(NodeId to) {
+void Core::snapshot_failed(NodeId peer) {
+  if (staging_ && staging_->from == peer) staging_.reset();
   if (role_ != Role::leader) return;
-  auto found = lead().progress.find(to);
+  auto found = lead().progress.find(peer);
   if (found == lead().progress.end() || found->second.state() != Progress::State::snapshot) return;
   found->second.probe();
   finish();

@@ -83,6 +83,9 @@ struct SnapshotChunk {
   bool last{false};
   LogBase base;
   Slice body;
+  /// Not on the wire. The receiving shell may name the first entry in `body` that its log has with another term. The
+  /// core then truncates its uncommitted entries from there, as it does for an append.
+  Index conflict{0};
 };
 /// How far a member got with a snapshot; survives its crash, so that the stream goes on from there.
 struct StagedSnapshot {
@@ -91,6 +94,8 @@ struct StagedSnapshot {
   std::uint64_t transfer{0};
   std::uint64_t next{0};  ///< chunks below are on disc
   LogBase base;
+  /// For the shell: the member's own log supplies the snapshot's entries up to here. It is 0 for a full snapshot.
+  Index held_to{0};
 
   bool operator==(const StagedSnapshot&) const = default;
 };

@@ -6,6 +6,7 @@
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
 #include "cluster/replica/reads/row_sweeper.h"
+#include "cluster/replica/snapshots/snapshot_receiver.h"
 #include "storage/api/named_bodies.h"
 
 #include <algorithm>
@@ -87,8 +88,7 @@ Result<std::unique_ptr<Group>> Group::open(GroupContext& context, storage::Group
 }
 
 Result<void> Group::read_log(const storage::Store& from, raft::Restored& to) {
-  return scan_log(from, record_.log_uid, record_.base.index, record_.bare_to,
-                  [this, &to](const raft::Entry& entry) -> Result<void> {
+  return scan_log(from, record_, record_.base.index, [this, &to](const raft::Entry& entry) -> Result<void> {
     kept_.appended(entry);
     to.terms.push_back(entry.term);
     if (entry.kind != raft::EntryKind::config) return {};
@@ -155,6 +155,8 @@ void Group::step(raft::Message message, Millis now) {
   if (auto* reply = std::get_if<raft::SnapshotReply>(&message.payload)) {
     on_snapshot_reply(message, *reply, now);
   }
+  if (auto* chunk = std::get_if<raft::SnapshotChunk>(&message.payload))
+    chunk->conflict = SnapshotReceiver(*this).first_conflict(*chunk);
   core_->step(std::move(message));
 }
 
@@ -195,11 +197,13 @@ void Group::expire_reads(Millis now) {
 Result<bool> Group::drain(Turn& turn, Millis now) {
   if (failure_) return *failure_;
   ask_reads(now);
-  drop_refused(turn);
+  SnapshotReceiver receiver(*this);
+  receiver.drop_refused(turn);
   raft::Output out = core_->take();
   for (raft::Write& write : out.writes) {
     if (core_->role() == raft::Role::leader)
       for (const raft::Entry& entry : write.append) context_.held_body.note(uid_, entry.body.tail, now);
+    receiver.before_write(write, turn);
     submit(write, turn);
   }
   for (raft::Message& m : released_) turn.mail.push_back({uid_, std::move(m)});
@@ -208,10 +212,8 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   for (raft::Message& m : out.now) {
     if (auto done = mail(std::move(m), turn); !done) return done.error();
   }
-  for (raft::ChunkOrder& order : out.chunks) stage(order, turn);
-  for (const raft::SnapshotOrder& order : out.snapshots) {
-    transfers_.insert_or_assign(order.to, Transfer{context_.next_ticket++, now});
-  }
+  for (const raft::ChunkOrder& order : out.chunks) receiver.stage(order, turn);
+  for (const raft::SnapshotOrder& order : out.snapshots) begin_transfer(order.to, now);
   for (const raft::ReadAnswer& answer : out.reads) on_read_answer(answer, now);
   const auto waits_for_entry = apply_ready();
   if (!waits_for_entry) return waits_for_entry.error();
@@ -233,7 +235,9 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   // A member that returns gets its entries from the store, which knows the bodies that groups share.
   if (cache_.bytes() >= storage::kSharedBodyBytesMin && misses_a_member(*core_, context_.peers))
     cache_.evict(std::min(evictable, slowest_match(*core_, context_.peers)), 0);
+  const bool completes_snapshot = receiver.run_checks(turn);
   if (loads_) load_entries();
+  if (completes_snapshot) return true;
   bool more = !install_ && !*waits_for_entry && core_->applied_index() < last_to_apply(*core_, *machine_, cache_, context_);
   if (more && context_.repair != nullptr) more = !context_.repair->is_unreadable(uid_, core_->applied_index() + 1);
   return more || !released_.empty() || (reads_ && !reads_->fresh.empty());
@@ -241,18 +245,6 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
 
 void Group::submit(raft::Write& write, Turn& turn) {
   const bool lasting = turn.lasting || !may_skip_sync(write, *core_, record_, *machine_);
-  if (write.install) {
-    install_ = std::make_unique<Install>(Install{write.seq});
-    discard_log(context_, record_.log_uid, turn);
-    record_.log_uid = std::exchange(record_.staging_uid, 0);
-    record_.staged.reset();
-    record_.base = *write.install;
-    record_.bare_to = 0;
-    record_.terms = {};
-    last_written_ = record_.base.index;
-    cache_.clear();
-    kept_.clear();
-  }
   if (loads_ && (write.install || write.truncate_from)) loads_->entries.reset();
   if (write.truncate_from) {
     for (Index i = *write.truncate_from; i <= last_written_; ++i) {
@@ -288,6 +280,7 @@ void Group::submit(raft::Write& write, Turn& turn) {
 
 void Group::put_record(Turn& turn) {
   turn.lasting = true;
+  record_.set_log_end(last_written_);
   turn.batch.put(Keyspace::hard_state, group_key(uid_), encode_record(record_));
 }
 
@@ -335,7 +328,7 @@ void Group::load_entries() {
                            core_->applied_index() < core_->commit_index();
     if (!entries->load(waker()) && (entries->empty() || !is_wanted)) entries.reset();
   }
-  if (!loads_->entries && !loads_->staged) loads_.reset();
+  if (!loads_->entries && !loads_->staged && !loads_->check) loads_.reset();
 }
 
 void Group::on_durable(raft::WriteSeq seq) {
@@ -351,15 +344,12 @@ void Group::on_durable(raft::WriteSeq seq) {
   held_.erase(held_.begin(), waits);
   held_.rest();
   if (!install_ || install_->seq > seq) return;
-  install_.reset();
-  const StoredRows stored(context_.store, record_.log_uid);
-  const RowSource& rows = staged_rows(record_.log_uid, stored);
-  if (auto restored = restore_machine(rows); !restored) {
+  const storage::GroupUid staging_uid = std::exchange(install_, nullptr)->staging_uid;
+  if (auto restored = SnapshotReceiver(*this).restore(staging_uid); !restored) {
     failure_ = std::make_unique<Error>(restored.error());
   } else {
     core_->applied(record_.base.index);  // not before: others are told what this member has carried out
   }
-  if (&rows != &stored) loads_->staged.reset();
   if (WARREN_MUTANT(15)) skip_one_ = true;
 }
 

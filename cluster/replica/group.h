@@ -35,6 +35,7 @@ class BodyExchange;
 class CopyRepair;
 class RollbackGuard;
 class RowSweeper;
+struct PartialSnapshotCheck;
 
 struct GroupOptions {
   std::uint64_t checkpoint_entries{4'096};  ///< entries applied before rows are written
@@ -56,6 +57,7 @@ struct GroupOptions {
   Millis transfer_give_up_ms{10'000};
   Millis transfer_silence_ms{1'000};  ///< who says nothing for this long holds no memory meanwhile
   Millis read_retry_ms{250};  ///< an answer to a read may be lost with its stream: ask again
+  bool partial_snapshots{false};  ///< snapshots leave out the entries that the member has; all nodes must support it
 };
 
 /// What the groups of a node share. Owner: the node.
@@ -156,6 +158,7 @@ class Group final : public raft::LogSizes {
   friend class CopyRepair;
   friend class LogBudget;
   friend class Rebuilds;
+  friend class SnapshotReceiver;
 
   struct PendingProposal {
     raft::Term term;
@@ -180,11 +183,13 @@ class Group final : public raft::LogSizes {
   struct Loads {
     std::optional<EntryLoader> entries{};
     std::optional<StagedRows> staged{};
+    std::shared_ptr<PartialSnapshotCheck> check{};
 
-    bool is_needed(bool stages) const { return (staged && stages) || (entries && (entries->is_loading() || entries->has_news())); }
+    bool is_needed(bool stages) const { return check || (staged && stages) || (entries && (entries->is_loading() || entries->has_news())); }
   };
   struct Install {
     raft::WriteSeq seq;
+    storage::GroupUid staging_uid;
   };
 
   Group(GroupContext& context, storage::GroupUid uid, GroupRecord record,
@@ -208,8 +213,6 @@ class Group final : public raft::LogSizes {
   }
   Result<raft::Entry> own_entry(raft::Index index, bool to_send) const;
   void load_entries();
-  bool accepts_staged(storage::GroupUid uid, raft::NodeId from, raft::Index index);
-  void drop_refused(Turn& turn);
   void submit(raft::Write& write, Turn& turn);
   void put_record(Turn& turn);
   Result<void> mail(raft::Message message, Turn& turn);
@@ -229,8 +232,8 @@ class Group final : public raft::LogSizes {
   void compact(Keep keep = Keep::for_all_members);
   void set_floor(raft::Index upto);
   Result<bool> may_overwrite_rows();
+  void begin_transfer(raft::NodeId to, Millis now);
   void pin(Transfer& transfer);
-  void stage(raft::ChunkOrder& order, Turn& turn);
   Result<void> drive_transfers(Turn& turn, Millis now);
   Result<void> read_pieces(raft::NodeId to, Transfer& transfer, Millis now);
   void abandon_transfers();

@@ -1,8 +1,10 @@
-// Checkpoints, the floor of the log, and snapshots to and from other members.
+// Checkpoints, the floor of the log, and snapshots to other members.
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
 #include "cluster/replica/group.h"
+#include "cluster/replica/snapshots/snapshot_offer.h"
+#include "cluster/replica/snapshots/snapshot_receiver.h"
 
 #include <algorithm>
 #include <utility>
@@ -28,7 +30,7 @@ std::shared_ptr<void> take_transfer_budget(GroupContext& context, std::uint64_t 
 }  // namespace
 
 Result<void> Group::maybe_checkpoint(Turn& turn) {
-  if (checkpoint_inflight_ || install_ || failure_) return {};
+  if (checkpoint_inflight_ || install_ || failure_ || SnapshotReceiver(*this).holds_checkpoints_up()) return {};
   if (transfers_.empty() && kept_.has_served(*core_, record_.base.index)) compact();
   const GroupOptions& options = context_.options;
   Index applied = core_->applied_index();
@@ -76,7 +78,8 @@ void Group::on_checkpoint_durable(storage::GroupUid log_uid, std::shared_ptr<con
 void Group::compact(Keep keep) {
   if (keep == Keep::nothing) abandon_transfers();
   const Index base = record_.base.index;
-  if (transfers_.empty() && base <= core_->applied_index()) {
+  // The core's base is ahead of the record from the end of a received snapshot until the next turn installs it.
+  if (transfers_.empty() && base <= core_->applied_index() && core_->log().base_index() <= base) {
     Index to = kept_.shorten(*core_, context_.peers, base, keep, context_.options.laggard_entries);
     // What the machine reads is there anyway: a member that was away for long gets only what it lacks.
     if (durable_live_) to = durable_live_->floor(to);
@@ -97,61 +100,17 @@ void Group::set_floor(Index upto) {
   context_.store.set_floor(record_.log_uid, {upto, std::move(live), set});
 }
 
-void Group::stage(raft::ChunkOrder& order, Turn& turn) {
-  const raft::SnapshotChunk& chunk = order.chunk;
-  // Behind a piece that was refused: the sender gives up after a while and starts anew. The last may come twice.
-  const bool same = record_.staged && record_.staged->from == order.from && record_.staged->transfer == chunk.transfer;
-  const std::uint64_t wanted = same ? record_.staged->next : 0;
-  if (chunk.number != 0 && chunk.number != wanted && !(chunk.last && chunk.number + 1 == wanted)) return;
-  storage::WriteBatch rows;
-  storage::GroupUid uid = record_.staging_uid;
-  if (chunk.number == 0) uid = context_.new_uid(uid_, turn.batch);
-  if (auto done = write_piece(chunk.body.bytes, chunk.body.owner, uid, rows); !done) {
-    context_.logger.warning(LogArea::raft, "snapshot chunk refused group={} from={} reason={}",
-                            uid_, order.from.value, done.error().text);
-    return;
-  }
-  if (chunk.number == 0) {
-    discard_log(context_, record_.staging_uid, turn);
-    loads().staged.emplace(context_.store, uid);
-  }
-  if (loads_ && loads_->staged && loads_->staged->uid() == uid) loads_->staged->add(rows);
-  turn.batch.append(std::move(rows));
-  record_.staging_uid = uid;
-  record_.staged = std::make_shared<const raft::StagedSnapshot>(raft::StagedSnapshot{
-      order.from, order.term, chunk.transfer, chunk.number + 1, chunk.base});
-  put_record(turn);
-  turn.durable.push_back([this, uid, from = order.from, transfer = chunk.transfer, number = chunk.number,
-                          last = chunk.last, index = chunk.base.index] {
-    if (!last || accepts_staged(uid, from, index)) core_->chunk_stored(from, transfer, number);
-  });
-}
-
-/// The log that a snapshot replaces is good: what the machine could not read must not take its place.
-bool Group::accepts_staged(storage::GroupUid uid, raft::NodeId from, Index index) {
-  auto checked = machine_->check(staged_rows(uid, StoredRows(context_.store, uid)), index);
-  if (checked) return true;
-  context_.logger.error(LogArea::raft, "snapshot refused group={} from={} reason={}", uid_, from.value,
-                        checked.error().text);
-  refused_staging_ = uid;
-  return false;
-}
-
-void Group::drop_refused(Turn& turn) {
-  storage::GroupUid uid = std::exchange(refused_staging_, 0);
-  if (uid == 0 || uid != record_.staging_uid) return;
-  discard_log(context_, uid, turn);
-  if (loads_) loads_->staged.reset();
-  record_.staging_uid = 0;
-  record_.staged.reset();
-  put_record(turn);
-}
-
 bool Group::want_checkpoint() {
   // The store gets its answer with the checkpoint that is in flight, and flushes all entries that this one keeps.
   if (checkpoint_inflight_) kept_.set_trailing(std::min<Index>(context_.options.trailing_entries, 1));
   checkpoint_wanted_ = core_->applied_index() > record_.base.index;
   return checkpoint_wanted_;
+}
+
+void Group::begin_transfer(raft::NodeId to, Millis now) {
+  const raft::Progress* progress = core_->progress(to);
+  const bool is_partial = context_.options.partial_snapshots && progress != nullptr && progress->next() > 1;
+  transfers_.insert_or_assign(to, Transfer{context_.next_ticket++, now, is_partial ? kUnknownEnd : 0});
 }
 
 Result<void> Group::drive_transfers(Turn& turn, Millis now) {
@@ -203,6 +162,7 @@ Result<void> Group::read_pieces(raft::NodeId to, Transfer& transfer, Millis now)
     const std::uint64_t bytes = raft::catch_up_window(context_.peers.round_trip_ms(to), core_->uncommitted_bytes());
     window = std::min<std::size_t>(window, bytes / options.chunk_bytes + 1);
   }
+  if (transfer.is_offering()) window = 1;
   const auto& config = core_->config();
   const auto stands_in = [&](raft::NodeId node) { return node != to && !context_.peers.suspected(node); };
   // A new copy may vote before it has anything. Nobody waits for it while the others are a majority.
@@ -216,7 +176,7 @@ Result<void> Group::read_pieces(raft::NodeId to, Transfer& transfer, Millis now)
         return {};
       transfer.reading_budget = take_transfer_budget(context_, options.chunk_bytes);
       transfer.reads_stored_rows = is_among_rows(transfer.position) && !transfer.from->has_saved_rows();
-      auto work = transfer.from->piece_job(transfer.position, options.chunk_bytes, bodies_to_send(context_.bodies));
+      auto work = transfer.from->piece_job(transfer.position, transfer.held_to, options.chunk_bytes, bodies_to_send(context_.bodies));
       transfer.reading.start(context_.store.reader(), std::move(work), waker());
     }
     if (!transfer.reading.is_ready()) return {};
@@ -242,6 +202,7 @@ void Group::pin(Transfer& transfer) {
   for (const auto& [to, other] : transfers_)
     if (other.from && other.from->base().index == record_.base.index) transfer.from = other.from;
   if (!transfer.from) transfer.from = std::make_shared<Pinned>(context_.store, record_, durable_live_);
+  if (!transfer.from->has_entries_up_to(transfer.held_to)) transfer.held_to = 0;
 }
 
 /// A snapshot needs the rows of its checkpoint until the receiver has stored them.
@@ -262,14 +223,18 @@ void Group::on_snapshot_reply(const raft::Message& m, const raft::SnapshotReply&
   if (found == transfers_.end() || m.term != core_->term()) return;
   Transfer& transfer = found->second;
   if (reply.transfer != transfer.id) return;
-  if (reply.next > transfer.first && reply.next <= transfer.read_to) {
+  if ((reply.next & kSnapshotDeclined) != 0 && transfer.held_to != 0) {
+    transfer = Transfer{context_.next_ticket++, now, std::min(reply.next & ~kSnapshotDeclined, transfer.held_to - 1)};
+  } else if (reply.next == 0 && transfer.is_offering()) {
+    transfer.progress_ms = now;  // The member is still checking the offer.
+  } else if (reply.next > transfer.first && reply.next <= transfer.read_to) {
     if (reply.next <= transfer.stored) return;
     transfer.stored = reply.next;
     transfer.progress_ms = now;
     transfer.drop_stored();
   } else if (reply.next == 0 && transfer.first > 0) {
     // The other side forgot what it had.
-    transfer = Transfer{context_.next_ticket++, transfer.progress_ms};
+    transfer = Transfer{context_.next_ticket++, transfer.progress_ms, transfer.held_to == 0 ? 0 : kUnknownEnd};
   }
 }
 

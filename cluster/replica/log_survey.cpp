@@ -34,7 +34,7 @@ Result<LogSurvey> survey_log(const storage::Store& store, const GroupRecord& rec
     return {};
   };
   for (;;) {
-    const auto read = scan_log(store, record.log_uid, survey.end.index, record.bare_to, visit);
+    const auto read = scan_log(store, record, survey.end.index, visit);
     if (read) break;
     if (read.error().code != Errc::corruption || survey.holes.size() >= kUnreadableEntriesMax)
       return read.error();

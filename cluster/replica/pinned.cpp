@@ -1,13 +1,18 @@
 #include "cluster/replica/pinned.h"
 
+#include "cluster/replica/snapshots/snapshot_offer.h"
+
 namespace warren::replica {
 
 std::function<Result<SnapshotPiece>()> Pinned::piece_job(
-    std::string position, std::size_t max_bytes, std::shared_ptr<storage::BodyCache> bodies) const {
+    std::string position, raft::Index held_to, std::size_t max_bytes,
+    std::shared_ptr<storage::BodyCache> bodies) const {
   return [&store = store_, uid = log_uid_, bare_to = bare_to_, saved = saved_,
-          live = live_ ? *live_ : LiveEntries(), position = std::move(position), max_bytes,
+          live = live_ ? *live_ : LiveEntries(), position = std::move(position), held_to, max_bytes,
           bodies = std::move(bodies)] {
-    return read_piece(store, uid, saved.get(), live, position, max_bytes, bare_to, bodies.get());
+    if (held_to != 0 && position.empty()) return read_offer(store, uid, bare_to, live, held_to);
+    return read_piece(store, uid, saved.get(), live, held_to, position, max_bytes, bare_to,
+                      bodies.get());
   };
 }
 

@@ -30,10 +30,12 @@ class Pinned {
         live_(std::move(live)) {}
 
   const raft::LogBase& base() const { return base_; }
-  /// Returns the work that reads a piece of the snapshot on any thread; see read_piece.
+  /// Returns the work that reads a piece of the snapshot on any thread; see read_piece. A partial
+  /// snapshot begins with its offer.
   std::function<Result<SnapshotPiece>()> piece_job(
-      std::string position, std::size_t max_bytes,
+      std::string position, raft::Index held_to, std::size_t max_bytes,
       std::shared_ptr<storage::BodyCache> bodies) const;
+  bool has_entries_up_to(raft::Index index) const { return live_ && live_->next(1) <= index; }
   /// Whether more than half of its entries have been consumed. `live` belongs to the newest
   /// checkpoint, and may be null.
   bool is_mostly_consumed(const LiveEntries* live) const {

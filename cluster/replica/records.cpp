@@ -15,6 +15,7 @@ using storage::Keyspace;
 constexpr std::uint8_t kRecordVersion = 2;  // 1 knew nothing of staged snapshots
 constexpr std::uint8_t kBareVersion = 3;    // written only where there are bare entries
 constexpr std::uint8_t kTermsVersion = 4;   // written only where the starts of terms are known
+constexpr std::uint8_t kPartialVersion = 5;  // written only during a partial snapshot, and while entries are detached
 constexpr std::uint8_t kPromiseVersion = 1;
 constexpr char kGroupPrefix = 'g';
 constexpr char kPromisePrefix = 'p';
@@ -118,7 +119,9 @@ std::string row_key(storage::GroupUid uid, std::string_view key) {
 std::string encode_record(const GroupRecord& record) {
   std::string bytes;
   ByteWriter out(bytes);
-  const std::uint8_t version = !record.terms.empty() ? kTermsVersion : record.bare_to != 0 ? kBareVersion : kRecordVersion;
+  const raft::Index held_to = record.staged ? record.staged->held_to : 0;
+  std::uint8_t version = !record.terms.empty() ? kTermsVersion : record.bare_to != 0 ? kBareVersion : kRecordVersion;
+  if (held_to != 0 || record.detached_to != 0) version = kPartialVersion;
   out.u8(version);
   out.u64(record.log_uid);
   out.u64(record.staging_uid);
@@ -136,6 +139,11 @@ std::string encode_record(const GroupRecord& record) {
   }
   if (version >= kBareVersion) out.u64(record.bare_to);
   if (version >= kTermsVersion) record.terms.encode(out);
+  if (version >= kPartialVersion) {
+    out.u64(record.log_end);
+    out.u64(record.detached_to);
+    if (record.staged) out.u64(held_to);
+  }
   return bytes;
 }
 
@@ -148,7 +156,7 @@ Result<GroupRecord> decode_record(std::string_view bytes) {
   record.hard.term = in.u64();
   record.hard.vote = raft::NodeId(in.u64());
   record.hard.commit = in.u64();
-  if (!bytes.empty() && (version == 0 || version > kTermsVersion)) {
+  if (!bytes.empty() && (version == 0 || version > kPartialVersion)) {
     return make_error(Errc::unsupported, "group record: foreign version");
   }
   auto malformed = [] { return make_error(Errc::corruption, "group record: malformed"); };
@@ -157,8 +165,9 @@ Result<GroupRecord> decode_record(std::string_view bytes) {
   if (!base) return base.error();
   record.base = std::move(*base);
   std::uint8_t staged = version >= 2 ? in.u8() : 0;
+  std::shared_ptr<raft::StagedSnapshot> snapshot;
   if (staged == 1) {
-    auto snapshot = std::make_shared<raft::StagedSnapshot>();
+    snapshot = std::make_shared<raft::StagedSnapshot>();
     snapshot->from = raft::NodeId(in.u64());
     snapshot->term = in.u64();
     snapshot->transfer = in.u64();
@@ -167,13 +176,19 @@ Result<GroupRecord> decode_record(std::string_view bytes) {
     if (!in.ok()) return malformed();
     if (!target) return target.error();
     snapshot->base = std::move(*target);
-    record.staged = std::move(snapshot);
+    record.staged = snapshot;
   }
   if (version >= kBareVersion) record.bare_to = in.u64();
   if (version >= kTermsVersion) {
     auto terms = raft::TermStarts::decode(in);
     if (!terms) return malformed();
     record.terms = std::move(*terms);
+  }
+  if (version >= kPartialVersion) {
+    record.log_end = in.u64();
+    record.detached_to = in.u64();
+    if (snapshot) snapshot->held_to = in.u64();
+    if (record.log_end > record.detached_to) return malformed();
   }
   if (!in.ok() || !in.at_end() || staged > 1 || record.log_uid == 0) return malformed();
   return record;
@@ -241,9 +256,10 @@ void put_entry(storage::WriteBatch& batch, storage::GroupUid uid, const raft::En
                    body.tail.empty() ? body.bytes : body.tail, body.owner);
 }
 
-Result<void> scan_log(const storage::Store& store, storage::GroupUid uid, raft::Index after, raft::Index bare_to,
+Result<void> scan_log(const storage::Store& store, const GroupRecord& record, raft::Index after,
                       const std::function<Result<void>(raft::Entry)>& visit) {
-  auto rows = store.scan(Keyspace::log, storage::log_key(uid, after + 1), end_key(uid));
+  if (after >= record.log_limit()) return {};
+  auto rows = store.scan(Keyspace::log, storage::log_key(record.log_uid, after + 1), end_key(record.log_uid));
   if (!rows) return rows.error();
   raft::Index expected = after + 1;
   for (; (*rows)->valid(); (*rows)->next(), ++expected) {
@@ -251,9 +267,9 @@ Result<void> scan_log(const storage::Store& store, storage::GroupUid uid, raft::
     if (key.size() != 16 || load_be<std::uint64_t>(key.data() + 8) != expected) {
       return make_error(Errc::corruption, "log: a gap behind the checkpoint");
     }
-    auto entry = entry_of_row(expected, raft::Slice::of(std::string((*rows)->value())), bare_to);
+    auto entry = entry_of_row(expected, raft::Slice::of(std::string((*rows)->value())), record.bare_to);
     if (!entry) return entry.error();
-    if (auto done = visit(std::move(*entry)); !done) return done;
+    if (auto done = visit(std::move(*entry)); !done || expected == record.log_limit()) return done;
   }
   return (*rows)->status();
 }
@@ -317,8 +333,10 @@ std::shared_ptr<const LiveEntries> live_entries(const StateMachine& machine, raf
 
 bool is_among_rows(std::string_view position) { return position.empty() || position.front() == kRowsPhase; }
 
+std::string position_of_first_row() { return {kRowsPhase}; }
+
 Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid uid,
-                                 const SavedRows* saved, const LiveEntries& live, std::string_view position,
+                                 const SavedRows* saved, const LiveEntries& live, raft::Index held_to, std::string_view position,
                                  std::size_t max_bytes, raft::Index bare_to, storage::BodyCache* bodies) {
   PieceText piece;
   ByteWriter out(piece.bytes);
@@ -345,7 +363,7 @@ Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid 
     if (auto status = (*rows)->status(); !status) return status.error();
   }
   raft::Index from = !is_among_rows(position) && rest.size() == 8 ? load_be<std::uint64_t>(rest.data()) : 0;
-  for (raft::Index at = live.next(from); at != 0; at = live.next(at + 1)) {
+  for (raft::Index at = live.next(std::max(from, held_to + 1)); at != 0; at = live.next(at + 1)) {
     auto found = read_log_row(store, storage::log_key(uid, at), bodies);
     if (!found && found.error().code != Errc::corruption) return found.error();
     if (!found || !*found) return SnapshotPiece{{}, {}, at};

@@ -34,11 +34,23 @@ struct GroupRecord {
   std::shared_ptr<const raft::StagedSnapshot> staged;
   /// Empty until the owner allows it (CopyRepair::Links), because older versions cannot read such a record.
   raft::TermStarts terms;
+  /// A partial snapshot stores its entries beyond the end of the log. While such detached entries exist, these are the
+  /// last index of the log and the highest index among them. Otherwise both are 0.
+  raft::Index log_end{0}, detached_to{0};
+
+  /// Rows beyond this index are no part of the log.
+  raft::Index log_limit() const { return detached_to == 0 ? ~raft::Index{0} : log_end; }
+  /// Call before the record is stored, with the last index of the log.
+  void set_log_end(raft::Index last) {
+    if (detached_to <= last) detached_to = 0;
+    log_end = detached_to == 0 ? 0 : last;
+  }
 
   bool operator==(const GroupRecord& other) const {
     bool same = staged == other.staged || (staged && other.staged && *staged == *other.staged);
     return same && log_uid == other.log_uid && staging_uid == other.staging_uid && bare_to == other.bare_to &&
-           hard == other.hard && base == other.base && terms == other.terms;
+           hard == other.hard && base == other.base && terms == other.terms && log_end == other.log_end &&
+           detached_to == other.detached_to;
   }
 };
 
@@ -128,7 +140,7 @@ Result<raft::Entry> read_entry(const storage::Store& store, storage::GroupUid ui
 /// Adds the row of an entry to `batch`, without copying its body.
 void put_entry(storage::WriteBatch& batch, storage::GroupUid uid, const raft::Entry& entry, raft::Index bare_to = 0);
 /// Visits the log behind `after` in order. Errors: corruption at a gap, unsupported, io.
-Result<void> scan_log(const storage::Store& store, storage::GroupUid uid, raft::Index after, raft::Index bare_to,
+Result<void> scan_log(const storage::Store& store, const GroupRecord& record, raft::Index after,
                       const std::function<Result<void>(raft::Entry)>& visit);
 /// Adds the erasure of the rows of every local uid that is not in `used` (ascending): what an
 /// interrupted or repeated snapshot left behind. Its log is retired.
@@ -163,9 +175,11 @@ struct SnapshotPiece {
 using SavedRows = std::map<std::string, std::string, std::less<>>;
 /// Whether the pieces from `position` on contain rows.
 bool is_among_rows(std::string_view position);
-/// The rows come from `saved`, or from the store if that is null.
+/// The position that follows the offer of a partial snapshot.
+std::string position_of_first_row();
+/// The rows come from `saved`, or from the store if that is null. The entries up to `held_to` are left out.
 Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid uid, const SavedRows* saved,
-                                 const LiveEntries& live, std::string_view position,
+                                 const LiveEntries& live, raft::Index held_to, std::string_view position,
                                  std::size_t max_bytes, raft::Index bare_to = 0, storage::BodyCache* bodies = nullptr);
 /// Turns a piece into writes under `uid`. Errors: corruption.
 Result<void> write_piece(std::string_view body, const std::shared_ptr<const void>& owner,

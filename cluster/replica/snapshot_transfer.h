@@ -24,6 +24,9 @@ struct SnapshotTransfer {
   /// the previous run must not count for a new one.
   std::uint64_t id;
   Millis progress_ms;
+  /// The entries up to here are left out. It is 0 for a full snapshot, and kUnknownEnd until the
+  /// member has said where its log ends.
+  raft::Index held_to;
   std::uint64_t first{0};    ///< the number of pieces.front(); the member has stored all before it
   std::uint64_t stored{0};   ///< the pieces that the member says it has
   std::uint64_t read_to{0};  ///< the number behind the last piece that was ever read
@@ -36,6 +39,8 @@ struct SnapshotTransfer {
   bool reads_stored_rows{false};  ///< `reading` began before the rows were saved
   std::uint64_t stored_bytes{0};  ///< of the pieces before `first`
 
+  /// Whether the member has yet to accept the offer of a partial snapshot.
+  bool is_offering() const { return held_to != 0 && stored == 0; }
   /// Takes the piece at `position`.
   void add(SnapshotPiece piece, std::shared_ptr<void> budget);
   /// Frees all pieces. They are read again later, with the same contents.

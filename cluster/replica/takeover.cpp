@@ -30,7 +30,7 @@ Result<bool> add_take_over(const storage::Store& store, storage::GroupUid uid, r
   raft::Config config = record->base.config;
   raft::Index last = record->base.index;
   raft::Term term = std::max(record->hard.term, record->base.term), last_term = record->base.term;
-  auto scanned = scan_log(store, record->log_uid, record->base.index, record->bare_to, [&](raft::Entry entry) -> Result<void> {
+  auto scanned = scan_log(store, *record, record->base.index, [&](raft::Entry entry) -> Result<void> {
     last = entry.index;
     last_term = entry.term;
     term = std::max(term, entry.term);
@@ -58,6 +58,7 @@ Result<bool> add_take_over(const storage::Store& store, storage::GroupUid uid, r
   // Half a snapshot of a leader that is no more: its rows are swept when the group is loaded.
   record->staging_uid = 0;
   record->staged.reset();
+  record->set_log_end(entry.index);
   record->hard.term = entry.term;
   record->hard.vote = raft::kNoNode;
   if (!record->terms.empty()) record->terms.append(entry.index, entry.term);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/feature_list.h"
+#include "cluster/replica/views/rebuilds.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/app/metadata_group.h"
 #include "storage/disc/disc_store.h"
@@ -13,7 +14,8 @@ namespace warren::server {
 
 DataRepair::DataRepair(replica::ReplicaNode& replica, storage::Store& store,
                        metadata::CatalogueOwner& owner, Scheduler& loop, Logger& log)
-    : owner_(owner),
+    : replica_(replica),
+      owner_(owner),
       store_(store),
       scrub_(storage::scrub_of(store)),
       log_budget_(replica::LogBudget::of(replica)),
@@ -45,6 +47,8 @@ void DataRepair::tick() {
     storage::share_bodies(store_);
   }
   if (owner_.catalogue().has_flag(Feature::body_tables)) storage::order_bodies_by_arrival(store_);
+  if (owner_.catalogue().has_flag(Feature::partial_snapshots))
+    replica::Rebuilds(replica_).allow_partial_snapshots();
   log_budget_.enforce();
   bodies_.tick();
   copies_.tick();

@@ -39,6 +39,7 @@ class DataRepair {
  private:
   replica::CopyRepair::Links copy_links() const;
 
+  replica::ReplicaNode& replica_;
   metadata::CatalogueOwner& owner_;
   storage::Store& store_;
   storage::Scrub* const scrub_;

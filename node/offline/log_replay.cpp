@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <limits>
 #include <vector>
 
@@ -28,7 +29,7 @@ Result<void> apply_readable(const storage::Store& store, const replica::GroupRec
   const std::string end = storage::log_key(record.log_uid, std::numeric_limits<raft::Index>::max());
   for (std::uint64_t failures = 0; failures < kFailedReadsAtEndMax;) {
     const raft::Index before = last;
-    auto read = replica::scan_log(store, record.log_uid, last, record.bare_to, take);
+    auto read = replica::scan_log(store, record, last, take);
     if (read || read.error().code != Errc::corruption) return read;
     if (last != before) failures = 0;
     // A scan also fails at a damaged block that holds only the entries of other groups.
@@ -47,6 +48,7 @@ Result<void> apply_readable(const storage::Store& store, const replica::GroupRec
       last = load_be<raft::Index>((*rows)->key().data() + sizeof(storage::GroupUid)) - 1;
     else if (last > record.hard.commit)
       ++failures;
+    last = std::min(last, record.log_limit());
     if (last > record.base.index) gaps.add_entries(first, last + 1 - first);
   }
   return {};

@@ -66,7 +66,8 @@ def test_CLU_25_flags_of_one_release(bed):
         "message_deduplication", "message_groups", "message_restore", "metadata_leases",
         "migration", "migration_gradual", "migration_vhosts", "min_confirm_discs", "mqtt",
         "named_bodies", "native_messages", "node_health", "node_zones", "offset_origins",
-        "paced_recovery", "paused_queues", "publisher_fences", "purge_ids", "queue_safeguards", "quotas",
+        "paced_recovery", "partial_snapshots",
+        "paused_queues", "publisher_fences", "purge_ids", "queue_safeguards", "quotas",
         "replicated_classic_queues", "replicated_queues", "replicated_streams", "requeue_to",
         "shared_bodies", "standby", "stream_compaction", "stream_protocol", "witness"])
     for which in ("quorum_queue", "all"):

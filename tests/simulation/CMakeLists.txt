@@ -13,7 +13,7 @@ target_link_libraries(warren_simulation PUBLIC warren_lifecycle warren_replica w
 file(GLOB mutant_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cluster/raft/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/replica/*.cpp ${CMAKE_SOURCE_DIR}/cluster/replica/pacing/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/replica/stamps/*.cpp ${CMAKE_SOURCE_DIR}/cluster/replica/health/*.cpp
-     ${CMAKE_SOURCE_DIR}/cluster/replica/reads/*.cpp
+     ${CMAKE_SOURCE_DIR}/cluster/replica/reads/*.cpp ${CMAKE_SOURCE_DIR}/cluster/replica/snapshots/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/metadata/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/membership/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/lifecycle/member_changes.cpp ${CMAKE_SOURCE_DIR}/cluster/lifecycle/roster.cpp)

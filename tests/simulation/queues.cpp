@@ -94,6 +94,7 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, S
     group_options_.chunk_bytes = 100 + prng.below(3'000);
     group_options_.cache_bytes = prng.chance(1, 2) ? 500 : 1 << 20;
   }
+  group_options_.partial_snapshots = Prng(seed ^ 0x9A27).chance(3, 4);
   if (Prng(seed ^ 0xFA2).chance(1, 10)) network_.distance_us = prng.between(50'000, 250'000);
   constexpr std::array<Micros, 4> kGaps{1'000, 4'000, 15'000, 60'000};
   client_gap_us_ = kGaps[prng.below(kGaps.size())];

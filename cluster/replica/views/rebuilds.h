@@ -1,5 +1,5 @@
 #pragma once
-// Reports how far a node has filled new copies, and changes their rate while the node runs.
+// Reports how far a node has filled new copies, and changes how it fills them while it runs.
 
 #include <cstdint>
 
@@ -15,6 +15,9 @@ class Rebuilds {
   void set_rate(std::uint64_t bytes_per_second) {
     node_.context_.options.rebuild_bytes_per_s = bytes_per_second;
   }
+
+  /// Requires: all nodes support them.
+  void allow_partial_snapshots() { node_.context_.options.partial_snapshots = true; }
 
   /// The bytes of the group's snapshot that the member has stored; 0 if none is being sent.
   std::uint64_t stored_bytes(storage::GroupUid uid, raft::NodeId member) const {

@@ -169,6 +169,7 @@ class Nodes {
         [&node](std::function<void()> what) { node.posted.push_back(std::move(what)); },
         [&node] { node.due = true; }, [&node](const Error&) { node.fatal = true; });
     if (before_load) before_load(node);
+    if (make_machine) return node.replica->load(make_machine);
     return node.replica->load([&node](storage::GroupUid uid) {
       auto machine = std::make_unique<ListMachine>();
       machine->waits = !node.guard || uid == kMetadataGroup;  // A guard tells queues apart by this.
@@ -233,6 +234,7 @@ class Nodes {
   }
 
   std::function<void(Node&)> before_load;
+  std::function<std::unique_ptr<StateMachine>(storage::GroupUid)> make_machine;  ///< at a restart; a ListMachine if empty
   std::function<bool(const InFlight&)> lose;
   std::vector<std::unique_ptr<Node>> nodes;
   std::deque<InFlight> wire;

@@ -493,7 +493,7 @@ TEST_F(RecoveryTest, ARecordOfTheFirstVersionIsRead) {
   auto old = decode_record(bytes);
   ASSERT_TRUE(old);
   EXPECT_EQ(*old, record);
-  bytes.front() = 5;
+  bytes.front() = 6;
   EXPECT_EQ(decode_record(bytes).error().code, Errc::unsupported);
   record.staged = std::make_shared<const raft::StagedSnapshot>(
       raft::StagedSnapshot{NodeId(1), 3, 4, 5, record.base});

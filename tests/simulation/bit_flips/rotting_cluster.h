@@ -145,6 +145,7 @@ class RottingCluster {
     options.group.trailing_entries = 4;
     options.group.laggard_entries = 16;
     options.group.chunk_bytes = 256;
+    options.group.partial_snapshots = true;
     at.node = std::make_unique<replica::ReplicaNode>(
         options, at.store, at, at, clock_, logger_,
         [](const std::function<void()>& work) { work(); }, [] {},
@@ -179,8 +180,7 @@ class RottingCluster {
     const replica::GroupRecord stored = record(n);
     std::string wrong;
     (void)replica::scan_log(
-        host(n).store, stored.log_uid, stored.base.index, stored.bare_to,
-        [&](const raft::Entry& entry) -> Result<void> {
+        host(n).store, stored, stored.base.index, [&](const raft::Entry& entry) -> Result<void> {
           if (stored.terms.term_at(entry.index).value_or(entry.term) != entry.term)
             wrong = "wrong stored term at " + std::to_string(entry.index);
           return {};

@@ -364,7 +364,7 @@ TEST_F(StreamOffsetsTest, ReplacedOffsetsLeaveEveryDiscAndTheLastSurvivesALossOf
   expect_whole_and_small_copies();
 }
 
-TEST_F(StreamOffsetsTest, AMemberThatWasAwayNeedsNoSnapshotEvenFromANewLeader) {
+TEST_F(StreamOffsetsTest, AMemberThatWasAwayKeepsItsLogEvenUnderANewLeader) {
   publish_and_store();
   const storage::GroupUid before = log_uid(2);
   site_.machine(2).kill();
@@ -374,6 +374,23 @@ TEST_F(StreamOffsetsTest, AMemberThatWasAwayNeedsNoSnapshotEvenFromANewLeader) {
   site_.machine(2).start();
   site_.run_for(20'000);
   site_.machine(0).start();
+  expect_whole_and_small_copies();
+  EXPECT_EQ(log_uid(2), before);
+}
+
+TEST_F(StreamOffsetsTest, AMemberThatWasAwayKeepsItsLogAfterARestartOfAllNodes) {
+  publish_and_store();
+  expect_whole_and_small_copies();
+  const storage::GroupUid before = log_uid(2);
+  site_.machine(2).kill(true);
+  publish_and_store();
+  for (const int slot : {0, 1}) {
+    site_.app(slot).group().replica().write_checkpoints([] {});
+    site_.app(slot).want_turn();
+  }
+  site_.run_for(1'000);
+  for (const int slot : {0, 1}) site_.machine(slot).kill(true);
+  for (Machine* machine : site_.machines()) machine->start();
   expect_whole_and_small_copies();
   EXPECT_EQ(log_uid(2), before);
 }
