@@ -69,6 +69,8 @@
        "copies of queues and votes on the metadata are spread over the zones of the nodes")        \
   FLAG(offset_origins, stable,                                                                     \
        "a stored offset that a node repeats to a new leader does not replace a newer one")         \
+  FLAG(offset_times, stable,                                                                       \
+       "a stored offset that has waited does not replace one that a client sent after it")         \
   FLAG(paced_recovery, stable,                                                                     \
        "idle queues send few heartbeats of their own while leaders change")                        \
   FLAG(partial_snapshots, stable, "a lagging copy of a queue is sent only the messages it lacks")  \

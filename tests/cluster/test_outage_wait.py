@@ -168,14 +168,14 @@ def test_the_latest_offset_of_each_reference_waits_for_its_stream(bed):
 
     def answer():
         return client.expect(wire.QUERY_OFFSET | wire.RESPONSE).take("IHQ")[1:]
-    for reference in ("often", "passed"):
+    for reference in ("often", "rewound"):
         client.store_offset(reference, "away", 900)
         query(reference, "away")
         eq(answer(), (1, 900))
     bed["n3"].pause()
     # The node cannot know whether these two have been stored.
     client.store_offset("once", "away", 3)
-    client.store_offset("passed", "away", 3)
+    client.store_offset("rewound", "away", 3)
     until(lambda: outage_metric(bed, "waiting_requests") == 2, "the offsets wait", 60)
     bed["n3"].kill()
     for offset in (*range(600), 7):
@@ -190,8 +190,8 @@ def test_the_latest_offset_of_each_reference_waits_for_its_stream(bed):
     eq(answer(), (1, 7))
     query("once", "away")
     eq(answer(), (1, 3))
-    query("passed", "away")
-    eq(answer(), (1, 900), "a possible repetition does not lower an offset")
+    query("rewound", "away")
+    eq(answer(), (1, 3), "no other offset was stored meanwhile, so the rewind counts")
     until(lambda: outage_metric(bed, "waiting_requests") == 0, "no request waits")
 
 

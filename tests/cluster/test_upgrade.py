@@ -65,7 +65,7 @@ def test_CLU_25_flags_of_one_release(bed):
         "encrypted_links", "extended_arguments", "inert_queues", "local_owners", "log_terms",
         "message_deduplication", "message_groups", "message_restore", "metadata_leases",
         "migration", "migration_gradual", "migration_vhosts", "min_confirm_discs", "mqtt",
-        "named_bodies", "native_messages", "node_health", "node_zones", "offset_origins",
+        "named_bodies", "native_messages", "node_health", "node_zones", "offset_origins", "offset_times",
         "paced_recovery", "partial_snapshots",
         "paused_queues", "publisher_fences", "purge_ids", "queue_safeguards", "quotas",
         "replicated_classic_queues", "replicated_queues", "replicated_streams", "requeue_to",

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/error_cause.h"
+#include "base/feature_list.h"
 #include "base/text.h"
 
 namespace warren::stream_protocol {
@@ -22,10 +23,17 @@ PendingOffsets::~PendingOffsets() {
 }
 
 /// A new offset is sent even while an older one waits, because the client may close right after it.
-void PendingOffsets::store(const Stream& stream, std::string_view reference, std::uint64_t offset) {
+void PendingOffsets::store(const Stream& stream, std::string_view reference, std::uint64_t offset,
+                           Millis arrived_steady_ms) {
+  // The times never go back, so that the offsets of one connection keep their order.
+  if (const broker::Broker& node = context_.broker();
+      node.catalogue().has_flag(Feature::offset_times))
+    last_arrived_ms_ =
+        std::max(last_arrived_ms_, node.wall_ms() - (node.steady_ms() - arrived_steady_ms));
   const auto entry = latest_.try_emplace({stream->def().uid, std::string(reference)}).first;
   entry->second.stream = stream;
   entry->second.offset = offset;
+  entry->second.arrived_ms = last_arrived_ms_;
   entry->second.is_replaced = true;
   entry->second.may_be_stored = false;
   send(entry, {});
@@ -38,16 +46,37 @@ Result<void> PendingOffsets::check_stored(const Stream& stream,
   return {};
 }
 
+std::uint64_t PendingOffsets::arrival_for_leader(const Latest& latest) const {
+  return latest.arrived_ms == 0 ? 0 : static_cast<std::uint64_t>(latest.arrived_ms + clock_lag_ms_);
+}
+
+/// If this node's clock is behind, the leader takes a new offset for one that has waited. The
+/// correction has a margin for the time that the leader's answer took.
+void PendingOffsets::note_leader_clock(const StreamFacts& facts) {
+  constexpr auto kMarginMs = static_cast<Millis>(broker::kPromptOffsetMs / 2);
+  const Millis lag = static_cast<Millis>(facts.now_ms) - context_.broker().wall_ms();
+  if (lag > kMarginMs) clock_lag_ms_ = std::max(clock_lag_ms_, lag + kMarginMs);
+}
+
+/// Without the times of arrival, the higher offset counts as the later one.
+bool PendingOffsets::is_passed(Table::const_iterator entry, const StreamFacts& facts) const {
+  const Latest& latest = entry->second;
+  if (latest.arrived_ms != 0) return facts.offset_arrived_ms > arrival_for_leader(latest);
+  const auto stored = facts.offsets.find(entry->first.second);
+  return stored != facts.offsets.end() && stored->second > latest.offset;
+}
+
 void PendingOffsets::send(Table::iterator entry, broker::Attempt attempt) {
   ++unanswered_;
   ++entry->second.unanswered;
   const auto answer = [this, entry, attempt](bool stored) { on_answer(entry, stored, attempt); };
   StreamHandle& handle = context_.handle_of(entry->second.stream);
-  if (handle.store_offset(entry->first.second, entry->second.offset, answer))
+  if (handle.store_offset(entry->first.second, entry->second.offset, answer,
+                          arrival_for_leader(entry->second)))
     entry->second.may_be_stored = true;
 }
 
-/// If only the answer was lost, a repetition could undo the progress of another connection.
+/// A refusal does not say whether another connection has stored a later offset, so this asks.
 void PendingOffsets::send_unless_passed(Table::iterator entry, broker::Attempt attempt) {
   ++unanswered_;
   entry->second.awaits_repeat = true;
@@ -57,14 +86,13 @@ void PendingOffsets::send_unless_passed(Table::iterator entry, broker::Attempt a
     --unanswered_;
     context_.session.touch();
     if (context_.caller.closed()) return;
+    if (facts) note_leader_clock(*facts);
     if (latest.is_replaced) return repeat(entry, attempt);
     latest.awaits_repeat = false;
     if (!facts) return wait_or_drop(entry, facts.error(), attempt);
-    const auto stored = facts->offsets.find(entry->first.second);
-    if (stored == facts->offsets.end() || stored->second < latest.offset)
-      return send(entry, attempt);
-    if (stored->second > latest.offset && !std::exchange(has_warned_, true))
-      warn_of_loss(latest.stream->def().name, "the stream has a higher offset after an outage");
+    if (!is_passed(entry, *facts)) return send(entry, attempt);
+    if (!std::exchange(has_warned_, true))
+      warn_of_loss(latest.stream->def().name, "a later offset was stored while this one waited");
     latest_.erase(entry);
   };
   context_.handle_of(entry->second.stream).query(entry->first.second, decide);
@@ -108,7 +136,8 @@ void PendingOffsets::repeat(Table::iterator entry, broker::Attempt attempt) {
   if (latest.is_replaced) attempt = {};
   const Result<void> allowed = check_still_readable(context_, *latest.stream);
   if (!allowed) return wait_or_drop(entry, allowed.error(), attempt);
-  latest.may_be_stored ? send_unless_passed(entry, attempt) : send(entry, attempt);
+  const bool may_be_passed = latest.may_be_stored || latest.arrived_ms != 0;
+  may_be_passed ? send_unless_passed(entry, attempt) : send(entry, attempt);
 }
 
 void PendingOffsets::warn_of_loss(std::string_view stream, std::string_view reason) const {

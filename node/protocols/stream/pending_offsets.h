@@ -21,7 +21,8 @@ class PendingOffsets {
   PendingOffsets(const PendingOffsets&) = delete;
   PendingOffsets& operator=(const PendingOffsets&) = delete;
 
-  void store(const Stream& stream, std::string_view reference, std::uint64_t offset);
+  void store(const Stream& stream, std::string_view reference, std::uint64_t offset,
+             Millis arrived_steady_ms);
   /// Fails if the stream has refused the last answered offset of the reference, which still waits.
   Result<void> check_stored(const Stream& stream, const std::string& reference) const;
   /// The number of offsets that are on their way to a stream.
@@ -34,6 +35,7 @@ class PendingOffsets {
   struct Latest {
     Stream stream;
     std::uint64_t offset{0};
+    Millis arrived_ms{0};  ///< wall time; 0 without the feature flag offset_times
     std::size_t unanswered{0};
     bool is_refused{false}, awaits_repeat{false};
     bool may_be_stored{false};  ///< in spite of a refusal
@@ -41,6 +43,9 @@ class PendingOffsets {
   };
   using Table = std::map<std::pair<metadata::QueueUid, std::string>, Latest>;
 
+  std::uint64_t arrival_for_leader(const Latest& latest) const;
+  void note_leader_clock(const StreamFacts& facts);
+  bool is_passed(Table::const_iterator entry, const StreamFacts& facts) const;
   void send(Table::iterator entry, broker::Attempt attempt);
   void send_unless_passed(Table::iterator entry, broker::Attempt attempt);
   void on_answer(Table::iterator entry, bool stored, broker::Attempt attempt);
@@ -50,6 +55,8 @@ class PendingOffsets {
   Context& context_;
   Table latest_;
   std::size_t unanswered_{0};
+  Millis last_arrived_ms_{0};
+  Millis clock_lag_ms_{0};  ///< the most by which this node's clock was found behind a leader's
   bool has_warned_{false};  ///< only the first loss in a row is logged
 };
 

@@ -38,19 +38,20 @@ bool is_reference(std::string_view text) {
 
 }  // namespace
 
-void Queries::store_offset() {
-  context_.find_stream(access::Permission::read, [this](Code code, const Stream& stream) {
-    const Command& command = context_.command();
-    if (stream && is_reference(command.text)) {
-      offsets_.store(stream, command.text, command.offset.value);
-    } else {
-      offsets_.warn_of_loss(command.name, stream ? "the reference must have 1 to 255 bytes"
-                                          : code == Code::access_refused
-                                              ? "the user has no read permission"
-                                              : "the stream was not found");
-    }
-    context_.end_command();
-  });
+void Queries::store_offset(Millis arrived_ms) {
+  context_.find_stream(
+      access::Permission::read, [this, arrived_ms](Code code, const Stream& stream) {
+        const Command& command = context_.command();
+        if (stream && is_reference(command.text)) {
+          offsets_.store(stream, command.text, command.offset.value, arrived_ms);
+        } else {
+          offsets_.warn_of_loss(command.name, stream ? "the reference must have 1 to 255 bytes"
+                                              : code == Code::access_refused
+                                                  ? "the user has no read permission"
+                                                  : "the stream was not found");
+        }
+        context_.end_command();
+      });
 }
 
 void Queries::ask() {

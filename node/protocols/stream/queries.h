@@ -15,7 +15,8 @@ class Queries {
  public:
   explicit Queries(Context& context) : context_(context) {}
 
-  void store_offset();
+  /// `arrived_ms` is the steady time at which the frame reached this node.
+  void store_offset(Millis arrived_ms);
   /// QueryOffset, QueryPublisherSequence and StreamStats.
   void ask();
 

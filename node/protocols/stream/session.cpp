@@ -222,10 +222,10 @@ void Session::handle(std::string_view frame, Millis arrived_ms) {
   commands_.current().busy = true;
   if (commands_.current().command.key == Key::close && !commands_.current().command.response)
     return respond_and_shut(Code::ok, LogLevel::info, "closed by the client");
-  state_ == State::running ? dispatch() : dispatch_before_open();
+  state_ == State::running ? dispatch(arrived_ms) : dispatch_before_open();
 }
 
-void Session::dispatch() {
+void Session::dispatch(Millis arrived_ms) {
   Parts& parts = *parts_;
   const Command& command = commands_.current().command;
   if (command.key == Key::credit) return parts.consumers.credit();
@@ -236,7 +236,7 @@ void Session::dispatch() {
     case Key::subscribe: return parts.consumers.subscribe();
     case Key::unsubscribe: return parts.consumers.unsubscribe();
     case Key::consumer_update: return parts.consumers.on_update_answer();
-    case Key::store_offset: return parts.queries.store_offset();
+    case Key::store_offset: return parts.queries.store_offset(arrived_ms);
     case Key::query_offset:
     case Key::query_publisher_sequence:
     case Key::stream_stats: return parts.queries.ask();

@@ -53,7 +53,7 @@ class Session final : public broker::ClientSession {
   void handle(std::string_view frame, Millis arrived_ms);
   void handle_held_frames();
   void dispatch_before_open();
-  void dispatch();
+  void dispatch(Millis arrived_ms);
   void authenticate();
   void authenticated(const access::Identity& before, const Result<void>& known);
   void tune();

@@ -24,7 +24,9 @@ class PackIntake {
   /// Returns nothing for an ordinary message. `next` is the position that a pack would get. The
   /// caller must carry the decision out. A pack is refused if its predecessor is not in the log,
   /// since a repetition of the predecessor would otherwise be taken for a duplicate.
-  std::optional<Decision> admit(const MessageView& record, const StreamIndex& index, Position next);
+  /// An offset that has waited is refused if the stored one has arrived after it.
+  std::optional<Decision> admit(const MessageView& record, const StreamIndex& index, Position next,
+                                Millis now);
   /// Returns the log record of the fence that a query asks for, which the caller must append. From
   /// then on, packs of that reference are refused if their fence limit is below `now`.
   std::optional<std::string> fence(const FactsQuery& query, const StreamIndex& index, Millis now);
@@ -35,11 +37,15 @@ class PackIntake {
     std::uint64_t id{0};
     Position end{0};
   };
+  Decision admit_offset(std::string_view request, const TrackedNumbers& offsets, std::uint64_t now);
   std::optional<std::uint64_t> highest_id(std::string_view reference, const StreamIndex& index);
   std::uint64_t newest_fence(std::string_view reference, const StreamIndex& index);
 
   std::map<std::string, Appended, std::less<>> appended_;
   std::map<std::string, std::uint64_t, std::less<>> fences_;  ///< those that are not committed yet
+  /// The arrival times of the offsets that may not be committed yet.
+  std::map<std::string, std::uint64_t, std::less<>> arrivals_;
+  std::size_t kept_arrivals_{0};  ///< their number when the committed ones were last removed
 };
 
 }  // namespace warren::broker

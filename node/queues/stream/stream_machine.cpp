@@ -35,7 +35,7 @@ void StreamMachine::apply(const replica::Command& command) {
   if (kind != StreamRecord::none && kind != StreamRecord::chunk) {
     const auto stored = decode_tracking(record);
     if (!stored) return unreadable_(stored.error());
-    return track(kind, stored->reference, stored->offset, command.index);
+    return track(kind, stored->reference, stored->offset, command.index, stored->arrived_ms);
   }
   const auto chunk = decode_chunk(record);
   if (!chunk) return unreadable_(chunk.error());
@@ -75,11 +75,12 @@ std::shared_ptr<const IndexSet> StreamMachine::live_set() const {
 }
 
 void StreamMachine::track(StreamRecord kind, std::string_view reference,
-                          std::optional<std::uint64_t> value, LogIndex entry) {
+                          std::optional<std::uint64_t> value, LogIndex entry,
+                          std::uint64_t arrived_ms) {
   if (kind == StreamRecord::fence) return void(index_->fences().set(reference, value, entry));
   const bool offset = kind == StreamRecord::offset;
   TrackedNumbers& numbers = offset ? index_->offsets() : index_->sequences();
-  const std::size_t count = numbers.set(reference, value, entry);
+  const std::size_t count = numbers.set(reference, value, entry, arrived_ms);
   if (count != 0 && dropped_) dropped_(offset ? "stored offsets" : "publishing ids", count);
 }
 

@@ -44,7 +44,7 @@ class StreamMachine final : public replica::StateMachine {
  private:
   void follow(std::string_view step, LogIndex entry);
   void track(StreamRecord kind, std::string_view reference, std::optional<std::uint64_t> value,
-             LogIndex entry);
+             LogIndex entry, std::uint64_t arrived_ms = 0);
 
   const Unreadable unreadable_;
   const Dropped dropped_;

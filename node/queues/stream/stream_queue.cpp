@@ -69,7 +69,7 @@ bool StreamQueue::came_again(const PublishBatch& batch, std::span<const RecordRe
 void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records) {
   const bool to_outbox = follows();
   const MessageView head(batch.block->data() + records.front().offset);
-  auto own = taken_.packs.admit(head, *index_, next_);
+  auto own = taken_.packs.admit(head, *index_, next_, host_.wall_ms());
   if (own && own->refused) {
     if (batch.origin.sequence != 0) taken_.producers.refused(batch.origin);
     batch.reject(records.front().number);

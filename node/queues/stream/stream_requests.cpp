@@ -9,6 +9,7 @@ std::string encode_offset(const StoredOffset& stored) {
   ByteWriter out(bytes);
   out.str8(stored.reference);
   if (stored.offset) out.u64(*stored.offset);
+  if (stored.offset && stored.arrived_ms != 0) out.u64(stored.arrived_ms);
   return bytes;
 }
 
@@ -16,6 +17,10 @@ std::optional<StoredOffset> decode_offset(std::string_view bytes) {
   ByteReader in(bytes);
   StoredOffset stored{in.str8(), std::nullopt};
   if (in.ok() && !in.at_end()) stored.offset = in.u64();
+  if (in.ok() && !in.at_end()) {
+    stored.arrived_ms = in.u64();
+    if (stored.arrived_ms == 0) return std::nullopt;
+  }
   if (!in.ok() || !in.at_end()) return std::nullopt;
   return stored;
 }
@@ -33,9 +38,10 @@ std::string encode_facts(const StreamFacts& facts) {
       out.u64(number);
     }
   }
-  if (facts.fence_ms == 0) return bytes;
+  if (facts.fence_ms == 0 && facts.offset_arrived_ms == 0) return bytes;
   out.u64(facts.fence_ms);
   out.u64(facts.now_ms);
+  if (facts.offset_arrived_ms != 0) out.u64(facts.offset_arrived_ms);
   return bytes;
 }
 
@@ -54,6 +60,7 @@ std::optional<StreamFacts> decode_facts(std::string_view bytes) {
     facts.fence_ms = in.u64();
     facts.now_ms = in.u64();
   }
+  if (in.ok() && !in.at_end()) facts.offset_arrived_ms = in.u64();
   if (!in.ok()) return std::nullopt;
   return facts;
 }

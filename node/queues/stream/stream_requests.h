@@ -23,9 +23,15 @@ inline constexpr std::string_view kSinceMsArgument = "x-stream-since-ms";
 /// take them as deliveries.
 inline constexpr std::uint64_t kNoticePositions = std::uint64_t{1} << 46;
 
+/// An offset that reaches the leader within this time has not waited, and is always stored.
+inline constexpr std::uint64_t kPromptOffsetMs = 250;
+
 struct StoredOffset {
   std::string_view reference;
   std::optional<std::uint64_t> offset;  ///< nothing erases it
+  /// The wall time at which the offset reached its client's node, or 0 if that is unknown. Any
+  /// other value needs an offset and the feature flag offset_times.
+  std::uint64_t arrived_ms{0};
 };
 std::string encode_offset(const StoredOffset& stored);
 std::optional<StoredOffset> decode_offset(std::string_view bytes);
@@ -38,6 +44,7 @@ struct StreamFacts {
   std::map<std::string, std::uint64_t, std::less<>> sequences;  ///< by publisher reference
   /// The newest fence of the one reference that was asked for, or 0, and the leader's wall time.
   std::uint64_t fence_ms{0}, now_ms{0};
+  std::uint64_t offset_arrived_ms{0};  ///< the StoredOffset::arrived_ms of that reference
 };
 std::string encode_facts(const StreamFacts& facts);
 std::optional<StreamFacts> decode_facts(std::string_view bytes);

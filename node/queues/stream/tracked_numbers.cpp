@@ -12,11 +12,11 @@ constexpr std::ptrdiff_t kDroppedAtOnce = 100;
 }  // namespace
 
 std::size_t TrackedNumbers::set(std::string_view reference, std::optional<std::uint64_t> value,
-                                std::uint64_t entry) {
+                                std::uint64_t entry, std::uint64_t arrived_ms) {
   if (!changed_.contains(reference)) changed_.emplace(reference);
   if (const auto found = all_.find(reference); found != all_.end()) {
     if (value)
-      found->second = {*value, entry};
+      found->second = {*value, entry, arrived_ms};
     else
       all_.erase(found);
     return 0;
@@ -33,13 +33,18 @@ std::size_t TrackedNumbers::set(std::string_view reference, std::optional<std::u
     by_age.resize(kDroppedAtOnce);
     for (const auto at : by_age) changed_.insert(std::move(all_.extract(at).key()));
   }
-  all_.emplace(reference, Number{*value, entry});
+  all_.emplace(reference, Number{*value, entry, arrived_ms});
   return full ? static_cast<std::size_t>(kDroppedAtOnce) : 0;
 }
 
 std::optional<std::uint64_t> TrackedNumbers::find(std::string_view reference) const {
   const auto found = all_.find(reference);
   return found == all_.end() ? std::nullopt : std::optional(found->second.value);
+}
+
+std::uint64_t TrackedNumbers::arrived_ms(std::string_view reference) const {
+  const auto found = all_.find(reference);
+  return found == all_.end() ? 0 : found->second.arrived_ms;
 }
 
 std::size_t TrackedNumbers::memory_bytes() const {
@@ -55,6 +60,7 @@ void TrackedNumbers::add_changed_rows(Rows& rows) {
       out.u8(kTrackedRowVersion);
       out.u64(found->second.value);
       out.u64(found->second.entry);
+      if (found->second.arrived_ms != 0) out.u64(found->second.arrived_ms);
     }
     rows.emplace_back(prefix_ + reference, std::move(row));
   }
@@ -64,7 +70,8 @@ Result<void> TrackedNumbers::restore(std::string_view key, std::string_view valu
   ByteReader in(value);
   if (in.u8() != kTrackedRowVersion)
     return make_error(Errc::unsupported, "stream checkpoint: a row of an unknown version");
-  const Number number{in.u64(), in.u64()};
+  Number number{in.u64(), in.u64()};
+  if (in.ok() && !in.at_end()) number.arrived_ms = in.u64();
   constexpr std::size_t kKeyMax = 256;
   if (!in.ok() || !in.at_end() || key.size() > kKeyMax)
     return make_error(Errc::corruption, "stream checkpoint: damaged row");

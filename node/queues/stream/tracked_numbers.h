@@ -22,7 +22,8 @@ class TrackedNumbers {
   using Rows = std::vector<std::pair<std::string, std::optional<std::string>>>;
   struct Number {
     std::uint64_t value{0};
-    std::uint64_t entry{0};  ///< the log entry that wrote it
+    std::uint64_t entry{0};       ///< the log entry that wrote it
+    std::uint64_t arrived_ms{0};  ///< see StoredOffset
   };
   using All = std::map<std::string, Number, std::less<>>;
 
@@ -31,8 +32,10 @@ class TrackedNumbers {
 
   /// Sets the number of a reference, or erases it. Returns how many others were dropped for it.
   std::size_t set(std::string_view reference, std::optional<std::uint64_t> value,
-                  std::uint64_t entry);
+                  std::uint64_t entry, std::uint64_t arrived_ms = 0);
   std::optional<std::uint64_t> find(std::string_view reference) const;
+  /// Returns 0 for an unknown reference.
+  std::uint64_t arrived_ms(std::string_view reference) const;
   const All& all() const { return all_; }
   std::size_t memory_bytes() const;
 

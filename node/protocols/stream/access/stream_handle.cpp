@@ -284,12 +284,13 @@ std::size_t StreamHandle::held_bytes() const {
 }
 
 bool StreamHandle::store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
-                                std::function<void(bool)> done) {
+                                std::function<void(bool)> done, std::uint64_t arrived_ms) {
   const auto& has_origins = state_->link.has_offset_origins;
   const std::string_view body = has_origins && has_origins() ? broker::kLogOrigin : "";
-  state_->send(broker::make_carrier(broker::kOffsetRequest,
-                                    broker::encode_offset({reference, offset}), body, 0),
-               true, std::move(done));
+  state_->send(
+      broker::make_carrier(broker::kOffsetRequest,
+                           broker::encode_offset({reference, offset, arrived_ms}), body, 0),
+      true, std::move(done));
   return state_->is_last_under_way();
 }
 

@@ -53,9 +53,10 @@ class StreamHandle {
   bool is_fenced() const;
   /// Stores the offset of a reference of at most 255 bytes, or erases it. `done` may be empty.
   /// Returns false if the stream has answered within the call, so that a refusal is certain. An
-  /// offset that is refused later may have been stored.
+  /// offset that is refused later may have been stored. `arrived_ms` is that of
+  /// broker::StoredOffset.
   bool store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
-                    std::function<void(bool stored)> done = {});
+                    std::function<void(bool stored)> done = {}, std::uint64_t arrived_ms = 0);
 
   /// Asks for the stream's chunk ids, and for the offset and the publishing id of `reference`. An
   /// empty reference asks for those of all references. The answer covers every earlier call of this
