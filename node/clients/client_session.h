@@ -40,6 +40,14 @@ class ClientSession : public Client, public Protocol {
   /// Resumes such consumers if half of the output has been sent.
   void on_output_drained();
 
+  /// Whether the client has closed its socket, even if input is still unread. Needs a system call.
+  bool has_hung_up() const { return driver_.has_hung_up(); }
+  /// Whether the client has hung up while a stall or an outage kept its input waiting. It may have
+  /// gone on through another node, so the protocol skips the requests whose answers it awaited.
+  bool has_given_up() const { return has_given_up_ || driver_.has_hung_up_in_stall(); }
+  /// To be called when input goes on that an outage has kept waiting.
+  void note_long_wait() { has_given_up_ = has_given_up_ || has_hung_up(); }
+
   std::size_t output_max() const final;
   std::size_t unsent_bytes() const override { return output_bytes() + driver_.unsent_bytes(); }
   ClientActivity activity() const final;
@@ -124,6 +132,7 @@ class ClientSession : public Client, public Protocol {
   bool entered_{false};  // has entered a virtual host
   bool starving_{false};
   bool has_consumed_{false};
+  bool has_given_up_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

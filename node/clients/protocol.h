@@ -30,6 +30,10 @@ class SessionDriver {
   virtual std::size_t unsent_bytes() const { return 0; }
   /// Whether the kernel has sent data within this time, which it does only while the peer reads.
   virtual bool has_sent_within(Millis) const { return false; }
+  /// Whether the peer has closed its socket, even if input is still unread. Needs a system call.
+  virtual bool has_hung_up() const { return false; }
+  /// Whether the peer has hung up, and its remaining input has waited through a stall of the node.
+  virtual bool has_hung_up_in_stall() const { return false; }
   /// Closes the socket without sending the rest of the output. Requires: the protocol has finished.
   virtual void abort() {}
 };

@@ -11,6 +11,7 @@
 
 #include "base/net/listening_socket.h"
 #include "node/broker/memory/client_rooms.h"
+#include "node/net/hang_up.h"
 #include "node/net/peer_addresses.h"
 
 namespace warren::server {
@@ -375,9 +376,18 @@ std::size_t SocketSession::unsent_bytes() const {
   return threaded_ ? threaded_->unsent_bytes() : tls_ ? tls_->outgoing().size() : 0;
 }
 
+int SocketSession::descriptor() const {
+  return threaded_ ? threaded_->descriptor() : const_cast<Socket&>(socket_).native_handle();
+}
+
 bool SocketSession::has_sent_within(Millis time) const {
-  const int descriptor = threaded_ && !closed_ ? threaded_->descriptor() : const_cast<Socket&>(socket_).native_handle();
-  return !closed_ && net::ms_since_last_send(descriptor) < time;
+  return !closed_ && net::ms_since_last_send(descriptor()) < time;
+}
+
+bool SocketSession::has_hung_up() const { return closed_ || server::has_hung_up(descriptor()); }
+
+bool SocketSession::has_hung_up_in_stall() const {
+  return !closed_ && server::has_hung_up_in_stall(descriptor(), shared_.loop.running());
 }
 
 void SocketSession::want_write() {

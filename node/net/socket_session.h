@@ -76,6 +76,8 @@ class SocketSession final : public broker::SessionDriver,
   std::size_t unread_bytes() const override;
   std::size_t unsent_bytes() const override;
   bool has_sent_within(Millis time) const override;
+  bool has_hung_up() const override;
+  bool has_hung_up_in_stall() const override;
   void abort() override { close(); }
   /// Null until the PROXY header and the TLS handshake are done.
   broker::Protocol* session() { return session_.get(); }
@@ -88,6 +90,8 @@ class SocketSession final : public broker::SessionDriver,
   static constexpr std::size_t kReadUntrustedMax = 8 << 10;  // before connection.open, whose frames are small
   static constexpr const char* kClosedByClient = "client unexpectedly closed TCP connection";
 
+  /// Requires: the socket is not closed.
+  int descriptor() const;
   void wait_readable();
   void on_readable();
   bool feed(std::string_view bytes);

@@ -491,12 +491,19 @@ void Node::shut_down(const std::string& why) {
 
 void Node::call(std::string method, boost::json::object args,
                 std::shared_ptr<transport::CallSink> sink) {
-  auto work = [this, method = std::move(method), args = std::move(args), sink = std::move(sink)]() mutable {
-    loop_.refresh();
+  auto work = [this, method = std::move(method), args = std::move(args),
+               sink = std::move(sink)]() mutable {
+    if (sink->closed()) return;
     control_.handler(*this, method, std::move(args), sink);
     loop_.want_turn();
   };
-  loop_.post(std::move(work));
+  loop_.post([this, work = std::move(work)]() mutable {
+    // After a stall, gRPC's threads need a moment to find the callers that have left.
+    constexpr Millis kLookMs = 200;
+    loop_.refresh();
+    const Millis awake_ms = loop_.running().time_awake().value_or(kLookMs);
+    app_running_ && awake_ms < kLookMs ? loop_.after(kLookMs - awake_ms, std::move(work)) : work();
+  });
 }
 
 }  // namespace warren::server

@@ -10,6 +10,7 @@
 #include "node/http/protocol/sites.h"
 #include "node/http/server/call.h"
 #include "node/http/server/websocket_upgrade.h"
+#include "node/net/hang_up.h"
 
 namespace warren::http {
 
@@ -24,6 +25,13 @@ constexpr std::size_t kReadBytes = 16 * 1024;
 constexpr std::size_t kPieceBytes = 64 * 1024;  // a long answer is produced in pieces of this size
 constexpr std::size_t kGzipFrom = 1024;         // shorter answers fit one packet anyway
 constexpr std::size_t kBodyUnauthenticatedMax = 64 * 1024;
+
+/// A late read does no harm, and a late message follows the rules for publishes.
+bool is_served_late(const Request& request) {
+  return request.method == "GET" ||
+         (request.method == "POST" && request.path.size() > 2 && request.path[1] == "exchanges" &&
+          request.path.back() == "publish");
+}
 
 }  // namespace
 
@@ -302,6 +310,16 @@ void Connection::run() {
   if (service_->takes_websockets &&
       beast::token_list(parser_->get()[beast::field::upgrade]).exists("websocket"))
     return upgrade(request);
+  request.has_hung_up = [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    return !self || !self->socket_.is_open() || server::has_hung_up(self->socket_.native_handle());
+  };
+  request.is_given_up =
+      server::has_hung_up_in_stall(socket_.native_handle(), service_->node.loop().running());
+  if (request.is_given_up && !is_served_late(request))
+    return write(error_response(
+        503, "unavailable",
+        "the client closed the connection while the node was stalled; nothing was changed"));
   request.body = std::move(parser_->get().body());
   timer_.cancel();
   serving_ = true;

@@ -5,6 +5,31 @@ namespace warren::broker {
 using amqp::MethodId;
 using amqp::ReplyCode;
 
+namespace {
+
+template <class Method>
+bool asks_for_reply(std::string_view arguments) {
+  Method method;
+  return amqp::decode(arguments, method) && !method.no_wait;
+}
+
+/// Whether the method acts outside its channel, and the client waits for its reply. Commits,
+/// declarations and bindings do not count, because messages may depend on them.
+bool is_awaited_request(MethodId id, std::string_view arguments) {
+  switch (id) {
+    case amqp::BasicGet::kId:
+    case amqp::QueueUnbind::kId: return true;
+    case amqp::BasicConsume::kId: return asks_for_reply<amqp::BasicConsume>(arguments);
+    case amqp::QueueDelete::kId: return asks_for_reply<amqp::QueueDelete>(arguments);
+    case amqp::QueuePurge::kId: return asks_for_reply<amqp::QueuePurge>(arguments);
+    case amqp::ExchangeDelete::kId: return asks_for_reply<amqp::ExchangeDelete>(arguments);
+    case amqp::ExchangeUnbind::kId: return asks_for_reply<amqp::ExchangeUnbind>(arguments);
+    default: return false;
+  }
+}
+
+}  // namespace
+
 Channel::Channel(Session& session, std::uint16_t number)
     : calls_(session, number, [this](MethodId id, std::string_view arguments) {
         if (id == ChannelPublisher::kContentHeader)
@@ -19,7 +44,7 @@ Channel::~Channel() { on_closed(); }
 void Channel::on_method(MethodId id, std::string_view arguments) {
   calls_.begin(id, arguments);
   publisher_.flush_before_method();
-  make(id, arguments);
+  if (!is_awaited_request(id, arguments) || !calls_.session().has_given_up()) make(id, arguments);
   calls_.end();
 }
 

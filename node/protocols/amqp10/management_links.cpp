@@ -33,6 +33,7 @@ void ManagementRequestLink::open() {
 
 void ManagementRequestLink::on_message(std::string_view payload,
                                        std::optional<std::uint32_t> delivery_id) {
+  if (session().connection().has_given_up()) return;
   if (response_link_of(session(), request().name) == nullptr)
     return session().fail({condition::kPreconditionFailed,
                            "a management request needs a receiving link of the same name"});

@@ -222,7 +222,7 @@ mqtt::Verdict MqttSession::take_control_packet(PacketType type, std::string_view
     case PacketType::subscribe:
     case PacketType::unsubscribe: {
       taken = !publisher_ || !publisher_->waits_for_storing();
-      if (!taken) return {};
+      if (!taken || has_given_up()) return {};
       mqtt::FilterList filters;
       if (auto verdict = mqtt::decode_filters(type, body, version_, filters)) return verdict;
       subscriber().begin(type, std::move(filters));

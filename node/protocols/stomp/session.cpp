@@ -169,6 +169,9 @@ void Session::dispatch(bool committed) {
     // As in RabbitMQ, a SEND gets its receipt after the commit, and an ACK gets it at once.
     return is_send ? end_frame() : complete();
   }
+  if ((command == "SUBSCRIBE" || command == "UNSUBSCRIBE") && frame_.find("receipt") != nullptr &&
+      has_given_up())
+    return end_frame();
   if (command == "SUBSCRIBE") return channel_->consumers.on_subscribe();
   if (command == "UNSUBSCRIBE") return channel_->consumers.on_unsubscribe();
   if (command == "BEGIN") {

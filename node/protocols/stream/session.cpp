@@ -39,6 +39,13 @@ bool waits_for_disc(std::string_view frame, const broker::Alarms& alarms) {
                              [](const auto& alarm) { return alarm.second == "disk"; });
 }
 
+/// Whether the command has a response, and acts outside its connection. The query sets a fence.
+bool is_awaited_command(Key key) {
+  return key == Key::create_stream || key == Key::delete_stream ||
+         key == Key::create_super_stream || key == Key::delete_super_stream ||
+         key == Key::subscribe || key == Key::query_publisher_sequence;
+}
+
 }  // namespace
 
 struct Session::Parts {
@@ -229,6 +236,7 @@ void Session::dispatch(Millis arrived_ms) {
   Parts& parts = *parts_;
   const Command& command = commands_.current().command;
   if (command.key == Key::credit) return parts.consumers.credit();
+  if (is_awaited_command(command.key) && has_given_up()) return parts.context.end_command();
   if (command.key != Key::store_offset) parts.drop_lost(false);
   switch (command.key) {
     case Key::declare_publisher: return parts.publishers.declare();

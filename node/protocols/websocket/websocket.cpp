@@ -76,6 +76,8 @@ class WebSocket final : public FramedProtocol, private SessionDriver {
   }
   std::size_t unsent_bytes() const override { return unsent_frames() + driver_.unsent_bytes(); }
   bool has_sent_within(Millis time) const override { return driver_.has_sent_within(time); }
+  bool has_hung_up() const override { return driver_.has_hung_up(); }
+  bool has_hung_up_in_stall() const override { return driver_.has_hung_up_in_stall(); }
   void abort() override { driver_.abort(); }
 
   std::size_t upgrade(std::string_view bytes, Millis now);

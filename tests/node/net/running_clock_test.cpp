@@ -31,5 +31,21 @@ TEST(RunningClockTest, StandsStillWhileInputIsHeldBackButNotForEver) {
   EXPECT_EQ(clock.now(), 1'400);
 }
 
+TEST(RunningClockTest, TheNodeIsAwakeFromWhenItReadsItsClientsAfterALongPause) {
+  RunningClock clock;
+  clock.advance_to(1'000);
+  EXPECT_FALSE(clock.time_awake());
+  clock.advance_to(9'000);
+  clock.stop_for(3'000);
+  clock.advance_to(9'700);
+  clock.resume();
+  clock.advance_to(10'500);
+  EXPECT_EQ(clock.time_awake(), 800);
+  clock.advance_to(11'000);
+  clock.stop_for(3'000);
+  clock.resume();
+  EXPECT_EQ(clock.time_awake(), 1'300) << "a short pause does not count";
+}
+
 }  // namespace
 }  // namespace warren::server
