@@ -131,8 +131,12 @@ bool MessageWriter::waits_for_bindings() {
                       !(exchange_.empty() && env.lacks_majority());
   if (!doubts || !freshness.is_worth_waiting) [[likely]] {
     doubts_bindings_ = doubts;
+    const auto since = std::exchange(outage_.awaits_bindings_since, std::nullopt);
+    if (since && env.steady_ms() - *since >= OrderGuard::kLateMs && caller_.connection() != nullptr)
+      caller_.connection()->note_long_wait();
     return false;
   }
+  if (!outage_.awaits_bindings_since) outage_.awaits_bindings_since = env.steady_ms();
   route_ = nullptr;
   return true;
 }

@@ -53,6 +53,11 @@ MessageWriter::MessageWriter(Caller& caller, std::shared_ptr<BatchPublisher> pub
   shared_publisher_ = std::move(publisher);
 }
 
+PublisherOrder& MessageWriter::order() {
+  if (!outage_.order) outage_.order = std::make_shared<PublisherOrder>(caller_);
+  return *outage_.order;
+}
+
 // ---- one message --------------------------------------------------------------------------------
 
 Result<void> MessageWriter::begin(std::string_view props, std::uint64_t body_size,
@@ -409,6 +414,9 @@ void MessageWriter::flush_batch() {
 /// Returns the number of records that went to durable queues.
 std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch, BatchCost& cost) {
   std::uint64_t logged = 0;
+  const bool awaits_confirm = !batch.is_abandoned() && !batch.is_unconfirmed;
+  const bool is_late = awaits_confirm && order().is_input_late(caller_);
+  if (awaits_confirm) batch.order_guard = outage_.order;
   for (Target* t : dirty_) {
     const metadata::QueueDef& def = t->queue->def();
     const bool elsewhere = !caller_.broker().queues().is_home(def);
@@ -417,7 +425,10 @@ std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch, BatchCost& cost
     if (def.durable) logged += t->records.size();
     count_published(caller_.broker(), batch, def, t->records, t->counted);
     const std::uint32_t pending = batch.pending();
-    t->queue->publish(batch, t->records);
+    if (is_late && outage_.order->protects(def)) [[unlikely]]
+      outage_.order->refuse(batch, t->records, def);
+    else
+      t->queue->publish(batch, t->records);
     if (batch.pending() > pending) cost.add_queue(caller_.broker(), def, t->records.size());
     if (elsewhere && caller_.connection() != nullptr)
       caller_.broker().flow().published_to(*caller_.connection(), *t->queue);

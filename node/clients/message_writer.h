@@ -10,6 +10,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include "node/broker/routing/route_cache.h"
 #include "node/clients/caller.h"
 #include "node/clients/checked_properties.h"
+#include "node/clients/publisher_order.h"
 
 namespace warren::broker {
 
@@ -74,6 +76,8 @@ class MessageWriter final {
     if (is_unconfirmed != outage_.is_unconfirmed) [[unlikely]]
       switch_unconfirmed();
   }
+  /// Decides about the messages with confirms that a fault has delayed.
+  PublisherOrder& order();
   /// The protocol calls Caller::charge_rate itself, because its messages reach the writer late.
   void leave_rate_to_protocol() { charges_rate_ = false; }
   /// While `token` is not empty, it replaces the reply-to property of a direct reply-to request.
@@ -208,6 +212,8 @@ class MessageWriter final {
   struct OutageMode {
     bool is_unconfirmed{false};
     bool has_routes{false};  // a cached route may lead to an unavailable queue
+    std::optional<Millis> awaits_bindings_since;
+    std::shared_ptr<PublisherOrder> order;  // null until it is needed
   };
   /// The record that is being written. Until it is finished, its native section counts as body.
   struct OpenRecord {

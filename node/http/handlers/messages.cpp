@@ -115,9 +115,10 @@ bool is_message_admitted(const CallRef& call) {
   return reason == broker::WaitReason::none;
 }
 
-}  // namespace
+bool has_client_left(const Call& call) { return call.request.has_hung_up && call.request.has_hung_up(); }
 
-void publish(const CallRef& call) {
+/// `is_given_up` says that the client has left while a fault kept its request waiting.
+void publish_message(const CallRef& call, bool is_given_up) {
   if (auto serves = broker::check_primary(call->broker().catalogue()); !serves) return call->fail(serves.error());
   if (!is_body_admitted(call)) return;
   json::object body;
@@ -153,14 +154,17 @@ void publish(const CallRef& call) {
   const auto settled = std::make_shared<Settled>(call);
   broker::MessageWriter writer(api.caller, std::shared_ptr<broker::BatchPublisher>(settled));
   writer.number_messages();
+  writer.order().watch_request([call] { return call->answered() || has_client_left(*call); }, is_given_up);
   const auto refuse = [&](const Error& error) {
     if (error.code != Errc::exhausted) return call->fail(error);
     call->fail(503, "unavailable", "publishing is blocked: " + error.text);
   };
   if (auto routed = writer.route(exchange, key, broker::IfUnroutable::report); !routed) return refuse(routed.error());
   if (writer.waits_for_bindings()) {
-    broker.env().await_freshness([call] {
-      if (call->serving() && !call->answered()) publish(call);
+    broker.env().await_freshness([call, is_given_up, since = broker.steady_ms()] {
+      if (!call->serving() || call->answered()) return;
+      const bool is_late = call->broker().steady_ms() - since >= broker::OrderGuard::kLateMs;
+      publish_message(call, is_given_up || (is_late && has_client_left(*call)));
     });
     return call->give_up_in_time("this node may lack the cluster's latest bindings; the message may still arrive");
   }
@@ -173,6 +177,10 @@ void publish(const CallRef& call) {
   if (!call->node.cluster().other_names().empty())
     call->give_up_in_time("not all queues have confirmed the message, since a node does not answer; it may still arrive");
 }
+
+}  // namespace
+
+void publish(const CallRef& call) { publish_message(call, call->request.is_given_up); }
 
 // ---- get ----------------------------------------------------------------------------------------
 

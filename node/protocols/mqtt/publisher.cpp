@@ -30,6 +30,7 @@ MqttPublisher::MqttPublisher(MqttContext& context)
   writer_.number_messages();
   writer_.leave_rate_to_protocol();
   writer_.leave_holds_to_protocol();
+  if (context.handle.outlives()) writer_.order().note_resumable_session();
   if (context.options.annotates_client_id) encoder_.annotate_with(context.session.client_id());
 }
 
@@ -53,6 +54,10 @@ bool MqttPublisher::on_publish(mqtt::Publish publish, std::string* gathered) {
   encoder_.set_topic(publish.topic);
   const Result<void> routed = route();
   if (must_wait(routed, publish.qos != 0)) return false;
+  // A late message must not replace the retained one either. The resumed session repeats it.
+  if (publish.retain && publish.qos != 0 && context_.handle.outlives() &&
+      writer_.order().is_input_late(context_.caller))
+    return true;
   // A message for a held queue is staged if it can be, so that the client's acknowledgements and
   // pings are still read.
   const metadata::QueueUid held = routed ? writer_.held_by() : 0;
@@ -190,6 +195,11 @@ bool MqttPublisher::has_quota(const mqtt::Publish& publish) {
 
 void MqttPublisher::write(std::string_view props, std::string_view body,
                           const NativeSection* native, std::uint64_t answer_number) {
+  // A late batch is dropped as a whole, and the client does not repeat messages with QoS 0. Without
+  // a fault, both kinds share a batch, which is faster.
+  const bool changes_kind = (answer_number != kNoAnswer) != (answered_sequence_ == sequence_);
+  if (changes_kind && (context_.broker().env().lacks_majority() || context_.session.has_given_up()))
+    writer_.flush();
   if (const auto begun = writer_.begin(props, body.size(), native); !begun)
     return refuse(answer_number, begun.error());
   if (!body.empty()) writer_.append(body);
@@ -256,11 +266,15 @@ void MqttPublisher::stage(const mqtt::Publish& publish, std::uint64_t answer_num
   if (!publish.retain) return context_.session.touch();
   if (!orphans_) orphans_ = std::make_shared<Orphans>();
   const auto publish_orphans = [&broker, life = mqtt_state::sessions_of(broker).life(),
-                                vhost = context_.caller.vhost_name(), orphans = orphans_, staged] {
+                                vhost = context_.caller.vhost_name(), orphans = orphans_, staged,
+                                is_resumable = context_.handle.outlives(),
+                                since = broker.steady_ms()] {
     if (life.expired() || orphans->empty()) return;
     staged->ready = true;
+    const bool is_late = is_resumable && broker.steady_ms() - since >= OrderGuard::kLateMs;
     for (; !orphans->empty() && orphans->front().ready; orphans->pop_front())
-      mqtt_state::publish_unconfirmed(broker, vhost, orphans->front().message.view());
+      if (!is_late || orphans->front().answer == kNoAnswer)
+        mqtt_state::publish_unconfirmed(broker, vhost, orphans->front().message.view());
   };
   mqtt_state::retain(
       broker, context_.caller.vhost_name(), staged->message,

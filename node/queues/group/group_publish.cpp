@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "base/assert.h"
@@ -74,14 +75,19 @@ void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records
   std::vector<RecordRef> taken = reject_oversized(*def_, batch, records);
   if (taken.empty()) return;
   const bool bulk = is_bulk(batch);
-  const bool is_next = serving_ && !sending_again_ && !bulk && !has_unsent();
+  // A publish cannot be taken back from the link, which delivers it when the leader answers again.
+  if (batch.order_guard &&
+      (serving_ ? suspects_leader() && batch.order_guard->protects(*def_) : served_by_ != 0))
+    outbox_.has_met_fault = true;
+  const bool is_next =
+      serving_ && !sending_again_ && !bulk && !has_unsent() && !outbox_.has_met_fault;
   batch.expect();
   outbox_.all.push_back(
       {next_sequence_++, PublishBatchRef(&batch), std::move(taken), nullptr, is_down});
   if (is_down) batch.watcher->on_waiting(batch, def_->uid);
   outbox_.bytes += bytes_of(outbox_.all.back());
   if (is_next) {
-    if (way_.remote && host_.cluster().suspects(leader_)) enter_line(QueueTurn::single);
+    if (suspects_leader()) enter_line(QueueTurn::single);
     return send(outbox_.all.back());
   }
   host_.waiting_for_leader(bytes_of(outbox_.all.back()));
@@ -102,8 +108,40 @@ void GroupQueue::send(Sending& sending) {
   batch->answered();
 }
 
+/// Refuses the unsent publishes that could land behind their successors. Returns false if it is too
+/// early to decide, and nothing may be sent yet.
+bool GroupQueue::drop_late_publishes() {
+  constexpr Millis kCatchUpMs = 3'000;
+  const Millis now = host_.steady_ms();
+  const OrderGuard* asked = nullptr;
+  bool is_protected = false;
+  std::set<const OrderGuard*> late;
+  for (Sending& sending : outbox_.all) {
+    if (!sending.batch || !sending.batch->order_guard) continue;
+    PublishBatch& batch = *sending.batch;
+    OrderGuard& guard = *batch.order_guard;
+    // A publisher's following batches are late too, so that none of them is stored after a gap.
+    if (now - batch.begun_ms >= OrderGuard::kLateMs) late.insert(&guard);
+    if (sending.sent || sending.records.empty()) continue;
+    if (std::exchange(asked, &guard) != &guard) is_protected = guard.protects(*def_);
+    if (!is_protected) continue;
+    if (suspects_leader()) return false;
+    if (!late.contains(&guard)) continue;
+    if (batch.is_abandoned() || guard.has_publisher_left())
+      guard.refuse(batch, std::exchange(sending.records, {}), *def_);
+    else if (guard.may_publisher_have_moved() && now - since_ < kCatchUpMs)
+      return false;
+  }
+  outbox_.has_met_fault = false;
+  return true;
+}
+
 /// The calls may bring about more publishes, which go behind, or the loss of the leader.
 void GroupQueue::send_unsent() {
+  if (outbox_.has_met_fault && !drop_late_publishes()) {
+    outbox_.is_replaying = true;
+    return host_.want_ticks(def_->uid);
+  }
   const std::uint64_t epoch = epoch_;
   const bool was_sending = std::exchange(sending_again_, true);
   // The unsent publishes are the last ones.
@@ -125,7 +163,8 @@ void GroupQueue::send_unsent() {
     // Newer publishes do not count, so that a fast publisher cannot keep the replay from ending.
     if (sending->is_parked) replayed += kReplayBatchCost + sending->batch->block->size();
     host_.waiting_for_leader(-bytes_of(*sending));
-    sending->batch->withdrawn ? answer(*sending, {}) : send(*sending);
+    const bool is_dropped = sending->batch->withdrawn || sending->records.empty();
+    is_dropped ? answer(*sending, {}) : send(*sending);
   }
   sending_again_ = was_sending;
 }
@@ -155,7 +194,7 @@ void GroupQueue::leave_line() {
 /// Enters the line that suits the clients that wait, if any do.
 void GroupQueue::wait_for_turn() {
   if (given_up_) return;
-  if (serving_ && !(way_.remote && host_.cluster().suspects(leader_))) {
+  if (serving_ && !suspects_leader()) {
     if (has_unsent()) enter_line(QueueTurn::bulk);
     return;
   }
@@ -171,8 +210,7 @@ void GroupQueue::wait_for_turn() {
 bool GroupQueue::on_admitted(QueueTurn line) {
   if (turn_ != line) return false;
   turn_ = QueueTurn::admitted;
-  if (serving_ ? way_.remote && host_.cluster().suspects(leader_)
-               : !attached_ || host_.cluster().suspects(leader_)) {
+  if (serving_ ? suspects_leader() : !attached_ || host_.cluster().suspects(leader_)) {
     asked_who_leads_ = host_.steady_ms();
     host_.ask_who_leads(def_->uid);
   }

@@ -107,6 +107,7 @@ void GroupQueue::lose_leader() {
   outbox_.is_replaying = false;
   ++epoch_;
   if (!std::exchange(serving_, false)) return;
+  outbox_.has_met_fault = true;
   host_.leader_lost(def_->uid);
   host_.want_ticks(def_->uid);
   since_ = host_.steady_ms();
@@ -133,7 +134,7 @@ bool GroupQueue::tick() {
     way_.queue->touched();
     return true;
   }
-  if (serving_ && !has_pending && waiting_.empty()) {
+  if (serving_ && !has_pending && waiting_.empty() && !outbox_.is_replaying) {
     outbox_.all.rest();
     waiting_.rest();
     return false;

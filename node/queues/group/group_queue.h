@@ -101,7 +101,7 @@ class GroupQueue final : public QueueProxy, private Publisher {
   struct Sending {
     std::uint64_t sequence;
     PublishBatchRef batch;             ///< the channel's; null = answered
-    std::vector<RecordRef> records;
+    std::vector<RecordRef> records;    ///< empty if they were refused for being late
     PublishBatchRef sent;              ///< ours, under way to the leader
     bool is_parked{false};             ///< it waits out an outage, and the batch's watcher counts its bytes
   };
@@ -113,6 +113,8 @@ class GroupQueue final : public QueueProxy, private Publisher {
   };
 
   void on_settled(PublishBatch& batch) override;
+  bool drop_late_publishes();
+  bool suspects_leader() const { return way_.remote && host_.cluster().suspects(leader_); }
   void send(Sending& sending);
   void send_unsent();
   void repeat_requests();
@@ -153,7 +155,8 @@ class GroupQueue final : public QueueProxy, private Publisher {
     Queued<Sending> all;
     std::size_t answered{0};  ///< of them
     std::int64_t bytes{0};    ///< of the others
-    bool is_replaying{false};  ///< the publishes of an outage are being sent, one slice in each turn
+    bool is_replaying{false};  ///< the publishes of an outage go on with the next tick
+    bool has_met_fault{false};  ///< the leader was lost or suspected, so the unsent publishes may be late
   };
   Outbox outbox_;
   Queued<Waiting> waiting_;

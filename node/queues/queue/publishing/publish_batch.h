@@ -17,6 +17,7 @@ namespace warren::broker {
 
 class PublishBatch;
 struct ExchangeCounts;
+struct RecordRef;
 
 /// Consecutive records of a batch that were published to one exchange. The run ends where the next
 /// one begins.
@@ -43,6 +44,24 @@ class OutageWatcher {
   /// The messages were for a non-durable queue that has ended with the process of its node.
   virtual void on_queue_ended(metadata::QueueUid queue, std::size_t messages) = 0;
   virtual void on_settled(const PublishBatch& batch) = 0;
+};
+
+/// Decides about the late messages of one publisher that awaits confirms. If that publisher has
+/// left, it may have repeated them through another node, and sent their successors.
+class OrderGuard {
+ public:
+  /// A message is late when a fault has delayed it for this long.
+  static constexpr Millis kLateMs = 1'000;
+
+  virtual ~OrderGuard() = default;
+  /// Whether the order of the publisher's messages in this queue is promised across a reconnect.
+  virtual bool protects(const metadata::QueueDef& queue) const = 0;
+  virtual bool has_publisher_left() const = 0;
+  /// Whether the publisher may have resumed its session elsewhere, unknown to this node.
+  virtual bool may_publisher_have_moved() const = 0;
+  /// Refuses late records of the batch, which the caller then does not send to the queue.
+  virtual void refuse(PublishBatch& batch, std::span<const RecordRef> records,
+                      const metadata::QueueDef& queue) = 0;
 };
 
 /// Who publishes to a queue with several copies, whose leader may change: then what has no answer
@@ -104,6 +123,7 @@ class PublishBatch {
   OutageWatcher* watcher{
       nullptr};  ///< if set, the batch waits for an unavailable queue instead of being refused
   std::uint64_t client{0};  ///< with a watcher: the connection that has published it
+  std::shared_ptr<OrderGuard> order_guard;  ///< set if a client awaits its confirm
   Origin origin;
   std::vector<std::uint32_t> rejected;  ///< record numbers [0, count) that some queue refused
   std::vector<Refusal> refusals;        ///< of those, where the queue and the reason are known
@@ -132,6 +152,7 @@ class PublishBatch {
   }
   /// The channel is gone: nobody listens any more.
   void abandon() { publisher_ = nullptr; }
+  bool is_abandoned() const { return publisher_ == nullptr; }
 
   friend void intrusive_ptr_add_ref(PublishBatch* b) { ++b->refs_; }
   friend void intrusive_ptr_release(PublishBatch* b) {

@@ -113,6 +113,75 @@ TEST_F(OutageTest, MessagesWithoutConfirmsWaitEvenAfterTheirConnectionHasClosed)
   EXPECT_EQ(counts().unanswered + counts().waiting + counts().waiting_bytes, 0U);
 }
 
+class LatePublishTest : public OutageTest {
+ protected:
+  void begin_with_message_groups() {
+    FieldTable arguments;
+    arguments.set("x-group-by", FieldValue(std::string("routing-key")));
+    arguments.set("x-single-active-consumer", FieldValue(true));  // take_all() uses auto-ack
+    begin(std::move(arguments));
+  }
+  /// The second message is not late by itself.
+  void publish_during_cut() {
+    cut_off();
+    publish(client_, "q", "old");
+    pass(OrderGuard::kLateMs);
+    publish(client_, "q", "recent");
+    publish(client_on(3), "q", "successor");
+    run();
+  }
+};
+
+TEST_F(LatePublishTest, MessageGroupsGetNoLateMessageOfAPublisherThatHasLeft) {
+  begin_with_message_groups();
+  confirms_on(client_);
+  publish_during_cut();
+  TestClient& hasty = client_on(1);
+  confirms_on(hasty);
+  publish(hasty, "q", "of another client");
+  node(1).clients.clear();
+  heal();
+  EXPECT_EQ(take_all(), (Texts{"successor", "of another client"}));
+}
+
+TEST_F(LatePublishTest, APublisherThatStaysGetsItsConfirms) {
+  begin_with_message_groups();
+  confirms_on(client_);
+  publish_during_cut();
+  heal();
+  EXPECT_EQ(client_.receive().at(0).id(), amqp::BasicAck::kId);
+  EXPECT_EQ(take_all(), (Texts{"successor", "old", "recent"}));
+}
+
+TEST_F(LatePublishTest, MessagesWithoutConfirmsOutlastAnOutageOfMessageGroups) {
+  begin_with_message_groups();
+  publish_during_cut();
+  node(1).clients.clear();
+  outlast_patience();
+  heal();
+  EXPECT_EQ(take_all(), (Texts{"successor", "old", "recent"}));
+}
+
+TEST_F(LatePublishTest, APlainQueueStoresLateMessages) {
+  begin();
+  confirms_on(client_);
+  publish_during_cut();
+  node(1).clients.clear();
+  heal();
+  EXPECT_EQ(take_all(), (Texts{"successor", "old", "recent"}));
+}
+
+TEST_F(LatePublishTest, AQuickChangeOfLeaderKeepsTheMessageOfAPublisherThatClosesAtOnce) {
+  begin_with_message_groups();
+  confirms_on(client_);
+  publish(client_, "q", "last");
+  node(1).clients.clear();
+  ClusterTest::pass(OrderGuard::kLateMs - 1);
+  elect(3);
+  run();
+  EXPECT_EQ(take_all(), Texts{"last"});
+}
+
 TEST_F(OutageTest, AChannelThatSelectsConfirmsIsRefusedFromThenOn) {
   begin();
   cut_off();
