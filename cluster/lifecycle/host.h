@@ -9,7 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "base/defaults.h"
+#include "base/defaults/cluster.h"
+#include "base/defaults/infinity.h"
+#include "base/defaults/silence.h"
 #include "base/log.h"
 #include "base/scheduler.h"
 #include "cluster/lifecycle/member.h"

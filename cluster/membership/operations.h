@@ -4,7 +4,7 @@
 // steps and brings the answers. One operation at a time; each is safe to repeat after a crash.
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/cluster.h"
 #include "cluster/membership/discovery.h"
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/recovery.h"

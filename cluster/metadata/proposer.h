@@ -2,7 +2,7 @@
 // How changes of the catalogue reach the group's leader, whoever that is, and their answers come
 // back: gathers, numbers, forwards, sends again, gives up. Pure; both sides, as every member may lead.
 
-#include "base/defaults.h"
+#include "base/defaults/cluster.h"
 #include "base/requester.h"
 #include "cluster/metadata/machine.h"
 #include "cluster/raft/types.h"

@@ -4,7 +4,7 @@
 // Source: D. Ongaro, "Consensus: Bridging Theory and Practice" (the thesis); deviations in README.
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/replication.h"
 #include "base/prng.h"
 #include "base/result.h"
 #include "base/lazy_container.h"

@@ -2,7 +2,7 @@
 // One group on one node: a core, its rows in the store, its state machine. Private to replica.
 // Owner: the ReplicaNode; everything here runs on its owner.
 
-#include "base/defaults.h"
+#include "base/defaults/replication.h"
 #include "base/log.h"
 #include "base/lazy_container.h"
 #include "cluster/raft/core.h"

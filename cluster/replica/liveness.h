@@ -3,7 +3,8 @@
 // about the groups two nodes share. Owner: the replica node.
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/replication.h"
+#include "base/defaults/silence.h"
 #include "cluster/raft/core.h"
 #include "cluster/replica/frame.h"
 

@@ -4,7 +4,8 @@
 // and batches go out, in turns: what arrived together is written and sent together.
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/replication.h"
+#include "base/defaults/silence.h"
 #include "base/log.h"
 #include "cluster/replica/group.h"
 #include "cluster/replica/group_table.h"

@@ -2,7 +2,7 @@
 // Passwords as RabbitMQ stores them: base64(salt4 . hash(salt4 . password)). Pure; randomness is
 // handed in.
 
-#include "base/defaults.h"
+#include "base/defaults/node.h"
 #include "base/result.h"
 
 #include <cstdint>

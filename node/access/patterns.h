@@ -2,7 +2,7 @@
 // Perl-compatible patterns of permissions, policies and validators: compiled once, kept by text,
 // bounded in number and in the work one match may take. Owner: one thread per instance.
 
-#include "base/defaults.h"
+#include "base/defaults/broker.h"
 #include "base/result.h"
 
 #include <cstddef>

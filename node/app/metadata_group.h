@@ -2,7 +2,7 @@
 // The catalogue's replica group on this node: the replica, the machine over the broker's catalogue, and the
 // proposer, driven by the loop. Alone in its cluster a node runs a group of one in the same way.
 
-#include "base/defaults.h"
+#include "base/defaults/cluster.h"
 #include "base/scheduler.h"
 #include "cluster/membership/member_table.h"
 #include "cluster/metadata/fence.h"

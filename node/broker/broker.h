@@ -3,7 +3,7 @@
 // the sessions that use them, wired together.
 
 #include "base/audit.h"
-#include "base/defaults.h"
+#include "base/defaults/broker.h"
 #include "base/log.h"
 #include "base/memory/node_memory.h"
 #include "cluster/metadata/owner.h"

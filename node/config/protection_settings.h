@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/defaults.h"
+#include "base/defaults/node.h"
 #include "node/config/settings.h"
 #include "node/config/vhost_defaults.h"
 

@@ -9,7 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "base/defaults.h"
+#include "base/defaults/broker.h"
+#include "base/defaults/cluster.h"
+#include "base/defaults/node.h"
+#include "base/defaults/replication.h"
+#include "base/defaults/silence.h"
 #include "base/log.h"
 #include "node/config/config.h"
 #include "node/config/formats/values.h"

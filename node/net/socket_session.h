@@ -2,7 +2,7 @@
 // A client's socket: reads into the loop's one buffer, feeds the session, writes what it has to say.
 // An idle connection holds no buffer at all.
 
-#include "base/defaults.h"
+#include "base/defaults/node.h"
 #include "base/net/socket.h"
 #include "base/net/threads/io_threads.h"
 #include "base/net/threads/threaded_socket.h"

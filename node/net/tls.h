@@ -1,6 +1,7 @@
 #pragma once
 // TLS on the ports of clients: the options from the settings, and what certificates say.
 
+#include "base/defaults/node.h"
 #include "base/net/tls_filter.h"
 #include "base/result.h"
 #include "node/config/settings.h"

@@ -3,7 +3,7 @@
 // ceases to be (CLU-29). Owner: the node's loop, which never waits for them.
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/node.h"
 #include "base/log.h"
 #include "node/net/loop.h"
 #include "node/runtime/orphan_reaper.h"

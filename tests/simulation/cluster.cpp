@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/defaults/replication.h"
+
 namespace warren::simulation {
 namespace {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/replication.h"
 #include "cluster/raft/types.h"
 
 namespace warren::replica {

@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/defaults.h"
+#include "base/defaults/cluster.h"
 #include "base/release.h"
 #include "base/result.h"
 

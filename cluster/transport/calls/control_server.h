@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/cluster.h"
 #include "base/log.h"
 #include "base/memory/memory_account.h"
 #include "base/result.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/cluster.h"
 #include "base/result.h"
 #include "cluster/transport/auth/cookie.h"
 #include "cluster/transport/auth/handshake.h"

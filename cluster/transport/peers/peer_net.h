@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/cluster.h"
 #include "base/log.h"
 #include "cluster/raft/types.h"
 #include "cluster/replica/transport.h"

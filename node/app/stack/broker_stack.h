@@ -5,7 +5,7 @@
 #include <functional>
 #include <memory>
 
-#include "base/defaults.h"
+#include "base/defaults/node.h"
 #include "node/broker/broker.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/queue_groups.h"

@@ -5,7 +5,8 @@
 #include <cstdint>
 #include <set>
 
-#include "base/defaults.h"
+#include "base/defaults/broker.h"
+#include "base/defaults/silence.h"
 #include "cluster/membership/silence.h"
 
 namespace warren::broker {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/defaults.h"
+#include "base/defaults/infinity.h"
 #include "base/result.h"
 
 namespace warren::config {

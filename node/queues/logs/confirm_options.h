@@ -4,7 +4,8 @@
 #include <cstddef>
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/broker.h"
+#include "base/defaults/silence.h"
 
 namespace warren::queue_logs {
 

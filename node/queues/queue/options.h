@@ -4,7 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/defaults.h"
+#include "base/defaults/broker.h"
+#include "base/defaults/silence.h"
 #include "node/queues/queue/memory/memory_budget.h"
 
 namespace warren::broker {

@@ -4,7 +4,7 @@
 // Source: AMQP 0-9-1 reference 2.2.4 (connection), 2.3 (frames), 4.2.
 
 #include "base/clock.h"
-#include "base/defaults.h"
+#include "base/defaults/node.h"
 #include "base/field_table.h"
 #include "node/wire/amqp091/constants.h"
 #include "node/wire/amqp091/output.h"

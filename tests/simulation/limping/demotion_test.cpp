@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "base/defaults/replication.h"
 #include "cluster/replica/health/link_stalls.h"
 #include "tests/simulation/limping/limping_cluster.h"
 

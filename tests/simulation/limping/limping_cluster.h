@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/defaults/replication.h"
 #include "cluster/replica/health/health_monitor.h"
 #include "cluster/replica/replica_node.h"
 #include "tests/simulation/disc.h"
