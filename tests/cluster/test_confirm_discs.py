@@ -176,7 +176,7 @@ def test_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
 
 
 @case(weight=25, oracle=False, table={kind: kind for kind in ("classic", "stream")},
-      conf=SHORT_DEMOTION, steady=False)
+      conf=SHORT_DEMOTION, steady=False, long={"stream"})
 def test_the_survivor_finishes_the_new_copy(bed, queue):
     begin_to_replace_n3(bed, queue)
     bed["n1"].kill()

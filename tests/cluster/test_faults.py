@@ -159,7 +159,7 @@ def test_CLU_16_two_and_one(bed, lonely):
 
 
 @case(weight=26, oracle=False, table={"n1 to n3": ("n1", "n3"), "n3 to n1": ("n3", "n1"), "n2 to n3": ("n2", "n3")},
-      long={"n3 to n1", "n2 to n3"}, steady=False)
+      long=True, steady=False)
 def test_CLU_16_one_way_cut(bed, pair):
     load = Load(bed)
     bed.cut(*pair, one_way=True)

@@ -64,7 +64,7 @@ def test_drill_cuts_a_zone_off(bed):
     shows(text, r"^zone [abc] .* 0 +0.* 0 +ok$", r"^\d+ messages were confirmed; none was lost")
 
 
-@case(**NOTHING, weight=40)
+@case(**NOTHING, weight=40, long=True)
 def test_drill_kills_and_pauses_a_data_node(bed):
     text = drill("--only", "witness-kill,witness-pause", "--hold", "3", "--no-times", "--bin", bed.bin)
     shows(text, r"^witness-kill n\d .* 0 +0.* 0 +ok$", r"^witness-pause n\d .* 0 +0.* 0 +ok$")

@@ -156,7 +156,7 @@ def test_a_restored_node_that_started_alone_yields_when_it_meets_its_partner(bed
     until(lambda: "the former store is kept in" in said_by(bed["n1"]), "its store is kept")
 
 
-@case(joined=False, weight=25, oracle=False, conf="warren.command_timeout = 30000\n")
+@case(joined=False, weight=25, oracle=False, conf="warren.command_timeout = 30000\n", long=True)
 def test_a_restored_node_that_waits_for_the_witness_does_not_stop_its_partner(bed):
     """n1 has no lease on the metadata until n2 has started. The setting lets publishes wait for that."""
     bed.join("n2", "n1")

@@ -193,7 +193,7 @@ FAULTS = {
 
 
 @case(3, joined=False, oracle=False, weight=25, table={fault: fault for fault in FAULTS},
-      long={"freeze", "drain"}, steady=False)
+      long={"freeze", "drain", "stop"}, steady=False)
 def test_either_data_node_fails_and_returns(bed, fault):
     """The second failure shows that the returned node has what the other confirmed alone."""
     begin, end = FAULTS[fault]
@@ -306,7 +306,7 @@ def test_copies_are_removed_and_added_while_both_are_in_sync(bed):
     finish(bed, publishers + load(bed, "n1", ["quorum.n1"]), "n1")
 
 
-@case(5, start=False, oracle=False, weight=45, steady=False)
+@case(5, start=False, oracle=False, weight=45, steady=False, long=True)
 def test_two_zones_and_a_witness_survive_the_loss_of_either(bed):
     zones = {"a": ("n1", "n2"), "b": ("n3", "n4"), "c": ("n5",)}
     for zone, names in zones.items():

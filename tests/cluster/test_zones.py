@@ -39,7 +39,7 @@ def can_lose(bed, asked="n1"):
     return "".join(zone["name"] for zone in zones if zone["can_lose"])
 
 
-@case(6, start=False, oracle=False, weight=40, env=PLUGIN, steady=False)
+@case(6, start=False, oracle=False, weight=40, env=PLUGIN, steady=False, long=True)
 def test_each_of_three_zones_can_be_cut_off_under_load(bed):
     zones, hosts = "aabbcc", bed.test.hosts
     form(bed, zones)
@@ -73,7 +73,7 @@ def test_each_of_three_zones_can_be_cut_off_under_load(bed):
     nothing_lost(publishers, drained(bed, "n1"))
 
 
-@case(4, oracle=False, weight=25)
+@case(4, oracle=False, weight=25, long=True)
 def test_copies_and_votes_move_when_tags_are_added(bed):
     zones = "aabc"
     check("zones" not in bed.status("n1")["can_lose"], "zones in a cluster without tags")
@@ -138,7 +138,7 @@ def test_two_zones_cannot_lose_either(bed):
     shows(ask(bed, "n1", "GET", "explain/zone/c", code=404).text, "the zones are a, b")
 
 
-@case(9, start=False, oracle=False, weight=45)
+@case(9, start=False, oracle=False, weight=45, long=True)
 def test_seven_of_nine_nodes_vote(bed):
     zones = "aaabbbccc"
     form(bed, zones)
