@@ -45,6 +45,8 @@
   FLAG(local_owners, stable,                                                                       \
        "client ids and queues that end with their connection have an ordered owner")               \
   FLAG(log_terms, stable, "a copy of a queue knows the term of a log entry that it cannot read")   \
+  FLAG(logged_backlogs, stable,                                                                    \
+       "a queue that gains a copy gives it the transient messages that it already holds")          \
   FLAG(maintenance_mode_status, required, "nodes know which nodes are in maintenance mode")        \
   FLAG(message_deduplication, stable, "exchanges and queues leave out messages that came before")  \
   FLAG(message_groups, stable, "queues may keep the order of each key among many consumers")       \

@@ -62,7 +62,7 @@ def test_CLU_25_flags_of_one_release(bed):
        ["body_references", "body_tables", "compared_replicas", "compat_level", "compat_level_4_3",
         "connection_queues", "consumer_grace", "copy_digests", "copy_repair", "data_stamps", "delayed_messages",
         "delayed_release", "delivery_marks",
-        "encrypted_links", "extended_arguments", "inert_queues", "local_owners", "log_terms",
+        "encrypted_links", "extended_arguments", "inert_queues", "local_owners", "log_terms", "logged_backlogs",
         "message_deduplication", "message_groups", "message_restore", "metadata_leases",
         "migration", "migration_gradual", "migration_vhosts", "min_confirm_discs", "mqtt",
         "named_bodies", "native_messages", "node_health", "node_zones", "offset_origins", "offset_times",

@@ -36,6 +36,7 @@ void codec_is_stable(std::string_view bytes) {
   switch (*kind) {
     case codec::Kind::sequenced:
     case codec::Kind::loaded:
+    case codec::Kind::backlog:
     case codec::Kind::enqueue: (void)codec::decode_enqueue(bytes); break;
     case codec::Kind::remove:
       if (const auto r = codec::decode_remove(bytes)) {

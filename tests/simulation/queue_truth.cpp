@@ -40,7 +40,7 @@ void QueueTruth::applied(std::uint64_t index, std::string_view record) {
   if (!is_new) return;
   const auto kind = codec::kind_of(record);
   if (!kind) fail("readable", kind.error().text);
-  if (*kind == codec::Kind::enqueue || *kind == codec::Kind::sequenced) enqueue(index, record);
+  if (*kind == codec::Kind::enqueue || *kind == codec::Kind::sequenced || *kind == codec::Kind::backlog) enqueue(index, record);
   if (*kind == codec::Kind::remove) remove(index, record);
 }
 
@@ -50,6 +50,9 @@ void QueueTruth::enqueue(std::uint64_t index, std::string_view record) {
   broker::Position position = head->first;
   for (std::string_view rest = record.substr(head->head_bytes); !rest.empty(); ++position) {
     const broker::MessageView message(rest.data());
+    rest.remove_prefix(message.record_size());
+    const auto holds = [position](const broker::Range& range) { return range.first <= position && position < range.end; };
+    if (!head->live.empty() && std::ranges::none_of(head->live, holds)) continue;
     const MessageId id = MessageId::of(message.body());
     const bool died = message.persistent() && (message.flags() & broker::kDeadLettered) != 0;
     if (deaths_ != nullptr && takes_dead_letters_ && died) deaths_->came(id.value(), message);
@@ -58,7 +61,6 @@ void QueueTruth::enqueue(std::uint64_t index, std::string_view record) {
       fail("enqueued-once", fmt::format("message {}.{} is there twice, at {}", id.publisher, id.number, position));
     if (!positions_.emplace(position, Message{id.value(), message.persistent(), 0, index, 0, world_.now()}).second) fail("position-once", fmt::format("{} is taken", position));
     ++live_;
-    rest.remove_prefix(message.record_size());
   }
 }
 

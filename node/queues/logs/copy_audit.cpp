@@ -83,7 +83,7 @@ std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t mos
     if (!runs.valid(id)) break;
     const broker::Run& run = runs.at(id);
     if (!run.logged()) break;  // Every message of the recorded state is in the log.
-    if (run.index <= from.index) continue;
+    if (run.first <= from.position) continue;
     if (!take({run.index, run.first, run.bytes > kSmallEntryBytesMax})) break;
   }
   return entries;

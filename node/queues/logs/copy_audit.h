@@ -45,8 +45,8 @@ struct ContentBudget {
   bool is_spent() const { return entries == 0 || bytes == 0; }
 };
 
-/// Returns at most `most` entries with live messages after CopyMachine::compared_to(), ascending.
-/// A large entry is returned alone.
+/// Returns at most `most` entries with live messages after CopyMachine::compared_to(), in the order
+/// of their messages. A large entry is returned alone.
 std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t most);
 
 /// Returns a digest of all bytes of each entry, until the budget is spent. The digest is 0 for an

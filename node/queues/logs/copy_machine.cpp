@@ -83,6 +83,11 @@ void CopyMachine::apply(const replica::Command& command) {
   if (!stream_ && broker::stream_record(command.body.bytes) != broker::StreamRecord::none)
     become_stream();
   machine().apply(command);
+  // The messages of a backlog may lie before those that have been compared.
+  if (!stream_ && compared_to_.index != 0 && !broker::is_piece(command.body))
+    if (const auto kind = broker::codec::kind_of(command.body.bytes);
+        kind && *kind == broker::codec::Kind::backlog)
+      compared_to_ = {};
   owner_.on_applied(queue_.uid());
   if (command.index % kMarkEvery.front() == 0 && !unfinished()) mark(command);
 }

@@ -38,18 +38,21 @@ std::vector<LostMessages> lost_in_queue(const broker::Ledger& ledger,
                                         std::span<const raft::Index> entries) {
   std::vector<LostMessages> lost;
   const broker::RunTable& runs = ledger.runs();
+  // The pieces of a large record precede the entry that its run names.
+  const std::vector<raft::Index> live = ledger.live_indexes();
+  std::vector<raft::Index> records;
+  for (const raft::Index entry : entries)
+    if (const auto at = std::ranges::lower_bound(live, entry); at != live.end())
+      records.push_back(*at);
   std::uint64_t before = 0;
-  auto entry = entries.begin();
-  for (std::uint64_t id = runs.front_id(); id < runs.end_id() && entry != entries.end(); ++id) {
+  for (std::uint64_t id = runs.front_id(); id < runs.end_id(); ++id) {
     const broker::Run& run = runs.at(id);
     if (run.dead()) continue;
-    // The pieces of a large record precede the entry that its run names.
-    if (run.logged() && *entry <= run.index) {
+    if (run.logged() && std::ranges::binary_search(records, raft::Index{run.index}))
       lost.push_back({run.index, before + 1, std::uint64_t{run.live}});
-      entry = std::upper_bound(entry, entries.end(), raft::Index{run.index});
-    }
     before += run.live;
   }
+  std::ranges::sort(lost, {}, &LostMessages::entry);
   return lost;
 }
 

@@ -37,6 +37,11 @@ class DeadLetterBacklog {
   std::optional<Entry> next() const;
   /// Removes what next() returned. `held` describes its message.
   void take(const Entry& entry, const Held& held);
+  /// Counts a dead letter whose message has been logged since it was added.
+  void count_as_logged(std::uint32_t body_bytes) {
+    logged_.add(1, body_bytes);
+    persistent_.add(1, body_bytes);
+  }
 
   /// The steady time at which advance() begins a round; 0 = no round waits for its time.
   Millis retry_at() const { return is_empty(retrying_) ? retry_at_ : 0; }

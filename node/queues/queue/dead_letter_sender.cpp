@@ -309,6 +309,19 @@ void DeadLetterSender::add_to(Tally& logged, Tally& persistent) const {
   }
 }
 
+void DeadLetterSender::set_logged(Position first, std::span<const std::uint32_t> body_sizes) {
+  if (!letters_) return;
+  const Position end = first + body_sizes.size();
+  auto& dying = letters_->dying;
+  for (auto it = dying.lower_bound(first); it != dying.end() && it->first < end; ++it)
+    it->second.held.logged = it->second.held.persistent = true;
+  if (DeadLetterBacklog* backlog = letters_->backlog.get())
+    backlog->each(first, end, [&](const Range& range) {
+      for (Position p = range.first; p < range.end; ++p)
+        backlog->count_as_logged(body_sizes[p - first]);
+    });
+}
+
 void DeadLetterSender::shrink() {
   if (letters_ && count() == 0 && letters_->refusals.empty()) letters_.reset();
 }

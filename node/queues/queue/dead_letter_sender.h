@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "base/lazy_container.h"
@@ -77,6 +78,8 @@ class DeadLetterSender {
   /// Appends the positions in [first, end), in no order.
   void positions_in(Position first, Position end, std::vector<Range>& out) const;
   void add_to(Tally& logged, Tally& persistent) const;
+  /// Notes that the messages from `first` on, whose bodies have these sizes, have been logged.
+  void set_logged(Position first, std::span<const std::uint32_t> body_sizes);
   /// Frees the memory if no message is dying.
   void shrink();
   std::size_t memory_bytes() const;

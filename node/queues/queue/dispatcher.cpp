@@ -217,7 +217,7 @@ bool Dispatcher::deliver_stretch() {
     offset += static_cast<std::uint32_t>(m.record_size());
   }
   const std::uint64_t n = p - head.first;
-  cursor.position = p == run->end() ? 0 : p;  // the offset means nothing in the next run
+  cursor.position = p == run->end() || run->sparse ? 0 : p;  // else the offset stays valid
   cursor.offset = offset;
   if (n != 0) {
     state_.ready.consume(head, n);

@@ -124,6 +124,7 @@ class Dispatcher final : public LiveSource {
  private:
   friend class QueueLoader;  // node/queues/contents
   friend class AwaitedNodes;
+  friend class BacklogLogger;
   friend class RosterKeeper;
   friend class KeyedDelivery;
 

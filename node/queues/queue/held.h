@@ -84,6 +84,17 @@ class HeldRing {
       if (!ring_.at(lo).settled && !f(ring_.at(lo))) break;
     for (auto it = late_.lower_bound(first); it != late_.end() && f(it->second);) ++it;
   }
+  /// Sets `logged` and `persistent` of those in the range, and calls `f(Held)` for each.
+  template <class F>
+  void set_logged(Range range, const F& f) {
+    const auto set = [&f](Held& held) {
+      held.logged = held.persistent = 1;
+      f(held);
+    };
+    for (std::uint64_t id = id_from(range.first); id < ring_.end_id() && ring_.at(id).position < range.end; ++id)
+      if (!ring_.at(id).settled) set(ring_.at(id));
+    for (auto it = late_.lower_bound(range.first); it != late_.end() && it->first < range.end; ++it) set(it->second);
+  }
   void clear() {
     ring_.clear();
     late_.clear();

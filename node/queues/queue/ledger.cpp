@@ -158,8 +158,38 @@ LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> re
     if (!copy_) touch_chunk(index);
   } else if (copy_) {
     copy_->unlogged = true;
+    if (origin.sequence != 0) {
+      repeats_.producers().logged(origin);
+      copy_->has_unlogged_origins = true;
+    }
   }
   pager_.added(runs_.push(std::move(run)));
+  return index;
+}
+
+LogIndex Ledger::append_backlog(std::uint64_t run_id, std::span<const RecordRef> records,
+                                std::vector<Range> live, std::uint64_t body_bytes, Position watermark) {
+  Run& run = runs_.at(run_id);
+  const Scan scan = scan_records(*run.block, records);
+  run.extra.reset();
+  if (scan.priority) extra_of(run).levels = levels_of(*run.block, records, scan.ranked);
+  if (run.sparse) {
+    run.block = copy_records(*run.block, records, scan.record_bytes);
+    run.base = run.sparse = 0;
+  }
+  codec::Enqueue head;
+  head.first = run.first;
+  head.count = run.count;
+  head.watermark = watermark;
+  head.counts = failures_.runs_in({run.first, run.end()});
+  head.live = std::move(live);
+  // A node that has missed its confirms sends these messages to the next leader again.
+  if (std::exchange(copy_->has_unlogged_origins, false)) head.producers = repeats_.producers().encode();
+  const LogIndex index = append_record(codec::encode_backlog(head), {run.block->data() + run.base, scan.record_bytes}, run.block);
+  runs_.set_logged(run_id, index);
+  marks_.raise(index, DeliveryMarks::kAll, watermark);
+  logged_.add(run.live, body_bytes);
+  if (!scan.source) copy_->appended.push_back({index, body_bytes, scan.expiration});
   return index;
 }
 
@@ -194,7 +224,7 @@ Run* Ledger::open(Cursor& cursor, Position p) {
     cursor.offset = offset_of(run, ordinal) - run.base;
   }
   cursor.run_id = id;
-  cursor.position = p;
+  cursor.position = run.sparse ? 0 : p;  // The records move together if the run is logged.
   return &run;
 }
 

@@ -92,7 +92,7 @@ struct Recorded {
 /// Invariants: 1. a message is removed once; 2. records are appended in the order of events;
 /// 3. a run without a block is in the log or in a page; 4. log == nullptr: nothing is logged;
 /// 5. a replica's logged runs stay until the records say that none of their messages is live;
-/// unlogged runs end with the leadership.
+/// unlogged runs end with the leadership, unless a BacklogLogger has logged them.
 class Ledger {
  public:
   using Rows = std::vector<std::pair<std::string, std::optional<std::string>>>;
@@ -270,6 +270,7 @@ class Ledger {
  private:
   friend class QueueLoader;  // these two are in node/queues/contents
   friend class ServedContents;
+  friend class BacklogLogger;
 
   struct Waiting {
     LogIndex index{0};
@@ -285,6 +286,10 @@ class Ledger {
   };
 
   LogIndex append_record(std::string head, std::string_view tail, BlockRef keep);
+  /// Logs a run that was added without a record. `records` are all of its messages, and `live` are
+  /// those that are still in the queue. Requires: the run has a block, and no page.
+  LogIndex append_backlog(std::uint64_t run_id, std::span<const RecordRef> records,
+                          std::vector<Range> live, std::uint64_t body_bytes, Position watermark);
   /// A client of another node may hold a message that is not logged after this node has lost it.
   /// The watermark keeps the next leader from giving its position to another message.
   bool needs_watermark(const Run& run) const { return run.logged() || (copy_ && !log_->alone()); }
@@ -303,7 +308,7 @@ class Ledger {
   }
   /// A replica logs transient messages too when other members are to have them.
   bool logs_all() const { return all_logged_ || (copy_ && log_->shared()); }
-  void end_unlogged();
+  void drop_unrecorded_runs();
   void flush_removed();
   void flush_counted();
   void tidy();
@@ -358,7 +363,8 @@ class Ledger {
         unrecorded{};  ///< removals that are not committed yet
     LazyContainer<boost::container::deque<Appended>> appended{};
     std::vector<PublishBatchRef> unanswered{};
-    bool unlogged{false};     ///< some runs exist only in the leader's queue
+    bool unlogged{false};  ///< this leader has added runs without a record
+    bool has_unlogged_origins{false};  ///< the log does not know who has published those
     std::uint64_t purged{0};  ///< logged messages that an uncommitted purge removes
   };
   const std::unique_ptr<Copy> copy_;  ///< null for an unreplicated queue

@@ -49,12 +49,7 @@ void Ledger::follow() {
   log_ = nullptr;
   options_ = &copy_->options;
   copy_->overruled = nullptr;
-  const auto recorded = [this](const Run& run) {
-    return !run.dead() && run.logged() && run.index <= recorded_->index;
-  };
-  for (; !runs_.empty() && !recorded(runs_.last()); runs_.pop_back())
-    if (!runs_.last().dead()) pager_.removed(runs_.last(), runs_.last().live, true);
-  if (std::exchange(copy_->unlogged, false)) end_unlogged();
+  drop_unrecorded_runs();
   for (const auto& [index, ranges] : copy_->unrecorded)
     for (const Range& range : ranges) revive(range);
   for (const Range& range : removed_) revive(range);
@@ -74,20 +69,18 @@ void Ledger::follow() {
     copy_->unanswered.push_back(std::move(waiting_.front().batch));
 }
 
-/// Drops the messages that only the leader's queue had. Their runs stay in the table for a while,
-/// and are found by index like all others.
-void Ledger::end_unlogged() {
-  LogIndex before = 0;
+/// Drops the messages that only the leader's queue had.
+void Ledger::drop_unrecorded_runs() {
+  for (; !runs_.empty() && !counts(runs_.last()); runs_.pop_back())
+    if (!runs_.last().dead()) pager_.removed(runs_.last(), runs_.last().live, true);
+  copy_->has_unlogged_origins = false;
+  if (!std::exchange(copy_->unlogged, false)) return;
   for (std::uint64_t id = runs_.front_id(); id < runs_.end_id(); ++id) {
     if (!runs_.valid(id)) continue;
     Run& run = runs_.at(id);
-    if (run.logged()) {
-      before = run.index;
-      continue;
-    }
-    if (!run.dead()) pager_.removed(run, run.live, true);
-    run.index = before;
-    if (!run.dead()) runs_.drop(id);
+    if (run.dead() || counts(run)) continue;
+    pager_.removed(run, run.live, true);
+    runs_.drop(id);
   }
 }
 

@@ -59,7 +59,9 @@ Result<void> Ledger::restore_chunk(std::string_view value) {
   if (!entries) return entries.error();
   Recorded& r = recording();
   for (codec::EntryRow& e : *entries) {
-    if (e.first < r.next || e.index <= r.index) return damaged("checkpoint rows overlap");
+    const Range above = r.live.next_from(e.first);
+    if (e.index <= r.index || (above.end != 0 && above.first < e.first + e.count))
+      return damaged("checkpoint rows overlap");
     Run run;
     run.first = e.first;
     run.count = e.count;
@@ -83,9 +85,12 @@ Result<void> Ledger::restore_chunk(std::string_view value) {
     }
     for (const codec::ReturnedRun& returned : e.counts)
       r.failures.set(returned.range(), returned.returns);
-    r.next = run.end();
     r.index = e.index;
-    runs_.push(std::move(run));
+    if (e.first >= r.next)
+      runs_.push(std::move(run));
+    else if (!runs_.make_room(e.first, ~std::uint64_t{0}) || !runs_.insert(std::move(run)))
+      return damaged("checkpoint rows overlap");
+    r.next = std::max(r.next, e.first + e.count);
   }
   return {};
 }
@@ -101,6 +106,12 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
     if (!remove) return remove.error();
     r.unfinished = !replay_remove(*remove);
     if (r.unfinished) return {};
+  } else if (*kind == codec::Kind::backlog && !led_) {
+    const auto head = codec::decode_enqueue(record);
+    if (!head) return head.error();
+    r.unfinished = !runs_.make_room(head->first, copy_ ? options_->removals_per_turn : ~std::uint64_t{0});
+    pager_.start_cold();  // A former leader's bodies may have moved.
+    if (r.unfinished) return {};
   }
   r.index = index;
   if (led_)
@@ -110,6 +121,7 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
     case codec::Kind::enqueue:
     case codec::Kind::sequenced:
     case codec::Kind::loaded:
+    case codec::Kind::backlog:
       return replay_enqueue(index, record, levels, messages, omitted);
     case codec::Kind::returned: {
       auto returned = codec::decode_returned(record);
@@ -161,26 +173,36 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   auto head = codec::decode_enqueue(record);
   if (!head) return head.error();
   Recorded& r = recording();
-  if (head->first < r.next) return damaged("positions go back");
+  const bool is_backlog = !head->live.empty();
+  const Range all{head->first, head->first + head->count};
+  const std::span<const Range> live = is_backlog ? std::span<const Range>(head->live) : std::span(&all, 1);
+  if (all.first < r.next) {
+    const Range above = r.live.next_from(all.first);
+    if (!is_backlog || (above.end != 0 && above.first < all.end)) return damaged("positions go back");
+  }
   std::string_view rest = messages.empty() ? record.substr(head->head_bytes) : messages;
   Run run;
   run.first = head->first;
   run.count = head->count;
-  run.live = head->count;
+  for (const Range& piece : live) run.live += piece.end - piece.first;
   run.index = index;
   run.bytes = static_cast<std::uint32_t>(std::min<std::size_t>(rest.size() + omitted, Run::kMaxBytes));
   RunExtra extra;
   bool leveled = false;
-  std::uint64_t body_bytes = omitted;
+  std::uint64_t body_bytes = live.front().first == all.first ? omitted : 0;
   const Appended* known = appended_at(index);
   if (known != nullptr) {
     body_bytes = known->body_bytes;
     r.any_expiration |= known->expiration;
   }
+  auto next_live = live.begin();
   for (std::uint32_t i = 0; known == nullptr && i < head->count; ++i) {
     if (!MessageView::valid(rest)) return damaged("a message in an entry is not whole");
     const MessageView m(rest.data());
-    body_bytes += m.body_size();
+    if (next_live != live.end() && next_live->first <= all.first + i) {
+      body_bytes += m.body_size();
+      if (next_live->end == all.first + i + 1) ++next_live;
+    }
     if (m.expiration_ms() != kNoExpiration) r.any_expiration = true;
     if (!m.persistent() && !all_logged_ && !copy_)
       extra.transients.push_back({i, static_cast<std::uint32_t>(m.body_size())});
@@ -195,14 +217,19 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   if (leveled || !extra.transients.empty())
     run.extra = std::make_unique<RunExtra>(std::move(extra));
   if (head->origin.sequence != 0) r.producers.replay(head->origin, head->refused);
-  for (const codec::ReturnedRun& returned : head->counts)
+  if (!head->producers.empty())
+    if (auto restored = r.producers.restore(head->producers); !restored) return restored;
+  for (const codec::ReturnedRun& returned : head->counts) {
     r.failures.set(returned.range(), returned.returns);
-  r.live.insert(run.first, run.end());
-  r.tally.add(head->count, body_bytes);
-  r.next = run.end();
+    if (is_backlog) failures_.erase_equal(returned.range(), returned.returns);
+  }
+  for (const Range& piece : live) r.live.insert(piece.first, piece.end);
+  r.tally.add(run.live, body_bytes);
+  r.next = std::max(r.next, all.end);
   r.marks.raise(DeliveryMarks::kAll, head->watermark);
   touch_chunk(index);
   if (!led_) {
+    if (is_backlog) return runs_.insert(std::move(run)) ? Result<void>{} : damaged("positions go back");
     runs_.push(std::move(run));
     return {};
   }

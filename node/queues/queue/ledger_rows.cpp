@@ -1,9 +1,57 @@
 // The rows of a checkpoint: which entries of the log hold messages, and which of those are live.
 #include <algorithm>
+#include <map>
 
 #include "node/queues/queue/ledger.h"
 
 namespace warren::broker {
+
+namespace {
+
+using RunsByChunk = std::map<std::uint64_t, std::vector<const Run*>>;
+
+/// Returns the logged runs of these chunks, in the order of their indexes.
+RunsByChunk runs_of_chunks(const RunTable& runs, const std::set<std::uint64_t>& chunks) {
+  RunsByChunk found;
+  for (const std::uint64_t chunk : chunks) found.try_emplace(found.end(), chunk);
+  if (found.empty() || runs.is_in_log_order()) {  // An unchanged backlog is skipped.
+    for (auto& [chunk, members] : found) {
+      const std::uint64_t end = runs.find_index((chunk + 1) << codec::kChunkBits);
+      for (std::uint64_t id = runs.find_index(chunk << codec::kChunkBits); id < end; ++id)
+        if (runs.at(id).logged()) members.push_back(&runs.at(id));
+    }
+    return found;
+  }
+  auto at = found.end();
+  std::uint64_t previous = ~std::uint64_t{0};
+  for (std::uint64_t id = runs.front_id(); id < runs.end_id(); ++id) {
+    const Run& run = runs.at(id);
+    if (!run.logged()) continue;
+    const std::uint64_t chunk = run.index >> codec::kChunkBits;
+    if (std::exchange(previous, chunk) != chunk) at = found.find(chunk);
+    if (at != found.end()) at->second.push_back(&run);
+  }
+  for (auto& [chunk, members] : found)
+    std::ranges::sort(members, {}, [](const Run* run) { return LogIndex{run->index}; });
+  return found;
+}
+
+/// Takes linear time for two interleaved ascending sequences, which a logged backlog leaves.
+void sort_interleaved(std::vector<LogIndex>& indexes) {
+  std::vector<LogIndex> late;
+  auto kept = indexes.end();
+  for (auto at = indexes.rbegin(); at != indexes.rend(); ++at) {
+    if (kept == indexes.end() || *at < *kept)
+      *--kept = *at;
+    else
+      late.push_back(*at);
+  }
+  std::ranges::reverse_copy(late, indexes.begin());
+  if (!std::is_sorted(indexes.begin(), kept)) std::sort(indexes.begin(), kept);
+  std::inplace_merge(indexes.begin(), kept, indexes.end());
+}
+
+}  // namespace
 
 codec::EntryRow Ledger::row_of(const Run& run, LiveSource* live) const {
   codec::EntryRow row;
@@ -32,18 +80,10 @@ codec::EntryRow Ledger::row_of(const Run& run, LiveSource* live) const {
 
 Ledger::Rows Ledger::rows_of(const std::set<std::uint64_t>& which, LiveSource* live) const {
   Rows rows;
-  std::uint64_t id = runs_.front_id();
-  for (const std::uint64_t chunk : which) {
+  for (const auto& [chunk, runs] : runs_of_chunks(runs_, which)) {
     std::vector<codec::EntryRow> entries;
-    if (copy_ && !copy_->unlogged)
-      id = runs_.find_index(chunk << codec::kChunkBits);  // skips an unchanged backlog
-    for (; id < runs_.end_id(); ++id) {
-      const Run& run = runs_.at(id);
-      if (!counts(run)) continue;
-      const std::uint64_t its = run.index >> codec::kChunkBits;
-      if (its > chunk) break;
-      if (its == chunk) entries.push_back(row_of(run, live));
-    }
+    for (const Run* run : runs)
+      if (counts(*run)) entries.push_back(row_of(*run, live));
     if (entries.empty()) {
       rows.emplace_back(codec::chunk_key(chunk), std::nullopt);
     } else {
@@ -74,6 +114,7 @@ std::vector<LogIndex> Ledger::live_indexes(std::uint32_t from_bytes) const {
   for (std::uint64_t id = runs_.front_id(); id < runs_.end_id(); ++id)
     if (const Run& run = runs_.at(id); counts(run) && run.bytes >= from_bytes)
       indexes.push_back(run.index);
+  if (!runs_.is_in_log_order()) sort_interleaved(indexes);
   return indexes;
 }
 

@@ -184,6 +184,17 @@ std::string encode_enqueue(Position first, std::uint32_t count, Position waterma
   return out;
 }
 
+std::string encode_backlog(const Enqueue& backlog) {
+  std::string out = head(Kind::backlog);
+  put(out, backlog.first);
+  put(out, backlog.count);
+  put(out, backlog.watermark);
+  put_ranges(out, backlog.live, backlog.first);
+  put_counts(out, backlog.counts, backlog.first);
+  put(out, backlog.producers.size());
+  return out + backlog.producers;
+}
+
 std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges, const PurgeReceipt& receipt) {
   std::string out = head(Kind::remove);
   out.push_back(static_cast<char>(why));
@@ -241,10 +252,14 @@ Result<Enqueue> decode_enqueue(std::string_view record) {
     out.origin.sequence = take(in);
     out.refused = take(in);
     if (loaded) out.counts = take_counts(in, out.first);
-    if (out.origin.sequence == 0 ||
-        (!out.counts.empty() && out.counts.back().end() > out.first + count))
-      in.fail();
+    if (out.origin.sequence == 0) in.fail();
+  } else if (kind == Kind::backlog) {
+    out.live = take_ranges(in, out.first);
+    out.counts = take_counts(in, out.first);
+    out.producers = in.bytes(take(in));
+    if (out.live.empty() || out.live.back().end > out.first + count) in.fail();
   }
+  if (!out.counts.empty() && out.counts.back().end() > out.first + count) in.fail();
   if (!in.ok() || count == 0 || count > Run::kMaxCount || out.first == 0 ||
       out.first + count >= kPositionLimit || out.watermark >= kPositionLimit)
     return damaged("enqueue record");
@@ -322,7 +337,8 @@ Result<HeadRow> decode_head_row(std::string_view value) {
 }
 
 namespace {
-enum EntryFlags : std::uint8_t { kPartial = 1, kLevels = 2, kTransients = 4, kCounts = 8 };
+/// kBackwards: the gap is subtracted. Only a record of Kind::backlog leads to that.
+enum EntryFlags : std::uint8_t { kPartial = 1, kLevels = 2, kTransients = 4, kCounts = 8, kBackwards = 16 };
 }
 
 std::string encode_chunk_row(const std::vector<EntryRow>& entries) {
@@ -332,13 +348,15 @@ std::string encode_chunk_row(const std::vector<EntryRow>& entries) {
   Position end = 0;
   for (const EntryRow& e : entries) {
     put(out, e.index - index);
-    put(out, e.first - end);
+    const bool backwards = e.first < end;
+    put(out, backwards ? end - e.first : e.first - end);
     put(out, e.count);
     put(out, e.bytes);
     index = e.index;
     end = e.first + e.count;
     const int flags = (e.live.empty() ? 0 : kPartial) | (e.levels.empty() ? 0 : kLevels) |
-                      (e.transients.empty() ? 0 : kTransients) | (e.counts.empty() ? 0 : kCounts);
+                      (e.transients.empty() ? 0 : kTransients) | (e.counts.empty() ? 0 : kCounts) |
+                      (backwards ? kBackwards : 0);
     out.push_back(static_cast<char>(flags));
     if (flags & kPartial) put_ranges(out, e.live, e.first);
     if (flags & kLevels) {
@@ -363,10 +381,10 @@ bool take_entry(ByteReader& in, LogIndex& index, Position& end, EntryRow& e) {
   const std::uint64_t index_gap = take(in), gap = take(in), count = take(in), bytes = take(in);
   const std::uint8_t flags = in.u8();
   if (!in.ok() || index_gap == 0 || index_gap >= kPositionLimit || gap >= kPositionLimit ||
-      count == 0 || count > Run::kMaxCount || bytes > kMaxRecordBytes)
+      count == 0 || count > Run::kMaxCount || bytes > kMaxRecordBytes || ((flags & kBackwards) && gap > end))
     return false;
   e.index = index += index_gap;
-  e.first = end + gap;
+  e.first = (flags & kBackwards) ? end - gap : end + gap;
   e.count = static_cast<std::uint32_t>(count);
   e.bytes = static_cast<std::uint32_t>(bytes);
   end = e.first + e.count;

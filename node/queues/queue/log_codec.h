@@ -30,6 +30,7 @@ enum class Kind : std::uint8_t {
   cut = 10,
   loaded = 11,  ///< as sequenced, and the messages' failed deliveries; needs the feature flag message_restore
   marks = 12,   ///< replaces the DeliveryMarks; needs the feature flag delivery_marks
+  backlog = 13,  ///< messages that the leader has held without a record; needs the feature flag logged_backlogs
 };
 
 /// Why messages left; kept for people who read logs, no behaviour depends on it.
@@ -94,8 +95,10 @@ struct Enqueue {
   Origin origin;              ///< of a sequenced one
   std::uint64_t refused{0};   ///< the highest number of that node that was refused
   std::size_t head_bytes{0};
-  ReturnedMessages counts{};  ///< of a loaded one
+  ReturnedMessages counts{};  ///< of a loaded one, or of a backlog
   bool ranked{false};         ///< the ledger keeps ranked_priority() of its messages
+  std::vector<Range> live{};  ///< only of a backlog: the messages that are still in the queue, ascending
+  std::string producers{};    ///< only of a backlog: empty, or Producers::encode()
 };
 struct Returned {
   ReturnedMessages counts;
@@ -104,6 +107,8 @@ struct Returned {
 /// Only the origin of a load (Producers::of_load) may have `counts`.
 std::string encode_enqueue(Position first, std::uint32_t count, Position watermark, const Origin& origin = {},
                            std::uint64_t refused = 0, const ReturnedMessages& counts = {}, bool ranked = false);
+/// Ignores the origin. Requires: `backlog.live` is not empty.
+std::string encode_backlog(const Enqueue& backlog);
 std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges,
                           const PurgeReceipt& receipt = {});
 std::string encode_returned(const ReturnedMessages& counts);
@@ -111,11 +116,11 @@ std::string encode_watermark(Position watermark);
 std::string encode_marks(const DeliveryMarks& marks);
 
 inline bool has_messages(Kind kind) {
-  return kind == Kind::enqueue || kind == Kind::sequenced || kind == Kind::loaded;
+  return kind == Kind::enqueue || kind == Kind::sequenced || kind == Kind::loaded || kind == Kind::backlog;
 }
 /// The kind of a record. Errors: corruption, unsupported (a version or kind of the future).
 Result<Kind> kind_of(std::string_view record);
-/// Each requires the kind it is named after, the first also `sequenced` or `loaded`. Errors: corruption.
+/// Each requires the kind it is named after, the first any kind with messages. Errors: corruption.
 Result<Enqueue> decode_enqueue(std::string_view record);
 Result<Remove> decode_remove(std::string_view record);
 Result<Returned> decode_returned(std::string_view record);

@@ -72,13 +72,17 @@ bool Pager::cool_down() {
   return resident_bytes_ != 0 && trimmed_ < runs_.end_id();
 }
 
+void Pager::release_page(Run& run) {
+  run.paging = 0;
+  if (run.paged == 0) return;
+  pages_->release(run.index, run.bytes);
+  if (run.block) --paged_here_;
+  run.paged = run.reading = 0;  // a read under way finds nobody
+  run.index = 0;
+}
+
 void Pager::removed(Run& run, std::uint64_t n, bool last) {
-  if (last && run.paged != 0) {
-    pages_->release(run.index, run.bytes);
-    if (run.block) --paged_here_;
-    run.paged = run.reading = 0;  // a read under way finds nobody
-    run.index = 0;
-  }
+  if (last) release_page(run);
   if (!run.block) return;
   resident_messages_ -= n;
   if (last) count_out(run);
@@ -204,7 +208,7 @@ void Pager::page_written(PageId page, bool success) {
   writing_.pop_front();
   const std::uint64_t id = runs_.find(written.first, written.run_id);
   Run* run = runs_.valid(id) && runs_.at(id).first == written.first ? &runs_.at(id) : nullptr;
-  if (run == nullptr || run->live == 0) return pages_->release(page, written.bytes);
+  if (run == nullptr || run->paging == 0) return pages_->release(page, written.bytes);
   run->paging = 0;
   if (!success) {
     paged_out_ = std::min(paged_out_, id);  // once more when there is room
@@ -215,7 +219,11 @@ void Pager::page_written(PageId page, bool success) {
   run->paged = 1;
   run->index = page;
   ++paged_here_;
-  if (id >= boundary_ || id < sweep_.next) evict(*run);
+  evict_unless_needed(id);
+}
+
+void Pager::evict_unless_needed(std::uint64_t run_id) {
+  if (run_id >= boundary_ || run_id < sweep_.next) evict(runs_.at(run_id));
 }
 
 void Pager::request(std::uint64_t run_id) {

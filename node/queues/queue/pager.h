@@ -21,7 +21,7 @@ namespace warren::broker {
 /// would otherwise never see a disc.
 /// Invariants: 1. resident_bytes() adds up the bytes of the runs with a block; 2. a run is in
 /// reading_ or writing_ if and only if its bit says so; 3. what is neither durable nor in a page is
-/// never dropped; 4. a page is released once, when its run is dead or forgotten.
+/// never dropped; 4. a page is released once, when its run is dead, logged or forgotten.
 class Pager final : public BodyHolder {
  public:
   /// `log` and `pages` may be null: nothing is logged, nothing leaves memory unlogged.
@@ -98,6 +98,8 @@ class Pager final : public BodyHolder {
   void check_invariants() const;
 
  private:
+  friend class BacklogLogger;
+
   static constexpr std::uint64_t kNone = ~std::uint64_t{0};
   static constexpr std::uint64_t kCoolRuns = 16384;  ///< looked at in one call
 
@@ -114,6 +116,10 @@ class Pager final : public BodyHolder {
   Run* resident_run(Position first);
   void keep(Run& run, BlockRef block);
   void evict(Run& run);
+  /// The run has become readable from a page or from the log.
+  void evict_unless_needed(std::uint64_t run_id);
+  /// The run needs no page any more, nor one that is being written.
+  void release_page(Run& run);
   static bool can_leave(const Run& run, LogIndex durable) {
     return run.paged != 0 || (run.index != 0 && run.index <= durable);
   }

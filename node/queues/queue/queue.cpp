@@ -4,6 +4,7 @@
 
 #include "cluster/raft/mutant.h"
 #include "node/queues/queue/accounting/queue_watch.h"
+#include "node/queues/queue/backlog/backlog_logger.h"
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
 #include "node/queues/queue/keys/message_groups.h"
@@ -258,6 +259,7 @@ void Queue::on_durable(LogIndex up_to) {
   if (deposed()) return;
   ledger_.on_durable(up_to);
   if (over()) return;
+  if (auto& logger = dispatcher_.state().backlog_logger; logger && logger->on_durable()) logger.reset();
   ledger_.trim(dispatcher_.reader_run());
   dispatcher_.dead_letters().send_refusals(up_to);
   dispatcher_.on_progress();
@@ -273,6 +275,7 @@ void Queue::on_read(LogIndex index, SplitBytes record, Result<void> result) {
 void Queue::on_page_read(PageId page, BlockRef block, Result<void> result) {
   if (over()) return;
   ledger_.on_page_read(page, std::move(block), result);
+  if (const auto& logger = dispatcher_.state().backlog_logger) logger->on_page_read();
   after_read();
 }
 
@@ -324,6 +327,19 @@ void Queue::close_delivery_window() {
   RosterKeeper(dispatcher_).enter_all();
   RosterKeeper(dispatcher_).remove_departed();
   state.window.close(state);
+}
+
+/// A queue that has crashed cannot read its backlog, and another leader would make it usable again.
+bool Queue::has_unlogged_backlog() const {
+  return !over() && ledger_.is_copy() && !ledger_.failed() && ledger_.runs().has_unlogged();
+}
+
+void Queue::log_backlog(BacklogAllowance& allowance) {
+  if (!has_unlogged_backlog() || take_over_) return;
+  auto& logger = dispatcher_.state().backlog_logger;
+  if (!logger) logger = std::make_unique<BacklogLogger>(dispatcher_);
+  logger->log_some(allowance);
+  note_change();
 }
 
 void Queue::on_dead_letter(Position position, bool accepted) {

@@ -120,6 +120,8 @@ class Queue final : public ServedQueue {
   void review(ReviewReads& reads) override;
   void retry_dead_letters() override;
   void close_delivery_window() override;
+  bool has_unlogged_backlog() const override;
+  void log_backlog(BacklogAllowance& allowance) override;
   bool remembers_consumer() const override { return ledger_.marks().latest().had_consumer; }
   void after();
   void after_read();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/message/added_headers.h"
+#include "node/queues/queue/backlog/backlog_logger.h"
 #include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
@@ -101,7 +102,7 @@ QueueState::ReturnVerdict QueueState::count_return(Position p, Settle how,
 void QueueState::requeue_to_back(const Held& held) {
   const Position p = held.position;
   ready.put_behind(held.level, p, ledger.next());
-  if (held.logged && logs_marks())
+  if (logs_marks())
     ledger.set_failures(p, {.count = ledger.failures(p).count, .before = ledger.next()});
 }
 

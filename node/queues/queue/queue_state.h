@@ -20,6 +20,7 @@
 
 namespace warren::broker {
 
+class BacklogLogger;
 class MessageGroups;
 
 /// The delivery of a message with the counts of its returns. If consumers have added headers, it
@@ -139,7 +140,8 @@ struct QueueState {
   RetryDelays retries;
   IntervalSet
       withheld;  ///< a former leader may have delivered these to a node that has not reported
-  std::unique_ptr<MessageGroups> groups;  ///< null unless the queue groups its messages
+  std::unique_ptr<MessageGroups> groups;          ///< null unless the queue groups its messages
+  std::unique_ptr<BacklogLogger> backlog_logger;  ///< null unless a backlog is being logged
   DeliveryWindow window;
   std::vector<Cursor> cursors;   ///< see cursor_of()
   Cursor side;                   ///< for messages that are not at a head

@@ -22,7 +22,43 @@ std::uint32_t offset_of(Run& run, std::uint32_t ordinal) {
   return offsets[ordinal];
 }
 
+/// The runs of a backlog arrive in ascending order, so one gap travels through the table and serves many of them.
+bool RunTable::make_room(Position first, std::uint64_t most) {
+  const std::uint64_t above = end_id() - find(first, end_id());
+  if (above == 0) return true;
+  tidy_pause_ = kTidyPause;
+  if (low_ == high_ || high_ <= front_id()) {
+    low_ = end_id();
+    for (std::uint64_t n = std::min(above, kLargestGap); n > 0; --n, ++dead_) ring_.push_back(Run{});
+    high_ = end_id();
+  }
+  for (; low_ > front_id() && at(low_ - 1).end() > first; --most) {
+    if (most == 0) return false;
+    std::swap(at(--low_), at(--high_));
+  }
+  for (; at(high_).end() <= first; --most) {
+    if (most == 0) return false;
+    std::swap(at(low_++), at(high_++));
+  }
+  return true;
+}
+
+bool RunTable::insert(Run run) {
+  if (find(run.first, end_id()) == end_id()) return push(std::move(run)), true;
+  // A former leader still has dead runs in the places of the messages that it had not logged.
+  for (; high_ < end_id() && at(high_).first < run.end(); ++high_) {
+    if (!at(high_).dead()) return false;
+    at(high_) = Run{};
+  }
+  unordered_below_ = std::max(unordered_below_, run.end());
+  bytes_ += run.bytes;
+  --dead_;
+  at(low_++) = std::move(run);
+  return true;
+}
+
 void RunTable::tidy(std::span<std::uint64_t* const> marks) {
+  if (tidy_pause_ != 0) return void(--tidy_pause_);
   if (low_ <= ring_.front_id()) {
     if (dead_ <= 64 || dead_ <= ring_.size() / 2) return;
     low_ = high_ = ring_.end_id();
@@ -43,7 +79,7 @@ void RunTable::tidy(std::span<std::uint64_t* const> marks) {
 }
 
 void RunTable::check_invariants() const {
-  std::uint64_t dead = 0, bytes = 0;
+  std::uint64_t dead = 0, bytes = 0, unlogged = 0;
   Position end = 0;
   LogIndex index = 0;
   for (std::uint64_t id = ring_.front_id(); id < ring_.end_id(); ++id) {
@@ -56,8 +92,9 @@ void RunTable::check_invariants() const {
     WARREN_ASSERT(run.count > 0 && run.first >= end && run.live <= run.count);
     end = run.end();
     bytes += run.bytes;
-    if (run.logged()) {
-      WARREN_ASSERT(run.index > index || (run.dead() && run.index == index));
+    unlogged += !run.dead() && !run.logged();
+    if (run.first >= unordered_below_) {
+      WARREN_ASSERT(run.logged() && run.index > index);
       index = run.index;
     }
     if (run.live == 0) {
@@ -69,7 +106,7 @@ void RunTable::check_invariants() const {
       WARREN_ASSERT(!run.sparse || (run.extra && run.extra->offsets.size() == run.count));
     }
   }
-  WARREN_ASSERT(dead == dead_ && bytes == bytes_);
+  WARREN_ASSERT(dead == dead_ && bytes == bytes_ && unlogged == unlogged_);
   WARREN_ASSERT(ring_.empty() || !ring_.front().dead());
 }
 

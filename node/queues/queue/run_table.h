@@ -65,7 +65,8 @@ static_assert(sizeof(Run) == 40);
 /// The offset of a record. Requires: run.block. Builds the table of offsets when that pays.
 std::uint32_t offset_of(Run& run, std::uint32_t ordinal);
 
-/// The runs of a queue, in order of position and of log index.
+/// The runs of a queue, in order of position. That is also the order of their log indexes, except
+/// for the runs of a backlog that was logged later (backlog/README.md).
 /// Invariants: 1. runs ascend and do not overlap; 2. most of them are not dead, after a while;
 /// 3. a dead run holds no block.
 class RunTable {
@@ -79,9 +80,28 @@ class RunTable {
 
   std::uint64_t push(Run run) {
     bytes_ += run.bytes;
+    if (!run.logged()) {
+      ++unlogged_;
+      unordered_below_ = std::max(unordered_below_, run.end());
+    }
     ring_.push_back(std::move(run));
     return ring_.end_id() - 1;
   }
+  /// Prepares the insert() of a run that begins at `first`, and moves at most `most` runs for it.
+  /// Returns false if it has to be called again. The ids of runs change.
+  bool make_room(Position first, std::uint64_t most);
+  /// Adds a logged run in its place. Returns false if it overlaps a run that is not dead.
+  /// Requires: make_room() has just returned true.
+  bool insert(Run run);
+  /// Gives a run its log entry. Requires: it is neither logged, dead nor in a page.
+  void set_logged(std::uint64_t id, LogIndex index) {
+    ring_.at(id).index = index;
+    --unlogged_;
+  }
+  /// Whether a run with live messages is not in the log.
+  bool has_unlogged() const { return unlogged_ != 0; }
+  /// Whether all runs are logged, and their indexes ascend.
+  bool is_in_log_order() const { return ring_.empty() || ring_.front().first >= unordered_below_; }
   /// The id of the run with position `p`, or of the first above it, or end_id(). `hint` is a guess
   /// that is tried first, and the one after it.
   std::uint64_t find(Position p, std::uint64_t hint) const {
@@ -97,13 +117,14 @@ class RunTable {
     const std::uint64_t last = id + std::min(n, end_id() - id) - 1;
     return ring_.at(last >= low_ && last < high_ && id < low_ ? low_ - 1 : last).end();
   }
-  /// The first run whose log index is not below `index`. Requires: every run is logged.
+  /// The first run whose log index is not below `index`. Requires: is_in_log_order().
   std::uint64_t find_index(LogIndex index) const {
     return first_not([index](const Run& run) { return run.index < index; });
   }
   /// Forgets a run whose last message went.
   void drop(std::uint64_t id) {
     Run& run = ring_.at(id);
+    if (!run.logged()) --unlogged_;
     run.block.reset();
     run.extra.reset();
     run.live = 0;
@@ -117,6 +138,7 @@ class RunTable {
   /// Forgets the last run.
   void pop_back() {
     if (ring_.back().dead()) --dead_;
+    else if (!ring_.back().logged()) --unlogged_;
     bytes_ -= ring_.back().bytes;
     ring_.pop_back();
     low_ = std::min(low_, ring_.end_id());
@@ -125,7 +147,7 @@ class RunTable {
   /// Forgets every run.
   void clear() {
     ring_.clear();
-    dead_ = bytes_ = 0;
+    dead_ = bytes_ = unlogged_ = 0;
     low_ = high_ = 0;
   }
   /// Closes a bounded part of the gaps that dead runs left, when there are many: to be called with every change.
@@ -140,6 +162,8 @@ class RunTable {
 
  private:
   static constexpr std::uint64_t kTidyRuns = 4096;  ///< looked at in one call
+  static constexpr std::uint64_t kLargestGap = 32768;  ///< that make_room() opens
+  static constexpr std::uint16_t kTidyPause = 256;     ///< calls of tidy() after an insertion
 
   /// Of runs in order: the first for which `below` is not true. Between low_ and high_ there are none.
   template <class Below>
@@ -168,7 +192,11 @@ class RunTable {
   std::uint64_t dead_{0};
   std::uint64_t bytes_{0};
   /// While gaps are closed: [low_, high_) is one gap, below it nothing was looked at, above it there was none.
+  /// Insertions use the same gap.
   std::uint64_t low_{0}, high_{0};
+  std::uint64_t unlogged_{0};  ///< runs that are neither logged nor dead
+  Position unordered_below_{0};  ///< the runs from here on are in the order of the log
+  std::uint16_t tidy_pause_{0};  ///< keeps the gap in its place for the next insertion
 };
 
 }  // namespace warren::broker

@@ -26,6 +26,22 @@ struct ReviewReads {
   }
 };
 
+/// The work that queues may still spend on logging their backlogs in this turn. The last piece of
+/// work may be larger than the rest.
+struct BacklogAllowance {
+  std::int64_t bytes{0};  ///< other work is converted to bytes
+};
+
+/// The calls with which a queue gives its transient messages to new copies. See backlog/README.md.
+class BacklogSource {
+ public:
+  virtual ~BacklogSource() = default;
+  /// Whether the queue holds messages that another leader would lack.
+  virtual bool has_unlogged_backlog() const { return false; }
+  /// Logs the next of those messages. Requires: the feature flag logged_backlogs.
+  virtual void log_backlog(BacklogAllowance&) {}
+};
+
 /// The calls that tell a queue of nodes that are out of touch. See grace/README.md.
 class AbsenceListener {
  public:
@@ -45,7 +61,7 @@ class AbsenceListener {
 /// Every method answers within the call, unless the answer depends on durability. After
 /// on_deleted() or on_deposed(), every call does nothing but still answers. Owner: the queue's
 /// thread.
-class ServedQueue : public QueueEndpoint, public AbsenceListener {
+class ServedQueue : public QueueEndpoint, public AbsenceListener, public BacklogSource {
  public:
   virtual QueueError subscribe(ConsumerSpec spec, ConsumerSink& sink) = 0;
   void subscribe(ConsumerSpec spec, ConsumerSink& sink,

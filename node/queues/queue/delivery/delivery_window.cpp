@@ -107,7 +107,8 @@ Position DeliveryWindow::open(QueueState& state, const Consumers* consumers, con
 
 Position DeliveryWindow::open_at(QueueState& state, const Run& run, const ReadyIndex::Head& at) {
   constexpr std::uint32_t kNeighbours = 1024;  // They are likely to be taken too.
-  if (run.logged()) note_out_of_order(at.first + 1);
+  // The ledger of a copy may log the run later.
+  if (run.logged() || state.ledger.is_copy()) note_out_of_order(at.first + 1);
   if (run.logged() && state.logs_marks() && state.ledger.log()->is_handing_over())
     return state.ledger.deliverable_end(run, at.level);
   return reserve_positions(state, run, at, kNeighbours);

@@ -64,6 +64,11 @@ class ReturnBacklog {
   void each_in(Position first, Position end, const F& f) const {
     for (const Settlement& settlement : waiting_) settlement.held.each_in(first, end, f);
   }
+  /// As HeldRing::set_logged.
+  template <class F>
+  void set_logged(Range range, const F& f) {
+    for (Settlement& settlement : waiting_) settlement.held.set_logged(range, f);
+  }
   std::size_t memory_bytes() const;
 
   /// `then` is called by the first notify() at which no settlement waits.

@@ -28,8 +28,8 @@ class FakeLog final : public QueueLog {
     return copy->lead(last);
   }
   bool replicated() const override { return copy != nullptr; }
-  bool shared() const override { return copy == nullptr; }
-  bool alone() const override { return copy != nullptr; }
+  bool shared() const override { return copy == nullptr || has_other_copies; }
+  bool alone() const override { return !shared(); }
   bool takes_marks() override { return has_marks; }
   bool takes_roster() override { return has_roster; }
   LogIndex append(std::string head, std::string_view tail, BlockRef) override {
@@ -97,6 +97,7 @@ class FakeLog final : public QueueLog {
   std::map<std::string, std::string> rows;
   LogIndex last{0}, durable{0}, covers{0};
   std::deque<LogIndex> reads;
+  bool has_other_copies{false};
   bool has_marks{false};  ///< the feature flag delivery_marks
   bool has_roster{false};  ///< the feature flag consumer_grace, in a group of several
   int appends{0}, lazy{0}, checkpoints{0};
