@@ -324,8 +324,8 @@ Status Balancer::status(std::size_t most_moves) const {
   for (const NodeStatus& node : status.nodes)
     if (node.figures.remaining.waiting != 0 && status.summary.moves_left == 0 && !last_->has_moves)
       status.obstacle = fmt::format(
-          "queues on {} have an absent or incomplete copy, or transient messages in their only "
-          "copy",
+          "queues on {} have an absent or incomplete copy, or transient messages that cannot be "
+          "copied during a disc alarm or without the feature flag logged_backlogs",
           member_name(links_.catalogue(), node.figures.id));
   status.holds = controls.holds;
   status.totals = schedule_.totals();

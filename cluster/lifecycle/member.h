@@ -50,7 +50,8 @@ class Member {
   virtual bool hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead) = 0;
   /// The number of queues in which the other nodes still need this resting node's vote.
   virtual std::size_t queue_votes_to_give() const = 0;
-  virtual std::size_t replicated_queues() const = 0;
+  /// Whether queues are logging transient messages, for which the votes of their new copies wait.
+  virtual bool is_logging_backlogs() const = 0;
   /// The queue's leader as far as this node knows, also if it has no copy.
   virtual raft::NodeId leader_of(metadata::QueueUid queue) const = 0;
   virtual std::size_t dead_letters_under_way() const = 0;

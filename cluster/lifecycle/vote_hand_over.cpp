@@ -156,7 +156,7 @@ void VoteHandOver::hand_votes_over(Millis last, std::function<void()> done) {
   about_to_rest([this, last, done = std::move(done)](const Result<void>& put) {
     if (!put) env_.warn("this node keeps its vote: " + put.error().text);
     tell_members_(kHandOver, [] {});
-    await_handed_over(limit_of(kHandOver, 20, last), done);
+    await_handed_over(limit_of(kHandOver, 20, last), last, done);
   });
 }
 
@@ -199,12 +199,15 @@ void VoteHandOver::tick() {
   });
 }
 
-void VoteHandOver::await_handed_over(Millis until, std::function<void()> done) {
+void VoteHandOver::await_handed_over(Millis until, Millis last, std::function<void()> done) {
   const std::size_t left = votes_to_give();
   if (left == 0) {
     env_.say("the other nodes have taken over the votes of this node");
     return done();
   }
+  const Member* app = host_.member();
+  // The stop would lose the messages that are not logged yet.
+  if (app->is_logging_backlogs()) until = std::max(until, last);
   if (host_.now() >= until) {
     env_.warn(
         fmt::format("stops with {} votes that the other nodes did not take over in time: they may "
@@ -218,11 +221,13 @@ void VoteHandOver::await_handed_over(Millis until, std::function<void()> done) {
   const Millis rest = until - host_.now();
   // Each count visits all queues, so many queues are counted less often.
   constexpr std::size_t kQueuesPerMs = 250;
-  const Member* app = host_.member();
-  const std::size_t queues = app == nullptr ? 0 : app->replicated_queues();
+  std::size_t queues = 0;
+  for (const auto& [config, groups] : app->replica().shared().memberships())
+    queues += groups.groups;
   const Millis pause = std::max(kHandOverLook, static_cast<Millis>(queues / kQueuesPerMs));
   if (rest / kTellAgain != (rest + pause) / kTellAgain) tell_members_(kTellAgain, [] {});
-  env_.after(pause, [this, until, done = std::move(done)] { await_handed_over(until, done); });
+  env_.after(pause,
+             [this, until, last, done = std::move(done)] { await_handed_over(until, last, done); });
 }
 
 }  // namespace warren::lifecycle

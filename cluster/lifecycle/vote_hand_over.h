@@ -46,7 +46,7 @@ class VoteHandOver {
   void await_dead_letters(Millis until, std::function<void()> done);
   void await_next_leaders(Millis until, std::function<void()> done);
   void hand_votes_over(Millis last, std::function<void()> done);
-  void await_handed_over(Millis until, std::function<void()> done);
+  void await_handed_over(Millis until, Millis last, std::function<void()> done);
 
   Host& host_;
   membership::OperationsEnv& env_;

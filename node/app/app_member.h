@@ -10,6 +10,7 @@
 #include "node/app/maintenance.h"
 #include "node/app/metadata_group.h"
 #include "node/broker/broker.h"
+#include "node/queues/logs/group_members.h"
 #include "node/queues/logs/lone_survivor.h"
 #include "node/queues/logs/queue_groups.h"
 
@@ -53,8 +54,8 @@ class AppMember final : public lifecycle::Member {
     return links_.queues.hand_leaders_over(may_lead);
   }
   std::size_t queue_votes_to_give() const override { return links_.queues.votes_to_give(); }
-  std::size_t replicated_queues() const override {
-    return links_.broker.queues().replicated_count();
+  bool is_logging_backlogs() const override {
+    return links_.queues.members().backlogs().is_logging();
   }
   raft::NodeId leader_of(metadata::QueueUid queue) const override {
     return raft::NodeId(links_.broker.queues().leader_of(queue));

@@ -13,10 +13,11 @@ namespace warren::server {
 
 namespace {
 
-/// A classic queue with one copy does not log transient messages, so a move would drop them.
-bool has_unlogged_messages(const metadata::QueueDef& def, const broker::QueueStats& stats) {
-  return def.type == metadata::QueueType::classic && def.replicas.size() == 1 &&
-         stats.ready + stats.unacked > stats.persistent;
+/// Whether a move would have to wait for transient messages that the queue cannot copy at present.
+bool is_held_by_backlog(const queue_logs::GroupMembers& members, metadata::QueueUid uid) {
+  using enum queue_logs::UnloggedBacklog;
+  const auto backlog = members.backlog_of(uid);
+  return backlog == paused || backlog == immovable;
 }
 
 /// A queue without a leader appears in no other report, but a node is not empty while the queue's
@@ -94,7 +95,7 @@ placement::QueueFacts BalancingAgent::describe(const metadata::QueueDef& def,
       facts.filling.push_back({node, *bytes});
   }
   facts.is_settled = !members.is_changing(def.uid) && facts.filling.empty() &&
-                     def.leaving.empty() && !has_unlogged_messages(def, stats);
+                     def.leaving.empty() && !is_held_by_backlog(members, def.uid);
   links_.placement.describe_rules(def, facts);
   return facts;
 }
@@ -103,6 +104,12 @@ std::optional<std::uint64_t> BalancingAgent::bytes_lacking(const metadata::Queue
                                                            std::uint64_t node) const {
   const raft::NodeId member(node);
   const raft::Core& core = *links_.group.replica().core(def.uid);
+  if (member != core.self() &&
+      links_.queues.members().backlog_of(def.uid) == queue_logs::UnloggedBacklog::movable)
+    if (const auto queue = links_.broker.queues().served(def.uid)) {
+      const broker::QueueStats stats = queue->stats();
+      return stats.stored_bytes - std::min(stats.stored_bytes, stats.persistent_bytes);
+    }
   if (!queue_logs::lacks_history(core, member)) return std::nullopt;
   const std::uint64_t bytes = links_.queues.size_of_copy(def.uid).stored;
   std::uint64_t stored = replica::Rebuilds(links_.group.replica()).stored_bytes(def.uid, member);
@@ -126,10 +133,7 @@ bool BalancingAgent::begin(const metadata::QueueDef& def, const placement::Move&
             links_.queues.hand_over(def.uid, raft::NodeId(move.to)));
   if (move.reason == placement::MoveReason::reversal)
     return members.reverse_move(def, {move.from, move.to});
-  if (!is_required(move.reason))
-    if (const auto queue = links_.broker.queues().served(def.uid);
-        !queue || has_unlogged_messages(def, queue->stats()))
-      return false;
+  if (!is_required(move.reason) && is_held_by_backlog(members, def.uid)) return false;
   members.hurry(def.uid);  // The group's last check may be pending or outdated.
   if (def.has_copy(move.to) || !standings.can(move.to, Ability::take_copies) ||
       (move.from != 0 && !def.has_copy(move.from)))

@@ -33,6 +33,10 @@ class GroupsOwner final : public queue_logs::GroupsOwner {
   void won(metadata::QueueUid uid, std::uint64_t term) override { broker_.queues().won(uid, term); }
   void deposed(metadata::QueueUid uid) override { broker_.queues().deposed(uid); }
   bool is_contested() const override { return broker_.flow().fairness().is_contested(); }
+  bool has_disc_alarm(std::uint64_t member) const override {
+    const metadata::MemberDef* def = catalogue().find_member(member);
+    return def != nullptr && broker_.alarms().is_set(def->name, "disk");
+  }
   void copy_changed(metadata::QueueUid uid) override { broker_.alarms().holds().size_changed(uid); }
 
  private:

@@ -52,6 +52,7 @@ void await_handed_over(const AdminCall& call, DrainProgress progress) {
           : 0;
   if (left == 0) return call.sink->done(json::object{});
   if (left < progress.fewest) progress = {progress.began_at, now, left};
+  if (call.app->queue_groups().members().backlogs().is_logging()) progress.progress_at = now;
   const Millis longest =
       progress.progress_at - progress.began_at + kPatience + call.app->queue_groups().syncs_ms(24);
   if (now < progress.began_at + call.within(longest) - kToAnswer)

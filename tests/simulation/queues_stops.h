@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/lifecycle/vote_hand_over.h"
+#include "node/queues/logs/group_members.h"
 #include "node/queues/logs/lone_survivor.h"
 #include "tests/simulation/queues.h"
 #include "tests/simulation/whole_nodes/partial_node.h"
@@ -31,8 +32,8 @@ class Queues::Decisions final : public PartialNode {
     return host_.groups->hand_leaders_over(may_lead);
   }
   std::size_t queue_votes_to_give() const override { return host_.groups->votes_to_give(); }
-  std::size_t replicated_queues() const override {
-    return host_.broker->queues().replicated_count();
+  bool is_logging_backlogs() const override {
+    return host_.groups->members().backlogs().is_logging();
   }
   std::size_t dead_letters_under_way() const override {
     return host_.broker->queues().dead_letters().under_way();

@@ -213,6 +213,10 @@ bool GroupMembers::is_settled(QueueUid uid) {
   const bool alone = !witnessed && def->type != metadata::QueueType::quorum &&
                      def->has_copy(links_.self.value) && def->replicas.size() <= 2 &&
                      core->config().voters == std::vector{links_.self} && !rests;
+  // Only a voter can become the leader, so every kind of hand-over waits for the backlog here.
+  const UnloggedBacklog backlog = backlog_of(uid);
+  const bool awaits_backlog =
+      backlog == UnloggedBacklog::movable || backlog == UnloggedBacklog::paused;
   const membership::Look look =
       membership::look_at(links_.standings, membership::GroupKind::queue,
                           [core](raft::NodeId node) { return membership::caught_up(*core, node); });
@@ -222,6 +226,7 @@ bool GroupMembers::is_settled(QueueUid uid) {
     step = membership::next_step(members, core->config(), links_.self, [&](raft::NodeId node) {
       membership::Reachability there = look(node);
       there.caught_up = there.caught_up && !alone;  // is not promoted automatically
+      if (awaits_backlog && core->config().voters.size() == 1) there.caught_up = false;
       // A node that is heard may not hear this one. It gets its vote back only after it has
       // acknowledged the loss of that vote, or the group would wait for it again.
       if (witnessed && !core->config().is_voter(node) && lacks_membership(*core, node))
@@ -230,6 +235,8 @@ bool GroupMembers::is_settled(QueueUid uid) {
     });
   if (!step) step = give_early_vote(members, *def, *core, look);
   if (step) {
+    const bool must_lead = awaits_backlog || (backlog == UnloggedBacklog::immovable && !rests);
+    if (must_lead && !step->is_voter(links_.self)) return false;
     if (links_.permits && !links_.permits(uid, core->config(), *step)) return false;
     if (!step->is_voter(links_.self)) {  // This node loses the leadership with its vote.
       links_.replica.pacer().before_transfer(uid);
@@ -277,6 +284,7 @@ bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
   // A leader that is about to hand over leaves removals to its successor, so that its own replica
   // does not become the only one.
   if (change->add == 0 && !links_.standings.can(links_.self, Ability::stay)) return true;
+  if (change->lead != 0 && backlog_of(def.uid) != UnloggedBacklog::none) return false;
   if (!take_budget(def.uid)) return false;
   if (change->lead != 0) {
     (void)links_.replica.transfer(def.uid, raft::NodeId(change->lead));
@@ -348,11 +356,17 @@ bool GroupMembers::continue_move(const metadata::QueueDef& def, const CopyPlan& 
   if (lost != plan.places.end()) {
     added_first_.erase(found);
     change(def, {.remove = lost->node});
-  } else if (links_.standings.can(move.add, Ability::take_copies) &&
-             !links_.replica.core(def.uid)->config_pending() &&
-             !lacks_history(*links_.replica.core(def.uid), raft::NodeId(move.add))) {
-    change(def, {.remove = move.remove});
+    return true;
   }
+  const raft::Core& core = *links_.replica.core(def.uid);
+  const raft::NodeId added(move.add);
+  // An only copy logs its transient messages behind the entry that adds the new one.
+  const bool lacks_backlog =
+      def.replicas.size() == 2 &&
+      (backlog_of(def.uid) != UnloggedBacklog::none || !membership::caught_up(core, added));
+  if (links_.standings.can(added, Ability::take_copies) && !core.config_pending() &&
+      !lacks_history(core, added) && !lacks_backlog)
+    change(def, {.remove = move.remove});
   return true;
 }
 
@@ -376,8 +390,10 @@ bool GroupMembers::reverse_move(const metadata::QueueDef& def, const CopyChange&
 }
 
 bool GroupMembers::awaits_next_voter(QueueUid uid) const {
-  // This is a fast path for queues with one replica.
-  if (!unsettled_.contains(uid) && !awaits_plan(uid)) return false;
+  // This is a fast path for queues with one replica. It can miss a policy that has just been set,
+  // which must not cost a queue its transient messages.
+  if (!unsettled_.contains(uid) && !awaits_plan(uid) && backlog_of(uid) == UnloggedBacklog::none)
+    return false;
   const auto* def = links_.owner.catalogue().find_queue(uid);
   const raft::Core* core = links_.replica.core(uid);
   if (def == nullptr || core == nullptr || core->config().voters != std::vector{links_.self})

@@ -14,6 +14,7 @@
 #include "cluster/membership/witness_status.h"
 #include "cluster/placement/copy_places.h"
 #include "cluster/replica/replica_node.h"
+#include "node/queues/logs/backlog_scheduler.h"
 #include "node/queues/logs/groups_owner.h"
 
 namespace warren::queue_logs {
@@ -62,6 +63,7 @@ class GroupMembers {
     std::function<std::uint64_t(metadata::QueueUid)> bytes{};
     /// Tells the queue's log that a new replica has been requested; may be empty.
     std::function<void(metadata::QueueUid)> expect_replica{};
+    std::shared_ptr<BacklogScheduler> backlogs{};  ///< may be null
   };
   explicit GroupMembers(Links links) : links_(std::move(links)) {}
 
@@ -103,7 +105,13 @@ class GroupMembers {
   /// node leads the group and the removal is committed.
   bool set_aside(metadata::QueueUid uid, raft::NodeId member);
 
+  /// Requires: Links::backlogs.
+  BacklogScheduler& backlogs() const { return *links_.backlogs; }
+
   // ---- for the balancer
+  UnloggedBacklog backlog_of(metadata::QueueUid uid) const {
+    return links_.backlogs ? links_.backlogs->state_of(uid) : UnloggedBacklog::none;
+  }
   /// Whether the group's membership is being checked or changed.
   bool is_changing(metadata::QueueUid uid) const { return unsettled_.contains(uid); }
   bool awaits_catalogue(metadata::QueueUid uid) const { return asked_->contains(uid); }

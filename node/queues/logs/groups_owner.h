@@ -31,6 +31,7 @@ class GroupsOwner {
   virtual void deposed(metadata::QueueUid uid) = 0;
   /// Whether clients compete for the node, so that backlogs should move in small steps.
   virtual bool is_contested() const { return false; }
+  virtual bool has_disc_alarm(std::uint64_t member) const = 0;
   /// The contents of this member's copy of the queue have changed.
   virtual void copy_changed(metadata::QueueUid) {}
 };

@@ -12,6 +12,7 @@
 #include "base/feature_list.h"
 #include "node/queues/logs/all_copies.h"
 #include "node/queues/logs/confirm_discs.h"
+#include "node/queues/logs/group_members.h"
 #include "node/queues/logs/log_reads.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/queue/served_queue.h"
@@ -120,8 +121,12 @@ class QueueGroups::Log final : public broker::QueueLog {
   }
   void look_at_members() {
     const raft::Core* core = all_.replica_->core(uid_);
-    shared_ = core == nullptr || !core->config().single() || all_.more_to_come(uid_);
+    shared_ = core == nullptr || !core->config().single() ||
+              !core->config().is_voter(all_.links_.self) || all_.more_to_come(uid_);
+    if (!queue.expired()) all_.members_->backlogs().look_at(uid_);
   }
+  /// Whether the Raft group has another member, or is about to get one.
+  bool has_other_members() const { return shared_; }
 
   std::vector<raft::Slice> pending;
   std::uint64_t pending_bytes{0};

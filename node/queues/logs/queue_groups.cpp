@@ -15,6 +15,13 @@ namespace warren::queue_logs {
 
 namespace {
 constexpr std::uint64_t kAtOnce = 16 << 20;  // the limit per turn, so that heartbeats get through
+
+/// Whether the queue logs its backlog although other copies vote. They got their votes before the
+/// feature flag logged_backlogs was enabled.
+bool logs_backlog_for_voters(const GroupMembers& members, const raft::Core* core, metadata::QueueUid uid) {
+  return core != nullptr && core->role() == raft::Role::leader && core->config().voters.size() > 1 &&
+         members.backlog_of(uid) == UnloggedBacklog::movable;
+}
 }  // namespace
 
 QueueGroups::QueueGroups(Links links) : links_(std::move(links)) {}
@@ -86,7 +93,8 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
           disputed_[uid] = copies_.at(uid).machine->queue().next_position();
       },
       next_copy, std::bind_front(&WitnessFailover::permits, witness_.get()),
-      [this](metadata::QueueUid uid) { return size_of_copy(uid).stored; }, expect_replica});
+      [this](metadata::QueueUid uid) { return size_of_copy(uid).stored; }, expect_replica,
+      make_backlog_scheduler()});
   // Drops the replicas of queues that were deleted while this node was away.
   for (const auto& [uid, promise] : replica.left())
     if (uid != replica::kMetadataGroup && owner_->catalogue().find_queue(uid) == nullptr)
@@ -101,6 +109,23 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
     (void)all_proposed(uid);
   };
   replica.pacer().allow_elections();
+}
+
+std::shared_ptr<BacklogScheduler> QueueGroups::make_backlog_scheduler() {
+  const auto queue = [this](metadata::QueueUid uid) {
+    const auto found = copies_.find(uid);
+    return found != copies_.end() && found->second.log ? found->second.log->queue.lock() : nullptr;
+  };
+  const auto obstacle = [this] {
+    using enum BacklogScheduler::Obstacle;
+    if (!owner_->catalogue().has_flag(Feature::logged_backlogs)) return missing_flag;
+    return owner_->has_disc_alarm(links_.self.value) ? disc_alarm : none;
+  };
+  return std::make_shared<BacklogScheduler>(BacklogScheduler::Links{
+      links_.log, queue,
+      [this](metadata::QueueUid uid) { return copies_.at(uid).log->has_other_members(); },
+      [this] { return links_.standings.of(links_.self).has(membership::Reason::stopping); },
+      obstacle, [this](metadata::QueueUid uid) { members_->look_at(uid); }, links_.turns.want});
 }
 
 // ---- what the broker asks for ------------------------------------------------------------------
@@ -200,6 +225,7 @@ void QueueGroups::before_turn() {
     dropped_.empty() ? begin_copy(wanted_.extract(wanted_.begin()).value())
                      : end_copy(dropped_.extract(dropped_.begin()).value());
   if (!dropped_.empty() || !wanted_.empty()) links_.turns.want();
+  members_->backlogs().turn(bytes_in_flight_);
   members_->continue_step();
   witness_->turn();
   const bool is_contested = owner_ != nullptr && owner_->is_contested();
@@ -389,6 +415,13 @@ void QueueGroups::members_changed() {
 }
 
 Result<void> QueueGroups::hand_over(metadata::QueueUid uid, raft::NodeId to) {
+  if (const auto backlog = members_->backlog_of(uid); backlog != UnloggedBacklog::none)
+    return make_error(Errc::unavailable,
+                      backlog == UnloggedBacklog::movable
+                          ? "the queue is still copying its transient messages; try again later"
+                          : "the queue has transient messages that only its leader holds; it can "
+                            "copy them when the feature flag logged_backlogs is enabled and the "
+                            "leader's node has no disc alarm");
   (void)all_proposed(uid);
   return replica_->transfer(uid, to);
 }
@@ -414,6 +447,11 @@ Millis QueueGroups::syncs_ms(int count) const {
 bool QueueGroups::hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead, bool insists) {
   if (replica_ == nullptr) return false;
   flush();  // so that the next leaders have the pending records
+  const auto must_wait = [this](const auto& copy) {
+    return logs_backlog_for_voters(*members_, replica_->core(copy.first), copy.first);
+  };
+  // The callers repeat their order.
+  if (members_->backlogs().is_logging() && std::ranges::any_of(copies_, must_wait)) return true;
   return replica_->drain_leaderships(may_lead, insists);
 }
 
@@ -428,6 +466,7 @@ void QueueGroups::tick() {
   if (!left_.empty() || confirms_->waits()) links_.turns.want();
   confirms_->tick();
   witness_->tick();
+  members_->backlogs().tick();
   members_->step();
   check_unsure();
 }
@@ -505,7 +544,8 @@ std::size_t QueueGroups::votes_to_give() const {
         const raft::Core* core = replica_->core(copy.first);
         return core != nullptr && (membership::has_to_give(core->config(), core->config_pending(),
                                                            links_.self, look) ||
-                                   members_->awaits_next_voter(copy.first));
+                                   members_->awaits_next_voter(copy.first) ||
+                                   logs_backlog_for_voters(*members_, core, copy.first));
       }));
 }
 

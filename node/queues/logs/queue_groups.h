@@ -21,6 +21,7 @@
 
 namespace warren::queue_logs {
 
+class BacklogScheduler;
 class ConfirmDiscs;
 class FollowedStream;
 class GroupMembers;
@@ -138,6 +139,7 @@ class QueueGroups : private broker::CopyOwner {
   };
 
   void connect_if_stream(metadata::QueueUid uid, const std::shared_ptr<broker::ServedQueue>& queue);
+  std::shared_ptr<BacklogScheduler> make_backlog_scheduler();
   void follow_leadership(metadata::QueueUid uid);
   bool all_proposed(metadata::QueueUid uid);
   bool more_to_come(metadata::QueueUid uid) const;

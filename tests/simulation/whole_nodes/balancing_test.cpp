@@ -338,18 +338,18 @@ metadata::QueueUid fill_only_copy(BalancedSite& site, const std::string& name, b
   return publish_on_first_node(site, name, is_persistent);
 }
 
-TEST(BalancingTest, AnOnlyCopyWithTransientMessagesStaysOnAFullDisc) {
+TEST(BalancingTest, AnOnlyCopyLeavesAFullDiscWithItsTransientMessages) {
   sites::run_seed(1, [](World& world, std::uint64_t) {
     BalancedSite site(world, 0);
-    const metadata::QueueUid stays = fill_only_copy(site, "transient", false);
-    const metadata::QueueUid moves = fill_only_copy(site, "persistent", true);
+    const metadata::QueueUid transient = fill_only_copy(site, "transient", false);
+    const metadata::QueueUid persistent = fill_only_copy(site, "persistent", true);
     site.machine(0).disc_size = kTinyDisc;
     site.run_for(10'000);
-    for (const metadata::QueueUid uid : {stays, moves}) {
+    for (const metadata::QueueUid uid : {transient, persistent}) {
       const Machine* leader =
           site.find(raft::NodeId(site.machine(0).app()->broker().queues().leader_of(uid)));
       ASSERT_NE(leader, nullptr);
-      EXPECT_EQ(leader->slot == 0, uid == stays);
+      EXPECT_NE(leader->slot, 0);
       EXPECT_EQ(leader->app()->broker().queues().served(uid)->depth().ready, 1U);
     }
   });

@@ -77,7 +77,7 @@ class PartialNode : public lifecycle::Host,
   void members_changed() override { absent(__func__); }
   bool hand_leaders_over(const std::function<bool(raft::NodeId)>&) override { absent(__func__); }
   std::size_t queue_votes_to_give() const override { absent(__func__); }
-  std::size_t replicated_queues() const override { absent(__func__); }
+  bool is_logging_backlogs() const override { absent(__func__); }
   raft::NodeId leader_of(metadata::QueueUid) const override { absent(__func__); }
   std::size_t dead_letters_under_way() const override { absent(__func__); }
   Millis syncs_ms(int) const override { absent(__func__); }

@@ -24,6 +24,7 @@ class ConfirmDiscsTest : public ::testing::Test, public GroupsOwner, public brok
   std::uint64_t policy_epoch() const override { return 1; }
   std::string confirm_after(const metadata::QueueDef&) const override { return {}; }
   std::size_t min_confirm_discs(const metadata::QueueDef&) const override { return policy; }
+  bool has_disc_alarm(std::uint64_t) const override { return false; }
   void won(metadata::QueueUid, std::uint64_t) override {}
   void deposed(metadata::QueueUid) override {}
   void on_settled(broker::PublishBatch& batch) override {
