@@ -23,14 +23,24 @@ Topology::Done<> as_made(const Topology::Done<bool>& done) {
 
 std::size_t kept_size(const FieldTable& arguments) { return arguments.encode().size(); }
 
+/// A protocol may not read its socket while a request waits. The messages behind a declaration may
+/// need it, so a declaration goes on until the protocol has read the end.
+Requester requester_of(const Caller& caller, RequestKind kind, const Operation& operation) {
+  if (!operation.is_awaited) return {};
+  const ClientSession* watched = kind == RequestKind::declaration ? nullptr : caller.connection();
+  const auto has_left = [watched, has_given_up = operation.has_given_up] {
+    return (has_given_up && has_given_up()) || (watched != nullptr && watched->has_hung_up());
+  };
+  return caller.actor(has_left).requester;
+}
+
 }  // namespace
 
 /// Begins each attempt. Returns false if it has answered the operation.
 template <class T>
 bool Topology::begin(RequestKind kind, Operation& operation, const Done<T>& done) {
   if (operation.request.kind() == RequestKind::unlisted)
-    operation.request = {
-        kind, operation.is_awaited ? caller_.actor(operation.has_given_up).requester : Requester()};
+    operation.request = {kind, requester_of(caller_, kind, operation)};
   if (!operation.request.is_abandoned()) return true;
   done(abandoned_error());
   return false;

@@ -67,7 +67,7 @@ Topology::Done<T> ChannelTopology::answer(MethodId id, Then then) {
     if (result) then(result);
     else if (id == amqp::ExchangeDeclare::kId && result.error().code == Errc::unsupported)
       channel_.error(unknown_type_code(channel_.session().broker()), result.error().text, id);
-    else if (result.error().code != Errc::cancelled || !closes_next(channel_))
+    else if (result.error().code != Errc::cancelled || !(closes_next(channel_) || channel_.session().has_hung_up()))
       channel_.error(result.error(), id);
     resume();
   };

@@ -173,9 +173,10 @@ void Consumers::on_unsubscribe() {
   if (found == by_tag_.end()) return connection_.refuse(unknown_subscription(frame, *tag));
   const Request& request = found->second->request;
   const bool deletes = request.owns_queue && is_durable_subscription(frame);
-  auto cancelled = [this, deletes, queue = request.queue] {
+  auto cancelled = [this, deletes, queue = request.queue,
+                    is_awaited = frame.find("receipt") != nullptr] {
     if (!deletes) return connection_.complete();
-    queues_.remove(queue, [this] { connection_.complete(); });
+    queues_.remove(queue, is_awaited, [this] { connection_.complete(); });
   };
   by_tag_.erase(found);
   subscriptions_.cancel(*tag, std::move(cancelled));

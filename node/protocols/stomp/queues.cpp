@@ -201,10 +201,12 @@ void DestinationQueues::abandon_subscription() {
   broker.env().propose({metadata::DeleteQueues{}}, std::move(clean_up), {});
 }
 
-void DestinationQueues::remove(const std::string& queue, const Then& then) {
-  topology_.delete_queue(queue, {}, [this, then](const Result<std::uint64_t>& removed) {
-    removed ? then() : connection_.refuse(refusal_of(removed.error()));
-  });
+void DestinationQueues::remove(const std::string& queue, bool is_awaited, const Then& then) {
+  topology_.delete_queue(queue, {},
+                         [this, then](const Result<std::uint64_t>& removed) {
+                           removed ? then() : connection_.refuse(refusal_of(removed.error()));
+                         },
+                         {.is_awaited = is_awaited});
 }
 
 }  // namespace warren::stomp

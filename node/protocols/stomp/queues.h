@@ -36,7 +36,7 @@ class DestinationQueues {
   /// Deletes the auto-delete queue of a SUBSCRIBE that the end of the connection has interrupted.
   /// That queue has never had a consumer, so it would not end by itself.
   void abandon_subscription();
-  void remove(const std::string& queue, const Then& then);
+  void remove(const std::string& queue, bool is_awaited, const Then& then);
 
  private:
   static constexpr std::size_t kRememberedMax = 4096;

@@ -145,11 +145,15 @@ void StreamAdmin::create() {
 
 void StreamAdmin::remove() {
   broker::Operation deletion;  // The stream is chosen now, because the search may wait.
+  const Millis arrival = context_.broker().steady_ms();
   deletion.target.check(context_.broker().catalogue().find_queue(context_.caller.vhost_name(),
                                                                  context_.command().name),
                         false);
-  context_.find_stream(Permission::configure, [this, deletion](Code code, const Stream& stream) {
+  context_.find_stream(Permission::configure, [this, deletion, arrival](
+                                                  Code code, const Stream& stream) mutable {
     if (!stream) return context_.respond(code);
+    if (context_.broker().steady_ms() - arrival >= broker::kBriefWaitMs)
+      deletion.attempt.outage_since = arrival;
     const auto answer = [this](const Result<std::uint64_t>& removed) {
       removed ? context_.respond(Code::ok) : context_.refuse(removed.error());
     };
@@ -286,6 +290,8 @@ void StreamAdmin::delete_super_stream(broker::Attempt attempt,
       context_.refuse(final_error(context_.caller, error, attempt));
     return;
   }
+  // A super stream that has appeared during an outage may be younger than the request.
+  if (!begun && attempt.outage_since) return context_.refuse(cluster_out_of_reach());
   std::set<metadata::QueueUid> partitions;
   for (const metadata::Command& command : *commands)
     if (const auto* deletion = std::get_if<metadata::DeleteQueue>(&command))
@@ -297,8 +303,9 @@ void StreamAdmin::delete_super_stream(broker::Attempt attempt,
   const auto complete = [this, partitions](broker::Attempt next) {
     delete_super_stream(next, partitions);
   };
-  context_.broker().apply_all(std::move(*commands), respond_when_applied(attempt, complete),
-                              context_.caller.actor());
+  context_.broker().apply_all(
+      std::move(*commands), respond_when_applied(attempt, complete),
+      context_.caller.actor([this] { return context_.caller.connection()->has_hung_up(); }));
 }
 
 // ---- locating streams ---------------------------------------------------------------------------
