@@ -123,8 +123,10 @@ void GroupQueue::lose_leader() {
 
 bool GroupQueue::tick() {
   const Millis now = host_.steady_ms();
-  if (outbox_.is_replaying) send_unsent();
-  repeat_requests();
+  if (outbox_.is_replaying) {
+    send_unsent();
+    repeat_requests();
+  }
   if (deleted_) return false;
   const bool has_pending = consumers_ && consumers_->tick();
   // The former leader may still answer declares, which renew x-expires. This leader hears of none of them.
@@ -134,7 +136,7 @@ bool GroupQueue::tick() {
     way_.queue->touched();
     return true;
   }
-  if (serving_ && !has_pending && waiting_.empty() && !outbox_.is_replaying) {
+  if (serving_ && !has_pending && !outbox_.is_replaying) {
     outbox_.all.rest();
     waiting_.rest();
     return false;

@@ -24,10 +24,6 @@ void GroupQueue::send_to_leader(const PendingRequest& pending, HolderId holder, 
   const auto give_up = [fail] { fail(QueueError::home_down); };
   if (!check_session() || !is_ready_for_requests()) return wait(again, give_up, holder);
   send([=, this](const Answer& answer) {
-    if (answer.error == QueueError::consumer_silent && !deleted_) {  // tick() asks again.
-      waiting_.push_back({holder, again, give_up});
-      return host_.want_ticks(def_->uid);
-    }
     if (answer.error != QueueError::home_down || deleted_) return done(answer);
     lose_leader();
     pending.is_safe_to_repeat() ? wait(again, give_up, holder) : give_up();

@@ -246,6 +246,7 @@ bool Dispatcher::pump() {
   state_.now_steady = state_.host.steady_ms();
   returns_.pump();
   if (awaited_) awaited_->reconcile();
+  if (awaited_) awaited_->purges().advance();
   if (awaited_ && awaited_->empty()) awaited_.reset();
   state_.had_its_turn = !returns_.empty();
   if (state_.ledger.failed()) return serve_gets(), false;
@@ -478,7 +479,9 @@ void Dispatcher::release_range(HolderId first, HolderId end) {
 std::uint64_t Dispatcher::purge(const Origin& id) {
   catch_up();
   returns_.finish_for_purge();
-  release_withheld(state_);
+  const auto measured = awaited_ ? awaited_->purges().withheld_tally() : std::nullopt;
+  if (!measured) release_withheld(state_);
+  const Tally withheld = measured.value_or(Tally{});
   state_.retries.wake_all(state_.ready);
   const std::uint64_t removed = state_.ready.count();
   state_.wants_pump = true;
@@ -489,6 +492,8 @@ std::uint64_t Dispatcher::purge(const Origin& id) {
   Tally logged = unacked_.logged;
   std::vector<Range> pieces;
   state_.persistent = unacked_.persistent;
+  for (Tally* sum : {&logged, &state_.persistent}) sum->add(withheld.count, withheld.bytes);
+  state_.withheld.each([&](const Range& range) { pieces.push_back(range); });
   dead_letters_.positions_in(0, ~Position{0}, pieces);
   dead_letters_.add_to(logged, state_.persistent);
   for (const auto& [holder_id, holder] : holders_)
@@ -506,7 +511,7 @@ std::uint64_t Dispatcher::purge(const Origin& id) {
   state_.ledger.purge(stay, logged, {id, removed});
   if (!purged_) purged_ = std::make_unique<std::list<ReadyIndex>>();
   purged_->push_back(std::exchange(state_.ready, state_.empty_index()));
-  state_.ready_bytes = 0;
+  state_.ready_bytes = withheld.bytes;
   if (state_.groups) state_.groups->restart();
   if (state_.ledger.log() != nullptr && !state_.ledger.is_copy()) let_go_of_purged(SIZE_MAX);
   return removed;
@@ -541,6 +546,7 @@ void Dispatcher::close(QueueError why) {
   purged_.reset();
   auto gets = std::move(gets_);
   gets_.clear();
+  if (awaited_) awaited_->purges().answer_all();
   returns_.notify();
   for (ConsumerSink* sink : sinks) sink->cancelled();
   for (PendingGet& get : gets) {

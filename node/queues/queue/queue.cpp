@@ -155,17 +155,17 @@ void Queue::release_range(HolderId first, HolderId end) {
 void Queue::purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) {
   if (over()) return done({0, why_deposed()});
   if (settings_->passive) return done({0, QueueError::unsupported});
-  std::optional<std::uint64_t> removed = ledger_.repeats().producers().purged_by(request.id());
-  if (!removed) {
-    if (!dispatcher_.state().withheld.empty()) return done({0, QueueError::consumer_silent});
-    removed = dispatcher_.purge(request.id());
-    if (*removed != 0) dispatcher_.state().history().account.purged += *removed;
+  const auto answer = [this, request, done = std::move(done)](std::uint64_t removed) {
+    const auto on_durable = [request, done, removed](QueueError error) {
+      if (error != QueueError::none) request.note_unknown_outcome();
+      done({removed, error});
+    };
     after();
-  }
-  when_durable([request, count = *removed, done = std::move(done)](QueueError error) {
-    if (error != QueueError::none) request.note_unknown_outcome();
-    done({count, error});
-  });
+    over() ? on_durable(why_deposed()) : when_durable(on_durable);
+  };
+  if (dispatcher_.state().withheld.empty()) return answer(purge_once(dispatcher_, request.id()));
+  dispatcher_.awaited().purges().add(request.id(), answer);
+  after();
 }
 
 void Queue::ask_settled(std::function<void(Asked<bool>)> done) {

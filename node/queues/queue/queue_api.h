@@ -352,7 +352,7 @@ class QueueEndpoint {
   /// The holder is gone (channel closed): unsubscribes it and requeues whatever it holds.
   virtual void release(HolderId holder) = 0;
 
-  /// Removes the ready messages. Errors: consumer_silent while a new leader does not know which messages are ready; expired.
+  /// Removes the ready messages. The answer waits while a new leader withholds messages. Errors: expired.
   virtual void purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) = 0;
   /// Answers when all that was settled before this call is as durable as the queue's messages. False: that cannot be
   /// known, since the queue's node is of an older release, or the way to its leader has changed since the deliveries.

@@ -134,6 +134,7 @@ void AwaitedNodes::reclaim(std::uint64_t member, std::span<const Holding> holdin
   }
   queue_.settle(kNodeHolder, acknowledged, Settle::ack);
   reclaim_deliveries(state_, others, queue_.holder_calls());
+  purges_.note_claims(others);
 }
 
 void AwaitedNodes::resume(std::uint64_t member, const Subscribers& subscribers) {
@@ -217,6 +218,9 @@ bool AwaitedNodes::advance(std::uint64_t member, Node& node) {
   if (node.phase == Phase::resubscribing && now() >= due_of(node) && state_.host.is_silent(member))
     node.phase = Phase::absent;
   if (!is_over && now() < due_of(node)) return true;
+  // The workers of a process that had ended before the take-over hold nothing that a purge must
+  // leave.
+  if (node.may_hold_withheld && !(node.has_ended && now() < proof_until_)) purges_.spare_withheld();
   release_messages(node, Settle::requeue);
   if (node.consumers.active != 0) set_place(node, 0);
   if (is_over || node.phase == Phase::resubscribing) return false;
@@ -236,7 +240,10 @@ void AwaitedNodes::reconcile() {
     queue_.last_used_ = now();
     has_lost_users = true;
   }
-  if (!withholds()) release_withheld(state_);
+  if (!withholds()) {
+    purges_.remove_withheld();
+    release_withheld(state_);
+  }
   if (has_lost_users && !expects_consumers()) queue_.end_if_unused();
 }
 

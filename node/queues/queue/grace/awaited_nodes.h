@@ -9,6 +9,7 @@
 
 #include "cluster/membership/silence.h"
 #include "node/queues/queue/dispatcher.h"
+#include "node/queues/queue/grace/pending_purges.h"
 
 namespace warren::broker {
 
@@ -36,7 +37,8 @@ class AwaitedNodes {
   void reconcile();
   Millis next_due() const;
 
-  bool empty() const { return nodes_.empty() && reconnects_until_ == 0; }
+  bool empty() const { return nodes_.empty() && reconnects_until_ == 0 && purges_.empty(); }
+  PendingPurges& purges() { return purges_; }
   /// Whether consumers are about to subscribe, so that no message should be dropped for them.
   bool expects_consumers() const;
   /// The consumers that still exist for their clients.
@@ -80,6 +82,7 @@ class AwaitedNodes {
   Dispatcher& queue_;
   QueueState& state_;
   std::map<std::uint64_t, Node> nodes_;
+  PendingPurges purges_{queue_};
   Millis reconnects_until_{0};  ///< an auto-delete queue waits for clients that lost their node
   Millis proof_until_{0};       ///< the end of a process is normally proven by then
 };

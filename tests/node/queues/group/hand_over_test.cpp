@@ -64,14 +64,17 @@ TEST_F(HandOverTest, NoMessageOvertakesThoseOfAKilledLeader) {
   EXPECT_EQ(bodies(moved.receive()), (Texts{"a", "b"}));
 }
 
-TEST_F(HandOverTest, APurgeRemovesTheWithheldMessagesWhenTheGraceEnds) {
+TEST_F(HandOverTest, APurgeLeavesTheWithheldMessagesOfANodeThatNeverReports) {
   begin(GracePlot::leader_is_silent);
   worker_on(1, {1});
-  submit({"a", "b"});
+  submit({"held"});
   fall_silent();
-  submitter_.send(1, amqp::QueuePurge{0, "q", true});
+  submit({"a", "b"});
+  submitter_.send(1, amqp::QueuePurge{0, "q", false});
   elapse(20'000);
-  EXPECT_EQ(stats().ready + stats().ready_bytes, 0U);
+  EXPECT_EQ(submitter_.receive().at(0).frame.as<amqp::QueuePurgeOk>().message_count, 2U);
+  EXPECT_EQ(stats().ready_bytes, 4U);
+  EXPECT_EQ(bodies(worker_on(3, {}).receive()), Texts{"held"});
 }
 
 TEST_F(HandOverTest, AConsumerOfASilentHomeIsCancelledAfterTheTickTime) {

@@ -158,17 +158,41 @@ TEST_F(RequestsActOnceTest, ACloseWaitsForANowaitPurge) {
   EXPECT_EQ(caller_.receive().at(0).id(), amqp::ConnectionCloseOk::kId);
 }
 
-TEST_F(RequestsActOnceTest, APurgeLeavesTheJobsOfAWorkerOnASilentNode) {
+TEST_F(RequestsActOnceTest, APurgeInTheGraceLeavesHeldJobsAndLaterMessages) {
   begin_with_ids(GracePlot::leader_is_silent);
   worker_on(1, {1});
   submit({"held", "a", "b"});
+  TestClient& purging = client_on(3);
   fall_silent();
-  submitter_.send(1, kPurge);
-  elapse(3'000);
-  come_back();
+  submit({"c"});
+  purging.send(1, kPurge);
   elapse(1'000);
-  EXPECT_EQ(purged(submitter_), 2U);
-  EXPECT_EQ(stats().unacked, 1U);
+  submit({"later"});
+  come_back();
+  EXPECT_EQ(purged(purging), 3U);
+  elect(3);
+  elapse(1'000);
+  EXPECT_EQ(stats().unacked_bytes, 4U);
+  EXPECT_EQ(stats().ready, 1U);
+  EXPECT_EQ(stats().ready_bytes, 5U);
+}
+
+TEST_F(RequestsActOnceTest, APurgeInTheGraceActsOnceIfTheLeaderChangesAgain) {
+  begin_with_ids(GracePlot::leader_is_silent);
+  worker_on(1, {5'000});
+  submit(Texts(5'000, "held"));
+  TestClient& purging = client_on(3);
+  fall_silent();
+  submit({"c"});
+  purging.send(1, kPurge);
+  elapse(1'000);
+  submit({"later"});
+  elect(3);
+  elapse(1'000);
+  come_back();
+  EXPECT_EQ(purged(purging), 1U);
+  EXPECT_EQ(stats().unacked, 5'000U);
+  EXPECT_EQ(stats().ready_bytes, 5U);
 }
 
 TEST_F(RequestsActOnceTest, WaitingDeletionsSpareALaterExchangeAndALaterBinding) {
