@@ -27,6 +27,12 @@ std::shared_ptr<void> take_transfer_budget(GroupContext& context, std::uint64_t 
   return {nullptr, [total = &context.transfer_bytes, bytes](void*) { *total -= bytes; }};
 }
 
+/// The answer to a piece waits for up to three of the member's syncs, so a slow disc must not be taken for a loss.
+Millis piece_resend_ms(const GroupContext& context, raft::NodeId to) {
+  const Millis answer_ms = 3 * context.peers.disc_ms(to) + context.peers.round_trip_ms(to);
+  return context.options.chunk_resend_ms + std::min(answer_ms, context.options.transfer_give_up_ms / 3);
+}
+
 }  // namespace
 
 Result<void> Group::maybe_checkpoint(Turn& turn) {
@@ -139,7 +145,7 @@ Result<void> Group::drive_transfers(Turn& turn, Millis now) {
     if (transfer.pieces.empty()) transfer.progress_ms = now;  // waits for its turn, not for the peer
     // On a slow link they wait here: sent again they would fill it.
     bool resend = !transfer.pieces.empty() && transfer.pieces.front().sent_ms != 0 && !context_.peers.crowded(to) &&
-                  now - transfer.pieces.front().sent_ms >= options.chunk_resend_ms;
+                  now - transfer.pieces.front().sent_ms >= piece_resend_ms(context_, to);
     std::uint64_t number = transfer.first;
     for (Transfer::Piece& piece : transfer.pieces) {
       raft::SnapshotChunk chunk{transfer.id, number++, piece.last, transfer.from->base(), piece.body};

@@ -83,12 +83,14 @@ class PartialSnapshotTest : public ::testing::Test {
     if (is_cut_off) return flight.to == NodeId(3) || flight.from == NodeId(3);
     const auto frame = decode_frame(flight.frame);
     if (!frame || flight.to != NodeId(3)) return false;
+    std::uint64_t bytes = 0;
     for (const GroupMessage& m : frame->messages) {
       const auto* chunk = std::get_if<raft::SnapshotChunk>(&m.message.payload);
       if (chunk == nullptr) continue;
       if (chunk->number >= pieces_let_through) return true;
-      snapshot_bytes += chunk->body.size();
+      bytes += chunk->body.size();
     }
+    snapshot_bytes += bytes;
     return false;
   }
   void propose(int n, int count, const std::string& command) {
@@ -196,6 +198,22 @@ TEST_F(PartialSnapshotTest, ANewLeaderCompletesTheCopyAfterAnInterruption) {
   EXPECT_EQ(messages(3).size(), 100U);
   snapshot_bytes = 0;
   reconnect();
+  expect_complete(20);
+}
+
+TEST_F(PartialSnapshotTest, PiecesAreNotRepeatedWhileASlowDiscMayStillStoreThem) {
+  go_on_without_node_3();
+  nodes.at(3).committer->stalled = 380;
+  nodes.run(4'000);
+  is_cut_off = false;
+  pieces_let_through = 12;
+  for (int step = 0; step < 200 && snapshot_bytes == 0; ++step) nodes.run(20);
+  const std::uint64_t sent = snapshot_bytes;
+  ASSERT_GT(sent, kMessageBytes);
+  pieces_let_through = UINT64_MAX;
+  nodes.run(1'000);
+  EXPECT_EQ(snapshot_bytes, sent);
+  nodes.run(1'000);
   expect_complete(20);
 }
 
