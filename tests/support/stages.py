@@ -20,7 +20,7 @@ WORLDS = (("--all", 0, 10), ("--all", 1, 10), ("--store disc", 0, 1),
 SHARE_S = 30
 # The test programs that take their first seed from WARREN_SEED, and their random tests. The first one takes
 # longer than all other jobs together, so the stage begins with it.
-SEEDED = {"node_simulation_test": "*",
+SEEDED = {"node_simulation_test": "*", "combined_simulation_test": "*.EachSeed*",
           "standby_simulation_test": "*", "migration_simulation_test": "*", "shared_copies_test": "*Seeded*",
           "cluster_metadata_test": "*.random_*", "cluster_membership_test": "ForcedStartTest.*",
           "app_test": "RecoveryTest.RandomCrashes*", "broker_queue_test": "*AgreesWithTheDumbOne*",

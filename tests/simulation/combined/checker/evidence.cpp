@@ -1,0 +1,186 @@
+#include "tests/simulation/combined/checker/evidence.h"
+
+#include <algorithm>
+#include <array>
+
+namespace warren::simulation::combined {
+namespace {
+
+/// The consumers' grace of 15 s, less the time that the nodes may need to meet again.
+constexpr Micros kWithinGrace = 15 * kSecond - kRecovery;
+/// A client's frame reaches its node within this time.
+constexpr Micros kClientLatency = 10'000;
+
+Span with_recovery(const Fault& fault) { return {fault.span.begin, fault.span.end + kRecovery}; }
+
+}  // namespace
+
+std::string time_text(Micros time) {
+  return time >= kNever ? "never" : std::to_string(time / 1'000);
+}
+
+Evidence::Evidence(const History& recorded) : history(recorded), by_queue_(history.queues.size()) {
+  for (const Delivery& delivery : history.deliveries) {
+    by_queue_.at(delivery.queue).push_back(&delivery);
+    by_message_[{delivery.queue, delivery.message}].push_back(&delivery);
+  }
+}
+
+Deliveries Evidence::deliveries(QueueId queue, MessageId message) const {
+  const auto found = by_message_.find({queue, message});
+  return found == by_message_.end() ? Deliveries() : found->second;
+}
+
+std::optional<QueueId> Evidence::dead_letter_source(QueueId queue) const {
+  for (QueueId source = 0; source < history.queues.size(); ++source)
+    if (history.queues[source].dead_letter_queue == queue) return source;
+  return std::nullopt;
+}
+
+Micros Evidence::released_at(const Delivery& delivery) const {
+  return std::min(delivery.answered_at, history.connections[delivery.connection].open.end);
+}
+
+std::vector<const Fault*> Evidence::faults_during(Span span) const {
+  std::vector<const Fault*> found;
+  for (const Fault& fault : history.faults)
+    if (with_recovery(fault).overlaps(span)) found.push_back(&fault);
+  return found;
+}
+
+Micros Evidence::longest_calm(Span span) const {
+  Micros longest = 0;
+  for (const Fault* fault : faults_during(span)) {
+    longest = std::max(longest, fault->span.begin - span.begin);
+    span.begin = std::max(span.begin, with_recovery(*fault).end);
+  }
+  return std::max(longest, span.length());
+}
+
+Span Evidence::in_flight(Micros sent_at) const {
+  Span span{sent_at, sent_at + kTransit};
+  for (const Fault& fault : history.faults)
+    if (with_recovery(fault).overlaps(span))
+      span.end = std::max(span.end, with_recovery(fault).end);
+  return span;
+}
+
+bool Evidence::was_stranded(ConnectionId id, Micros sent_at) const {
+  const Connection& connection = history.connections[id];
+  const Micros known_at = connection.open.end + kClientLatency;
+  return std::ranges::any_of(history.faults, [&](const Fault& fault) {
+    if (!fault.nodes.contains(connection.node)) return false;
+    if (fault.kind == Fault::Kind::stall)
+      return fault.span.contains({sent_at, std::max(known_at, sent_at + kTransit)});
+    return fault.kind == Fault::Kind::isolation &&
+           fault.span.contains({sent_at - kLinksBroken, known_at + kTransit});
+  });
+}
+
+std::optional<Span> Evidence::effect_of(const Request& request) const {
+  if (request.succeeded_at != kNever) return Span{request.sent_at, request.succeeded_at};
+  if (was_stranded(request.connection, request.sent_at)) return std::nullopt;
+  return Span{request.sent_at, in_flight(history.connections[request.connection].open.end).end};
+}
+
+Micros Evidence::declared_again_at(QueueId queue, Micros time) const {
+  for (const Request& request : history.requests)
+    if (request.kind == Request::Kind::declare && request.queue == queue &&
+        request.sent_at >= time && request.succeeded_at != kNever)
+      return request.succeeded_at;
+  return kNever;
+}
+
+std::vector<Span> Evidence::absences(QueueId queue) const {
+  std::vector<Span> spans;
+  Micros next_success = kNever;
+  for (auto request = history.requests.rbegin(); request != history.requests.rend(); ++request) {
+    if (request->kind != Request::Kind::delete_queue || request->queue != queue) continue;
+    // Once the queue is gone, an earlier deletion must not hit a new queue of the same name.
+    next_success = std::min(next_success, request->succeeded_at);
+    if (const auto effect = effect_of(*request))
+      spans.push_back(
+          {effect->begin, declared_again_at(queue, std::min(effect->end, next_success))});
+  }
+  if (history.queues[queue].type == Queue::Type::non_durable)
+    for (const Fault& fault : history.faults)
+      if (fault.ends_process())
+        spans.push_back(
+            {fault.span.begin, declared_again_at(queue, in_flight(fault.span.end).end)});
+  return spans;
+}
+
+bool Evidence::may_be_absent(QueueId queue, Span span) const {
+  return std::ranges::any_of(absences(queue), [span](Span each) { return each.overlaps(span); });
+}
+
+bool Evidence::had_few_copies(QueueId queue, Span span) const {
+  return std::ranges::any_of(history.queues[queue].few_copies, [&](Span few) {
+    return span.overlaps({few.begin, in_flight(few.end + kRecovery).end});
+  });
+}
+
+bool Evidence::may_cost_majority(const Fault& fault, QueueId queue) const {
+  const auto coincides = [&fault](const Fault& other) {
+    return &other != &fault && other.span.overlaps(fault.span);
+  };
+  return (fault.nodes.size() > 1 && fault.kind != Fault::Kind::cut_link) ||
+         std::ranges::any_of(history.faults, coincides) || had_few_copies(queue, fault.span);
+}
+
+bool Evidence::may_be_retried(const Message& message) const {
+  if (!message.is_deduplicated && message.delay == 0) return false;
+  const Micros routed_at = in_flight(message.publishes.back().sent_at + message.delay).end;
+  for (const Fault* fault : faults_during({message.sent_at(), routed_at}))
+    for (const QueueId queue : message.queues)
+      if (may_cost_majority(*fault, queue)) return true;
+  return false;
+}
+
+Reason Evidence::reason_for_return(const Delivery& delivery, Micros time) const {
+  if (history.queues[delivery.queue].type == Queue::Type::stream) return nullptr;
+  const Connection& connection = history.connections[delivery.connection];
+  if (delivery.answer == Delivery::Answer::requeued && delivery.answered_at <= time)
+    return "returned by its worker";
+  if (delivery.answer == Delivery::Answer::none && connection.open.end <= time + kClientLatency)
+    return "unacknowledged when its connection ended";
+  const Span unstored{delivery.at, std::min(time, in_flight(released_at(delivery)).end)};
+  for (const Fault* fault : faults_during(unstored)) {
+    if (may_cost_majority(*fault, delivery.queue)) return "acknowledgement without a majority";
+    if (!fault->nodes.contains(connection.node)) continue;
+    if (fault->ends_process() || fault->kind == Fault::Kind::drain)
+      return "acknowledgement lost with the consumer's node";
+    if (fault->span.length() > kWithinGrace) return "consumer's node silent beyond the grace";
+  }
+  // A resumed session does not wait for acknowledgements that are on their way from its old node.
+  const Queue& queue = history.queues[delivery.queue];
+  if ((queue.has_auto_ack || queue.type == Queue::Type::mqtt_session) &&
+      connection.open.end <= unstored.end)
+    return "last deliveries of a broken connection";
+  return nullptr;
+}
+
+std::string Evidence::describe(QueueId queue, MessageId id) const {
+  constexpr std::array kAnswers{"abandoned", "acknowledged", "requeued", "rejected"};
+  const auto place = [this](ConnectionId connection) {
+    const Connection& used = history.connections[connection];
+    return fmt::format("c{} (h{}, until {})", connection, used.node, time_text(used.open.end));
+  };
+  const Message& message = history.messages[id];
+  std::string text = fmt::format("\n  m{} ({}, key {}) of '{}'", id,
+                                 message.is_persistent ? "persistent" : "transient", message.key,
+                                 history.queues[queue].name);
+  for (const Publish& publish : message.publishes)
+    text += fmt::format("\n    sent {} on {}, {} {}", time_text(publish.sent_at),
+                        place(publish.connection),
+                        publish.refused_at == kNever ? "confirmed" : "refused",
+                        time_text(std::min(publish.confirmed_at, publish.refused_at)));
+  for (const Delivery* delivery : deliveries(queue, id))
+    text += fmt::format("\n    {}delivered {} on {}, {} {}", delivery->is_redelivered ? "re" : "",
+                        time_text(delivery->at), place(delivery->connection),
+                        kAnswers.at(static_cast<std::size_t>(delivery->answer)),
+                        time_text(released_at(*delivery)));
+  return text;
+}
+
+}  // namespace warren::simulation::combined

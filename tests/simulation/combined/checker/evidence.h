@@ -1,0 +1,75 @@
+#pragma once
+// The conclusions from a history that several of the checker's rules need.
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/simulation/combined/checker/history.h"
+
+namespace warren::simulation::combined {
+
+/// A passage of the guarantees that allows a loss or a repetition, or null if there is none.
+using Reason = const char*;
+using Deliveries = std::vector<const Delivery*>;
+
+/// A healthy cluster carries out anything that it is sent within this time.
+inline constexpr Micros kTransit = kSecond;
+/// A cluster is healthy again this long after a fault.
+inline constexpr Micros kRecovery = 5 * kSecond;
+/// A cut has broken the simulated connections between nodes after this time.
+inline constexpr Micros kLinksBroken = 4'600'000;
+
+/// The history must not change while this object exists.
+class Evidence {
+ public:
+  explicit Evidence(const History& recorded);
+
+  const Deliveries& deliveries(QueueId queue) const { return by_queue_.at(queue); }
+  Deliveries deliveries(QueueId queue, MessageId message) const;
+  /// The queue whose dead letters go to this one.
+  std::optional<QueueId> dead_letter_source(QueueId queue) const;
+  /// The time at which the worker answered the delivery or lost its connection.
+  Micros released_at(const Delivery& delivery) const;
+
+  /// The faults that last into the span, or from which the cluster is still recovering.
+  std::vector<const Fault*> faults_during(Span span) const;
+  bool is_calm(Span span) const { return faults_during(span).empty(); }
+  /// The longest part of the span that is calm.
+  Micros longest_calm(Span span) const;
+  /// The time during which a frame that a client sends at `sent_at` can take effect.
+  Span in_flight(Micros sent_at) const;
+  /// Whether the connection's node was stalled or without links from before `sent_at` until the
+  /// client had left. Such a node knows of the end before it can pass the frame on.
+  bool was_stranded(ConnectionId connection, Micros sent_at) const;
+  /// The time during which the request can take effect, if it can.
+  std::optional<Span> effect_of(const Request& request) const;
+  /// The end of the first successful declaration that began after `time`.
+  Micros declared_again_at(QueueId queue, Micros time) const;
+  /// The times during which the queue may have been missing.
+  std::vector<Span> absences(QueueId queue) const;
+  bool may_be_absent(QueueId queue, Span span) const;
+  bool had_few_copies(QueueId queue, Span span) const;
+  /// Whether an exchange that stores the message may have found one of its queues unavailable. It
+  /// then sends the message again after a pause, in which newer messages pass.
+  bool may_be_retried(const Message& message) const;
+  /// The reason why the delivery's message may be back in its queue at `time`.
+  Reason reason_for_return(const Delivery& delivery, Micros time) const;
+
+  /// Tells the message's story, for the text of a violation.
+  std::string describe(QueueId queue, MessageId message) const;
+
+  const History& history;
+
+ private:
+  bool may_cost_majority(const Fault& fault, QueueId queue) const;
+
+  std::vector<Deliveries> by_queue_;
+  std::map<std::pair<QueueId, MessageId>, Deliveries> by_message_;
+};
+
+/// The time in the milliseconds of the trace.
+std::string time_text(Micros time);
+
+}  // namespace warren::simulation::combined

@@ -1,0 +1,127 @@
+#pragma once
+// The record of a run: the things that the clients did and saw, and the faults. Records refer to
+// each other by their indexes, and each list is in the order of time.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/simulation/world.h"
+
+namespace warren::simulation::combined {
+
+inline constexpr Micros kSecond = 1'000'000;
+/// The time of an event that has not happened. A duration can be added to it.
+inline constexpr Micros kNever = INT64_MAX / 2;
+
+using QueueId = std::size_t;
+using MessageId = std::size_t;
+using ConnectionId = std::size_t;
+
+struct Span {
+  Micros begin{0}, end{kNever};
+
+  Micros length() const { return end - begin; }
+  bool overlaps(Span other) const { return begin <= other.end && other.begin <= end; }
+  bool contains(Span other) const { return begin <= other.begin && other.end <= end; }
+};
+
+struct Queue {
+  enum class Type : std::uint8_t { quorum, classic, stream, non_durable, mqtt_session };
+  enum class Limit : std::uint8_t { none, time_to_live, length };
+
+  std::string name;
+  Type type{Type::quorum};
+  bool has_message_groups{false}, has_single_active_consumer{false}, has_auto_ack{false};
+  Limit limit{Limit::none};  ///< Only a queue with a dead letter queue has a limit.
+  std::optional<QueueId> dead_letter_queue{};
+  std::vector<Span> few_copies{};  ///< the times at which it had fewer than three copies
+};
+
+struct Connection {
+  int node{0};
+  Span open{};  ///< as the client sees it
+  std::optional<QueueId> consumes{};
+  Micros subscribed_at{kNever};
+};
+
+/// One attempt to publish a message.
+struct Publish {
+  ConnectionId connection{0};
+  Micros sent_at{0}, confirmed_at{kNever}, refused_at{kNever};
+};
+
+/// A key has one publisher. If that uses confirms, it sends the key's next message only when the
+/// previous one is confirmed.
+struct Message {
+  std::vector<QueueId> queues;  ///< those whose bindings match
+  std::vector<Publish> publishes{};
+  int key{0};
+  bool goes_to_one_queue{false};  ///< The exchange chooses among `queues`.
+  bool is_persistent{true}, wants_confirm{true}, is_from_mqtt{false};
+  bool is_deduplicated{false};  ///< by its exchange
+  Micros delay{0};
+
+  Micros sent_at() const { return publishes.front().sent_at; }
+  Micros confirmed_at() const { return publishes.back().confirmed_at; }
+};
+
+struct Delivery {
+  enum class Answer : std::uint8_t { none, acknowledged, requeued, rejected };
+
+  MessageId message{0};
+  QueueId queue{0};
+  ConnectionId connection{0};
+  Micros at{0};
+  Answer answer{Answer::none};
+  Micros answered_at{kNever};
+  bool is_redelivered{false};
+  Micros work_began_at{kNever};  ///< Until then, the message was in the worker's buffer.
+};
+
+struct Request {
+  /// `declare` stands for the declaration of the queue and of all its bindings.
+  enum class Kind : std::uint8_t { declare, purge, delete_queue, unbind };
+
+  Kind kind{Kind::declare};
+  QueueId queue{0};
+  ConnectionId connection{0};
+  Micros sent_at{0}, succeeded_at{kNever};
+  std::size_t purged{0};  ///< the count in the answer to a purge
+};
+
+struct Fault {
+  enum class Kind : std::uint8_t {
+    stall,
+    isolation,
+    deafness,  ///< The node hears no other node, but its own frames arrive.
+    cut_link,
+    hung_disc,
+    crash,
+    power_loss,
+    stop,
+    drain,
+  };
+
+  Kind kind{Kind::stall};
+  std::set<int> nodes;
+  Span span{};
+
+  bool ends_process() const {
+    return kind == Kind::crash || kind == Kind::power_loss || kind == Kind::stop;
+  }
+};
+
+struct History {
+  std::vector<Queue> queues;
+  std::vector<Connection> connections;
+  std::vector<Message> messages;
+  std::vector<Delivery> deliveries;
+  std::vector<Request> requests;
+  std::vector<Fault> faults;
+};
+
+}  // namespace warren::simulation::combined

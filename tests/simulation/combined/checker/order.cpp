@@ -1,0 +1,85 @@
+// The column "can be reordered" of the guarantees.
+#include <algorithm>
+
+#include "tests/simulation/combined/checker/checker.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+std::string describe_pair(const Evidence& evidence, const Delivery& first, const Delivery& second) {
+  return evidence.describe(first.queue, first.message) +
+         evidence.describe(second.queue, second.message);
+}
+
+/// A consumer gets the messages of one publishing connection in their order, apart from those that
+/// were repeated, returned, withheld or delayed, or that may have waited for a binding.
+void check_connection_order(const Evidence& evidence, QueueId queue, Verdict& verdict) {
+  const bool has_changing_bindings =
+      !evidence.absences(queue).empty() ||
+      std::ranges::any_of(evidence.history.requests, [queue](const Request& request) {
+        return request.queue == queue && request.kind == Request::Kind::unbind;
+      });
+  std::map<std::pair<ConnectionId, ConnectionId>, const Delivery*> latest;
+  for (const Delivery* delivery : evidence.deliveries(queue)) {
+    const Message& message = evidence.history.messages[delivery->message];
+    if (delivery->is_redelivered || message.publishes.size() > 1 || message.delay != 0 ||
+        evidence.may_be_retried(message) || (has_changing_bindings && !message.wants_confirm))
+      continue;
+    const Delivery* previous =
+        std::exchange(latest[{message.publishes[0].connection, delivery->connection}], delivery);
+    if (previous != nullptr && previous->message > delivery->message)
+      verdict.violations.emplace("publisher-order", describe_pair(evidence, *previous, *delivery));
+  }
+}
+
+/// The window that docs/develop/late-messages.md leaves.
+Reason reason_for_late_copy(const Evidence& evidence, const Message& message) {
+  if (evidence.may_be_retried(message)) return "kept by its exchange for an unavailable queue";
+  if (message.is_deduplicated) return nullptr;
+  for (const Publish& publish : message.publishes) {
+    if (publish.confirmed_at != kNever ||
+        evidence.was_stranded(publish.connection, publish.sent_at))
+      continue;
+    const Span first_second{publish.sent_at, publish.sent_at + kSecond};
+    if (message.confirmed_at() < first_second.end) return "late by less than a second";
+    for (const Fault* fault : evidence.faults_during(first_second))
+      if (fault->span.length() < kLinksBroken) return "on a link that has survived a fault";
+  }
+  return nullptr;
+}
+
+void check_key_order(const Evidence& evidence, QueueId queue, Verdict& verdict) {
+  const bool has_groups = evidence.history.queues[queue].has_message_groups;
+  std::map<int, const Delivery*> latest;
+  for (const Delivery* delivery : evidence.deliveries(queue)) {
+    const Message& message = evidence.history.messages[delivery->message];
+    if (!has_groups && (!message.is_from_mqtt || delivery->is_redelivered)) continue;
+    const Delivery* previous = std::exchange(latest[message.key], delivery);
+    if (previous == nullptr || evidence.may_be_absent(queue, {previous->at, delivery->at}))
+      continue;
+    if (previous->message > delivery->message) {
+      if (const Reason reason = reason_for_late_copy(evidence, message))
+        ++verdict.reasons[std::string("reordered: ") + reason];
+      else
+        verdict.violations.emplace("key-order", describe_pair(evidence, *previous, *delivery));
+    }
+    if (has_groups && previous->answered_at > delivery->at &&
+        !evidence.reason_for_return(*previous, delivery->at))
+      verdict.violations.emplace("key-has-one-worker",
+                                 describe_pair(evidence, *previous, *delivery));
+  }
+}
+
+}  // namespace
+
+void check_order(const Evidence& evidence, Verdict& verdict) {
+  for (QueueId id = 0; id < evidence.history.queues.size(); ++id) {
+    const Queue& queue = evidence.history.queues[id];
+    if (queue.has_message_groups || queue.type == Queue::Type::mqtt_session)
+      check_key_order(evidence, id, verdict);
+    if (!queue.has_message_groups && !evidence.dead_letter_source(id))
+      check_connection_order(evidence, id, verdict);
+  }
+}
+
+}  // namespace warren::simulation::combined

@@ -1,0 +1,334 @@
+// Each rule of the checker gets a history that breaks it, and a similar one that is allowed.
+#include "tests/simulation/combined/checker/checker.h"
+
+#include <gtest/gtest.h>
+
+namespace warren::simulation::combined {
+namespace {
+
+/// Times are in seconds. The nodes 0 to 2 have one connection each, with the node's number.
+class HistoryCheckerTest : public ::testing::Test {
+ protected:
+  using Answer = Delivery::Answer;
+
+  HistoryCheckerTest() {
+    history.queues = {{"work"}, {"other"}};
+    history.connections = {{0}, {1}, {2}};
+  }
+
+  Queue& queue() { return history.queues.front(); }
+  /// Node 0 confirms the message at once.
+  Message& publish(int at) {
+    history.messages.push_back({{0}, {{0, at * kSecond, at * kSecond}}});
+    return history.messages.back();
+  }
+  /// The first attempt gets no answer from node 2, and its connection ends a second later.
+  Message& publish_twice(int at) {
+    Message& message = publish(at + 1);
+    message.publishes.insert(message.publishes.begin(), Publish{2, at * kSecond});
+    close(2, at + 1);
+    return message;
+  }
+  /// A worker on node 1 answers a second later.
+  Delivery& deliver(MessageId message, int at, Answer answer = Answer::acknowledged) {
+    const Micros answered_at = answer == Answer::none ? kNever : (at + 1) * kSecond;
+    history.deliveries.push_back(
+        {message, 0, 1, at * kSecond, answer, answered_at, false, at * kSecond});
+    return history.deliveries.back();
+  }
+  void redeliver(MessageId message, int at) { deliver(message, at).is_redelivered = true; }
+  Request& request(Request::Kind kind, int at, std::optional<int> answered_at) {
+    history.requests.push_back(
+        {kind, 0, 2, at * kSecond, answered_at ? *answered_at * kSecond : kNever});
+    return history.requests.back();
+  }
+  void set_fault(Fault::Kind kind, std::set<int> nodes, int from, int to) {
+    history.faults = {{kind, std::move(nodes), {from * kSecond, to * kSecond}}};
+  }
+  void subscribe(ConnectionId connection, int at) {
+    history.connections[connection].consumes = 0;
+    history.connections[connection].subscribed_at = at * kSecond;
+  }
+  void close(ConnectionId connection, int at) {
+    history.connections[connection].open.end = at * kSecond;
+  }
+
+  std::string broken() const {
+    std::string names;
+    for (const auto& [invariant, text] : check(history).violations)
+      names += (names.empty() ? "" : " ") + invariant;
+    return names;
+  }
+
+  History history;
+};
+
+TEST_F(HistoryCheckerTest, NoFaultExplainsTheLossOfAConfirmedMessage) {
+  publish(10);
+  set_fault(Fault::Kind::power_loss, {0, 1, 2}, 10, 20);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  deliver(0, 30, Answer::requeued);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  redeliver(0, 32);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, AMessageWithoutAConfirmIsLostOnlyWithItsOwnNode) {
+  publish(10).wants_confirm = false;
+  set_fault(Fault::Kind::isolation, {0}, 5, 40);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::crash, {1}, 10, 20);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::crash, {0}, 15, 20);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::crash, {0}, 10, 20);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, ATransientBacklogMustSurviveGrowthAndTheCrashOfOneCopy) {
+  queue().type = Queue::Type::classic;
+  queue().few_copies = {{0, 20 * kSecond}};
+  publish(10).is_persistent = false;
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::crash, {0}, 40, 45);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::crash, {0}, 12, 15);
+  EXPECT_EQ(broken(), "");
+  set_fault(Fault::Kind::stop, {0, 1, 2}, 40, 45);
+  EXPECT_EQ(broken(), "");
+  queue().type = Queue::Type::quorum;
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+}
+
+TEST_F(HistoryCheckerTest, ANonDurableQueueEndsInACrashButNotInAStall) {
+  queue().type = Queue::Type::non_durable;
+  publish(10);
+  set_fault(Fault::Kind::stall, {0}, 20, 40);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::crash, {0}, 20, 40);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, AutoAckLosesOnlyMessagesOnTheirWay) {
+  queue().has_auto_ack = true;
+  subscribe(1, 0);
+  publish(10);
+  close(1, 20);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  close(1, 10);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, APurgeExplainsNoMoreLossesThanItHasCounted) {
+  publish(5);
+  publish(12);
+  publish(13);
+  Request& purge = request(Request::Kind::purge, 10, 30);
+  purge.purged = 2;
+  EXPECT_EQ(broken(), "purge-acts-once");
+  purge.purged = 4;
+  EXPECT_EQ(broken(), "");
+  publish(31);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+}
+
+TEST_F(HistoryCheckerTest, APurgeThatWasGivenUpOnAnIsolatedNodeExplainsNothing) {
+  request(Request::Kind::purge, 20, std::nullopt);
+  close(2, 22);
+  publish(25);
+  set_fault(Fault::Kind::isolation, {2}, 10, 30);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::stall, {1}, 10, 30);  // The purge may be in the leader's socket.
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, ARepetitionReplacesAPurgedMessageUnlessItIsDeduplicated) {
+  Message& message = publish_twice(10);
+  request(Request::Kind::purge, 10, 10).purged = 1;
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  message.is_deduplicated = true;
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, APurgeLeavesAJobInWork) {
+  publish(5);
+  deliver(0, 6, Answer::none);
+  request(Request::Kind::purge, 10, 11).purged = 1;
+  close(1, 15);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  close(1, 9);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, APurgedMessageDoesNotComeBack) {
+  publish(5);
+  deliver(0, 20);
+  EXPECT_EQ(broken(), "");
+  request(Request::Kind::purge, 10, 11);
+  EXPECT_EQ(broken(), "removed-stays-removed");
+}
+
+TEST_F(HistoryCheckerTest, ALateDeletionMustNotHitANewQueueOfTheSameName) {
+  set_fault(Fault::Kind::deafness, {2}, 10, 30);
+  publish(5);
+  request(Request::Kind::delete_queue, 10, std::nullopt);
+  close(2, 12);
+  request(Request::Kind::delete_queue, 13, 14);
+  request(Request::Kind::declare, 15, 16);
+  EXPECT_EQ(broken(), "");
+  publish(20);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+}
+
+TEST_F(HistoryCheckerTest, AMissingBindingExplainsOnlyTheMessagesOfItsTime) {
+  request(Request::Kind::unbind, 10, 11);
+  request(Request::Kind::declare, 15, 16);
+  publish(12);
+  EXPECT_EQ(broken(), "");
+  Message& earlier = publish(8);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  earlier.delay = 3 * kSecond;
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, ARejectedMessageMustReachItsDeadLetterQueueOnce) {
+  queue().dead_letter_queue = 1;
+  publish(5);
+  deliver(0, 6, Answer::rejected);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  deliver(0, 8).queue = 1;
+  EXPECT_EQ(broken(), "");
+  deliver(0, 10).queue = 1;
+  EXPECT_EQ(broken(), "repetition-has-a-reason repetition-is-marked");
+  set_fault(Fault::Kind::crash, {2}, 7, 9);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, AMessageReachesExactlyTheQueuesOfItsRoute) {
+  Message& message = publish(5);
+  message.queues = {0, 1};
+  deliver(0, 6);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  message.goes_to_one_queue = true;
+  EXPECT_EQ(broken(), "");
+  deliver(0, 7).queue = 1;
+  EXPECT_EQ(broken(), "delivery-was-routed");
+  message.queues = {0};
+  EXPECT_EQ(broken(), "delivery-was-routed");
+}
+
+TEST_F(HistoryCheckerTest, AJobRunsTwiceOnlyIfItsAcknowledgementCanHaveBeenLost) {
+  publish(5);
+  deliver(0, 10);
+  redeliver(0, 40);
+  set_fault(Fault::Kind::stall, {1}, 10, 18);
+  EXPECT_EQ(broken(), "repetition-has-a-reason");
+  set_fault(Fault::Kind::crash, {2}, 10, 30);
+  EXPECT_EQ(broken(), "repetition-has-a-reason");
+  set_fault(Fault::Kind::crash, {1}, 20, 30);
+  EXPECT_EQ(broken(), "repetition-has-a-reason");
+  set_fault(Fault::Kind::crash, {0, 2}, 10, 30);
+  EXPECT_EQ(broken(), "");
+  set_fault(Fault::Kind::stall, {1}, 10, 30);
+  EXPECT_EQ(broken(), "");
+  history.deliveries.back().is_redelivered = false;
+  EXPECT_EQ(broken(), "repetition-is-marked");
+}
+
+TEST_F(HistoryCheckerTest, EachRepeatedPublishExplainsOneFurtherDelivery) {
+  publish_twice(5);
+  deliver(0, 10);
+  deliver(0, 12);
+  EXPECT_EQ(broken(), "");
+  redeliver(0, 14);
+  EXPECT_EQ(broken(), "repetition-has-a-reason");
+}
+
+TEST_F(HistoryCheckerTest, OnlyARedeliveredMessageMayFallBehindItsSuccessor) {
+  publish(5);
+  publish(6);
+  deliver(1, 10);
+  deliver(0, 12);
+  EXPECT_EQ(broken(), "publisher-order");
+  history.deliveries.back().is_redelivered = true;
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, ADeduplicatingExchangeReordersOnlyForAnUnavailableQueue) {
+  publish(5).is_deduplicated = true;
+  publish(20).is_deduplicated = true;
+  deliver(1, 20);
+  deliver(0, 22);
+  set_fault(Fault::Kind::crash, {2}, 4, 19);
+  EXPECT_EQ(broken(), "publisher-order");
+  queue().few_copies = {{0, 30 * kSecond}};
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, ALatePublishBreaksTheOrderOfAKeyOrASession) {
+  set_fault(Fault::Kind::isolation, {2}, 1, 20);
+  publish_twice(10).is_from_mqtt = true;
+  publish(12).is_from_mqtt = true;
+  deliver(0, 11);
+  deliver(1, 13);
+  deliver(0, 21);
+  EXPECT_EQ(broken(), "");
+  queue().type = Queue::Type::mqtt_session;
+  EXPECT_EQ(broken(), "key-order");
+  queue() = {.name = "work", .has_message_groups = true};
+  EXPECT_EQ(broken(), "key-order");
+  set_fault(Fault::Kind::isolation, {2}, 10, 13);
+  EXPECT_EQ(broken(), "");
+  history.messages.front().is_deduplicated = true;
+  EXPECT_EQ(broken(), "key-order repetition-has-a-reason repetition-is-marked");
+}
+
+TEST_F(HistoryCheckerTest, AKeyWaitsForItsAcknowledgement) {
+  queue().has_message_groups = true;
+  publish(5);
+  Message& second = publish(6);
+  deliver(0, 10).answered_at = 15 * kSecond;
+  deliver(1, 12);
+  EXPECT_EQ(broken(), "key-has-one-worker");
+  second.key = 1;
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, AWorkerIdlesBesideAReadyMessageOnlyInAFault) {
+  subscribe(1, 0);
+  publish(5);
+  deliver(0, 25);
+  EXPECT_EQ(broken(), "no-idle-worker");
+  set_fault(Fault::Kind::stall, {0}, 5, 10);
+  EXPECT_EQ(broken(), "no-idle-worker");
+  set_fault(Fault::Kind::stall, {0}, 5, 20);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, AFreeKeyDoesNotWaitInABufferWhileAnotherWorkerIdles) {
+  subscribe(2, 0);
+  publish(3).key = 1;
+  deliver(0, 3).answered_at = 15 * kSecond;
+  publish(5);
+  Delivery& buffered = deliver(1, 5);
+  buffered.work_began_at = buffered.answered_at = 15 * kSecond;
+  EXPECT_EQ(broken(), "");
+  queue().has_message_groups = true;
+  EXPECT_EQ(broken(), "no-idle-worker");
+  subscribe(2, 6);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(HistoryCheckerTest, APublishIsRefusedOrSlowOnlyInAFault) {
+  Publish& attempt = publish(5).publishes.front();
+  deliver(0, 20);
+  attempt.confirmed_at = 15 * kSecond;
+  EXPECT_EQ(broken(), "calm-cluster-confirms");
+  attempt = {0, 5 * kSecond, kNever, 6 * kSecond};
+  EXPECT_EQ(broken(), "calm-cluster-confirms");
+  set_fault(Fault::Kind::isolation, {0}, 1, 10);
+  EXPECT_EQ(broken(), "");
+}
+
+}  // namespace
+}  // namespace warren::simulation::combined

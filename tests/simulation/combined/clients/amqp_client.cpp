@@ -1,0 +1,54 @@
+#include "tests/simulation/combined/clients/amqp_client.h"
+
+#include <utility>
+
+#include "node/protocols/amqp091/session.h"
+
+namespace warren::simulation::combined {
+
+AmqpClient::AmqpClient(Scene& scene, std::string name)
+    : Client(scene, std::move(name),
+             [](broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer) {
+               return std::make_unique<broker::Session>(broker, driver, std::move(peer),
+                                                        amqp::ConnectionLimits{});
+             }) {}
+
+void AmqpClient::on_connected() {
+  shovel::ClientOptions options;
+  options.heartbeat_s = static_cast<std::uint16_t>(patience_ / kSecond / 2 + 1);
+  options.answer_ms = patience_ / 1'000;
+  amqp_.emplace(static_cast<shovel::ClientHandler&>(*this), options, world_.now_ms());
+  flush();
+}
+
+void AmqpClient::on_bytes(std::string_view bytes) {
+  amqp_->on_bytes(bytes, world_.now_ms());
+  work_and_flush();
+}
+
+void AmqpClient::on_tick() {
+  amqp_->on_tick(world_.now_ms(), true);
+  work_and_flush();
+}
+
+void AmqpClient::say_goodbye() {
+  if (amqp_->running()) amqp_->close();
+  flush();
+}
+
+void AmqpClient::work_and_flush() {
+  if (is_ready()) work();
+  flush();
+}
+
+void AmqpClient::flush() {
+  std::string bytes;
+  OutputBuffer& output = amqp_->output();
+  for (std::string_view piece; !output.empty(); output.consume(piece.size())) {
+    output.gather({&piece, 1});
+    bytes += piece;
+  }
+  send(std::move(bytes));
+}
+
+}  // namespace warren::simulation::combined

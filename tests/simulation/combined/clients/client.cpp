@@ -1,0 +1,74 @@
+#include "tests/simulation/combined/clients/client.h"
+
+#include <charconv>
+#include <utility>
+
+namespace warren::simulation::combined {
+
+std::string body_of(MessageId message) {
+  constexpr std::size_t kLargeBodyBytes = 4'000;  // Such a body travels as a reference to a copy.
+  std::string body = std::to_string(message);
+  if (message % 7 == 0) body.resize(kLargeBodyBytes, static_cast<char>('a' + message % 26));
+  return body;
+}
+
+Client::Client(Scene& scene, std::string name, ClientNetwork::MakeSession make_session)
+    : scene_(scene),
+      world_(scene.world),
+      history_(scene.history),
+      patience_(pick(world_.prng, {2, 6, 120, 120}) * kSecond),
+      name_(std::move(name)),
+      make_session_(std::move(make_session)),
+      is_restless_(world_.prng.chance(1, 3)) {
+  world_.after(0, [this] { tick(); });
+}
+
+void Client::tick() {
+  world_.after(world_.prng.between(5'000, 200'000), [this] { tick(); });
+  if (!wants_connection()) return hang_up("it has nothing to do");
+  if (!socket_) return dial();
+  on_tick();
+  if (is_restless_ && scene_.phase == Phase::traffic && world_.prng.chance(1, 100))
+    hang_up("it restarts");
+}
+
+void Client::dial() {
+  socket_ = scene_.sockets.dial(make_session_, {[this](std::string_view bytes) { on_bytes(bytes); },
+                                                [this] { hang_up("the socket is closed"); }});
+  if (!socket_) return;
+  connection_id_ = history_.connections.size();
+  history_.connections.push_back({machine()->slot, {world_.now()}});
+  world_.trace("{} opens c{} to h{}", name_, connection_id_, machine()->slot);
+  on_connected();
+}
+
+void Client::hang_up(std::string_view why) {
+  if (!socket_) return;
+  const bool is_polite = world_.prng.chance(1, 2);
+  world_.trace("{} {} c{}: {}", name_, is_polite ? "closes" : "drops", connection_id_, why);
+  if (is_polite) say_goodbye();
+  connection().open.end = world_.now();
+  std::exchange(socket_, nullptr)->close();
+}
+
+void Client::send(std::string bytes) {
+  if (socket_ && !bytes.empty()) socket_->send(std::move(bytes));
+}
+
+std::size_t Client::record_delivery(QueueId queue, std::string_view body, bool is_redelivered) {
+  MessageId message = 0;
+  std::from_chars(body.data(), body.data() + body.size(), message);
+  if (message >= history_.messages.size() || body != body_of(message))
+    throw Violation{"body-is-intact", fmt::format("{} got '{}'", name_, body.substr(0, 40))};
+  world_.trace("{} gets m{}{}", name_, message, is_redelivered ? " as redelivered" : "");
+  history_.deliveries.push_back({message, queue, connection_id_, world_.now()});
+  history_.deliveries.back().is_redelivered = is_redelivered;
+  return history_.deliveries.size() - 1;
+}
+
+void Client::record_answer(std::size_t delivery, Delivery::Answer answer) {
+  history_.deliveries[delivery].answer = answer;
+  history_.deliveries[delivery].answered_at = world_.now();
+}
+
+}  // namespace warren::simulation::combined

@@ -1,0 +1,77 @@
+#pragma once
+// The part of a client that does not depend on its protocol or role. It connects to a random node,
+// records the connection, and goes on through another node when it loses patience.
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "tests/simulation/combined/plan.h"
+#include "tests/simulation/combined/sockets.h"
+
+namespace warren::simulation::combined {
+
+enum class Phase : std::uint8_t {
+  setup,    ///< Queues are declared, and MQTT sessions subscribe.
+  traffic,  ///< The faults happen in this phase.
+  finish,   ///< Publishers send nothing new, and workers empty the queues.
+};
+
+/// The things that all clients of a run share.
+struct Scene {
+  World& world;
+  Sockets& sockets;
+  History& history;
+  Phase phase{Phase::setup};
+};
+
+class Client {
+ public:
+  Client(Scene& scene, std::string name, ClientNetwork::MakeSession make_session);
+  virtual ~Client() = default;
+
+  const std::string& name() const { return name_; }
+  /// Whether the client has done its part of the setup or the finish.
+  virtual bool is_done() const = 0;
+  /// Tells the client that a fault has just begun at its node, which is a good moment for a
+  /// request.
+  virtual void on_fault() {}
+  /// Null without a connection.
+  const Machine* machine() const { return socket_ ? &socket_->machine() : nullptr; }
+  void hang_up(std::string_view why);
+
+ protected:
+  virtual bool wants_connection() const = 0;
+  virtual void on_connected() = 0;
+  virtual void on_bytes(std::string_view bytes) = 0;
+  /// Called about ten times a second while there is a connection.
+  virtual void on_tick() = 0;
+  /// May send the protocol's last frame.
+  virtual void say_goodbye() = 0;
+
+  void send(std::string bytes);
+  Connection& connection() { return history_.connections[connection_id_]; }
+  /// Returns the index of the record.
+  std::size_t record_delivery(QueueId queue, std::string_view body, bool is_redelivered);
+  void record_answer(std::size_t delivery, Delivery::Answer answer);
+
+  Scene& scene_;
+  World& world_;
+  History& history_;
+  const Micros patience_;  ///< for an answer or a heartbeat
+  ConnectionId connection_id_{0};
+
+ private:
+  void tick();
+  void dial();
+
+  const std::string name_;
+  const ClientNetwork::MakeSession make_session_;
+  const bool is_restless_;  ///< It changes its node now and then without a cause.
+  std::shared_ptr<Socket> socket_;
+};
+
+/// The body of a message follows from its number.
+std::string body_of(MessageId message);
+
+}  // namespace warren::simulation::combined

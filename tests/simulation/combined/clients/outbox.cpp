@@ -1,0 +1,68 @@
+#include "tests/simulation/combined/clients/outbox.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::simulation::combined {
+
+void Outbox::make_message() {
+  Prng& prng = scene_.world.prng;
+  Message message;
+  message.key = pick(prng, plan_.keys);
+  if (plan_.wants_confirms && !busy_keys_.insert(message.key).second) return;
+  for (const QueuePlan& queue : flow_.queues)
+    if (std::ranges::count(queue.keys, message.key) != 0) message.queues.push_back(queue.id);
+  message.goes_to_one_queue = flow_.chooses_one_queue();
+  message.is_persistent = !prng.chance(plan_.transient_percent, 100);
+  message.wants_confirm = plan_.wants_confirms;
+  message.is_from_mqtt = plan_.uses_mqtt;
+  message.is_deduplicated = flow_.deduplicates();
+  if (flow_.is_delayed()) message.delay = prng.between(1, 3'000) * 1'000;
+  unsent_.insert(scene_.history.messages.size());
+  scene_.history.messages.push_back(std::move(message));
+}
+
+std::optional<MessageId> Outbox::take_next(ConnectionId connection) {
+  World& world = scene_.world;
+  if (world.now() < next_at_) return std::nullopt;
+  if (unsent_.empty() && scene_.phase == Phase::traffic) make_message();
+  if (unsent_.empty()) return std::nullopt;
+  const MessageId message = unsent_.extract(unsent_.begin()).value();
+  if (unsent_.empty() && world.prng.chance(3, 4))
+    next_at_ = world.now() + world.prng.between(1, plan_.longest_gap);
+  world.trace("{} publishes m{} on c{}", flow_.name, message, connection);
+  scene_.history.messages[message].publishes.push_back({connection, world.now()});
+  if (plan_.wants_confirms) unanswered_.emplace(++last_number_, message);
+  return message;
+}
+
+void Outbox::on_answer(std::uint64_t number, bool multiple, bool is_confirmed) {
+  if (!multiple && !unanswered_.contains(number))
+    throw Violation{"one-answer",
+                    fmt::format("a publisher of {} awaits no answer {}", flow_.name, number)};
+  for (auto entry = unanswered_.lower_bound(multiple ? 0 : number);
+       entry != unanswered_.end() && entry->first <= number; entry = unanswered_.erase(entry)) {
+    Message& message = scene_.history.messages[entry->second];
+    if (is_confirmed) {
+      message.publishes.back().confirmed_at = scene_.world.now();
+      busy_keys_.erase(message.key);
+    } else {
+      message.publishes.back().refused_at = scene_.world.now();
+      unsent_.insert(entry->second);
+      next_at_ = scene_.world.now() + 2 * kSecond;
+    }
+  }
+}
+
+void Outbox::on_new_connection() {
+  for (const auto& [number, message] : std::exchange(unanswered_, {})) unsent_.insert(message);
+  last_number_ = 0;
+}
+
+Micros Outbox::longest_wait() const {
+  if (unanswered_.empty()) return 0;
+  const Message& oldest = scene_.history.messages[unanswered_.begin()->second];
+  return scene_.world.now() - oldest.publishes.back().sent_at;
+}
+
+}  // namespace warren::simulation::combined

@@ -1,0 +1,41 @@
+#pragma once
+// The messages of a publisher in either protocol. It repeats each message until that is confirmed,
+// and only then makes the next message of the same key.
+
+#include <map>
+#include <optional>
+#include <set>
+
+#include "tests/simulation/combined/clients/client.h"
+
+namespace warren::simulation::combined {
+
+class Outbox {
+ public:
+  Outbox(Scene& scene, const Flow& flow, const PublisherPlan& plan)
+      : scene_(scene), flow_(flow), plan_(plan) {}
+
+  /// Records a publish if one is due, which the caller must then send. The publishes of a
+  /// connection are numbered from 1.
+  std::optional<MessageId> take_next(ConnectionId connection);
+  std::uint64_t last_number() const { return last_number_; }
+  void on_answer(std::uint64_t number, bool multiple, bool is_confirmed);
+  void on_new_connection();
+  /// The time for which the oldest publish of this connection has had no answer.
+  Micros longest_wait() const;
+  bool is_empty() const { return busy_keys_.empty(); }
+
+ private:
+  void make_message();
+
+  Scene& scene_;
+  const Flow& flow_;
+  const PublisherPlan& plan_;
+  std::set<MessageId> unsent_;
+  std::map<std::uint64_t, MessageId> unanswered_;
+  std::set<int> busy_keys_;
+  std::uint64_t last_number_{0};
+  Micros next_at_{0};
+};
+
+}  // namespace warren::simulation::combined

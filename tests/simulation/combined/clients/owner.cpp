@@ -1,0 +1,189 @@
+#include <deque>
+#include <functional>
+
+#include "tests/simulation/combined/clients/amqp_client.h"
+#include "tests/simulation/combined/clients/roles.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+FieldTable queue_arguments(const History& history, const Flow& flow, const Queue& queue) {
+  FieldTable table;
+  const auto set_text = [&table](const char* name, const std::string& value) {
+    table.set(name, FieldValue(value));
+  };
+  if (queue.type == Queue::Type::quorum) set_text("x-queue-type", "quorum");
+  if (queue.type == Queue::Type::stream) set_text("x-queue-type", "stream");
+  if (queue.has_message_groups)
+    set_text("x-group-by", flow.exchange.empty() ? "header:key" : "routing-key");
+  if (queue.has_single_active_consumer) table.set("x-single-active-consumer", FieldValue(true));
+  if (queue.limit == Queue::Limit::time_to_live) table.set("x-message-ttl", std::int64_t{3'000});
+  if (queue.limit == Queue::Limit::length) table.set("x-max-length", std::int64_t{10});
+  if (queue.dead_letter_queue) {
+    set_text("x-dead-letter-exchange", "");
+    set_text("x-dead-letter-routing-key", history.queues[*queue.dead_letter_queue].name);
+  }
+  return table;
+}
+
+struct Binding {
+  std::string routing_key, arguments{};
+};
+
+std::vector<Binding> bindings_of(const Flow& flow, const QueuePlan& queue) {
+  if (flow.exchange.empty() || queue.keys.empty()) return {};
+  if (flow.chooses_one_queue()) return {{"1"}};
+  if (flow.exchange_type == "topic" && &queue == &flow.queues.front()) return {{flow.name + ".*"}};
+  std::vector<Binding> bindings;
+  for (const int key : queue.keys) {
+    FieldTable arguments;
+    if (flow.exchange_type == "headers") arguments.set("key", FieldValue(flow.routing_key(key)));
+    bindings.push_back({flow.routing_key(key), arguments.encode()});
+  }
+  return bindings;
+}
+
+/// It repeats a failed request through another node, except for a purge.
+class Owner final : public AmqpClient {
+ public:
+  Owner(Scene& scene, const Flow& flow, const QueuePlan& plan)
+      : AmqpClient(scene, scene.history.queues[plan.id].name + "-owner"),
+        flow_(flow),
+        plan_(plan),
+        queue_(history_.queues[plan.id]) {}
+
+ private:
+  using Kind = Request::Kind;
+
+  bool is_done() const override { return !owed_ && declared_in_ == scene_.phase; }
+  bool wants_connection() const override {
+    return scene_.phase == Phase::traffic ? !plan_.requests.empty() : !is_done();
+  }
+  void on_open() override { steps_.clear(); }
+  void on_fault() override {
+    next_at_ = 0;
+    work_and_flush();
+  }
+
+  void work() override {
+    if (steps_.empty()) choose_request();
+    if (steps_.empty()) return;
+    const auto step = std::move(steps_.front());
+    steps_.pop_front();
+    step();
+  }
+
+  void choose_request() {
+    if (scene_.phase != Phase::traffic) {
+      if (!is_done()) begin(owed_.value_or(Kind::declare));
+    } else if (world_.now() >= next_at_ && !plan_.requests.empty()) {
+      begin(owed_.value_or(pick(world_.prng, plan_.requests)));
+    }
+  }
+
+  void begin(Kind kind) {
+    request_ = history_.requests.size();
+    history_.requests.push_back({kind, plan_.id, connection_id_, world_.now()});
+    world_.trace("{} sends {}", name(), name_of(kind));
+    if (kind == Kind::purge)
+      pause();
+    else
+      owed_ = kind;
+    switch (kind) {
+      case Kind::declare: add_declarations(); break;
+      case Kind::purge: add_purge(); break;
+      case Kind::delete_queue:
+        add_call<amqp::QueueDeleteOk>(amqp::QueueDelete{0, queue_.name});
+        break;
+      case Kind::unbind: add_binding<amqp::QueueUnbind, amqp::QueueUnbindOk>(bindings_.front());
+    }
+    steps_.emplace_back([this, kind, phase = scene_.phase] {
+      world_.trace("{} has completed {}", name(), name_of(kind));
+      history_.requests[request_].succeeded_at = world_.now();
+      owed_.reset();
+      if (kind == Kind::declare) declared_in_ = phase;
+      if (kind == Kind::delete_queue || kind == Kind::unbind) owed_ = Kind::declare;
+      pause();
+    });
+  }
+
+  void pause() { next_at_ = world_.now() + world_.prng.between(0, owed_ ? kSecond : 25 * kSecond); }
+
+  /// The texts in `method` must outlive the call.
+  template <class Ok, class Method>
+  void add_call(const Method& method, const std::string& arguments = {}) {
+    steps_.emplace_back([this, method = method, arguments]() mutable {
+      if constexpr (requires { method.arguments; }) method.arguments.pairs = arguments;
+      amqp_->call<Ok>(method, [](const Ok&) {});
+    });
+  }
+
+  void add_purge() {
+    steps_.emplace_back([this] {
+      amqp_->call<amqp::QueuePurgeOk>(amqp::QueuePurge{0, queue_.name}, [this](const auto& ok) {
+        world_.trace("{} has purged {} messages", name(), ok.message_count);
+        history_.requests[request_].purged = ok.message_count;
+      });
+    });
+  }
+
+  template <class Method, class Ok>
+  void add_binding(const Binding& binding) {
+    Method method;
+    method.queue = queue_.name;
+    method.exchange = flow_.exchange;
+    method.routing_key = binding.routing_key;
+    add_call<Ok>(method, binding.arguments);
+  }
+
+  void add_exchange(std::string_view exchange, std::string_view type, const FieldTable& arguments) {
+    amqp::ExchangeDeclare declare;
+    declare.exchange = exchange;
+    declare.type = type;
+    declare.durable = true;
+    add_call<amqp::ExchangeDeclareOk>(declare, arguments.encode());
+  }
+
+  void add_exchanges() {
+    FieldTable arguments, entry_arguments;
+    if (flow_.is_delayed()) arguments.set("x-delayed-type", FieldValue(std::string("direct")));
+    if (flow_.deduplicates()) arguments.set("x-cache-size", std::int64_t{1'000});
+    add_exchange(flow_.exchange, flow_.exchange_type, arguments);
+    if (flow_.entry == Flow::Entry::same_exchange) return;
+    if (flow_.entry == Flow::Entry::alternate_exchange)
+      entry_arguments.set("alternate-exchange", FieldValue(flow_.exchange));
+    add_exchange(entry_exchange_, "fanout", entry_arguments);
+    if (flow_.entry == Flow::Entry::exchange_binding)
+      add_call<amqp::ExchangeBindOk>(
+          amqp::ExchangeBind{0, flow_.exchange, entry_exchange_, "", false, {}});
+  }
+
+  void add_declarations() {
+    if (flow_.exchange == flow_.name) add_exchanges();
+    amqp::QueueDeclare declare;
+    declare.queue = queue_.name;
+    declare.durable = queue_.type != Queue::Type::non_durable;
+    add_call<amqp::QueueDeclareOk>(declare, queue_arguments(history_, flow_, queue_).encode());
+    for (const Binding& binding : bindings_)
+      add_binding<amqp::QueueBind, amqp::QueueBindOk>(binding);
+  }
+
+  const Flow& flow_;
+  const QueuePlan& plan_;
+  const Queue& queue_;
+  const std::string entry_exchange_{flow_.entry_exchange()};
+  const std::vector<Binding> bindings_{bindings_of(flow_, plan_)};
+  std::deque<std::function<void()>> steps_;  ///< the rest of the current request
+  std::size_t request_{0};
+  std::optional<Kind> owed_;  ///< This request must succeed before any other is sent.
+  std::optional<Phase> declared_in_;
+  Micros next_at_{0};
+};
+
+}  // namespace
+
+std::unique_ptr<Client> make_owner(Scene& scene, const Flow& flow, const QueuePlan& queue) {
+  return std::make_unique<Owner>(scene, flow, queue);
+}
+
+}  // namespace warren::simulation::combined

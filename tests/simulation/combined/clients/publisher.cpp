@@ -1,0 +1,61 @@
+#include "node/message/properties.h"
+#include "tests/simulation/combined/clients/amqp_client.h"
+#include "tests/simulation/combined/clients/outbox.h"
+#include "tests/simulation/combined/clients/roles.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+class Publisher final : public AmqpClient {
+ public:
+  Publisher(Scene& scene, const Flow& flow, const PublisherPlan& plan)
+      : AmqpClient(scene, fmt::format("{}-publisher{}", flow.name, plan.keys.front())),
+        flow_(flow),
+        plan_(plan),
+        outbox_(scene, flow, plan) {}
+
+ private:
+  bool is_done() const override { return outbox_.is_empty(); }
+  bool wants_connection() const override { return scene_.phase == Phase::traffic || !is_done(); }
+
+  void on_open() override {
+    outbox_.on_new_connection();
+    if (plan_.wants_confirms)
+      amqp_->call<amqp::ConfirmSelectOk>(amqp::ConfirmSelect{}, [](const auto&) {});
+  }
+
+  void work() override {
+    if (outbox_.longest_wait() > patience_) return hang_up("it gets no confirm");
+    while (const auto message = outbox_.take_next(connection_id_)) publish(*message);
+  }
+
+  void publish(MessageId id) {
+    const Message& message = history_.messages[id];
+    std::string key = flow_.routing_key(message.key);
+    amqp::BasicProperties properties;
+    properties.delivery_mode = message.is_persistent ? 2 : 1;
+    FieldTable& headers = properties.headers.emplace();
+    headers.set("key", FieldValue(key));
+    headers.set("x-deduplication-header", FieldValue(std::to_string(id)));
+    if (message.delay != 0) headers.set("x-delay", FieldValue(message.delay / 1'000));
+    if (flow_.exchange.empty()) key = history_.queues[message.queues.front()].name;
+    amqp_->publish({0, flow_.entry_exchange(), key, false, false},
+                   amqp::encode_properties(properties), body_of(id), {});
+  }
+
+  void on_confirm(std::uint64_t number, bool multiple, bool accepted) override {
+    outbox_.on_answer(number, multiple, accepted);
+  }
+
+  const Flow& flow_;
+  const PublisherPlan& plan_;
+  Outbox outbox_;
+};
+
+}  // namespace
+
+std::unique_ptr<Client> make_publisher(Scene& scene, const Flow& flow, const PublisherPlan& plan) {
+  return std::make_unique<Publisher>(scene, flow, plan);
+}
+
+}  // namespace warren::simulation::combined

@@ -1,0 +1,21 @@
+#pragma once
+// The kinds of client. Each begins to act at once, and the plan must outlive it.
+
+#include <memory>
+
+#include "tests/simulation/combined/clients/client.h"
+
+namespace warren::simulation::combined {
+
+/// Declares the queue and its exchange. It then purges, deletes or unbinds the queue now and then.
+std::unique_ptr<Client> make_owner(Scene& scene, const Flow& flow, const QueuePlan& queue);
+std::unique_ptr<Client> make_publisher(Scene& scene, const Flow& flow, const PublisherPlan& plan);
+/// Does one job at a time, and keeps further deliveries in a buffer.
+std::unique_ptr<Client> make_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);
+/// These two use MQTT 3.1.1 with persistent sessions and QoS 1.
+std::unique_ptr<Client> make_mqtt_publisher(Scene& scene, const Flow& flow,
+                                            const PublisherPlan& plan);
+std::unique_ptr<Client> make_mqtt_subscriber(Scene& scene, const Flow& flow,
+                                             const QueuePlan& queue);
+
+}  // namespace warren::simulation::combined

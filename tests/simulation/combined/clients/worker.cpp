@@ -1,0 +1,105 @@
+#include <deque>
+
+#include "node/message/properties.h"
+#include "tests/simulation/combined/clients/amqp_client.h"
+#include "tests/simulation/combined/clients/roles.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+class Worker final : public AmqpClient {
+ public:
+  Worker(Scene& scene, QueueId queue, const WorkerPlan& plan)
+      : AmqpClient(scene, scene.history.queues[queue].name + "-worker"),
+        queue_id_(queue),
+        queue_(history_.queues[queue]),
+        plan_(plan),
+        starts_at_(world_.now() + plan.starts_after) {}
+
+ private:
+  struct Job {
+    std::uint64_t tag;
+    std::size_t delivery;
+  };
+
+  bool is_done() const override {
+    return scene_.phase == Phase::setup || (is_ready() && jobs_.empty());
+  }
+  bool wants_connection() const override {
+    return scene_.phase == Phase::finish ||
+           (scene_.phase == Phase::traffic && world_.now() >= starts_at_);
+  }
+
+  void on_open() override {
+    jobs_.clear();
+    if (queue_.has_auto_ack) return subscribe();
+    amqp_->call<amqp::BasicQosOk>(amqp::BasicQos{0, plan_.prefetch, false},
+                                  [this](const auto&) { subscribe(); });
+  }
+
+  void subscribe() {
+    FieldTable arguments;
+    if (queue_.type == Queue::Type::stream) arguments.set("x-stream-offset", next_offset_);
+    const std::string encoded = arguments.encode();
+    amqp::BasicConsume consume;
+    consume.queue = queue_.name;
+    consume.no_ack = queue_.has_auto_ack;
+    consume.arguments.pairs = encoded;
+    connection().consumes = queue_id_;
+    amqp_->call<amqp::BasicConsumeOk>(
+        consume, [this](const auto&) { connection().subscribed_at = world_.now(); });
+  }
+
+  void on_delivery(const shovel::Incoming& message) override {
+    const std::size_t delivery = record_delivery(queue_id_, message.body, message.redelivered);
+    if (queue_.type == Queue::Type::stream) {
+      const auto properties = amqp::decode_properties(message.properties);
+      next_offset_ = properties->headers->find("x-stream-offset")->as_int().value() + 1;
+      amqp_->acknowledge(message.tag);
+    } else if (!queue_.has_auto_ack) {
+      return jobs_.push_back({message.tag, delivery});
+    }
+    record_answer(delivery, Delivery::Answer::acknowledged);
+  }
+
+  void work() override {
+    constexpr Micros kLongJob = 12 * kSecond;
+    for (; !jobs_.empty(); jobs_.pop_front()) {
+      Micros& began_at = history_.deliveries[jobs_.front().delivery].work_began_at;
+      if (began_at == kNever) {
+        began_at = world_.now();
+        const bool is_long = plan_.has_long_jobs && world_.prng.chance(1, 20);
+        job_ends_at_ = began_at + (is_long ? kLongJob : world_.prng.between(0, plan_.job_time));
+      }
+      if (scene_.phase == Phase::traffic && world_.now() < job_ends_at_) return;
+      answer(jobs_.front());
+    }
+  }
+
+  void answer(Job job) {
+    using enum Delivery::Answer;
+    if (scene_.phase == Phase::finish || world_.prng.chance(7, 8)) {
+      amqp_->send(amqp::BasicAck{job.tag, false});
+      return record_answer(job.delivery, acknowledged);
+    }
+    const bool requeues = !queue_.dead_letter_queue || world_.prng.chance(1, 3);
+    amqp_->send(amqp::BasicReject{job.tag, requeues});
+    record_answer(job.delivery, requeues ? requeued : rejected);
+  }
+
+  const QueueId queue_id_;
+  const Queue& queue_;
+  const WorkerPlan& plan_;
+  const Micros starts_at_;
+  std::deque<Job> jobs_;
+  Micros job_ends_at_{0};
+  std::int64_t next_offset_{0};
+};
+
+}  // namespace
+
+std::unique_ptr<Client> make_worker(Scene& scene, QueueId queue, const WorkerPlan& plan) {
+  return std::make_unique<Worker>(scene, queue, plan);
+}
+
+}  // namespace warren::simulation::combined

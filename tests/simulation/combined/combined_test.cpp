@@ -1,0 +1,50 @@
+// The seeds of the combined simulation.
+#include <fmt/ranges.h>
+#include <gtest/gtest.h>
+
+#include "tests/simulation/combined/run.h"
+#include "tests/simulation/standby/seeds.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+std::string report(std::uint64_t seed, const Plan& plan, const Outcome& outcome) {
+  std::string text;
+  for (const auto& [invariant, story] : outcome.verdict.violations)
+    text += fmt::format("seed {} broke {}: {}\n", seed, invariant, story);
+  text += describe(plan);
+  for (const Fault& fault : outcome.history.faults)
+    text += fmt::format("\n  {} of {} from {} to {}", name_of(fault.kind), fault.nodes,
+                        time_text(fault.span.begin), time_text(fault.span.end));
+  return text;
+}
+
+TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
+  const PlanOptions options{number_from_environment("WARREN_GROUP_PREFETCH", 0) != 0};
+  std::map<std::string, std::size_t> totals;
+  sites::run_seeds(6, 100, [&](World& world, std::uint64_t seed) {
+    const Plan plan = draw_plan(world.prng, options);
+    const Outcome outcome = run_plan(world, plan);
+    if (!outcome.verdict.violations.empty()) ADD_FAILURE() << report(seed, plan, outcome);
+    EXPECT_FALSE(outcome.history.deliveries.empty());
+    totals["all messages"] += outcome.history.messages.size();
+    totals["all deliveries"] += outcome.history.deliveries.size();
+    totals["all faults"] += outcome.history.faults.size();
+    for (const auto& [reason, count] : outcome.verdict.reasons) totals[reason] += count;
+  });
+  for (const auto& [name, count] : totals) fmt::print("{:>8} {}\n", count, name);
+}
+
+TEST(CombinedSimulation, ASeedRepeatsExactly) {
+  const auto trace = [] {
+    World world(1);
+    world.tracing = true;
+    run_plan(world, draw_plan(world.prng, {}));
+    return world.lines;
+  };
+  const auto first = trace();
+  EXPECT_TRUE(first == trace());
+}
+
+}  // namespace
+}  // namespace warren::simulation::combined

@@ -1,0 +1,98 @@
+#include "tests/simulation/combined/fault_injector.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "tests/simulation/whole_nodes/operator.h"
+#include "tests/simulation/whole_nodes/process.h"
+
+namespace warren::simulation::combined {
+
+std::set<int> FaultInjector::choose_nodes(Fault::Kind kind) {
+  Prng& prng = site_.world.prng;
+  const auto running = site_.machines([](const Machine& each) { return each.app() != nullptr; });
+  std::size_t count = 1;
+  if (kind == Fault::Kind::cut_link)
+    count = 2;
+  else if (plan_.has_multiple_faults && kind != Fault::Kind::drain)
+    count = pick<std::size_t>(prng, {1, 1, 2, running.size()});
+  std::set<int> nodes;
+  while (nodes.size() < std::min(count, running.size())) nodes.insert(pick(prng, running)->slot);
+  return nodes;
+}
+
+void FaultInjector::afflict(Machine& machine, const Fault& fault) {
+  using enum Fault::Kind;
+  switch (fault.kind) {
+    case stall: return machine.processor.stall(fault.span.length());
+    case hung_disc: return machine.disc.stall(fault.span.length());
+    case crash:
+    case power_loss: return scene_.sockets.kill(machine, fault.kind == power_loss);
+    case stop:
+      return machine.process->scheduler().defer([this, &machine] {
+        machine.process->stop_app([this, &machine] {
+          site_.world.after(0, [this, &machine] { scene_.sockets.kill(machine, false); });
+        });
+      });
+    case drain:
+      return machine.app()->loop().defer([app = machine.app()] { app->maintenance().drain(0); });
+    case isolation:
+    case deafness:
+    case cut_link:
+      for (int other = 0; other < plan_.layout.nodes + plan_.layout.spares; ++other) {
+        if (other == machine.slot || (fault.kind == cut_link && !fault.nodes.contains(other)))
+          continue;
+        site_.network.cut_one_way(other, machine.slot);
+        if (fault.kind == isolation) site_.network.cut_one_way(machine.slot, other);
+      }
+  }
+}
+
+void FaultInjector::begin_fault(Micros ends_at) {
+  const Fault::Kind kind = pick(site_.world.prng, plan_.faults);
+  const Fault fault{kind, choose_nodes(kind), {site_.world.now(), ends_at}};
+  site_.world.trace("fault: {} of {}", name_of(kind), fault.nodes);
+  scene_.history.faults.push_back(fault);
+  for (const int slot : fault.nodes) afflict(site_.machine(slot), fault);
+  for (const auto& client : clients_)
+    if (client->machine() != nullptr && fault.nodes.contains(client->machine()->slot) &&
+        site_.world.prng.chance(2, 3))
+      client->on_fault();
+}
+
+void FaultInjector::play_incident() {
+  World& world = site_.world;
+  std::vector<Fault>& faults = scene_.history.faults;
+  const std::size_t first = faults.size();
+  const Micros longest = pick(world.prng, {1, 4, 10, 10, 16, 24}) * kSecond;
+  const Micros ends_at = world.now() + world.prng.between(longest * 2 / 3, longest);
+  begin_fault(ends_at);
+  if (plan_.has_multiple_faults && world.prng.chance(1, 2)) {
+    world.run(world.prng.between(world.now(), ends_at - kSecond / 2));
+    begin_fault(ends_at);
+  }
+  world.run(ends_at);
+  site_.heal();
+
+  whole_nodes::Operator admin(site_);
+  const auto incident = std::span(faults).subspan(first);
+  for (const Fault& fault : incident)
+    for (const int slot : fault.nodes)
+      if (const Machine& machine = site_.machine(slot); fault.ends_process())
+        admin.await("stop-ends", [&] { return machine.process ? machine.name + " runs on" : ""; });
+  for (Machine* machine : site_.machines()) {
+    machine->start();
+    if (whole_nodes::App* app = machine->app())
+      app->loop().defer([app] {
+        if (app->maintenance().draining() && !app->maintenance().revive())
+          throw Violation{"advice-works", "a drained node cannot be revived"};
+      });
+  }
+  for (const Machine* machine : site_.machines())
+    admin.await("node-starts", [&] { return machine->app() ? "" : machine->name + " is down"; });
+  for (Fault& fault : incident)
+    if (fault.ends_process()) fault.span.end = world.now();
+}
+
+}  // namespace warren::simulation::combined

@@ -1,0 +1,31 @@
+#pragma once
+// Causes the faults of a plan, and records them.
+
+#include <memory>
+#include <vector>
+
+#include "tests/simulation/combined/clients/client.h"
+
+namespace warren::simulation::combined {
+
+class FaultInjector {
+ public:
+  FaultInjector(Site& site, Scene& scene, const Plan& plan,
+                const std::vector<std::unique_ptr<Client>>& clients)
+      : site_(site), scene_(scene), plan_(plan), clients_(clients) {}
+
+  /// Runs the world through one fault, or two that coincide, until all nodes serve again.
+  void play_incident();
+
+ private:
+  std::set<int> choose_nodes(Fault::Kind kind);
+  void begin_fault(Micros ends_at);
+  void afflict(Machine& machine, const Fault& fault);
+
+  Site& site_;
+  Scene& scene_;
+  const Plan& plan_;
+  const std::vector<std::unique_ptr<Client>>& clients_;
+};
+
+}  // namespace warren::simulation::combined

@@ -1,0 +1,167 @@
+#include "tests/simulation/combined/plan.h"
+
+#include <array>
+
+namespace warren::simulation::combined {
+namespace {
+
+constexpr std::array kFaultNames{"stall", "isolation",  "deafness", "cut link", "hung disc",
+                                 "crash", "power loss", "stop",     "drain"};
+
+Queue draw_queue(Prng& prng, const Plan& plan, const Flow& flow) {
+  using enum Queue::Type;
+  Queue queue{fmt::format("{}q{}", flow.name, flow.queues.size())};
+  queue.type = pick(prng, {quorum, quorum, quorum, classic, classic, classic, stream, non_durable});
+  if (plan.has_library_defaults) queue.type = classic;
+  if (flow.exchange == "amq.topic" && prng.chance(1, 2)) {
+    queue.type = mqtt_session;
+    queue.name = fmt::format("mqtt-subscription-{}qos1", queue.name);
+  }
+  if (queue.type == stream || queue.type == mqtt_session) return queue;
+  queue.has_message_groups = queue.type != non_durable && !flow.is_delayed() && prng.chance(1, 3);
+  queue.has_auto_ack = !queue.has_message_groups && prng.chance(1, 6);
+  queue.has_single_active_consumer = !queue.has_auto_ack && prng.chance(1, 8);
+  return queue;
+}
+
+std::vector<WorkerPlan> draw_workers(Prng& prng, const Queue& queue, PlanOptions options) {
+  const bool has_one = queue.type == Queue::Type::stream || queue.type == Queue::Type::mqtt_session;
+  const bool has_backlog = prng.chance(1, 3);
+  std::vector<WorkerPlan> workers(has_one ? 1 : 1 + prng.below(3));
+  for (WorkerPlan& worker : workers) {
+    worker.prefetch = pick<std::uint16_t>(prng, {1, 3, 20, 250});
+    if (queue.has_message_groups && !options.group_prefetch) worker.prefetch = 1;
+    worker.job_time = pick<Micros>(prng, {0, kSecond / 4, 2 * kSecond});
+    worker.has_long_jobs = prng.chance(1, 3);
+    worker.starts_after = has_backlog ? prng.between(20, 80) * kSecond : 0;
+  }
+  return workers;
+}
+
+std::vector<Request::Kind> draw_requests(Prng& prng, const Flow& flow, const Queue& queue) {
+  using enum Request::Kind;
+  std::vector<Request::Kind> kinds;
+  if (queue.type == Queue::Type::mqtt_session) return kinds;
+  if (queue.type != Queue::Type::stream) {
+    if ((flow.queues.empty() || !flow.chooses_one_queue()) && prng.chance(1, 3))
+      kinds.push_back(purge);
+    if (prng.chance(1, 8)) kinds.push_back(delete_queue);
+  }
+  if (!flow.exchange.empty() && prng.chance(1, 6)) kinds.push_back(unbind);
+  if (!kinds.empty() || queue.type == Queue::Type::non_durable) kinds.push_back(declare);
+  return kinds;
+}
+
+void add_queue(Prng& prng, PlanOptions options, Flow& flow, Plan& whole) {
+  std::vector<Queue>& queues = whole.queues;
+  Queue queue = draw_queue(prng, whole, flow);
+  QueuePlan plan{queues.size(), {0, 1, 2, 3, 4, 5}};
+  const bool can_select = flow.exchange_type == "direct" || flow.exchange_type == "topic" ||
+                          flow.exchange_type == "headers" || flow.is_delayed();
+  if (can_select && !flow.queues.empty()) plan.keys = {0, 1, 3};
+  plan.workers = draw_workers(prng, queue, options);
+  plan.requests = draw_requests(prng, flow, queue);
+  const bool is_work_queue =
+      queue.type == Queue::Type::quorum || queue.type == Queue::Type::classic;
+  if (is_work_queue && prng.chance(1, 4)) {
+    using enum Queue::Limit;
+    queue.dead_letter_queue = plan.id + 1;
+    if (!queue.has_message_groups) queue.limit = pick(prng, {none, time_to_live, length});
+  }
+  flow.queues.push_back(plan);
+  queues.push_back(queue);
+  if (!queue.dead_letter_queue) return;
+  flow.queues.push_back({.id = queues.size(), .workers = {{.prefetch = 20}}});
+  queues.push_back({queue.name + "-dead"});
+}
+
+void add_flow(Prng& prng, PlanOptions options, Plan& plan) {
+  Flow flow;
+  flow.name = fmt::format("f{}", plan.flows.size());
+  const bool has_mqtt = prng.chance(1, 4);
+  flow.exchange_type = has_mqtt ? "topic"
+                                : pick(prng, {"", "", "direct", "fanout", "topic", "headers",
+                                              "x-consistent-hash", "x-modulus-hash", "x-random",
+                                              "x-delayed-message", "x-message-deduplication"});
+  if (!flow.exchange_type.empty()) {
+    using enum Flow::Entry;
+    flow.exchange = has_mqtt ? "amq.topic" : flow.name;
+    if (!has_mqtt && prng.chance(1, 4))
+      flow.entry = pick(prng, {exchange_binding, alternate_exchange});
+  }
+  add_queue(prng, options, flow, plan);
+  if (!flow.exchange.empty() && prng.chance(1, 2)) add_queue(prng, options, flow, plan);
+  bool needs_order = false, has_session = false;
+  for (const QueuePlan& queue : flow.queues) {
+    needs_order |= plan.queues[queue.id].has_message_groups;
+    has_session |= plan.queues[queue.id].type == Queue::Type::mqtt_session;
+  }
+  flow.publishers = {{{0, 1, 2}}, {{3, 4, 5}}};
+  for (PublisherPlan& publisher : flow.publishers) {
+    publisher.longest_gap = pick<Micros>(prng, {kSecond / 2, kSecond, 3 * kSecond});
+    publisher.uses_mqtt = has_mqtt && prng.chance(2, 3);
+    if (publisher.uses_mqtt) continue;
+    publisher.wants_confirms = needs_order || prng.chance(3, 4);
+    // A session would get a transient message with QoS 0, for which nothing is promised.
+    if (has_session) continue;
+    publisher.transient_percent =
+        plan.has_library_defaults ? 100 : pick<std::uint64_t>(prng, {0, 50, 100});
+  }
+  plan.flows.push_back(std::move(flow));
+}
+
+std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
+  constexpr std::array kTypes{"quorum", "classic", "stream", "non-durable", "MQTT session"};
+  constexpr std::array kLimits{"", ", time to live", ", length limit"};
+  std::string text = fmt::format(
+      "\n    {}: {}, {} workers{}", queue.name, kTypes.at(static_cast<std::size_t>(queue.type)),
+      plan.workers.size(), kLimits.at(static_cast<std::size_t>(queue.limit)));
+  if (queue.has_message_groups) text += ", message groups";
+  if (queue.has_auto_ack) text += ", auto-ack";
+  if (queue.has_single_active_consumer) text += ", single active consumer";
+  for (const Request::Kind kind : plan.requests) text += fmt::format(", {}", name_of(kind));
+  return text;
+}
+
+}  // namespace
+
+const char* name_of(Fault::Kind kind) { return kFaultNames.at(static_cast<std::size_t>(kind)); }
+
+const char* name_of(Request::Kind kind) {
+  return std::array{"declare", "purge", "delete", "unbind"}.at(static_cast<std::size_t>(kind));
+}
+
+Plan draw_plan(Prng& prng, PlanOptions options) {
+  Plan plan;
+  plan.layout = pick<Layout>(prng, {{3}, {3}, {3}, {1, 2}, {1, 2}, {3, 1}, {5}, {3, 0, true}});
+  plan.has_library_defaults = prng.chance(1, 3);
+  for (int flow = 0; flow < 3; ++flow) add_flow(prng, options, plan);
+  // A run with few kinds of fault has few reasons behind which a loss can hide.
+  for (int kinds = pick(prng, {1, 1, 2, 2, 3, 6}); kinds > 0; --kinds) {
+    using enum Fault::Kind;
+    plan.faults.push_back(pick(prng, {stall, stall, isolation, isolation, deafness, deafness,
+                                      cut_link, hung_disc, crash, power_loss, stop, drain}));
+  }
+  plan.has_multiple_faults = prng.chance(1, 3);
+  plan.changes_policies = prng.chance(1, 3);
+  plan.empties_a_node = plan.layout.nodes + plan.layout.spares > 3 && prng.chance(2, 3);
+  const bool has_moves = plan.layout.spares > 0 || plan.changes_policies || plan.empties_a_node;
+  if (has_moves && prng.chance(1, 3)) plan.faults.clear();
+  return plan;
+}
+
+std::string describe(const Plan& plan) {
+  constexpr std::array kEntries{"", " behind a binding", " as an alternate exchange"};
+  std::string text = fmt::format("  {} nodes, {} spares", plan.layout.nodes, plan.layout.spares);
+  if (plan.layout.has_witness) text += ", a witness";
+  if (plan.changes_policies) text += ", changing policies";
+  if (plan.empties_a_node) text += ", an emptied node";
+  for (const Flow& flow : plan.flows) {
+    text += fmt::format("\n  exchange '{}' {}{}", flow.exchange, flow.exchange_type,
+                        kEntries.at(static_cast<std::size_t>(flow.entry)));
+    for (const QueuePlan& queue : flow.queues) text += describe_queue(plan.queues[queue.id], queue);
+  }
+  return text;
+}
+
+}  // namespace warren::simulation::combined

@@ -1,0 +1,90 @@
+#pragma once
+// The layout, the features and the kinds of fault that a seed draws.
+
+#include <initializer_list>
+#include <string>
+#include <vector>
+
+#include "tests/simulation/combined/checker/history.h"
+
+namespace warren::simulation::combined {
+
+template <class Value>
+Value pick(Prng& prng, std::initializer_list<Value> values) {
+  return values.begin()[prng.below(values.size())];
+}
+template <class Value>
+Value pick(Prng& prng, const std::vector<Value>& values) {
+  return values.at(prng.below(values.size()));
+}
+
+struct Layout {
+  int nodes{3};
+  int spares{0};  ///< The operator adds these nodes during the run.
+  bool has_witness{false};
+};
+
+struct WorkerPlan {
+  std::uint16_t prefetch{1};
+  Micros job_time{0};  ///< the upper bound of an ordinary job
+  bool has_long_jobs{false};
+  Micros starts_after{0};
+};
+
+struct QueuePlan {
+  QueueId id{0};
+  std::vector<int> keys{};  ///< Its bindings match these keys. A dead letter queue has none.
+  std::vector<WorkerPlan> workers{};
+  std::vector<Request::Kind> requests{};  ///< Its owner sends these now and then.
+};
+
+struct PublisherPlan {
+  std::vector<int> keys;
+  bool uses_mqtt{false}, wants_confirms{true};
+  std::uint64_t transient_percent{0};
+  Micros longest_gap{0};
+};
+
+/// An exchange with its publishers and queues.
+struct Flow {
+  /// The way from the exchange that the publishers use to the one that has the bindings.
+  enum class Entry : std::uint8_t { same_exchange, exchange_binding, alternate_exchange };
+
+  std::string name;
+  std::string exchange, exchange_type;  ///< empty for the default exchange
+  Entry entry{Entry::same_exchange};
+  std::vector<QueuePlan> queues;
+  std::vector<PublisherPlan> publishers;
+
+  bool chooses_one_queue() const {
+    return exchange_type.ends_with("-hash") || exchange_type == "x-random";
+  }
+  bool is_delayed() const { return exchange_type == "x-delayed-message"; }
+  bool deduplicates() const { return exchange_type == "x-message-deduplication"; }
+  std::string entry_exchange() const {
+    return entry == Entry::same_exchange ? exchange : name + "-entry";
+  }
+  std::string routing_key(int key) const { return fmt::format("{}.k{}", name, key); }
+};
+
+struct Plan {
+  Layout layout;
+  std::vector<Queue> queues;
+  std::vector<Flow> flows;
+  std::vector<Fault::Kind> faults;
+  bool has_library_defaults{false};  ///< Queues are classic, and messages are transient.
+  bool has_multiple_faults{false};   ///< A fault may hit several nodes, or coincide with another.
+  bool changes_policies{false}, empties_a_node{false};
+};
+
+struct PlanOptions {
+  /// Gives workers of message groups a prefetch above 1, with which a busy one collects the keys.
+  bool group_prefetch{false};
+};
+
+Plan draw_plan(Prng& prng, PlanOptions options);
+std::string describe(const Plan& plan);
+const char* name_of(Fault::Kind kind);
+const char* name_of(Request::Kind kind);
+
+}  // namespace warren::simulation::combined

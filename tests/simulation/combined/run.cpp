@@ -1,0 +1,128 @@
+#include "tests/simulation/combined/run.h"
+
+#include "node/protocols/mqtt/mqtt.h"
+#include "tests/simulation/combined/clients/roles.h"
+#include "tests/simulation/combined/fault_injector.h"
+#include "tests/simulation/combined/planned_changes.h"
+#include "tests/simulation/whole_nodes/amqp_client.h"
+#include "tests/simulation/whole_nodes/operator.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+class Run {
+ public:
+  Run(World& world, const Plan& plan, History& history)
+      : world_(world),
+        plan_(plan),
+        site_(world, plan.layout.nodes + plan.layout.spares),
+        scene_{world, sockets_, history} {}
+
+  Verdict play() {
+    install_cluster();
+    add_clients();
+    await_clients();
+    run_traffic();
+    return finish();
+  }
+
+ private:
+  void install_cluster() {
+    const Layout& layout = plan_.layout;
+    site_.settings.queues.rebalance_after_ms = 2'000;
+    for (int spare = 0; spare < layout.spares; ++spare)
+      site_.machine(layout.nodes + spare).is_spare = true;
+    if (layout.has_witness)
+      site_.machine(layout.nodes - 1).type = membership::NodeType::named("witness");
+    admin_.install();
+    site_.is_idle = true;
+    // The balancer would otherwise even the nodes out with these queues, which no client uses.
+    for (const std::string_view queue : whole_nodes::kQueues)
+      admin_.apply("liveness", site_.machine(0), metadata::DeleteQueue{"/", std::string(queue)});
+    whole_nodes::add_guest_user(site_);
+  }
+
+  void add_clients() {
+    for (const Flow& flow : plan_.flows) {
+      for (const PublisherPlan& publisher : flow.publishers)
+        clients_.push_back(publisher.uses_mqtt ? make_mqtt_publisher(scene_, flow, publisher)
+                                               : make_publisher(scene_, flow, publisher));
+      for (const QueuePlan& queue : flow.queues) {
+        if (plan_.queues[queue.id].type == Queue::Type::mqtt_session) {
+          clients_.push_back(make_mqtt_subscriber(scene_, flow, queue));
+          continue;
+        }
+        clients_.push_back(make_owner(scene_, flow, queue));
+        for (const WorkerPlan& worker : queue.workers)
+          clients_.push_back(make_worker(scene_, queue.id, worker));
+      }
+    }
+  }
+
+  void await_clients() {
+    for (const auto& client : clients_)
+      admin_.await("clients-finish",
+                   [&] { return client->is_done() ? "" : client->name() + " is not served"; });
+  }
+
+  void run_traffic() {
+    constexpr Micros kTrafficTime = 45 * kSecond;
+    scene_.phase = Phase::traffic;
+    changes_.emplace(site_, scene_, plan_);
+    FaultInjector faults(site_, scene_, plan_, clients_);
+    for (const Micros end = world_.now() + kTrafficTime; world_.now() < end;) {
+      site_.run_for(world_.prng.between(2'000, 14'000));
+      if (!plan_.faults.empty()) faults.play_incident();
+    }
+    world_.run(world_.now() + kRecovery);
+  }
+
+  void await_silence(Micros length) {
+    await_clients();
+    const auto& deliveries = scene_.history.deliveries;
+    world_.run(world_.now() + length);
+    admin_.await("clients-finish", [&] {
+      const bool is_silent = deliveries.empty() || deliveries.back().at + length < world_.now();
+      return is_silent ? "" : "the deliveries do not end";
+    });
+  }
+
+  Verdict finish() {
+    // A kept dead letter is sent again after 64 s at the latest.
+    constexpr Millis kLongestRetryMs = 70'000;
+    world_.trace("the traffic ends");
+    scene_.phase = Phase::finish;
+    await_silence(kRecovery);
+    // A message whose acknowledgement was lost returns when its worker leaves.
+    for (const auto& client : clients_) client->hang_up("all clients reconnect");
+    await_silence(kTransit);
+    if (Verdict verdict = check(scene_.history); verdict.violations.empty()) return verdict;
+    site_.run_for(kLongestRetryMs);
+    return check(scene_.history);
+  }
+
+  World& world_;
+  const Plan& plan_;
+  std::optional<PlannedChanges> changes_;  ///< A node that ends may still answer its commands.
+  Site site_;
+  whole_nodes::Operator admin_{site_};
+  Sockets sockets_{site_};
+  Scene scene_;
+  std::vector<std::unique_ptr<Client>> clients_;
+};
+
+}  // namespace
+
+Outcome run_plan(World& world, const Plan& plan) {
+  broker::install_mqtt_converter();
+  Outcome outcome;
+  outcome.history.queues = plan.queues;
+  try {
+    outcome.verdict = Run(world, plan, outcome.history).play();
+  } catch (const Violation& violation) {
+    outcome.verdict.violations.emplace(violation.invariant, violation.text);
+  }
+  return outcome;
+}
+
+}  // namespace warren::simulation::combined
