@@ -54,3 +54,20 @@ def test_a_client_rewinds_its_offset_through_nodes_with_wrong_clocks(bed):
         client = Client(bed, node)
         store(client, {"reader": offset})
         expect_stored(client, {"reader": offset})
+
+
+@case(4, ram=("n4",), oracle=False, weight=15, env=PLUGIN, steady=False)
+def test_a_waiting_offset_yields_to_a_rewind_after_all_copies_have_restarted(bed):
+    successor = Client(bed, "n1").create()
+    bed.await_copies("n1")
+    former = Client(bed, "n4")
+    store(former, {"reader": 500})
+    expect_stored(former, {"reader": 500})
+    with cut_off(bed, "n4"):
+        store(former, {"reader": 510})
+        time.sleep(1)
+        store(successor, {"reader": 1})
+        expect_stored(successor, {"reader": 1})
+        bed.power_off("n1", "n2", "n3")
+        bed.start("n1", "n2", "n3")
+    expect_stored(former, {"reader": 1})
