@@ -34,7 +34,8 @@ LOSSLESS = ("C3_(kill_9|sigstop|copies_of_a_killed|consumers_see)|CLU_16_blip|"
             "links_on_surviving_nodes|a_session_is_resumed_after_the_death|receipted_messages_survive|"
             "clients_go_on_after_the_death_of_the_leader")
 # These suites start nodes, and take their programs from WARREN_TEST_BIN.
-NODE_SUITES = ("conformance", "clients", "cluster", "docs", "docs/recipes", "migration", "monitoring")
+NODE_SUITES = ("conformance", "clients", "cluster", "docs", "docs/errors", "docs/recipes", "migration",
+               "monitoring")
 
 # The sanitizers of Debian 12 cannot place their shadow memory if addresses are too random.
 FIXED_ADDRESSES = ("/usr/bin/setarch", "-R")
