@@ -207,8 +207,8 @@ struct Pipes::Peer final : LinkUser {
     alarms_of.clear();
     memory_room = told_room = kPlentyOfRoom;
     since = all.host_.pipe_now();
-    if (loss == Loss::restarted) all.host_.local_queues().on_process_ended(id);
-    all.host_.local_queues().on_session_changed(id);
+    // The queues hear of a restart in on_open(), when the new process can report its consumers.
+    if (loss != Loss::restarted) all.host_.local_queues().on_session_changed(id);
   }
 
   void on_open() override {

@@ -155,7 +155,10 @@ void AwaitedNodes::resume(std::uint64_t member, const Subscribers& subscribers) 
 
 void AwaitedNodes::note_ended(std::uint64_t member) {
   const auto found = nodes_.find(member);
-  if (found != nodes_.end() && found->second.phase >= Phase::absent) found->second.has_ended = true;
+  if (found == nodes_.end() || found->second.phase < Phase::absent) return;
+  // The roster may mean the member's next process, which has connected and is about to report.
+  if (found->second.may_hold_withheld && !state_.host.is_disconnected(member)) return;
+  found->second.has_ended = true;
 }
 
 void AwaitedNodes::note_repeated_returns(std::span<const Position> positions) {

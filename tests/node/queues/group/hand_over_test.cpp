@@ -64,6 +64,24 @@ TEST_F(HandOverTest, NoMessageOvertakesThoseOfAKilledLeader) {
   EXPECT_EQ(bodies(moved.receive()), (Texts{"a", "b"}));
 }
 
+TEST_F(HandOverTest, ARestartedNodeKeepsTheJobsThatItGotBeforeItMetTheNextLeader) {
+  begin(GracePlot::leader_stays);
+  kill(1);
+  restart(1);
+  join(1, 2);
+  TestClient& restarted = worker_on(1, {});
+  submit({"a"});
+  ASSERT_EQ(bodies(restarted.receive()), Texts{"a"});
+  TestClient& other = worker_on(3, {});
+  elect(3);
+  elapse(2'000);
+  join(1, 3);
+  while (deliver_one()) turn(node(3));
+  elapse(1'000);
+  EXPECT_EQ(bodies(other.receive()), Texts{});
+  EXPECT_EQ(stats().unacked, 1U);
+}
+
 TEST_F(HandOverTest, APurgeLeavesTheWithheldMessagesOfANodeThatNeverReports) {
   begin(GracePlot::leader_is_silent);
   worker_on(1, {1});
