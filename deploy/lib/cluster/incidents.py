@@ -18,7 +18,7 @@ DEFECT = r"assertion failed: |terminate called|sent an invalid message|the store
 INTERNAL_ERROR = r"INTERNAL_ERROR|internal[-_]error"
 OUTAGE = (r"majority|leader|unavailable|down or inaccessible|not answer|no answer|outcome is unknown|"
           r"nothing was changed|not committed|being deleted|has left the cluster|has not applied|"
-          r"cannot ask the cluster|"
+          r"cannot ask the cluster|has waited for an outage|caller has gone|"
           r"min-confirm-discs|\bstop(s|ped|ping)\b|client has gone|backend|this cluster is ")
 STOP = r"node \S+ stops: "
 REQUESTED_STOP = STOP + "(asked by an operator|SIGTERM|SIGINT)"
