@@ -142,6 +142,13 @@ bool is_cluster_wide(const AdminMethod& method, const AdminCall& call) {
          !call.flag("local") && call.node.cluster().members().size() > 1;
 }
 
+/// The queue that the call would purge or delete now, or 0. A later queue of that name must stay.
+metadata::QueueUid queue_to_empty(const std::string& method, const AdminCall& call) {
+  if (method != "purge_queue" && method != "delete_queue") return 0;
+  const auto* queue = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
+  return queue == nullptr ? 0 : queue->uid;
+}
+
 /// Requires: `method` is in admin_methods(), and so outlives the call.
 void carry_out(Node& node, const std::string& name, const AdminMethod& method, json::object args,
                const std::shared_ptr<transport::CallSink>& sink, bool caught_up, Millis waited_ms = 0) {
@@ -155,8 +162,14 @@ void carry_out(Node& node, const std::string& name, const AdminMethod& method, j
     return sink->fail(Errc::not_found, "Virtual host '" + call.vhost() + "' does not exist");
   if (needs_app(method) && method.awaits == Awaits::catalogue && !caught_up &&
       call.app->broker().env().may_be_behind()) {
+    const metadata::QueueUid target = queue_to_empty(name, call);
     auto kept = std::make_shared<json::object>(std::move(call.args));
-    return call.app->broker().env().catch_up([&node, name, &method, kept, sink](bool) {
+    return call.app->broker().env().catch_up([&node, name, &method, kept, sink, target, since = node.loop().steady_ms()](bool) {
+      const bool was_delayed = node.loop().steady_ms() - since >= Validity::kFirstMs;
+      if (was_delayed && method.effect != Effect::reads && sink->caller().requester.has_gone())
+        return sink->fail(Errc::cancelled, "the call was delayed and its caller has gone; nothing was changed");
+      if (was_delayed && target != 0 && node.app() != nullptr && node.app()->broker().catalogue().find_queue(target) == nullptr)
+        return sink->fail(Errc::not_found, "the queue was deleted while the call waited; nothing was changed");
       carry_out(node, name, method, std::move(*kept), sink, true);
     });
   }

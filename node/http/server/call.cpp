@@ -498,7 +498,15 @@ void handle(server::Node& node, Request request, std::function<void(Response)> a
     return call->fail(503, "unavailable", "the broker on this node is stopped");
   if (asked.method != "OPTIONS" && !is_open(asked))
     return authenticate(
-        node, asked, [call](Result<access::Identity> user) { take_login(call, std::move(user)); });
+        node, asked, [call, since = node.loop().steady_ms()](Result<access::Identity> user) {
+          // A login may wait for the cluster or for a backend. Messages have their own rules.
+          if (call->node.loop().steady_ms() - since >= Validity::kFirstMs &&
+              call->request.method != "GET" && call->request.method != "POST" &&
+              actor_of(*call).requester.has_gone())
+            return call->fail(503, "unavailable",
+                              "the client left while its login waited; nothing was changed");
+          take_login(call, std::move(user));
+        });
   // OPTIONS reaches no handler, only the list of methods; an open path looks at no user.
   if (asked.method == "OPTIONS") call->tags = {"administrator"};
   dispatch(call);
