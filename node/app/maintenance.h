@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
-#include <utility>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -40,7 +39,7 @@ class Maintenance {
     NodeShell& shell;
   };
 
-  explicit Maintenance(Links links) : links_(std::move(links)) {}
+  explicit Maintenance(Links links) : links_(links) {}
 
   /// Enters maintenance mode until revive() or the app's stop. Client connections are closed with
   /// reply code 320, spread evenly over `spread_ms`. Repeat: does nothing.
