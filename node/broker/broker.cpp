@@ -26,7 +26,7 @@ Broker::Broker(BrokerEnv& env, BrokerOptions options)
       options_(std::move(options)),
       access_(catalogue_, options_.access),
       policies_(env.log()),
-      queues_({*this, env, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory, memory()}) {}
+      queues_({*this, env, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory, memory(), turn_.work}) {}
 
 void Broker::change_options(BrokerOptions now) {
   options_ = std::move(now);
@@ -34,7 +34,8 @@ void Broker::change_options(BrokerOptions now) {
   access_.logins().change_loopback_users(options_.access.logins.loopback_users);
 }
 
-Broker::~Broker() = default;
+/// A waiting task may own objects that refer to the other members.
+Broker::~Broker() { turn_.work.close(); }
 
 // ---- metadata -----------------------------------------------------------------------------------
 
@@ -210,9 +211,9 @@ std::string Broker::random_name(std::string_view prefix) {
   return std::string(prefix) + to_base64url({raw.data(), raw.size()});
 }
 
-std::uint64_t Broker::random_below(std::uint64_t bound) {
+std::uint64_t BrokerEnv::random_below(std::uint64_t bound) {
   std::array<char, 8> raw{};
-  env_.random(raw);
+  random(raw);
   return bound == 0 ? 0 : load_be<std::uint64_t>(raw.data()) % bound;
 }
 
@@ -267,10 +268,11 @@ void Broker::end_turn() {
   constexpr int kRounds = 16;
   queues_.begin_pumps();
   clients_.rooms().grant();
-  if (pipes_due_) pipes_.pump();
+  if (turn_.pipes_due) pipes_.pump();
   clients_.review_users();
   alarms_.holds().reconcile();
   queues_.go_on();
+  turn_.work.run_turn();
   for (int round = 0; queues_.wants_pump() || clients_.any_touched(); ++round) {
     if (round == kRounds) {
       env_.want_turn();
@@ -280,8 +282,8 @@ void Broker::end_turn() {
     if (queues_.wants_pump()) continue;
     clients_.flush_touched();
   }
-  pipes_due_ |= clients_.rooms().deliveries().end_turn();
-  if (std::exchange(pipes_due_, false)) pipes_.flush();
+  turn_.pipes_due |= clients_.rooms().deliveries().end_turn();
+  if (std::exchange(turn_.pipes_due, false)) pipes_.flush();
   check_flow();
   if (queues_.take_leader_found()) flow_.release_publishers();
   flow_.begin_turn();

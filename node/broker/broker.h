@@ -6,6 +6,7 @@
 #include "base/defaults/broker.h"
 #include "base/log.h"
 #include "base/memory/node_memory.h"
+#include "base/turn/work_line.h"
 #include "cluster/metadata/owner.h"
 #include "cluster/metadata/walk.h"
 #include "node/access/access.h"
@@ -44,6 +45,7 @@ namespace warren::broker {
 class BrokerEnv : public Clock, public ClusterView {
  public:
   virtual void random(std::span<char> into) = 0;
+  std::uint64_t random_below(std::uint64_t bound);
   /// The steady clock in microseconds. It is read anew with each call.
   virtual std::int64_t steady_us() const = 0;
   /// A steady clock without the time in which the node was paused. Only its differences have a meaning.
@@ -182,7 +184,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   HolderId next_holder() { return next_holder_++; }
   ReplyRegistry& replies() { return replies_; }
   std::string random_name(std::string_view prefix);
-  std::uint64_t random_below(std::uint64_t bound);
 
   // ---- clients ----
   ClientTable& clients() { return clients_; }
@@ -204,6 +205,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void rights_changed() { ++epoch_; }
 
   // ---- the loop ----
+  WorkLine& work() { return turn_.work; }
   /// Pumps queues and flushes sessions until nothing is left to do. Once per loop turn.
   void end_turn();
   /// Now and then, with the pipes' tick.
@@ -311,6 +313,11 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
 
   NodeMemory memory_;
   BrokerEnv& env_;
+  struct Turn {
+    WorkLine work;
+    bool pipes_due{false};
+  };
+  Turn turn_{WorkLine([this] { env_.want_turn(); })};
   BrokerOptions options_;
   metadata::Catalogue catalogue_;
   access::Access access_;
@@ -332,7 +339,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   std::uint64_t policy_epoch_{1};
   bool booting_{false};
   ReplyRegistry replies_;
-  bool pipes_due_{false};
   pipe::Pipes pipes_{*this, {}};
   Events events_{*this};
   LoginCounts logins_;

@@ -71,7 +71,7 @@ void Broker::on(const metadata::VhostPut& effect) {
   auto& runtime = vhosts_[effect.name];
   if (!runtime) {
     routing::RouterHooks hooks;
-    hooks.random = [this](std::uint64_t bound) { return random_below(bound); };
+    hooks.random = [this](std::uint64_t bound) { return env_.random_below(bound); };
     runtime = std::make_shared<VhostRuntime>(std::move(hooks));
     runtime->name = effect.name;
   }

@@ -34,8 +34,8 @@ std::string Broker::home_down_text(const metadata::QueueDef& def) const {
 }
 
 void Broker::want_pipe_turn() {
-  if (pipes_due_) return;
-  pipes_due_ = true;
+  if (turn_.pipes_due) return;
+  turn_.pipes_due = true;
   env_.want_turn();
 }
 

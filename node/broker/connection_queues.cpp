@@ -74,7 +74,7 @@ bool Broker::decides(const metadata::Command& command) const {
 void Broker::decide(metadata::Command command, std::function<void(Result<void>)> done) {
   if (auto* declare = std::get_if<metadata::DeclareQueue>(&command)) {
     metadata::QueueDef& def = declare->def;
-    def.uid = metadata::kOwnUids + random_below(metadata::kOwnUids);
+    def.uid = metadata::kOwnUids + env_.random_below(metadata::kOwnUids);
     if (const Client* owner = clients_.find(def.owner_connection))
       def.owner_stamp = owner->owner_stamp;
   }

@@ -178,6 +178,7 @@ void Queues::pump() {
   pump_proxies();
   pumps_.running.swap(pumps_.due);
   for (const auto& queue : pumps_.running) {
+    turn_budget().grant(kSliceOfWork);
     queue->pump();
     keep_bodies_within_budget();
     links_.owner.size_changed(queue->def().uid);

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/memory/node_memory.h"
+#include "base/turn/work_line.h"
 #include "cluster/metadata/types.h"
 #include "node/queues/dead_letters.h"
 #include "node/queues/group/group_queue.h"
@@ -54,6 +55,7 @@ class Queues final : public QueueHost,
     std::uint64_t self;           ///< this member; 0 = alone, every queue is here
     const std::size_t& memory;    ///< the limit for all queues' bodies; reread on each tick
     NodeMemory& node_memory;
+    WorkLine& work;
   };
   explicit Queues(const Links& links);
 
@@ -143,6 +145,7 @@ class Queues final : public QueueHost,
   // ---- QueueHost
   Millis wall_ms() const override { return links_.clock.wall_ms(); }
   Millis steady_ms() const override { return links_.clock.steady_ms(); }
+  TurnBudget& turn_budget() override { return links_.work.budget(); }
   void want_pump(QueueEndpoint& queue) override;
   void want_timer(QueueEndpoint& queue, Millis at) override;
   void dead_letter(QueueEndpoint& queue, const Delivery& message, DeathReason reason) override {

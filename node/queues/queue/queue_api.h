@@ -7,6 +7,7 @@
 #include "base/field_table.h"
 #include "base/memory/memory_account.h"
 #include "base/result.h"
+#include "base/turn/turn_budget.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
 #include "node/queues/queue/accounting/queue_report.h"
@@ -440,6 +441,8 @@ class QueueHost : public PeerView {
  public:
   virtual Millis wall_ms() const = 0;
   virtual Millis steady_ms() const = 0;
+  /// Each pump and each timer begins with a new slice. All other calls share one allowance. Outlives the queue.
+  virtual TurnBudget& turn_budget() = 0;
   /// Calls Queue::pump() at the end of this loop turn (once, however often asked).
   virtual void want_pump(QueueEndpoint& queue) = 0;
   /// Calls Queue::on_timer() at or after `at` (steady); the latest call counts; 0 = never.

@@ -191,7 +191,9 @@ std::uint64_t own_holder(const Broker& broker) {
   return std::max<std::uint64_t>(broker.options().self, 1);
 }
 
-std::uint64_t new_revision(Broker& broker) { return 1 + broker.random_below(~std::uint64_t{0}); }
+std::uint64_t new_revision(Broker& broker) {
+  return 1 + broker.env().random_below(~std::uint64_t{0});
+}
 
 void add_retained(Broker& broker, Change& change, std::string_view topic, MessageView message) {
   std::string key = kRetained + std::string(topic);

@@ -54,10 +54,12 @@ class StandaloneHost : public QueueHost {
   void free_in_steps(const std::function<bool()>& step) override {
     while (step()) continue;
   }
+  TurnBudget& turn_budget() override { return turn_budget_; }
   QueuePages* pages() override { return nullptr; }
 
  private:
   WithoutPeers<ClusterView> cluster_;
+  TurnBudget turn_budget_;
 };
 
 }  // namespace warren::broker
