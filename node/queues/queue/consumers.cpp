@@ -18,6 +18,7 @@ Consumer& Consumers::add(ConsumerSpec spec, ConsumerSink& sink, Holder& holder) 
   c.holder = &holder;
   holder.consumer = &c;
   has_news_ = true;
+  nodes_.add_consumer(c.spec.node);
   c.waiting = single_active_ && (expected_ != 0 ? c.spec.holder != expected_ : !order_.empty());
   order_.push_back(std::move(owned));
   renew(c);
@@ -35,6 +36,7 @@ std::unique_ptr<Consumer> Consumers::remove(HolderId id) {
   if (it == order_.end()) return nullptr;
   std::unique_ptr<Consumer> c = std::move(*it);
   order_.erase(it);
+  nodes_.remove_consumer(c->spec.node);
   unlist(*c);
   drop_empty_rounds();
   c->holder->consumer = nullptr;
@@ -46,6 +48,7 @@ std::unique_ptr<Consumer> Consumers::remove(HolderId id) {
 void Consumers::forget(HolderId first, HolderId end) {
   std::erase_if(order_, [&](const std::unique_ptr<Consumer>& c) {
     if (c->spec.holder < first || c->spec.holder >= end) return false;
+    nodes_.remove_consumer(c->spec.node);
     unlist(*c);
     c->holder->consumer = nullptr;
     return true;
@@ -101,9 +104,25 @@ bool Consumers::renew(Consumer& c) {
   if (c.outranked) [[unlikely]]
     return make_way(c);
   if (c.listed) return true;
-  if (c.waiting || !c.has_credit() || !c.sink->can_take()) return false;
+  if (c.waiting || !c.has_credit() || nodes_.skips(c.spec.node) || !c.sink->can_take()) return false;
   list(c);
   return true;
+}
+
+bool Consumers::review_nodes(const PeerView& peers) {
+  if (nodes_.empty() || single_active_ || !nodes_.review(peers.cluster(), size())) return false;
+  for (const auto& c : order_) {
+    if (nodes_.skips(c->spec.node))
+      unlist(*c);
+    else
+      renew(*c);
+  }
+  return true;
+}
+
+std::optional<Millis> Consumers::next_review(Millis now) const {
+  constexpr Millis kReviewMs = 100;
+  return nodes_.skips_any() ? std::optional(now + kReviewMs) : std::nullopt;
 }
 
 void Consumers::list(Consumer& c) {

@@ -1,12 +1,14 @@
 #pragma once
 // The consumers of a queue and whose turn it is. Owned by a queue's Dispatcher.
 
+#include "node/queues/queue/delivery/consumer_nodes.h"
 #include "node/queues/queue/held.h"
 #include "node/queues/queue/queue_api.h"
 
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -88,6 +90,11 @@ class Consumers {
   }
   /// The consumer may have become able to take. True when it now takes part.
   bool renew(Consumer& c);
+  /// Takes the consumers of suspected nodes out of the rounds, or back in (see ConsumerNodes).
+  /// Returns whether that has changed anything.
+  bool review_nodes(const PeerView& peers);
+  /// The time of the next such review, if one is needed: no event tells that a suspicion has ended.
+  std::optional<Millis> next_review(Millis now) const;
   /// True when some consumer might take a message.
   bool any_listed() const { return first_ != nullptr; }
   /// How many messages consumers would take at once, as far as prefetch tells; at most `limit`.
@@ -121,6 +128,7 @@ class Consumers {
   HolderId expected_{0};
   std::vector<std::unique_ptr<Consumer>> order_;  ///< by subscription
   std::vector<Round> rounds_;
+  ConsumerNodes nodes_;
   std::unique_ptr<FormerConsumer> former_;
   Round* first_{nullptr};  ///< the highest round with anybody in it
 };

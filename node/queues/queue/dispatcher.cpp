@@ -287,6 +287,7 @@ bool Dispatcher::pump() {
 /// limit must then not drop what that consumer would already have, and a message with a TTL of 0
 /// must not expire at the end of the turn.
 bool Dispatcher::deliver_ready() {
+  if (consumers_.review_nodes(state_.host)) state_.wants_pump = true;
   if (!returns_.empty() || (awaited_ && awaited_->delays_deliveries())) return consumers_.any_listed();
   RosterKeeper(*this).enter_consumers();
   if (state_.groups) return KeyedDelivery(*this).deliver();

@@ -16,7 +16,7 @@ Millis Dispatcher::next_timer() {
   if (state_.settings->expires_ms && consumer_count() == 0)
     at = std::min(at, std::max(last_used_, expiry_told_) + *state_.settings->expires_ms);
   if (awaited_) at = std::min(at, awaited_->next_due());
-  at = std::min(at, dead_letters_.next_retry());
+  at = std::min({at, dead_letters_.next_retry(), consumers_.next_review(now).value_or(at)});
   if (const DelaySchedule* delayed = enqueuer_.delayed()) at = std::min(at, delayed->next_due(now));
   if (!state_.retries.empty())
     at = std::min(at, now + std::max<Millis>(0, state_.retries.next_due() - state_.host.wall_ms()));
