@@ -4,6 +4,13 @@
 
 namespace warren::broker {
 
+namespace {
+
+/// Rises with the priority, and within a priority falls with the load.
+std::int64_t round_rank(const Consumer& c) { return (std::int64_t{c.spec.priority} << 32) + (UINT32_MAX - c.load); }
+
+}  // namespace
+
 Consumer* Consumers::find(HolderId id) const {
   for (const auto& c : order_)
     if (c->spec.holder == id) return c.get();
@@ -38,7 +45,6 @@ std::unique_ptr<Consumer> Consumers::remove(HolderId id) {
   order_.erase(it);
   nodes_.remove_consumer(c->spec.node);
   unlist(*c);
-  drop_empty_rounds();
   c->holder->consumer = nullptr;
   if (single_active_ && !c->waiting) activate_next();
   if (preempts_) compare_with_waiting();
@@ -53,13 +59,12 @@ void Consumers::forget(HolderId first, HolderId end) {
     c->holder->consumer = nullptr;
     return true;
   });
-  drop_empty_rounds();
 }
 
-/// Else priorities that come and go would be looked at for ever.
-void Consumers::drop_empty_rounds() {
-  std::erase_if(rounds_, [](const Round& r) { return r.head == nullptr; });
-  find_first();
+void Consumers::set_balancer(Balancer* balancer) {
+  if (std::exchange(balancer_, balancer) == balancer) return;
+  for (const auto& c : order_)
+    if (c->listed) update_load(*c);
 }
 
 void Consumers::give_up(HolderId first, HolderId end) {
@@ -103,9 +108,14 @@ bool Consumers::make_way(Consumer& c) {
 bool Consumers::renew(Consumer& c) {
   if (c.outranked) [[unlikely]]
     return make_way(c);
-  if (c.listed) return true;
-  if (c.waiting || !c.has_credit() || nodes_.skips(c.spec.node) || !c.sink->can_take()) return false;
-  list(c);
+  if (!c.listed) {
+    if (c.waiting || !c.has_credit() || nodes_.skips(c.spec.node) || !c.sink->can_take()) return false;
+    list(c);
+  }
+  if (balancer_ != nullptr) {
+    if (c.load != load_of(c)) update_load(c);
+    balancer_->on_room(c.spec.holder);
+  }
   return true;
 }
 
@@ -125,28 +135,35 @@ std::optional<Millis> Consumers::next_review(Millis now) const {
   return nodes_.skips_any() ? std::optional(now + kReviewMs) : std::nullopt;
 }
 
+std::uint32_t Consumers::load_of(const Consumer& c) const {
+  return balancer_ == nullptr ? 0 : static_cast<std::uint32_t>(c.holder->held.size());
+}
+
+/// The consumer goes behind the others with its load, so those that never hold anything take turns.
+void Consumers::update_load(Consumer& c) {
+  unlist(c);
+  list(c);
+}
+
 void Consumers::list(Consumer& c) {
-  auto it = std::find_if(rounds_.begin(), rounds_.end(),
-                         [&](const Round& r) { return r.priority <= c.spec.priority; });
-  if (it == rounds_.end() || it->priority != c.spec.priority)
-    it = rounds_.insert(it, Round{c.spec.priority, nullptr});
-  if (it->head == nullptr) {
-    it->head = c.next = c.prev = &c;
+  c.load = load_of(c);
+  const auto it = std::ranges::lower_bound(rounds_, round_rank(c), {}, &Round::rank);
+  if (it == rounds_.end() || it->rank != round_rank(c)) {
+    rounds_.insert(it, Round{round_rank(c), &c});
+    c.next = c.prev = &c;
   } else {  // behind everybody else of the round
     c.next = it->head;
     c.prev = it->head->prev;
     c.prev->next = c.next->prev = &c;
   }
   c.listed = true;
-  find_first();
 }
 
 void Consumers::unlist(Consumer& c) {
   if (!c.listed) return;
-  const auto it = std::find_if(rounds_.begin(), rounds_.end(),
-                               [&](const Round& r) { return r.priority == c.spec.priority; });
+  const auto it = std::ranges::lower_bound(rounds_, round_rank(c), {}, &Round::rank);
   if (c.next == &c) {
-    it->head = nullptr;
+    rounds_.erase(it);
   } else {
     c.prev->next = c.next;
     c.next->prev = c.prev;
@@ -154,16 +171,6 @@ void Consumers::unlist(Consumer& c) {
   }
   c.next = c.prev = nullptr;
   c.listed = false;
-  find_first();
-}
-
-void Consumers::find_first() {
-  first_ = nullptr;
-  for (Round& r : rounds_)
-    if (r.head != nullptr) {
-      first_ = &r;
-      return;
-    }
 }
 
 std::uint64_t Consumers::capacity(std::uint64_t limit) const {
@@ -179,10 +186,8 @@ std::uint64_t Consumers::capacity(std::uint64_t limit) const {
 
 void Consumers::check_invariants() const {
   for (const auto& c : order_) WARREN_ASSERT(!c->listed || (!c->waiting && c->has_credit()));
-  const auto falls = [](const Round& a, const Round& b) { return a.priority > b.priority; };
-  WARREN_ASSERT(std::is_sorted(rounds_.begin(), rounds_.end(), falls) && rounds_.size() <= order_.size());
-  const auto first = std::find_if(rounds_.begin(), rounds_.end(), [](const Round& r) { return r.head != nullptr; });
-  WARREN_ASSERT(first == rounds_.end() ? first_ == nullptr : first_ == &*first);
+  WARREN_ASSERT(std::ranges::is_sorted(rounds_, {}, &Round::rank));
+  for (const Round& round : rounds_) WARREN_ASSERT(round.head->listed && round.rank == round_rank(*round.head));
 }
 
 const Consumer* Consumers::active() const {

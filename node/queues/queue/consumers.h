@@ -37,7 +37,8 @@ struct Consumer {
   bool listed{false};        ///< in the round: can be served, as far as we know
   bool waiting{false};       ///< another one is the single active consumer
   bool outranked{false};     ///< it is active, and has to make way for a waiting one
-  Consumer* next{nullptr};   ///< in the round of its priority
+  std::uint32_t load{0};     ///< that of its round, while it is listed
+  Consumer* next{nullptr};   ///< in its round
   Consumer* prev{nullptr};
 
   bool has_credit() const {
@@ -46,10 +47,18 @@ struct Consumer {
 };
 
 /// Invariants: 1. a listed consumer has credit and is not waiting; 2. with single active, at most
-/// one consumer does not wait, and nobody while the former leader's is expected; 3. rounds are sorted by priority, the highest first; 4. there are no more
-/// of them than consumers.
+/// one consumer does not wait, and nobody while the former leader's is expected; 3. no round is empty, and they ascend by rank.
 class Consumers {
  public:
+  class Balancer {
+   public:
+    /// The consumer has subscribed, settled or resumed, and can take a message.
+    virtual void on_room(HolderId holder) = 0;
+
+   protected:
+    ~Balancer() = default;
+  };
+
   /// With `preempts`, the single active consumer makes way for one of a higher priority as soon as
   /// it has settled its deliveries, and gets no new ones meanwhile.
   Consumers(bool single_active, bool by_priority, bool preempts)
@@ -71,10 +80,13 @@ class Consumers {
   /// Takes all of [first, end) out of a queue that is over: they hear nothing of that, and nobody takes their places.
   void forget(HolderId first, HolderId end);
 
+  /// With a balancer, the turn within a priority goes to a consumer that holds the fewest messages.
+  /// With null, it goes round.
+  void set_balancer(Balancer* balancer);
   /// Whose turn it is; nothing when nobody can take a message.
   Consumer* next() {
-    while (first_ != nullptr) {
-      Consumer* c = first_->head;
+    while (!rounds_.empty()) {
+      Consumer* c = rounds_.back().head;
       if (c->sink->can_take()) [[likely]] return c;
       unlist(*c);
     }
@@ -84,8 +96,10 @@ class Consumers {
   void served(Consumer& c) {
     if (!c.has_credit()) {
       unlist(c);
-    } else if (first_->head == &c) {
-      first_->head = c.next;
+    } else if (balancer_ != nullptr) {
+      update_load(c);
+    } else if (rounds_.back().head == &c) {
+      rounds_.back().head = c.next;
     }
   }
   /// The consumer may have become able to take. True when it now takes part.
@@ -96,7 +110,7 @@ class Consumers {
   /// The time of the next such review, if one is needed: no event tells that a suspicion has ended.
   std::optional<Millis> next_review(Millis now) const;
   /// True when some consumer might take a message.
-  bool any_listed() const { return first_ != nullptr; }
+  bool any_listed() const { return !rounds_.empty(); }
   /// How many messages consumers would take at once, as far as prefetch tells; at most `limit`.
   std::uint64_t capacity(std::uint64_t limit) const;
   const Consumer* active() const;
@@ -108,15 +122,16 @@ class Consumers {
   void check_invariants() const;
 
  private:
+  /// The listed consumers with one priority and one load.
   struct Round {
-    std::int32_t priority;
-    Consumer* head;  ///< nullptr = nobody
+    std::int64_t rank;
+    Consumer* head;
   };
 
+  std::uint32_t load_of(const Consumer& c) const;
+  void update_load(Consumer& c);
   void list(Consumer& c);
   void unlist(Consumer& c);
-  void drop_empty_rounds();
-  void find_first();
   void activate_next();
   void compare_with_waiting();
   bool make_way(Consumer& c);
@@ -130,7 +145,7 @@ class Consumers {
   std::vector<Round> rounds_;
   ConsumerNodes nodes_;
   std::unique_ptr<FormerConsumer> former_;
-  Round* first_{nullptr};  ///< the highest round with anybody in it
+  Balancer* balancer_{nullptr};
 };
 
 }  // namespace warren::broker

@@ -38,6 +38,7 @@ void Dispatcher::reconcile_groups() {
     groups.reset();
   }
   if (is_wanted && !groups) groups = std::make_unique<MessageGroups>(*this, *settings.grouping);
+  consumers_.set_balancer(groups.get());
   state_.ready.set_returns_first(state_.quorum && !groups);
 }
 

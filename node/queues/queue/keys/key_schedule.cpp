@@ -142,6 +142,7 @@ void KeySchedule::reconcile(Key& key) {
   if (is_free && key.waiting.empty()) {
     if (grown_largest_ == &key) grown_largest_ = nullptr;
     name_bytes_ -= key.self->first.second.size();
+    review_owner(key.offered_to);
     keys_.erase(key.self);
     return;
   }
@@ -151,12 +152,19 @@ void KeySchedule::reconcile(Key& key) {
   if (next == key.offered && to == key.offered_to) return;
   withdraw_offer(key);
   key.offered = next;
-  key.offered_to = to;
+  if (const HolderId former = std::exchange(key.offered_to, to); former != to) review_owner(former);
   if (next == nullptr) return;
-  if (is_free)
+  if (is_free) {
     free_.insert(free_.end(), *next);
-  else
+  } else {
     owned_.insert(*next);
+    owners_.set_due(to);
+  }
+}
+
+void KeySchedule::review_owner(HolderId holder) {
+  if (window_ == 1 || holder == kAnybody) return;
+  has_own_offer(holder) ? owners_.set_due(holder) : owners_.remove(holder);
 }
 
 bool KeySchedule::free_some(std::size_t most) {
@@ -169,17 +177,16 @@ bool KeySchedule::free_some(std::size_t most) {
 
 std::optional<KeySchedule::Offer> KeySchedule::next_for(HolderId holder) const {
   const Entry* best = free_.empty() ? nullptr : &*free_.begin();
-  const auto own = owned_.lower_bound({holder, 0});
-  if (own != owned_.end() && own->key->offered_to == holder &&
-      (best == nullptr || RankOf()(*own) < RankOf()(*best)))
-    best = &*own;
+  const Entry* const own = own_offer(holder);
+  if (own != nullptr && (best == nullptr || RankOf()(*own) < RankOf()(*best)))
+    return Offer{own->position, own->level, false, own->key->held};
   if (best == nullptr) return std::nullopt;
   return Offer{best->position, best->level};
 }
 
-std::optional<HolderId> KeySchedule::next_owner(HolderId from) const {
-  const auto own = owned_.lower_bound({from, 0});
-  return own == owned_.end() ? std::nullopt : std::optional(own->key->offered_to);
+const KeySchedule::Entry* KeySchedule::own_offer(HolderId holder) const {
+  const auto own = owned_.lower_bound({holder, 0});
+  return own != owned_.end() && own->key->offered_to == holder ? &*own : nullptr;
 }
 
 std::optional<Position> KeySchedule::next_known(Position from) const {
@@ -193,7 +200,7 @@ std::size_t KeySchedule::memory_bytes() const {
   constexpr std::size_t kMapNodeBytes = 4 * sizeof(void*);
   return sizeof *this + entries_.size() * (kMapNodeBytes + sizeof(Position) + sizeof(Entry)) +
          keys_.size() * (kMapNodeBytes + sizeof(Name) + sizeof(Key)) + name_bytes_ +
-         uncommitted_.memory_bytes();
+         uncommitted_.memory_bytes() + owners_.size() * (kMapNodeBytes + sizeof(HolderId));
 }
 
 KeyReport KeySchedule::report_of(const Key& key) {

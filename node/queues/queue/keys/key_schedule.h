@@ -13,6 +13,7 @@
 
 #include "node/queues/queue/chunk_ring.h"
 #include "node/queues/queue/keys/key_report.h"
+#include "node/queues/queue/keys/owner_line.h"
 
 namespace warren::broker {
 
@@ -38,6 +39,8 @@ class KeySchedule {
   struct Offer {
     Position position{0};
     unsigned level{0};
+    bool is_free{true};
+    std::uint32_t held{0};  ///< the messages of its key that the owner holds
   };
 
   explicit KeySchedule(std::uint32_t window) : window_(window) {}
@@ -57,8 +60,11 @@ class KeySchedule {
 
   /// Of the offers for this holder or for anybody, the oldest one of the highest level.
   std::optional<Offer> next_for(HolderId holder) const;
-  /// The lowest holder from `from` on for which there is an offer of its own.
-  std::optional<HolderId> next_owner(HolderId from) const;
+  bool has_own_offer(HolderId holder) const { return own_offer(holder) != nullptr; }
+  /// A holder becomes due with each new offer of its own, and when it loses a key.
+  OwnerLine& owners() { return owners_; }
+  /// Makes the holder due if it has an offer of its own, and otherwise takes it out of the line.
+  void review_owner(HolderId holder);
   bool has_free_offer() const { return !free_.empty(); }
   /// Whether a key with a ready message has a removal that is not committed.
   bool awaits_commit() const { return committing_keys_ != 0; }
@@ -133,6 +139,7 @@ class KeySchedule {
 
   Key& key_named(std::string_view name);
   Entry* find(Position p);
+  const Entry* own_offer(HolderId holder) const;
   void enter(Entry& entry, Place place);
   void leave(Entry& entry);
   void withdraw_offer(Key& key);
@@ -145,6 +152,7 @@ class KeySchedule {
   Keys keys_;
   Entries<&Entry::in_offers, RankOf> free_;
   Entries<&Entry::in_offers, OwnerAndRankOf> owned_;
+  OwnerLine owners_;
   ChunkRing<Key*> uncommitted_;  ///< one for each removal, in their order
   const Key* grown_largest_{nullptr};
   std::size_t name_bytes_{0};

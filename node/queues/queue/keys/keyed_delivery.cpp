@@ -38,15 +38,41 @@ KeyedDelivery::Reading KeyedDelivery::read_until_free_offer() {
   return Reading::advanced;
 }
 
+/// A key changes its consumer only when its window is empty. An idle consumer gains nothing from a
+/// key that is its owner's only work. Requires: the owner can take a message.
+bool KeyedDelivery::should_drain(const Consumer& owner, const KeySchedule::Offer& offer) {
+  const Consumer& next = *queue_.consumers_.next();
+  return next.spec.priority > owner.spec.priority ||
+         (next.holder->held.empty() && owner.holder->held.size() > offer.held);
+}
+
+KeyedDelivery::Refill KeyedDelivery::refill_windows(HolderId owner) {
+  if (!groups_.take_steps(1)) return Refill::waits;
+  const auto holder = queue_.holders().find(owner);
+  Consumer* const consumer = holder == queue_.holders().end() ? nullptr : holder->second.consumer;
+  while (consumer != nullptr && consumer->listed && consumer->sink->can_take()) {
+    const auto offer = groups_.schedule().next_for(owner);
+    if (!offer) break;
+    // An older free key is still being read, and may need this room.
+    if (offer->is_free) return Refill::waits;
+    if (should_drain(*consumer, *offer)) {
+      groups_.owners().set_draining(owner);
+      return Refill::drains;
+    }
+    if (!serve(*consumer)) return Refill::waits;
+  }
+  groups_.owners().remove(owner);
+  return Refill::done;
+}
+
 /// Returns false if a delivery waits.
 bool KeyedDelivery::serve_owners() {
-  for (auto owner = groups_.schedule().next_owner(0); owner;) {
-    const auto holder = queue_.holders().find(*owner);
-    Consumer* const consumer = holder == queue_.holders().end() ? nullptr : holder->second.consumer;
-    const bool has_room = consumer != nullptr && consumer->listed && consumer->sink->can_take();
-    if (has_room && !serve(*consumer)) return false;
-    owner = groups_.schedule().next_owner(has_room ? *owner : *owner + 1);
-  }
+  while (const auto owner = groups_.owners().first_due())
+    if (refill_windows(*owner) == Refill::waits) return false;
+  // Owners mostly drain for the same consumer, so one that must go on answers for the others.
+  while (const auto owner = groups_.owners().next_draining())
+    if (const Refill refill = refill_windows(*owner); refill != Refill::done)
+      return refill == Refill::drains;
   return true;
 }
 
@@ -100,9 +126,9 @@ bool KeyedDelivery::serve(Consumer& consumer) {
 Dispatcher::Choice KeyedDelivery::choose_for_get(HolderId holder) {
   if (!groups_.prepare()) return {.waits = true};
   for (;;) {
-    const bool has_own = groups_.schedule().next_owner(holder) == holder;
+    const bool has_own = groups_.schedule().has_own_offer(holder);
     const Reading reading = has_own ? Reading::advanced : read_until_free_offer();
-    if (reading == Reading::advanced || groups_.schedule().next_owner(holder) == holder) {
+    if (reading == Reading::advanced || groups_.schedule().has_own_offer(holder)) {
       const Dispatcher::Choice choice = open_offer(holder);
       if (choice.run != nullptr || choice.waits) return choice;
       continue;

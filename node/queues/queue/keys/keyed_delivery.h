@@ -23,10 +23,13 @@ class KeyedDelivery {
 
  private:
   using Reading = MessageGroups::Reading;
+  enum class Refill : std::uint8_t { done, drains, waits };
 
   bool has_unread_priority() const;
   Reading read_until_free_offer();
   Dispatcher::Choice open_offer(HolderId holder);
+  bool should_drain(const Consumer& owner, const KeySchedule::Offer& offer);
+  Refill refill_windows(HolderId owner);
   bool serve_owners();
   bool serve(Consumer& consumer);
 

@@ -17,7 +17,7 @@ namespace warren::broker {
 
 /// Invariant: the schedule has every live message below first_unread() that is not a dead letter.
 /// Of the later ones, it has only some that are held.
-class MessageGroups {
+class MessageGroups final : public Consumers::Balancer {
  public:
   using Place = KeySchedule::Place;
   /// `waits`: for a body, the log or the next turn. `ended`: at the last message or at the bound.
@@ -26,6 +26,8 @@ class MessageGroups {
   MessageGroups(Dispatcher& queue, Grouping grouping);
   const Grouping& grouping() const { return grouping_; }
   const KeySchedule& schedule() const { return *schedule_; }
+  OwnerLine& owners() { return schedule_->owners(); }
+  void on_room(HolderId holder) override { schedule_->review_owner(holder); }
   ScatteredReads& bodies() { return bodies_; }
   /// Forgets all keys. The host frees their memory in later turns.
   void restart();
