@@ -94,6 +94,8 @@
   FLAG(shared_bodies, stable,                                                                      \
        "a message body that many durable queues get is sent and stored once")                      \
   FLAG(standby, stable, "another cluster may copy this one, or this one another")                  \
+  FLAG(stored_keys, stable,                                                                        \
+       "a new leader finds the keys of message groups without reading the messages")               \
   FLAG(stream_compaction, stable,                                                                  \
        "a stream drops replaced offsets from its log, and merges the blocks of its index")         \
   FLAG(stream_protocol, stable,                                                                    \

@@ -69,7 +69,7 @@ def test_CLU_25_flags_of_one_release(bed):
         "paced_recovery", "partial_snapshots",
         "paused_queues", "publisher_fences", "purge_ids", "queue_safeguards", "quotas",
         "replicated_classic_queues", "replicated_queues", "replicated_streams", "requeue_to",
-        "shared_bodies", "standby", "stream_compaction", "stream_protocol", "witness"])
+        "shared_bodies", "standby", "stored_keys", "stream_compaction", "stream_protocol", "witness"])
     for which in ("quorum_queue", "all"):
         bed.ctl("n2", "enable_feature_flag", which)
     shows(bed.ctl("n2", "enable_feature_flag", "no_such_flag", code=64).stderr, "no_such_flag", "rabbit@n2")

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/keys/stored_keys.h"
+
 namespace warren::broker {
 
 namespace {
@@ -211,7 +213,8 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
   const Origin origin = Producers::of_load(request_.source, loaded.source_next);
   if (log() == nullptr) (void)ledger.repeats().producers().logged(origin);
   ledger.append(*loaded.batch, loaded.records, scan, make_ready(loaded, first),
-                loaded.delivered ? loaded.records.size() : 0, origin, loaded.counts);
+                loaded.delivered ? loaded.records.size() : 0, origin, loaded.counts,
+                keys_to_store(state_, block, loaded.records));
   if (loaded.delivered) state_.window.note_out_of_order(ledger.next());
   state_.ready_bytes += scan.bodies.bytes;
   const Tally& kept = state_.all_kept ? scan.bodies : scan.persistent;

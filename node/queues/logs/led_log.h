@@ -78,6 +78,10 @@ class QueueGroups::Log final : public broker::QueueLog {
     if (!takes_marks_) takes_marks_ = all_.owner_->catalogue().has_flag(Feature::delivery_marks);
     return takes_marks_;
   }
+  bool takes_keys() override {
+    if (!takes_keys_) takes_keys_ = all_.owner_->catalogue().has_flag(Feature::stored_keys);
+    return takes_keys_;
+  }
   bool takes_roster() override {
     if (shared_ && !takes_roster_)
       takes_roster_ = takes_marks() && all_.owner_->catalogue().has_flag(Feature::consumer_grace);
@@ -167,7 +171,7 @@ class QueueGroups::Log final : public broker::QueueLog {
   broker::LogIndex last_;
   std::uint64_t bytes_{0};
   bool shared_{true};
-  bool takes_marks_{false}, takes_roster_{false};
+  bool takes_marks_{false}, takes_roster_{false}, takes_keys_{false};
 };
 
 }  // namespace warren::queue_logs

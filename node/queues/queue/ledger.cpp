@@ -108,7 +108,7 @@ bool Ledger::logs_any(const PublishBatch& batch, std::span<const RecordRef> reco
 
 LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> records,
                         const Scan& scan, std::vector<std::uint8_t> levels, std::uint64_t deliverable, const Origin& origin,
-                        const codec::ReturnedMessages& counts) {
+                        const codec::ReturnedMessages& counts, std::string_view keys) {
   WARREN_ASSERT(!records.empty() && records.size() <= Run::kMaxCount);
   const bool logged = log_ != nullptr && (scan.persistent.count != 0 || logs_all() || origin.incarnation == Producers::kLoad);
   Run run;
@@ -149,7 +149,8 @@ LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> re
     }
     const Position watermark = deliverable == 0 ? 0 : run.first + deliverable;
     const std::uint64_t refused = origin.sequence == 0 ? 0 : repeats_.producers().logged(origin);
-    index = append_record(codec::encode_enqueue(run.first, count, watermark, origin, refused, counts, scan.ranked),
+    if (!keys.empty()) extra_of(run).keys = keys;
+    index = append_record(codec::encode_enqueue(run.first, count, watermark, origin, refused, counts, scan.ranked, keys),
                           {run.block->data() + run.base, scan.record_bytes}, run.block);
     run.index = index;
     marks_.raise(index, DeliveryMarks::kAll, watermark);
@@ -168,7 +169,7 @@ LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> re
 }
 
 LogIndex Ledger::append_backlog(std::uint64_t run_id, std::span<const RecordRef> records,
-                                std::vector<Range> live, std::uint64_t body_bytes, Position watermark) {
+                                std::vector<Range> live, std::uint64_t body_bytes, Position watermark, std::string_view keys) {
   Run& run = runs_.at(run_id);
   const Scan scan = scan_records(*run.block, records);
   run.extra.reset();
@@ -182,6 +183,7 @@ LogIndex Ledger::append_backlog(std::uint64_t run_id, std::span<const RecordRef>
   head.count = run.count;
   head.watermark = watermark;
   head.counts = failures_.runs_in({run.first, run.end()});
+  if (!keys.empty()) extra_of(run).keys = head.keys = keys;
   head.live = std::move(live);
   // A node that has missed its confirms sends these messages to the next leader again.
   if (std::exchange(copy_->has_unlogged_origins, false)) head.producers = repeats_.producers().encode();

@@ -111,9 +111,10 @@ class Ledger {
   /// Adds one run of at most Run::kMaxCount records. A consumer may get the first `deliverable` of
   /// them before anything else is logged. `origin` is given with the last run of a batch. Returns
   /// the index to wait for; 0 = none. The run of a load is always logged, with its `counts`.
+  /// A logged run stores `keys` (see RunExtra).
   LogIndex append(const PublishBatch& batch, std::span<const RecordRef> records, const Scan& scan,
                   std::vector<std::uint8_t> levels, std::uint64_t deliverable,
-                  const Origin& origin = {}, const codec::ReturnedMessages& counts = {});
+                  const Origin& origin = {}, const codec::ReturnedMessages& counts = {}, std::string_view keys = {});
   Position next() const { return next_; }
   /// The number of these records that fit into one run.
   std::size_t one_run(const PublishBatch& batch, std::span<const RecordRef> records) const;
@@ -289,7 +290,7 @@ class Ledger {
   /// Logs a run that was added without a record. `records` are all of its messages, and `live` are
   /// those that are still in the queue. Requires: the run has a block, and no page.
   LogIndex append_backlog(std::uint64_t run_id, std::span<const RecordRef> records,
-                          std::vector<Range> live, std::uint64_t body_bytes, Position watermark);
+                          std::vector<Range> live, std::uint64_t body_bytes, Position watermark, std::string_view keys);
   /// A client of another node may hold a message that is not logged after this node has lost it.
   /// The watermark keeps the next leader from giving its position to another message.
   bool needs_watermark(const Run& run) const { return run.logged() || (copy_ && !log_->alone()); }

@@ -78,10 +78,11 @@ Result<void> Ledger::restore_chunk(std::string_view value) {
       }
     }
     run.live = live;
-    if (!e.levels.empty() || !e.transients.empty()) {
+    if (!e.levels.empty() || !e.transients.empty() || !e.keys.empty()) {
       run.extra = std::make_unique<RunExtra>();
       run.extra->levels = std::move(e.levels);
       run.extra->transients = std::move(e.transients);
+      run.extra->keys = std::move(e.keys);
     }
     for (const codec::ReturnedRun& returned : e.counts)
       r.failures.set(returned.range(), returned.returns);
@@ -214,7 +215,8 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   }
   if (known == nullptr && !rest.empty()) return damaged("bytes behind the last message of an entry");
   if (!leveled) free_memory(extra.levels);
-  if (leveled || !extra.transients.empty())
+  if (!led_) extra.keys = std::move(head->keys);
+  if (leveled || !extra.transients.empty() || !extra.keys.empty())
     run.extra = std::make_unique<RunExtra>(std::move(extra));
   if (head->origin.sequence != 0) r.producers.replay(head->origin, head->refused);
   if (!head->producers.empty())

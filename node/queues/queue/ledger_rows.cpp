@@ -73,6 +73,7 @@ codec::EntryRow Ledger::row_of(const Run& run, LiveSource* live) const {
   if (run.extra) {
     row.levels = run.extra->levels;
     row.transients = run.extra->transients;
+    row.keys = run.extra->keys;
   }
   row.counts = returned().runs_in({run.first, run.end()});
   return row;

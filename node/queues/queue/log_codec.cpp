@@ -19,6 +19,15 @@ std::string head(Kind kind) {
 
 /// Added to the kind of a record with messages; needs the feature flag compat_level_4_3.
 constexpr std::uint8_t kRanked = 0x40;
+/// Likewise, if its head ends with the keys of the messages; needs the feature flag stored_keys.
+constexpr std::uint8_t kKeyed = 0x20;
+
+void add_keys(std::string& record_head, std::string_view keys) {
+  if (keys.empty()) return;
+  record_head[1] = static_cast<char>(record_head[1] | kKeyed);
+  put(record_head, keys.size());
+  record_head += keys;
+}
 
 Error damaged(const char* what) {
   return make_error(Errc::corruption, std::string("queue log: damaged ") + what);
@@ -171,7 +180,7 @@ void take_further_marks(ByteReader& in, DeliveryMarks& marks) {
 }  // namespace
 
 std::string encode_enqueue(Position first, std::uint32_t count, Position watermark, const Origin& origin,
-                           std::uint64_t refused, const ReturnedMessages& counts, bool ranked) {
+                           std::uint64_t refused, const ReturnedMessages& counts, bool ranked, std::string_view keys) {
   const bool loaded = origin.incarnation == Producers::kLoad;
   std::string out = head(origin.sequence == 0 ? Kind::enqueue : loaded ? Kind::loaded : Kind::sequenced);
   if (ranked) out[1] = static_cast<char>(out[1] | kRanked);
@@ -181,6 +190,7 @@ std::string encode_enqueue(Position first, std::uint32_t count, Position waterma
   if (origin.sequence != 0)
     for (const std::uint64_t v : {origin.member, origin.incarnation, origin.sequence, refused}) put(out, v);
   if (loaded) put_counts(out, counts, first);
+  add_keys(out, keys);
   return out;
 }
 
@@ -192,7 +202,9 @@ std::string encode_backlog(const Enqueue& backlog) {
   put_ranges(out, backlog.live, backlog.first);
   put_counts(out, backlog.counts, backlog.first);
   put(out, backlog.producers.size());
-  return out + backlog.producers;
+  out += backlog.producers;
+  add_keys(out, backlog.keys);
+  return out;
 }
 
 std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges, const PurgeReceipt& receipt) {
@@ -229,7 +241,7 @@ Result<Kind> kind_of(std::string_view record) {
   if (static_cast<std::uint8_t>(record[0]) != kVersion)
     return make_error(Errc::unsupported, "queue log: record of an unknown version");
   const auto kind = static_cast<std::uint8_t>(record[1]);
-  if (const auto plain = static_cast<Kind>(kind & ~kRanked); has_messages(plain)) return plain;
+  if (const auto plain = static_cast<Kind>(kind & ~(kRanked | kKeyed)); has_messages(plain)) return plain;
   if (static_cast<Kind>(kind) == Kind::marks) return Kind::marks;
   if (kind < 1 || kind > static_cast<std::uint8_t>(Kind::sequenced))
     return make_error(Errc::unsupported, "queue log: record of an unknown kind");
@@ -243,7 +255,7 @@ Result<Enqueue> decode_enqueue(std::string_view record) {
   const std::uint64_t count = take(in);
   out.watermark = take(in);
   const auto byte = static_cast<std::uint8_t>(record.size() > 1 ? record[1] : 0);
-  const auto kind = static_cast<Kind>(byte & ~kRanked);
+  const auto kind = static_cast<Kind>(byte & ~(kRanked | kKeyed));
   out.ranked = (byte & kRanked) != 0;
   const bool loaded = kind == Kind::loaded;
   if (loaded || kind == Kind::sequenced) {
@@ -259,6 +271,7 @@ Result<Enqueue> decode_enqueue(std::string_view record) {
     out.producers = in.bytes(take(in));
     if (out.live.empty() || out.live.back().end > out.first + count) in.fail();
   }
+  if ((byte & kKeyed) != 0) out.keys = in.bytes(take(in));
   if (!out.counts.empty() && out.counts.back().end() > out.first + count) in.fail();
   if (!in.ok() || count == 0 || count > Run::kMaxCount || out.first == 0 ||
       out.first + count >= kPositionLimit || out.watermark >= kPositionLimit)
@@ -338,7 +351,7 @@ Result<HeadRow> decode_head_row(std::string_view value) {
 
 namespace {
 /// kBackwards: the gap is subtracted. Only a record of Kind::backlog leads to that.
-enum EntryFlags : std::uint8_t { kPartial = 1, kLevels = 2, kTransients = 4, kCounts = 8, kBackwards = 16 };
+enum EntryFlags : std::uint8_t { kPartial = 1, kLevels = 2, kTransients = 4, kCounts = 8, kBackwards = 16, kKeys = 32 };
 }
 
 std::string encode_chunk_row(const std::vector<EntryRow>& entries) {
@@ -356,7 +369,7 @@ std::string encode_chunk_row(const std::vector<EntryRow>& entries) {
     end = e.first + e.count;
     const int flags = (e.live.empty() ? 0 : kPartial) | (e.levels.empty() ? 0 : kLevels) |
                       (e.transients.empty() ? 0 : kTransients) | (e.counts.empty() ? 0 : kCounts) |
-                      (backwards ? kBackwards : 0);
+                      (backwards ? kBackwards : 0) | (e.keys.empty() ? 0 : kKeys);
     out.push_back(static_cast<char>(flags));
     if (flags & kPartial) put_ranges(out, e.live, e.first);
     if (flags & kLevels) {
@@ -371,6 +384,10 @@ std::string encode_chunk_row(const std::vector<EntryRow>& entries) {
       }
     }
     if (flags & kCounts) put_counts(out, e.counts, e.first);
+    if (flags & kKeys) {
+      put(out, e.keys.size());
+      out += e.keys;
+    }
   }
   return out;
 }
@@ -413,6 +430,7 @@ bool take_entry(ByteReader& in, LogIndex& index, Position& end, EntryRow& e) {
     e.counts = take_counts(in, e.first);
     if (!e.counts.empty() && e.counts.back().end() > end) return false;
   }
+  if (flags & kKeys) e.keys = in.bytes(take(in));
   return in.ok();
 }
 

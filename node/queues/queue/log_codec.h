@@ -99,6 +99,7 @@ struct Enqueue {
   bool ranked{false};         ///< the ledger keeps ranked_priority() of its messages
   std::vector<Range> live{};  ///< only of a backlog: the messages that are still in the queue, ascending
   std::string producers{};    ///< only of a backlog: empty, or Producers::encode()
+  std::string keys{};         ///< as RunExtra::keys; needs the feature flag stored_keys
 };
 struct Returned {
   ReturnedMessages counts;
@@ -106,7 +107,8 @@ struct Returned {
 
 /// Only the origin of a load (Producers::of_load) may have `counts`.
 std::string encode_enqueue(Position first, std::uint32_t count, Position watermark, const Origin& origin = {},
-                           std::uint64_t refused = 0, const ReturnedMessages& counts = {}, bool ranked = false);
+                           std::uint64_t refused = 0, const ReturnedMessages& counts = {}, bool ranked = false,
+                           std::string_view keys = {});
 /// Ignores the origin. Requires: `backlog.live` is not empty.
 std::string encode_backlog(const Enqueue& backlog);
 std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges,
@@ -150,6 +152,7 @@ struct EntryRow {
   std::vector<std::uint8_t> levels;
   std::vector<TransientRecord> transients;
   ReturnedMessages counts;
+  std::string keys{};
 };
 
 inline std::string head_key() { return "h"; }

@@ -146,7 +146,7 @@ void Pager::evict(Run& run) {
   run.block.reset();
   if (run.extra) {
     free_memory(run.extra->offsets);  // of a block that goes; the stored copy is back to back
-    if (run.extra->levels.empty() && run.extra->transients.empty()) run.extra.reset();
+    if (run.extra->levels.empty() && run.extra->transients.empty() && run.extra->keys.empty()) run.extra.reset();
   }
 }
 

@@ -391,6 +391,8 @@ class QueueLog {
   virtual bool takes_marks() { return false; }
   /// Whether every copy can read DeliveryMarks::roster.
   virtual bool takes_roster() { return false; }
+  /// Whether every copy can read codec::Enqueue::keys.
+  virtual bool takes_keys() { return false; }
   /// The last committed entry that every member has stored; nothing unless every copy of a stream can read a release.
   virtual std::optional<LogIndex> releasable() const { return std::nullopt; }
   /// Whether this member is passing its leadership to another one.

@@ -135,8 +135,11 @@ LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> rec
     if (!mixed) levels.resize(levels.front() == 0 ? 0 : 1);
   }
   ready_bytes += scan.bodies.bytes;
+  const std::string keys = groups && ledger.logs_any(batch, records)
+                               ? keys_to_store(*this, *batch.block, records)
+                               : std::string();
   const LogIndex at = ledger.append(batch, records, scan, std::move(levels), deliverable,
-                                    last ? batch.origin : Origin{});
+                                    last ? batch.origin : Origin{}, {}, keys);
   if (at != 0) {
     const Tally& kept = all_kept ? scan.bodies : scan.persistent;
     persistent.add(kept.count, kept.bytes);

@@ -52,6 +52,7 @@ bool RunTable::insert(Run run) {
   }
   unordered_below_ = std::max(unordered_below_, run.end());
   bytes_ += run.bytes;
+  key_bytes_ += run.key_bytes();
   --dead_;
   at(low_++) = std::move(run);
   return true;
@@ -79,7 +80,7 @@ void RunTable::tidy(std::span<std::uint64_t* const> marks) {
 }
 
 void RunTable::check_invariants() const {
-  std::uint64_t dead = 0, bytes = 0, unlogged = 0;
+  std::uint64_t dead = 0, bytes = 0, key_bytes = 0, unlogged = 0;
   Position end = 0;
   LogIndex index = 0;
   for (std::uint64_t id = ring_.front_id(); id < ring_.end_id(); ++id) {
@@ -92,6 +93,7 @@ void RunTable::check_invariants() const {
     WARREN_ASSERT(run.count > 0 && run.first >= end && run.live <= run.count);
     end = run.end();
     bytes += run.bytes;
+    key_bytes += run.key_bytes();
     unlogged += !run.dead() && !run.logged();
     if (run.first >= unordered_below_) {
       WARREN_ASSERT(run.logged() && run.index > index);
@@ -106,7 +108,7 @@ void RunTable::check_invariants() const {
       WARREN_ASSERT(!run.sparse || (run.extra && run.extra->offsets.size() == run.count));
     }
   }
-  WARREN_ASSERT(dead == dead_ && bytes == bytes_ && unlogged == unlogged_);
+  WARREN_ASSERT(dead == dead_ && bytes == bytes_ && key_bytes == key_bytes_ && unlogged == unlogged_);
   WARREN_ASSERT(ring_.empty() || !ring_.front().dead());
 }
 

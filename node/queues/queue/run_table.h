@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <string>
 #include <vector>
 
 namespace warren::broker {
@@ -24,6 +25,7 @@ struct RunExtra {
   std::vector<std::uint32_t> offsets;      ///< of every record in the block
   std::vector<std::uint8_t> levels;        ///< priority of every message; one value = all the same
   std::vector<TransientRecord> transients; ///< ascending
+  std::string keys;                        ///< an encoded KeyList (keys/README.md), or empty
 };
 
 /// Messages [first, first + count). 40 bytes, which is also the price of a lone message.
@@ -55,6 +57,8 @@ struct Run {
   bool logged() const { return index != 0 && paged == 0; }
   /// The log entry in which the records lie as they do in the block; 0 if there is none.
   std::uint64_t entry_of_offsets() const { return logged() && sparse == 0 ? index : 0; }
+  /// The memory that its stored keys take.
+  std::size_t key_bytes() const { return extra && !extra->keys.empty() ? sizeof(RunExtra) + extra->keys.size() : 0; }
   unsigned level_of(std::uint32_t ordinal) const {
     if (!extra || extra->levels.empty()) return 0;
     return extra->levels[extra->levels.size() == 1 ? 0 : ordinal];
@@ -80,6 +84,7 @@ class RunTable {
 
   std::uint64_t push(Run run) {
     bytes_ += run.bytes;
+    key_bytes_ += run.key_bytes();
     if (!run.logged()) {
       ++unlogged_;
       unordered_below_ = std::max(unordered_below_, run.end());
@@ -93,9 +98,10 @@ class RunTable {
   /// Adds a logged run in its place. Returns false if it overlaps a run that is not dead.
   /// Requires: make_room() has just returned true.
   bool insert(Run run);
-  /// Gives a run its log entry. Requires: it is neither logged, dead nor in a page.
+  /// Gives a run its log entry, and counts its keys. Requires: it is neither logged, dead nor in a page.
   void set_logged(std::uint64_t id, LogIndex index) {
     ring_.at(id).index = index;
+    key_bytes_ += ring_.at(id).key_bytes();
     --unlogged_;
   }
   /// Whether a run with live messages is not in the log.
@@ -126,6 +132,7 @@ class RunTable {
     Run& run = ring_.at(id);
     if (!run.logged()) --unlogged_;
     run.block.reset();
+    key_bytes_ -= run.key_bytes();
     run.extra.reset();
     run.live = 0;
     bytes_ -= run.bytes;
@@ -140,6 +147,7 @@ class RunTable {
     if (ring_.back().dead()) --dead_;
     else if (!ring_.back().logged()) --unlogged_;
     bytes_ -= ring_.back().bytes;
+    key_bytes_ -= ring_.back().key_bytes();
     ring_.pop_back();
     low_ = std::min(low_, ring_.end_id());
     high_ = std::min(high_, ring_.end_id());
@@ -147,7 +155,7 @@ class RunTable {
   /// Forgets every run.
   void clear() {
     ring_.clear();
-    dead_ = bytes_ = unlogged_ = 0;
+    dead_ = bytes_ = key_bytes_ = unlogged_ = 0;
     low_ = high_ = 0;
   }
   /// Closes a bounded part of the gaps that dead runs left, when there are many: to be called with every change.
@@ -156,8 +164,9 @@ class RunTable {
 
   /// The bytes of all runs that are not dead.
   std::uint64_t bytes() const { return bytes_; }
+  std::size_t key_bytes() const { return key_bytes_; }
   void shrink() { ring_.shrink(); }
-  std::size_t memory_bytes() const { return ring_.memory_bytes(); }
+  std::size_t memory_bytes() const { return ring_.memory_bytes() + key_bytes_; }
   void check_invariants() const;
 
  private:
@@ -191,6 +200,7 @@ class RunTable {
   ChunkRing<Run, 4> ring_;
   std::uint64_t dead_{0};
   std::uint64_t bytes_{0};
+  std::size_t key_bytes_{0};
   /// While gaps are closed: [low_, high_) is one gap, below it nothing was looked at, above it there was none.
   /// Insertions use the same gap.
   std::uint64_t low_{0}, high_{0};

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/keys/stored_keys.h"
+
 namespace warren::broker {
 
 namespace {
@@ -117,7 +119,8 @@ bool BacklogLogger::log_run(std::uint64_t run_id, BacklogAllowance& allowance) {
   const Position watermark = delivered_end(live);
   ledger_.pager().release_page(run);
   const LogIndex index =
-      ledger_.append_backlog(run_id, records, std::move(live), body_bytes, watermark);
+      ledger_.append_backlog(run_id, records, std::move(live), body_bytes, watermark,
+                             keys_to_store(queue_.state(), *run.block, records));
   queue_.state().persistent.add(run.live, body_bytes);
   if (!are_all_ready) update_unready(run.first, body_sizes);
 

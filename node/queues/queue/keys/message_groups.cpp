@@ -86,6 +86,7 @@ void MessageGroups::end_turn() {
     if (reading == Reading::ended) wanted_end_ = 0;
   }
   bodies_.trim();
+  stored_keys_.update_charge();
   if (MemoryAccount* account = state_.host.message_groups_account())
     charge_.set(*account, schedule_->memory_bytes());
   if (steps_ >= kKeyStepsPerTurn) state_.had_its_turn = state_.wants_pump = true;
@@ -213,21 +214,30 @@ MessageGroups::Reading MessageGroups::read_more() {
 }
 
 Position MessageGroups::read_stretches(Position end) {
-  constexpr std::size_t kPropertyBytesPerStep = 256;
   for (const auto& [range, place] : stretches_)
     for (Position p = range.first; p < range.end; ++p) {
       if (!take_steps(1)) return p;
-      const Run* const run = bodies_.open(cursor_, p, ScatteredReads::Neighbours::many);
-      state_.waits |= run == nullptr;
-      if (run == nullptr) return p;
-      const MessageView m(run->block->data() + run->base + cursor_.offset);
-      steps_ += (m.record_size() - m.body_size()) / kPropertyBytesPerStep;
-      schedule_->add(
-          {p, group_key(m, grouping_.by, key_bytes_), state_.level_of(state_.kept_priority(m)),
-           static_cast<Millis>(m.timestamp_ms())},
-          place);
+      const auto message = read_key(p);
+      state_.waits |= !message;
+      if (!message) return p;
+      schedule_->add(*message, place);
     }
   return end;
+}
+
+std::optional<KeySchedule::Message> MessageGroups::read_key(Position p) {
+  constexpr std::size_t kPropertyBytesPerStep = 256;
+  const RunTable& runs = state_.ledger.runs();
+  cursor_.run_id = runs.find(p, cursor_.run_id);
+  const Run& run = runs.at(cursor_.run_id);
+  if (!run.block)
+    if (const auto stored = stored_keys_.find(run, p)) return stored;
+  if (bodies_.open(cursor_, p, ScatteredReads::Neighbours::many) == nullptr) return std::nullopt;
+  const MessageView m(run.block->data() + run.base + cursor_.offset);
+  steps_ += (m.record_size() - m.body_size()) / kPropertyBytesPerStep;
+  return KeySchedule::Message{p, group_key(m, grouping_.by, key_bytes_),
+                              state_.level_of(state_.kept_priority(m)),
+                              static_cast<Millis>(m.timestamp_ms())};
 }
 
 // ---- operators ----------------------------------------------------------------------------------

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "node/queues/queue/dispatcher.h"
 #include "node/queues/queue/keys/key_schedule.h"
 #include "node/queues/queue/keys/scattered_reads.h"
+#include "node/queues/queue/keys/stored_keys.h"
 
 namespace warren::broker {
 
@@ -29,6 +31,7 @@ class MessageGroups final : public Consumers::Balancer {
   OwnerLine& owners() { return schedule_->owners(); }
   void on_room(HolderId holder) override { schedule_->review_owner(holder); }
   ScatteredReads& bodies() { return bodies_; }
+  StoredKeys& stored_keys() { return stored_keys_; }
   /// Forgets all keys. The host frees their memory in later turns.
   void restart();
 
@@ -81,6 +84,8 @@ class MessageGroups final : public Consumers::Balancer {
   void list_stretches(Range range);
   /// Adds `stretches_` to the schedule. Returns the position at which it must wait, or `end`.
   Position read_stretches(Position end);
+  /// Returns nothing while the message is being read.
+  std::optional<KeySchedule::Message> read_key(Position p);
   bool wake_ready();
   void note_appended();
   bool apply_commits();
@@ -91,6 +96,7 @@ class MessageGroups final : public Consumers::Balancer {
   std::unique_ptr<KeySchedule> schedule_;
   MemoryCharge charge_;
   ScatteredReads bodies_;
+  StoredKeys stored_keys_{state_, grouping_.by};
 
   Cursor cursor_;
   Position first_unread_{1};

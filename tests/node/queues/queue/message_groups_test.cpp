@@ -1,5 +1,6 @@
 // A queue with message groups. The first letter of a body is its key, and "-" stands for none.
 #include "base/prng.h"
+#include "node/queues/queue/keys/key_list.h"
 #include "node/queues/queue/keys/key_report.h"
 #include "tests/node/queues/queue/queue_fixture.h"
 
@@ -198,6 +199,7 @@ TEST_F(MessageGroupsTest, ABusyKeyWithALongBacklogHoldsUpNoOtherAndItsBodiesStay
   options_.resident_bytes_max = 1 << 20;
   options_.resident_bytes_min = 64 << 10;
   make(durable, grouped());
+  log_->has_keys = false;
   for (int batch = 0; batch < 120; ++batch) send(Bodies(1000, std::string(100, 'a')));
   send({"b1"});
   restart();
@@ -275,6 +277,7 @@ TEST_F(MessageGroupsTest, MixedPrioritiesThatPassABlockedKeyLeaveNoMemoryBehind)
 
 TEST_F(MessageGroupsTest, AQueueWithoutConsumersReadsKeysOnlyForAnOperator) {
   make(durable, grouped());
+  log_->has_keys = false;
   send({"a1", "a2", "b1"});
   EXPECT_EQ(look_ahead().unread, 3U);
   queue_->browser().read_keys();
@@ -285,6 +288,76 @@ TEST_F(MessageGroupsTest, AQueueWithoutConsumersReadsKeysOnlyForAnOperator) {
   ReviewReads reads;
   static_cast<ServedQueue&>(*queue_).review(reads);
   EXPECT_EQ(host_.message_groups.used(), 0U);
+}
+
+class StoredKeysTest : public MessageGroupsTest {
+ protected:
+  /// The number of messages whose keys the queue finds while its disc answers no read.
+  std::uint64_t found_without_reads() {
+    queue_->browser().read_keys();
+    for (int turn = 0; turn < 10; ++turn) queue_->pump();
+    return look_ahead().messages;
+  }
+};
+
+TEST_F(StoredKeysTest, ANewLeaderFindsTheKeysInItsCheckpointAndInItsLog) {
+  make(durable, grouped());
+  const Millis first_arrival = host_.wall_ms();
+  send({"a1", "a2", "b1", "-1", "a3"});
+  checkpoint();
+  advance(1000);
+  send({"c1", "b2"});
+  restart();
+  EXPECT_EQ(found_without_reads(), 7U);
+  EXPECT_EQ(look_ahead().largest.value_or(KeyReport()).oldest_arrived_ms, first_arrival);
+  const FakeSink& sink = consume(1);
+  run();
+  EXPECT_EQ(sink.bodies(), (Bodies{"a1", "b1", "-1", "c1"}));
+}
+
+TEST_F(StoredKeysTest, NoKeysAreStoredWithoutTheFeatureFlagOrWithoutMemory) {
+  for (const bool has_flag : {false, true}) {
+    make(durable, grouped());
+    log_->has_keys = has_flag;
+    host_.message_groups.set_share(1 << 20);
+    const MemoryCharge others(host_.message_groups, has_flag ? 1 << 19 : 0);
+    send({"a1", "a2", "b1"});
+    restart();
+    EXPECT_EQ(found_without_reads(), 0U);
+    run();
+    EXPECT_EQ(look_ahead().keys, 2U);
+  }
+}
+
+TEST_F(StoredKeysTest, TheKeysOfAnEarlierPolicyAreNotUsed) {
+  QueueSettings by_header;
+  by_header.grouping = Grouping{{GroupBy::Part::header, "customer"}};
+  make(durable, by_header);
+  send({"a1", "a2", "b1"});
+  settings_ = grouped();
+  restart();
+  EXPECT_EQ(found_without_reads(), 0U);
+  run();
+  EXPECT_EQ(look_ahead().keys, 2U);
+}
+
+TEST_F(StoredKeysTest, TheListsOfABacklogKeepToTheirPartOfTheAccount) {
+  host_.message_groups.set_share(100'000);
+  make(durable, grouped());
+  for (int n = 0; n < 500; ++n) publish({keyed("a")});
+  EXPECT_GT(host_.message_groups.used(), 15'000U);
+  EXPECT_LT(host_.message_groups.used(), 25'000U);
+}
+
+TEST_F(StoredKeysTest, AListThatIsCutShortOrHasAnotherCountIsIgnored) {
+  std::vector<RecordRef> records;
+  const auto batch = make_batch(publisher_, {keyed("a"), keyed("b"), keyed("b")}, 0, 77, records);
+  const std::string bytes = KeyList::encode({}, *batch->block, records);
+  EXPECT_EQ(KeyList::decode(bytes, {}, 3).at(2).key, "b");
+  for (const std::uint32_t count : {1, 2, 4})
+    EXPECT_TRUE(KeyList::decode(bytes, {}, count).empty());
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    EXPECT_TRUE(KeyList::decode(bytes.substr(0, size), {}, 3).empty());
 }
 
 /// Three consumers work on five keys, while the disc and the queue take their turns at random.
@@ -302,6 +375,7 @@ class MessageGroupsWalk : public MessageGroupsTest {
     if (seed % 3 == 0) settings.retry = RetryWait{10, 10};
     make(durable, settings);
     log_->has_marks = true;
+    log_->has_keys = seed % 5 < 3;
     keys_.clear();
     subscribe_all();
   }

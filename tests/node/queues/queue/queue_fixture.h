@@ -32,6 +32,7 @@ class FakeLog final : public QueueLog {
   bool alone() const override { return !shared(); }
   bool takes_marks() override { return has_marks; }
   bool takes_roster() override { return has_roster; }
+  bool takes_keys() override { return has_keys; }
   LogIndex append(std::string head, std::string_view tail, BlockRef) override {
     ++appends;
     head.append(tail);
@@ -100,6 +101,7 @@ class FakeLog final : public QueueLog {
   bool has_other_copies{false};
   bool has_marks{false};  ///< the feature flag delivery_marks
   bool has_roster{false};  ///< the feature flag consumer_grace, in a group of several
+  bool has_keys{true};  ///< the feature flag stored_keys
   int appends{0}, lazy{0}, checkpoints{0};
   std::unique_ptr<FakeCopy> copy;  ///< null: a journal
 
