@@ -290,6 +290,123 @@ TEST_F(MessageGroupsTest, AQueueWithoutConsumersReadsKeysOnlyForAnOperator) {
   EXPECT_EQ(host_.message_groups.used(), 0U);
 }
 
+class ConsumerChoiceTest : public MessageGroupsTest {
+ protected:
+  void send_rounds(std::string_view keys, int rounds) {
+    Bodies bodies;
+    for (int round = 1; round <= rounds; ++round)
+      for (const char key : keys) bodies.push_back(key + std::to_string(round));
+    send(bodies);
+  }
+};
+
+TEST_F(ConsumerChoiceTest, AFreeKeyGoesToTheConsumerThatHoldsTheFewest) {
+  make(durable, grouped());
+  const FakeSink &busy = consume(1), &quick = consume(2), &spare = consume(3, {.priority = -1});
+  send_rounds("ab", 4);
+  for (std::size_t n = 0; n < 3; ++n) finish(quick, n);
+  EXPECT_EQ(busy.bodies(), Bodies{"a1"});
+  EXPECT_EQ(quick.bodies(), (Bodies{"b1", "b2", "b3", "b4"}));
+  EXPECT_EQ(spare.bodies(), Bodies{});
+}
+
+TEST_F(ConsumerChoiceTest, TheRoundRobinEndsAndReturnsWithThePolicy) {
+  make(durable);
+  const FakeSink& first = consume(1);
+  send_rounds("abcde", 1);
+  const FakeSink& second = consume(2);
+  queue_->apply_settings(grouped());
+  send_rounds("fg", 1);
+  EXPECT_EQ(second.bodies(), (Bodies{"f1", "g1"}));
+  queue_->apply_settings({});
+  send_rounds("hi", 1);
+  EXPECT_EQ(first.got.size(), 6U);
+}
+
+TEST_F(ConsumerChoiceTest, WindowsDrainUntilAnIdleConsumerHasAKey) {
+  for (const Kind kind : {transient, durable}) {
+    make(kind, grouped(2));
+    const FakeSink& first = consume(1);
+    send_rounds("ab", 5);
+    const FakeSink& second = consume(2);
+    for (std::size_t n = 0; n < 3; ++n) finish(first, n);
+    EXPECT_EQ(second.bodies(), (Bodies{"a3", "a4"}));
+    EXPECT_EQ(first.bodies(), (Bodies{"a1", "b1", "a2", "b2", "b3"}));
+  }
+}
+
+TEST_F(ConsumerChoiceTest, AWindowFillsAgainWhenTheIdleConsumerLeaves) {
+  make(durable, grouped(2));
+  const FakeSink& first = consume(1);
+  send_rounds("ab", 3);
+  consume(2);
+  consume(3, {.priority = -1});
+  finish(first, 0);
+  EXPECT_EQ(first.bodies().back(), "b2");
+  queue_->unsubscribe(2);
+  run();
+  EXPECT_EQ(first.bodies().back(), "a3");
+}
+
+TEST_F(ConsumerChoiceTest, AWindowDrainsForAConsumerOfAHigherPriority) {
+  make(durable, grouped(2));
+  const FakeSink& first = consume(1);
+  send_rounds("a", 3);
+  const FakeSink& preferred = consume(2, {.priority = 1});
+  finish(first, 0);
+  finish(first, 1);
+  EXPECT_EQ(preferred.bodies(), Bodies{"a3"});
+}
+
+TEST_F(ConsumerChoiceTest, AnAcknowledgementDoesNotVisitTheOwnersOfOtherKeys) {
+  make(transient, grouped(2));
+  const FakeSink& working = consume(1);
+  send_rounds("a", 9);
+  FakeSink& blocked = consume(2);
+  send({"b1", "c1", "d1", "e1", "f1", "g1"});
+  blocked.room = 0;
+  finish(working, 2);
+  send({"b2"});
+  blocked.visits = 0;
+  finish(working, 0);
+  EXPECT_EQ(working.bodies().back(), "a3");
+  EXPECT_EQ(blocked.visits, 0U);
+  blocked.room = 1;
+  queue_->resume(2);
+  run();
+  EXPECT_EQ(blocked.bodies().back(), "b2");
+}
+
+TEST_F(ConsumerChoiceTest, ASuspectedNodeKeepsItsMessagesAndGetsNoMoreUntilItAnswers) {
+  for (const QueueSettings& settings : {QueueSettings(), grouped(), grouped(2)}) {
+    make(durable, settings);
+    const FakeSink &remote = consume(1, {.priority = 1, .node = 7}),
+                   &local = consume(2, prefetch(1));
+    send({"a1"});
+    host_.suspected.members = {7};
+    send({"b1", "c1"});
+    EXPECT_EQ(remote.bodies(), Bodies{"a1"});
+    EXPECT_EQ(local.bodies(), Bodies{"b1"});
+    EXPECT_EQ(std::exchange(host_.timer, 0), host_.steady_ms() + 100);
+    host_.suspected.members.clear();
+    advance(100);
+    EXPECT_EQ(remote.bodies(), (Bodies{"a1", "c1"}));
+  }
+}
+
+TEST_F(ConsumerChoiceTest, ASuspectedNodeIsServedIfNoOtherConsumerMayTakeItsPlace) {
+  host_.suspected.members = {7};
+  for (const bool single_active : {false, true}) {
+    make(durable, {.single_active = single_active});
+    const FakeSink& remote = consume(1, {.node = 7});
+    consume(2);
+    run();
+    if (!single_active) queue_->unsubscribe(2);
+    send({"a1"});
+    EXPECT_EQ(remote.bodies(), Bodies{"a1"});
+  }
+}
+
 class StoredKeysTest : public MessageGroupsTest {
  protected:
   /// The number of messages whose keys the queue finds while its disc answers no read.

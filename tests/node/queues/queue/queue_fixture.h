@@ -155,8 +155,14 @@ struct Dead {
   bool operator==(const Dead&) const = default;
 };
 
+struct FakeSuspicions final : WithoutPeers<ClusterView> {
+  Millis dead_for_ms(std::uint64_t member) const override { return members.contains(member) ? 1 : 0; }
+  std::set<std::uint64_t> members;
+};
+
 class FakeHost final : public StandaloneHost {
  public:
+  const ClusterView& cluster() const override { return suspected; }
   Millis wall_ms() const override { return clock.wall_ms(); }
   Millis steady_ms() const override { return clock.steady_ms(); }
   void want_pump(QueueEndpoint&) override { ++pumps_wanted; }
@@ -188,6 +194,7 @@ class FakeHost final : public StandaloneHost {
   MemoryAccount* message_groups_account() override { return &message_groups; }
 
   ManualClock clock;
+  FakeSuspicions suspected;
   MemoryAccount message_groups;
   QueuePages* scratch{nullptr};
   int pumps_wanted{0};
@@ -213,7 +220,10 @@ struct Got {
 
 class FakeSink final : public ConsumerSink {
  public:
-  bool can_take() const override { return room > 0; }
+  bool can_take() const override {
+    ++visits;
+    return room > 0;
+  }
   void deliver(const Delivery& d) override {
     --room;
     got.push_back({d.holder, d.position, std::string(d.message.body()), d.redelivered,
@@ -235,6 +245,7 @@ class FakeSink final : public ConsumerSink {
 
   std::int64_t room{1'000'000'000};
   int cancels{0};
+  mutable std::uint64_t visits{0};
   std::vector<Got> got;
   std::vector<HolderId>* order{nullptr};
 };
