@@ -294,6 +294,33 @@ TEST_F(HistoryCheckerTest, AKeyWaitsForItsAcknowledgement) {
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(HistoryCheckerTest, AWindowHasOneWorkerAndALimit) {
+  queue() = {.name = "work", .has_message_groups = true, .group_window = 2};
+  for (int n = 0; n < 3; ++n) {
+    publish(5 + n);
+    deliver(n, 10 + n).answered_at = 15 * kSecond;
+  }
+  EXPECT_EQ(broken(), "key-has-one-worker");
+  queue().group_window = 3;
+  EXPECT_EQ(broken(), "");
+  history.deliveries.back().connection = 2;
+  EXPECT_EQ(broken(), "key-has-one-worker");
+}
+
+TEST_F(HistoryCheckerTest, OnlyAReturnedMessageOfAWindowComesAfterItsSuccessor) {
+  queue().has_message_groups = true;
+  publish(5);
+  publish(6);
+  deliver(0, 10, Answer::requeued);
+  deliver(1, 11);
+  redeliver(0, 13);
+  EXPECT_EQ(broken(), "key-order");
+  queue().group_window = 2;
+  EXPECT_EQ(broken(), "");
+  history.deliveries.erase(history.deliveries.begin());
+  EXPECT_EQ(broken(), "key-order");
+}
+
 TEST_F(HistoryCheckerTest, AWorkerIdlesBesideAReadyMessageOnlyInAFault) {
   subscribe(1, 0);
   publish(5);

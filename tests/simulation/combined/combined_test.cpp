@@ -20,10 +20,9 @@ std::string report(std::uint64_t seed, const Plan& plan, const Outcome& outcome)
 }
 
 TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
-  const PlanOptions options{number_from_environment("WARREN_GROUP_PREFETCH", 0) != 0};
   std::map<std::string, std::size_t> totals;
   sites::run_seeds(6, 100, [&](World& world, std::uint64_t seed) {
-    const Plan plan = draw_plan(world.prng, options);
+    const Plan plan = draw_plan(world.prng);
     const Outcome outcome = run_plan(world, plan);
     if (!outcome.verdict.violations.empty()) ADD_FAILURE() << report(seed, plan, outcome);
     EXPECT_FALSE(outcome.history.deliveries.empty());
@@ -39,7 +38,7 @@ TEST(CombinedSimulation, ASeedRepeatsExactly) {
   const auto trace = [] {
     World world(1);
     world.tracing = true;
-    run_plan(world, draw_plan(world.prng, {}));
+    run_plan(world, draw_plan(world.prng));
     return world.lines;
   };
   const auto first = trace();

@@ -19,18 +19,18 @@ Queue draw_queue(Prng& prng, const Plan& plan, const Flow& flow) {
   }
   if (queue.type == stream || queue.type == mqtt_session) return queue;
   queue.has_message_groups = queue.type != non_durable && !flow.is_delayed() && prng.chance(1, 3);
+  if (queue.has_message_groups) queue.group_window = pick(prng, {1, 1, 2, 10});
   queue.has_auto_ack = !queue.has_message_groups && prng.chance(1, 6);
   queue.has_single_active_consumer = !queue.has_auto_ack && prng.chance(1, 8);
   return queue;
 }
 
-std::vector<WorkerPlan> draw_workers(Prng& prng, const Queue& queue, PlanOptions options) {
+std::vector<WorkerPlan> draw_workers(Prng& prng, const Queue& queue) {
   const bool has_one = queue.type == Queue::Type::stream || queue.type == Queue::Type::mqtt_session;
   const bool has_backlog = prng.chance(1, 3);
   std::vector<WorkerPlan> workers(has_one ? 1 : 1 + prng.below(3));
   for (WorkerPlan& worker : workers) {
     worker.prefetch = pick<std::uint16_t>(prng, {1, 3, 20, 250});
-    if (queue.has_message_groups && !options.group_prefetch) worker.prefetch = 1;
     worker.job_time = pick<Micros>(prng, {0, kSecond / 4, 2 * kSecond});
     worker.has_long_jobs = prng.chance(1, 3);
     worker.starts_after = has_backlog ? prng.between(20, 80) * kSecond : 0;
@@ -52,14 +52,14 @@ std::vector<Request::Kind> draw_requests(Prng& prng, const Flow& flow, const Que
   return kinds;
 }
 
-void add_queue(Prng& prng, PlanOptions options, Flow& flow, Plan& whole) {
+void add_queue(Prng& prng, Flow& flow, Plan& whole) {
   std::vector<Queue>& queues = whole.queues;
   Queue queue = draw_queue(prng, whole, flow);
   QueuePlan plan{queues.size(), {0, 1, 2, 3, 4, 5}};
   const bool can_select = flow.exchange_type == "direct" || flow.exchange_type == "topic" ||
                           flow.exchange_type == "headers" || flow.is_delayed();
   if (can_select && !flow.queues.empty()) plan.keys = {0, 1, 3};
-  plan.workers = draw_workers(prng, queue, options);
+  plan.workers = draw_workers(prng, queue);
   plan.requests = draw_requests(prng, flow, queue);
   const bool is_work_queue =
       queue.type == Queue::Type::quorum || queue.type == Queue::Type::classic;
@@ -75,7 +75,7 @@ void add_queue(Prng& prng, PlanOptions options, Flow& flow, Plan& whole) {
   queues.push_back({queue.name + "-dead"});
 }
 
-void add_flow(Prng& prng, PlanOptions options, Plan& plan) {
+void add_flow(Prng& prng, Plan& plan) {
   Flow flow;
   flow.name = fmt::format("f{}", plan.flows.size());
   const bool has_mqtt = prng.chance(1, 4);
@@ -89,8 +89,8 @@ void add_flow(Prng& prng, PlanOptions options, Plan& plan) {
     if (!has_mqtt && prng.chance(1, 4))
       flow.entry = pick(prng, {exchange_binding, alternate_exchange});
   }
-  add_queue(prng, options, flow, plan);
-  if (!flow.exchange.empty() && prng.chance(1, 2)) add_queue(prng, options, flow, plan);
+  add_queue(prng, flow, plan);
+  if (!flow.exchange.empty() && prng.chance(1, 2)) add_queue(prng, flow, plan);
   bool needs_order = false, has_session = false;
   for (const QueuePlan& queue : flow.queues) {
     needs_order |= plan.queues[queue.id].has_message_groups;
@@ -116,7 +116,7 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   std::string text = fmt::format(
       "\n    {}: {}, {} workers{}", queue.name, kTypes.at(static_cast<std::size_t>(queue.type)),
       plan.workers.size(), kLimits.at(static_cast<std::size_t>(queue.limit)));
-  if (queue.has_message_groups) text += ", message groups";
+  if (queue.has_message_groups) text += fmt::format(", message groups with a window of {}", queue.group_window);
   if (queue.has_auto_ack) text += ", auto-ack";
   if (queue.has_single_active_consumer) text += ", single active consumer";
   for (const Request::Kind kind : plan.requests) text += fmt::format(", {}", name_of(kind));
@@ -131,11 +131,11 @@ const char* name_of(Request::Kind kind) {
   return std::array{"declare", "purge", "delete", "unbind"}.at(static_cast<std::size_t>(kind));
 }
 
-Plan draw_plan(Prng& prng, PlanOptions options) {
+Plan draw_plan(Prng& prng) {
   Plan plan;
   plan.layout = pick<Layout>(prng, {{3}, {3}, {3}, {1, 2}, {1, 2}, {3, 1}, {5}, {3, 0, true}});
   plan.has_library_defaults = prng.chance(1, 3);
-  for (int flow = 0; flow < 3; ++flow) add_flow(prng, options, plan);
+  for (int flow = 0; flow < 3; ++flow) add_flow(prng, plan);
   // A run with few kinds of fault has few reasons behind which a loss can hide.
   for (int kinds = pick(prng, {1, 1, 2, 2, 3, 6}); kinds > 0; --kinds) {
     using enum Fault::Kind;

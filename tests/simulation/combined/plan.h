@@ -77,12 +77,7 @@ struct Plan {
   bool changes_policies{false}, empties_a_node{false};
 };
 
-struct PlanOptions {
-  /// Gives workers of message groups a prefetch above 1, with which a busy one collects the keys.
-  bool group_prefetch{false};
-};
-
-Plan draw_plan(Prng& prng, PlanOptions options);
+Plan draw_plan(Prng& prng);
 std::string describe(const Plan& plan);
 const char* name_of(Fault::Kind kind);
 const char* name_of(Request::Kind kind);

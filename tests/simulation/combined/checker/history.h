@@ -39,6 +39,7 @@ struct Queue {
   Limit limit{Limit::none};  ///< Only a queue with a dead letter queue has a limit.
   std::optional<QueueId> dead_letter_queue{};
   std::vector<Span> few_copies{};  ///< the times at which it had fewer than three copies
+  int group_window{1};
 };
 
 struct Connection {
@@ -46,6 +47,7 @@ struct Connection {
   Span open{};  ///< as the client sees it
   std::optional<QueueId> consumes{};
   Micros subscribed_at{kNever};
+  std::size_t prefetch{SIZE_MAX};
 };
 
 /// One attempt to publish a message.

@@ -50,10 +50,14 @@ Reason reason_for_late_copy(const Evidence& evidence, const Message& message) {
 
 void check_key_order(const Evidence& evidence, QueueId queue, Verdict& verdict) {
   const bool has_groups = evidence.history.queues[queue].has_message_groups;
+  const bool has_window = evidence.history.queues[queue].group_window > 1;
   std::map<int, const Delivery*> latest;
+  std::set<MessageId> seen;
   for (const Delivery* delivery : evidence.deliveries(queue)) {
     const Message& message = evidence.history.messages[delivery->message];
     if (!has_groups && (!message.is_from_mqtt || delivery->is_redelivered)) continue;
+    // In a window, a returned message can come again after its successors.
+    if (has_window && !seen.insert(delivery->message).second && delivery->is_redelivered) continue;
     const Delivery* previous = std::exchange(latest[message.key], delivery);
     if (previous == nullptr || evidence.may_be_absent(queue, {previous->at, delivery->at}))
       continue;
@@ -63,10 +67,21 @@ void check_key_order(const Evidence& evidence, QueueId queue, Verdict& verdict) 
       else
         verdict.violations.emplace("key-order", describe_pair(evidence, *previous, *delivery));
     }
-    if (has_groups && previous->answered_at > delivery->at &&
-        !evidence.reason_for_return(*previous, delivery->at))
-      verdict.violations.emplace("key-has-one-worker",
-                                 describe_pair(evidence, *previous, *delivery));
+  }
+}
+
+void check_key_holders(const Evidence& evidence, QueueId queue, Verdict& verdict) {
+  std::map<int, std::vector<const Delivery*>> in_work;
+  for (const Delivery* delivery : evidence.deliveries(queue)) {
+    auto& held = in_work[evidence.history.messages[delivery->message].key];
+    std::erase_if(held, [&](const Delivery* earlier) {
+      return earlier->answered_at <= delivery->at || evidence.may_be_absent(queue, {earlier->at, delivery->at}) ||
+             evidence.reason_for_return(*earlier, delivery->at) != nullptr;
+    });
+    if (!held.empty() && (held.back()->connection != delivery->connection ||
+                          std::ssize(held) >= evidence.history.queues[queue].group_window))
+      verdict.violations.emplace("key-has-one-worker", describe_pair(evidence, *held.back(), *delivery));
+    held.push_back(delivery);
   }
 }
 
@@ -77,6 +92,7 @@ void check_order(const Evidence& evidence, Verdict& verdict) {
     const Queue& queue = evidence.history.queues[id];
     if (queue.has_message_groups || queue.type == Queue::Type::mqtt_session)
       check_key_order(evidence, id, verdict);
+    if (queue.has_message_groups) check_key_holders(evidence, id, verdict);
     if (!queue.has_message_groups && !evidence.dead_letter_source(id))
       check_connection_order(evidence, id, verdict);
   }

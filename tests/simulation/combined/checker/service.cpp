@@ -34,20 +34,27 @@ std::vector<IdleTime> idle_times(const Evidence& evidence, QueueId queue) {
   return times;
 }
 
-/// Whether a free key went to a worker that held more keys than `worker` did.
+/// Whether a free key went to a worker that held more messages than `worker` did, or a worker with
+/// other keys had its window filled while `worker` held nothing.
 bool was_passed_over(const Evidence& evidence, ConnectionId worker, const Delivery& delivery) {
   // The queue's leader decides a little earlier, and learns of acknowledgements a little later.
   const Span decision{delivery.at - 200'000, delivery.at + 10'000};
-  std::set<int> surely_with_receiver, possibly_with_worker;
+  const History& history = evidence.history;
+  std::size_t surely_with_receiver = 0, possibly_with_worker = 0;
+  bool may_fill_window = false;
   for (const Delivery* other : evidence.deliveries(delivery.queue)) {
     const Span held{other->at, evidence.released_at(*other)};
-    const int key = evidence.history.messages[other->message].key;
-    if (other->connection == delivery.connection && held.contains(decision))
-      surely_with_receiver.insert(key);
-    if (other->connection == worker && held.overlaps(decision)) possibly_with_worker.insert(key);
+    if (other == &delivery || !held.overlaps(decision)) continue;
+    if (other->connection == worker) ++possibly_with_worker;
+    if (other->connection != delivery.connection) continue;
+    if (history.messages[other->message].key == history.messages[delivery.message].key)
+      may_fill_window = history.queues[delivery.queue].group_window > 1;
+    else if (held.contains(decision))
+      ++surely_with_receiver;
   }
-  return evidence.history.connections[worker].subscribed_at < decision.begin &&
-         evidence.is_calm(decision) && possibly_with_worker.size() < surely_with_receiver.size();
+  const std::size_t enough = may_fill_window ? 1 : history.connections[worker].prefetch;
+  return history.connections[worker].subscribed_at < decision.begin &&
+         evidence.is_calm(decision) && possibly_with_worker < std::min(enough, surely_with_receiver);
 }
 
 void check_workers(const Evidence& evidence, QueueId queue, Verdict& verdict) {

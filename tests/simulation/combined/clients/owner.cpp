@@ -16,6 +16,7 @@ FieldTable queue_arguments(const History& history, const Flow& flow, const Queue
   if (queue.type == Queue::Type::stream) set_text("x-queue-type", "stream");
   if (queue.has_message_groups)
     set_text("x-group-by", flow.exchange.empty() ? "header:key" : "routing-key");
+  if (queue.group_window != 1) table.set("x-group-window", std::int64_t{queue.group_window});
   if (queue.has_single_active_consumer) table.set("x-single-active-consumer", FieldValue(true));
   if (queue.limit == Queue::Limit::time_to_live) table.set("x-message-ttl", std::int64_t{3'000});
   if (queue.limit == Queue::Limit::length) table.set("x-max-length", std::int64_t{10});

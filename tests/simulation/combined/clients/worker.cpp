@@ -33,6 +33,7 @@ class Worker final : public AmqpClient {
   void on_open() override {
     jobs_.clear();
     if (queue_.has_auto_ack) return subscribe();
+    connection().prefetch = plan_.prefetch;
     amqp_->call<amqp::BasicQosOk>(amqp::BasicQos{0, plan_.prefetch, false},
                                   [this](const auto&) { subscribe(); });
   }
