@@ -71,10 +71,13 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "clients publish messages that no queue gets"}
       - alert: EventLoopHeldUp
-        expr: sum by (instance, cause) (rate(warren_long_turns_total[5m])) > 1
-        for: 10m
+        expr: sum by (instance) (increase(warren_loop_holds_total{reason="busy"}[10m])) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.cause }} makes the clients of {{ $labels.instance }} wait"}
+        annotations: {summary: "its own work has held {{ $labels.instance }} for over 100 ms: the log names the cause"}
+      - alert: HostStalls
+        expr: sum by (instance) (increase(warren_loop_holds_total{reason="stalled"}[10m])) > 3
+        labels: {severity: warning}
+        annotations: {summary: "the host of {{ $labels.instance }} keeps stopping the node for over 100 ms"}
       - alert: QueuesWithoutMajority
         expr: max by (state) (warren_queues_by_state{state=~"minority|down"}) > 0
         for: 1m

@@ -118,7 +118,7 @@ void App::set_timer(Millis delay, std::function<void()> work) {
   timer_.expires_after(std::chrono::milliseconds(delay));
   timer_.async_wait([&loop = loop_, work = std::move(work)](boost::system::error_code ec) {
     if (ec) return;
-    loop.refresh();
+    loop.refresh(LoopWork::timers);
     work();
   });
 }

@@ -120,7 +120,7 @@ json::array mechanisms(const broker::Broker& broker) {
 json::object long_turns_json(const LongTurns& turns) {
   json::object out;
   for (const auto& [cause, row] : turns.rows())
-    if (row.too_long > 0)
+    if (row.turns > 0 && row.too_long > 0)
       out[cause] = json::object{{"count", row.too_long}, {"worst_us", row.worst_us}};
   return out;
 }

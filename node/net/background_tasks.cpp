@@ -1,38 +1,6 @@
 #include "node/net/background_tasks.h"
 
-#include <algorithm>
-#include <ctime>
-
 namespace warren::server {
-
-namespace {
-
-/// Measures only this thread's CPU time, so that other programs on a busy host do not count as long
-/// turns.
-std::int64_t cpu_us() {
-  timespec now{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-  return std::int64_t{now.tv_sec} * 1'000'000 + now.tv_nsec / 1000;
-}
-
-}  // namespace
-
-LongTurns::Watch::Watch(LongTurns& turns, std::string_view cause)
-    : turns_(turns), cause_(cause), begin_us_(cpu_us()) {}
-
-LongTurns::Watch::~Watch() { turns_.add(cause_, cpu_us() - begin_us_); }
-
-void LongTurns::add(std::string_view cause, std::int64_t took_us) {
-  auto found = rows_.find(cause);
-  if (found == rows_.end())
-    found = rows_.try_emplace(rows_.size() < kCausesMax ? std::string(cause) : "other").first;
-  Row& row = found->second;
-  ++row.turns;
-  row.too_long += took_us > kLimitUs ? 1 : 0;
-  row.worst_us = std::max(row.worst_us, took_us);
-  row.total_us += took_us;
-  if (took_us > kStallUs) stalls_.add_us(took_us);
-}
 
 void BackgroundTasks::add(std::string cause, Step step) {
   tasks_.push_back({std::move(cause), std::move(step)});

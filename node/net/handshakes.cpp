@@ -23,7 +23,7 @@ Handshakes::Handshakes(Loop& loop) : loop_(loop) {
   for (unsigned i = 0; i < threads; ++i) {
     threads_.push_back(std::make_unique<Background>([this](std::function<void()> work) {
       loop_.post([&loop = loop_, work = std::move(work)] {
-        loop.refresh();
+        loop.refresh(LoopWork::clients);
         work();
       });
     }));

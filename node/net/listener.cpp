@@ -46,7 +46,7 @@ bool Listener::accept(net::Socket socket) {
       shared_.broker.log().warning(LogArea::connection, "file descriptor limit alarm cleared");
   }
   if (full) return false;
-  shared_.loop.refresh();
+  shared_.loop.refresh(LoopWork::clients);
   boost::system::error_code ignored;
   if (!options_.nodelay) socket.set_option(tcp::no_delay(false), ignored);
   if (options_.keepalive) socket.set_option(asio::socket_base::keep_alive(true), ignored);

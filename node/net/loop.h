@@ -10,6 +10,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 
+#include <chrono>
 #include <functional>
 #include <utility>
 
@@ -22,15 +23,18 @@ class Loop final : public Scheduler {
 
   Loop() : io_(1) { refresh(); }
 
-  /// Runs until stop().
-  void run() { io_.run(); }
+  /// Runs until stop(), and times each handler.
+  void run();
   void stop() { io_.stop(); }
   boost::asio::io_context& io() { return io_; }
 
   /// Runs `work` on the loop's thread, soon.
   template <class F>
   void post(F&& work) {
-    boost::asio::post(io_, std::forward<F>(work));
+    boost::asio::post(io_, [this, work = std::forward<F>(work)]() mutable {
+      long_turns_.begin_handler();
+      work();
+    });
   }
 
   void defer(std::function<void()> work) override;
@@ -40,15 +44,7 @@ class Loop final : public Scheduler {
   /// What one turn's end does; set once before run().
   void on_turn(std::function<void()> turn) { turn_ = std::move(turn); }
   /// Asks for a turn's end behind the handlers that are ready now; repeated calls cost nothing.
-  void want_turn() override {
-    if (turn_wanted_) return;
-    turn_wanted_ = true;
-    boost::asio::post(io_, [this] {
-      turn_wanted_ = false;
-      refresh();  // the process may have slept since: a leader must not deliver by what was true then
-      if (turn_) turn_();  // a peer may speak before the first app has said what a turn does
-    });
-  }
+  void want_turn() override;
 
   /// For the rooms that know no loop. What is posted finds the clocks read.
   queue_logs::Turns turns() {
@@ -62,7 +58,9 @@ class Loop final : public Scheduler {
   LongTurns& long_turns() { return long_turns_; }
 
   /// Reads the clocks; each handler that may have waited calls it first.
-  void refresh();
+  void refresh(LoopWork work = LoopWork::other);
+  /// The same for the handler of a timer that was set for `due`.
+  void refresh_after_timer(std::chrono::steady_clock::time_point due);
   Millis steady_ms() const override { return steady_; }
   Millis wall_ms() const override { return wall_; }
   /// For the time-outs of clients and of outbound links.

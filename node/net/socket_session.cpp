@@ -131,7 +131,7 @@ void SocketSession::wait_readable() {
 }
 
 void SocketSession::on_readable() {
-  shared_.loop.refresh();
+  shared_.loop.refresh(LoopWork::clients);
   if (shared_.after_pause.holds(shared_.loop.steady_ms())) [[unlikely]] {
     reading_ = true;
     return shared_.after_pause.then([self = shared_from_this()] {
@@ -352,7 +352,7 @@ void SocketSession::want_read() {
   // From the loop, not from here: the broker is in the middle of something.
   shared_.loop.post([self = shared_from_this()] {
     if (self->closed_ || self->reading_ || !self->session_) return;
-    self->shared_.loop.refresh();
+    self->shared_.loop.refresh(LoopWork::clients);
     if (self->session_->paused()) return;
     if (!self->kept_.empty() || self->session_->holds_input()) {
       const std::string bytes = std::move(self->kept_);
@@ -456,7 +456,7 @@ void SocketSession::wait_writable() {
   socket_.async_wait(Socket::wait_write, [self = shared_from_this()](boost::system::error_code ec) {
     self->writing_ = false;
     if ((ec && !self->threaded_) || self->closed_) return;
-    self->shared_.loop.refresh();
+    self->shared_.loop.refresh(LoopWork::clients);
     self->write_some();
   });
 }

@@ -29,7 +29,7 @@ void SocketSession::wait_for_thread_input() {
 void SocketSession::wait_for_thread_output() {
   threaded_->when_sent([this] {
     writing_ = false;
-    shared_.loop.refresh();
+    shared_.loop.refresh(LoopWork::clients);
     session_->on_sent(shared_.loop.steady_ms());  // a slow reader is alive
     write_some();
   });

@@ -67,7 +67,7 @@ ClusterService::~ClusterService() = default;
 
 void ClusterService::open(const transport::PeerIdentity& self, const std::vector<transport::Cookie>& cookies) {
   const auto enter = [this](const std::function<void()>& work) {
-    node_.loop().refresh();
+    node_.loop().refresh(LoopWork::peers);
     work();
     if (node_.app() != nullptr) node_.loop().want_turn();
   };
@@ -171,7 +171,7 @@ void ClusterService::arm() {
   timer_.expires_after(members().size() > 1 ? kTick : kTickAlone);
   timer_.async_wait([this](boost::system::error_code ec) {
     if (ec || !ticking_) return;
-    node_.loop().refresh();
+    node_.loop().refresh_after_timer(timer_.expiry());
     net_->end_silent();
     lifecycle_->tick();
     queue_recovery_->tick();

@@ -95,6 +95,9 @@ int Node::run() {
   start_app(StartMode::serve, [this, notice](const Result<void>& started) {
     booting_ = false;
     notice->end();
+    loop_.long_turns().on_hold([this](const LoopHold& hold) {
+      if (app_running_) log_->warning(LogArea::general, "{}", hold.describe());
+    });
     if (stopping_) return;
     if (!started && !app_stops()) {
       fail(started.error());

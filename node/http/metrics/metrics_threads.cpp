@@ -12,19 +12,24 @@ namespace {
 
 void put_turns(MetricsText& text, const server::LongTurns& turns) {
   text.family("warren_long_turns_total", Metric::counter,
-              "Turns of the event loop that took more than a millisecond, by cause");
+              "Pieces of background work that took more than a millisecond, by cause");
   for (const auto& [cause, row] : turns.rows())
-    text.series(labels({{"cause", cause}}), static_cast<double>(row.too_long));
+    if (row.turns > 0) text.series(labels({{"cause", cause}}), static_cast<double>(row.too_long));
   text.family("warren_turn_seconds_max", Metric::gauge, "The longest turn of that cause");
   for (const auto& [cause, row] : turns.rows())
     text.series(labels({{"cause", cause}}), static_cast<double>(row.worst_us) / 1e6);
   text.family("warren_loop_stall_seconds", Metric::histogram,
               "Turns of the event loop that took more than 10 ms");
   text.durations(labels({{"shard", "0"}}), turns.stalls());
+  text.family("warren_loop_holds_total", Metric::counter,
+              "Turns of the event loop above 100 ms, in which it was busy or its host had stalled");
+  text.series(labels({{"reason", "busy"}}), static_cast<double>(turns.busy_holds()));
+  text.series(labels({{"reason", "stalled"}}), static_cast<double>(turns.stalled_holds()));
   text.family("warren_management_seconds_total", Metric::counter,
               "Processor time of the event loop, by what it did beside AMQP");
   for (const auto& [cause, row] : turns.rows())
-    text.series(labels({{"part", cause}}), static_cast<double>(row.total_us) / 1e6);
+    if (row.turns > 0)
+      text.series(labels({{"part", cause}}), static_cast<double>(row.total_us) / 1e6);
 }
 
 }  // namespace

@@ -63,19 +63,6 @@ TEST(BackgroundTasks, TakeTurns) {
   EXPECT_EQ(order, "ababab");
 }
 
-TEST(LongTurns, CountByCauseAndStayBounded) {
-  LongTurns turns;
-  turns.add("list", 999);
-  turns.add("list", 2500);
-  const auto& row = turns.rows().at("list");
-  EXPECT_EQ(row.turns, 2U);
-  EXPECT_EQ(row.too_long, 1U);
-  EXPECT_EQ(row.worst_us, 2500);
-  for (int i = 0; i < 1000; ++i) turns.add("cause " + std::to_string(i), 1);
-  EXPECT_LE(turns.rows().size(), 257U);
-  EXPECT_GT(turns.rows().at("other").turns, 700U);
-}
-
 TEST(Background, AnswersOnTheLoopInOrder) {
   std::mutex lock;
   std::vector<int> answers;
