@@ -58,9 +58,8 @@ Result<void> ClientTable::admit_connection(const VhostRuntime& vhost,
   if (auto ok = broker_.access().check_vhost_connections(user, vhost.name, there); !ok) return ok;
   const auto* limited = broker_.catalogue().find_user(user);
   if (limited == nullptr || limited->limits.empty()) return {};
-  std::uint64_t open = broker_.env().used_elsewhere("users", user);
-  for (const auto& [id, client] : clients_)
-    if (client->user() == user && client->info().state == ClientState::running) ++open;
+  const std::uint64_t open =
+      quotas_->users().of(user).connections + broker_.env().used_elsewhere("users", user);
   return broker_.access().check_user_connections(user, open);
 }
 
@@ -75,15 +74,15 @@ Result<void> ClientTable::admit_channel(const Client& opener) const {
                                   options.node_name, options.channel_max_per_node));
   const auto* limited = broker_.catalogue().find_user(user);
   if (limited == nullptr || limited->limits.empty()) return {};
-  std::uint64_t open = broker_.env().used_elsewhere("channels", user);
-  for (const auto& [id, client] : clients_)
-    if (client->user() == user) open += client->info().channels;
+  const std::uint64_t open =
+      quotas_->users().of(user).channels + broker_.env().used_elsewhere("channels", user);
   return broker_.access().check_user_channels(user, open);
 }
 
 void ClientTable::channel_opened(Client& client, std::uint16_t number) {
   count_objects(client, kChannelCost);
   ++channel_count_;
+  quotas_->users().add_channel(client.id());
   ++broker_.totals.channels_created;
   broker_.events().channel(client, number, true);
 }
@@ -91,6 +90,7 @@ void ClientTable::channel_opened(Client& client, std::uint16_t number) {
 void ClientTable::channel_closed(Client& client, std::uint16_t number) {
   count_objects(client, -kChannelCost);
   --channel_count_;
+  quotas_->users().remove_channel(client.id());
   ++broker_.totals.channels_closed;
   broker_.events().channel(client, number, false);
 }

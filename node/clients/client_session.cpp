@@ -7,6 +7,7 @@
 
 #include "node/broker/memory/client_rooms.h"
 #include "node/broker/memory/object_costs.h"
+#include "node/broker/quotas/quotas.h"
 #include "node/clients/login_step.h"
 
 namespace warren::broker {
@@ -127,6 +128,7 @@ void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
   vhost_name_ = vhost;
   entered_ = true;
   ++runtime->connections;
+  broker().clients().quotas().users().add_connection(id(), user());
   broker().log().info(LogArea::connection,
                       "connection {}: user '{}' authenticated and granted access to vhost '{}'",
                       name(), user(), vhost_name_);
@@ -238,6 +240,7 @@ bool ClientSession::end(LogLevel level, const std::string& why, std::function<vo
           if (!alive.expired()) gone();
         });
     if (VhostRuntime* runtime = broker().vhost(vhost_name_)) --runtime->connections;
+    broker().clients().quotas().users().remove_connection(id());
     broker().events().connection(*this, false);
   }
   if (heard_)

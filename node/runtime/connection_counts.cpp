@@ -1,48 +1,29 @@
 #include "node/runtime/connection_counts.h"
 
-#include <map>
 #include <utility>
 
 #include "node/broker/broker.h"
+#include "node/broker/quotas/quotas.h"
 
 namespace warren::server {
 
-namespace {
-
-/// Sums counts by name, in the order in which the names first appear.
-struct NamedSums {
-  membership::NamedValues<std::uint64_t> sums;
-  std::map<std::string_view, std::size_t> positions;
-
-  /// Requires: `name` outlives this object.
-  void add(std::string_view name, std::uint64_t count) {
-    const auto [at, is_new] = positions.try_emplace(name, sums.size());
-    if (is_new) sums.emplace_back(name, 0);
-    sums[at->second].second += count;
-  }
-};
-
-}  // namespace
-
 membership::NodeBrief::LimitedUse connection_counts(broker::Broker& broker) {
   const auto& catalogue = broker.catalogue();
-  NamedSums vhosts, users, channels;
+  membership::NamedValues<std::uint64_t> vhosts, users, channels;
   for (const auto& [name, vhost] : catalogue.vhosts())
     if (access::limit_of(vhost.def.limits, "max-connections"))
-      if (const auto* runtime = broker.vhost(name)) vhosts.add(name, runtime->connections);
-  bool any = false;
-  for (const auto& [name, user] : catalogue.users()) any = any || !user.limits.empty();
-  if (any)
-    for (const auto& [id, session] : broker.sessions()) {
-      const auto* user = catalogue.find_user(session->user());
-      if (user == nullptr || session->info().state != broker::ClientState::running) continue;
-      if (access::limit_of(user->limits, "max-connections")) users.add(user->name, 1);
-      if (access::limit_of(user->limits, "max-channels"))
-        channels.add(user->name, session->info().channels);
-    }
-  return {{"vhosts", std::move(vhosts.sums)},
-          {"users", std::move(users.sums)},
-          {"channels", std::move(channels.sums)}};
+      if (const auto* runtime = broker.vhost(name)) vhosts.emplace_back(name, runtime->connections);
+  for (const auto& [name, user] : catalogue.users()) {
+    if (user.limits.empty()) continue;
+    const auto open = broker.clients().quotas().users().of(name);
+    if (open.connections == 0) continue;
+    if (access::limit_of(user.limits, "max-connections"))
+      users.emplace_back(name, open.connections);
+    if (access::limit_of(user.limits, "max-channels")) channels.emplace_back(name, open.channels);
+  }
+  return {{"vhosts", std::move(vhosts)},
+          {"users", std::move(users)},
+          {"channels", std::move(channels)}};
 }
 
 std::uint64_t used_in(const membership::NodeBrief* brief, std::string_view kind,

@@ -1,8 +1,6 @@
 #include "node/broker/quotas/limit_usage.h"
 
 #include <cmath>
-#include <map>
-#include <optional>
 #include <utility>
 
 #include "node/access/limit_names.h"
@@ -36,22 +34,6 @@ std::uint64_t used_by_vhost(Broker& broker, const metadata::Vhost& vhost, std::s
          broker.env().used_elsewhere("vhosts", name);
 }
 
-struct OpenByUser {
-  std::uint64_t connections{0}, channels{0};
-};
-using OpenByUsers = std::map<std::string_view, OpenByUser>;
-
-OpenByUsers open_by_users(const Broker& broker) {
-  OpenByUsers open;
-  for (const auto& [id, client] : broker.sessions())
-    if (const ClientInfo info = client->info(); info.state == ClientState::running) {
-      OpenByUser& counts = open[client->user()];
-      ++counts.connections;
-      counts.channels += info.channels;
-    }
-  return open;
-}
-
 }  // namespace
 
 std::vector<LimitUsage> limit_usage(Broker& broker) {
@@ -64,14 +46,12 @@ std::vector<LimitUsage> limit_usage(Broker& broker) {
       if (!fill_rate_usage(rates, row)) row.used = used_by_vhost(broker, vhost, limit);
       rows.push_back(std::move(row));
     }
-  std::optional<OpenByUsers> open;  // a pass over all connections, so only if it is needed
   for (const auto& [name, user] : broker.catalogue().users())
     for (const auto& [limit, value] : user.limits) {
       if (value < 0) continue;
       LimitUsage row{LimitScope::user, name, limit, static_cast<std::uint64_t>(value)};
       if (!fill_rate_usage(rates, row)) {
-        if (!open) open = open_by_users(broker);
-        const OpenByUser& here = (*open)[name];
+        const UserCounts::Open here = broker.clients().quotas().users().of(name);
         row.used = limit == access::kMaxChannels
                        ? here.channels + broker.env().used_elsewhere("channels", name)
                        : here.connections + broker.env().used_elsewhere("users", name);

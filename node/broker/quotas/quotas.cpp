@@ -70,7 +70,10 @@ void Quotas::charge(const RatedPublisher& publisher, std::uint64_t messages, std
   rates_.charge(publisher, messages, bytes, broker_.steady_ms());
 }
 
-void Quotas::forget(const Client& client) { rates_.forget(rated_client(client)); }
+void Quotas::forget(const Client& client) {
+  rates_.forget(rated_client(client));
+  users_.remove_connection(client.id());
+}
 
 void Quotas::resume(const std::vector<std::uint64_t>& publishers) {
   for (const std::uint64_t id : publishers) {

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "node/broker/quotas/rate_limits.h"
 #include "node/broker/quotas/usage_exchange.h"
+#include "node/broker/quotas/user_counts.h"
 
 namespace warren::broker {
 
@@ -28,6 +29,7 @@ class Quotas {
 
   explicit Quotas(Broker& broker);
 
+  UserCounts& users() { return users_; }
   UsageExchange& usage() { return usage_; }
   /// Sends the other nodes the figures that have changed. on_time() does this too.
   void send_usage();
@@ -64,6 +66,7 @@ class Quotas {
   void end_request(std::uint64_t id, bool admitted);
 
   Broker& broker_;
+  UserCounts users_;
   UsageExchange usage_;
   RateLimits rates_{usage_};
   std::map<std::uint64_t, Request> requests_;  // in the order of their deadlines
