@@ -1,4 +1,4 @@
-// Listings: bindings, connections, channels, consumers.
+// Lists bindings, closes connections, and purges, pauses and deletes queues.
 
 #include <fmt/format.h>
 
@@ -8,14 +8,11 @@
 #include "cluster/metadata/walk.h"
 #include "node/broker/attribution.h"
 #include "node/broker/client.h"
-#include "node/broker/definitions/definitions.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
-#include "node/control/rates.h"
-#include "node/control/resources/publisher_waits.h"
+#include "node/control/clients/client_lists.h"
 #include "node/control/row_mergers.h"
-#include "node/stats/sampler.h"
 
 namespace warren::server {
 
@@ -51,196 +48,6 @@ void list_bindings(AdminCall& call) {
           table_json(def.arguments));
     });
   });
-}
-
-void show_connection(const AdminCall& call, const broker::Client& session, bool detailed = false) {
-  const auto& peer = session.peer();
-  const broker::ClientInfo info = session.info();
-  const auto& traffic = session.traffic();
-  if (info.state == broker::ClientState::connected) return;  // has not sent the protocol header yet
-  json::object row{{"pid", connection_pid(call.node, session)},
-                   {"name", session.name()},
-                   {"port", peer.port},
-                   {"host", peer.host},
-                   {"peer_port", peer.peer_port},
-                   {"peer_host", peer.peer_host},
-                   {"ssl", peer.tls},
-                   {"ssl_protocol", peer.tls_protocol},
-                   {"ssl_key_exchange", peer.tls_key_exchange},
-                   {"ssl_cipher", peer.tls_cipher},
-                   {"ssl_hash", peer.tls_hash},
-                   {"peer_cert_subject", peer.cert_subject},
-                   {"peer_cert_issuer", peer.cert_issuer},
-                   {"peer_cert_validity", peer.cert_validity},
-                   {"state", session.state_name()},
-                   {"channels", info.channels},
-                   {"protocol", session.protocol().listed},
-                   {"auth_mechanism", session.mechanism()},
-                   {"user", session.user()},
-                   {"vhost", session.vhost_name().empty() ? "none" : session.vhost_name()},
-                   {"timeout", info.heartbeat_s},
-                   {"frame_max", info.frame_max},
-                   {"channel_max", info.channel_max},
-                   {"client_properties", table_json(session.properties())},
-                   {"recv_cnt", traffic.recv_cnt},
-                   {"send_cnt", traffic.send_cnt},
-                   {"send_pend", info.output_bytes},
-                   {"connected_at", session.connected_at()},
-                   {"user_provided_name", session.user_provided_name()},
-                   {"opened", !session.vhost_name().empty()},
-                   {"node", call.node.settings().node_name}};
-  if (const FieldTable details = session.details();
-      const FieldValue* id = details.find("container_id"))
-    row["container_id"] = id->as_string().value_or("");
-  if (call.args.contains("sessions_of") && call.text("sessions_of") == session.name()) {
-    json::array& sessions = row["sessions"].emplace_array();
-    for (const FieldValue& each : session.sessions())
-      sessions.emplace_back(broker::table_to_json(*each.as_table()));
-  }
-  if (detailed) {
-    row["conn_name"] = session.name();
-    row["connection_state"] = session.state_name();
-    for (const FieldTable& table : {session.properties(), session.details()})
-      for (auto& [name, value] : broker::table_to_json(table))
-        if (!row.contains(name)) row[name] = std::move(value);
-  }
-  row["memory"] = memory_bytes_of(session);
-  add_wait_columns(session, row);
-  const Rates rates(call);
-  rates.put(row, TrafficColumns::stats,
-            std::array{static_cast<std::int64_t>(traffic.recv_oct),
-                       static_cast<std::int64_t>(traffic.send_oct)},
-            rates.wanted() ? rates.sampler()->connection(session.id()) : nullptr,
-            RangeOf::data_rates);
-  call.sink->row(row);
-}
-
-void list_connections(AdminCall& call) {
-  call.in_slices(
-      "list_connections", [walk = metadata::Walk<std::uint64_t>()](const AdminCall& call) mutable {
-        return walk.some(call.broker().sessions(), 1,
-                         [&](auto, const auto* session) { show_connection(call, *session); });
-      });
-}
-
-/// Lists the connections whose protocol's name begins with `family`, or whose label it is, with
-/// that protocol's own columns.
-void list_connections_of(AdminCall& call, std::string_view family) {
-  call.in_slices("list_connections",
-                 [family, walk = metadata::Walk<std::uint64_t>()](const AdminCall& call) mutable {
-                   return walk.some(call.broker().sessions(), 1, [&](auto, const auto* session) {
-                     if (std::string_view(session->protocol().listed).starts_with(family) ||
-                         session->protocol().label == family)
-                       show_connection(call, *session, true);
-                   });
-                 });
-}
-
-void show_channel(const AdminCall& call, const broker::Client& session,
-                  const broker::ChannelInfo& info) {
-  const std::uint16_t number = info.number;
-  json::object row{{"pid", channel_pid(call.node, session, number)},
-                   {"connection", connection_pid(call.node, session)},
-                   {"name", session.channel_name(number)},
-                   {"number", number},
-                   {"user", session.user()},
-                   {"vhost", session.vhost_name()},
-                   {"transactional", info.transactional},
-                   {"confirm", info.confirm},
-                   {"consumer_count", info.consumers},
-                   {"messages_unacknowledged", info.unacked},
-                   {"messages_uncommitted", info.uncommitted},
-                   {"acks_uncommitted", info.acks_uncommitted},
-                   {"messages_unconfirmed", info.unconfirmed},
-                   {"prefetch_count", info.prefetch},
-                   {"global_prefetch_count", info.global_prefetch},
-                   {"state", "running"},
-                   {"node", call.node.settings().node_name}};
-  if (const Rates rates(call); rates.wanted()) {
-    json::object done;
-    rates.put(done, MessageColumns::stats, values_of(info.counts),
-              rates.sampler()->channel(session.id(), number), RangeOf::msg_rates);
-    row["message_stats"] = std::move(done);
-  }
-  call.sink->row(row);
-}
-
-void list_channels(AdminCall& call) {
-  struct Place {
-    std::uint64_t session{0};
-    std::vector<std::uint16_t> channels;  // the session's channels still to show, in reverse
-  };
-  call.in_slices("list_channels", [place = Place(), ended = false,
-                                   walk = metadata::Walk<std::uint64_t>()](
-                                      const AdminCall& call) mutable {
-    const auto& sessions = call.broker().sessions();
-    if (!place.channels.empty()) {
-      const std::uint16_t number = place.channels.back();
-      place.channels.pop_back();
-      const auto session = sessions.find(place.session);
-      if (session == sessions.end()) return true;
-      if (const auto info = session->second->channel(number))
-        show_channel(call, *session->second, *info);
-      return true;
-    }
-    if (ended) return false;
-    ended = !walk.some(sessions, 1, [&](std::uint64_t id, const broker::Client* session) {
-      place.session = id;
-      session->each_channel([&](const auto& channel) { place.channels.push_back(channel.number); });
-      std::reverse(place.channels.begin(), place.channels.end());
-    });
-    return true;
-  });
-}
-
-void show_consumer(const AdminCall& call, const metadata::QueueDef& def,
-                   const broker::ConsumerInfo& consumer) {
-  const auto& spec = consumer.spec;
-  // The consumer's client may be on another node than the queue.
-  const auto* client = spec.node == 0 ? nullptr : call.broker().catalogue().find_member(spec.node);
-  call.sink->row({{"queue_name", def.name},
-                  {"vhost", def.vhost},
-                  {"channel_pid", consumer_pid(call.node, spec)},
-                  {"channel_name", spec.channel_name},
-                  {"user", spec.user},
-                  {"node", client == nullptr ? call.node.settings().node_name : client->name},
-                  {"consumer_tag", spec.tag},
-                  {"ack_required", !spec.no_ack},
-                  {"exclusive", spec.exclusive},
-                  {"prefetch_count", spec.prefetch},
-                  {"active", consumer.active},
-                  {"activity_status", consumer.activity_status},
-                  {"arguments", table_json(spec.arguments)},
-                  {"consumer_timeout", call.broker().consumer_timeout(def)}});
-}
-
-void list_consumers(AdminCall& call) {
-  struct Place {
-    std::shared_ptr<broker::ServedQueue> queue;
-    std::vector<broker::ConsumerInfo> consumers;
-    std::size_t at{0};
-  };
-  call.in_slices("list_consumers",
-                 [place = Place(), ended = false,
-                  walk = metadata::Walk<metadata::QueueUid>()](const AdminCall& call) mutable {
-                   if (place.at < place.consumers.size()) {
-                     show_consumer(call, place.queue->def(), place.consumers[place.at++]);
-                     return true;
-                   }
-                   if (ended) return false;
-                   place = {};
-                   ended =
-                       !walk.some(call.broker().queues().served(), 1,
-                                  [&](auto, const std::shared_ptr<broker::ServedQueue>& queue) {
-                                    const auto& def = queue->def();
-                                    if (!call.flag("all_vhosts") && def.vhost != call.vhost())
-                                      return;
-                                    if (call.args.contains("name") && def.name != call.text("name"))
-                                      return;
-                                    place = {queue, queue->consumers(), 0};
-                                  });
-                   return true;
-                 });
 }
 
 std::size_t close_sessions(AdminCall& call, const std::function<bool(broker::Client&)>& chosen,

@@ -42,7 +42,10 @@ listings:
     result: source_name source_kind destination_name destination_kind routing_key arguments + vhost (with the implicit
       default-exchange ones)
   list_connections:
-    arguments: 'sessions_of: the row of the connection of that name also has `sessions`'
+    arguments: 'sessions_of: the row of the connection of that name also has `sessions`. select{vhosts[] user connection}:
+      only these clients. select{limit skip{member→count} sort reverse filter use_regex}: only that part of each member''s
+      order, followed by a row omitted{total matching skipped}; with select{keys_only}, the rows are member vhost name key.
+      A member that cannot sort by the column sends all rows, or one row `unsorted` in place of keys'
     result: pid name port host peer_port peer_host ssl ssl_protocol ssl_key_exchange ssl_cipher ssl_hash peer_cert_subject
       peer_cert_issuer peer_cert_validity state channels protocol auth_mechanism user vhost timeout frame_max channel_max
       client_properties recv_oct recv_cnt send_oct send_cnt send_pend connected_at user_provided_name node memory
@@ -51,10 +54,11 @@ listings:
   : result: the rows of `list_connections` for that protocol, with `conn_name`, `connection_state` and the protocol's
       own columns
   list_channels:
+    arguments: '`select`, as for `list_connections`'
     result: pid connection name number user vhost transactional confirm consumer_count messages_unacknowledged messages_uncommitted
       acks_uncommitted messages_unconfirmed prefetch_count global_prefetch_count state node
   list_consumers:
-    arguments: '`name` (only of this queue)'
+    arguments: '`name` (only of this queue); `select`, as for `list_connections`'
     result: queue_name channel_pid consumer_tag ack_required prefetch_count active activity_status arguments + vhost,
       channel_name, user, exclusive, node (of the client)
   list_nodes:

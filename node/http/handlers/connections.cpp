@@ -3,6 +3,7 @@
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
+#include "node/http/server/client_pages.h"
 
 namespace warren::http {
 
@@ -28,13 +29,32 @@ Call::Shape seen(const CallRef& call, Make make) {
   };
 }
 
+/// Adds the argument with which the members leave out what connection_shown() would refuse.
+json::object of_shown_clients(const CallRef& call, json::object arguments) {
+  json::object& select = arguments["select"].emplace_object();
+  if (call->parameters.contains("vhost"))
+    select["vhosts"].emplace_array().emplace_back(call->at("vhost"));
+  const bool names_user = call->parameters.contains("user");
+  if (names_user) select["user"] = call->at("user");
+  if (call->has_tag(Tag::monitoring)) return arguments;
+  select["user"] = call->user.name;
+  if (names_user && call->at("user") != call->user.name) select["vhosts"].emplace_array();
+  return arguments;
+}
+
+json::object of_one_connection(std::string_view name, json::object arguments) {
+  arguments["select"].emplace_object()["connection"] = name;
+  return arguments;
+}
+
 /// Calls `then` with the open connection that the path names. Answers 404 if the user can see no
 /// such connection.
 void find_connection(const CallRef& call, std::function<void(const json::object&)> then,
                      json::object arguments = {}) {
   auto found = std::make_shared<std::optional<json::object>>();
   call->each(
-      {"list_connections", call->with_rates(std::move(arguments))},
+      {"list_connections",
+       of_one_connection(call->at("name"), call->with_rates(std::move(arguments)))},
       [call, found](const json::object& row) {
         if (!*found && text_at(row, "name") == call->at("name") && connection_shown(call, row))
           *found = row;
@@ -58,7 +78,8 @@ std::string close_reason(const CallRef& call) {
 }  // namespace
 
 void list_connections(const CallRef& call) {
-  call->list({"list_connections", call->with_rates({})}, seen(call, connection_json));
+  list_selected(call, {"list_connections", of_shown_clients(call, call->with_rates({}))},
+                seen(call, connection_json));
 }
 
 void get_connection(const CallRef& call) {
@@ -101,14 +122,14 @@ void connection_channels(const CallRef& call) {
   const auto both = when_both(
       [call, there, channels] { *there ? call->list(std::move(*channels)) : call->not_found(); });
   call->each(
-      {"list_connections", {}},
+      {"list_connections", of_one_connection(call->at("name"), {})},
       [call, there](const json::object& row) {
         *there =
             *there || (text_at(row, "name") == call->at("name") && connection_shown(call, row));
       },
       both);
   call->each(
-      {"list_channels", call->with_rates({})},
+      {"list_channels", of_one_connection(call->at("name"), call->with_rates({}))},
       [call, channels](const json::object& row) {
         if (connection_shown(call, row) && connection_of(text_at(row, "name")) == call->at("name"))
           channels->push_back(channel_json(row));
@@ -117,10 +138,12 @@ void connection_channels(const CallRef& call) {
 }
 
 void list_channels(const CallRef& call) {
-  call->list({"list_channels", call->with_rates({})}, seen(call, channel_json));
+  list_selected(call, {"list_channels", of_shown_clients(call, call->with_rates({}))},
+                seen(call, channel_json));
 }
 
 void get_channel(const CallRef& call) {
+  const std::string connection(connection_of(call->at("name")));
   auto channel = std::make_shared<std::optional<json::object>>();
   auto consumers = std::make_shared<json::array>();
   const auto both = when_both([call, channel, consumers] {
@@ -128,19 +151,18 @@ void get_channel(const CallRef& call) {
     json::array own;
     for (auto& consumer : *consumers)
       if (text_at(consumer.get_object(), "node") == text_at(**channel, "node"))
-        own.push_back(consumer_json(consumer.get_object()));
-    (**channel)["consumer_details"] = std::move(own);
-    call->ok(std::move(**channel));
+        own.push_back(std::move(consumer));
+    answer_with_consumers(call, std::move(**channel), std::move(own));
   });
   call->each(
-      {"list_channels", call->with_rates({})},
+      {"list_channels", of_one_connection(connection, call->with_rates({}))},
       [call, channel](const json::object& row) {
         if (!*channel && text_at(row, "name") == call->at("name") && connection_shown(call, row))
           *channel = channel_json(row);
       },
       both);
   call->each(
-      {"list_consumers", {{"all_vhosts", true}}},
+      {"list_consumers", of_one_connection(connection, {{"all_vhosts", true}})},
       [call, consumers](const json::object& row) {
         if (text_at(row, "channel_name") == call->at("name")) consumers->push_back(row);
       },
@@ -148,8 +170,13 @@ void get_channel(const CallRef& call) {
 }
 
 void list_consumers(const CallRef& call) {
-  call->list(
-      {"list_consumers", call->scope()},
+  json::object arguments = of_shown_clients(call, call->scope());
+  if (!call->has_tag(Tag::monitoring)) {
+    const std::vector<std::string> vhosts = call->vhosts();
+    arguments["select"].as_object()["vhosts"] = json::array(vhosts.begin(), vhosts.end());
+  }
+  list_selected(
+      call, {"list_consumers", std::move(arguments)},
       [call](const json::object& row) -> std::optional<json::object> {
         if (!watches(call, text_at(row, "vhost")) || !connection_shown(call, row))
           return std::nullopt;

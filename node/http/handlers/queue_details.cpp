@@ -14,6 +14,7 @@
 #include "node/http/lists/listing.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
+#include "node/http/server/client_pages.h"
 #include "node/http/server/collector.h"
 
 namespace warren::http {
@@ -64,7 +65,7 @@ bool expects_leader(const CallRef& call, const json::object& row) {
          (since == 0 || call->node.loop().wall_ms() - since < kLastingOutageMs);
 }
 
-void answer_with_queue(const CallRef& call, json::object found, const json::array& consumers) {
+void answer_with_queue(const CallRef& call, json::object found, json::array consumers) {
   if (const std::string missing = missing_count(call, found); !missing.empty())
     return call->fail(
         503, "unavailable",
@@ -72,26 +73,22 @@ void answer_with_queue(const CallRef& call, json::object found, const json::arra
                     "unknown; add allow_unknown_counts=true to get its other fields",
                     call->at("name"), call->at("vhost"), text_at(found, "state"), missing));
   json::object row = queue_json(std::move(found));
-  json::array details;
-  for (const auto& consumer : consumers)
-    if (consumer.is_object()) details.push_back(consumer_json(consumer.get_object()));
-  row["consumer_details"] = std::move(details);
   if (const auto* def = requested_queue(call))
     row["effective_settings"] = server::setting_sources(call->app(), *def);
   row["incoming"] = json::array{};
   row["deliveries"] = json::array{};
-  call->ok(std::move(row));
+  answer_with_consumers(call, std::move(row), std::move(consumers));
 }
 
 void ask_for_queue(const CallRef& call, Millis wait_until);
 
 void take_queue_rows(const CallRef& call, Millis wait_until, json::array rows,
-                     const json::array& consumers) {
+                     json::array consumers) {
   if (rows.empty() || !rows[0].is_object()) return call->not_found();
   json::object& row = rows[0].get_object();
   if (!row.contains("counts") || call->node.loop().steady_ms() >= wait_until ||
       !needs_counts(call) || !expects_leader(call, row))
-    return answer_with_queue(call, std::move(row), consumers);
+    return answer_with_queue(call, std::move(row), std::move(consumers));
   call->node.cluster().after(kLeaderPollMs, [call, wait_until] {
     if (call->serving()) return ask_for_queue(call, wait_until);
     call->fail(503, "unavailable", "the broker on this node is stopping");
@@ -100,9 +97,10 @@ void take_queue_rows(const CallRef& call, Millis wait_until, json::array rows,
 
 void ask_for_queue(const CallRef& call, Millis wait_until) {
   const json::object which{{"vhost", call->at("vhost")}, {"name", call->at("name")}};
-  const auto take = [call, wait_until](json::array rows, const json::array& consumers) {
+  const auto take = [call, wait_until](json::array rows, json::array consumers) {
     const auto* def = rows.empty() ? requested_queue(call) : nullptr;
-    if (def == nullptr) return take_queue_rows(call, wait_until, std::move(rows), consumers);
+    if (def == nullptr)
+      return take_queue_rows(call, wait_until, std::move(rows), std::move(consumers));
     // No node lists the queue while its leadership moves.
     const auto sink = std::make_shared<Collector>(*call, [call, wait_until](Collector& got) {
       if (got.error) return call->fail(*got.error);

@@ -164,13 +164,19 @@ void Listing::add(json::object row) {
   charge_.set(0);
 }
 
+void Listing::add_omitted(const server::OmittedRows& omitted) {
+  total_ += omitted.total;
+  filtered_ += omitted.matching;
+  passed_ = std::min<std::size_t>(passed_ + omitted.skipped, query_.rows_before());
+}
+
 Next Listing::next(std::string& out) {
   if (!begun_) {
     begun_ = true;
     out += query_.frame(total_, filtered_);
     return Next::more;
   }
-  if (!rows_ || rows_->empty()) {
+  if (!rows_ || rows_->empty() || passed_ == query_.rows_needed()) {
     out += query_.frame_end();
     return Next::end;
   }

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "node/http/protocol/message.h"
 #include "node/stats/name_filter.h"
+#include "node/stats/page_selection.h"
 #include "node/stats/ranking.h"
 #include <boost/json.hpp>
 #include <algorithm>
@@ -61,6 +62,8 @@ class Listing {
   Listing(ListQuery query, Order order, AnswerCharge charge = {});
 
   void add(boost::json::object row);
+  /// Counts the rows that a member has left out because they cannot be on the page.
+  void add_omitted(const server::OmittedRows& omitted);
   /// Whether the listing has found no room for its rows, and has dropped them.
   bool is_refused() const { return is_refused_; }
   /// Once all rows are there: why the page cannot be shown, "" when it can.
@@ -77,7 +80,7 @@ class Listing {
   AnswerCharge charge_;
   bool is_refused_{false};
   std::uint64_t total_{0}, filtered_{0};
-  std::size_t passed_{0};  ///< rows taken out by next()
+  std::size_t passed_{0};  ///< rows skipped by members or taken out by next()
   bool begun_{false};
 };
 

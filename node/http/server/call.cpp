@@ -116,6 +116,8 @@ void Call::list(const Question& question, Shape shape, Listing::Order order) {
   each(
       question,
       [all, shape = std::move(shape)](const json::object& row) {
+        if (const auto omitted = server::OmittedRows::from_row(row))
+          return all->add_omitted(*omitted);
         if (auto shown = shape(row)) all->add(std::move(*shown));
       },
       [self = shared_from_this(), all] { self->respond(all); });

@@ -1,0 +1,218 @@
+#include "node/control/clients/client_lists.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/metadata/walk.h"
+#include "node/control/clients/client_rows.h"
+#include "node/control/clients/client_sort_keys.h"
+#include "node/stats/page_selection.h"
+
+namespace warren::server {
+
+namespace {
+
+using OptionalRow = std::optional<boost::json::object>;
+
+/// Walks the objects of one kind. With a sort key, it builds only the rows of the selected page.
+class ClientList {
+ public:
+  explicit ClientList(const AdminCall& call)
+      : call_(call),
+        page_(call.args, call.node.settings().node_name,
+              AnswerCharge(call.node.listings().account)) {}
+  virtual ~ClientList() = default;
+
+  bool step() {
+    if (page_.wants_keys() && !has_sort_key()) {
+      call_.sink->row({{"unsorted", true}});
+      return false;
+    }
+    if (!is_walking_)
+      return is_paged() && page_.send_next([this](const auto& row) { call_.sink->row(row); });
+    is_walking_ = visit_some();
+    return true;
+  }
+
+ protected:
+  virtual bool has_sort_key() const = 0;
+  /// Returns false after the last object.
+  virtual bool visit_some() = 0;
+
+  bool is_paged() const { return page_.is_paged() && has_sort_key(); }
+  std::size_t objects_per_step() const { return is_paged() ? 32 : 4; }
+  bool covers(const broker::Client& client) const {
+    return page_.covers(client.vhost_name(), client.user(), client.name());
+  }
+
+  const AdminCall call_;
+  PageSelection page_;
+
+ private:
+  bool is_walking_{true};
+};
+
+class ConnectionList final : public ClientList {
+ public:
+  using ClientList::ClientList;
+
+ private:
+  bool has_sort_key() const override { return key_ != nullptr; }
+
+  bool visit_some() override {
+    return walk_.some(call_.broker().sessions(), objects_per_step(),
+                      [this](auto, const broker::Client* client) {
+                        if (!covers(*client)) return;
+                        if (is_paged()) return offer(*client);
+                        if (client->info().state != broker::ClientState::connected)
+                          call_.sink->row(connection_row(call_, *client));
+                      });
+  }
+
+  void offer(const broker::Client& client) {
+    if (client.vhost_name().empty()) return;  // The HTTP API shows only opened connections.
+    SortKey key = key_(client);
+    if (!page_.offer(key, client.vhost_name(), client.name())) return;
+    page_.keep(std::move(key), {client.vhost_name(), client.name()}, [this, id = client.id()] {
+      const broker::Client* found = call_.broker().clients().find(id);
+      return found == nullptr ? OptionalRow() : connection_row(call_, *found);
+    });
+  }
+
+  const ConnectionSortKey key_ = connection_sort_key(call_, page_.sort_column());
+  metadata::Walk<std::uint64_t> walk_;
+};
+
+class ChannelList final : public ClientList {
+ public:
+  using ClientList::ClientList;
+
+ private:
+  bool has_sort_key() const override { return key_ != nullptr; }
+
+  bool visit_some() override {
+    if (channels_.empty()) {
+      has_more_ = walk_.some(
+          call_.broker().sessions(), 1, [this](std::uint64_t id, const broker::Client* client) {
+            client_ = id;
+            if (covers(*client))
+              client->each_channel([this](const auto& channel) { channels_.push_back(channel); });
+          });
+      std::ranges::reverse(channels_);
+    }
+    const broker::Client* client = call_.broker().clients().find(client_);
+    for (std::size_t left = objects_per_step(); left > 0 && !channels_.empty(); --left) {
+      if (client != nullptr) visit(*client, channels_.back());
+      channels_.pop_back();
+    }
+    return has_more_ || !channels_.empty();
+  }
+
+  void visit(const broker::Client& client, const broker::ChannelInfo& channel) {
+    if (!is_paged()) {
+      call_.sink->row(channel_row(call_, client, channel));
+      return;
+    }
+    SortKey key = key_(client, channel);
+    std::string name = client.channel_name(channel.number);
+    if (!page_.offer(key, client.vhost_name(), name)) return;
+    page_.keep(std::move(key), {client.vhost_name(), std::move(name)},
+               [this, id = client.id(), channel] {
+                 const broker::Client* found = call_.broker().clients().find(id);
+                 return found == nullptr ? OptionalRow() : channel_row(call_, *found, channel);
+               });
+  }
+
+  const ChannelSortKey key_ = channel_sort_key(call_, page_.sort_column());
+  metadata::Walk<std::uint64_t> walk_;
+  bool has_more_{true};
+  std::uint64_t client_{0};
+  std::vector<broker::ChannelInfo> channels_;  ///< of that client, still to visit, in reverse
+};
+
+class ConsumerList final : public ClientList {
+ public:
+  using ClientList::ClientList;
+
+ private:
+  bool has_sort_key() const override { return key_ != nullptr; }
+
+  bool visit_some() override {
+    if (next_ == consumers_.size()) take_next_queue();
+    for (std::size_t left = objects_per_step(); left > 0 && next_ < consumers_.size(); --left)
+      visit(std::move(consumers_[next_++]));
+    return has_more_ || next_ < consumers_.size();
+  }
+
+  void take_next_queue() {
+    consumers_.clear();
+    next_ = 0;
+    has_more_ = walk_.some(call_.broker().queues().served(), 1, [this](auto, const auto& queue) {
+      if (!is_of_all_vhosts_ && queue->def().vhost != vhost_) return;
+      if (is_of_one_queue_ && queue->def().name != queue_name_) return;
+      queue_ = queue;
+      consumers_ = queue->consumers();
+    });
+  }
+
+  void visit(broker::ConsumerInfo consumer) {
+    const metadata::QueueDef& def = queue_->def();
+    const std::string_view channel = consumer.spec.channel_name;
+    if (!page_.covers(def.vhost, consumer.spec.user, channel.substr(0, channel.rfind(" ("))))
+      return;
+    if (!is_paged()) {
+      call_.sink->row(consumer_row(call_, def, consumer));
+      return;
+    }
+    SortKey key = key_(def, consumer);
+    if (!page_.offer(key, {}, {})) return;  // A consumer has no name.
+    page_.keep(std::move(key), {}, [this, uid = def.uid, consumer = std::move(consumer)] {
+      const auto queue = call_.broker().queues().served(uid);
+      return queue ? consumer_row(call_, queue->def(), consumer) : OptionalRow();
+    });
+  }
+
+  const ConsumerSortKey key_ = consumer_sort_key(page_.sort_column());
+  const bool is_of_all_vhosts_ = call_.flag("all_vhosts");
+  const bool is_of_one_queue_ = call_.args.contains("name");
+  const std::string vhost_ = call_.vhost(), queue_name_ = call_.text("name");
+  metadata::Walk<metadata::QueueUid> walk_;
+  bool has_more_{true};
+  std::shared_ptr<broker::ServedQueue> queue_;
+  std::vector<broker::ConsumerInfo> consumers_;  ///< of that queue
+  std::size_t next_{0};
+};
+
+template <class List>
+void run_client_list(const AdminCall& call, const char* method) {
+  call.in_slices(method,
+                 [list = std::make_shared<List>(call)](const AdminCall&) { return list->step(); });
+}
+
+}  // namespace
+
+void list_connections(AdminCall& call) {
+  run_client_list<ConnectionList>(call, "list_connections");
+}
+
+void list_connections_of(AdminCall& call, std::string_view family) {
+  call.in_slices("list_connections", [family, walk = metadata::Walk<std::uint64_t>()](
+                                         const AdminCall& step) mutable {
+    return walk.some(step.broker().sessions(), 1, [&](auto, const broker::Client* client) {
+      const broker::ProtocolNames& protocol = client->protocol();
+      if ((std::string_view(protocol.listed).starts_with(family) || protocol.label == family) &&
+          client->info().state != broker::ClientState::connected)
+        step.sink->row(connection_row(step, *client, true));
+    });
+  });
+}
+
+void list_channels(AdminCall& call) { run_client_list<ChannelList>(call, "list_channels"); }
+
+void list_consumers(AdminCall& call) { run_client_list<ConsumerList>(call, "list_consumers"); }
+
+}  // namespace warren::server
