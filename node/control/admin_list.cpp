@@ -9,6 +9,7 @@
 #include "node/broker/attribution.h"
 #include "node/broker/client.h"
 #include "node/broker/oversight/queue_protection.h"
+#include "node/broker/turn/client_turns.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/clients/client_lists.h"
@@ -50,14 +51,32 @@ void list_bindings(AdminCall& call) {
   });
 }
 
-std::size_t close_sessions(AdminCall& call, const std::function<bool(broker::Client&)>& chosen,
-                           std::size_t limit) {
-  const std::string reason = call.text("reason");
-  std::vector<broker::Client*> doomed;
-  for (const auto& [id, session] : call.broker().sessions())
-    if (doomed.size() < limit && chosen(*session)) doomed.push_back(session);
-  for (broker::Client* session : doomed) session->close(broker::CloseReason::by_operator, reason);
-  return doomed.size();
+using ChoosesClient = std::function<bool(const AdminCall&, const broker::Client&)>;
+
+/// Closes up to `limit` chosen clients in slices, and then passes their number to `then`. Their
+/// deliveries stop at once, so that a returned message does not go from one of them to the next.
+void close_sessions(const AdminCall& asked, const ChoosesClient& chosen, std::size_t limit,
+                    std::function<void(AdminCall&, std::size_t)> then) {
+  broker::ClientTable& clients = asked.broker().clients();
+  std::vector<std::uint64_t> doomed;
+  for (const auto& [id, client] : clients.all())
+    if (doomed.size() < limit && chosen(asked, *client)) doomed.push_back(id);
+  const std::string reason = asked.text("reason");
+  for (const std::uint64_t id : doomed)
+    if (broker::Client* client = clients.find(id))
+      clients.turns().close_soon(*client, broker::CloseReason::by_operator, reason);
+  asked.node.loop().background_tasks().add(
+      "close_connections", [call = asked, doomed = std::move(doomed), then = std::move(then),
+                            closed = std::size_t{0}]() mutable {
+        if (!call.goes_on()) return false;
+        if (closed == doomed.size()) {
+          then(call, closed);
+          return false;
+        }
+        const broker::Client* next = call.broker().clients().find(doomed[closed]);
+        if (next == nullptr || !next->is_leaving) ++closed;
+        return true;
+      });
 }
 
 /// After this node's connections are closed, asks all other nodes in parallel to close theirs.
@@ -81,31 +100,38 @@ void close_on_others(AdminCall& call, const char* method, std::size_t closed) {
       });
 }
 
-void close_connection(AdminCall& call) {
-  const std::string pid = call.text("pid");
-  const auto closed = close_sessions(
-      call,
-      [&](broker::Client& s) { return connection_pid(call.node, s) == pid || s.name() == pid; }, 1);
-  if (closed > 0) return call.sink->done(json::object{{"closed", closed}});
-  close_on_others(call, "close_connection", 0);
+void close_connection(AdminCall& asked) {
+  const auto chosen = [pid = asked.text("pid")](const AdminCall& call,
+                                                const broker::Client& client) {
+    return connection_pid(call.node, client) == pid || client.name() == pid;
+  };
+  close_sessions(asked, chosen, 1, [](AdminCall& call, std::size_t closed) {
+    if (closed > 0) return call.sink->done(json::object{{"closed", closed}});
+    close_on_others(call, "close_connection", 0);
+  });
 }
 
-void close_all_connections(AdminCall& call) {
-  const bool global = call.flag("global");
-  const auto limit = call.number("limit", 0);
-  const auto closed = close_sessions(
-      call, [&](broker::Client& s) { return global || s.vhost_name() == call.vhost(); },
-      limit <= 0 ? SIZE_MAX : static_cast<std::size_t>(limit));
-  // A limit applies only to the node that was asked, because several nodes in parallel could not
-  // keep to it.
-  if (limit > 0) return call.sink->done(json::object{{"closed", closed}});
-  close_on_others(call, "close_all_connections", closed);
+void close_all_connections(AdminCall& asked) {
+  const auto chosen = [](const AdminCall& call, const broker::Client& client) {
+    return call.flag("global") || client.vhost_name() == call.vhost();
+  };
+  const auto limit = asked.number("limit", 0);
+  close_sessions(asked, chosen, limit <= 0 ? SIZE_MAX : static_cast<std::size_t>(limit),
+                 [limit](AdminCall& call, std::size_t closed) {
+                   // A limit applies only to the node that was asked, because several nodes in
+                   // parallel could not keep to it.
+                   if (limit > 0) return call.sink->done(json::object{{"closed", closed}});
+                   close_on_others(call, "close_all_connections", closed);
+                 });
 }
 
-void close_all_user_connections(AdminCall& call) {
-  const auto closed = close_sessions(
-      call, [&](broker::Client& s) { return s.user() == call.text("username"); }, SIZE_MAX);
-  close_on_others(call, "close_all_user_connections", closed);
+void close_all_user_connections(AdminCall& asked) {
+  const auto chosen = [](const AdminCall& call, const broker::Client& client) {
+    return client.user() == call.text("username");
+  };
+  close_sessions(asked, chosen, SIZE_MAX, [](AdminCall& call, std::size_t closed) {
+    close_on_others(call, "close_all_user_connections", closed);
+  });
 }
 
 void purge_queue(AdminCall& call) {
