@@ -104,8 +104,7 @@ void Sampler::begin_round() {
   }
   ++round_;
   phase_ = 0;
-  session_walk_ = {}, connection_sweep_ = {};
-  channel_sweep_ = {}, exchange_sweep_ = {}, vhost_walk_ = {}, vhost_sweep_ = {};
+  cursors_ = {};
   next_sums_.clear();
   next_totals_ = {};
   if (App* app = node_.app(); app != nullptr) {
@@ -135,11 +134,12 @@ bool Sampler::step(Uids& unserved) {
     case 0: phase_ += queues_.step(*node_.app()) ? 0 : 1; return true;
     case 1: phase_ += look_at_sessions() ? 0 : 1; return true;
     case 2: phase_ += look_at_vhosts() ? 0 : 1; return true;
-    case 3: phase_ += look_at_states(unserved) ? 0 : 1; return true;
-    case 4: phase_ += sweep(connections_, connection_sweep_) ? 0 : 1; return true;
-    case 5: phase_ += sweep(channels_, channel_sweep_) ? 0 : 1; return true;
-    case 6: phase_ += sweep(exchanges_, exchange_sweep_) ? 0 : 1; return true;
-    case 7: phase_ += sweep(vhosts_, vhost_sweep_) ? 0 : 1; return true;
+    case 3: phase_ += look_at_exchanges() ? 0 : 1; return true;
+    case 4: phase_ += look_at_states(unserved) ? 0 : 1; return true;
+    case 5: phase_ += sweep(connections_, cursors_.connection_sweep) ? 0 : 1; return true;
+    case 6: phase_ += sweep(channels_, cursors_.channel_sweep) ? 0 : 1; return true;
+    case 7: phase_ += sweep(exchanges_, cursors_.exchange_sweep) ? 0 : 1; return true;
+    case 8: phase_ += sweep(vhosts_, cursors_.vhost_sweep) ? 0 : 1; return true;
     default: return false;
   }
 }
@@ -216,7 +216,7 @@ bool Sampler::look_at_states(Uids& unserved) {
 }
 
 bool Sampler::look_at_sessions() {
-  return session_walk_.some(
+  return cursors_.session_walk.some(
       node_.app()->broker().sessions(), 1, [&](std::uint64_t id, broker::Client* session) {
         const auto& traffic = session->traffic();
         if (session->vhost_name().empty()) return;  // not opened yet
@@ -260,7 +260,7 @@ bool Sampler::look_at_sessions() {
 
 bool Sampler::look_at_vhosts() {
   auto& broker = node_.app()->broker();
-  return vhost_walk_.some(
+  return cursors_.vhost_walk.some(
       broker.catalogue().vhosts(), 1, [&](const std::string& name, const auto&) {
         const auto* runtime = broker.vhost(name);
         if (runtime == nullptr) return;
@@ -293,10 +293,15 @@ bool Sampler::look_at_vhosts() {
                       .first;
         found->second.look(values, seconds_, wall_ms_ / 1000);
         found->second.seen = round_;
-        for (const auto& [exchange, counts] : runtime->exchanges)
-          look(exchanges_, ExchangeName{name, exchange},
-               std::array{static_cast<std::int64_t>(counts->publish_in),
-                          static_cast<std::int64_t>(counts->publish_out)});
+      });
+}
+
+bool Sampler::look_at_exchanges() {
+  return cursors_.exchange_walk.some(
+      node_.app()->broker(), [this](const auto& vhost, const auto& exchange, const auto& counts) {
+        look(exchanges_, ExchangeName{vhost, exchange},
+             std::array{static_cast<std::int64_t>(counts.publish_in),
+                        static_cast<std::int64_t>(counts.publish_out)});
       });
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "node/runtime/node.h"
+#include "node/stats/exchange_walk.h"
 #include "node/stats/figures.h"
 #include "node/stats/queue_samples.h"
 #include "node/stats/totals_poll.h"
@@ -122,6 +123,7 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   /// `unserved` collects the queues that the round has to estimate.
   bool step(Uids& unserved);
   bool look_at_sessions();
+  bool look_at_exchanges();
   bool look_at_vhosts();
   bool look_at_states(Uids& unserved);
   void add_estimates(Uids unserved);
@@ -138,10 +140,15 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   double seconds_{0};               ///< since the previous round
   Millis wall_ms_{0}, before_ms_{0};
   int phase_{0};
-  metadata::Walk<std::uint64_t> session_walk_, connection_sweep_;
-  metadata::Walk<ChannelId> channel_sweep_;
-  metadata::Walk<ExchangeName> exchange_sweep_;
-  metadata::Walk<std::string> vhost_walk_, vhost_sweep_;
+  /// Where each pass of the round stands.
+  struct Cursors {
+    metadata::Walk<std::uint64_t> session_walk, connection_sweep;
+    metadata::Walk<ChannelId> channel_sweep;
+    ExchangeCountsWalk exchange_walk;
+    metadata::Walk<ExchangeName> exchange_sweep;
+    metadata::Walk<std::string> vhost_walk, vhost_sweep;
+  };
+  Cursors cursors_;
   metadata::VhostWalk<> state_walk_{std::vector<std::string>()};
 
   QueueSamples queues_;

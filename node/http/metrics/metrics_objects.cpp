@@ -18,6 +18,7 @@
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/stream/stream_index.h"
 #include "node/stats/copy_survey.h"
+#include "node/stats/exchange_walk.h"
 #include "node/stats/queue_samples.h"
 
 namespace warren::http {
@@ -66,7 +67,7 @@ struct ObjectMetrics::Parts {
   std::vector<metadata::QueueUid> unserved{};   ///< the queues that await their estimates
   std::vector<metadata::QueueUid> estimated{};  ///< ascending; a scrape has one row for each queue
   metadata::Walk<std::uint64_t> session_walk{};
-  metadata::Walk<std::string> vhost_walk{};
+  server::ExchangeCountsWalk exchange_walk{};
   metadata::Walk<broker::QueueExchangeCounts::Key> pair_walk{};
   // Deques are used because a growing vector would move ten thousand rows at once.
   std::deque<QueueRow> queues{};
@@ -180,12 +181,10 @@ struct ObjectMetrics::Parts {
 
   bool read_exchanges() {
     if (!any_wanted(query, kExchangeColumns)) return false;
-    return vhost_walk.some(
-        node.app()->broker().catalogue().vhosts(), 1, [&](const std::string& name, const auto&) {
-          const auto* vhost = node.app()->broker().vhost(name);
-          if (vhost == nullptr || !query.in_vhost(name)) return;
-          for (const auto& [exchange, counts] : vhost->exchanges)
-            exchanges.push_back({labels({{"vhost", name}, {"exchange", exchange}}), *counts});
+    return exchange_walk.some(
+        node.app()->broker(), [&](const auto& vhost, const auto& exchange, const auto& counts) {
+          if (query.in_vhost(vhost))
+            exchanges.push_back({labels({{"vhost", vhost}, {"exchange", exchange}}), counts});
         });
   }
 
