@@ -219,7 +219,8 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   if (!waits_for_entry) return waits_for_entry.error();
   announce();
   release_reads();
-  if (auto done = maybe_checkpoint(turn); !done) return done.error();
+  const auto prepares_checkpoint = maybe_checkpoint(turn);
+  if (!prepares_checkpoint) return prepares_checkpoint.error();
   if (auto done = drive_transfers(turn, now); !done) return done.error();
   // A few bytes are not worth keeping: idle groups are many, and the store has them.
   constexpr std::uint64_t kTiny = 512;
@@ -237,7 +238,7 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
     cache_.evict(std::min(evictable, slowest_match(*core_, context_.peers)), 0);
   const bool completes_snapshot = receiver.run_checks(turn);
   if (loads_) load_entries();
-  if (completes_snapshot) return true;
+  if (completes_snapshot || *prepares_checkpoint) return true;
   bool more = !install_ && !*waits_for_entry && core_->applied_index() < last_to_apply(*core_, *machine_, cache_, context_);
   if (more && context_.repair != nullptr) more = !context_.repair->is_unreadable(uid_, core_->applied_index() + 1);
   return more || !released_.empty() || (reads_ && !reads_->fresh.empty());

@@ -227,7 +227,7 @@ class Group final : public raft::LogSizes {
   void release_reads();
 
   // group_checkpoint.cpp
-  Result<void> maybe_checkpoint(Turn& turn);
+  Result<bool> maybe_checkpoint(Turn& turn);
   void on_checkpoint_durable(storage::GroupUid log_uid, std::shared_ptr<const LiveEntries> live);
   void compact(Keep keep = Keep::for_all_members);
   void set_floor(raft::Index upto);

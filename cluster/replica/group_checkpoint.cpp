@@ -35,28 +35,30 @@ Millis piece_resend_ms(const GroupContext& context, raft::NodeId to) {
 
 }  // namespace
 
-Result<void> Group::maybe_checkpoint(Turn& turn) {
-  if (checkpoint_inflight_ || install_ || failure_ || SnapshotReceiver(*this).holds_checkpoints_up()) return {};
+/// Returns true if the machine is preparing a checkpoint, and needs another call.
+Result<bool> Group::maybe_checkpoint(Turn& turn) {
+  if (checkpoint_inflight_ || install_ || failure_ || SnapshotReceiver(*this).holds_checkpoints_up()) return false;
   if (transfers_.empty() && kept_.has_served(*core_, record_.base.index)) compact();
   const GroupOptions& options = context_.options;
   Index applied = core_->applied_index();
   // Half of the next command would give this checkpoint another digest than the other copies have at its index.
-  if (applied <= record_.base.index || machine_->unfinished()) return {};
+  if (applied <= record_.base.index || machine_->unfinished()) return false;
   if (!checkpoint_wanted_ && applied - record_.base.index < options.checkpoint_entries &&
       bytes_since_checkpoint_ < options.checkpoint_bytes) {
-    return {};
+    return false;
   }
+  BatchRows rows(turn.batch, record_.log_uid);
+  if (!machine_->prepare_checkpoint(rows)) return true;
   if (const auto may = may_overwrite_rows(); !may) {
     if (!is_repaired(may.error()) || !context_.repair->on_rows_unreadable(*this)) return may.error();
     abandon_transfers();
   } else if (!*may) {
-    return {};
+    return false;
   }
   // The store wants the room back: keep just what a member a moment behind may ask for.
   const Index few = (applied - record_.base.index) / 128 + 1;
   kept_.set_trailing(checkpoint_wanted_ ? std::min(options.trailing_entries, few) : options.trailing_entries);
   checkpoint_wanted_ = false;
-  BatchRows rows(turn.batch, record_.log_uid);
   machine_->checkpoint(rows);
   auto live = live_entries(*machine_, applied);
   record_.base = raft::describe(*core_, WARREN_MUTANT(13) ? core_->commit_index() : applied);
@@ -67,7 +69,7 @@ Result<void> Group::maybe_checkpoint(Turn& turn) {
   bytes_since_checkpoint_ = 0;
   if (WARREN_MUTANT(22)) context_.store.set_floor(record_.log_uid, {applied, live ? live->some : nullptr});
   turn.durable.push_back([this, uid = record_.log_uid, live] { on_checkpoint_durable(uid, live); });
-  return {};
+  return false;
 }
 
 void Group::on_checkpoint_durable(storage::GroupUid log_uid, std::shared_ptr<const LiveEntries> live) {

@@ -1,5 +1,6 @@
 #include "cluster/replica/records.h"
 
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "cluster/raft/codec.h"
 #include "cluster/replica/body_slots.h"
@@ -192,6 +193,34 @@ Result<GroupRecord> decode_record(std::string_view bytes) {
   }
   if (!in.ok() || !in.at_end() || staged > 1 || record.log_uid == 0) return malformed();
   return record;
+}
+
+namespace {
+
+struct BatchStage final : RowStage {
+  BatchStage(storage::GroupUid uid, std::size_t rows) : log_uid(uid), rows_max(rows) {
+    constexpr std::size_t kOtherWrites = 16'384;  // of the turn that adopts the stage
+    batch.reserve(rows + kOtherWrites);
+  }
+  void put(std::string_view key, std::string value) override { BatchRows(batch, log_uid).put(key, std::move(value)); }
+  void erase(std::string_view key) override { BatchRows(batch, log_uid).erase(key); }
+  bool is_full() const override { return batch.ops().size() >= rows_max; }
+
+  storage::WriteBatch batch;
+  storage::GroupUid log_uid;
+  std::size_t rows_max;
+};
+
+}  // namespace
+
+std::unique_ptr<RowStage> BatchRows::make_stage(std::size_t rows) { return std::make_unique<BatchStage>(uid_, rows); }
+
+/// The batch has no write to the same rows, so the stage can go in front of it.
+void BatchRows::adopt(RowStage& stage) {
+  auto& staged = dynamic_cast<BatchStage&>(stage);
+  WARREN_ASSERT(staged.log_uid == uid_);
+  std::swap(batch_, staged.batch);
+  batch_.append(std::move(staged.batch));
 }
 
 void BatchRows::put(std::string_view key, std::string value) {

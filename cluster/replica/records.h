@@ -96,6 +96,8 @@ class BatchRows final : public RowSink {
   BatchRows(storage::WriteBatch& batch, storage::GroupUid uid) : batch_(batch), uid_(uid) {}
   void put(std::string_view key, std::string value) override;
   void erase(std::string_view key) override;
+  std::unique_ptr<RowStage> make_stage(std::size_t rows) override;
+  void adopt(RowStage& stage) override;
 
  private:
   storage::WriteBatch& batch_;

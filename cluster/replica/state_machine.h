@@ -22,13 +22,27 @@ struct Command {
   raft::Slice body;
 };
 
+class RowStage;
+
 /// Takes the rows of a checkpoint; keys are the machine's own, short and unique within the group.
 class RowSink {
  public:
   virtual ~RowSink() = default;
   virtual void put(std::string_view key, std::string value) = 0;
   virtual void erase(std::string_view key) = 0;
+  /// Returns a sink that collects up to `rows` rows over several turns, or null if this sink has no such thing.
+  virtual std::unique_ptr<RowStage> make_stage(std::size_t rows);
+  /// Takes over the rows of a stage without visiting them. Requires: a sink of the same log has made the stage, and
+  /// this sink has got no row yet.
+  virtual void adopt(RowStage&) {}
 };
+
+class RowStage : public RowSink {
+ public:
+  virtual bool is_full() const = 0;
+};
+
+inline std::unique_ptr<RowStage> RowSink::make_stage(std::size_t) { return nullptr; }
 
 /// Gives back the rows of the newest durable checkpoint, and entries that were live in it.
 class RowSource {
@@ -65,6 +79,9 @@ class StateMachine {
   /// The last command is more than one turn's work: it comes again, in the next turn, before any other. Meanwhile the
   /// state is that of the command before it, or one from which applying this one gives the same. No checkpoint is written.
   virtual bool unfinished() const { return false; }
+  /// Called before checkpoint(), and again until it returns true. Commands may be applied in between. It may fill a
+  /// stage of the sink, but must write nothing to the sink itself.
+  virtual bool prepare_checkpoint(RowSink&) { return true; }
   /// Writes what changed since the last checkpoint, so that rows plus live entries are the state.
   virtual void checkpoint(RowSink& rows) = 0;
   /// Ascending indexes of applied entries whose bodies are still needed.

@@ -55,6 +55,7 @@ class WriteBatch {
   /// Appends all of `other`'s operations behind these.
   void append(WriteBatch&& other);
   void clear();
+  void reserve(std::size_t operations) { ops_.reserve(operations); }
 
   bool empty() const { return ops_.empty(); }
   const std::vector<Op>& ops() const { return ops_; }
