@@ -116,11 +116,11 @@ bool ClientTable::delete_exclusive_queues(std::uint64_t client, std::function<vo
     bool came{false}, late{false};
   };
   auto answer = std::make_shared<Answer>();
-  broker_.queue_deleter().end({owned.mapped().begin(), owned.mapped().end()},
-                              [answer, done = std::move(done)] {
-                                answer->came = true;
-                                if (answer->late) done();
-                              });
+  broker_.queue_deleter().end_exclusive(client, std::move(owned.mapped()),
+                                        [answer, done = std::move(done)] {
+                                          answer->came = true;
+                                          if (answer->late) done();
+                                        });
   answer->late = true;
   return !answer->came;
 }

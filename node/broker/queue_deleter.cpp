@@ -1,6 +1,7 @@
 #include "node/broker/queue_deleter.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/audit.h"
@@ -16,6 +17,8 @@ namespace {
 constexpr Millis kAgainMs = 1'000;
 constexpr Millis kWaitMs = 1'000;  // the longest wait without a majority
 constexpr int kEndSyncs = 6;       // two changes of the metadata
+constexpr std::size_t kQueuesPerDeletion = 256;
+constexpr WorkUnits kQueueEndCost = 10 * kMicrosecondOfWork;
 
 /// A node that was frozen or cut off serves a queue until it hears of the next leader.
 bool may_be_deposed(Broker& broker, metadata::QueueUid uid) {
@@ -48,6 +51,40 @@ void QueueDeleter::end(std::vector<metadata::QueueUid> uids, std::function<void(
   for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
   propose(std::move(uids), [done = std::move(done)](const Result<void>&) {
     if (done) done();
+  });
+}
+
+void QueueDeleter::end_exclusive(std::uint64_t connection, std::set<metadata::QueueUid> uids,
+                                 std::function<void()> done) {
+  if (uids.size() <= kQueuesPerDeletion) return end({uids.begin(), uids.end()}, std::move(done));
+  connections_[connection] = {std::move(uids), std::move(done)};
+  end_portion_soon(connection);
+}
+
+void QueueDeleter::end_portion_soon(std::uint64_t connection) {
+  broker_.work().add([this, connection] {
+    end_portion(connection);
+    return false;
+  });
+}
+
+/// The highest uids go first. They belong to node-local queues, which need no majority.
+void QueueDeleter::end_portion(std::uint64_t connection) {
+  std::set<metadata::QueueUid>& rest = connections_.at(connection).uids;
+  std::vector<metadata::QueueUid> uids;
+  for (std::size_t n = 0; n < kQueuesPerDeletion && !rest.empty(); ++n) {
+    const metadata::QueueUid uid = rest.extract(std::prev(rest.end())).value();
+    if (broker_.catalogue().find_queue(uid) != nullptr) uids.push_back(uid);
+  }
+  if (rest.empty())
+    return end(std::move(uids), std::move(connections_.extract(connection).mapped().done));
+  if (uids.empty()) return end_portion_soon(connection);
+  for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
+  propose(std::move(uids), [this, connection](const Result<void>& result) {
+    if (result) return end_portion_soon(connection);
+    ClosedConnection& closed = connections_.at(connection);
+    closed.state = State::stuck;
+    if (const auto done = std::exchange(closed.done, {})) done();
   });
 }
 
@@ -91,6 +128,23 @@ void QueueDeleter::ask_majority() {
                         {});
 }
 
+/// Returns the next portion of the possibly unused queues that can be checked now.
+std::vector<metadata::QueueUid> QueueDeleter::take_unused(
+    bool agreed, const std::function<bool(metadata::QueueUid)>& waits) {
+  std::vector<metadata::QueueUid> uids;
+  auto at = unused_.lower_bound(agreed ? 0 : metadata::kOwnUids);
+  while (at != unused_.end() && uids.size() < kQueuesPerDeletion) {
+    const auto one = at++;
+    if (!waits(*one)) uids.push_back(unused_.extract(one).value());
+  }
+  if (at != unused_.end())
+    broker_.work().add([this] {
+      ask_majority();
+      return false;
+    });
+  return uids;
+}
+
 /// Checks the conditions. Unless `agreed` is set, only queues that need no majority are checked.
 /// A queue whose leadership is in doubt is checked again later.
 void QueueDeleter::judge(bool agreed) {
@@ -107,11 +161,7 @@ void QueueDeleter::judge(bool agreed) {
   std::vector<metadata::QueueUid> over, used;
   std::vector<std::pair<Done, QueueDeletion>> refused, ended;
   std::vector<Asked> moved;
-  for (const auto uid : std::exchange(unused_, {})) {
-    if (waits(uid)) {
-      unused_.insert(uid);
-      continue;
-    }
+  for (const auto uid : take_unused(agreed, waits)) {
     const auto queue = broker_.queues().served(uid);
     // Queues become passive in slices, some time after a switchover has closed their consumers.
     if (queue && queue->life_is_over() && !broker_.catalogue().cluster().site.passive() &&
@@ -171,6 +221,7 @@ void QueueDeleter::close(metadata::QueueUid uid) {
 void QueueDeleter::propose(std::vector<metadata::QueueUid> uids,
                            std::function<void(const Result<void>&)> done) {
   const metadata::DeleteQueues command{uids};
+  broker_.work().budget().pay(kQueueEndCost * std::ssize(uids));
   broker_.apply(command,
                 [this, uids = std::move(uids), done = std::move(done)](const Result<void>& result) {
                   if (!result) {
@@ -188,8 +239,11 @@ void QueueDeleter::propose(std::vector<metadata::QueueUid> uids,
 // ---- waiting for a deletion --------------------------------------------------
 
 QueueDeleter::State QueueDeleter::state(metadata::QueueUid uid) const {
-  const auto found = ending_.find(uid);
-  return found == ending_.end() ? State::open : found->second;
+  if (const auto found = ending_.find(uid); found != ending_.end()) return found->second;
+  const auto* def = connections_.empty() ? nullptr : broker_.catalogue().find_queue(uid);
+  const auto owner = def == nullptr ? connections_.end() : connections_.find(def->owner_connection);
+  const bool waits = owner != connections_.end() && owner->second.uids.contains(uid);
+  return waits ? owner->second.state : State::open;
 }
 
 bool QueueDeleter::is_orphan(metadata::QueueUid uid) const {
@@ -204,6 +258,7 @@ void QueueDeleter::when_gone(metadata::QueueUid uid, std::function<void()> done)
   waiters_.emplace(uid, Waiter{until, std::move(done)});
   if (due_ == 0 || until < due_) due_ = until;  // thousands may wait after a node failure
   broker_.env().want_turn();
+  if (state(uid) == State::closed && !ending_.contains(uid)) end({uid});  // ahead of its portion
 }
 
 void QueueDeleter::tell(metadata::QueueUid uid) {
@@ -219,7 +274,8 @@ void QueueDeleter::gone(metadata::QueueUid uid) {
   unused_.erase(uid);
   if (!waiters_.contains(uid)) return;
   gone_.push_back(uid);
-  arm();
+  due_ = 1;
+  broker_.env().want_turn();
 }
 
 void QueueDeleter::left(metadata::QueueUid uid) {
@@ -245,6 +301,27 @@ void QueueDeleter::arm() {
   if (due_ != 0) broker_.env().want_turn();
 }
 
+/// A closed connection goes on with its next portion when the failed deletions have succeeded.
+void QueueDeleter::propose_stuck(Millis now) {
+  std::vector<std::vector<metadata::QueueUid>> portions;
+  for (const auto& [uid, state] : ending_) {
+    if (state != State::stuck) continue;
+    if (may_be_deposed(broker_, uid)) {
+      again_at_ = now + kAgainMs;
+      continue;
+    }
+    if (portions.empty() || portions.back().size() == kQueuesPerDeletion) portions.emplace_back();
+    portions.back().push_back(uid);
+  }
+  const auto resume = [this](const Result<void>& result) {
+    if (!result) return;
+    for (auto& [connection, closed] : connections_)
+      if (std::exchange(closed.state, State::closed) == State::stuck) end_portion_soon(connection);
+  };
+  if (portions.empty()) resume({});
+  for (auto& uids : portions) propose(std::move(uids), resume);
+}
+
 void QueueDeleter::on_timer(Millis now) {
   for (const auto uid : std::exchange(gone_, {})) tell(uid);
   std::vector<std::function<void()>> late;
@@ -259,12 +336,7 @@ void QueueDeleter::on_timer(Millis now) {
   for (const auto& done : late) done();
   if (again_at_ != 0 && now >= again_at_) {
     again_at_ = 0;
-    std::vector<metadata::QueueUid> stuck;
-    for (const auto& [uid, state] : ending_)
-      if (state == State::stuck) stuck.push_back(uid);
-    if (std::erase_if(stuck, [this](auto uid) { return may_be_deposed(broker_, uid); }) != 0)
-      again_at_ = now + kAgainMs;
-    if (!stuck.empty()) propose(std::move(stuck), [](const Result<void>&) {});
+    propose_stuck(now);
     if (!unused_.empty() || !asked_.empty()) ask_majority();
   }
   arm();

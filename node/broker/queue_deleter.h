@@ -27,9 +27,13 @@ class QueueDeleter {
  public:
   explicit QueueDeleter(Broker& broker) : broker_(broker) {}
 
-  /// Deletes the queues of a closed connection unconditionally. Calls `done` when they are gone or
-  /// cannot be deleted now.
+  /// Deletes a few queues unconditionally. Calls `done` when they are gone or cannot be deleted
+  /// now.
   void end(std::vector<metadata::QueueUid> uids, std::function<void()> done = {});
+  /// The same for all exclusive queues of a closed connection. They count as closed at once, and
+  /// are deleted in portions, one after the other.
+  void end_exclusive(std::uint64_t connection, std::set<metadata::QueueUid> uids,
+                     std::function<void()> done);
   /// Deletes an auto-delete or expired queue, unless a client uses it again first.
   void end_unused(metadata::QueueUid uid);
   using Done = std::function<void(const QueueDeletion&)>;
@@ -64,6 +68,17 @@ class QueueDeleter {
     Done done;
   };
 
+  struct ClosedConnection {
+    std::set<metadata::QueueUid> uids;  ///< not proposed yet
+    std::function<void()> done;
+    State state{State::closed};
+  };
+
+  void end_portion(std::uint64_t connection);
+  void end_portion_soon(std::uint64_t connection);
+  void propose_stuck(Millis now);
+  std::vector<metadata::QueueUid> take_unused(bool agreed,
+                                              const std::function<bool(metadata::QueueUid)>& waits);
   /// Whether the queue ends with its node, and that node is not responding.
   bool is_orphan(metadata::QueueUid uid) const;
   void ask_majority();
@@ -80,6 +95,7 @@ class QueueDeleter {
   bool asking_{false};                   ///< the majority check is in flight
   std::map<metadata::QueueUid, State>
       ending_;  ///< deletion proposed, or to be proposed again; none is open
+  std::map<std::uint64_t, ClosedConnection> connections_;
   struct Waiter {
     Millis until;
     std::function<void()> done;
