@@ -14,7 +14,7 @@ namespace warren::metadata {
 
 class Applier {
  public:
-  explicit Applier(Catalogue& catalogue) : c_(catalogue) {}
+  Applier(Catalogue& catalogue, Allowance allowance) : c_(catalogue), allowance_(std::move(allowance)) {}
 
   // apply_vhosts.cpp
   Result<void> operator()(const PutVhost& command);
@@ -58,12 +58,11 @@ class Applier {
 
   Applied take() { return std::move(out_); }
 
-  /// False for what ends with its node or connection.
-  static bool is_durable(const QueueDef& queue) { return queue.durable && !queue.exclusive; }
   /// Puts a binding into the vhost's two indexes. Owner: the caller has checked it is new.
   static void index_binding(Vhost& vhost, BindingKey key, BindingDef def);
 
  private:
+  friend class Sweep;
   using Bindings = std::map<BindingKey, BindingDef>;
 
   template <class T>
@@ -81,17 +80,15 @@ class Applier {
   void add_predeclared_exchanges(Vhost& vhost);
   QueueUid take_uid(QueueUid wanted);
   Bindings::iterator erase_binding(Vhost& vhost, Bindings::iterator at);
-  void erase_bindings_to(Vhost& vhost, const std::string& destination, bool to_queue,
-                         std::deque<std::string>& sources);
+  /// Erases the bindings from and to an object that is being deleted. Those beyond the allowance are left to the sweep.
+  void erase_bindings_of(Vhost& vhost, const std::string& name, bool is_queue, std::deque<std::string>& sources);
   void erase_queue(Vhost& vhost, const std::string& name, std::deque<std::string>& sources);
   using Queues = decltype(Vhost::queues);
   /// The queue of that name, if there is one, without what refers to it.
   void erase_messages(Queues& queues, const std::string& name);
-  /// Deletes the queues that live on a node: all of them, or those that end with it.
-  void erase_queues_of(std::uint64_t home, bool only_transient);
   void put_member(const MemberDef& def);
   void erase_member(std::uint64_t id);
-  void take_copies_from(std::uint64_t member);
+  void take_member_from(const QueueDef& known, std::uint64_t member);
   void erase_exchange(Vhost& vhost, const std::string& name, std::deque<std::string>& sources);
   /// Deletes those of `sources` that are auto-delete and have no binding left, and what follows.
   void sweep_auto_delete(Vhost& vhost, std::deque<std::string> sources);
@@ -103,6 +100,7 @@ class Applier {
   bool has_bindings_from(const Vhost& vhost, const std::string& source) const;
 
   Catalogue& c_;
+  Allowance allowance_;  ///< what is left of it
   Applied out_;
 };
 

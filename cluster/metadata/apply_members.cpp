@@ -1,6 +1,7 @@
 // The cluster's own name and its nodes.
 
 #include "cluster/metadata/applier.h"
+#include "cluster/metadata/sweep.h"
 
 #include <fmt/format.h>
 
@@ -100,32 +101,17 @@ bool take_copy(QueueDef& queue, std::uint64_t member) {
 
 }  // namespace
 
-void Applier::erase_queues_of(std::uint64_t home, bool only_transient) {
-  std::vector<QueueUid> uids;
-  for (const auto& [name, vhost] : c_.vhosts_)
-    vhost.each_queue([&](const QueueDef& queue) {
-      // Its own ones end with it by themselves.
-      const bool ends = !only_transient || (!is_durable(queue) && !queue.own);
-      if (queue.home == home && !queue.moves() && ends) uids.push_back(queue.uid);
-    });
-  (*this)(DeleteQueues{std::move(uids)});
-}
-
-/// Queues with several copies live on without the member; those of which it had the last one go.
-void Applier::take_copies_from(std::uint64_t member) {
-  std::vector<QueueUid> uids;
-  for (auto& [name, vhost] : c_.vhosts_)
-    for (auto* queues : {&vhost.queues, &vhost.delays})
-      for (auto& [queue_name, kept] : *queues) {
-        if (!kept->still_has_copy(member)) continue;
-        QueueDef& queue = c_.edit(kept);
-        const QueueCountsByMember::Change change(c_.queue_shares_, queue);
-        const bool last = queue.replicas == std::vector{member};
-        if (last) uids.push_back(queue.uid);
-        const bool took = !last && take_copy(queue, member);
-        if (queue.leaving.erase_if(is(member)) != 0 || took) put_row(queue);
-      }
-  (*this)(DeleteQueues{std::move(uids)});
+/// A queue with several copies lives on without the member. One of which it had the last copy is deleted.
+void Applier::take_member_from(const QueueDef& known, std::uint64_t member) {
+  if (known.moves() ? known.replicas == std::vector{member} : known.home == member) {
+    (*this)(DeleteQueues{{known.uid}});
+  } else if (known.still_has_copy(member)) {
+    QueueDef& queue = c_.edit(find_vhost(known.vhost)->map_of(known).find(known.name)->second);
+    const QueueCountsByMember::Change change(c_.queue_shares_, queue);
+    take_copy(queue, member);
+    queue.leaving.erase_if(is(member));
+    put_row(queue);
+  }
 }
 
 Result<void> Applier::operator()(const PutCluster& command) {
@@ -170,8 +156,7 @@ void Applier::put_member(const MemberDef& def) {
 }
 
 void Applier::erase_member(std::uint64_t id) {
-  erase_queues_of(id, false);
-  take_copies_from(id);
+  Sweep(*this).finish_member(id);
   erase_row(c_.members_.at(id));
   c_.members_.erase(id);
   effect(MembersChanged{});
@@ -262,7 +247,8 @@ Result<void> Applier::operator()(const PauseQueue& command) {
 
 Result<void> Applier::operator()(const DropTransient& command) {
   if (command.home == 0) return make_error(Errc::invalid_argument, "the node of the queues is missing");
-  erase_queues_of(command.home, true);
+  if (command.alone) allowance_ = {};  // The node is starting.
+  Sweep(*this).delete_transient_queues(command.home);
   if (!command.alone) return {};
   for (auto& [name, vhost] : c_.vhosts_) {
     std::vector<std::string> transient;

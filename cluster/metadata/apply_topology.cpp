@@ -3,6 +3,8 @@
 #include "base/assert.h"
 #include "cluster/metadata/applier.h"
 #include "cluster/metadata/equivalence.h"
+#include "cluster/metadata/own.h"
+#include "cluster/metadata/sweep.h"
 #include "cluster/raft/mutant.h"
 
 #include <fmt/format.h>
@@ -44,6 +46,20 @@ Error no_queue(std::string_view name, std::string_view vhost) {
 
 Error default_exchange() {
   return make_error(Errc::permission_denied, "operation not permitted on the default exchange");
+}
+
+/// Returns a binding from or to the object, or the end of the vhost's bindings.
+auto find_binding_of(Vhost& vhost, const std::string& name, bool is_queue) {
+  if (!is_queue) {
+    const auto from = vhost.bindings.lower_bound({name, "", false, "", ""});
+    if (from != vhost.bindings.end() && from->first.source == name) return from;
+  }
+  const auto at = vhost.by_destination.lower_bound({name, is_queue, "", "", ""});
+  if (at == vhost.by_destination.end() || at->destination != name || at->to_queue != is_queue)
+    return vhost.bindings.end();
+  const auto to = vhost.bindings.find({at->source, at->destination, at->to_queue, at->routing_key, at->arguments});
+  WARREN_ASSERT(to != vhost.bindings.end());
+  return to;
 }
 
 }  // namespace
@@ -88,28 +104,26 @@ Applier::Bindings::iterator Applier::erase_binding(Vhost& vhost, Bindings::itera
   erase_row(at->second);
   vhost.by_destination.erase(
       {key.destination, key.to_queue, key.source, key.routing_key, key.arguments});
+  --allowance_.parts;
   effect(BindingDeleted{std::move(at->second)});
   return vhost.bindings.erase(at);
 }
 
-void Applier::erase_bindings_to(Vhost& vhost, const std::string& destination, bool to_queue,
-                                std::deque<std::string>& sources) {
-  for (;;) {
-    const auto at = vhost.by_destination.lower_bound({destination, to_queue, "", "", ""});
-    if (at == vhost.by_destination.end() || at->destination != destination ||
-        at->to_queue != to_queue)
-      return;
-    if (sources.empty() || sources.back() != at->source) sources.push_back(at->source);
-    const auto binding = vhost.bindings.find(
-        {at->source, at->destination, at->to_queue, at->routing_key, at->arguments});
-    WARREN_ASSERT(binding != vhost.bindings.end());
-    erase_binding(vhost, binding);
+void Applier::erase_bindings_of(Vhost& vhost, const std::string& name, bool is_queue, std::deque<std::string>& sources) {
+  constexpr int kAlwaysAtOnce = 2;  // cheaper than an entry in the remains
+  for (int erased = 0;; ++erased) {
+    const auto at = find_binding_of(vhost, name, is_queue);
+    if (at == vhost.bindings.end()) return;
+    if (allowance_.parts <= 0 && erased >= kAlwaysAtOnce) break;
+    if (sources.empty() || sources.back() != at->first.source) sources.push_back(at->first.source);
+    erase_binding(vhost, at);
   }
+  c_.remains_[vhost.def.name].bindings_of[{name, is_queue}] = allowance_.author;
 }
 
 void Applier::erase_queue(Vhost& vhost, const std::string& name,
                           std::deque<std::string>& sources) {
-  erase_bindings_to(vhost, name, true, sources);
+  erase_bindings_of(vhost, name, true, sources);
   erase_messages(vhost.queues, name);
 }
 
@@ -119,16 +133,14 @@ void Applier::erase_messages(Queues& queues, const std::string& name) {
   erase_row(*at->second);
   c_.queues_by_uid_.erase(at->second->uid);
   c_.queue_shares_.remove(*at->second);
+  allowance_.parts -= kPartsOfQueue;
   effect(QueueDeleted{std::move(at->second)});
   queues.erase(at);
 }
 
 void Applier::erase_exchange(Vhost& vhost, const std::string& name,
                              std::deque<std::string>& sources) {
-  for (auto at = vhost.bindings.lower_bound({name, "", false, "", ""});
-       at != vhost.bindings.end() && at->first.source == name;)
-    at = erase_binding(vhost, at);
-  erase_bindings_to(vhost, name, false, sources);
+  erase_bindings_of(vhost, name, false, sources);
   erase_messages(vhost.delays, name);
   const auto at = vhost.exchanges.find(name);
   erase_row(at->second);
@@ -149,7 +161,7 @@ void Applier::sweep_auto_delete(Vhost& vhost, std::deque<std::string> sources) {
 
 bool Applier::has_bindings_from(const Vhost& vhost, const std::string& source) const {
   auto at = vhost.bindings.lower_bound({source, "", false, "", ""});
-  while (at != vhost.bindings.end() && at->first.source == source && c_.is_own(at->second)) ++at;
+  while (at != vhost.bindings.end() && at->first.source == source && is_own(c_, at->second)) ++at;
   return at != vhost.bindings.end() && at->first.source == source;
 }
 
@@ -202,11 +214,12 @@ Result<void> Applier::operator()(const DeclareQueue& command) {
   auto& queues = (*vhost)->map_of(command.def);
   const auto at = queues.find(command.def.name);
   if (at != queues.end() && at->second->uid == command.def.uid && command.def.uid >= kOwnUids) {
-    c_.edit(at->second).own = false;
+    NodeLocalQueues(c_).set(command.def.uid, false);
     put_row(at->second);
     return {};
   }
   if (at != queues.end() && at->second->own) {  // not all members have it, so it stands in nobody's way
+    allowance_ = {};  // The new queue must not inherit any binding.
     std::deque<std::string> sources;
     erase_queue(**vhost, command.def.name, sources);
   } else if (at != queues.end()) {
@@ -267,8 +280,8 @@ Result<void> Applier::operator()(const DeleteQueues& command) {
     if (at == c_.queues_by_uid_.end()) continue;  // gone already: that is what was asked for
     const SharedQueueDef queue = at->second;
     const std::string& name = queue->name;
+    if (queue->own || is_deleted(c_, queue)) continue;
     Vhost& vhost = *find_vhost(queue->vhost);
-    if (queue->own) continue;
     if (queue->delays) {
       erase_messages(vhost.delays, name);
       continue;
@@ -281,7 +294,7 @@ Result<void> Applier::operator()(const DeleteQueues& command) {
 }
 
 Result<void> Applier::operator()(const Bind& command) {
-  if (c_.is_own(command.def)) return no_queue(command.def.destination, command.def.vhost);
+  if (is_own(c_, command.def)) return no_queue(command.def.destination, command.def.vhost);
   return bind(command);
 }
 
@@ -307,14 +320,14 @@ Result<void> Applier::bind(const Bind& command) {
     if (const auto* queue = c_.find_queue(def.vhost, def.destination); def.to_queue && queue->uid >= kOwnUids) put_row(def);
     return {};
   }
-  if (!c_.is_own(def)) put_row(def);
+  if (!is_own(c_, def)) put_row(def);
   effect(BindingPut{def});
   index_binding(**vhost, std::move(key), std::move(def));
   return {};
 }
 
 Result<void> Applier::operator()(const Unbind& command) {
-  return c_.is_own(command.def) ? Result<void>{} : unbind(command);
+  return is_own(c_, command.def) ? Result<void>{} : unbind(command);
 }
 
 Result<void> Applier::unbind(const Unbind& command) {

@@ -2,6 +2,7 @@
 
 #include "cluster/metadata/applier.h"
 #include "cluster/metadata/inert.h"
+#include "cluster/metadata/sweep.h"
 
 #include <fmt/format.h>
 
@@ -57,18 +58,6 @@ Result<void> Applier::operator()(const DeleteVhost& command) {
     return make_error(Errc::permission_denied,
                       fmt::format("vhost '{}' is protected from deletion", command.name));
   const std::string name = vhost.def.name;
-  for (const auto& [key, binding] : vhost.bindings)
-    erase_row(binding);
-  vhost.each_queue([this](const SharedQueueDef& queue) {
-    erase_row(*queue);
-    c_.queues_by_uid_.erase(queue->uid);
-    c_.queue_shares_.remove(queue);
-    effect(QueueDeleted{queue});
-  });
-  for (const auto& [key, exchange] : vhost.exchanges) erase_row(exchange);
-  for (const auto& [key, entry] : vhost.client_state) erase_row(ClientStateEntry{name, key});
-  for (const auto& [key, policy] : vhost.policies) erase_row(policy);
-  for (const auto& [key, policy] : vhost.operator_policies) erase_row(policy);
   for (auto at = c_.parameters_.lower_bound({name, ""});
        at != c_.parameters_.end() && at->first.first == name; at = c_.parameters_.erase(at))
     for (const auto& [key, parameter] : at->second) erase_row(parameter);
@@ -90,7 +79,7 @@ Result<void> Applier::operator()(const DeleteVhost& command) {
     at = list.empty() ? c_.topic_permissions_.erase(at) : std::next(at);
   }
   erase_row(vhost.def);
-  c_.vhosts_.erase(name);
+  Sweep(*this).delete_vhost(name);
   for (const auto& user : users) effect(UserChanged{user});
   effect(VhostDeleted{name});
   return {};

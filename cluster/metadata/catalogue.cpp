@@ -1,7 +1,7 @@
 #include "cluster/metadata/catalogue.h"
 
 #include "cluster/metadata/applier.h"
-#include "cluster/metadata/client_state_records.h"
+#include "cluster/metadata/sweep.h"
 
 #include <fmt/format.h>
 
@@ -16,13 +16,14 @@ BindingKey binding_key(const BindingDef& def) {
 
 // ---- applying -----------------------------------------------------------------------------------
 
-Result<Applied> Catalogue::apply(const Command& command) {
-  return std::visit([this]<class One>(const One& one) -> Result<Applied> {
+Result<Applied> Catalogue::apply(const Command& command, Allowance allowance) {
+  return std::visit([&]<class One>(const One& one) -> Result<Applied> {
     if constexpr (std::is_same_v<One, ChangeClientState>) {
       const auto vhost = vhosts_.find(one.vhost);
       return apply_client_state(vhost == vhosts_.end() ? nullptr : &vhost->second, one);
     } else {
-      Applier applier(*this);
+      Applier applier(*this, std::move(allowance));
+      Sweep(applier).clear_way(command);
       if (auto done = applier(one); !done) return done.error();
       return applier.take();
     }
@@ -71,7 +72,45 @@ const ExchangeDef* Catalogue::find_exchange(std::string_view vhost, std::string_
 
 const QueueDef* Catalogue::find_queue(std::string_view vhost, std::string_view name) const {
   const Vhost* in = find_vhost(vhost);
-  return in == nullptr ? nullptr : def_of(find_in(in->queues, name));
+  const QueueDef* queue = in == nullptr ? nullptr : def_of(find_in(in->queues, name));
+  return queue == nullptr || is_deleted(*this, *queue) ? nullptr : queue;
+}
+
+bool is_own(const Catalogue& catalogue, const BindingDef& binding) {
+  const QueueDef* queue = binding.to_queue ? catalogue.find_queue(binding.vhost, binding.destination) : nullptr;
+  return queue != nullptr && queue->own;
+}
+
+bool Remains::has_queue(QueueUid uid) const {
+  return std::ranges::any_of(queues, [uid](const Queues& some) { return some.uids.contains(uid); });
+}
+
+bool is_deleted(const Catalogue& catalogue, const QueueDef& queue) {
+  const Remains* remains = find_in(catalogue.remains(), queue.vhost);
+  return remains != nullptr && (remains->vhost || remains->has_queue(queue.uid));
+}
+
+bool is_deleted(const Catalogue& catalogue, const BindingDef& binding) {
+  if (!catalogue.remains().contains(binding.vhost)) return false;
+  if (catalogue.find_exchange(binding.vhost, binding.source) == nullptr) return true;
+  return binding.to_queue ? catalogue.find_queue(binding.vhost, binding.destination) == nullptr
+                          : catalogue.find_exchange(binding.vhost, binding.destination) == nullptr;
+}
+
+std::size_t count_queues(const Catalogue& catalogue, const Vhost& vhost) {
+  std::size_t count = vhost.queues.size();
+  if (const Remains* remains = find_in(catalogue.remains(), vhost.def.name))
+    for (const Remains::Queues& some : remains->queues) count -= some.uids.size();
+  return count;
+}
+
+std::size_t count_queues(const Catalogue& catalogue) {
+  std::size_t count = catalogue.queue_count();
+  for (const auto& [name, remains] : catalogue.remains()) {
+    if (remains.vhost) count -= remains.vhost->queues.size() + remains.vhost->delays.size();
+    for (const Remains::Queues& some : remains.queues) count -= some.uids.size();
+  }
+  return count;
 }
 
 const QueueDef* Catalogue::find_queue(QueueUid uid) const {
@@ -153,6 +192,7 @@ std::vector<BindingDef> Catalogue::bindings_to(std::string_view vhost, std::stri
        ++at)
     out.push_back(in->bindings.at(
         {at->source, at->destination, at->to_queue, at->routing_key, at->arguments}));
+  std::erase_if(out, [this](const BindingDef& binding) { return is_deleted(*this, binding); });
   return out;
 }
 
@@ -163,7 +203,7 @@ std::vector<BindingDef> Catalogue::bindings_from(std::string_view vhost,
   if (in == nullptr) return out;
   for (auto at = in->bindings.lower_bound({std::string(source), "", false, "", ""});
        at != in->bindings.end() && at->first.source == source; ++at)
-    out.push_back(at->second);
+    if (!is_deleted(*this, at->second)) out.push_back(at->second);
   return out;
 }
 
@@ -200,6 +240,11 @@ std::optional<std::string> check_vhost(const std::string& name, const Vhost& vho
 }  // namespace
 
 std::optional<std::string> Catalogue::check_invariants() const {
+  if (is_sweeping()) {
+    Catalogue swept = *this;
+    while (swept.is_sweeping()) Sweep::step(swept, Allowance().parts);
+    return swept.check_invariants();
+  }
   std::size_t queues = 0;
   QueueCountsByMember shares;
   for (const auto& [name, vhost] : vhosts_) {

@@ -11,6 +11,7 @@
 #include "cluster/metadata/witness.h"
 
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <optional>
 #include <set>
@@ -180,6 +181,30 @@ struct Vhost {
   bool operator==(const Vhost&) const = default;
 };
 
+/// The user whom the events of a deletion name. It has no value if this node emits no events for the deletion.
+using Author = std::optional<std::string>;
+
+/// How much of what a command deletes is freed at once. The rest is left to the sweep (sweep.h).
+struct Allowance {
+  std::int64_t parts{std::numeric_limits<std::int64_t>::max()};
+  Author author{};
+};
+
+/// What has been deleted in one vhost, and is not freed yet. It is never empty.
+struct Remains {
+  struct Queues {
+    std::set<QueueUid> uids;
+    Author author;
+  };
+  std::vector<Queues> queues;  ///< still in the vhost's maps, with their bindings
+  /// The exchanges (false) and queues (true) that are gone while some of their bindings are not.
+  std::map<std::pair<std::string, bool>, Author> bindings_of;
+  std::optional<Vhost> vhost;  ///< the vhost itself, in which case the two above are empty
+  Author author;               ///< of the vhost's deletion
+
+  bool has_queue(QueueUid uid) const;
+};
+
 /// Uids are reserved on disc in steps of this many, so that most declares need no row for it.
 inline constexpr QueueUid kUidReservation = 4096;
 /// From here on uids are chosen at random by a queue's home, for queues of its own.
@@ -196,7 +221,12 @@ class Catalogue {
   /// Applies one command: all of it or, with an error, none of it.
   /// Errors: not_found, already_exists, conflict (also: in use), invalid_argument, exhausted
   ///         (vhost limit), permission_denied (protected vhost). Texts name the object.
-  Result<Applied> apply(const Command& command);
+  Result<Applied> apply(const Command& command, Allowance allowance = {});
+
+  /// During a sweep the maps of a vhost still hold deleted queues and bindings, and a deleted queue is still found by
+  /// its uid, even if its vhost is gone. Look-ups by name, bindings_to(), bindings_from() and VhostWalk leave them out.
+  bool is_sweeping() const { return !remains_.empty() || member_walk_.is_under_way; }
+  const std::map<std::string, Remains, std::less<>>& remains() const { return remains_; }
 
   const std::map<std::string, Vhost, std::less<>>& vhosts() const { return vhosts_; }
   const std::map<std::string, UserDef, std::less<>>& users() const { return users_; }
@@ -228,10 +258,6 @@ class Catalogue {
   std::vector<BindingDef> bindings_to(std::string_view vhost, std::string_view destination,
                                       bool to_queue) const;
   std::vector<BindingDef> bindings_from(std::string_view vhost, std::string_view source) const;
-  bool is_own(const BindingDef& binding) const {
-    const QueueDef* queue = binding.to_queue ? find_queue(binding.vhost, binding.destination) : nullptr;
-    return queue != nullptr && queue->own;
-  }
 
   /// Puts one stored row back at start-up (order does not matter); call `restored()` behind the last.
   /// Errors: corruption (undecodable, or key and value disagree), unsupported (a newer version).
@@ -256,6 +282,7 @@ class Catalogue {
  private:
   friend class Applier;
   friend class NodeLocalQueues;
+  friend class Sweep;
 
   /// Of one of the vhosts, to be changed.
   QueueDef& edit(SharedQueueDef& queue) {
@@ -276,7 +303,24 @@ class Catalogue {
   QueueUid next_uid_{1};
   QueueUid reserved_uid_{1};  // the row says: every uid below may have been given out
   std::vector<std::string> restore_problems_;
+  std::map<std::string, Remains, std::less<>> remains_;  // by vhost
+  /// Takes a member that is being removed out of the queues, in the order of their uids.
+  struct MemberWalk {
+    std::uint64_t member{0};
+    QueueUid last{0};
+    bool is_under_way{false};
+    Author author{};
+  } member_walk_;
 };
+
+/// Whether the binding leads to a node-local queue.
+bool is_own(const Catalogue& catalogue, const BindingDef& binding);
+/// Whether an object of the catalogue's maps is deleted, and only waits for the sweep.
+bool is_deleted(const Catalogue& catalogue, const QueueDef& queue);
+bool is_deleted(const Catalogue& catalogue, const BindingDef& binding);
+/// The number of queues in the vhost, or in the catalogue, without the deleted ones that are not freed yet.
+std::size_t count_queues(const Catalogue& catalogue, const Vhost& vhost);
+std::size_t count_queues(const Catalogue& catalogue);
 
 // ---- the replicated log -------------------------------------------------------------------------
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "cluster/metadata/client_state_records.h"
+#include "cluster/metadata/records.h"
 
 namespace warren::metadata {
 

@@ -1,6 +1,5 @@
 // Commands as entries of the replicated log.
 
-#include "cluster/metadata/client_state_records.h"
 #include "cluster/metadata/records.h"
 
 namespace warren::metadata {

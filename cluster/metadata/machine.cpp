@@ -4,6 +4,8 @@
 #include "cluster/raft/mutant.h"
 
 #include <algorithm>
+#include <span>
+#include <utility>
 
 namespace warren::metadata {
 
@@ -33,23 +35,35 @@ std::uint64_t Machine::incarnation_of(std::uint64_t origin) const {
   return at == origins_.end() ? 0 : at->second.incarnation;
 }
 
-void Machine::apply(const replica::Command& entry) {
+void Machine::begin(const replica::Command& entry) {
   auto batch = decode_batch(entry.body.bytes);
   if (!batch) return hooks_.unreadable(batch.error());
   const BatchHead& head = batch->head;
   const auto applied = applied_sequence(head.origin, head.incarnation);
   const bool again = WARREN_MUTANT(34) && applied && head.sequence == *applied;
   if (!again && (!applied || head.sequence != *applied + 1)) return;  // sent twice, or its predecessor was lost
+  const QueueUid first_uid = head.uid_base;
+  progress_ = Progress{std::move(*batch), first_uid};
+}
+
+void Machine::apply(const replica::Command& entry) {
+  if (!progress_) begin(entry);
+  if (!progress_) return;
+  const BatchHead head = progress_->batch.head;
+  const bool ours = head.origin == self_ && head.incarnation == incarnation_;
+  ApplyPacer* pacer = owner_.pacer();
+  for (BatchPart& part : std::span(progress_->batch.parts).subspan(progress_->results.size())) {
+    if (pacer != nullptr && !pacer->prepare(part.commands, ours)) return;
+    progress_->results.push_back(carry_out(part, progress_->next_uid, ours));
+  }
+  std::vector<PartResults> results = std::move(progress_->results);
+  progress_.reset();
   origins_[head.origin] = {head.incarnation, head.sequence};
   std::string value;
   ByteWriter out(value);
   out.u64(head.incarnation);
   out.u64(head.sequence);
   changed_.insert_or_assign(origin_key(head.origin), std::move(value));
-  const bool ours = head.origin == self_ && head.incarnation == incarnation_;
-  QueueUid next_uid = head.uid_base;
-  std::vector<PartResults> results;
-  for (BatchPart& part : batch->parts) results.push_back(carry_out(part, next_uid, ours));
   if (ours) hooks_.decided(head.sequence, std::move(results));
 }
 
@@ -91,21 +105,47 @@ PartResults Machine::carry_out(BatchPart& part, QueueUid& next_uid, bool ours) {
       out.results.push_back(*failed);
       continue;
     }
-    for (RowChange& row : applied->rows)
-      changed_.insert_or_assign(std::move(row.key), std::move(row.value));
+    collect_swept_rows();  // They are older than those of the command.
+    note_rows(std::move(applied->rows));
     out.results.emplace_back();
   }
   return out;
 }
 
-void Machine::checkpoint(replica::RowSink& rows) {
-  for (auto& [key, value] : changed_) {
-    if (value)
-      rows.put(key, std::move(*value));
+void Machine::note_rows(std::vector<RowChange> rows) {
+  for (RowChange& row : rows) changed_.insert_or_assign(std::move(row.key), std::move(row.value));
+}
+
+void Machine::collect_swept_rows() {
+  if (ApplyPacer* pacer = owner_.pacer()) note_rows(pacer->take_rows());
+}
+
+void Machine::write_rows(replica::RowSink& rows, std::size_t most) {
+  for (; most > 0 && !changed_.empty(); --most) {
+    auto row = changed_.extract(changed_.begin());
+    if (row.mapped())
+      rows.put(row.key(), std::move(*row.mapped()));
     else
-      rows.erase(key);
+      rows.erase(row.key());
   }
-  changed_.clear();
+}
+
+/// The rows of a sweep that has not ended would refer to objects that are gone.
+bool Machine::prepare_checkpoint(replica::RowSink& rows) {
+  // A group is called up to 32 times in a turn.
+  constexpr std::size_t kRowsAtOnce = 4'096, kRowsPerCall = 256;
+  if (owner_.catalogue().is_sweeping()) return false;
+  collect_swept_rows();
+  if (changed_.size() <= kRowsAtOnce) return true;
+  if (!stage_) stage_ = rows.make_stage(changed_.size() + changed_.size() / 4);
+  if (!stage_ || stage_->is_full()) return true;
+  write_rows(*stage_, kRowsPerCall);
+  return false;
+}
+
+void Machine::checkpoint(replica::RowSink& rows) {
+  if (const auto stage = std::exchange(stage_, nullptr)) rows.adopt(*stage);
+  write_rows(rows, changed_.size());
 }
 
 Result<Machine::State> Machine::read(const replica::RowSource& rows) {
@@ -138,6 +178,8 @@ Result<void> Machine::restore(const replica::RowSource& rows, raft::Index) {
   if (WARREN_MUTANT(31)) state->origins.clear();
   origins_ = std::move(state->origins);
   changed_.clear();
+  stage_.reset();
+  progress_.reset();
   owner_.replace(std::move(state->catalogue));
   const auto own = applied_sequence(self_, incarnation_);
   if (own && *own != 0) hooks_.skipped_to(*own);

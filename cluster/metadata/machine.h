@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -44,6 +45,8 @@ class Machine final : public replica::StateMachine {
 
   // ---- replica::StateMachine
   void apply(const replica::Command& entry) override;
+  bool unfinished() const override { return progress_.has_value(); }
+  bool prepare_checkpoint(replica::RowSink& rows) override;
   void checkpoint(replica::RowSink& rows) override;
   std::vector<raft::Index> live() const override { return {}; }
   Result<void> restore(const replica::RowSource& rows, raft::Index index) override;
@@ -57,6 +60,8 @@ class Machine final : public replica::StateMachine {
   std::optional<std::uint64_t> applied_sequence(std::uint64_t origin, std::uint64_t incarnation) const;
   /// The newest that has proposed something; 0 = none.
   std::uint64_t incarnation_of(std::uint64_t origin) const;
+  /// Takes over the rows that the sweep has changed. Call it in each turn, so that they come in small portions.
+  void collect_swept_rows();
 
  private:
   struct Origin {
@@ -70,6 +75,16 @@ class Machine final : public replica::StateMachine {
   };
   static Result<State> read(const replica::RowSource& rows);
 
+  /// A batch that is applied over several turns.
+  struct Progress {
+    Batch batch;
+    QueueUid next_uid{0};
+    std::vector<PartResults> results{};  ///< of the parts that are applied
+  };
+
+  void begin(const replica::Command& entry);
+  void note_rows(std::vector<RowChange> rows);
+  void write_rows(replica::RowSink& rows, std::size_t most);
   PartResults carry_out(BatchPart& part, QueueUid& next_uid, bool ours);
 
   CatalogueOwner& owner_;
@@ -78,6 +93,8 @@ class Machine final : public replica::StateMachine {
   MachineHooks hooks_;
   std::map<std::uint64_t, Origin> origins_;
   std::map<std::string, std::optional<std::string>> changed_;  ///< rows since the last checkpoint
+  std::unique_ptr<replica::RowStage> stage_;                   ///< older ones, prepared for the next checkpoint
+  std::optional<Progress> progress_;
 };
 
 }  // namespace warren::metadata

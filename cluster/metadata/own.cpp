@@ -6,7 +6,9 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "cluster/metadata/applier.h"
+#include "cluster/metadata/sweep.h"
 
 namespace warren::metadata {
 namespace {
@@ -34,13 +36,13 @@ Result<void> Applier::own(const DeclareQueue& command) {
 
 Result<void> Applier::own(const Bind& command) {
   const ExchangeDef* source = c_.find_exchange(command.def.vhost, command.def.source);
-  if (!c_.is_own(command.def) || (source != nullptr && source->auto_delete))
+  if (!is_own(c_, command.def) || (source != nullptr && source->auto_delete))
     return needs_agreement();
   return bind(command);
 }
 
 Result<void> Applier::own(const Unbind& command) {
-  return c_.is_own(command.def) ? unbind(command) : needs_agreement();
+  return is_own(c_, command.def) ? unbind(command) : needs_agreement();
 }
 
 Result<void> Applier::own(const DeleteQueue& command) {
@@ -52,8 +54,9 @@ Result<void> Applier::own(const DeleteQueue& command) {
   return {};
 }
 
-Result<Applied> NodeLocalQueues::apply(const Command& command) {
-  Applier applier(c_);
+Result<Applied> NodeLocalQueues::apply(const Command& command, Allowance allowance) {
+  WARREN_ASSERT(!find_obstacle(c_, command));
+  Applier applier(c_, std::move(allowance));
   const auto done = std::visit(
       [&](const auto& one) -> Result<void> {
         if constexpr (requires { applier.own(one); }) return applier.own(one);
@@ -75,7 +78,8 @@ NodeLocalQueues::Slice NodeLocalQueues::some_of(const Catalogue& catalogue, std:
   for (std::size_t n = 0; at != queues.end() && n < kVisitedMax && slice.uids.size() < most;
        ++at, ++n) {
     slice.last = at->first;
-    if (at->second->own && at->second->home == home) slice.uids.push_back(at->first);
+    if (at->second->own && at->second->home == home && !is_deleted(catalogue, at->second))
+      slice.uids.push_back(at->first);
   }
   slice.is_end = at == queues.end();
   return slice;
@@ -95,7 +99,7 @@ std::vector<Command> NodeLocalQueues::of(const Catalogue& catalogue, std::uint64
   for (auto at = catalogue.queues_by_uid_.lower_bound(kOwnUids);
        at != catalogue.queues_by_uid_.end(); ++at) {
     const QueueDef& def = at->second;
-    if (!def.own || def.home != home) continue;
+    if (!def.own || def.home != home || is_deleted(catalogue, def)) continue;
     for (Command& command : commands_for(catalogue, def)) out.push_back(std::move(command));
   }
   return out;
@@ -103,8 +107,11 @@ std::vector<Command> NodeLocalQueues::of(const Catalogue& catalogue, std::uint64
 
 void NodeLocalQueues::set(QueueUid uid, bool own) {
   const auto at = c_.queues_by_uid_.find(uid);
-  if (at != c_.queues_by_uid_.end())
-    c_.edit(c_.vhosts_.at(at->second->vhost).queues.at(at->second->name)).own = own;
+  if (at == c_.queues_by_uid_.end() || is_deleted(c_, at->second)) return;
+  const QueueDef& known = at->second;
+  QueueDef& queue = c_.edit(c_.vhosts_.at(known.vhost).map_of(known).at(known.name));
+  const QueueCountsByMember::Change change(c_.queue_shares_, queue);
+  queue.own = own;
 }
 
 void NodeLocalQueues::keep(const Catalogue& before, std::uint64_t home) {

@@ -16,8 +16,9 @@ class NodeLocalQueues {
  public:
   explicit NodeLocalQueues(Catalogue& catalogue) : c_(catalogue) {}
 
+  /// Requires: the command has no obstacle (sweep.h).
   /// Errors: as Catalogue::apply; unsupported when all members have to agree.
-  Result<Applied> apply(const Command& command);
+  Result<Applied> apply(const Command& command, Allowance allowance = {});
   /// Copies the own queues of member `home` from `before`, where their vhosts and exchanges still
   /// exist.
   void keep(const Catalogue& before, std::uint64_t home);

@@ -59,4 +59,10 @@ void write(const ClientStateEntry& from, pb::ClientStateEntry& to);
 [[nodiscard]] bool read(const pb::Member& from, MemberDef& to);
 [[nodiscard]] bool read(const pb::ClientStateEntry& from, ClientStateEntry& to);
 
+/// `vhost` is null if the command's virtual host does not exist.
+/// Errors: not_found, conflict, invalid_argument.
+Result<Applied> apply_client_state(Vhost* vhost, const ChangeClientState& change);
+void write(const ChangeClientState& from, pb::ChangeClientState& to);
+Command read_client_state(const pb::ChangeClientState& from);
+
 }  // namespace warren::metadata

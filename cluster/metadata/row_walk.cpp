@@ -24,7 +24,7 @@ bool has_row(const Catalogue&, const T&) {
 }
 bool has_row(const Catalogue&, const QueueDef& queue) { return !queue.own; }
 bool has_row(const Catalogue& catalogue, const BindingDef& binding) {
-  return !catalogue.is_own(binding);
+  return !is_own(catalogue, binding);
 }
 
 }  // namespace

@@ -51,7 +51,12 @@ class VhostWalk {
   template <class Map, class F>
   bool some(const Catalogue& catalogue, Map Vhost::*map, std::size_t most, F&& show) {
     const Vhost* vhost = at_ < vhosts_.size() ? catalogue.find_vhost(vhosts_[at_]) : nullptr;
-    if (vhost != nullptr && walk_.some(vhost->*map, most, show)) return true;
+    const auto show_unless_deleted = [&](const auto& key, const auto& object) {
+      if constexpr (requires { is_deleted(catalogue, object); })
+        if (is_deleted(catalogue, object)) return;
+      show(key, object);
+    };
+    if (vhost != nullptr && walk_.some(vhost->*map, most, show_unless_deleted)) return true;
     walk_ = {};
     return ++at_ < vhosts_.size();
   }

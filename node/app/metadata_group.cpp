@@ -3,6 +3,7 @@
 #include "base/feature_list.h"
 #include "cluster/membership/majority.h"
 #include "cluster/metadata/leases.h"
+#include "cluster/metadata/sweep.h"
 #include "cluster/replica/pacer.h"
 #include "cluster/replica/views/replica_memory.h"
 #include "node/app/data_repair.h"
@@ -222,7 +223,7 @@ void MetadataGroup::propose(const std::vector<metadata::Command>& commands, meta
         commands.size(), make_error(Errc::unavailable, fmt::format(
             "no_majority: the cluster's metadata cannot be changed, no answer from {}; nothing was changed", missing()))));
   const bool leased = uses_leases() && std::ranges::any_of(commands, concerns_leases);
-  proposer_.submit(commands, [this, leased, done = std::move(done)](std::vector<Result<void>> results) {
+  proposer_.submit(commands, [this, leased, done = after_sweep(commands, std::move(done))](std::vector<Result<void>> results) {
     const bool made = std::any_of(results.begin(), results.end(), [](const auto& r) { return r.has_value(); });
     if (!made || stopped_) return done(std::move(results));
     const raft::Index index = core()->commit_index();
@@ -233,6 +234,26 @@ void MetadataGroup::propose(const std::vector<metadata::Command>& commands, meta
     });
   }, metadata::Deadline::normal, requester);
   arm();
+}
+
+/// A deletion is answered when this node has freed its parts. If its client then declares the name again, that command
+/// need not wait in the log, where it would hold up the commands of all other clients.
+metadata::ProposeDone MetadataGroup::after_sweep(const std::vector<metadata::Command>& commands, metadata::ProposeDone done) {
+  using namespace metadata;
+  if (commands.empty() || !is_one_of<DeleteVhost, DeleteExchange, DeleteQueue>(commands.back())) return done;
+  return [this, deletion = commands.back(), done = std::move(done)](std::vector<Result<void>> results) {
+    if (stopped_ || !has_remains_of(links_.owner.catalogue(), deletion)) return done(std::move(results));
+    sweeping_.emplace_back(deletion, [done, results = std::move(results)] { done(results); });
+  };
+}
+
+void MetadataGroup::answer_swept() {
+  for (auto& waiter : std::exchange(sweeping_, {})) {
+    if (!stopped_ && has_remains_of(links_.owner.catalogue(), waiter.first))
+      sweeping_.push_back(std::move(waiter));
+    else
+      waiter.second();
+  }
 }
 
 void MetadataGroup::serve() {
@@ -262,7 +283,11 @@ void MetadataGroup::turn(bool all) {
   proposer_.flush();
   replica_->turn(most);
   if (!all) repair_->tick();
-  if (core() != nullptr) fence_.turn(core()->applied_index(), steady_ms());
+  if (const raft::Core* group = core()) {
+    machine_->collect_swept_rows();
+    fence_.turn(group->applied_index(), steady_ms());
+  }
+  if (!sweeping_.empty()) answer_swept();
   leases_->turn();
   gate_.turn(no_majority_since_ != 0);
   if (!leases_->idle()) arm();
@@ -275,6 +300,7 @@ void MetadataGroup::stop() {
   fence_.release_all();
   leases_->stop();
   gate_.stop();
+  answer_swept();
   proposer_.fail_all(make_error(Errc::unavailable, "the node is stopping"));
 }
 

@@ -140,6 +140,8 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   const raft::Core* core() const { return replica_->core(kMetadataGroup); }
   std::unique_ptr<metadata::Machine> make_machine();
   bool alone() const;
+  metadata::ProposeDone after_sweep(const std::vector<metadata::Command>& commands, metadata::ProposeDone done);
+  void answer_swept();
   void arm();
   void tick();
   void watch_majority(Millis now);
@@ -174,6 +176,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   std::unique_ptr<replica::RollbackGuard> guard_;
   metadata::Machine* machine_{nullptr};
   std::function<void(const std::string&)> progress_;
+  std::vector<std::pair<metadata::Command, std::function<void()>>> sweeping_;  ///< deletions and their answers
   Millis progress_at_{0};
   Millis no_majority_since_{0};  ///< 0 = there is one
   bool given_up_{false};         ///< who waited for it was told

@@ -41,7 +41,8 @@ Broker::~Broker() { turn_.work.close(); }
 
 bool binding_exists(const metadata::Catalogue& catalogue, const metadata::BindingDef& def) {
   const auto* vhost = catalogue.find_vhost(def.vhost);
-  return vhost != nullptr && vhost->bindings.contains(metadata::binding_key(metadata::normalised(def)));
+  return vhost != nullptr && vhost->bindings.contains(metadata::binding_key(metadata::normalised(def))) &&
+         !is_deleted(catalogue, def);
 }
 
 void Broker::apply(const metadata::Command& command, std::function<void(Result<void>)> done, const Requester& requester) {

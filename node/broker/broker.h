@@ -11,6 +11,7 @@
 #include "cluster/metadata/walk.h"
 #include "node/access/access.h"
 #include "node/broker/alarms.h"
+#include "node/broker/catalogue_sweeper.h"
 #include "node/broker/client_table.h"
 #include "node/broker/oversight/removal_watches.h"
 #include "node/broker/queue_deleter.h"
@@ -89,6 +90,8 @@ struct BrokerOptions {
   std::string default_queue_type{defaults::kQueueType};
   /// Each byte counts so many times against a fair share. The simulator's small messages fill the windows that way.
   std::uint64_t share_cost_factor{1};
+  /// What one command or one slice frees of a deletion (metadata::Allowance). Tests lower it to make small deletions sweep.
+  std::int64_t parts_freed_at_once{512};
   bool hold_runaway_queues{defaults::kHoldRunawayQueues};
   bool node_alarm_scope{defaults::kAlarmScope == "node"};                   ///< an alarm blocks only its own node
   access::AccessOptions access;
@@ -107,6 +110,7 @@ struct VhostRuntime : std::enable_shared_from_this<VhostRuntime> {
   /// Lives while the objects get the settings of changed policies; true = another pass must follow.
   std::weak_ptr<bool> policy_pass;
   std::uint64_t site_revision{0};  ///< of the cluster's role, when its queues last got their settings for it
+  bool knows_delays{false};        ///< its queues got their settings with the feature flag `delayed_messages`
   std::map<std::string, std::shared_ptr<ExchangeCounts>, std::less<>> exchanges;  ///< those that were published to
   std::shared_ptr<ExchangeCounts> exchange_counts(std::string_view name);
 };
@@ -114,8 +118,8 @@ struct VhostRuntime : std::enable_shared_from_this<VhostRuntime> {
 bool binding_exists(const metadata::Catalogue& catalogue, const metadata::BindingDef& def);
 
 /// Owner: one thread. Sessions and queues call in; nothing here blocks.
-/// Invariants: 1. every effect of a command has been carried out before its `done` is called;
-///             2. the catalogue changes in change() and replace() only.
+/// Invariants: 1. every effect of a command has been carried out before its `done` is called, apart from those of a sweep;
+///             2. the catalogue changes only in change(), in replace() and in the CatalogueSweeper.
 class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, private QueuesOwner {
  public:
   Broker(BrokerEnv& env, BrokerOptions options);
@@ -237,6 +241,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
 
  private:
   friend class PeerQueues;  // applies what other members decide about their own queues
+  friend class CatalogueSweeper;
+  metadata::ApplyPacer* pacer() override { return &sweeper_; }
   Result<metadata::Applied> change(const metadata::Command& command, bool tell, bool own);
   // ---- queues that need no agreement (connection_queues.cpp) ----
   Result<void> check_against_own(const metadata::Command& command) const;
@@ -325,7 +331,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   mutable std::map<metadata::QueueUid, AppliedPolicies> applied_;  // a cache: right for this epoch
   std::map<std::string, std::shared_ptr<VhostRuntime>, std::less<>> vhosts_;
   HoldingExchanges holding_{*this, env_};
-  bool delays_known_{false};   // queues have settings that need the feature flag
   Alarms alarms_{*this};  // before the queues, which report their sizes to the end
   Queues queues_;
   ClientTable clients_{*this};
@@ -344,6 +349,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   LoginCounts logins_;
   Failovers failovers_;
   QueueDeleter queue_deleter_{*this};
+  CatalogueSweeper sweeper_{*this};
 };
 
 }  // namespace warren::broker

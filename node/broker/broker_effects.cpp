@@ -26,12 +26,15 @@ Result<metadata::Applied> Broker::commit(const metadata::Command& command, bool 
 }
 
 Result<metadata::Applied> Broker::change(const metadata::Command& command, bool tell, bool own) {
+  sweeper_.before(command);
   auto told = tell ? events_.of_command(command) : decltype(events_.of_command(command)){};
-  auto applied = own ? metadata::NodeLocalQueues(catalogue_).apply(command) : catalogue_.apply(command);
+  const metadata::Allowance allowance{sweeper_.parts_at_once(), told.author ? metadata::Author(*told.author) : std::nullopt};
+  auto applied = own ? metadata::NodeLocalQueues(catalogue_).apply(command, allowance) : catalogue_.apply(command, allowance);
   if (applied && applied->changed) policies_.note(command, catalogue_);
   if (booting_) applied_.clear();
   if (!applied || booting_) return applied;
   if (!own && std::holds_alternative<metadata::DeclareQueue>(command)) clients_.owners().peer_queues.note_replaced(applied->effects);
+  sweeper_.after(command, *applied);
   carry_out(applied->effects, tell);
   if (applied->changed)
     for (auto& [key, data] : told) events_.emit(key, std::move(data));
@@ -39,6 +42,8 @@ Result<metadata::Applied> Broker::change(const metadata::Command& command, bool 
 }
 
 void Broker::replace(metadata::Catalogue next) {
+  sweeper_.finish();
+  (void)sweeper_.take_rows();  // They belong to the former catalogue.
   metadata::NodeLocalQueues(next).keep(catalogue_, options_.self);
   std::swap(catalogue_, next);
   applied_.clear();  // they lay in the former one
@@ -53,7 +58,6 @@ void Broker::replace(metadata::Catalogue next) {
 
 void Broker::bring_up() {
   booting_ = false;
-  delays_known_ = catalogue_.has_flag(Feature::delayed_messages);
   carry_out(catalogue_.everything(), false);  // what stood before is no event
   ask_own();
 }
@@ -74,6 +78,7 @@ void Broker::on(const metadata::VhostPut& effect) {
     hooks.random = [this](std::uint64_t bound) { return env_.random_below(bound); };
     runtime = std::make_shared<VhostRuntime>(std::move(hooks));
     runtime->name = effect.name;
+    runtime->knows_delays = catalogue_.has_flag(Feature::delayed_messages);
   }
   if (const auto* vhost = catalogue_.find_vhost(effect.name)) runtime->tracing = vhost->def.tracing;
   clients_.quotas().limits_changed(LimitScope::vhost, effect.name);
@@ -205,12 +210,13 @@ void Broker::on(const metadata::MembersChanged&) {
   if (hooks_.members) hooks_.members();
   holding_.queues_may_be_missing();  // more feature flags may be on
   const std::uint64_t revision = catalogue_.cluster().site.revision;  // queues become passive, or active
-  for (const auto& [name, listed] : catalogue_.vhosts())
-    if (VhostRuntime* runtime = vhost(name); runtime != nullptr && std::exchange(runtime->site_revision, revision) != revision)
-      on(metadata::PoliciesChanged{name});
-  if (delays_known_ || !catalogue_.has_flag(Feature::delayed_messages)) return;
-  delays_known_ = true;
-  for (const auto& [name, vhost] : catalogue_.vhosts()) on(metadata::PoliciesChanged{name});
+  const bool has_delays = catalogue_.has_flag(Feature::delayed_messages);
+  for (const auto& [name, runtime] : vhosts_) {
+    if (runtime->site_revision == revision && runtime->knows_delays == has_delays) continue;
+    runtime->site_revision = revision;
+    runtime->knows_delays = has_delays;
+    on(metadata::PoliciesChanged{name});
+  }
 }
 
 AppliedPolicies Broker::policies_for(const metadata::QueueDef& def) const {

@@ -15,19 +15,21 @@ namespace {
 
 Result<void> check_room(const metadata::Catalogue& catalogue, const metadata::QueueDef& def) {
   const auto* vhost = catalogue.find_vhost(def.vhost);
-  if (vhost == nullptr || vhost->queues.contains(def.name)) return {};
+  if (vhost == nullptr || catalogue.find_queue(def.vhost, def.name) != nullptr) return {};
   const auto limit = vhost->def.limits.find("max-queues");
   if (limit == vhost->def.limits.end() || limit->second < 0 ||
-      vhost->queues.size() < static_cast<std::uint64_t>(limit->second))
+      count_queues(catalogue, *vhost) < static_cast<std::uint64_t>(limit->second))
     return {};
   return make_error(Errc::exhausted, metadata::full_vhost_text(def, limit->second));
 }
 
 Result<void> check_unused(const metadata::Catalogue& catalogue,
                           const metadata::DeleteExchange& gone) {
-  if (!gone.if_unused) return {};
-  for (const auto& binding : catalogue.bindings_from(gone.vhost, gone.name))
-    if (catalogue.is_own(binding))
+  const auto* vhost = catalogue.find_vhost(gone.vhost);
+  if (!gone.if_unused || catalogue.find_exchange(gone.vhost, gone.name) == nullptr) return {};
+  for (auto at = vhost->bindings.lower_bound({gone.name, "", false, "", ""});
+       at != vhost->bindings.end() && at->first.source == gone.name; ++at)
+    if (is_own(catalogue, at->second))
       return make_error(Errc::conflict,
                         fmt::format("exchange '{}' in vhost '{}' in use", gone.name, gone.vhost));
   return {};

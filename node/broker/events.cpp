@@ -188,15 +188,20 @@ std::string Events::take_author(const metadata::Command& command) {
   return {};
 }
 
-Events::Change Events::of_command(const metadata::Command& command) {
-  if (!on()) return {};
+std::shared_ptr<const std::string> Events::act_as(std::string user) {
   // An effect may end a connection, whose queues then go by commands within this one.
-  std::shared_ptr<const std::string> author(new std::string(take_author(command)),
+  std::shared_ptr<const std::string> author(new std::string(std::move(user)),
                                             [this, outer = author_](const std::string* own) {
                                               author_ = outer;
                                               delete own;
                                             });
   author_ = author.get();
+  return author;
+}
+
+Events::Change Events::of_command(const metadata::Command& command) {
+  if (!on()) return {};
+  auto author = act_as(take_author(command));
   CommandEvents events{broker_.catalogue(), *author, {}};
   std::visit(events, command);
   return {std::move(events.found), std::move(author)};

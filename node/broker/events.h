@@ -44,6 +44,8 @@ class Events {
   /// What a command is about to change that its effects will not tell: call before it is applied,
   /// and emit what it gives when it succeeded.
   Change of_command(const metadata::Command& command);
+  /// As long as the result lives, the events of effects name this user.
+  std::shared_ptr<const std::string> act_as(std::string user);
   void of_effect(const metadata::Effect& effect, bool fresh);
 
   void connection(const Client& session, bool created);

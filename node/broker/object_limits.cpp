@@ -41,7 +41,7 @@ Result<void> check_limits(const Broker& broker, std::span<const metadata::Comman
   Counted queues{options.queues_max}, exchanges{options.exchanges_max}, vhosts{options.vhosts_max};
   if (!queues.limit && !exchanges.limit && !vhosts.limit) return {};
   vhosts.now = catalogue.vhosts().size();
-  queues.now = catalogue.queue_count();
+  queues.now = count_queues(catalogue);
   const auto is_exchange = [](const auto& command) {
     return std::holds_alternative<metadata::DeclareExchange>(command);
   };

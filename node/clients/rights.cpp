@@ -6,6 +6,7 @@
 
 #include "base/error_cause.h"
 #include "cluster/metadata/equivalence.h"
+#include "cluster/metadata/sweep.h"
 #include "node/broker/policies/group_conflicts.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
@@ -110,7 +111,9 @@ Result<bool> may_declare_exchange(Broker& broker, const Asker& asker,
   if (auto known = routing::check_exchange_type(def.type, broker.catalogue().cluster().flags);
       !known)
     return known.error();
-  if (const auto* existing = broker.catalogue().find_exchange(def.vhost, def.name)) {
+  // If the exchange may have lost its last binding, the declaration is decided when it is applied.
+  if (const auto* existing = broker.catalogue().find_exchange(def.vhost, def.name);
+      existing != nullptr && !metadata::may_end_in_sweep(broker.catalogue(), *existing)) {
     const auto asked = routing::comparable_declare(*existing, def);
     if (!asked) return asked.error();
     if (auto same = check_equivalence(*existing, *asked); !same) return same.error();

@@ -39,12 +39,13 @@ void list_bindings(AdminCall& call) {
     const auto* vhost = call.broker().catalogue().find_vhost(call.vhost());
     if (vhost == nullptr) return false;
     if (implicit) {
-      implicit = queues.some(vhost->queues, 1, [&](const auto& name, const auto&) {
-        row(call, "", name, true, name, {});
+      implicit = queues.some(vhost->queues, 1, [&](const auto& name, const auto& def) {
+        if (!is_deleted(call.broker().catalogue(), def)) row(call, "", name, true, name, {});
       });
       return true;
     }
     return bindings.some(vhost->bindings, 1, [&](const auto&, const auto& def) {
+      if (is_deleted(call.broker().catalogue(), def)) return;
       row(call, def.source, def.destination, def.to_queue, def.routing_key,
           table_json(def.arguments));
     });

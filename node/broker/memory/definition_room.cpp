@@ -74,6 +74,8 @@ std::uint64_t metadata_bytes(const metadata::Vhost& vhost) {
 std::uint64_t definition_bytes(const metadata::Catalogue& catalogue) {
   std::uint64_t bytes = kQueueStateCost * catalogue.queue_count();
   for (const auto& [name, vhost] : catalogue.vhosts()) bytes += metadata_bytes(vhost);
+  for (const auto& [name, remains] : catalogue.remains())
+    if (remains.vhost) bytes += metadata_bytes(*remains.vhost);
   return bytes;
 }
 

@@ -159,7 +159,11 @@ bool ModulusHashMatcher::remove(const BindingRef& b) {
 void ModulusHashMatcher::route(const RouteInput& input, Matches& out) {
   if (order_.empty())  // made when it is needed: many changes in a row cost one pass
     for (const auto& [dest, unused] : bindings_) order_.push_back(dest.second);
-  if (!order_.empty()) out.add(order_[stable_hash(input.key) % order_.size()]);
+  if (order_.empty()) return;
+  // A deleted queue keeps its bindings until they are swept. The next queue stands in for it.
+  const std::size_t first = stable_hash(input.key) % order_.size();
+  for (std::size_t n = 0; n < order_.size(); ++n)
+    if (const DestId dest = order_[(first + n) % order_.size()]; out.present(dest)) return out.add(dest);
 }
 
 void ConsistentHashMatcher::each(const UseBinding& use) const {

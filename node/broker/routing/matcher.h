@@ -62,7 +62,7 @@ class Matches {
   /// A destination was found, maybe not for the first time.
   void add(DestId id) {
     Destination& d = destinations_[id];
-    if (d.uid != 0) {
+    if (is_queue(d.uid)) {
       hit_ = true;
       if (d.mark == stamp_) return;
       d.mark = stamp_;
@@ -75,11 +75,11 @@ class Matches {
     }
   }
   bool present(DestId id) const {
-    return destinations_[id].uid != 0 || destinations_[id].exchange != 0;
+    return is_queue(destinations_[id].uid) || destinations_[id].exchange != 0;
   }
   bool local_queue(DestId id) const {
     const QueueUid uid = destinations_[id].uid;
-    return uid != 0 && (!hooks_.is_local || hooks_.is_local(uid));
+    return is_queue(uid) && (!hooks_.is_local || hooks_.is_local(uid));
   }
   std::uint64_t random(std::uint64_t bound) const {
     return hooks_.random ? hooks_.random(bound) : 0;
@@ -90,6 +90,8 @@ class Matches {
   RouteCost cost;  ///< the matchers add their steps
 
  private:
+  bool is_queue(QueueUid uid) const { return uid != 0 && !(hooks_.is_hidden && hooks_.is_hidden(uid)); }
+
   std::vector<Destination>& destinations_;
   std::vector<QueueUid>& queues_;
   std::vector<std::uint32_t>& exchanges_;

@@ -249,6 +249,11 @@ void VhostRouter::drop_queue(std::string_view name) {
   t_->release(*known);
 }
 
+void VhostRouter::hide_queues(std::function<bool(QueueUid)> is_hidden) {
+  ++t_->version;
+  t_->hooks.is_hidden = std::move(is_hidden);
+}
+
 void VhostRouter::bind(const metadata::BindingDef& def) {
   Exchange* x = t_->find_exchange(def.source);
   if (x == nullptr || def.source.empty()) return;

@@ -46,6 +46,7 @@ struct RouterHooks {
   std::function<std::uint64_t(std::uint64_t bound)> random;
   /// True when the queue lives on this node. Without it every queue does.
   std::function<bool(QueueUid)> is_local;
+  std::function<bool(QueueUid)> is_hidden{};  ///< see VhostRouter::hide_queues
 };
 
 /// The routing tables of one virtual host.
@@ -73,6 +74,8 @@ class VhostRouter {
   void put_queue(std::string_view name, QueueUid uid);
   /// Removes a queue; its bindings go by their own unbind().
   void drop_queue(std::string_view name);
+  /// Routes as if the queues for which `is_hidden` is true had been dropped. An empty function hides none.
+  void hide_queues(std::function<bool(QueueUid)> is_hidden);
   /// The queue that takes the exchange's messages first that have a delay, or a key of de-duplication; 0 = none.
   /// `arguments` are that queue's: they may name the header with the key.
   void set_delay(std::string_view exchange, QueueUid uid, const FieldTable& arguments = {});

@@ -99,6 +99,7 @@ class QueueProblemWalk {
   void check(metadata::QueueUid uid) {
     const metadata::QueueDef* def = call_.broker().catalogue().find_queue(uid);
     if (def == nullptr || def->delays || !vhosts_.contains(def->vhost)) return;
+    if (is_deleted(call_.broker().catalogue(), *def)) return;
     if (def->paused) report(*def, "queue_paused", "");
     if (def->moves()) {
       const auto [one_disc, refusal] = disc_notes(call_, uid);

@@ -94,7 +94,7 @@ json::object overview_json(const CallRef& call, const NodeSums& sums, const Vhos
   for (const auto& [name, vhost] : broker.catalogue().vhosts()) {
     if (!watches(call, name)) continue;
     exchanges += vhost.exchanges.size();
-    queues += vhost.queues.size();
+    queues += count_queues(broker.catalogue(), vhost);
   }
   const bool monitors = call->has_tag(Tag::monitoring);
   return {{"management_version", rabbitmq_version(broker.catalogue().cluster().level)},

@@ -85,7 +85,8 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
   /// The members select their own queues, so only queues without an owner are searched for here.
   void take_all() {
     for (const auto& name : call_->vhosts())
-      if (const auto* vhost = catalogue().find_vhost(name)) total_ += vhost->queues.size();
+      if (const auto* vhost = catalogue().find_vhost(name))
+        total_ += count_queues(catalogue(), *vhost);
     filtered_ = total_;
     rank_leaderless();
     ask_for_keys();

@@ -48,7 +48,7 @@ void GroupSweeper::step() {
     }
     vhost_ = vhost->first;
     queue_ = next->first;
-    visit(*broker_.catalogue().find_queue(vhost_, queue_));
+    visit(next->second);
   }
 }
 
