@@ -19,6 +19,7 @@ App::App(Machine& machine, server::AppIdentity identity)
   auto options =
       server::broker_options(settings, identity_, config::memory_sizes(settings, memory));
   options.node_name = machine.name;  // All machines share the settings.
+  options.parts_freed_at_once = 4;   // Small deletions are swept too.
   const auto in_background = [this](const std::function<void()>& work, std::function<void()> done) {
     work();
     loop_.after(machine_.site.world.prng.between(1, 300), std::move(done));
