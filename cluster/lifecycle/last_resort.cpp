@@ -27,11 +27,9 @@ bool is_contradicted(const Member& app) {
 
 /// A node that is starting cannot hand its votes over.
 bool has_an_only_vote(const Member& app) {
-  const auto& replica = app.replica();
   const std::vector<raft::NodeId> self{app.self()};
-  return std::ranges::any_of(replica.groups(), [&](storage::GroupUid uid) {
-    const raft::Core* core = replica.core(uid);
-    return core != nullptr && core->config().voters == self;
+  return std::ranges::any_of(app.replica().shared().memberships(), [&](const auto& membership) {
+    return membership.first.voters == self;
   });
 }
 

@@ -19,16 +19,22 @@ class RestedCopies {
 
   /// Call about every 50 ms. Requires: `replica` is the one given to the constructor.
   void tick(replica::ReplicaNode& replica);
-  /// Whether the copy has not caught up with a leader yet.
-  bool contains(metadata::QueueUid uid) const { return copies_->rested.contains(uid); }
-  bool empty() const { return copies_->rested.empty(); }
+  /// Whether the copy has not caught up with a leader yet, or has not been examined.
+  bool contains(metadata::QueueUid uid) const {
+    return uid > listed_to_ || copies_->rested.contains(uid);
+  }
+  bool empty() const { return listed_to_ == kAllListed && copies_->rested.empty(); }
 
  private:
+  static constexpr metadata::QueueUid kAllListed = ~metadata::QueueUid{0};
+
+  void list_some(const replica::ReplicaNode& replica);
+
   struct Copies {
     std::set<metadata::QueueUid> rested, asked;
   };
   std::shared_ptr<Copies> copies_{std::make_shared<Copies>()};  ///< shared with the reads
-  metadata::QueueUid looked_at_{0};
+  metadata::QueueUid listed_to_{0}, looked_at_{0};
 };
 
 }  // namespace warren::lifecycle

@@ -266,9 +266,9 @@ StateMachine* ReplicaNode::machine(GroupUid uid) {
   return group ? &group->machine() : nullptr;
 }
 
-std::vector<GroupUid> ReplicaNode::groups() const {
+std::vector<GroupUid> ReplicaNode::groups(GroupUid after, std::size_t most) const {
   std::vector<GroupUid> out;
-  for (const auto& [uid, group] : groups_) out.push_back(uid);
+  for (auto at = groups_.upper_bound(after); at != groups_.end() && out.size() < most; ++at) out.push_back(at->first);
   return out;
 }
 

@@ -145,7 +145,8 @@ class ReplicaNode {
   Result<raft::Slice> entry(storage::GroupUid uid, raft::Index index) const;
   const raft::Core* core(storage::GroupUid uid) const;
   StateMachine* machine(storage::GroupUid uid);
-  std::vector<storage::GroupUid> groups() const;
+  /// In ascending order.
+  std::vector<storage::GroupUid> groups(storage::GroupUid after = 0, std::size_t most = SIZE_MAX) const;
   const PeerTable& peers() const { return peers_; }
   Pacer& pacer() { return *pacer_; }
   HealthMonitor& health() const { return *health_; }
