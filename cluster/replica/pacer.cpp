@@ -14,7 +14,7 @@ namespace {
 constexpr Millis kSoonMs = 20;
 constexpr Millis kRestMs = 5'000;          // the interval between checks of an idle group
 constexpr std::uint8_t kNominations = 50;  // then the group holds an ordinary election
-constexpr std::uint8_t kPromptRests = 1;
+constexpr std::uint8_t kPromptRests = 1, kRareRests = 2;
 constexpr std::uint8_t kMostFailures = 8;
 constexpr std::size_t kMostStranded = 4'096;
 
@@ -178,13 +178,15 @@ void Pacer::on_timer(Group& group, Millis now) {
   if (group.pacing.work != Work::none && group.busy()) links_.touch(group);
   if (!review(group, now)) return;
   group.on_rest();
-  group.pacing.rests = std::min<std::uint8_t>(group.pacing.rests + 1, kPromptRests);
+  group.pacing.rests = std::min<std::uint8_t>(group.pacing.rests + 1, kRareRests);
 }
 
 /// The time until an idle group is checked again. The first checks release its memory. The later
-/// ones are a precaution, and all groups together get at most two of them in a millisecond.
+/// ones are a precaution: all groups together get at most 2,000 of them in a second at first, and
+/// then 125.
 Millis Pacer::rest_ms(const Group& group) const {
-  const auto rare = static_cast<Millis>(links_.groups.size() / 2);
+  const auto groups = static_cast<Millis>(links_.groups.size());
+  const Millis rare = group.pacing.rests < kRareRests ? groups / 2 : groups * 8;
   const Millis interval = group.pacing.rests < kPromptRests ? kRestMs : std::max(kRestMs, rare);
   // The checks of groups that came to rest together are spread out, in steps that share a list.
   constexpr std::uint64_t kSteps = 64;
