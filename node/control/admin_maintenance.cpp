@@ -18,7 +18,6 @@
 #include "node/control/copy_lag.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/queue_groups.h"
-#include "node/runtime/content_comparison.h"
 #include "node/runtime/copy_comparison.h"
 
 namespace warren::server {
@@ -179,14 +178,8 @@ void await_not_critical(AdminCall& call) {
 }
 
 void copy_digests(AdminCall& call) {
-  const json::value* entries = call.args.if_contains("entries");
-  if (entries == nullptr || !entries->is_array())
-    return call.sink->done(answer_copy_digests(*call.app, call.args));
-  answer_content_digests(*call.app, entries->get_array(), [sink = call.sink](json::array digests) {
-    json::object answer;
-    answer["contents"] = std::move(digests);
-    sink->done(std::move(answer));
-  });
+  call.node.copy_comparison().answer(
+      call.args, [sink = call.sink](json::object answer) { sink->done(std::move(answer)); });
 }
 
 }  // namespace

@@ -628,8 +628,8 @@ members:
     result: the lag of the copies of the queues that this node leads (`Lag` in `copy_lag.cpp`), for the checks before
       `member` stops
   copy_digests:
-    arguments: '`queues`[] (uids), or `entries`'
-    result: '{"digests"} or {"contents"} of this node''s copies; see `node/runtime/copy_comparison.h`'
+    arguments: '`queues`[] (uids), `entries`, `queue_ranges` or `entry_ranges`'
+    result: '{"digests"}, {"contents"} or {"hashes"} of this node''s copies; see `node/runtime/digest_calls.h`'
   set_copy_aside:
     arguments: '`queue` `member`'
     result: '{"aside","held"}; a node asks the queue''s leader for this before it rebuilds a copy that differs'

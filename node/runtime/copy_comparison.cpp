@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 #include <chrono>
 #include <filesystem>
+#include <optional>
 #include <set>
 #include <string>
 #include <system_error>
@@ -13,11 +14,13 @@
 
 #include "base/feature_list.h"
 #include "cluster/transport/auth/crypto.h"
+#include "node/queues/logs/content_comparison.h"
 #include "node/queues/logs/copy_audit.h"
 #include "node/queues/logs/extra_messages.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/queue_groups.h"
-#include "node/runtime/content_comparison.h"
+#include "node/queues/logs/state_comparison.h"
+#include "node/runtime/digest_calls.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
 #include "storage/disc/lost_ranges.h"
@@ -26,11 +29,9 @@ namespace warren::server {
 
 namespace json = boost::json;
 using queue_logs::CopyVerdict;
-using queue_logs::StateDigest;
 
 namespace {
 
-constexpr std::size_t kQueuesPerComparison = 64;  // below a millisecond
 constexpr int kLoggedPerPass = 10;
 constexpr Millis kComparisonPause = 100, kComparisonAnswer = 2'000;
 
@@ -38,18 +39,6 @@ std::uint64_t unsigned_in(const json::value& value) {
   boost::system::error_code wrong;
   const auto number = value.to_number<std::uint64_t>(wrong);
   return wrong ? 0 : number;
-}
-
-/// The digests of the n-th queue in an answer; none when the answer has another shape.
-std::vector<StateDigest> digests_in(const json::value& answer, std::size_t n) {
-  const json::value* all = said_in(&answer, "digests");
-  if (all == nullptr || !all->is_array() || n >= all->get_array().size()) return {};
-  const json::array* numbers = all->get_array()[n].if_array();
-  std::vector<StateDigest> out;
-  for (std::size_t at = 0; numbers != nullptr && at + 3 <= numbers->size(); at += 3)
-    out.push_back({unsigned_in((*numbers)[at]), unsigned_in((*numbers)[at + 1]),
-                   unsigned_in((*numbers)[at + 2])});
-  return out;
 }
 
 /// Null without a copy here. Requires: `uid` is that of a queue.
@@ -121,26 +110,6 @@ Result<std::string> save_extra_messages(const std::string& folder, const std::st
 
 }  // namespace
 
-json::object answer_copy_digests(App& app, const json::object& request) {
-  json::array all;
-  const json::value* queues = request.if_contains("queues");
-  if (queues == nullptr || !queues->is_array()) return {{"digests", all}};
-  replica::ReplicaNode& replica = app.group()->replica();
-  for (const json::value& queue : queues->get_array()) {
-    if (all.size() == kQueuesPerComparison) break;
-    const metadata::QueueUid uid = unsigned_in(queue);
-    const raft::Core* core = uid == kMetadataGroup ? nullptr : replica.core(uid);
-    json::array numbers;
-    if (core != nullptr && app.broker().catalogue().find_queue(uid) != nullptr)
-      for (const StateDigest& digest : queue_logs::digests_of(
-               *core, static_cast<queue_logs::CopyMachine&>(*replica.machine(uid))))
-        for (const std::uint64_t number : {digest.index, digest.term, digest.value})
-          numbers.emplace_back(number);
-    all.emplace_back(std::move(numbers));
-  }
-  return {{"digests", std::move(all)}};
-}
-
 json::object answer_set_copy_aside(App& app, const json::object& request) {
   const json::value* queue = request.if_contains("queue");
   const json::value* member = request.if_contains("member");
@@ -157,17 +126,27 @@ json::object answer_set_copy_aside(App& app, const json::object& request) {
   return answer;
 }
 
+/// The comparisons of one run of the broker.
+struct CopyComparison::Running {
+  std::shared_ptr<char> alive{std::make_shared<char>()};
+  std::shared_ptr<queue_logs::ComparisonHost> host;
+  std::optional<queue_logs::StateComparison> states;
+  std::optional<queue_logs::ContentComparison> contents;
+};
+
 CopyComparison::CopyComparison(Node& node)
     : node_(node),
       interval_(node.config().get_int("warren.copy_compare_interval")),
       timer_(node.loop().io()) {
-  if (interval_ == config::kInfinity) return;
-  after(interval_);
-  contents_ = std::make_unique<ContentComparison>(
-      node, interval_, std::bind_front(&CopyComparison::on_different_messages, this));
+  if (interval_ != config::kInfinity) after(interval_);
 }
 
 CopyComparison::~CopyComparison() = default;
+
+void CopyComparison::answer(const json::object& arguments,
+                            std::function<void(json::object)> done) const {
+  answer_copy_digests(make_comparison_host(node_, alive_), arguments, std::move(done));
+}
 
 void CopyComparison::after(Millis ms) {
   timer_.expires_after(std::chrono::milliseconds(ms));
@@ -180,6 +159,7 @@ void CopyComparison::step() {
   if (saving_.valid()) return await_saving();
   App* const app = node_.app();
   if (app == nullptr || !app->broker().catalogue().has_flag(Feature::copy_digests)) {
+    running_.reset();
     outvoted_.clear();
     differs_from_.clear();
     drop_next();
@@ -187,67 +167,45 @@ void CopyComparison::step() {
   }
   node_.loop().refresh();
   if (!outvoted_.empty()) return rebuild_next(*app);
-  if (!in_pass_ || asked_to_ != 0) return ask_for_digests(*app);
-  in_pass_ = false;
+  if (!running_ || !running_->host->is_running()) start();
   logged_ = 0;
   after(interval_);
 }
 
-void CopyComparison::ask_for_digests(App& app) {
-  const auto& catalogue = app.broker().catalogue();
-  in_pass_ = true;
-  std::vector<metadata::QueueUid> queues;
-  std::set<std::string> others;
-  for (std::size_t n = 0; n < kQueuesPerComparison; ++n) {
-    asked_to_ = app.queue_groups().members().next_to_look_at({}, asked_to_);
-    if (asked_to_ == 0) break;
-    const auto* def = catalogue.find_queue(asked_to_);
-    if (def == nullptr || def->replicas.size() < 2) continue;
-    queues.push_back(asked_to_);
-    for (const std::uint64_t id : def->replicas)
-      if (raft::NodeId(id) != app.group()->self() && app.group()->answers(raft::NodeId(id)))
-        others.insert(app.member_name(id));
-  }
-  if (others.empty()) return after(kComparisonPause);
-  const json::object request{{"queues", json::array(queues.begin(), queues.end())}};
-  node_.cluster().ask_members(
-      {others.begin(), others.end()}, "copy_digests", request, kComparisonAnswer,
-      [this, queues,
-       own = answer_copy_digests(app, request)](const std::vector<transport::NodeAnswer>& answers) {
-        if (node_.app() != nullptr) compare(queues, own, answers);
-        after(kComparisonPause);
-      });
+void CopyComparison::start() {
+  running_ = std::make_unique<Running>();
+  running_->host = make_comparison_host(node_, running_->alive);
+  running_->states.emplace(
+      running_->host, interval_,
+      queue_logs::StateComparison::Links{[this](std::size_t copies) { counts_.agreed += copies; },
+                                         std::bind_front(&CopyComparison::on_different_state, this),
+                                         [this] { return !outvoted_.empty(); }});
+  running_->contents.emplace(running_->host, interval_,
+                             std::bind_front(&CopyComparison::on_different_messages, this));
 }
 
-void CopyComparison::compare(const std::vector<metadata::QueueUid>& queues, const json::object& own,
-                             const std::vector<transport::NodeAnswer>& answers) {
-  App& app = *node_.app();
-  const auto& catalogue = app.broker().catalogue();
-  const json::value ours = own;
-  for (std::size_t n = 0; n < queues.size(); ++n) {
-    const auto* def = catalogue.find_queue(queues[n]);
-    if (def == nullptr || !def->has_copy(app.group()->self().value)) continue;
-    std::vector<std::vector<StateDigest>> theirs;
-    for (const transport::NodeAnswer& one : answers)
-      if (const auto* member = catalogue.find_member(std::string_view(one.node_name));
-          one.answer && member != nullptr && def->has_copy(member->id))
-        theirs.push_back(digests_in(one.answer->result, n));
-    const auto verdict = queue_logs::judge_copy(digests_in(ours, n), theirs, def->replicas.size());
-    if (verdict == CopyVerdict::agrees) ++counts_.agreed;
-    if (verdict == CopyVerdict::undecided) ++counts_.undecided;
-    if (verdict == CopyVerdict::undecided && logged_++ < kLoggedPerPass)
-      node_.log().warning(LogArea::queue,
-                          "the copy of queue '{}' in vhost '{}' on this node differs from another "
-                          "copy at the same log index; no majority says which of them is right",
-                          def->name, def->vhost);
-    if (verdict != CopyVerdict::outvoted) continue;
-    outvoted_.push_back(def->uid);
-    ++counts_.outvoted;
-    node_.log().error(LogArea::queue,
-                      "the copy of queue '{}' in vhost '{}' on this node differs from the majority "
-                      "of its copies at the same log index, and is rebuilt",
-                      def->name, def->vhost);
+void CopyComparison::add_outvoted(metadata::QueueUid uid) {
+  if (std::ranges::count(outvoted_, uid) == 0) outvoted_.push_back(uid);
+  // If the timer has no wait to cancel, a step is under way, and will set it again.
+  if (outvoted_.size() == 1 && timer_.cancel() != 0) after(kComparisonPause);
+}
+
+void CopyComparison::on_different_state(const metadata::QueueDef& def, CopyVerdict verdict) {
+  if (verdict == CopyVerdict::undecided) {
+    ++counts_.undecided;
+    if (logged_++ >= kLoggedPerPass) return;
+    node_.log().warning(LogArea::queue,
+                        "the copy of queue '{}' in vhost '{}' on this node differs from another "
+                        "copy at the same log index; no majority says which of them is right",
+                        def.name, def.vhost);
+    return;
   }
+  add_outvoted(def.uid);
+  ++counts_.outvoted;
+  node_.log().error(LogArea::queue,
+                    "the copy of queue '{}' in vhost '{}' on this node differs from the majority "
+                    "of its copies at the same log index, and is rebuilt",
+                    def.name, def.vhost);
 }
 
 /// A stream is not rebuilt, because the messages that only it holds cannot be saved.
@@ -256,7 +214,7 @@ void CopyComparison::on_different_messages(const metadata::QueueDef& def, CopyVe
   const bool is_outvoted = verdict == CopyVerdict::outvoted;
   const bool is_rebuilt = is_outvoted && def.type != metadata::QueueType::stream;
   if (is_rebuilt && !differs_from_.emplace(def.uid, entry.position).second) return;
-  if (is_rebuilt && std::ranges::count(outvoted_, def.uid) == 0) outvoted_.push_back(def.uid);
+  if (is_rebuilt) add_outvoted(def.uid);
   ++(is_outvoted ? counts_.outvoted : counts_.undecided);
   if (!is_rebuilt && logged_++ >= kLoggedPerPass) return;
   node_.log().error(LogArea::queue,

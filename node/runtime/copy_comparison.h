@@ -1,35 +1,27 @@
 #pragma once
-// Periodically compares this node's replicas with the digests of the other replicas. A local
-// replica that differs from the majority is logged, counted and rebuilt.
+// Runs the comparisons of this node's replicas with the other replicas while the broker runs. A
+// local replica that differs from the majority is logged, counted and rebuilt.
 // Owner: the runtime, on the loop's thread.
 
 #include <boost/asio/steady_timer.hpp>
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <future>
 #include <map>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "base/clock.h"
 #include "base/result.h"
 #include "cluster/metadata/types.h"
-#include "cluster/transport/calls/peer_caller.h"
 #include "node/queues/logs/copy_audit.h"
 
 namespace warren::server {
 
 class App;
-class ContentComparison;
 class Node;
-
-/// The answer to the control method `copy_digests`.
-/// Shape: {"queues": [uid, ...]} gives {"digests": [[index, term, value, ...], ...]}, one list for
-/// each queue; it is empty without a copy here. A request is cut off at the size that nodes send.
-/// {"entries": ...} gives {"contents": ...}, as in content_comparison.h.
-boost::json::object answer_copy_digests(App& app, const boost::json::object& request);
 
 /// The answer to the control method `set_copy_aside`, which a copy's node sends to its leader.
 /// Shape: {"queue": uid, "member": id} gives {"aside": as GroupMembers::set_aside}.
@@ -47,13 +39,18 @@ class CopyComparison {
   ~CopyComparison();
 
   const Counts& counts() const { return counts_; }
+  /// As answer_copy_digests() in digest_calls.h. Requires: the broker runs.
+  void answer(const boost::json::object& arguments,
+              std::function<void(boost::json::object)> done) const;
 
  private:
+  struct Running;
+
   void after(Millis ms);
   void step();
-  void ask_for_digests(App& app);
-  void compare(const std::vector<metadata::QueueUid>& queues, const boost::json::object& own,
-               const std::vector<transport::NodeAnswer>& answers);
+  void start();
+  void add_outvoted(metadata::QueueUid uid);
+  void on_different_state(const metadata::QueueDef& def, queue_logs::CopyVerdict verdict);
   void on_different_messages(const metadata::QueueDef& def, queue_logs::CopyVerdict verdict,
                              queue_logs::ContentCursor entry);
   void rebuild_next(App& app);
@@ -65,18 +62,17 @@ class CopyComparison {
   Node& node_;
   const Millis interval_;
   boost::asio::steady_timer timer_;
-  bool in_pass_{false};                      ///< over all copies of this node
-  metadata::QueueUid asked_to_{0};           ///< the pass goes on after this queue
-  std::deque<metadata::QueueUid> outvoted_;  ///< of the last answer; they are rebuilt first
+  std::deque<metadata::QueueUid> outvoted_;  ///< the copies that wait for their rebuild
   int attempts_{0};                          ///< for the first of them
   /// Saves the copy's extra messages; yields the log line.
   std::future<Result<std::string>> saving_;
   bool saved_{false};  ///< those messages are on disc
-  int logged_{0};      ///< undecided copies of this pass
+  int logged_{0};      ///< undecided copies of this interval
   /// The position from which an outvoted copy has other messages than the majority.
   std::map<metadata::QueueUid, std::uint64_t> differs_from_;
   Counts counts_;
-  std::unique_ptr<ContentComparison> contents_;
+  std::unique_ptr<Running> running_;
+  std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 
 }  // namespace warren::server

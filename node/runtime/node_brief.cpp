@@ -13,6 +13,7 @@
 #include "cluster/placement/zone_losses.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "node/net/client_ports.h"
+#include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/runtime/advertised_addresses.h"
 #include "node/runtime/connection_counts.h"
@@ -69,8 +70,7 @@ NodeBrief::Link link_to(const transport::PeerState& peer) {
 /// Fills the fields that need an open store.
 void describe_groups(App& app, const lifecycle::Member& member, NodeBrief& brief) {
   const membership::MemberTable& table = member.table();
-  brief.queues_can_lose.emplace(membership::led_queues(table))
-      .add_on_one_disc(app.queue_groups().queues_on_one_disc());
+  brief.queues_can_lose.emplace(membership::led_queues(table));
   for (const auto& [zone, nodes] : placement::zones_of(table.catalogue().members()))
     brief.queues_surviving_zone.emplace_back(
         zone, static_cast<std::uint32_t>(membership::led_queues_surviving(table, nodes)));
@@ -96,6 +96,8 @@ NodeBrief node_brief_of(Node& node) {
   App* const app = node.member_app();
   const MetadataGroup* const group = app == nullptr ? nullptr : app->group();
   if (group != nullptr) describe_groups(*app, *cluster.host().member(), brief);
+  if (group != nullptr && node.app() != nullptr)
+    brief.queues_can_lose->add_on_one_disc(app->queue_groups().confirms().queues_on_one_disc());
   for (const auto& peer : cluster.net().states()) {
     if (!peer.up && brief.running) brief.unreachable.push_back(peer.peer.node_name);
     brief.incarnations.emplace_back(

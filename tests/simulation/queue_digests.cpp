@@ -1,13 +1,14 @@
 #include "tests/simulation/queue_digests.h"
 
+#include "node/queues/logs/content_comparison.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/logs/state_comparison.h"
 #include "node/queues/queue/log_codec.h"
 #include "tests/simulation/queues_machine.h"
 
 namespace warren::simulation {
 
 using queue_logs::CopyVerdict;
-using queue_logs::StateDigest;
 
 bool Queues::Digests::spoil_a_follower() {
   for (const QueueUid uid : {QueueUid{7}, QueueUid{9}}) {
@@ -42,43 +43,109 @@ std::string Queues::Digests::pending() const {
                      spoiled_->id.value, stage_ == Stage::differs ? "outvoted" : "rebuilt");
 }
 
-std::vector<StateDigest> Queues::Digests::digests_on(const Host& host, QueueUid uid) {
-  const raft::Core* core = host.awake() ? host.replica->core(uid) : nullptr;
-  if (core == nullptr) return {};
-  return queue_logs::digests_of(*core,
-                                static_cast<WatchedMachine*>(host.replica->machine(uid))->copy());
-}
+/// One life of a host. Its peers answer a moment later, when busy copies have moved on.
+class Queues::Digests::Comparer final : public queue_logs::ComparisonHost,
+                                        public std::enable_shared_from_this<Comparer> {
+ public:
+  Comparer(Queues& all, Host& host) : all_(all), host_(host), life_(host.life) {}
 
-/// One host asks the others. They answer a moment later, when busy copies have moved on.
-void Queues::Digests::pass() {
-  all_.world_.after(200'000, [this] { pass(); });
-  const Host& host = *all_.hosts_[all_.world_.prng.below(all_.hosts_.size())];
-  const Micros way = all_.network_.distance_us + all_.world_.prng.between(300, 5'000);
-  for (const QueueUid uid : all_.all_groups())
-    if (auto own = digests_on(host, uid); !own.empty())
-      all_.world_.after(way, [this, &host, life = host.life, uid, own = std::move(own)] {
-        if (life == host.life) compare(host, uid, own);
+  bool is_running() override { return host_.up() && host_.life == life_; }
+  NodeId self() override { return host_.id; }
+  const replica::ReplicaNode& replica() override { return *host_.replica; }
+  const metadata::QueueDef* queue(QueueUid uid) override {
+    return host_.broker->catalogue().find_queue(uid);
+  }
+  queue_logs::CopyMachine* copy(QueueUid uid) override {
+    auto* machine = queue(uid) == nullptr ? nullptr : host_.replica->machine(uid);
+    return machine == nullptr ? nullptr : &static_cast<WatchedMachine*>(machine)->copy();
+  }
+  QueueUid next_copy(QueueUid after) override {
+    const auto next = host_.replica->groups(after, 1);
+    return next.empty() ? 0 : next.front();
+  }
+  const std::set<QueueUid>& uncompared() override { return host_.groups->changes().uncompared; }
+  /// The clients of this scene send no large messages.
+  std::uint64_t large_digest(QueueUid, raft::Index) override { return 0; }
+  std::int64_t processor_us() override { return 0; }
+
+  std::set<std::uint64_t> peers() override {
+    std::set<std::uint64_t> peers;
+    for (const auto& other : all_.hosts_)
+      if (host_.replica->peers().answers(other->id)) peers.insert(other->id.value);
+    return peers;
+  }
+
+  void after(Millis ms, std::function<void()> then) override {
+    all_.world_.after(ms * 1'000 + 1, [self = shared_from_this(), then = std::move(then)] {
+      if (!self->is_running()) return;
+      self->all_.on(self->host_, [self, then] {
+        if (self->is_running()) then();
       });
+    });
+  }
+
+  void ask(std::uint64_t peer, const queue_logs::DigestRequest& request, Answer done) override {
+    const auto once =
+        [done = std::make_shared<Answer>(std::move(done))](const queue_logs::NumberLists& lists) {
+          if (*done) std::exchange(*done, nullptr)(lists);
+        };
+    after(2'000, [once] { once({}); });
+    Host& other = *all_.hosts_[static_cast<std::size_t>(slot_of(NodeId(peer)))];
+    if (!other.up() || other.id.value != peer || all_.network_.cut(other.slot, host_.slot)) return;
+    const Millis way = all_.network_.distance_us / 1'000 + all_.world_.prng.between(0, 5);
+    const auto there = std::make_shared<Comparer>(all_, other);
+    const auto reply = [self = shared_from_this(), once, way](queue_logs::NumberLists lists) {
+      self->after(way, std::bind_front(once, std::move(lists)));
+    };
+    there->after(way, [there, request, reply] { answer_digest_request(there, request, reply); });
+  }
+
+ private:
+  Queues& all_;
+  Host& host_;
+  const std::uint64_t life_;
+};
+
+struct Queues::Digests::Running {
+  std::shared_ptr<Comparer> host;
+  std::optional<queue_logs::StateComparison> states;
+  std::optional<queue_logs::ContentComparison> contents;
+};
+
+void Queues::Digests::start_comparisons() {
+  constexpr Millis kIntervalMs = 500;
+  all_.world_.after(200'000, [this] { start_comparisons(); });
+  for (const auto& host : all_.hosts_) {
+    std::shared_ptr<Running>& running = running_[host->slot];
+    if (!host->up() || (running && running->host->is_running())) continue;
+    running = std::make_shared<Running>();
+    running->host = std::make_shared<Comparer>(all_, *host);
+    const auto on_state = [this, &here = *host](const metadata::QueueDef& def,
+                                                CopyVerdict verdict) {
+      on_different_state(here, def.uid, verdict);
+    };
+    const auto on_entry = [id = host->id](const metadata::QueueDef& def, CopyVerdict,
+                                          queue_logs::ContentCursor entry) {
+      throw Violation{"sound-copies-agree",
+                      fmt::format("entry {} of q{} on n{} differs from another", entry.index,
+                                  def.uid, id.value)};
+    };
+    running->states.emplace(
+        running->host, kIntervalMs,
+        queue_logs::StateComparison::Links{[](std::size_t) {}, on_state, [] { return false; }});
+    running->contents.emplace(running->host, kIntervalMs, on_entry);
+  }
 }
 
-void Queues::Digests::compare(const Host& host, QueueUid uid, const std::vector<StateDigest>& own) {
-  const auto* def = host.broker->catalogue().find_queue(uid);
-  if (def == nullptr || !def->has_copy(host.id.value)) return;
-  std::vector<std::vector<StateDigest>> theirs;
-  for (const auto& other : all_.hosts_)
-    if (other.get() != &host && def->has_copy(other->id.value) &&
-        !all_.network_.cut(other->slot, host.slot))
-      theirs.push_back(digests_on(*other, uid));
-  const CopyVerdict verdict = queue_logs::judge_copy(own, theirs, def->replicas.size());
-  if (verdict == CopyVerdict::unknown || verdict == CopyVerdict::agrees) return;
+void Queues::Digests::on_different_state(const Host& host, QueueUid uid, CopyVerdict verdict) {
   const bool has_spoiled_copy = uid == uid_ && stage_ != Stage::armed;
   if (!has_spoiled_copy || (verdict == CopyVerdict::outvoted && &host != spoiled_))
-    throw Violation{"sound-copies-agree",
-                    fmt::format("the digest of q{} on n{} differs from another at {} or before",
-                                uid, host.id.value, own.front().index)};
+    throw Violation{
+        "sound-copies-agree",
+        fmt::format("the digest of q{} on n{} differs from another", uid, host.id.value)};
   if (verdict != CopyVerdict::outvoted || stage_ != Stage::differs) return;
   stage_ = Stage::outvoted;
-  rebuild();
+  all_.world_.after(1, [this] { rebuild(); });
 }
 
 /// The group first agrees to go on without the copy.

@@ -1,9 +1,10 @@
 #pragma once
-// The hosts compare the digests of their copies, and rebuild a copy that is outvoted, in the steps
-// of server::CopyComparison. Only a copy that was made to drop a removal may ever differ.
+// The hosts run the server's comparisons of copies, and rebuild a copy that is outvoted. Only a
+// copy that was made to drop a removal may ever differ.
 
+#include <map>
+#include <memory>
 #include <string>
-#include <vector>
 
 #include "node/queues/logs/copy_audit.h"
 #include "tests/simulation/queues.h"
@@ -12,7 +13,7 @@ namespace warren::simulation {
 
 class Queues::Digests {
  public:
-  explicit Digests(Queues& all) : all_(all) { pass(); }
+  explicit Digests(Queues& all) : all_(all) { start_comparisons(); }
 
   /// A follower of a queue with three or more copies will not carry out its next removal. Answers
   /// false when there is no such queue. Requires: no more faults come, so that it does not lead.
@@ -27,12 +28,15 @@ class Queues::Digests {
  private:
   enum class Stage { sound, armed, differs, outvoted, renewed };
 
-  static std::vector<queue_logs::StateDigest> digests_on(const Host& host, QueueUid uid);
-  void pass();
-  void compare(const Host& host, QueueUid uid, const std::vector<queue_logs::StateDigest>& own);
+  class Comparer;
+  struct Running;
+
+  void start_comparisons();
+  void on_different_state(const Host& host, QueueUid uid, queue_logs::CopyVerdict verdict);
   void rebuild();
 
   Queues& all_;
+  std::map<int, std::shared_ptr<Running>> running_;  ///< by slot
   Stage stage_{Stage::sound};
   Host* spoiled_{nullptr};
   QueueUid uid_{0};  ///< of the spoiled copy

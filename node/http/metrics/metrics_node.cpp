@@ -21,6 +21,7 @@
 #include "node/http/metrics/metrics_threads.h"
 #include "node/net/client_ports.h"
 #include "node/net/descriptor_limit.h"
+#include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/references/body_links.h"
 #include "node/runtime/copy_comparison.h"
@@ -466,7 +467,7 @@ void put_own(MetricsText& text, server::Node& node) {
   text.series(labels({{"state", "down"}}), number(last.down));
   text.one("warren_queues_on_one_disc", gauge,
            "Queues led by this node that have several copies and confirm on one disc",
-           number(node.app()->queue_groups().queues_on_one_disc()));
+           number(node.app()->queue_groups().confirms().queues_on_one_disc()));
   const auto& compared = node.copy_comparison().counts();
   text.family("warren_copy_comparisons_total", counter,
               "Comparisons of a copy on this node with the other copies of its queue, by result");

@@ -11,11 +11,16 @@
 
 namespace warren::queue_logs {
 
+StateDigest current_digest(const raft::Core& core, CopyMachine& machine) {
+  const raft::Index applied = core.applied_index();
+  const auto term = core.log().term(applied);
+  if (!term || applied == 0 || machine.unfinished()) return {};
+  return {applied, *term, machine.digest()};
+}
+
 std::vector<StateDigest> digests_of(const raft::Core& core, CopyMachine& machine) {
   std::vector<StateDigest> out;
-  const raft::Index applied = core.applied_index();
-  if (const auto term = core.log().term(applied); term && applied != 0 && !machine.unfinished())
-    out.push_back({applied, *term, machine.digest()});
+  if (const StateDigest now = current_digest(core, machine); now.index != 0) out.push_back(now);
   for (const StateDigest& mark : machine.marks())
     if (mark.index != 0 && (out.empty() || mark.index < out.back().index)) out.push_back(mark);
   return out;
@@ -58,7 +63,7 @@ bool adds_messages(const raft::Slice& entry) {
 
 std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t most) {
   std::vector<ContentCursor> entries;
-  const ContentCursor from = copy.compared_to();
+  const ContentCursor from = copy.comparison().equal_to;
   // Returns whether more entries may follow.
   const auto take = [&](ContentCursor entry) {
     if (!entry.is_large || entries.empty()) entries.push_back(entry);
@@ -89,23 +94,24 @@ std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t mos
   return entries;
 }
 
-std::vector<std::uint64_t> content_digests(const replica::ReplicaNode& replica,
-                                           metadata::QueueUid uid,
-                                           const std::vector<raft::Index>& indexes,
-                                           ContentBudget& budget, replica::EntryLoader& loader) {
-  std::vector<std::uint64_t> digests;
+void ContentBudget::spend_on(std::uint64_t digest) {
+  entries -= std::min<std::size_t>(entries, 1);
+  bytes -= std::min<std::size_t>(bytes, digest >> 32);
+}
+
+bool is_applied(const replica::ReplicaNode& replica, metadata::QueueUid uid, raft::Index index) {
   const raft::Core* core = replica.core(uid);
-  for (const raft::Index index : indexes) {
-    if (core == nullptr || budget.is_spent()) break;
-    --budget.entries;
-    std::uint64_t& digest = digests.emplace_back(0);
-    if (index == 0 || index > core->applied_index()) continue;
-    const auto entry = replica.entry(uid, index, loader);
-    if (!entry) continue;
-    budget.bytes -= std::min(budget.bytes, entry->bytes.size());
-    digest = std::uint64_t{entry->bytes.size()} << 32 | crc32c(0, entry->bytes);
-  }
-  return digests;
+  return core != nullptr && index != 0 && index <= core->applied_index();
+}
+
+std::optional<std::uint64_t> content_digest(const replica::ReplicaNode& replica,
+                                            metadata::QueueUid uid, raft::Index index,
+                                            replica::EntryLoader& loader) {
+  if (!is_applied(replica, uid, index)) return 0;
+  const auto entry = replica.entry(uid, index, loader);
+  if (!entry && replica::is_being_read(entry.error())) return std::nullopt;
+  if (!entry) return 0;
+  return std::uint64_t{entry->size()} << 32 | crc32c(crc32c(0, entry->bytes), entry->tail);
 }
 
 std::uint64_t record_digest(raft::Index index, const broker::FetchEntry& fetch) {

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "cluster/replica/replica_node.h"
@@ -13,6 +14,9 @@
 #include "node/queues/queue/large_records.h"
 
 namespace warren::queue_logs {
+
+/// The digest of the applied state. There is none in the middle of a record.
+StateDigest current_digest(const raft::Core& core, CopyMachine& machine);
 
 /// Returns the digests that a replica offers for comparison: of its current state and of some
 /// earlier indexes. Busy replicas are never at the same index, but they have one of the earlier
@@ -43,28 +47,31 @@ struct ContentBudget {
   std::size_t entries{256};
   std::size_t bytes{std::size_t{256} << 10};
   bool is_spent() const { return entries == 0 || bytes == 0; }
+  /// Deducts the entry with this content_digest().
+  void spend_on(std::uint64_t digest);
 };
 
-/// Returns at most `most` entries with live messages after CopyMachine::compared_to(), in the order
+/// Returns at most `most` entries with live messages after those that are compared, in the order
 /// of their messages. A large entry is returned alone.
 std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t most);
 
-/// Returns a digest of all bytes of each entry, until the budget is spent. The digest is 0 for an
-/// entry that the copy has not applied, has dropped, cannot read, or has not loaded yet.
-std::vector<std::uint64_t> content_digests(const replica::ReplicaNode& replica,
-                                           metadata::QueueUid uid,
-                                           const std::vector<raft::Index>& indexes,
-                                           ContentBudget& budget, replica::EntryLoader& loader);
+bool is_applied(const replica::ReplicaNode& replica, metadata::QueueUid uid, raft::Index index);
+
+/// Returns a digest of all bytes of the entry, or nothing until the loader has read it. The digest
+/// is 0 for an entry that the copy has not applied, has dropped, or cannot read.
+std::optional<std::uint64_t> content_digest(const replica::ReplicaNode& replica,
+                                            metadata::QueueUid uid, raft::Index index,
+                                            replica::EntryLoader& loader);
 
 /// The digest of the record that ends in the entry `index`, with all its pieces. It equals that of
-/// content_digests() for a record of one entry, and is 0 if `fetch` fails. Any thread may call it.
+/// content_digest() for a record of one entry, and is 0 if `fetch` fails. Any thread may call it.
 std::uint64_t record_digest(raft::Index index, const broker::FetchEntry& fetch);
 
 struct ContentVerdict {
   std::size_t equal{0};                    ///< the number of leading entries that agree
   CopyVerdict next{CopyVerdict::unknown};  ///< the verdict on the entry after those
 };
-/// The arguments are as for judge_copy, but are results of content_digests() for the same indexes.
+/// The arguments are as for judge_copy, but are results of content_digest() for the same indexes.
 ContentVerdict judge_contents(const std::vector<std::uint64_t>& own,
                               const std::vector<std::vector<std::uint64_t>>& others,
                               std::size_t copies);

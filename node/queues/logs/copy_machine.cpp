@@ -84,12 +84,27 @@ void CopyMachine::apply(const replica::Command& command) {
     become_stream();
   machine().apply(command);
   // The messages of a backlog may lie before those that have been compared.
-  if (!stream_ && compared_to_.index != 0 && !broker::is_piece(command.body))
+  if (!stream_ && comparison_.is_begun && !broker::is_piece(command.body))
     if (const auto kind = broker::codec::kind_of(command.body.bytes);
         kind && *kind == broker::codec::Kind::backlog)
-      compared_to_ = {};
+      comparison_ = {};
+  note_change();
   owner_.on_applied(queue_.uid());
   if (command.index % kMarkEvery.front() == 0 && !unfinished()) mark(command);
+}
+
+void CopyMachine::note_change() {
+  rested_digest_ = 0;
+  if (changes_ == nullptr) return;
+  ++changes_->count;
+  if (is_uncompared_ || (!stream_ && messages() == 0)) return;
+  is_uncompared_ = true;
+  changes_->uncompared.insert(queue_.uid());
+}
+
+void CopyMachine::mark_all_compared() {
+  is_uncompared_ = false;
+  if (changes_ != nullptr) changes_->uncompared.erase(queue_.uid());
 }
 
 broker::QueueSize CopyMachine::size() const {
@@ -109,7 +124,7 @@ Result<void> CopyMachine::restore(const replica::RowSource& stored, raft::Index 
   const RememberedRows rows(stored);
   has_queue_head_ = false;
   marks_.reset();
-  compared_to_ = {};
+  comparison_ = {};
   owner_.on_applied(queue_.uid());
   auto read = rows.each([&](std::string_view key, std::string_view) -> Result<void> {
     if (key == broker::codec::head_key()) has_queue_head_ = true;
@@ -117,9 +132,11 @@ Result<void> CopyMachine::restore(const replica::RowSource& stored, raft::Index 
     return {};
   });
   if (!read) return read;
-  if (!stream_) return queue_.restore(rows, index);
-  if (WARREN_MUTANT(64)) return stream_->restore(rows, index);
-  return stream_->restore(RowsWithoutQueueHead(rows), index);
+  auto restored = !stream_ || WARREN_MUTANT(64)
+                      ? machine().restore(rows, index)
+                      : stream_->restore(RowsWithoutQueueHead(rows), index);
+  note_change();
+  return restored;
 }
 
 }  // namespace warren::queue_logs

@@ -7,6 +7,7 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "cluster/metadata/types.h"
@@ -17,15 +18,23 @@
 
 namespace warren::queue_logs {
 
+/// The copies of a node report their changes here, so that nothing has to search the idle ones.
+struct CopyChanges {
+  std::uint64_t count{0};  ///< of applied records and snapshots
+  /// The copies that may have messages behind CopyMachine::Comparison::equal_to.
+  std::set<metadata::QueueUid> uncompared;
+};
+
 /// Invariant: a log holds records of one kind, from the first to the last.
 /// A copy that knew no kind at a checkpoint has written the head row of an empty queue. A stream
 /// ignores that row, and erases it with its next checkpoint.
 class CopyMachine final : public replica::StateMachine {
  public:
-  /// The arguments are those of broker::QueueMachine.
+  /// The arguments are those of broker::QueueMachine. `changes` lives as long as the owner.
   CopyMachine(metadata::QueueUid uid, const broker::QueueOptions& options,
-              broker::MemoryBudget& budget, broker::CopyOwner& owner)
-      : owner_(owner), queue_(uid, options, budget, owner) {}
+              broker::MemoryBudget& budget, broker::CopyOwner& owner,
+              CopyChanges* changes = nullptr)
+      : owner_(owner), queue_(uid, options, budget, owner), changes_(changes) {}
 
   bool followers_wait() const override { return false; }
   bool is_read_on(raft::NodeId node) const override { return stream_ && stream_->is_read_on(node); }
@@ -71,12 +80,19 @@ class CopyMachine final : public replica::StateMachine {
   std::array<StateDigest, 2> marks() const {
     return marks_ ? *marks_ : std::array<StateDigest, 2>{};
   }
-  /// The messages up to this entry are equal to those of the other copies.
-  ContentCursor compared_to() const { return compared_to_; }
-  void set_compared_to(ContentCursor entry) { compared_to_ = entry; }
+  /// The progress of ContentComparison. A snapshot or a logged backlog makes it start again.
+  struct Comparison {
+    ContentCursor equal_to;  ///< the messages up to this entry equal those of the other copies
+    bool is_begun{false};
+    bool is_stalled{false};  ///< the next entry has differed, or a copy has lacked it
+  };
+  Comparison& comparison() { return comparison_; }
+  /// Takes the copy out of CopyChanges::uncompared until its next record or snapshot.
+  void mark_all_compared();
 
  private:
   void become_stream();
+  void note_change();
   void mark(const replica::Command& applied);
   replica::StateMachine& machine() {
     return stream_ ? static_cast<replica::StateMachine&>(*stream_) : queue_;
@@ -90,7 +106,10 @@ class CopyMachine final : public replica::StateMachine {
   std::unique_ptr<broker::StreamMachine> stream_;
   std::unique_ptr<std::array<StateDigest, 2>>
       marks_;  ///< allocated on first use, to keep idle replicas small
-  ContentCursor compared_to_;
+  CopyChanges* const changes_;
+  std::uint64_t rested_digest_{0};  ///< spares an idle replica from loading its ledger; 0 = unknown
+  Comparison comparison_;
+  bool is_uncompared_{false};  ///< the uid is in CopyChanges::uncompared
   bool held_back_{false};
   bool has_queue_head_{false};  ///< among the stored rows
 };

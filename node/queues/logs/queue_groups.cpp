@@ -30,7 +30,7 @@ QueueGroups::~QueueGroups() = default;
 
 std::unique_ptr<replica::StateMachine> QueueGroups::make_machine(storage::GroupUid uid) {
   CopyOwner& owner = *this;
-  auto machine = std::make_unique<CopyMachine>(uid, options_, budget_, owner);
+  auto machine = std::make_unique<CopyMachine>(uid, options_, budget_, owner, &changes_);
   copies_[uid].followed.reset();
   copies_[uid].machine = machine.get();
   if (const auto* def = owner_ ? owner_->catalogue().find_queue(uid) : nullptr)
@@ -192,6 +192,7 @@ void QueueGroups::end_copy(metadata::QueueUid uid) {
   }
   changed_.erase(uid);
   disputed_.erase(uid);
+  changes_.uncompared.erase(uid);
   members_->forget(uid);
   busy_.erase(uid);
   owner_->catalogue().find_queue(uid) == nullptr ? replica_->remove(uid) : replica_->leave(uid);
@@ -351,10 +352,6 @@ std::uint64_t QueueGroups::written_bytes(metadata::QueueUid uid) const {
   return found == copies_.end() || !found->second.log ? 0 : found->second.log->proposed_bytes;
 }
 
-std::size_t QueueGroups::queues_on_one_disc() const {
-  return confirms_ ? confirms_->queues_on_one_disc() : 0;
-}
-
 void QueueGroups::tell_all_copies(metadata::QueueUid uid) {
   const auto found = copies_.find(uid);
   const raft::Core* core = replica_->core(uid);
@@ -509,6 +506,7 @@ void QueueGroups::reconcile() {
 /// keeps its votes when another falls silent, because its disc still counts.
 void QueueGroups::look_for_changes() {
   Members now;
+  now.policy_epoch = owner_->policy_epoch();
   for (const auto& [id, member] : owner_->catalogue().members()) {
     const raft::NodeId node(id);
     const membership::Standing standing = links_.standings.of(node);
@@ -520,10 +518,9 @@ void QueueGroups::look_for_changes() {
   const bool some_answer_again = !std::ranges::includes(now.silent, seen_.silent);
   const bool votes_may_be_needed = !now.stopping.empty() && !now.silent.empty() &&
                                    (now.stopping != seen_.stopping || now.silent != seen_.silent);
-  const bool same_copies = now.lost == seen_.lost && policy_epoch_ == owner_->policy_epoch();
+  const bool same_copies = now.lost == seen_.lost && now.policy_epoch == seen_.policy_epoch;
   seen_ = std::move(now);
   if (same_copies && !some_answer_again && !votes_may_be_needed) return;
-  policy_epoch_ = owner_->policy_epoch();
   members_changed();
 }
 

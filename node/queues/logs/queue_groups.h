@@ -117,8 +117,7 @@ class QueueGroups : private broker::CopyOwner {
   GroupMembers& members() const { return *members_; }
   /// Requires: start().
   ConfirmDiscs& confirms() const { return *confirms_; }
-  /// As ConfirmDiscs; 0 before start().
-  std::size_t queues_on_one_disc() const;
+  const CopyChanges& changes() const { return changes_; }
 
  private:
   class Log;
@@ -166,9 +165,9 @@ class QueueGroups : private broker::CopyOwner {
   std::map<metadata::QueueUid, Copy> copies_;
   struct Members {
     std::set<std::uint64_t> lost, silent, stopping;
+    std::uint64_t policy_epoch{0};
   };
   Members seen_;                                   ///< at the last look
-  std::uint64_t policy_epoch_{0};                  ///< the copies are as the policies of then say
   std::set<metadata::QueueUid> wanted_, dropped_;  ///< to be begun, and to be ended
   std::set<metadata::QueueUid> changed_;           ///< their leadership
   std::set<metadata::QueueUid> busy_;              ///< their logs have something to propose or to read
@@ -178,6 +177,7 @@ class QueueGroups : private broker::CopyOwner {
   std::set<metadata::QueueUid> cooling_;           ///< led here until lately: their bodies leave memory
   std::vector<metadata::QueueUid> durable_;        ///< their groups have agreed on more
   std::set<metadata::QueueUid> awaited_;           ///< their publishers wait for all copies
+  CopyChanges changes_;
   std::uint64_t bytes_in_flight_{0}, logs_made_{0};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };

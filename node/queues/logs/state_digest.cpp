@@ -1,12 +1,8 @@
 #include "node/queues/logs/state_digest.h"
 
-#include <initializer_list>
-
 #include "node/queues/logs/copy_machine.h"
 
 namespace warren::queue_logs {
-
-namespace {
 
 /// The finalizer of SplitMix64, applied to each number in turn.
 std::uint64_t digest_with(std::uint64_t digest, std::initializer_list<std::uint64_t> numbers) {
@@ -18,8 +14,6 @@ std::uint64_t digest_with(std::uint64_t digest, std::initializer_list<std::uint6
   }
   return digest;
 }
-
-}  // namespace
 
 std::uint64_t digest_of(const broker::Recorded& queue) {
   constexpr int kOldest = 64;
@@ -47,11 +41,13 @@ std::uint64_t digest_of(const broker::StreamIndex& stream) {
 
 std::uint64_t CopyMachine::digest() {
   if (stream_) return digest_of(*stream_->index());
-  const bool rested = queue_.ledger() == nullptr;
-  (void)queue_.next_position();  // An idle replica loads its ledger on this call.
-  const std::uint64_t value = digest_of(queue_.ledger()->recorded());
-  if (rested) queue_.on_rest();
-  return value;
+  if (const auto ledger = queue_.ledger()) return digest_of(ledger->recorded());
+  if (rested_digest_ == 0) {
+    (void)queue_.next_position();  // An idle replica loads its ledger on this call.
+    rested_digest_ = digest_of(queue_.ledger()->recorded());
+    queue_.on_rest();
+  }
+  return rested_digest_;
 }
 
 void CopyMachine::mark(const replica::Command& applied) {

@@ -4,6 +4,7 @@
 // Other nodes compare these numbers: a change of what goes into them needs a new feature flag.
 
 #include <cstdint>
+#include <initializer_list>
 
 #include "node/queues/queue/ledger.h"
 #include "node/queues/stream/stream_index.h"
@@ -24,6 +25,9 @@ struct ContentCursor {
   std::uint64_t position{0};
   bool is_large{false};  ///< too large to be read on the event loop
 };
+
+/// Continues a digest over more numbers.
+std::uint64_t digest_with(std::uint64_t digest, std::initializer_list<std::uint64_t> numbers);
 
 /// Covers the count and total size of all messages, and the positions and delivery counts of only
 /// the oldest, so it takes bounded time. The messages themselves are compared entry by entry

@@ -267,12 +267,12 @@ TEST_F(CopyAuditTest, ACopyWithAnotherMessageOfTheSameSizeIsOutvoted) {
 
   const std::vector<ContentCursor> entries = entries_to_compare(copy_on(follower).copy, 100);
   ASSERT_EQ(entries.size(), 6U);
-  std::vector<raft::Index> indexes(entries.size());
-  std::ranges::transform(entries, indexes.begin(), &ContentCursor::index);
   const auto on = [&](int node) {
-    ContentBudget budget;
     replica::EntryLoader loader;
-    return content_digests(nodes.replica(node), kUid, indexes, budget, loader);
+    std::vector<std::uint64_t> digests(entries.size());
+    for (std::size_t n = 0; n < entries.size(); ++n)
+      digests[n] = content_digest(nodes.replica(node), kUid, entries[n].index, loader).value_or(0);
+    return digests;
   };
   const int third = 6 - leader - follower;
   EXPECT_EQ(judge_contents(on(leader), {on(follower), on(third)}, 3).equal, 6U);
@@ -283,7 +283,7 @@ TEST_F(CopyAuditTest, ACopyWithAnotherMessageOfTheSameSizeIsOutvoted) {
   std::vector<std::uint64_t> held = held_positions(copy_on(leader).copy);
   keep_positions_below(held, 4);
   EXPECT_EQ(held, (std::vector<std::uint64_t>{2, 4}));
-  copy_on(follower).copy.set_compared_to(entries[1]);
+  copy_on(follower).copy.comparison().equal_to = entries[1];
   EXPECT_EQ(entries_to_compare(copy_on(follower).copy, 1).front().index, changed);
 }
 
@@ -297,7 +297,7 @@ TEST_F(CopyAuditTest, ALargeEntryIsComparedByItself) {
     const std::vector<ContentCursor> entries = entries_to_compare(copy, 100);
     ASSERT_EQ(entries.size(), count);
     EXPECT_EQ(entries.back().is_large, is_large);
-    copy.set_compared_to(entries.back());
+    copy.comparison().equal_to = entries.back();
   }
 }
 
