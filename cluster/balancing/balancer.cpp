@@ -25,6 +25,7 @@ struct Balancer::Job {
   bool missed_queues{false};
 
   placement::Plan plan;
+  bool has_unsettled_queues{false};
   std::vector<placement::NodeFigures> after_emptying;
   std::size_t queues{0}, memory_bytes{0};
 
@@ -36,6 +37,7 @@ struct Balancer::Job {
     for (placement::QueueFacts& queue : survey.queues) {
       queue.is_held = situation.controls.holds.has_queue(queue.uid);
       if (under_way.contains(queue.uid)) queue.is_settled = queue.awaits_plan = false;
+      if (!queue.is_settled) has_unsettled_queues = true;
     }
     plan = make_plan(survey, scope);
     if (to_be_emptied != 0) {
@@ -112,7 +114,11 @@ bool Balancer::is_survey_due(Millis now) const {
   Millis interval = links_.options.rebalance_after_ms.value_or(2 * kLongestMs) / 2;
   if ((is_emptying && schedule_.moves_left() == 0) || !last_->obstacle.empty()) interval = kRetryMs;
   if (schedule_.has_moves_under_way()) interval = kLongestMs;
-  return elapsed >= std::clamp(interval, kRetryMs, kLongestMs) + queues;
+  // Only traffic that is in no log can have changed the figures of an idle cluster.
+  constexpr Millis kIdleMsPerQueue = 20;
+  const bool rests = is_idle_ && !is_emptying && !last_->has_moves && last_->problems.empty();
+  return elapsed >=
+         std::clamp(interval, kRetryMs, kLongestMs) + queues * (rests ? kIdleMsPerQueue : 1);
 }
 
 void Balancer::begin_survey() {
@@ -138,7 +144,9 @@ void Balancer::plan(const std::shared_ptr<Job>& job, SurveyResult result) {
   for (const auto& [id, report] : result.reports) {
     discs_.note_report(id, report.disc);
     peers_[id].plan_requests = report.plan_requests;
+    peers_[id].activity = report.activity;
   }
+  is_idle_ = result.failures.empty();
   const Controls& controls = job->situation.controls;
   for (const auto& [id, node] : job->situation.conditions.nodes) {
     const metadata::MemberDef* member = links_.catalogue().find_member(id);
@@ -183,6 +191,7 @@ void Balancer::adopt(Job& job) {
     links_.log.info(LogArea::cluster, "balancing: a plan is made moves={} bytes={} first_reason={}",
                     moves.size(), summary().bytes_left, move_reason_name(moves.front().reason));
   if (job.missed_queues) is_survey_wanted_ = true;
+  if (job.has_unsettled_queues) is_idle_ = false;
   is_planning_ = false;
   if (job.to_be_emptied != 0 && !job.missed_queues) decide_emptying(job);
   poll(now);
@@ -262,6 +271,7 @@ void Balancer::on_report(MemberId member, const Result<Report>& report) {
   for (const MoveProgress& progress : report->moves) schedule_.note_progress(progress, now);
   const placement::NodeFigures* figures = schedule_.plan().find_node(member);
   if (figures == nullptr) return;
+  if (report->activity == 0 || report->activity != peer.activity) is_idle_ = false;
   const bool has_crossed_reserve =
       (room_before < figures->reserve) != (report->disc.room < figures->reserve);
   if (has_crossed_reserve || (!is_planning_ && report->plan_requests != peer.plan_requests))

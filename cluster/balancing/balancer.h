@@ -71,6 +71,7 @@ class Balancer {
     bool is_asked{false};
     Millis ask_at{0};
     std::uint64_t plan_requests{0};  ///< at the last survey
+    std::uint64_t activity{0};       ///< at the last survey
   };
   struct Emptying {
     MemberId member;
@@ -117,6 +118,7 @@ class Balancer {
   std::deque<Emptying> emptyings_;
   bool is_planning_{false};
   bool is_survey_wanted_{false};
+  bool is_idle_{false};  ///< the last survey found all queues settled, and no node has news since
   MemoryCharge charge_;  ///< for the plan and the history
 };
 

@@ -121,7 +121,8 @@ json::object to_json(const Report& report) {
           {"plan_requests", report.plan_requests},
           {"moves", write_list(report.moves, progress)},
           {"queues", write_list(report.queues, write_queue)},
-          {"next_page", report.next_page}};
+          {"next_page", report.next_page},
+          {"activity", report.activity}};
 }
 
 Result<Report> report_from_json(const json::value& value) {
@@ -136,7 +137,8 @@ Result<Report> report_from_json(const json::value& value) {
                 number_in(object->if_contains("plan_requests")),
                 read_list(JsonRow(object->if_contains("moves")), progress),
                 read_list(JsonRow(object->if_contains("queues")), read_queue),
-                number_in(object->if_contains("next_page"))};
+                number_in(object->if_contains("next_page")),
+                number_in(object->if_contains("activity"))};
 }
 
 }  // namespace warren::balancing

@@ -57,6 +57,8 @@ struct Report {
   std::vector<MoveProgress> moves{};
   std::vector<placement::QueueFacts> queues{};
   QueueId next_page{0};  ///< the next value of `queues_after`; 0 after the last page
+  /// Changes with the catalogue, with the leaders, and with the log of any queue. 0 = unknown.
+  std::uint64_t activity{0};
 };
 
 /// Calls a member, which may be this node. The answer comes once, in a later turn, unless the

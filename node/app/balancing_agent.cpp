@@ -39,10 +39,20 @@ void add_leaving_copy(const BalancingAgent::Links& links, balancing::Report& rep
   }
 }
 
+std::uint64_t activity_of(const BalancingAgent::Links& links) {
+  const replica::ReplicaNode& replica = links.group.replica();
+  const raft::Core* metadata = replica.core(replica::kMetadataGroup);
+  if (metadata == nullptr) return 0;
+  std::uint64_t sum = metadata->applied_index() + links.queues.changes().count;
+  for (const auto& [node, shared] : replica.shared().peers()) sum += shared.led;
+  return sum;
+}
+
 }  // namespace
 
 balancing::Report BalancingAgent::answer(const balancing::Request& request) const {
   balancing::Report report{links_.disc(), links_.queues.members().plan_requests()};
+  report.activity = activity_of(links_);
   if (request.queues_after) add_page(*request.queues_after, report);
   if (request.queues_after == metadata::QueueUid{0} &&
       links_.placement.advice().emptied.contains(links_.group.self().value))

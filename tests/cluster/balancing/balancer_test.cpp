@@ -106,6 +106,28 @@ TEST_F(BalancerTest, ThirtyNodesShareAHundredThousandQueuesInBoundedSteps) {
   EXPECT_LE(largest_request, 200U);
 }
 
+TEST_F(BalancerTest, AnIdleClusterIsSurveyedRarelyUntilANodeHasNews) {
+  encodes_calls = false;
+  activity = 7;
+  add_nodes({100, 100, 100});
+  add_equal_queues(6'000, kMiB);
+  ASSERT_TRUE(run_until(balanced));
+  const auto surveys_within = [this](Millis ms) {
+    surveyed_pages = 0;
+    run_for(ms);
+    return surveyed_pages != 0;
+  };
+  encodes_calls = true;
+  for (int waits = 0; !surveys_within(5'000); ++waits) ASSERT_LT(waits, 40);
+  run_for(10'000);
+  EXPECT_FALSE(surveys_within(90'000));
+  ++activity;
+  EXPECT_TRUE(surveys_within(10'000));
+  run_for(10'000);
+  activity = 0;
+  EXPECT_TRUE(surveys_within(40'000)) << "an earlier release";
+}
+
 TEST_F(BalancerTest, SeveralNodesAreEmptiedOnlyIfTheRestHasRoomForAllOfThem) {
   add_nodes({100, 100, 100, 100, 10});
   add_equal_queues(20, kGiB);

@@ -117,6 +117,8 @@ class ModelCluster {
   std::deque<Queue> queues;
   std::uint64_t moves{0}, moved_bytes{0};
   std::size_t largest_request{0};  ///< in moves
+  std::size_t surveyed_pages{0};
+  std::uint64_t activity{0};  ///< as every node reports it
   bool encodes_calls{true};
 
  private:
@@ -138,7 +140,9 @@ class ModelCluster {
       report.moves.push_back({move.uid, filling.empty() ? done : running,
                               filling.empty() ? 0 : filling[0].bytes_left});
     }
+    report.activity = activity;
     if (!request.queues_after) return report;
+    ++surveyed_pages;
     auto at = node.led.upper_bound(*request.queues_after);
     for (; at != node.led.end() && report.queues.size() < 64; ++at) {
       Queue& queue = queues[*at - 1];
