@@ -3,6 +3,7 @@
 #include <initializer_list>
 
 #include "base/bytes.h"
+#include "base/varint.h"
 #include "node/message/message.h"
 
 namespace warren::broker {
@@ -17,10 +18,7 @@ constexpr std::uint64_t kSlicePositionLimit = std::uint64_t{1} << 47;
 constexpr std::uint64_t kSliceTimeLimit = std::uint64_t{1} << 43;
 
 void put_slice_numbers(std::string& out, std::initializer_list<std::uint64_t> numbers) {
-  for (std::uint64_t number : numbers) {
-    for (; number >= 0x80; number >>= 7) out.push_back(static_cast<char>(number | 0x80));
-    out.push_back(static_cast<char>(number));
-  }
+  for (const std::uint64_t number : numbers) put_varint(out, number);
 }
 
 /// Reads a LEB128 number, and fails the reader unless it is below `limit`.

@@ -4,6 +4,8 @@
 #include <cerrno>
 #include <optional>
 
+#include "base/varint.h"
+
 namespace warren::perf {
 namespace {
 
@@ -86,8 +88,7 @@ Result<std::string> MqttClient::call(Type request, const std::string& body, Type
 
 void MqttClient::add_head(std::uint8_t first_byte, std::size_t size) {
   out_ += static_cast<char>(first_byte);
-  for (; size >= 0x80; size >>= 7) out_ += static_cast<char>(size | 0x80);
-  out_ += static_cast<char>(size);
+  put_varint(out_, size);
 }
 
 char* MqttClient::add_publish(std::string_view topic, int qos, std::uint16_t id,

@@ -3,13 +3,9 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/varint.h"
 
 namespace warren::server {
-
-void Series::put(std::uint64_t number) {
-  for (; number >= 0x80; number >>= 7) records_.push_back(static_cast<char>(number | 0x80));
-  records_.push_back(static_cast<char>(number));
-}
 
 std::uint64_t Series::take(std::size_t& at) const {
   std::uint64_t number = 0;
@@ -44,12 +40,13 @@ void Series::add(Tick tick, std::span<const std::int64_t> values) {
   for (std::size_t i = 0; i < values.size(); ++i)
     changed |= std::uint64_t{values[i] != last_[i]} << i;
   if (changed == 0) return;
-  put(static_cast<std::uint64_t>(tick - last_tick_));
-  put(changed);
+  put_varint(records_, static_cast<std::uint64_t>(tick - last_tick_));
+  put_varint(records_, changed);
   for (std::size_t i = 0; i < values.size(); ++i) {
     if (values[i] == last_[i]) continue;
     const std::int64_t by = values[i] - last_[i];
-    put((static_cast<std::uint64_t>(by) << 1) ^ static_cast<std::uint64_t>(by >> 63));
+    put_varint(records_,
+               (static_cast<std::uint64_t>(by) << 1) ^ static_cast<std::uint64_t>(by >> 63));
     last_[i] = values[i];
   }
   last_tick_ = tick;

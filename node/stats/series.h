@@ -45,7 +45,6 @@ class Series {
   /// Reads the header of the record at `at`, and advances `at` past it.
   Record head(std::size_t& at, Tick before) const;
   std::int64_t difference(std::size_t& at) const;
-  void put(std::uint64_t number);
   std::uint64_t take(std::size_t& at) const;
 
   std::vector<std::int64_t> first_, last_;

@@ -10,7 +10,7 @@ namespace {
 
 std::string framed_packet(mqtt::PacketType type, int flags, std::string_view body) {
   std::string packet(1, static_cast<char>(static_cast<int>(type) << 4 | flags));
-  mqtt::put_varint(packet, body.size());
+  put_varint(packet, body.size());
   return packet.append(body);
 }
 
@@ -62,7 +62,7 @@ std::string connect_packet(mqtt::Version version, std::string_view client_id, st
   mqtt::put_number(body, static_cast<std::uint32_t>(version), 1);
   mqtt::put_number(body, kCleanWithLogin, 1);
   mqtt::put_number(body, kKeepAliveS, 2);
-  if (version == mqtt::Version::v5) mqtt::put_varint(body, 0);
+  if (version == mqtt::Version::v5) put_varint(body, 0);
   for (const std::string_view text : {client_id, user, password})
     mqtt::put_string(body, text.substr(0, mqtt::kStringMax));
   return framed_packet(mqtt::PacketType::connect, 0, body);
@@ -72,7 +72,7 @@ std::string filter_packet(mqtt::Version version, std::span<const std::string> fi
                           std::optional<std::uint8_t> options) {
   std::string body;
   mqtt::put_number(body, options ? 1 : 2, 2);
-  if (version == mqtt::Version::v5) mqtt::put_varint(body, 0);
+  if (version == mqtt::Version::v5) put_varint(body, 0);
   for (const std::string& filter : filters) {
     mqtt::put_string(body, filter);
     if (options) mqtt::put_number(body, *options, 1);

@@ -4,6 +4,7 @@
 // LEB128 varints. Peers' bytes are input: readers validate, never assert.
 
 #include "base/bytes.h"
+#include "base/varint.h"
 #include "node/queues/queue/queue_api.h"
 
 #include <cstdint>
@@ -21,13 +22,7 @@ class Out {
  public:
   explicit Out(std::string& to) : to_(to) {}
   void u8(std::uint8_t v) { to_.push_back(static_cast<char>(v)); }
-  void num(std::uint64_t v) {
-    while (v >= 0x80) {
-      to_.push_back(static_cast<char>(v | 0x80));
-      v >>= 7;
-    }
-    to_.push_back(static_cast<char>(v));
-  }
+  void num(std::uint64_t v) { put_varint(to_, v); }
   void fixed(std::uint64_t v) {
     char raw[8];
     store_be(raw, v);

@@ -1,20 +1,13 @@
 #pragma once
-// LEB128 numbers, as the queue's records hold them.
+// Reads LEB128 numbers, as the queue's records hold them.
 
 #include "base/bytes.h"
+#include "base/varint.h"
 
 #include <cstdint>
 #include <string>
 
 namespace warren::broker {
-
-inline void put_varint(std::string& out, std::uint64_t v) {
-  while (v >= 0x80) {
-    out.push_back(static_cast<char>(v | 0x80));
-    v >>= 7;
-  }
-  out.push_back(static_cast<char>(v));
-}
 
 /// Past the end, or with more than 64 bits, `in` turns !ok() and 0 is given.
 inline std::uint64_t take_varint(ByteReader& in) {

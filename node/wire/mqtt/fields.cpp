@@ -46,11 +46,6 @@ void put_number(std::string& out, std::uint32_t value, int bytes) {
   while (bytes-- > 0) out.push_back(static_cast<char>(value >> (8 * bytes)));
 }
 
-void put_varint(std::string& out, std::size_t value) {
-  std::array<char, 10> bytes{};
-  out.append(bytes.data(), store_varint(bytes.data(), value));
-}
-
 void put_string(std::string& out, std::string_view text) {
   put_number(out, static_cast<std::uint32_t>(text.size()), 2);
   out.append(text);

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/varint.h"
+
 namespace warren::mqtt {
 
 enum class Version : std::uint8_t { v31 = 3, v311 = 4, v5 = 5 };
@@ -102,12 +104,7 @@ class FieldReader {
 constexpr std::size_t varint_size(std::size_t value) {
   return value < 128 ? 1 : value < 16'384 ? 2 : value < 2'097'152 ? 3 : 4;
 }
-/// These two return the place behind what they have written.
-inline char* store_varint(char* at, std::size_t value) {
-  for (; value >= 128; value >>= 7) *at++ = static_cast<char>(value | 128);
-  *at = static_cast<char>(value);
-  return at + 1;
-}
+/// Returns the place behind what it has written.
 inline char* store_u16(char* at, std::size_t value) {
   at[0] = static_cast<char>(value >> 8);
   at[1] = static_cast<char>(value);
@@ -115,7 +112,6 @@ inline char* store_u16(char* at, std::size_t value) {
 }
 
 void put_number(std::string& out, std::uint32_t value, int bytes);
-void put_varint(std::string& out, std::size_t value);
 /// Requires: at most kStringMax bytes.
 void put_string(std::string& out, std::string_view text);
 

@@ -24,7 +24,7 @@ std::string device_acknowledgement(PacketType type, std::uint16_t id) {
 
 std::string device_packet(PacketType type, std::uint8_t flags, const std::string& body) {
   std::string packet(1, static_cast<char>(static_cast<int>(type) << 4 | flags));
-  mqtt::put_varint(packet, body.size());
+  put_varint(packet, body.size());
   return packet + body;
 }
 
@@ -139,7 +139,7 @@ void MqttDevice::send(PacketType type, std::uint8_t flags, const std::string& bo
 
 void MqttDevice::put_properties(std::string& body, const std::string& list) const {
   if (!v5_) return;
-  mqtt::put_varint(body, list.size());
+  put_varint(body, list.size());
   body += list;
 }
 

@@ -105,12 +105,12 @@ void RoamingDevice::send_connect() {
   if (v5_) {
     std::string properties;
     mqtt::put_property(properties, mqtt::PropertyId::session_expiry, persists ? 3'600U : 0U);
-    mqtt::put_varint(body, properties.size());
+    put_varint(body, properties.size());
     body += properties;
   }
   mqtt::put_string(body, id_);
   if (!will_.empty()) {
-    if (v5_) mqtt::put_varint(body, 0);
+    if (v5_) put_varint(body, 0);
     mqtt::put_string(body, "wills/" + id_);
     mqtt::put_string(body, will_);
     shared_.checker.sent(will_, {"wills/" + id_, 2, false, world_.now()});
@@ -122,7 +122,7 @@ void RoamingDevice::send_connect() {
 void RoamingDevice::subscribe() {
   std::string body;
   mqtt::put_number(body, 1, 2);
-  if (v5_) mqtt::put_varint(body, 0);
+  if (v5_) put_varint(body, 0);
   mqtt::put_string(body, kProbeTopic);
   mqtt::put_number(body, world_.prng.chance(1, 3) ? 1 : 0, 1);
   socket_->send(device_packet(mqtt::PacketType::subscribe, 2, body));

@@ -1,0 +1,22 @@
+#include "base/varint.h"
+
+#include <gtest/gtest.h>
+
+namespace warren {
+namespace {
+
+TEST(VarintTest, NumbersAreAppendedWithTheirLowestSevenBitsFirst) {
+  const auto appended = [](std::uint64_t value) {
+    std::string out = "x";
+    put_varint(out, value);
+    return out;
+  };
+  EXPECT_EQ(appended(0), std::string("x\0", 2));
+  EXPECT_EQ(appended(127), "x\x7f");
+  EXPECT_EQ(appended(128), "x\x80\x01");
+  EXPECT_EQ(appended(624'485), "x\xe5\x8e\x26");
+  EXPECT_EQ(appended(UINT64_MAX), "x" + std::string(9, '\xff') + "\x01");
+}
+
+}  // namespace
+}  // namespace warren
