@@ -27,11 +27,6 @@ bool is_witnessed_pair_of_zones(const Members& members) {
   return zones.size() == 2 && !zones.contains("");
 }
 
-std::optional<DataPair> witnessed_pair(const Members& members) {
-  const std::vector<std::uint64_t> nodes = witnessed_nodes(members);
-  return nodes.size() == 2 ? std::optional(DataPair(nodes[0], nodes[1])) : std::nullopt;
-}
-
 Result<MemberDef> marked(const Members& members, const MarkMember& command) {
   const auto found = members.find(command.member), by = members.find(command.by);
   if (found == members.end() || by == members.end() || found == by ||

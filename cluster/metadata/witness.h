@@ -18,7 +18,6 @@ namespace warren::metadata {
 inline constexpr std::uint64_t kUncheckedToken = 1;
 
 using Members = std::map<std::uint64_t, MemberDef>;
-using DataPair = std::pair<std::uint64_t, std::uint64_t>;
 
 /// Records a data node as out of sync, or as in sync again. Requires: the feature flag `witness`.
 struct MarkMember {
@@ -36,8 +35,6 @@ std::vector<std::uint64_t> witnessed_nodes(const Members& members);
 /// Whether the cluster has a witness and its data nodes are in exactly two zones. Only a queue with
 /// one copy in each zone then survives the loss of either zone.
 bool is_witnessed_pair_of_zones(const Members& members);
-/// The two data nodes, when the members are exactly two disc nodes, a witness, and any RAM nodes.
-std::optional<DataPair> witnessed_pair(const Members& members);
 
 /// Returns the member as it is after the command. Errors: conflict, when the record does not allow
 /// the change.

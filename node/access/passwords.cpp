@@ -43,8 +43,6 @@ std::optional<std::string> decode_hash(std::string_view text) {
 
 }  // namespace
 
-bool is_known_hashing(std::string_view algorithm) { return digest_of(algorithm) != nullptr; }
-
 Result<std::string> hash_password(std::string_view algorithm, std::string_view password,
                                   const RandomBytes& random) {
   const EVP_MD* digest = digest_of(algorithm);

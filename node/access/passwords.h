@@ -18,9 +18,8 @@ inline constexpr std::string_view kDefaultHashing = "rabbit_password_hashing_sha
 /// Fills the bytes with secret random numbers.
 using RandomBytes = std::function<void(std::span<std::uint8_t>)>;
 
-/// rabbit_password_hashing_sha256, _sha512, _md5; "" is md5, as in exports from before 3.6.
-bool is_known_hashing(std::string_view algorithm);
-
+/// The algorithm is rabbit_password_hashing_sha256, _sha512 or _md5; "" is md5, as in exports from
+/// before 3.6.
 /// Errors: unsupported (algorithm).
 Result<std::string> hash_password(std::string_view algorithm, std::string_view password,
                                   const RandomBytes& random);

@@ -325,8 +325,6 @@ Result<NodeEnv> Resolver::run(std::string_view node_override) {
 
 }  // namespace
 
-std::string NodeEnv::name_part() const { return node_name.substr(0, node_name.find('@')); }
-
 std::string NodeEnv::host_part() const {
   const std::size_t at = node_name.find('@');
   return at == std::string::npos ? std::string{} : node_name.substr(at + 1);

@@ -83,8 +83,6 @@ struct NodeEnv {
   std::vector<VariableValue> variables;  ///< every known variable, in the table's order
   std::vector<std::string> notes;        ///< one line each, to be logged as warnings
 
-  /// The part before the `@`.
-  std::string name_part() const;
   /// The part behind the `@`.
   std::string host_part() const;
   /// The value of one variable (without RABBITMQ_); null when it is unset and has no default.

@@ -19,8 +19,8 @@ class InlineCommitter final : public Committer {
       : store_(store), mode_(mode) {}
 
   void submit(WriteBatch batch, Durability durability, Done done) override;
-  /// Whatever `set_stalled_ms` said last: there is no clock here.
-  std::int64_t stalled_ms() const override { return stalled_ms_; }
+  /// There is no clock here.
+  std::int64_t stalled_ms() const override { return 0; }
   void stop() override;
 
   /// Commits all that is queued now as one group: one write, one sync if any of them asks for it.
@@ -31,7 +31,6 @@ class InlineCommitter final : public Committer {
   std::size_t pending_bytes() const;
   /// The machine dies: what is queued is forgotten and its `done` is never called.
   void drop_pending() { queue_.clear(); }
-  void set_stalled_ms(std::int64_t ms) { stalled_ms_ = ms; }
 
  private:
   struct Item {
@@ -43,7 +42,6 @@ class InlineCommitter final : public Committer {
   Store& store_;
   Mode mode_;
   std::deque<Item> queue_;
-  std::int64_t stalled_ms_{0};
   bool failed_{false};
   bool stopped_{false};
   bool pumping_{false};

@@ -68,7 +68,6 @@ Result<HelloAnswer> SessionTable::hello(const std::string& address, const PeerId
 
 void SessionTable::note_refusal(const std::string& name, const std::string& address, const Error& why) {
   const std::lock_guard guard(lock_);
-  ++refused_;
   // Each run of a tool has another name, so these lines are limited by address.
   if (worth_a_line("refused " + address, "", clock_.steady_ms())) log_refusal(name, address, why);
 }
@@ -170,7 +169,6 @@ void SessionTable::note_clocks(const PeerIdentity& client, const std::string& ad
 void SessionTable::note_astray(const PeerIdentity& peer, const std::string& address,
                                const std::string& wanted) {
   const std::lock_guard guard(lock_);
-  ++refused_;
   const std::string plain = wanted.substr(0, kNameMaxBytes);
   const auto more = worth_a_line("astray " + peer.node_name, plain, clock_.steady_ms());
   if (!more) return;
@@ -201,11 +199,9 @@ Result<PeerIdentity> SessionTable::authorise(const std::string& session_id, std:
   }
   Session& session = found->second;
   if (!equal_secret(proof, call_proof(session.key, session_id, counter, method, request))) {
-    ++refused_;
     return make_error(Errc::unauthenticated, "the call's proof does not match its session");
   }
   if (!session.counters.accept(counter)) {
-    ++refused_;
     return make_error(Errc::unauthenticated,
                       "the call was already made once (replayed or far out of order)");
   }
@@ -266,7 +262,6 @@ Millis SessionTable::throttled(const std::string& address, Millis now) {
 }
 
 void SessionTable::note_failure(const std::string& address, Millis now) {
-  ++refused_;
   if (failures_.size() >= limits_.failing_addresses_max && !failures_.contains(address)) {
     auto oldest =
         std::min_element(failures_.begin(), failures_.end(),
@@ -322,11 +317,6 @@ void SessionTable::set_cookies(std::vector<Cookie> cookies) {
 std::size_t SessionTable::session_count() const {
   const std::lock_guard guard(lock_);
   return sessions_.size();
-}
-
-std::uint64_t SessionTable::refused_count() const {
-  const std::lock_guard guard(lock_);
-  return refused_;
 }
 
 }  // namespace warren::transport

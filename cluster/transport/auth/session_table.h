@@ -88,7 +88,6 @@ class SessionTable {
   /// Replaces the accepted cookies; sessions stay.
   void set_cookies(std::vector<Cookie> cookies);
   std::size_t session_count() const;
-  std::uint64_t refused_count() const;
 
  private:
   struct Pending {
@@ -142,7 +141,6 @@ class SessionTable {
   std::map<std::string, Session> sessions_;
   std::list<std::string> used_order_;  ///< longest unused first
   std::map<std::string, Failures> failures_;
-  std::uint64_t refused_{0};
   RefusalLog told_;
 };
 

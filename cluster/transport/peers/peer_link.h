@@ -113,7 +113,6 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void fall(const std::string& why);
   /// Requires: up_.
   bool is_encrypted() const { return out_->session().proved.wire == Wire::tls && in_->opening().terms->wire == Wire::tls; }
-  bool in_accept_wait() const { return out_ != nullptr && !out_ready_; }
 
   const std::shared_ptr<PeerNetCore> core_;
   const Peer peer_;

@@ -72,7 +72,6 @@ class Consumers {
   Consumer& add(ConsumerSpec spec, ConsumerSink& sink, Holder& holder);
   /// The single active consumer under the former leader comes back: nobody is active before.
   void expect(HolderId id) { expected_ = single_active_ ? id : 0; }
-  bool expects() const { return expected_ != 0; }
   /// It does not, if it is one of [first, end): the next one takes its place.
   void give_up(HolderId first, HolderId end);
   /// Takes the consumer out; with single active the next one takes its place.
