@@ -1,16 +1,19 @@
 #include "node/broker/dead_letter.h"
 
+#include "base/bytes.h"
 #include "node/message/properties.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
+#include <span>
 #include <utility>
 
 namespace warren::broker {
 
 namespace {
 
-constexpr const char* kDeaths = "x-death";
+constexpr std::string_view kDeaths = "x-death";
 
 Result<void> append_keys(std::string_view headers, std::string_view name,
                          std::vector<std::string_view>& out) {
@@ -28,84 +31,187 @@ Result<void> append_keys(std::string_view headers, std::string_view name,
   return {};
 }
 
-FieldArray as_array(const std::vector<std::string_view>& keys) {
-  FieldArray array;
-  for (const std::string_view key : keys) array.emplace_back(std::string(key));
-  return array;
+/// Of two equal names the first counts. A missing pair has no bytes.
+amqp::RawPair pair_named(std::string_view pairs, std::string_view name) {
+  for (amqp::RawPair pair; amqp::take_pair(pairs, pair);)
+    if (pair.name == name) return pair;
+  return {};
 }
 
-bool has_text(const FieldTable& table, std::string_view name, std::string_view text) {
-  const FieldValue* value = table.find(name);
-  return value != nullptr && value->as_string() == text;
+std::optional<std::string_view> text_named(std::string_view pairs, std::string_view name) {
+  const amqp::RawValue value = pair_named(pairs, name).value;
+  return value.tag == 'S' || value.tag == 'x' ? std::optional(value.payload) : std::nullopt;
+}
+
+/// The encoded entries of x-death.
+std::string_view deaths_in(std::string_view headers) {
+  const amqp::RawValue value = pair_named(headers, kDeaths).value;
+  return value.tag == 'A' ? value.payload : std::string_view();
+}
+
+/// Replaces the first pair of that name, or appends one. Without a tag, it erases all such pairs.
+struct PairEdit {
+  std::string_view name;
+  char tag{0};
+  std::string_view payload{};
+  std::uint64_t number{0};  ///< the value for the tags `l` and `T`
+  bool is_written{false};
+};
+
+char* write_edit(char* at, PairEdit& edit) {
+  edit.is_written = true;
+  *at++ = static_cast<char>(edit.name.size());
+  at = std::copy(edit.name.begin(), edit.name.end(), at);
+  *at++ = edit.tag;
+  if (edit.tag == 'l' || edit.tag == 'T') {
+    store_be(at, edit.number);
+    return at + sizeof edit.number;
+  }
+  store_be(at, static_cast<std::uint32_t>(edit.payload.size()));
+  return std::copy(edit.payload.begin(), edit.payload.end(), at + sizeof(std::uint32_t));
+}
+
+/// Appends the edited table behind its length.
+void append_edited(std::string& out, std::string_view pairs, std::span<PairEdit> edits) {
+  constexpr std::size_t kLengthBytes = 4, kMostFraming = 10;
+  const std::size_t start = out.size() + kLengthBytes;
+  std::size_t most = start + pairs.size();
+  for (const PairEdit& edit : edits) most += edit.name.size() + edit.payload.size() + kMostFraming;
+  out.resize(most);
+  char* const first = out.data() + start;
+  char* at = first;
+  for (amqp::RawPair pair; amqp::take_pair(pairs, pair);) {
+    const auto edit = std::ranges::find(edits, pair.name, &PairEdit::name);
+    if (edit == edits.end() || edit->is_written)
+      at = std::copy(pair.bytes.begin(), pair.bytes.end(), at);
+    else if (edit->tag != 0)
+      at = write_edit(at, *edit);
+  }
+  for (PairEdit& edit : edits)
+    if (edit.tag != 0 && !edit.is_written) at = write_edit(at, edit);
+  store_be(first - kLengthBytes, static_cast<std::uint32_t>(at - first));
+  out.resize(start + static_cast<std::size_t>(at - first));
+}
+
+struct EarlierDeath {
+  std::string_view pairs, queue, reason;
+  std::uint64_t count{1};
+  bool has_stale_count{false};  ///< in `pairs`
+};
+
+EarlierDeath read_death(std::string_view pairs) {
+  const std::string_view count = pair_named(pairs, "count").bytes;
+  EarlierDeath death{pairs, text_named(pairs, "queue").value_or(""),
+                     text_named(pairs, "reason").value_or(""), 1, count.empty()};
+  if (const auto table = FieldTable::decode(count); table && !table->empty())
+    death.count = static_cast<std::uint64_t>(table->begin()->second.as_int().value_or(1));
+  return death;
 }
 
 /// An account of before 3.6 has an entry per death and no counts: one entry per queue and reason, with the
 /// sum (asked RabbitMQ 3.10.8).
-FieldArray with_counts(const FieldArray& deaths) {
-  std::vector<std::pair<const FieldTable*, std::uint64_t>> sums;  // the first entry, and the count
-  std::map<std::pair<std::string, std::string>, std::size_t> places;
-  for (const FieldValue& entry : deaths) {
-    const FieldTable* table = entry.as_table();
-    if (table == nullptr) continue;
-    const auto text = [&](std::string_view name) {
-      const FieldValue* value = table->find(name);
-      return value == nullptr ? std::string{} : std::string(value->as_string().value_or(""));
-    };
-    const FieldValue* count = table->find("count");
-    const auto [place, fresh] = places.try_emplace({text("queue"), text("reason")}, sums.size());
-    if (fresh) sums.emplace_back(table, 0);
-    sums[place->second].second +=
-        static_cast<std::uint64_t>(count == nullptr ? 1 : count->as_int().value_or(1));
+std::vector<EarlierDeath> with_counts(std::string_view entries) {
+  std::vector<EarlierDeath> deaths;
+  std::map<std::pair<std::string_view, std::string_view>, std::size_t> places;
+  for (amqp::RawValue entry; amqp::take_value(entries, entry);) {
+    if (entry.tag != 'F') continue;
+    const EarlierDeath death = read_death(entry.payload);
+    const auto [place, is_new] = places.try_emplace({death.queue, death.reason}, deaths.size());
+    if (is_new) {
+      deaths.push_back(death);
+    } else {
+      deaths[place->second].count += death.count;
+      deaths[place->second].has_stale_count = true;
+    }
   }
-  FieldArray out;
-  for (const auto& [first, sum] : sums) {
-    FieldTable death = *first;
-    const auto times = static_cast<std::int64_t>(sum);
-    const FieldValue* count = death.find("count");
-    if (count == nullptr || count->as_int().value_or(1) != times) death.set("count", times);
-    out.emplace_back(std::move(death));
+  return deaths;
+}
+
+void append_new_death(std::string& out, const DyingMessage& dying,
+                      std::span<const std::string_view> copy_keys, const amqp::PropertiesScan& scan) {
+  std::string keys(1, 'S');
+  ByteWriter writer(keys);
+  writer.str32(dying.message.routing_key());
+  for (const std::string_view key : copy_keys) {
+    writer.u8('S');
+    writer.str32(key);
+  }
+  std::array<PairEdit, 7> fields{{{"count", 'l', {}, 1},
+                                  {"reason", 'S', death_reason_name(dying.reason)},
+                                  {"queue", 'S', dying.queue},
+                                  {"time", 'T', {}, dying.now_seconds},
+                                  {"exchange", 'S', dying.message.exchange()},
+                                  {"routing-keys", 'A', keys},
+                                  {"original-expiration", 'S', scan.expiration}}};
+  if (!scan.has(amqp::kFlagExpiration)) fields.back().tag = 0;
+  append_edited(out, {}, fields);
+}
+
+/// The entries of x-death. That of this queue and reason comes first, counted up or new (DLX-02).
+std::string record_death(const std::vector<EarlierDeath>& earlier, const DyingMessage& dying,
+                         std::span<const std::string_view> copy_keys, const amqp::PropertiesScan& scan) {
+  const auto same = std::ranges::find_if(earlier, [&](const EarlierDeath& death) {
+    return death.queue == dying.queue && death.reason == death_reason_name(dying.reason);
+  });
+  std::string out(1, 'F');
+  if (same == earlier.end()) {
+    append_new_death(out, dying, copy_keys, scan);
+  } else {
+    std::array<PairEdit, 2> edits{{{kSentBackField}, {"count", 'l', {}, same->count + 1}}};
+    append_edited(out, same->pairs, edits);
+  }
+  for (auto death = earlier.begin(); death != earlier.end(); ++death) {
+    if (death == same) continue;
+    PairEdit count{"count", 'l', {}, death->count};
+    out.push_back('F');
+    append_edited(out, death->pairs, {&count, death->has_stale_count ? 1U : 0U});
   }
   return out;
 }
 
-/// The entry of this queue and reason, counted up, or a new one (DLX-02).
-FieldTable record_death(FieldArray& deaths, const DyingMessage& dying,
-                        const std::vector<std::string_view>& keys,
-                        const std::optional<std::string>& expiration) {
-  const std::string reason = death_reason_name(dying.reason);
-  const auto same = std::find_if(deaths.begin(), deaths.end(), [&](const FieldValue& entry) {
-    const FieldTable* table = entry.as_table();
-    return table != nullptr && has_text(*table, "queue", dying.queue) &&
-           has_text(*table, "reason", reason);
-  });
-  FieldTable death;
-  if (same != deaths.end()) {
-    death = *same->as_table();
-    deaths.erase(same);
-    death.erase(kSentBackField);
-    const FieldValue* count = death.find("count");
-    death.set("count", (count == nullptr ? 0 : count->as_int().value_or(0)) + std::int64_t{1});
-    return death;
+/// x-last-death-* each time, x-first-death-* once (DLX-03, DLX-04).
+std::vector<PairEdit> header_edits(const DyingMessage& dying, std::string_view deaths, bool is_first) {
+  constexpr std::size_t kMostEdits = 9;
+  const std::string_view reason = death_reason_name(dying.reason);
+  std::vector<PairEdit> edits;
+  edits.reserve(kMostEdits);
+  edits.push_back({kDeaths, 'A', deaths});
+  if (is_first) {
+    edits.push_back({"x-first-death-reason", 'S', reason});
+    edits.push_back({"x-first-death-queue", 'S', dying.queue});
+    edits.push_back({"x-first-death-exchange", 'S', dying.message.exchange()});
   }
-  death.set("count", std::int64_t{1});
-  death.set("reason", reason);
-  death.set("queue", std::string(dying.queue));
-  death.set("time", FieldTimestamp{dying.now_seconds});
-  death.set("exchange", std::string(dying.message.exchange()));
-  death.set("routing-keys", as_array(keys));
-  if (expiration) death.set("original-expiration", *expiration);
-  return death;
+  edits.push_back({"x-last-death-reason", 'S', reason});
+  edits.push_back({"x-last-death-queue", 'S', dying.queue});
+  edits.push_back({"x-last-death-exchange", 'S', dying.message.exchange()});
+  edits.push_back({"BCC"});
+  if (dying.routing_key) edits.push_back({"CC"});
+  return edits;
 }
 
-/// x-last-death-* each time, x-first-death-* once (DLX-03, DLX-04).
-void set_story(FieldTable& headers, const DyingMessage& dying, bool first) {
-  const auto tell = [&](const std::string& prefix) {
-    headers.set(prefix + "reason", std::string(death_reason_name(dying.reason)));
-    headers.set(prefix + "queue", std::string(dying.queue));
-    headers.set(prefix + "exchange", std::string(dying.message.exchange()));
+/// The scanned properties with edited headers, and without an expiration.
+std::string dead_properties(const amqp::PropertiesScan& scan, std::vector<PairEdit> edits) {
+  std::string wire;
+  ByteWriter out(wire);
+  const auto copy_text = [&](amqp::PropertyFlag flag, std::string_view text) {
+    if (scan.has(flag)) out.str8(text);
   };
-  if (first) tell("x-first-death-");
-  tell("x-last-death-");
+  out.u16(static_cast<std::uint16_t>((scan.flags | amqp::kFlagHeaders) &
+                                     ~(amqp::kFlagExpiration | amqp::kFlagContinuation)));
+  copy_text(amqp::kFlagContentType, scan.content_type);
+  copy_text(amqp::kFlagContentEncoding, scan.content_encoding);
+  append_edited(wire, scan.headers, edits);
+  if (scan.has(amqp::kFlagDeliveryMode)) out.u8(scan.delivery_mode);
+  if (scan.has(amqp::kFlagPriority)) out.u8(scan.priority);
+  copy_text(amqp::kFlagCorrelationId, scan.correlation_id);
+  copy_text(amqp::kFlagReplyTo, scan.reply_to);
+  copy_text(amqp::kFlagMessageId, scan.message_id);
+  if (scan.has(amqp::kFlagTimestamp)) out.u64(scan.timestamp);
+  copy_text(amqp::kFlagType, scan.type);
+  copy_text(amqp::kFlagUserId, scan.user_id);
+  copy_text(amqp::kFlagAppId, scan.app_id);
+  copy_text(amqp::kFlagClusterId, scan.cluster_id);
+  return wire;
 }
 
 }  // namespace
@@ -121,60 +227,47 @@ const char* death_reason_name(DeathReason reason) {
 }
 
 Result<DeadLetter> make_dead_letter(const DyingMessage& dying) {
-  auto decoded = amqp::decode_properties(dying.message.props());
-  if (!decoded) return decoded.error();
-  amqp::BasicProperties& p = *decoded;
-  if (!p.headers) p.headers.emplace();
-  FieldTable& headers = *p.headers;
-
-  const std::string before = headers.encode();
-  std::vector<std::string_view> told{dying.message.routing_key()};  // x-death never tells BCC
-  if (auto ok = append_keys(before, "CC", told); !ok) return ok.error();
-  std::vector<std::string_view> keys = told;
-  if (auto ok = append_keys(before, "BCC", keys); !ok) return ok.error();
+  amqp::PropertiesScan scan;
+  if (!amqp::scan_properties(dying.message.props(), scan))
+    return make_error(Errc::invalid_argument, "malformed properties");
+  std::vector<std::string_view> keys;
+  if (auto ok = append_keys(scan.headers, "CC", keys); !ok) return ok.error();
 
   // An account that a client sent along is continued, as retry loops of 3.x applications expect.
   const bool continued = dying.continues_foreign_deaths || (dying.message.flags() & kDeadLettered) != 0;
-  const FieldValue* known = continued ? headers.find(kDeaths) : nullptr;
-  FieldArray deaths;
-  if (known != nullptr && known->as_array() != nullptr) deaths = with_counts(*known->as_array());
-  const bool first = deaths.empty();
-  FieldTable death = record_death(deaths, dying, told, p.expiration);
-  deaths.insert(deaths.begin(), FieldValue(std::move(death)));
-  headers.set(kDeaths, std::move(deaths));
-  set_story(headers, dying, first);
+  const auto earlier = with_counts(continued ? deaths_in(scan.headers) : std::string_view());
+  const std::string deaths = record_death(earlier, dying, keys, scan);  // x-death never tells BCC
+  if (auto ok = append_keys(scan.headers, "BCC", keys); !ok) return ok.error();
 
   DeadLetter next;
-  next.exchange = std::string(dying.exchange);
-  headers.erase("BCC");
-  if (dying.routing_key) {
-    headers.erase("CC");
-    next.routing_key = std::string(dying.routing_key->substr(0, 255));  // a short string
-  } else {
-    next.routing_key = std::string(keys.front());
-    next.extra_keys.assign(keys.begin() + 1, keys.end());
-  }
-  p.expiration.reset();
-  next.properties = amqp::encode_properties(p);
+  next.exchange = dying.exchange;
+  next.routing_key = dying.routing_key.value_or(dying.message.routing_key()).substr(0, kMaxNameBytes);
+  if (!dying.routing_key) next.extra_keys.assign(keys.begin(), keys.end());
+  next.properties = dead_properties(scan, header_edits(dying, deaths, earlier.empty()));
+  next.is_first_death = earlier.empty();
   return next;
+}
+
+std::string_view DeadLetter::headers() const {
+  ByteReader in(properties);
+  const std::uint16_t flags = in.u16();
+  if ((flags & amqp::kFlagContentType) != 0) in.str8();
+  if ((flags & amqp::kFlagContentEncoding) != 0) in.str8();
+  return in.str32();
 }
 
 namespace {
 
 QueueNames read_deaths(std::string_view properties, bool until_rejection) {
   QueueNames queues;
-  const auto decoded = amqp::decode_properties(properties);
-  if (!decoded || !decoded->headers) return queues;
-  const FieldValue* value = decoded->headers->find(kDeaths);
-  const FieldArray* deaths = value == nullptr ? nullptr : value->as_array();
-  if (deaths == nullptr) return queues;
-  for (const FieldValue& entry : *deaths) {
-    const FieldTable* death = entry.as_table();
-    if (death == nullptr) continue;
-    if (until_rejection && has_text(*death, "reason", "rejected")) break;
-    if (until_rejection && death->find(kSentBackField) != nullptr) continue;
-    if (const FieldValue* queue = death->find("queue"); queue != nullptr && queue->as_string())
-      queues.emplace(queue->as_string().value_or(""));
+  amqp::PropertiesScan scan;
+  if (!amqp::scan_properties(properties, scan)) return queues;
+  std::string_view entries = deaths_in(scan.headers);
+  for (amqp::RawValue death; amqp::take_value(entries, death);) {
+    if (death.tag != 'F') continue;
+    if (until_rejection && text_named(death.payload, "reason") == "rejected") break;
+    if (until_rejection && !pair_named(death.payload, kSentBackField).bytes.empty()) continue;
+    if (const auto queue = text_named(death.payload, "queue")) queues.emplace(*queue);
   }
   return queues;
 }

@@ -40,6 +40,10 @@ struct DeadLetter {
   std::string routing_key;
   std::vector<std::string> extra_keys;  ///< of CC and BCC, without a dead-letter routing key
   std::string properties;               ///< wire bytes
+  bool is_first_death{false};           ///< x-death has no other entry
+
+  /// The encoded pairs in `properties`.
+  std::string_view headers() const;
 };
 
 /// Works out the next life of a dead message (DLX-02 to DLX-05).

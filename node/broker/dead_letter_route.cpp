@@ -1,11 +1,12 @@
 #include "node/broker/dead_letter_route.h"
 
+#include <algorithm>
+
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/message/conversion.h"
 #include "node/message/copy_record.h"
-#include "node/message/properties.h"
 #include "node/queues/queue/queue.h"
 
 namespace warren::broker {
@@ -32,16 +33,15 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   const DeadLetter& dead = *made;
   const std::vector<std::string_view> extra(dead.extra_keys.begin(), dead.extra_keys.end());
   std::vector<metadata::QueueUid> uids;
-  amqp::PropertiesScan scan;
-  if (!amqp::scan_properties(dead.properties, scan)) return out;
-  const RoutingProperties routed(dead.properties, scan.headers, native_of(message));
+  const RoutingProperties routed(dead.properties, dead.headers(), native_of(message));
   vhost->router.route(dead.exchange, dead.routing_key, extra, routed.headers(), uids,
                       routed.props(), routing::Hold::all,
                       routing::mqtt_topic_of(message, dead.routing_key));
   if (uids.empty() && tell)
     broker.totals.unroutable.note(def.vhost, vhost->exchange_counts(dead.exchange),
                                   {dead.routing_key, {}, {}, def.name, false, broker.wall_ms()});
-  const auto cycle = queues_of_cycle(dead.properties);
+  const bool may_cycle = !dead.is_first_death || std::ranges::find(uids, def.uid) != uids.end();
+  const QueueNames cycle = may_cycle ? queues_of_cycle(dead.properties) : QueueNames();
   for (const auto uid : uids) {
     auto target = broker.queues().endpoint(uid);
     if (!target) continue;
