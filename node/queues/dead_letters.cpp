@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "node/queues/letter_run.h"
 #include "node/queues/queue/queue.h"
 #include "node/queues/queues.h"
 
@@ -11,55 +12,53 @@ namespace warren::broker {
 namespace {
 
 constexpr Millis kTellAgain = 60'000;
+constexpr WorkUnits kLetterCost = 2'000, kLetterTargetCost = 200, kLetterBatchCost = 4'000;
+constexpr WorkUnits kLetterAnswerCost = 250, kLetterBytesPerUnit = 2;
 
 bool outlives_its_node(const metadata::QueueDef& def) {
   return def.moves() || (def.durable && !def.exclusive);
 }
 
-/// Waits for the answer of one target queue to a dead letter.
-class DeadLetterReceipt final : public Publisher {
- public:
-  explicit DeadLetterReceipt(std::function<void(bool accepted)> done) : done_(std::move(done)) {}
-  void on_settled(PublishBatch& batch) override { done_(batch.rejected.empty()); }
-
- private:
-  std::function<void(bool)> done_;
-};
-
 }  // namespace
 
-PublishBatchRef DeadLetters::publish(const QueueEndpoint& source, const BlockRef& block,
-                                     QueueEndpoint& target,
-                                     std::function<void(bool accepted)> done) {
-  const std::size_t movable = is_movable(source.def()) ? 1 : 0;
-  ++under_way_;
-  of_movable_ += movable;
-  PublishBatchRef batch(new PublishBatch(
-      std::make_shared<DeadLetterReceipt>([this, movable, done = std::move(done)](bool accepted) {
-        --under_way_;
-        of_movable_ -= movable;
-        done(accepted);
-      })));
-  batch->block = block;
-  batch->count = 1;
-  batch->expect();
-  const RecordRef record{0, 0};
-  target.publish(*batch, {&record, 1});
-  batch->answered();
-  return batch;
+void DeadLetters::collect(const metadata::QueueDef& source, LetterStrategy strategy,
+                          Position position, const Departure& way, bool has_failed) {
+  while (open_ && (open_->source() != source.uid || open_->strategy() != strategy ||
+                   !open_->has_room_for(way)))
+    flush();
+  if (!open_) {
+    open_ = std::make_shared<LetterRun>(source.uid, strategy, is_movable(source));
+    owner_.want_turn();
+  }
+  const auto parts_before = std::ssize(open_->parts());
+  open_->add({position, has_failed}, way);
+  under_way_ += way.targets.size();
+  if (open_->is_movable()) of_movable_ += way.targets.size();
+  work_.budget().pay(kLetterCost + std::ssize(way.targets) * kLetterTargetCost +
+                     (std::ssize(open_->parts()) - parts_before) * kLetterBatchCost +
+                     (way.block ? std::ssize(way.block->bytes()) / kLetterBytesPerUnit : 0));
+  // A queue recognises the repetition of a delayed message only in a batch of its own.
+  if (source.delays) flush();
+}
+
+void DeadLetters::flush() {
+  if (!open_) return;
+  const RunRef run = std::exchange(open_, nullptr);  // A target may have dead letters of its own.
+  const RunKey key{run->source(), ++last_run_};
+  sent_.emplace(key, run);
+  run->publish(
+      [this, key, movable = run->is_movable()](metadata::QueueUid target, std::size_t letters) {
+        under_way_ -= letters;
+        if (movable) of_movable_ -= letters;
+        on_settled(key, target);
+      });
+  end_wait(key);
 }
 
 void DeadLetters::send(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   const Departure way = owner_.depart(queue, message, reason, true);
   for (const auto target : way.held) owner_.fed_held_queue(queue.def().uid, target);
-  send_to_all(queue, way);
-}
-
-void DeadLetters::send_to_all(const QueueEndpoint& queue, const Departure& way) {
-  for (const auto& target : way.targets)
-    publish(queue, way.block, *target, [this, source = queue.def().uid](bool accepted) {
-      if (!accepted) tell_dropped(source);
-    });
+  collect(queue.def(), LetterStrategy::unawaited, message.position, way);
 }
 
 bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
@@ -74,45 +73,33 @@ bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, De
   };
   if (way.held.empty() && std::ranges::none_of(way.targets, awaited)) {
     forget_reached(key);
-    send_to_all(queue, way);
+    collect(queue.def(), LetterStrategy::unawaited, message.position, way);
     return false;
   }
-  Kept kept;
-  kept.once = true;
-  attempt(queue, message.position, way, std::move(kept));
+  const bool is_held = leave_out_held(queue.def(), way);
+  collect(queue.def(), LetterStrategy::awaited, message.position, way, is_held);
   return true;
 }
 
 void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
+  const metadata::QueueDef& def = queue.def();
   Departure way = owner_.depart(queue, message, reason, false);
-  const bool reached_some = leave_out_reached({queue.def().uid, message.position}, way);
-  Kept kept;
+  const bool reached_some = leave_out_reached({def.uid, message.position}, way);
   // An unroutable delayed message is dropped.
-  kept.failed = way.targets.empty() && !reached_some && !queue.def().delays;
-  if (kept.failed) tell_kept(queue.def(), "they are routed to no queue");
-  attempt(queue, message.position, way, std::move(kept));
+  const bool lacks_route = way.targets.empty() && !reached_some && !def.delays;
+  if (lacks_route) tell_kept(def, "they are routed to no queue");
+  const bool must_wait = leave_out_held(def, way);
+  collect(def, LetterStrategy::kept, message.position, way, lacks_route || must_wait);
 }
 
-void DeadLetters::attempt(const QueueEndpoint& queue, Position position, const Departure& way,
-                          Kept kept) {
-  const Key key{queue.def().uid, position};
-  const std::uint64_t number = kept.attempt = ++attempts_;
-  auto targets = way.targets;
-  std::erase_if(targets, [&](const auto& target) {
-    if (!std::ranges::binary_search(way.held, target->def().uid)) return false;
-    kept.failed = true;
-    if (held_.emplace(key.first, target->def().uid).second)
-      tell_kept(queue.def(), "the publishers of queue '" + target->def().name + "' are held back");
-    return true;
-  });
-  kept.pending = 1 + targets.size();
-  Kept& stored = kept_[key] = std::move(kept);
-  for (const auto& target : targets)
-    stored.sent.push_back(publish(queue, way.block, *target,
-                                  [this, key, number, uid = target->def().uid](bool accepted) {
-                                    settled(key, number, uid, accepted);
-                                  }));
-  settled(key, number, 0, true);
+bool DeadLetters::leave_out_held(const metadata::QueueDef& source, Departure& way) {
+  return std::erase_if(way.targets, [&](const auto& target) {
+           if (!std::ranges::binary_search(way.held, target->def().uid)) return false;
+           if (held_.emplace(source.uid, target->def().uid).second)
+             tell_kept(source,
+                       "the publishers of queue '" + target->def().name + "' are held back");
+           return true;
+         }) != 0;
 }
 
 /// The rules follow those for a publish with a confirm, because the source forgets the message.
@@ -161,39 +148,63 @@ void DeadLetters::forget_reached(const Key& key) {
   }
 }
 
-void DeadLetters::settled(const Key& key, std::uint64_t attempt, metadata::QueueUid target,
-                          bool accepted) {
-  const auto found = kept_.find(key);
-  // The queue has since been deleted or led by another member.
-  if (found == kept_.end() || found->second.attempt != attempt) return;
-  Kept& kept = found->second;
-  const bool dropped = !accepted && kept.once && !is_down(target);
-  if (dropped) tell_dropped(key.first);
-  if (!accepted && !dropped)
-    kept.failed = true;
-  else if (target != 0)
-    kept.done.push_back(target);
-  if (--kept.pending != 0) return;
-  if (kept.failed) {
-    for (const auto uid : kept.done) reached_[{key.first, uid}].insert(key.second, key.second + 1);
-  } else {
-    forget_reached(key);
+void DeadLetters::on_settled(const RunKey& key, metadata::QueueUid target) {
+  const auto found = sent_.find(key);
+  if (found == sent_.end()) return;  // The queue has since been deleted or led by another member.
+  LetterRun& run = *found->second;
+  if (!run.parts().at(target).batch->rejected.empty()) {
+    const bool is_sent_again = run.strategy() == LetterStrategy::kept ||
+                               (run.strategy() == LetterStrategy::awaited && is_down(target));
+    is_sent_again ? run.fail_refused(target) : tell_dropped(run.source());
   }
-  answers_.push_back({key, !kept.failed});
-  kept_.erase(found);
+  end_wait(key);
+}
+
+void DeadLetters::end_wait(const RunKey& key) {
+  const auto found = sent_.find(key);
+  if (found == sent_.end() || !found->second->end_wait()) return;
+  // The run owns the batch that is being answered, so it must outlive this call in any case.
+  answered_.push_back(std::move(found->second));
+  sent_.erase(found);
   owner_.want_turn();
 }
 
 void DeadLetters::answer() {
-  for (const Answer& answer : std::exchange(answers_, {})) {
-    const auto queue = queues_.queue(answer.key.first);
-    if (!queue) continue;
-    if (!answer.accepted) tell_kept(queue->def(), "not all target queues accept them");
-    queue->on_dead_letter(answer.key.second, answer.accepted);
+  flush();
+  if (is_in_line_ || !report_some()) return;
+  is_in_line_ = true;
+  work_.add([this] { return is_in_line_ = report_some(); });
+}
+
+bool DeadLetters::report_some() {
+  while (!answered_.empty()) {
+    if (!work_.budget().has_room()) return true;
+    const RunRef run = std::move(answered_.front());
+    answered_.pop_front();
+    if (run->strategy() != LetterStrategy::unawaited) report(*run);
   }
-  if (released_.empty()) return;
+  if (released_.empty()) return false;
   for (const auto source : std::exchange(released_, {}))
     if (const auto queue = queues_.served(source)) queue->retry_dead_letters();
+  return false;
+}
+
+void DeadLetters::report(const LetterRun& run) {
+  const auto queue = queues_.queue(run.source());
+  if (!queue) return;
+  const auto& letters = run.letters();
+  work_.budget().pay((std::ssize(letters) + std::ssize(run.parts())) * kLetterAnswerCost);
+  if (std::ranges::any_of(letters, &LetterRun::Letter::has_failed)) {
+    tell_kept(queue->def(), "not all target queues accept them");
+    for (const auto& [target, part] : run.parts())
+      for (const RecordRef& record : part.records)
+        if (const auto [position, has_failed] = letters[record.number]; has_failed)
+          reached_[{run.source(), target}].insert(position, position + 1);
+  }
+  for (const auto [position, has_failed] : letters) {
+    if (!has_failed) forget_reached({run.source(), position});
+    queue->on_dead_letter(position, !has_failed);
+  }
 }
 
 void DeadLetters::retry_held(const std::function<bool(metadata::QueueUid)>& is_held) {
@@ -209,12 +220,16 @@ void DeadLetters::retry_held(const std::function<bool(metadata::QueueUid)>& is_h
 /// copy from this node would no longer be recognised as a duplicate. With the default strategy, the
 /// dead letters of a deleted queue are still delivered.
 void DeadLetters::forget(metadata::QueueUid queue, Why why) {
-  const auto first = kept_.lower_bound({queue, 0}), end = kept_.lower_bound({queue + 1, 0});
+  if (open_ && open_->source() == queue) flush();
+  const auto first = sent_.lower_bound({queue, 0}), end = sent_.lower_bound({queue + 1, 0});
   for (auto at = first; at != end; ++at) {
-    if (why == Why::deleted && at->second.once) continue;
-    for (const PublishBatchRef& batch : at->second.sent) batch->withdrawn = true;
+    const LetterStrategy strategy = at->second->strategy();
+    if (strategy == LetterStrategy::kept ||
+        (strategy == LetterStrategy::awaited && why == Why::deposed))
+      for (const auto& [target, part] : at->second->parts()) part.batch->withdrawn = true;
   }
-  kept_.erase(first, end);
+  sent_.erase(first, end);
+  std::erase_if(answered_, [queue](const RunRef& run) { return run->source() == queue; });
   reached_.erase(reached_.lower_bound({queue, 0}), reached_.lower_bound({queue + 1, 0}));
   told_.erase(queue);
 }

@@ -3,6 +3,7 @@
 // tracks whether they arrived.
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -13,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/turn/work_line.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
 #include "node/queues/queue/interval_set.h"
@@ -21,14 +23,17 @@
 
 namespace warren::broker {
 
+class LetterRun;
 class Queues;
+enum class LetterStrategy : std::uint8_t;
 
-/// Owner: the queues.
+/// Consecutive dead letters of a queue are collected in a LetterRun until flush(). Owner: the
+/// queues.
 class DeadLetters {
  public:
   DeadLetters(Queues& queues, QueuesOwner& owner, const ClusterView& cluster, const Clock& clock,
-              Logger& log)
-      : queues_(queues), owner_(owner), cluster_(cluster), clock_(clock), log_(log) {}
+              Logger& log, WorkLine& work)
+      : queues_(queues), owner_(owner), cluster_(cluster), clock_(clock), log_(log), work_(work) {}
 
   /// Sends a dead letter at most once. The source queue has already removed the message.
   void send(QueueEndpoint& queue, const Delivery& message, DeathReason reason);
@@ -39,6 +44,8 @@ class DeadLetters {
   /// Sends a dead letter at least once. The source queue keeps the message until it is told that
   /// the dead letter has arrived.
   void send_kept(QueueEndpoint& queue, const Delivery& message, DeathReason reason);
+  /// Publishes the collected dead letters.
+  void flush();
   /// Reports the outcomes to the source queues. Call once per turn.
   void answer();
   /// Has the dead letters sent again that wait for a queue which is not held any more.
@@ -58,8 +65,8 @@ class DeadLetters {
   }
   /// The dead letters that some target has not answered. They would be lost or duplicated if this
   /// node stopped now.
-  std::size_t under_way() const { return under_way_ + answers_.size(); }
-  std::size_t under_way_of_movable() const { return of_movable_ + answers_.size(); }
+  std::size_t under_way() const { return under_way_ + answered_.size(); }
+  std::size_t under_way_of_movable() const { return of_movable_ + answered_.size(); }
 
   /// As QueueHost::awaits_metadata.
   bool awaits_metadata(const metadata::QueueDef& source, const std::string* exchange);
@@ -74,33 +81,28 @@ class DeadLetters {
  private:
   // The source queue and the message's position.
   using Key = std::pair<metadata::QueueUid, Position>;
-  struct Kept {
-    std::uint64_t attempt{0};  // answers to earlier attempts or leaderships are ignored
-    std::size_t pending{0};
-    bool failed{false};
-    bool once{false};  // a target that refuses the dead letter is not asked again
-    std::vector<metadata::QueueUid> done;  // targets that need no further attempt
-    std::vector<PublishBatchRef> sent;     // the batches of this attempt
-  };
-  struct Answer {
-    Key key;
-    bool accepted;
-  };
+  // The source queue and the run's number.
+  using RunKey = std::pair<metadata::QueueUid, std::uint64_t>;
+  using RunRef = std::shared_ptr<LetterRun>;
 
-  void send_to_all(const QueueEndpoint& queue, const Departure& way);
-  void attempt(const QueueEndpoint& queue, Position position, const Departure& way, Kept kept);
+  /// `has_failed` says that the dead letter must be sent again, whatever these targets answer.
+  void collect(const metadata::QueueDef& source, LetterStrategy strategy, Position position,
+               const Departure& way, bool has_failed = false);
+  /// Returns true if it has removed a target.
+  bool leave_out_held(const metadata::QueueDef& source, Departure& way);
   bool is_down(metadata::QueueUid target) const;
   /// Removes the targets that an earlier attempt has reached. Returns true if there was such an
   /// attempt.
   bool leave_out_reached(const Key& key, Departure& way) const;
   void forget_reached(const Key& key);
-  void settled(const Key& key, std::uint64_t attempt, metadata::QueueUid target, bool accepted);
+  void on_settled(const RunKey& key, metadata::QueueUid target);
+  void end_wait(const RunKey& key);
+  /// Returns true if more runs are left.
+  bool report_some();
+  void report(const LetterRun& run);
   static bool is_movable(const metadata::QueueDef& def) {
     return def.moves() && def.replicas.size() > 1;
   }
-  /// Calls `done` when the target has answered.
-  PublishBatchRef publish(const QueueEndpoint& source, const BlockRef& block, QueueEndpoint& target,
-                          std::function<void(bool accepted)> done);
   bool may_tell(metadata::QueueUid queue);
   void tell_kept(const metadata::QueueDef& def, std::string_view why);
   void tell_dropped(metadata::QueueUid queue);
@@ -110,15 +112,18 @@ class DeadLetters {
   const ClusterView& cluster_;
   const Clock& clock_;
   Logger& log_;
-  std::map<Key, Kept> kept_;  // dead letters in flight
+  WorkLine& work_;
+  RunRef open_;                    // null if no dead letter has been collected
+  std::map<RunKey, RunRef> sent_;  // some target has not answered
+  std::deque<RunRef> answered_;    // the source has not been told
+  bool is_in_line_{false};
   /// By source and target queue: messages that must be sent again, but that this target already
   /// has.
   std::map<std::pair<metadata::QueueUid, metadata::QueueUid>, IntervalSet> reached_;
-  std::uint64_t attempts_{0};
+  std::uint64_t last_run_{0};
   std::size_t under_way_{0}, of_movable_{0};
   bool holds_all_{false};
   Millis held_until_{0};
-  std::vector<Answer> answers_;
   std::map<metadata::QueueUid, Millis> told_;
   std::set<metadata::QueueUid> waiting_;
   std::set<metadata::QueueUid> awaiting_metadata_;

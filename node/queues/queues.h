@@ -155,6 +155,7 @@ class Queues final : public QueueHost,
                            DeathReason reason) override {
     return dead_letters_.send_awaited(queue, message, reason);
   }
+  void flush_dead_letters() override { dead_letters_.flush(); }
   bool takes_dead_letters(QueueEndpoint& queue) override;
   bool holds_back(QueueEndpoint& queue) override;
   bool awaits_metadata(QueueEndpoint& queue, const std::string* exchange) override {
@@ -271,7 +272,8 @@ class Queues final : public QueueHost,
   };
 
   const Links links_;
-  DeadLetters dead_letters_{*this, links_.owner, links_.cluster, links_.clock, links_.log};
+  DeadLetters dead_letters_{*this,        links_.owner, links_.cluster,
+                            links_.clock, links_.log,   links_.work};
   MemoryBudget budget_;  // declared before the queues, whose destructors use it
   StreamRoutes stream_routes_;
   NodeContacts contacts_;

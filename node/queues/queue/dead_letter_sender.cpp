@@ -81,6 +81,7 @@ void DeadLetterSender::send_once(Dying dying, const Run& run) {
     dying.asked = state_.host.dead_letter_awaited(state_.queue, d, dying.reason);
   else if (state_.settings->dead_letter_exchange)
     state_.host.dead_letter(state_.queue, d, dying.reason);
+  state_.has_unflushed_letters = true;
   dying.asked ? add_dying(dying) : take_out(dying.held, dying.reason);
 }
 
@@ -227,6 +228,7 @@ void DeadLetterSender::send_kept(const Delivery& delivery) {
   dying.asked = true;
   ++letters_->asked;
   state_.host.dead_letter_kept(state_.queue, delivery, dying.reason);
+  state_.has_unflushed_letters = true;
 }
 
 void DeadLetterSender::retry_now() {
@@ -252,6 +254,7 @@ void DeadLetterSender::bury_refused(const MessageView& m, const BlockRef& block)
     state_.host.dead_letter(state_.queue, {0, 0, m, &block, false, 0}, DeathReason::maxlen);
   else if (letters().refusals.size() < kMostUnderWay)
     letters_->refusals.push_back({kNotLogged, block, m});
+  state_.has_unflushed_letters = true;
 }
 
 /// A refusal normally leaves no record, so a leader whose leadership is in doubt appends one.
@@ -281,6 +284,7 @@ void DeadLetterSender::send_refusals(LogIndex durable) {
     all.pop_front();  // dead-lettering may publish to this same queue
     state_.host.dead_letter(state_.queue, {0, 0, gone.message, &gone.block, false, 0},
                             DeathReason::maxlen);
+    state_.has_unflushed_letters = true;
   }
 }
 

@@ -43,6 +43,13 @@ class DeadLetterSender {
   bool is_held_up() const { return state_.waits && state_.settings->dead_letter_exchange; }
   /// Sends the dead letters that wait. Requires: count() != 0.
   void pump();
+  /// Has the host publish the dead letters that it has collected.
+  void flush() {
+    if (!state_.has_unflushed_letters) [[likely]]
+      return;
+    state_.has_unflushed_letters = false;
+    state_.host.flush_dead_letters();
+  }
   /// Gives a kept message to the host, which answers with on_answer().
   void send_kept(const Delivery& delivery);
   /// Returns the time to wait when a delayed message was refused: the caller has to send it again.

@@ -54,6 +54,7 @@ void Queue::note_change() {
 }
 
 void Queue::after() {
+  dispatcher_.dead_letters().flush();
   note_change();
   if (over() || use_ == Use::wants_pump || !dispatcher_.state().wants_pump) return;
   use_ = Use::wants_pump;
@@ -200,6 +201,7 @@ void Queue::when_durable(std::function<void(QueueError)> done) {
 QueueDepth Queue::depth() const {
   if (over()) return {};
   dispatcher_.catch_up();
+  dispatcher_.dead_letters().flush();
   return dispatcher_.depth();
 }
 
@@ -229,6 +231,7 @@ void Queue::pump() {
   if (over() || take_over_) return;
   idle_since_ = host_.wall_ms();
   dispatcher_.pump();
+  dispatcher_.dead_letters().flush();
   if (over()) return;
   publish_held_up();
   dispatcher_.returns().notify();

@@ -455,6 +455,8 @@ class QueueHost : public PeerView {
   /// The same for a message that is in the queue's log. True: a crash could lose the dead letter, so the queue keeps the
   /// message until Queue::on_dead_letter, which never comes inside this call.
   virtual bool dead_letter_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) = 0;
+  /// The host may collect dead letters until this call, or until the end of the turn. It may publish to the calling queue.
+  virtual void flush_dead_letters() = 0;
   /// False while too much is on its way to discs and other nodes: the queue keeps what is to die, and is pumped
   /// when it may go on.
   virtual bool takes_dead_letters(QueueEndpoint&) = 0;

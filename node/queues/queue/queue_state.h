@@ -131,9 +131,10 @@ struct QueueState {
   bool wants_pump : 1 {false};
   bool waits : 1 {false};         ///< for a body or for durability; Dispatcher::on_progress ends it
   bool had_its_turn : 1 {false};  ///< the last pump stopped at a bound
-  std::uint8_t top_level;         ///< the highest priority level
-  std::uint32_t departed{0};      ///< messages that left unconsumed in this turn
-  Millis now_wall{0};             ///< of this turn
+  bool has_unflushed_letters : 1 {false};  ///< see QueueHost::flush_dead_letters
+  std::uint8_t top_level;                  ///< the highest priority level
+  std::uint32_t departed{0};               ///< messages that left unconsumed in this turn
+  Millis now_wall{0};                      ///< of this turn
   Millis now_steady{0};
 
   ReadyIndex ready;

@@ -35,6 +35,7 @@ class StandaloneHost : public QueueHost {
     dead_letter(queue, message, reason);
     return false;
   }
+  void flush_dead_letters() override {}
   bool takes_dead_letters(QueueEndpoint&) override { return true; }
   bool holds_queues() const override { return false; }
   bool holds_back(QueueEndpoint&) override { return false; }

@@ -1,0 +1,78 @@
+#include "node/queues/letter_run.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+namespace warren::broker {
+namespace {
+
+/// Waits for the answer of one target queue.
+class DeadLetterReceipt final : public Publisher {
+ public:
+  explicit DeadLetterReceipt(std::function<void()> done) : done_(std::move(done)) {}
+  void on_settled(PublishBatch& /*batch*/) override { done_(); }
+
+ private:
+  std::function<void()> done_;
+};
+
+}  // namespace
+
+bool LetterRun::has_room_for(const Departure& way) const {
+  constexpr std::size_t kMostLetters = 512, kMostBytes = 128 << 10;
+  return letters_.size() < kMostLetters &&
+         bytes_ + (way.block ? way.block->size() : 0) <= kMostBytes;
+}
+
+void LetterRun::add(Letter letter, const Departure& way) {
+  const RecordRef record{static_cast<std::uint32_t>(letters_.size()),
+                         static_cast<std::uint32_t>(bytes_)};
+  letters_.push_back(letter);
+  if (way.targets.empty()) return;
+  records_.push_back(way.block);
+  bytes_ += way.block->size();
+  for (const auto& target : way.targets) {
+    Part& part = parts_[target->def().uid];
+    if (!part.target) part.target = target;
+    part.records.push_back(record);
+  }
+}
+
+/// A large letter is alone in its run, and is not copied again.
+BlockRef LetterRun::take_block() {
+  const std::vector<BlockRef> records = std::exchange(records_, {});
+  if (records.size() == 1) return records.front();
+  BlockRef block = Block::make(bytes_, kEntryFront);
+  for (const BlockRef& record : records)
+    std::memcpy(block->append(record->size()), record->data(), record->size());
+  return block;
+}
+
+void LetterRun::publish(const Settled& settled) {
+  if (parts_.empty()) return;
+  const BlockRef block = take_block();
+  for (auto& [uid, part] : parts_) {
+    part.batch.reset(new PublishBatch(std::make_shared<DeadLetterReceipt>(
+        [settled, target = uid, count = part.records.size()] { settled(target, count); })));
+    part.batch->block = block;
+    part.batch->count = static_cast<std::uint32_t>(letters_.size());
+  }
+  for (auto& [uid, part] : parts_) {
+    part.batch->expect();
+    std::exchange(part.target, nullptr)->publish(*part.batch, part.records);
+    part.batch->answered();
+  }
+}
+
+void LetterRun::fail_refused(metadata::QueueUid target) {
+  Part& part = parts_.at(target);
+  std::ranges::sort(part.batch->rejected);
+  std::erase_if(part.records, [&](const RecordRef& record) {
+    const bool is_refused = std::ranges::binary_search(part.batch->rejected, record.number);
+    letters_[record.number].has_failed |= is_refused;
+    return is_refused;
+  });
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,66 @@
+#pragma once
+// Consecutive dead letters of one queue, which each target gets as one batch. Owned by DeadLetters.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "node/queues/queues_owner.h"
+
+namespace warren::broker {
+
+enum class LetterStrategy : std::uint8_t {
+  unawaited,  ///< the source has removed the message
+  awaited,    ///< the source keeps it until each target has accepted or refused it
+  kept,       ///< the source keeps it until each target has accepted it
+};
+
+class LetterRun {
+ public:
+  struct Letter {
+    Position position{0};
+    bool has_failed{false};  ///< it must be sent again
+  };
+  /// The letters for one target. A record's number is an index into letters().
+  struct Part {
+    std::shared_ptr<QueueEndpoint> target;  ///< null once the part is published
+    std::vector<RecordRef> records;
+    PublishBatchRef batch;
+  };
+  using Settled = std::function<void(metadata::QueueUid target, std::size_t letters)>;
+
+  LetterRun(metadata::QueueUid source, LetterStrategy strategy, bool is_movable)
+      : source_(source), strategy_(strategy), is_movable_(is_movable) {}
+
+  metadata::QueueUid source() const { return source_; }
+  LetterStrategy strategy() const { return strategy_; }
+  bool is_movable() const { return is_movable_; }
+  const std::vector<Letter>& letters() const { return letters_; }
+  const std::map<metadata::QueueUid, Part>& parts() const { return parts_; }
+
+  bool has_room_for(const Departure& way) const;
+  void add(Letter letter, const Departure& way);
+  /// Calls `settled` once for each target, possibly inside this call or after the run's end.
+  void publish(const Settled& settled);
+  /// Call once for each target, and once after publish(). The last call returns true.
+  bool end_wait() { return ended_waits_++ == parts_.size(); }
+  /// Marks the letters that the target has refused as failed, and takes them out of its part.
+  void fail_refused(metadata::QueueUid target);
+
+ private:
+  BlockRef take_block();
+
+  metadata::QueueUid source_;
+  LetterStrategy strategy_;
+  bool is_movable_;
+  std::vector<Letter> letters_;
+  std::vector<BlockRef> records_;
+  std::size_t bytes_{0};
+  std::map<metadata::QueueUid, Part> parts_;
+  std::size_t ended_waits_{0};
+};
+
+}  // namespace warren::broker
