@@ -88,7 +88,8 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   // An unroutable delayed message is dropped.
   const bool lacks_route = way.targets.empty() && !reached_some && !def.delays;
   if (lacks_route) tell_kept(def, "they are routed to no queue");
-  const bool must_wait = leave_out_held(def, way);
+  const bool must_wait =
+      def.delays ? leave_out_waiting(def, message.position, way) : leave_out_held(def, way);
   collect(def, LetterStrategy::kept, message.position, way, lacks_route || must_wait);
 }
 
@@ -100,6 +101,63 @@ bool DeadLetters::leave_out_held(const metadata::QueueDef& source, Departure& wa
                        "the publishers of queue '" + target->def().name + "' are held back");
            return true;
          }) != 0;
+}
+
+TargetLines* DeadLetters::lines_of(metadata::QueueUid source) const {
+  const auto queue = queues_.queue(source);
+  return queue ? target_lines_of(*queue) : nullptr;
+}
+
+bool DeadLetters::leave_out_waiting(const metadata::QueueDef& source, Position position,
+                                    Departure& way) {
+  TargetLines* const lines = lines_of(source.uid);
+  if (lines == nullptr) {  // The leadership has just ended.
+    way.targets.clear();
+    return true;
+  }
+  std::vector<TargetLines::Target> route;
+  route.reserve(way.targets.size());
+  for (const auto& target : way.targets) route.push_back(line_of(target->def(), way));
+  std::ranges::sort(route);
+  lines->set_route(position, route);
+  work_.budget().pay(std::ssize(route) * kLetterTargetCost);
+  const Millis now = clock_.steady_ms();
+  bool must_wait = false;
+  std::erase_if(way.targets, [&](const auto& target) {
+    const TargetLines::Target line = line_of(target->def(), way);
+    const TargetLines::Verdict verdict = lines->offer(position, line, now);
+    must_wait |= verdict == TargetLines::Verdict::wait;
+    if (verdict != TargetLines::Verdict::send) return true;
+    if (std::ranges::binary_search(way.held, target->def().uid))
+      lines->on_answer(position, line, TargetLines::Answer::unavailable, now);
+    return false;
+  });
+  return leave_out_held(source, way) || must_wait;
+}
+
+/// The lines learn of a refusal at once, so that no later message is sent in between.
+void DeadLetters::tell_lines(const RunKey& key, metadata::QueueUid target) {
+  using Answer = TargetLines::Answer;
+  TargetLines* const lines = lines_of(key.first);
+  if (lines == nullptr) return;
+  const LetterRun& run = *sent_.at(key);
+  const LetterRun::Part& part = run.parts().at(target);
+  PublishBatch& batch = *part.batch;
+  if (batch.withdrawn) batch.reject(0);  // It may have been answered without being sent.
+  Answer answer = Answer::accepted;
+  if (!batch.rejected.empty()) {
+    const metadata::QueueDef* const def = owner_.listed(target);
+    answer = is_down(target) ? Answer::unavailable : Answer::refused;
+    if (def != nullptr &&
+        never_fits(owner_.settings_for(*def), MessageView(batch.block->data()).body_size()))
+      answer = Answer::too_large;
+  }
+  lines->on_answer(run.letters().front().position, part.line, answer, clock_.steady_ms());
+  if (answer != Answer::refused || batch.withdrawn) return;
+  // The target's next leader would not know of the refusal, and would accept the successors.
+  for (auto at = sent_.upper_bound(key); at != sent_.end() && at->first.first == key.first; ++at)
+    if (const auto later = at->second->parts().find(target); later != at->second->parts().end())
+      later->second.batch->withdrawn = true;
 }
 
 /// The rules follow those for a publish with a confirm, because the source forgets the message.
@@ -152,6 +210,7 @@ void DeadLetters::on_settled(const RunKey& key, metadata::QueueUid target) {
   const auto found = sent_.find(key);
   if (found == sent_.end()) return;  // The queue has since been deleted or led by another member.
   LetterRun& run = *found->second;
+  if (run.strategy() == LetterStrategy::kept) tell_lines(key, target);
   if (!run.parts().at(target).batch->rejected.empty()) {
     const bool is_sent_again = run.strategy() == LetterStrategy::kept ||
                                (run.strategy() == LetterStrategy::awaited && is_down(target));

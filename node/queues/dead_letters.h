@@ -25,6 +25,7 @@ namespace warren::broker {
 
 class LetterRun;
 class Queues;
+class TargetLines;
 enum class LetterStrategy : std::uint8_t;
 
 /// Consecutive dead letters of a queue are collected in a LetterRun until flush(). Owner: the
@@ -90,6 +91,10 @@ class DeadLetters {
                const Departure& way, bool has_failed = false);
   /// Returns true if it has removed a target.
   bool leave_out_held(const metadata::QueueDef& source, Departure& way);
+  /// The same for the targets that a delayed message must wait for in their lines.
+  bool leave_out_waiting(const metadata::QueueDef& source, Position position, Departure& way);
+  TargetLines* lines_of(metadata::QueueUid source) const;
+  void tell_lines(const RunKey& key, metadata::QueueUid target);
   bool is_down(metadata::QueueUid target) const;
   /// Removes the targets that an earlier attempt has reached. Returns true if there was such an
   /// attempt.

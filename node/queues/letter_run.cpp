@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <string>
 #include <utility>
 
 namespace warren::broker {
@@ -19,6 +20,13 @@ class DeadLetterReceipt final : public Publisher {
 
 }  // namespace
 
+/// A queue that is declared again inherits the line. Former dead letters have their own, because a
+/// hold does not stop a message that returns to its queue.
+std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way) {
+  const bool has_died = (MessageView(way.block->data()).flags() & kDeadLettered) != 0;
+  return std::hash<std::string>()(target.name) ^ (target.delays ? 1U : 0U) ^ (has_died ? 2U : 0U);
+}
+
 bool LetterRun::has_room_for(const Departure& way) const {
   constexpr std::size_t kMostLetters = 512, kMostBytes = 128 << 10;
   return letters_.size() < kMostLetters &&
@@ -34,7 +42,7 @@ void LetterRun::add(Letter letter, const Departure& way) {
   bytes_ += way.block->size();
   for (const auto& target : way.targets) {
     Part& part = parts_[target->def().uid];
-    if (!part.target) part.target = target;
+    if (!part.target) part = {target, {}, nullptr, line_of(target->def(), way)};
     part.records.push_back(record);
   }
 }

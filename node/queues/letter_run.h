@@ -18,6 +18,9 @@ enum class LetterStrategy : std::uint8_t {
   kept,       ///< the source keeps it until each target has accepted it
 };
 
+/// The line in which a delayed message waits for the queue. See TargetLines.
+std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way);
+
 class LetterRun {
  public:
   struct Letter {
@@ -29,6 +32,7 @@ class LetterRun {
     std::shared_ptr<QueueEndpoint> target;  ///< null once the part is published
     std::vector<RecordRef> records;
     PublishBatchRef batch;
+    std::uint64_t line{0};  ///< see line_of()
   };
   using Settled = std::function<void(metadata::QueueUid target, std::size_t letters)>;
 

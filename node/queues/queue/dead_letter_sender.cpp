@@ -191,36 +191,34 @@ void DeadLetterSender::send_in_order() {
     state_.ledger.open(state_.side, *at);
 }
 
-std::optional<Millis> DeadLetterSender::on_answer(Position p, bool accepted) {
-  if (!letters_) return std::nullopt;
+bool DeadLetterSender::on_answer(Position p, bool accepted) {
+  if (!letters_) return false;
   const auto it = letters_->dying.find(p);
-  if (it == letters_->dying.end() || !it->second.asked) return std::nullopt;
+  if (it == letters_->dying.end() || !it->second.asked) return false;
   state_.wants_pump = true;
   if (accepted) {
     const Dying gone = forget_dying(it);
     if (!gone.sent_once) ++state_.counters().dead_letter_confirmed;
     take_out(gone.held, gone.reason);
-    return std::nullopt;
+    return true;
   }
   Dying& dying = it->second;
   dying.asked = false;
   --letters_->asked;
+  if (state_.settings->delays) return true;
   constexpr std::uint8_t kDoublings = 6;
   const Millis wait = kFirstRetry << dying.failed_times;
   if (dying.failed_times < kDoublings) ++dying.failed_times;
-  // Nothing wakes a delayed message when the hold of its queue ends.
-  if (state_.settings->delays)
-    return state_.host.holds_queues() ? std::min(wait, 4 * kFirstRetry) : wait;
   if (letters_->dying.size() > kDyingListed / 2) {  // half is reserved for first attempts
     if (!letters_->backlog) letters_->backlog = std::make_unique<DeadLetterBacklog>();
     const Dying refused = forget_dying(it);
     letters_->backlog->add_refused(refused.held, refused.reason, refused.failed_times,
                                    state_.host.steady_ms() + wait);
-    return std::nullopt;
+    return true;
   }
   if (!letters_->retry) letters_->retry = std::make_unique<DueIndex>();
   letters_->retry->push({state_.host.steady_ms() + wait, p});
-  return std::nullopt;
+  return true;
 }
 
 void DeadLetterSender::send_kept(const Delivery& delivery) {

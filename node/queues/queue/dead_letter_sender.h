@@ -52,8 +52,9 @@ class DeadLetterSender {
   }
   /// Gives a kept message to the host, which answers with on_answer().
   void send_kept(const Delivery& delivery);
-  /// Returns the time to wait when a delayed message was refused: the caller has to send it again.
-  std::optional<Millis> on_answer(Position p, bool accepted);
+  /// Returns false if no answer was awaited. The caller has to send a refused delayed message
+  /// again.
+  bool on_answer(Position p, bool accepted);
   /// Ends the waits of refused dead letters, which may have another route by now.
   void retry_now();
   /// The steady time of the next retry, or kNeverDue.

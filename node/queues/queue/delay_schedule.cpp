@@ -11,7 +11,7 @@ namespace warren::broker {
 namespace {
 
 constexpr std::uint64_t kWindow = Transfers::kKept;  // in flight; a new leader would resend them
-constexpr std::uint32_t kStepsPerPump = 32;          // two per message; a turn runs several pumps
+constexpr std::uint32_t kStepsPerPump = 32;          // a turn runs several pumps
 constexpr std::uint32_t kKeysPerPump = 256;          // expired keys that are forgotten
 constexpr std::size_t kReadAhead = 64;               // due messages whose bodies are read together
 constexpr Millis kClockCheck = 10'000;               // the wall clock may be set
@@ -51,24 +51,16 @@ std::optional<Position> DelaySchedule::take_next_due() {
     else if (next == nullptr || released->place.in_stage(DelayStage::waiting) < next->place)
       next = released;
   }
-  if (!retries_.empty() && retries_.front().at <= state_.now_wall &&
-      (next == nullptr || retries_.front().at <= next->place.due_ms()))
-    return retries_.pop().position;
   if (next == nullptr) return std::nullopt;
   const DelayPlace place = next->place;
   move_to(DelayStage::routing, place);
-  routing_.emplace(place.position(), place.due_ms());
+  lines_.add(place.position(), place.due_ms());
   return place.position();
 }
 
-void DelaySchedule::on_answer(Position p, std::optional<Millis> wait) {
-  if (wait) return retries_.push({state_.host.wall_ms() + *wait, p});
-  const auto found = routing_.find(p);
-  if (found == routing_.end() || sender_.lists(p)) return;
-  // The answer to an earlier leadership may name a message that this one has not sent yet.
-  if (std::ranges::find(due_, p) != due_.end()) return;
-  index_.take({DelayStage::routing, found->second, p});
-  routing_.erase(found);
+void DelaySchedule::on_answer(Position p, bool accepted) {
+  if (!accepted) return lines_.end_attempt(p);
+  index_.take({DelayStage::routing, lines_.remove(p), p});
 }
 
 void DelaySchedule::pump() {
@@ -80,25 +72,31 @@ void DelaySchedule::pump() {
     forget(remembered_.first_to_expire().position);
   state_.wants_pump |= forgotten == kKeysPerPump;
   std::uint32_t steps = 0;
-  for (; steps < kStepsPerPump && sender_.under_way() + in_doubt < kWindow; ++steps) {
-    for (; steps < kStepsPerPump && due_.size() < kReadAhead; ++steps) {
-      const std::optional<Position> next = take_next_due();
-      if (!next) break;
-      due_.push_back(*next);
-    }
-    if (due_.empty()) break;
-    if (!send_due(due_.front())) {
-      state_.waits = true;
-      for (const Position p : due_)
-        state_.ledger.open(state_.side, p);  // asks for those that are not here
-      break;
-    }
-    due_.pop_front();
-  }
+  while (steps < kStepsPerPump && sender_.under_way() + in_doubt < kWindow && send_next()) ++steps;
   state_.waits |=
       in_doubt != 0 && sender_.under_way() + in_doubt >= kWindow;  // else answers end it
   log_remembered();
   state_.wants_pump |= steps >= kStepsPerPump;
+}
+
+/// The lines go first, so that they end. Returns false if no message can be sent now.
+bool DelaySchedule::send_next() {
+  const auto wait_for = [this](const auto& positions) {
+    state_.waits = true;
+    for (const Position p : positions) read_ahead(p);
+    return false;
+  };
+  if (const auto again = lines_.next(state_.now_steady, 1); !again.empty())
+    return send_due(again.front()) || wait_for(lines_.next(state_.now_steady, kReadAhead));
+  while (due_.size() < kReadAhead) {
+    const std::optional<Position> next = take_next_due();
+    if (!next) break;
+    due_.push_back(*next);
+  }
+  if (due_.empty()) return false;
+  if (!send_due(due_.front())) return wait_for(due_);
+  due_.pop_front();
+  return true;
 }
 
 /// Returns false if the body is not in memory, if this node's bindings or leadership are in doubt,
@@ -118,6 +116,7 @@ bool DelaySchedule::send_due(Position p) {
     sender_.keep(held, DeathReason::expired);
     if (state_.settings->remembers != 0) remember(m);
   }
+  lines_.begin_attempt(p);
   sender_.send_kept({0, p, m, &block, false, 0});
   return true;
 }
@@ -127,10 +126,9 @@ Millis DelaySchedule::next_due(Millis now) const {
   Millis wait = kNeverDue;
   // A message that is already due needs no timer: a pump is scheduled, or an awaited answer or body
   // will schedule one.
-  Millis at = retries_.empty() ? kNeverDue : retries_.front().at;
-  if (const DelayIndex::Entry* next = index_.first_in(DelayStage::waiting))
-    at = std::min(at, next->place.due_ms());
-  if (at != kNeverDue && due_.empty()) wait = at - state_.host.wall_ms();
+  if (const DelayIndex::Entry* next = index_.first_in(DelayStage::waiting); next && due_.empty())
+    wait = next->place.due_ms() - state_.host.wall_ms();
+  if (const auto at = lines_.next_time()) wait = std::min(wait, *at - now);
   if (wait <= 0 && (state_.waits || sender_.under_way() >= kWindow)) wait = kNeverDue;
   if (!remembered_.empty())
     wait = std::min(wait, remembered_.first_to_expire().at - state_.host.wall_ms());
@@ -138,9 +136,7 @@ Millis DelaySchedule::next_due(Millis now) const {
 }
 
 std::size_t DelaySchedule::memory_bytes() const {
-  return sizeof *this + index_.memory_bytes() + retries_.memory_bytes() +
-         remembered_.memory_bytes() +
-         routing_.size() * (sizeof(DueIndex::Entry) + 4 * sizeof(void*));
+  return sizeof *this + index_.memory_bytes() + lines_.memory_bytes() + remembered_.memory_bytes();
 }
 
 // ---- requests of operators ----------------------------------------------------------------------

@@ -14,6 +14,7 @@
 #include "node/queues/queue/dead_letter_sender.h"
 #include "node/queues/queue/deduplicator.h"
 #include "node/queues/queue/delays/delay_index.h"
+#include "node/queues/queue/delays/target_lines.h"
 #include "node/queues/queue/due_index.h"
 #include "node/queues/queue/queue_state.h"
 
@@ -62,8 +63,9 @@ class DelaySchedule {
   /// Sends a bounded number of due messages, and forgets expired keys.
   /// Requires: every message of the queue has been noted.
   void pump();
-  /// The targets have answered. If one has refused the message, it is due again after `wait`.
-  void on_answer(Position p, std::optional<Millis> wait);
+  /// The targets have answered. Unless all have the message, it waits in their lines.
+  void on_answer(Position p, bool accepted);
+  TargetLines& lines() { return lines_; }
   /// The steady time at which a pump has work again, or kNeverDue.
   Millis next_due(Millis now) const;
   std::size_t memory_bytes() const;
@@ -84,6 +86,7 @@ class DelaySchedule {
  private:
   std::optional<Position> take_next_due();
   void move_to(DelayStage stage, DelayPlace place);
+  bool send_next();
   bool send_due(Position p);
   void remember(const MessageView& m);
   void log_remembered();
@@ -94,9 +97,8 @@ class DelaySchedule {
   BacklogReader& reader_;
   Deduplicator& deduplicator_;
   DelayIndex index_;
-  std::map<Position, Millis> routing_;  ///< the due times of the messages in that stage
-  DueIndex retries_;                    ///< those of them that a target has refused
-  Position inherited_end_{0};           ///< a former leader may have had the messages below it
+  TargetLines lines_;          ///< has the messages in the stage `routing`
+  Position inherited_end_{0};  ///< a former leader may have had the messages below it
   /// The wall time at which this node took over, from another leader or from a primary cluster.
   const Millis inherited_at_ms_{state_.host.wall_ms()};
   /// The next messages to send, in order; bodies are being read.

@@ -13,6 +13,10 @@ bool exceeds(std::uint64_t value, const std::optional<std::int64_t>& limit) {
 
 }  // namespace
 
+bool never_fits(const QueueSettings& settings, std::uint64_t body_bytes) {
+  return settings.overflow != Overflow::drop_head && exceeds(body_bytes, settings.max_length_bytes);
+}
+
 Millis Departures::expiry(const MessageView& m) const {
   std::uint64_t ttl = m.expiration_ms();
   if (state_.settings->message_ttl_ms)

@@ -15,6 +15,9 @@
 
 namespace warren::broker {
 
+/// Whether the queue refuses a body of this size even while it is empty.
+bool never_fits(const QueueSettings& settings, std::uint64_t body_bytes);
+
 class Departures {
  public:
   /// `waits`: for a body, or for room for dead letters. `bound`: the turn's share is used up.

@@ -306,8 +306,8 @@ void Dispatcher::catch_up() {
 }
 
 void Dispatcher::on_dead_letter(Position p, bool accepted) {
-  const auto wait = dead_letters_.on_answer(p, accepted);
-  if (DelaySchedule* delayed = enqueuer_.delayed()) delayed->on_answer(p, wait);
+  if (!dead_letters_.on_answer(p, accepted)) return;
+  if (DelaySchedule* delayed = enqueuer_.delayed()) delayed->on_answer(p, accepted);
 }
 
 // ---- basic.get ----------------------------------------------------------------------------------

@@ -40,6 +40,7 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
     if (batch.origin.sequence != 0 && admitted.size() != records.size())
       state_.ledger.repeats().producers().refused(batch.origin);
     state_.history().account.refused += records.size() - admitted.size();
+    if (admitted.empty()) note_refusal(batch, records);
     records = admitted;
   }
   LogIndex index = 0;
@@ -67,6 +68,19 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
 bool Enqueuer::came_again(const PublishBatch& batch, std::span<const RecordRef> records) const {
   return records.size() == 1 && state_.ledger.repeats().has_come(
                                     MessageView(batch.block->data() + records.front().offset));
+}
+
+bool Enqueuer::would_overtake(const PublishBatch& batch, std::span<const RecordRef> records) {
+  const MessageView m(batch.block->data() + records.front().offset);
+  return (m.flags() & kHasSource) != 0 && !came_again(batch, records) &&
+         !state_.ledger.repeats().gaps().admit(m.source(), state_.host.steady_ms());
+}
+
+void Enqueuer::note_refusal(const PublishBatch& batch, std::span<const RecordRef> records) {
+  if (records.size() != 1 || came_again(batch, records)) return;
+  const MessageView m(batch.block->data() + records.front().offset);
+  if ((m.flags() & kHasSource) != 0 && !never_fits(*state_.settings, m.body_size()))
+    state_.ledger.repeats().gaps().note_refusal(m.source(), state_.host.steady_ms());
 }
 
 /// A duplicate is confirmed when the original is durable, so it waits for the whole log.

@@ -23,6 +23,9 @@ class Enqueuer {
   /// index to wait for, 0 = none. `awaited`: a consumer or a basic.get waits for a message.
   LogIndex publish(PublishBatch& batch, std::span<const RecordRef> records,
                    const Consumers& consumers, bool awaited);
+  /// Whether the records come from an exchange whose previous message this queue has refused.
+  bool would_overtake(const PublishBatch& batch, std::span<const RecordRef> records);
+  void note_refusal(const PublishBatch& batch, std::span<const RecordRef> records);
   /// True when it is not known yet whether these records are duplicates. They are kept until
   /// take_held_up() returns them.
   bool holds_up(PublishBatch& batch, std::span<const RecordRef> records);

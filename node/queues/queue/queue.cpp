@@ -69,9 +69,10 @@ void Queue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
   }
   if (dispatcher_.enqueuer().holds_up(batch, records)) return after();
   if (batch.origin.sequence != 0 && came_before(batch, records)) return;
-  if (closed_ || host_.refuses_client(batch, records) ||
+  if (closed_ || host_.refuses_client(batch, records) || dispatcher_.enqueuer().would_overtake(batch, records) ||
       (ledger_.log() != nullptr && !ledger_.log()->takes(batch, records))) [[unlikely]] {
     if (batch.origin.sequence != 0) ledger_.repeats().producers().refused(batch.origin);
+    dispatcher_.enqueuer().note_refusal(batch, records);
     batch.reject(records, def_->uid, closed_ ? RefusalReason::unavailable : RefusalReason::outage);
     return batch.answered();
   }
@@ -349,6 +350,11 @@ void Queue::on_dead_letter(Position position, bool accepted) {
   if (over()) return;
   dispatcher_.on_dead_letter(position, accepted);
   after();
+}
+
+TargetLines* target_lines_of(Queue& queue) {
+  DelaySchedule* const delayed = queue.over() ? nullptr : queue.dispatcher_.enqueuer().delayed();
+  return delayed == nullptr ? nullptr : &delayed->lines();
 }
 
 void Queue::retry_dead_letters() {

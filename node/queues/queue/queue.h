@@ -111,6 +111,7 @@ class Queue final : public ServedQueue {
  private:
   friend class QueueLoader;  // these two are in node/queues/contents
   friend class ServedContents;
+  friend TargetLines* target_lines_of(Queue& queue);
 
   void suspend_node(std::uint64_t member, HolderId first) override;
   void reclaim(std::uint64_t member, std::span<const Holding> holdings) override;
@@ -155,5 +156,8 @@ class Queue final : public ServedQueue {
   Millis timer_at_{0};
   Millis idle_since_;
 };
+
+/// Null unless the queue is sending the messages of an exchange.
+TargetLines* target_lines_of(Queue& queue);
 
 }  // namespace warren::broker

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/queues/queue/deduplication_keys.h"
+#include "node/queues/queue/delays/transfer_gaps.h"
 #include "node/queues/queue/producers.h"
 #include "node/queues/queue/transfers.h"
 
@@ -33,6 +34,7 @@ class Repeats {
   void note(const MessageView& message) { few().transfers.note(message); }
   /// Null: no message came from a delayed exchange.
   Transfers* transfers() { return few_ ? &few_->transfers : nullptr; }
+  TransferGaps& gaps() { return few().gaps; }
 
   /// The keys of a deduplicating queue. The first call allocates them.
   DeduplicationKeys& keys() { return few().keys; }
@@ -50,6 +52,7 @@ class Repeats {
   struct Few {
     DeduplicationKeys keys;
     Transfers transfers;
+    TransferGaps gaps;
   };
   Few& few() {
     if (!few_) few_ = std::make_unique<Few>();

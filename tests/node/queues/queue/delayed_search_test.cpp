@@ -81,7 +81,7 @@ class DelayedSearchTest : public QueueTest {
     Bodies out;
     for (const auto& kept : std::exchange(host_.kept, {})) {
       out.push_back(kept.body);
-      queue_->on_dead_letter(kept.position, accepted);
+      answer_delayed(kept.position, accepted);
     }
     run();
     return out;

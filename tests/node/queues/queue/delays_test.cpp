@@ -19,7 +19,7 @@ class DelaysTest : public QueueTest {
     Bodies out;
     for (const auto& k : std::exchange(host_.kept, {})) {
       out.push_back(k.body);
-      queue_->on_dead_letter(k.position, accepted);
+      answer_delayed(k.position, accepted);
     }
     run();
     return out;

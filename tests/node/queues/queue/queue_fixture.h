@@ -407,6 +407,12 @@ class QueueTest : public ::testing::Test {
     }
     FAIL() << "never comes to rest";
   }
+  /// Answers for the only target of a delayed message.
+  void answer_delayed(Position p, bool accepted) {
+    using Answer = TargetLines::Answer;
+    target_lines_of(*queue_)->on_answer(p, 1, accepted ? Answer::accepted : Answer::refused, host_.steady_ms());
+    queue_->on_dead_letter(p, accepted);
+  }
   void sync() {
     log_->sync(log_->last);
     queue_->on_durable(log_->last);

@@ -1,0 +1,76 @@
+#pragma once
+// Keeps the order of an exchange's due messages for each queue that has refused one of them. Pure.
+// Owned by a DelaySchedule. All times are steady times, except for the due times.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "node/queues/queue/due_index.h"
+
+namespace warren::broker {
+
+/// A target has a line from a refusal until it has caught up. Later messages join the line, and
+/// still go to their other targets. After a pause, only the first message is sent, and each
+/// accepted message allows one more to be under way.
+class TargetLines {
+ public:
+  /// The complement of a target names the line of the messages that are too large for it.
+  using Target = std::uint64_t;
+  enum class Verdict : std::uint8_t {
+    send,
+    wait,
+    skip,  ///< the target was bound after the message became due
+  };
+  enum class Answer : std::uint8_t { accepted, refused, unavailable, too_large };
+
+  // ---- for the schedule
+  void add(Position p, Millis due_ms) { messages_[p].due_ms = due_ms; }
+  void begin_attempt(Position p) { messages_.at(p).is_under_way = true; }
+  /// The message has not reached all its targets.
+  void end_attempt(Position p);
+  /// The message has reached all its targets. Returns its due time.
+  Millis remove(Position p);
+  /// Up to `most` messages at the front of a line that may go on now.
+  std::vector<Position> next(Millis now, std::size_t most);
+  /// The earliest time at which next() may return a message.
+  std::optional<Millis> next_time() const;
+  std::size_t memory_bytes() const;
+
+  // ---- for the host, during an attempt
+  /// Names the targets that lack the message, ascending. It leaves the lines of all others.
+  void set_route(Position p, std::span<const Target> targets);
+  Verdict offer(Position p, Target target, Millis now);
+  /// Requires: the verdict was `send`.
+  void on_answer(Position p, Target target, Answer answer, Millis now);
+
+ private:
+  struct Message {
+    Millis due_ms{0};
+    std::vector<Target> lines;  ///< ascending
+    bool is_under_way{false};
+    bool takes_new_targets{true};
+  };
+  struct Line {
+    std::set<DueIndex::Entry> waiting;
+    std::set<Position> sent;
+    std::size_t window{1};
+    Millis paused_until{0}, pause{0};
+  };
+
+  static bool is_in(const Message& message, Target target);
+  Line& enter(Position p, Target target);
+  void leave(Position p, Target target);
+
+  std::map<Position, Message> messages_;
+  std::map<Target, Line> lines_;
+  std::set<std::pair<Millis, Target>> agenda_;  ///< by `paused_until`; lines that await no answer
+  std::size_t places_{0};                       ///< of all messages in all lines
+};
+
+}  // namespace warren::broker
