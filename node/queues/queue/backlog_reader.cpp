@@ -10,10 +10,10 @@ void BacklogReader::begin() {
 }
 
 bool BacklogReader::read(LiveSource& source, const Note& note) {
-  constexpr std::uint32_t kReadPerPump = 512;
+  constexpr WorkUnits kNoteCost = 1'500;
   const RunTable& runs = state_.ledger.runs();
   std::vector<Range> live;
-  for (std::uint32_t n = 0; unread_.first < unread_.end;) {
+  while (unread_.first < unread_.end) {
     const std::uint64_t id = runs.find(unread_.first, state_.side.run_id);
     if (!runs.valid(id) || runs.at(id).first >= unread_.end) break;
     const Position end = std::min(runs.at(id).end(), unread_.end);
@@ -22,12 +22,10 @@ bool BacklogReader::read(LiveSource& source, const Note& note) {
     std::sort(live.begin(), live.end(),
               [](const Range& a, const Range& b) { return a.first < b.first; });
     for (const Range& range : live)
-      for (Position p = range.first; p < range.end; ++p, ++n) {
+      for (Position p = range.first; p < range.end; ++p) {
         unread_.first = p;
-        if (n == kReadPerPump) {
-          state_.wants_pump = state_.had_its_turn = true;
-          return false;
-        }
+        if (!state_.has_time()) return false;
+        state_.pay(kNoteCost);
         const Run* run = open(p);
         state_.ledger.pager().read_ahead();
         if (run == nullptr) {

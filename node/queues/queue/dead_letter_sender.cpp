@@ -6,6 +6,11 @@
 #include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
+namespace {
+
+constexpr WorkUnits kBurialCost = 250;  // The host pays for a dead letter.
+
+}  // namespace
 
 void DeadLetterSender::count_death(DeathReason reason) {
   QueueCounters& all = state_.counters();
@@ -32,6 +37,7 @@ bool DeadLetterSender::awaits_metadata() const {
 }
 
 void DeadLetterSender::bury(const Held& held, DeathReason reason) {
+  state_.pay(kBurialCost);
   if (state_.groups) state_.groups->note_gone(held);
   const Position p = held.position;
   // A policy that this node lacks may give the queue a dead-letter exchange.
@@ -174,14 +180,14 @@ void DeadLetterSender::send_window() {
 void DeadLetterSender::send_in_order() {
   auto& waiting = letters_->unsent;
   if (waiting.empty()) return;
-  while (!waiting.empty() && state_.departed < QueueState::kDeparturesPerPump) {
+  while (!waiting.empty() && state_.has_time()) {
     if (!state_.host.takes_dead_letters(state_.queue)) return;
     const auto it = letters_->dying.find(*waiting.begin());
     const Run* run = open_to_send(it->second.held);
     if (run == nullptr) break;
     waiting.erase(waiting.begin());
     send_once(forget_dying(it), *run);
-    ++state_.departed;
+    state_.pay(kBurialCost);
   }
   if (waiting.empty() && letters_->backlog && letters_->backlog->next() &&
       letters_->dying.size() < kDyingListed && !state_.waits)

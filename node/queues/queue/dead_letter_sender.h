@@ -39,8 +39,10 @@ class DeadLetterSender {
   bool at_least_once() const { return state_.settings->dead_letter_at_least_once; }
   /// As QueueHost::awaits_metadata.
   bool awaits_metadata() const;
-  /// Whether dead letters may be waiting for the disc or for the metadata.
-  bool is_held_up() const { return state_.waits && state_.settings->dead_letter_exchange; }
+  /// Whether dead letters may be waiting for the disc, for the metadata or for a turn.
+  bool is_held_up() const {
+    return (state_.waits || state_.had_its_turn) && state_.settings->dead_letter_exchange;
+  }
   /// Sends the dead letters that wait. Requires: count() != 0.
   void pump();
   /// Has the host publish the dead letters that it has collected.
@@ -96,7 +98,7 @@ class DeadLetterSender {
  private:
   static constexpr std::uint32_t kKeptWindow = 32;  ///< under way with at-least-once
   /// The same with the default strategy.
-  static constexpr std::size_t kMostUnderWay = std::size_t{4} * QueueState::kDeparturesPerPump;
+  static constexpr std::size_t kMostUnderWay = 16'384;
   static constexpr std::size_t kDyingListed = 1024;  ///< further ones go into the backlog
   static constexpr Millis kFirstRetry = 1'000;       ///< doubled each time, up to 64 s
   static constexpr LogIndex kNotLogged = ~LogIndex{0};

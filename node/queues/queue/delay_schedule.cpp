@@ -11,11 +11,10 @@ namespace warren::broker {
 namespace {
 
 constexpr std::uint64_t kWindow = Transfers::kKept;  // in flight; a new leader would resend them
-constexpr std::uint32_t kStepsPerPump = 32;          // a turn runs several pumps
-constexpr std::uint32_t kKeysPerPump = 256;          // expired keys that are forgotten
-constexpr std::size_t kReadAhead = 64;               // due messages whose bodies are read together
-constexpr Millis kClockCheck = 10'000;               // the wall clock may be set
-constexpr Millis kClockLead = 5'000;  // by which a former leader's clock may have been ahead
+constexpr WorkUnits kDueMessageCost = 3'000, kForgottenKeyCost = 1'500;
+constexpr std::size_t kReadAhead = 64;  // due messages whose bodies are read together
+constexpr Millis kClockCheck = 10'000;  // the wall clock may be set
+constexpr Millis kClockLead = 5'000;    // by which a former leader's clock may have been ahead
 
 }  // namespace
 
@@ -65,18 +64,19 @@ void DelaySchedule::on_answer(Position p, bool accepted) {
 
 void DelaySchedule::pump() {
   const std::uint64_t in_doubt = state_.ledger.removals_in_doubt();
-  std::uint32_t forgotten = 0;
-  for (; forgotten < kKeysPerPump && !remembered_.empty() &&
-         remembered_.first_to_expire().at <= state_.now_wall;
-       ++forgotten)
-    forget(remembered_.first_to_expire().position);
-  state_.wants_pump |= forgotten == kKeysPerPump;
-  std::uint32_t steps = 0;
-  while (steps < kStepsPerPump && sender_.under_way() + in_doubt < kWindow && send_next()) ++steps;
+  // Keys take at most half of a slice, so that they do not hold up the messages.
+  for (WorkUnits spent = 0; has_stale_key(); spent += kForgottenKeyCost) {
+    if (spent >= kSliceOfWork / 2) {
+      state_.wants_pump = state_.had_its_turn = true;
+      break;
+    }
+    forget(has_too_many_keys() ? remembered_.oldest() : remembered_.first_to_expire().position);
+  }
+  while (sender_.under_way() + in_doubt < kWindow && state_.has_time() && send_next())
+    state_.pay(kDueMessageCost);
   state_.waits |=
       in_doubt != 0 && sender_.under_way() + in_doubt >= kWindow;  // else answers end it
   log_remembered();
-  state_.wants_pump |= steps >= kStepsPerPump;
 }
 
 /// The lines go first, so that they end. Returns false if no message can be sent now.
@@ -122,7 +122,7 @@ bool DelaySchedule::send_due(Position p) {
 }
 
 Millis DelaySchedule::next_due(Millis now) const {
-  if (!reader_.done()) return kNeverDue;
+  if (!reader_.done() || state_.had_its_turn) return kNeverDue;
   Millis wait = kNeverDue;
   // A message that is already due needs no timer: a pump is scheduled, or an awaited answer or body
   // will schedule one.
@@ -205,11 +205,22 @@ void DelaySchedule::log_remembered() {
     deduplicator_.note(m, first + i);
   }
   added_from(first);
-  while (remembered_.size() > static_cast<std::uint64_t>(state_.settings->remembers))
-    forget(remembered_.oldest());
+  for (std::size_t i = 0; i < keys.size() && has_too_many_keys(); ++i) forget(remembered_.oldest());
+}
+
+/// A queue whose settings name no cache keeps its keys.
+bool DelaySchedule::has_too_many_keys() const {
+  const auto most = static_cast<std::uint64_t>(state_.settings->remembers);
+  return most != 0 && remembered_.size() > most;
+}
+
+bool DelaySchedule::has_stale_key() const {
+  return has_too_many_keys() ||
+         (!remembered_.empty() && remembered_.first_to_expire().at <= state_.now_wall);
 }
 
 void DelaySchedule::forget(Position p) {
+  state_.pay(kForgottenKeyCost);
   remembered_.remove(p);
   state_.ready.take(*state_.ready.next_from(p));
   if (state_.ledger.logged(p)) state_.persistent.sub(1, 0);

@@ -90,6 +90,8 @@ class DelaySchedule {
   bool send_due(Position p);
   void remember(const MessageView& m);
   void log_remembered();
+  bool has_too_many_keys() const;
+  bool has_stale_key() const;
   void forget(Position p);
 
   QueueState& state_;

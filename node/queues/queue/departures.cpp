@@ -17,6 +17,18 @@ bool never_fits(const QueueSettings& settings, std::uint64_t body_bytes) {
   return settings.overflow != Overflow::drop_head && exceeds(body_bytes, settings.max_length_bytes);
 }
 
+void Departures::note_arrivals(std::size_t count) {
+  constexpr std::size_t kMostCounted = 2048;
+  state_.late_arrivals = static_cast<std::uint32_t>(std::min(state_.late_arrivals + count, kMostCounted));
+}
+
+bool Departures::may_depart() {
+  if (state_.has_time()) return true;
+  if (state_.late_arrivals == 0) return false;
+  --state_.late_arrivals;
+  return true;
+}
+
 Millis Departures::expiry(const MessageView& m) const {
   std::uint64_t ttl = m.expiration_ms();
   if (state_.settings->message_ttl_ms)
@@ -42,7 +54,6 @@ Departures::Step Departures::expire_heads() {
   head_expiry_ = kNeverDue;
   for (unsigned level = state_.ready.levels(); level-- > 0;) {
     while (!state_.ready.level_empty(level)) {
-      if (state_.departed >= QueueState::kDeparturesPerPump) return Step::bound;
       const ReadyIndex::Head head = state_.ready.head_of(level);
       auto& [known_head, known_expiry] = known_expiries_[level];
       if (known_head == head.first && known_expiry > state_.now_wall) {
@@ -65,6 +76,7 @@ Departures::Step Departures::expire_heads() {
         break;
       }
       if (!dead_letters_.has_room()) return Step::waits;
+      if (!may_depart()) return Step::bound;
       bury_ready(head, *run, cursor, DeathReason::expired);
     }
   }
@@ -94,7 +106,6 @@ bool Departures::over_length(std::uint64_t extra_count, std::uint64_t extra_byte
 Departures::Step Departures::enforce_length() {
   if (state_.settings->overflow != Overflow::drop_head) return Step::done;
   while (!state_.ready.empty() && over_length(0, 0)) {
-    if (state_.departed >= QueueState::kDeparturesPerPump) return Step::bound;
     const ReadyIndex::Head head = state_.ready.head();
     Cursor& cursor = state_.cursor_of(head.level);
     const Run* run = state_.ledger.open(cursor, head.first);
@@ -104,6 +115,7 @@ Departures::Step Departures::enforce_length() {
       return Step::waits;
     }
     if (!dead_letters_.has_room()) return Step::waits;
+    if (!may_depart()) return Step::bound;
     bury_ready(head, *run, cursor, DeathReason::maxlen);
   }
   return Step::done;
@@ -150,7 +162,6 @@ void Departures::bury_ready(const ReadyIndex::Head& at, const Run& run, const Cu
                            DeathReason reason) {
   const Held held = state_.held_of(MessageView(run.block->data() + run.base + cursor.offset),
                                    at.first, at.level, run.logged());
-  ++state_.departed;
   // The message leaves the ready set first, because dead-lettering may publish to this same queue.
   state_.ready.take(at);
   state_.ready_bytes -= held.body_bytes;

@@ -30,6 +30,10 @@ class Departures {
   void bury_ready(const ReadyIndex::Head& at, const Run& run, const Cursor& cursor,
                   DeathReason reason);
 
+  /// Messages have arrived while the queue is behind. As many may leave beyond the next slice, so
+  /// that a fast publisher does not outrun the queue's limits.
+  void note_arrivals(std::size_t count);
+
   // ---- time to live
   bool ttl_active() const {
     return state_.settings->message_ttl_ms.has_value() ||
@@ -63,6 +67,7 @@ class Departures {
   void drop_beyond_length(Returning& together);
 
  private:
+  bool may_depart();
   /// The wall time at which a message expires, or kNeverDue.
   Millis expiry(const MessageView& m) const;
 

@@ -240,16 +240,18 @@ bool Dispatcher::deliver_stretch() {
 bool Dispatcher::pump() {
   state_.wants_pump = false;
   state_.waits = false;
-  state_.departed = 0;
+  TurnBudget& budget = state_.host.turn_budget();
   if (state_.groups) state_.groups->begin_turn();
-  if (purged_) let_go_of_purged(state_.ledger.options().removals_per_turn);
+  if (purged_ && !purged_->release_some(state_.ledger, budget)) purged_.reset();
+  if (state_.ready.is_sorting()) state_.ready.sort_some(budget);
   state_.now_wall = state_.host.wall_ms();
   state_.now_steady = state_.host.steady_ms();
   returns_.pump();
   if (awaited_) awaited_->reconcile();
-  if (awaited_) awaited_->purges().advance();
+  if (awaited_ && returns_.empty()) awaited_->purges().advance();
   if (awaited_ && awaited_->empty()) awaited_.reset();
-  state_.had_its_turn = !returns_.empty();
+  state_.had_its_turn = is_reordering() || purged_ != nullptr;
+  state_.wants_pump |= state_.had_its_turn;
   if (state_.ledger.failed()) return serve_gets(), false;
   const bool all_read = enqueuer_.read_backlog(*this);
   if (state_.settings->passive) return state_.wants_pump;
@@ -259,8 +261,8 @@ bool Dispatcher::pump() {
     if (all_read) delayed->pump();  // an unread message may be the first that is due
     return state_.wants_pump;
   }
-  if (!state_.retries.empty() && !state_.retries.wake(state_.now_wall, state_.ready, state_.groups.get()))
-    state_.wants_pump = true;
+  if (!state_.retries.empty() && !state_.retries.wake(state_.now_wall, state_.ready, budget, state_.groups.get()))
+    state_.had_its_turn = true;
   bool bound = false;
   if (dead_letters_.count() != 0) dead_letters_.pump();
   if (departures_.ttl_active()) bound |= departures_.expire_heads() == Step::bound;
@@ -277,11 +279,10 @@ bool Dispatcher::pump() {
     if (state_.waiting_count() == 0 && unacked_.count == 0 && dead_letters_.count() == 0)
       state_.ledger.no_expiration();
   }
-  bound |=
-      state_.departed >= QueueState::kDeparturesPerPump || purged_ != nullptr || !returns_.empty();
-  if (bound) state_.wants_pump = true;
-  state_.had_its_turn = bound;
-  return bound;
+  state_.late_arrivals = 0;
+  state_.had_its_turn |= bound;
+  state_.wants_pump |= state_.had_its_turn;
+  return state_.had_its_turn;
 }
 
 /// Returns true if a consumer is waiting for the head message to be read or committed. The length
@@ -289,7 +290,7 @@ bool Dispatcher::pump() {
 /// must not expire at the end of the turn.
 bool Dispatcher::deliver_ready() {
   if (consumers_.review_nodes(state_.host)) state_.wants_pump = true;
-  if (!returns_.empty() || (awaited_ && awaited_->delays_deliveries())) return consumers_.any_listed();
+  if (is_reordering() || (awaited_ && awaited_->delays_deliveries())) return consumers_.any_listed();
   RosterKeeper(*this).enter_consumers();
   if (state_.groups) return KeyedDelivery(*this).deliver();
   while (!state_.paused && !state_.ready.empty() && consumers_.next() != nullptr)
@@ -322,12 +323,11 @@ void Dispatcher::get(HolderId id, bool no_ack, std::function<void(const GetResul
     return done(refused);
   }
   gets_.push_back({id, no_ack, std::move(done)});
-  if (returns_.empty() && departures_.over_length(0, 0)) departures_.enforce_length();
   serve_gets();
 }
 
 void Dispatcher::serve_gets() {
-  while (!gets_.empty() && !state_.settings->passive && returns_.empty()) {
+  while (!gets_.empty() && !state_.settings->passive && !is_reordering()) {
     PendingGet get = std::move(gets_.front());
     gets_.pop_front();
     if (!try_get(get)) {
@@ -348,6 +348,8 @@ Dispatcher::Choice Dispatcher::choose_head() {
 }
 
 bool Dispatcher::try_get(PendingGet& get) {
+  if (!get.has_checked_length && departures_.enforce_length() == Step::bound) return false;
+  get.has_checked_length = true;
   if (awaited_ && awaited_->delays_deliveries()) return false;
   GetResult result;
   // A message with a TTL of 0 can go only to a consumer, never to basic.get.
@@ -480,12 +482,11 @@ void Dispatcher::release_range(HolderId first, HolderId end) {
 
 std::uint64_t Dispatcher::purge(const Origin& id) {
   catch_up();
-  returns_.finish_for_purge();
+  returns_.finish();
   const auto measured = awaited_ ? awaited_->purges().withheld_tally() : std::nullopt;
   if (!measured) release_withheld(state_);
   const Tally withheld = measured.value_or(Tally{});
-  state_.retries.wake_all(state_.ready);
-  const std::uint64_t removed = state_.ready.count();
+  const std::uint64_t removed = state_.ready.count() + state_.retries.size();
   state_.wants_pump = true;
   if (removed == 0) {
     state_.ledger.purge({}, state_.ledger.logged_tally(), {id, 0});
@@ -498,41 +499,18 @@ std::uint64_t Dispatcher::purge(const Origin& id) {
   state_.withheld.each([&](const Range& range) { pieces.push_back(range); });
   dead_letters_.positions_in(0, ~Position{0}, pieces);
   dead_letters_.add_to(logged, state_.persistent);
+  StayingPositions positions;
   for (const auto& [holder_id, holder] : holders_)
-    holder.held.each([&](const Held& held) {
-      const Position p = held.position;
-      pieces.push_back({p, p + 1});
-    });
-  std::sort(pieces.begin(), pieces.end(),
-            [](const Range& a, const Range& b) { return a.first < b.first; });
-  std::vector<Range> stay;
-  for (const Range& piece : pieces) {
-    if (stay.empty() || stay.back().end != piece.first) stay.push_back(piece);
-    stay.back().end = piece.end;
-  }
+    holder.held.each([&](const Held& held) { positions.add(held.position); });
+  const std::vector<Range> stay = positions.joined_with(std::move(pieces));
   state_.ledger.purge(stay, logged, {id, removed});
-  if (!purged_) purged_ = std::make_unique<std::list<ReadyIndex>>();
-  purged_->push_back(std::exchange(state_.ready, state_.empty_index()));
+  if (!purged_) purged_ = std::make_unique<PurgedMessages>();
+  purged_->take_from(state_);
   state_.ready_bytes = withheld.bytes;
   if (state_.groups) state_.groups->restart();
-  if (state_.ledger.log() != nullptr && !state_.ledger.is_copy()) let_go_of_purged(SIZE_MAX);
+  if (state_.ledger.log() != nullptr && !state_.ledger.is_copy())
+    for (TurnBudget unlimited; purged_->release_some(state_.ledger, unlimited);) continue;
   return removed;
-}
-
-void Dispatcher::let_go_of_purged(std::size_t most) {
-  for (; purged_ && !purged_->empty(); purged_->pop_front()) {
-    ReadyIndex& index = purged_->front();
-    while (!index.empty()) {
-      if (most == 0) {
-        state_.wants_pump = true;
-        return;
-      }
-      --most;
-      const ReadyIndex::Head head = index.head();
-      index.consume(head, state_.ledger.discard({head.first, head.end}, most) - head.first);
-    }
-  }
-  purged_.reset();
 }
 
 void Dispatcher::close(QueueError why) {

@@ -13,6 +13,7 @@
 #include "node/queues/queue/consumers.h"
 #include "node/queues/queue/dead_letter_sender.h"
 #include "node/queues/queue/departures.h"
+#include "node/queues/queue/disposal/purged_messages.h"
 #include "node/queues/queue/enqueuer.h"
 #include "node/queues/queue/queue_state.h"
 #include "node/queues/queue/returns/return_backlog.h"
@@ -133,10 +134,13 @@ class Dispatcher final : public LiveSource {
     HolderId holder;
     bool no_ack;
     std::function<void(const GetResult&)> done;
+    bool has_checked_length{false};
   };
 
   /// Delivers ready messages as far as the consumers and the store allow.
   bool deliver_ready();
+  /// Whether returned messages are on their way to their places. Nothing may overtake them.
+  bool is_reordering() const { return !returns_.empty() || state_.ready.is_sorting(); }
   bool deliver_stretch();
   Choice choose_head();
   /// The next message is in `run`, but may not leave yet. `run` is null while it is being read.
@@ -158,13 +162,12 @@ class Dispatcher final : public LiveSource {
   bool shuts_out(const ConsumerSpec& spec) const;
   QueueError why_shut_out() const;
   void end_if_unused();
-  void let_go_of_purged(std::size_t most);
 
   QueueState state_;
   DeadLetterSender dead_letters_;
   Departures departures_;
   Enqueuer enqueuer_;
-  std::unique_ptr<std::list<ReadyIndex>> purged_;  ///< purged, not yet released; null = none
+  std::unique_ptr<PurgedMessages> purged_;  ///< purged, not yet released; null = none
   Consumers consumers_;
   LazyContainer<std::map<HolderId, Holder>> holders_;
   std::list<PendingGet> gets_;

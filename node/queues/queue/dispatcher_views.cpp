@@ -18,7 +18,7 @@ Millis Dispatcher::next_timer() {
   if (awaited_) at = std::min(at, awaited_->next_due());
   at = std::min({at, dead_letters_.next_retry(), consumers_.next_review(now).value_or(at)});
   if (const DelaySchedule* delayed = enqueuer_.delayed()) at = std::min(at, delayed->next_due(now));
-  if (!state_.retries.empty())
+  if (!state_.retries.empty() && !state_.had_its_turn)
     at = std::min(at, now + std::max<Millis>(0, state_.retries.next_due() - state_.host.wall_ms()));
   return at == kNeverDue ? 0 : std::max<Millis>(at, 1);
 }
@@ -265,9 +265,7 @@ void Dispatcher::check_invariants() const {
     const Run& run = runs.at(id);
     std::uint64_t n = 0, purged = 0;
     live.each(run.first, run.end(), [&](const Range& r) { n += r.end - r.first; });
-    if (purged_)
-      for (const ReadyIndex& index : *purged_)
-        index.each_in(run.first, run.end(), [&](const Range& r) { purged += r.end - r.first; });
+    if (purged_) purged = purged_->count_in({run.first, run.end()});
     WARREN_ASSERT(n <= run.live && (run.logged() || n + purged == run.live));
     total += n;
   }

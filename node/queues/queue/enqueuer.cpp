@@ -43,6 +43,7 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
     if (admitted.empty()) note_refusal(batch, records);
     records = admitted;
   }
+  if (state_.had_its_turn) departures_.note_arrivals(records.size());
   LogIndex index = 0;
   state_.counters().publish += records.size();
   while (!records.empty()) {

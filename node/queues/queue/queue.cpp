@@ -157,6 +157,8 @@ void Queue::release_range(HolderId first, HolderId end) {
 void Queue::purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) {
   if (over()) return done({0, why_deposed()});
   if (settings_->passive) return done({0, QueueError::unsupported});
+  if (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty())
+    return returns.when_empty([this, request, done = std::move(done)] { purge(request, done); });
   const auto answer = [this, request, done = std::move(done)](std::uint64_t removed) {
     const auto on_durable = [request, done, removed](QueueError error) {
       if (error != QueueError::none) request.note_unknown_outcome();
@@ -471,7 +473,7 @@ void Queue::forget_node(std::uint64_t member) {
 void Queue::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
   if (over() || settings_->passive || holdings.empty()) return;
   // Only a ready message can be reclaimed, and these may still be on their way back.
-  for (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty();) returns.pump();
+  dispatcher_.returns().finish();
   dispatcher_.awaited().reclaim(member, holdings);
   after();
 }

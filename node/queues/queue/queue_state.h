@@ -40,9 +40,6 @@ class CountedDelivery : public Delivery {
 inline constexpr Millis kNeverDue = INT64_MAX;
 
 struct QueueState {
-  /// The number of messages that are dropped or dead-lettered in one turn; then other queues run.
-  static constexpr std::uint32_t kDeparturesPerPump = 4096;
-
   QueueState(const metadata::QueueDef& def, const KeptSettings& kept_settings,
              QueueHost& queue_host, Ledger& queue_ledger, QueueEndpoint& endpoint);
   ~QueueState();
@@ -51,6 +48,13 @@ struct QueueState {
   /// batch is logged. Returns the log index to wait for, 0 = none. See Ledger::append.
   LogIndex add_run(PublishBatch& batch, std::span<const RecordRef> records,
                    std::uint64_t deliverable, bool last);
+  /// Whether the queue may begin another item of a long pass. If not, it gets a later turn.
+  bool has_time() {
+    if (host.turn_budget().has_room()) return true;
+    wants_pump = had_its_turn = true;
+    return false;
+  }
+  void pay(WorkUnits cost) { host.turn_budget().pay(cost); }
   /// Removes a message that is neither ready nor held any more from the ledger.
   void take_out(const Held& held) {
     if (held.persistent) persistent.sub(1, held.body_bytes);
@@ -133,7 +137,7 @@ struct QueueState {
   bool had_its_turn : 1 {false};  ///< the last pump stopped at a bound
   bool has_unflushed_letters : 1 {false};  ///< see QueueHost::flush_dead_letters
   std::uint8_t top_level;                  ///< the highest priority level
-  std::uint32_t departed{0};               ///< messages that left unconsumed in this turn
+  std::uint32_t late_arrivals{0};          ///< see Departures::note_arrivals
   Millis now_wall{0};                      ///< of this turn
   Millis now_steady{0};
 

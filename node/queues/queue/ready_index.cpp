@@ -41,12 +41,21 @@ void ReadyIndex::put_back(unsigned level, Range r) {
 
 void ReadyIndex::set_returns_first(bool returns_first) {
   returns_first_ = returns_first;
-  for (Level& l : levels_) {
-    if (returns_first || !l.ahead) continue;
-    if (l.ahead->all.range_count() > l.returned.range_count()) std::swap(l.ahead->all, l.returned);
-    l.ahead->all.each([&l](const Range& r) { l.returned.insert(r.first, r.end); });
-    l.ahead.reset();
-  }
+  is_sorting_ = !returns_first && std::ranges::any_of(levels_, [](const Level& l) { return l.ahead != nullptr; });
+}
+
+void ReadyIndex::sort_some(TurnBudget& budget) {
+  constexpr WorkUnits kMoveCost = 500;
+  for (Level& l : levels_)
+    for (; l.ahead; budget.pay(kMoveCost)) {
+      if (!budget.has_room()) return;
+      const Range r = l.ahead->order.front();
+      l.ahead->order.pop_front();
+      l.ahead->all.erase(r.first, r.end);
+      l.returned.insert(r.first, r.end);
+      if (l.ahead->all.empty()) l.ahead.reset();
+    }
+  is_sorting_ = false;
 }
 
 void ReadyIndex::put_behind(unsigned level, Position p, Position next) {

@@ -46,7 +46,10 @@ class ReadyIndex {
   bool level_empty(unsigned level) const { return ((mask_[level / 64] >> (level % 64)) & 1) == 0; }
 
   /// Without `returns_first`, the positions that are ahead go back to their place in their level.
+  /// That takes calls of sort_some() while is_sorting().
   void set_returns_first(bool returns_first);
+  bool is_sorting() const { return is_sorting_; }
+  void sort_some(TurnBudget& budget);
   /// Adds [first, end) behind everything. Requires: above all fresh positions of the level.
   void push(unsigned level, Position first, Position end) {
     Level& l = make_level(level);
@@ -89,7 +92,7 @@ class ReadyIndex {
   /// The first position at or behind `from`, whatever its level, as a head that begins there.
   std::optional<Head> next_from(Position from) const;
   /// The head that consists of `p` alone, whose message has that level.
-  /// Requires: it is in, and returns do not go first.
+  /// Requires: it is in, returns do not go first, and !is_sorting().
   Head locate(Position p, unsigned level) const;
   /// A position above all that wait in their place in the level; 0 if there are none.
   Position end_of(unsigned level) const;
@@ -179,6 +182,7 @@ class ReadyIndex {
   std::unique_ptr<IntervalSet> holes_;  ///< in fresh ranges; null: none
   std::uint32_t present_{0};            ///< of a strict index: the levels that levels_ holds
   bool returns_first_;
+  bool is_sorting_{false};
   Order order_;
   std::uint8_t turn_{0};  ///< fresh positions that have been consumed, modulo the turns of a round
 };

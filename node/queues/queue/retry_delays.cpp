@@ -22,11 +22,11 @@ void RetryDelays::add(Position p, Millis until, unsigned level) {
   stretches.emplace_hint(next, p, Stretch{p + 1, until, static_cast<std::uint8_t>(level)});
 }
 
-bool RetryDelays::wake(Millis now, ReadyIndex& ready, MessageGroups* groups) {
-  constexpr std::uint32_t kWokenPerPump = 4096;
+bool RetryDelays::wake(Millis now, ReadyIndex& ready, TurnBudget& budget, MessageGroups* groups) {
+  constexpr WorkUnits kWakeCost = 500;
   auto& [index, stretches, messages] = *waiting_;
-  for (std::uint32_t n = 0; !index.empty() && index.front().at <= now; ++n) {
-    if (n == kWokenPerPump) return false;
+  for (; !index.empty() && index.front().at <= now; budget.pay(kWakeCost)) {
+    if (!budget.has_room()) return false;
     const auto due = stretches.extract(index.pop().position);
     ready.put_back(due.mapped().level, Range{due.key(), due.mapped().end});
     if (groups != nullptr) groups->note_ready({due.key(), due.mapped().end});
@@ -34,13 +34,6 @@ bool RetryDelays::wake(Millis now, ReadyIndex& ready, MessageGroups* groups) {
   }
   if (index.empty()) waiting_.reset();
   return true;
-}
-
-void RetryDelays::wake_all(ReadyIndex& ready) {
-  if (!waiting_) return;
-  for (const auto& [first, stretch] : waiting_->stretches)
-    ready.put_back(stretch.level, Range{first, stretch.end});
-  waiting_.reset();
 }
 
 std::size_t RetryDelays::memory_bytes() const {

@@ -20,12 +20,10 @@ class RetryDelays {
   bool empty() const { return !waiting_; }
   std::uint64_t size() const { return waiting_ ? waiting_->messages : 0; }
   void add(Position p, Millis until, unsigned level);
-  /// Makes a bounded number of due messages ready, and tells `groups` unless it is null. Returns
+  /// Makes due messages ready within the budget, and tells `groups` unless it is null. Returns
   /// false when more are due.
   /// Requires: !empty().
-  bool wake(Millis now, ReadyIndex& ready, MessageGroups* groups = nullptr);
-  /// Makes all messages ready, whatever their time.
-  void wake_all(ReadyIndex& ready);
+  bool wake(Millis now, ReadyIndex& ready, TurnBudget& budget, MessageGroups* groups = nullptr);
   void clear() { waiting_.reset(); }
   /// Requires: !empty().
   Millis next_due() const { return waiting_->index.front().at; }

@@ -6,20 +6,30 @@
 #include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
+namespace {
 
-std::uint64_t ReturnBacklog::allowance() const {
-  const std::uint64_t most = state_.ledger.options().returns_per_turn;
-  return most - std::min(most, done_in_turn_);
+constexpr WorkUnits kReturnCost = 400;
+constexpr std::size_t kReturnsAtOnce = 16;  // of each call, whatever the budget says
+
+}  // namespace
+
+/// A temporary queue may end with its consumer's next frame, and would take waiting rejections
+/// along.
+bool ReturnBacklog::may_go_on(std::size_t done_in_call, Settle how) {
+  if (done_in_turn_ >= state_.ledger.options().returns_per_turn) return false;
+  return done_in_call < kReturnsAtOnce ||
+         (is_rejection(how) && (state_.auto_delete || state_.queue.def().exclusive)) ||
+         state_.has_time();
 }
 
 void ReturnBacklog::settle(HeldRing& from, std::span<const Position> positions, Settle how,
                            std::string_view headers) {
   const bool to_back = state_.settings->requeues_to_back && how != Settle::unseen;
-  const std::size_t now = empty() ? std::min<std::uint64_t>(positions.size(), allowance()) : 0;
   Departures::Returning together = departures_.returning(consumers_);
   together.to_back = to_back;
-  for (const Position p : positions.first(now))
-    if (const auto held = from.take(p)) carry_out(together, *held, how, headers);
+  std::size_t now = 0;
+  for (; now < positions.size() && empty() && may_go_on(now, how); ++now)
+    if (const auto held = from.take(positions[now])) carry_out(together, *held, how, headers);
   departures_.drop_beyond_length(together);
   if (now == positions.size()) return;
 
@@ -38,30 +48,24 @@ void ReturnBacklog::settle(HeldRing& from, std::span<const Position> positions, 
 void ReturnBacklog::release(HeldRing held, Settle how) {
   if (held.empty()) return;
   waiting_.push_back({std::move(held), how});
-  go_on(allowance());
+  go_on();
 }
 
 void ReturnBacklog::pump() {
   done_in_turn_ = 0;
-  if (!empty()) go_on(allowance());
+  if (!empty()) go_on();
 }
 
-void ReturnBacklog::finish_for_purge() {
-  for (Settlement& settlement : waiting_) {
-    if (is_rejection(settlement.how)) continue;
-    settlement.how = Settle::unseen;
-    settlement.to_back = false;
-    settlement.headers.clear();
-  }
-  go_on(~std::uint64_t{0});
+void ReturnBacklog::finish() {
+  while (!empty()) pump();
 }
 
-void ReturnBacklog::go_on(std::uint64_t most) {
-  while (!empty() && most > 0) {
+void ReturnBacklog::go_on() {
+  for (std::size_t done = 0; !empty() && may_go_on(done, waiting_.front().how);) {
     Settlement& next = waiting_.front();
     Departures::Returning together = departures_.returning(consumers_);
     together.to_back = next.to_back;
-    for (; !next.held.empty() && most > 0; --most) {
+    for (; !next.held.empty() && may_go_on(done, next.how); ++done) {
       const Position p = next.order.empty() ? next.held.lowest() : next.order.back();
       if (!next.order.empty()) next.order.pop_back();
       if (const auto held = next.held.take(p)) carry_out(together, *held, next.how, next.headers);
@@ -77,6 +81,7 @@ void ReturnBacklog::carry_out(Departures::Returning& together, const Held& held,
                               std::string_view headers) {
   const Position p = held.position;
   ++done_in_turn_;
+  state_.pay(kReturnCost);
   unacknowledged_.let_go(held);
   state_.note_settlement(p, how, headers);
   if (is_rejection(how)) return dead_letters_.bury(held, DeathReason::rejected);

@@ -33,7 +33,7 @@ struct Unacknowledged : Tally {
   }
 };
 
-/// Settlements beyond QueueOptions::returns_per_turn wait here in their order, and count as
+/// Settlements beyond the turn's budget wait here in their order, and count as
 /// unacknowledged. The queue must deliver nothing meanwhile, or later messages would overtake them.
 class ReturnBacklog {
  public:
@@ -52,8 +52,8 @@ class ReturnBacklog {
   void release(HeldRing held, Settle how);
   /// Begins a turn, and goes on with the waiting settlements.
   void pump();
-  /// Finishes all settlements at once, without counting the returns.
-  void finish_for_purge();
+  /// Finishes all settlements at once.
+  void finish();
   void clear() { waiting_.clear(); }
 
   bool empty() const { return waiting_.empty(); }
@@ -84,11 +84,11 @@ class ReturnBacklog {
     std::vector<Position> order{};  ///< descending in time; empty if the positions give the order
   };
 
-  void go_on(std::uint64_t most);
+  void go_on();
   void carry_out(Departures::Returning& together, const Held& held, Settle how,
                  std::string_view headers);
   void note_return(Position p);
-  std::uint64_t allowance() const;
+  bool may_go_on(std::size_t done_in_call, Settle how);
 
   QueueState& state_;
   Departures& departures_;

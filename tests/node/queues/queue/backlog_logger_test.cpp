@@ -304,6 +304,8 @@ TEST_F(BacklogLoggerTest, TheNextLeaderHasTheUnsettledMessagesAfterRandomWork) {
         }
       } else if (choice < 452) {
         queue_->purge({}, [](auto) {});
+        // A purge acts when the earlier returns are done.
+        while (unacked() != sink.got.size()) queue_->pump();
         expected.clear();
         for (const Got& got : sink.got) expected[got.position] = got.body;
       } else if (choice < 460) {

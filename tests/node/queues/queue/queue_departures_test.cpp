@@ -455,9 +455,11 @@ TEST_F(QueueDepartures, ManyExpireInBoundedTurns) {
   run();
   host_.clock.advance(10);
   host_.pumps_wanted = 0;
+  host_.turn_budget().grant(kSliceOfWork);
   queue_->pump();
   EXPECT_GT(ready(), 0u);
   EXPECT_EQ(host_.pumps_wanted, 1);
+  host_.turn_budget() = {};
   run();
   EXPECT_EQ(ready(), 0u);
 }

@@ -1,0 +1,54 @@
+#pragma once
+// The messages that a purge has removed, and whose memory the ledger still has to release. Owned by
+// a queue's Dispatcher.
+
+#include <array>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <vector>
+
+#include "node/queues/queue/queue_state.h"
+
+namespace warren::broker {
+
+class PurgedMessages {
+ public:
+  /// Takes the queue's ready messages, and those that wait for a retry.
+  void take_from(QueueState& state);
+  /// Returns true if messages are left.
+  bool release_some(Ledger& ledger, TurnBudget& budget);
+  std::uint64_t count_in(Range range) const;
+
+ private:
+  struct Purge {
+    ReadyIndex ready;
+    RetryDelays retries;
+  };
+
+  std::list<Purge> purges_;
+};
+
+/// Collects the positions that a purge leaves, in any order. Consumers that take turns hold no
+/// neighbours, so sorting their messages would take too long.
+class StayingPositions {
+ public:
+  void add(Position p) {
+    if (p / kPagePositions != page_number_) turn_to(p / kPagePositions);
+    (*page_)[p % kPagePositions / 64] |= std::uint64_t{1} << (p % 64);
+  }
+  /// Returns these positions and `ranges` as ascending ranges that do not touch.
+  std::vector<Range> joined_with(std::vector<Range> ranges) const;
+
+ private:
+  static constexpr Position kPagePositions = 4096;
+  using Page = std::array<std::uint64_t, kPagePositions / 64>;
+
+  void turn_to(Position number) { page_ = &pages_[page_number_ = number]; }
+
+  std::map<Position, Page> pages_;
+  Position page_number_{0};
+  Page* page_{&pages_[0]};
+};
+
+}  // namespace warren::broker
