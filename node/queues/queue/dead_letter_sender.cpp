@@ -334,6 +334,13 @@ void DeadLetterSender::shrink() {
   if (letters_ && count() == 0 && letters_->refusals.empty()) letters_.reset();
 }
 
+void DeadLetterSender::dispose(Remains& remains) {
+  if (!letters_) return;
+  remains.take(letters_->dying);
+  remains.take(letters_->unsent);
+  *letters_ = {};
+}
+
 std::size_t DeadLetterSender::memory_bytes() const {
   if (!letters_) return 0;
   constexpr std::size_t kTwoTreeNodes = sizeof(Dying) + 2 * sizeof(Position) + 10 * sizeof(void*);

@@ -92,6 +92,7 @@ class DeadLetterSender {
   void set_logged(Position first, std::span<const std::uint32_t> body_sizes);
   /// Frees the memory if no message is dying.
   void shrink();
+  void dispose(Remains& remains);
   std::size_t memory_bytes() const;
   void check_invariants() const;
 

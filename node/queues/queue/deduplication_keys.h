@@ -4,7 +4,10 @@
 
 #include <cstddef>
 #include <map>
+#include <span>
+#include <utility>
 
+#include "node/queues/queue/interval_set.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {
@@ -25,6 +28,17 @@ class DeduplicationKeys {
       const auto last = last_.find(at->second);
       if (last != last_.end() && last->second == at->first) last_.erase(last);
     }
+  }
+  /// Forgets the keys of all other messages. The time depends only on the keys that stay.
+  void keep_only(std::span<const Range> ranges, Remains& remains) {
+    DeduplicationKeys kept;
+    for (const Range& range : ranges)
+      for (auto at = keys_.lower_bound(range.first); at != keys_.end() && at->first < range.end;
+           ++at)
+        kept.add(at->second, at->first);
+    remains.take(last_);
+    remains.take(keys_);
+    *this = std::move(kept);
   }
   std::size_t memory_bytes() const {
     return (last_.size() + keys_.size()) *

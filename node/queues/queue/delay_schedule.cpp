@@ -139,6 +139,13 @@ std::size_t DelaySchedule::memory_bytes() const {
   return sizeof *this + index_.memory_bytes() + lines_.memory_bytes() + remembered_.memory_bytes();
 }
 
+void DelaySchedule::dispose(Remains& remains) {
+  index_.dispose(remains);
+  lines_.dispose(remains);
+  remembered_.dispose(remains);
+  due_.clear();
+}
+
 // ---- requests of operators ----------------------------------------------------------------------
 
 std::optional<MessageView> DelaySchedule::open(Position p) {

@@ -43,6 +43,10 @@ class RememberedKeys {
   std::size_t memory_bytes() const {
     return size() * 2 * (sizeof(DueIndex::Entry) + 4 * sizeof(void*));
   }
+  void dispose(Remains& remains) {
+    remains.take(expiry_);
+    remains.take(by_expiry_);
+  }
 
  private:
   std::map<Position, Millis> expiry_;
@@ -69,6 +73,7 @@ class DelaySchedule {
   /// The steady time at which a pump has work again, or kNeverDue.
   Millis next_due(Millis now) const;
   std::size_t memory_bytes() const;
+  void dispose(Remains& remains);
 
   // ---- for a DelayedSearch; each place and position must be in the index
   const DelayIndex& index() const { return index_; }

@@ -503,6 +503,7 @@ std::uint64_t Dispatcher::purge(const Origin& id) {
   for (const auto& [holder_id, holder] : holders_)
     holder.held.each([&](const Held& held) { positions.add(held.position); });
   const std::vector<Range> stay = positions.joined_with(std::move(pieces));
+  if (removed > unacked_.count) state_.ledger.repeats().keep_only(stay, state_.host);
   state_.ledger.purge(stay, logged, {id, removed});
   if (!purged_) purged_ = std::make_unique<PurgedMessages>();
   purged_->take_from(state_);
@@ -517,11 +518,17 @@ void Dispatcher::close(QueueError why) {
   std::vector<ConsumerSink*> sinks;
   for (const auto& c : consumers_.all()) sinks.push_back(c->sink);
   consumers_.forget(0, ~HolderId{0});  // No waiting consumer may hear that it is active.
+  Remains remains;
+  for (auto& [id, holder] : holders_) holder.held.dispose(remains);
   holders_.clear();
-  returns_.clear();
-  state_.ready.clear();
-  state_.retries.clear();
-  state_.withheld.clear();
+  returns_.dispose(remains);
+  dead_letters_.dispose(remains);
+  state_.ready.dispose(remains);
+  state_.retries.dispose(remains);
+  state_.withheld.dispose(remains);
+  if (DelaySchedule* delayed = enqueuer_.delayed()) delayed->dispose(remains);
+  if (purged_) purged_->dispose(remains);
+  remains.free_in_steps(state_.host);
   if (state_.groups) state_.groups->restart();
   purged_.reset();
   auto gets = std::move(gets_);

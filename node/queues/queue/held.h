@@ -100,6 +100,10 @@ class HeldRing {
     late_.clear();
     size_ = dead_ = 0;
   }
+  void dispose(Remains& remains) {
+    remains.take(late_);
+    *this = {};
+  }
   void shrink() { ring_.shrink(); }
   std::size_t memory_bytes() const { return ring_.memory_bytes() + late_.size() * 64; }
   void check_invariants() const;

@@ -2,6 +2,7 @@
 // Sets of positions as disjoint ranges: a million neighbours cost as much as one.
 
 #include "base/lazy_container.h"
+#include "node/queues/queue/disposal/remains.h"
 #include "node/queues/queue/queue_api.h"
 
 #include <algorithm>
@@ -25,6 +26,10 @@ class IntervalSet {
   Range front() const { return {ranges_.begin()->first, ranges_.begin()->second}; }
   void clear() {
     ranges_.clear();
+    count_ = 0;
+  }
+  void dispose(Remains& remains) {
+    remains.take(ranges_);
     count_ = 0;
   }
   bool contains(Position p) const {

@@ -388,6 +388,7 @@ void Queue::on_deleted() {
   if (deposed()) return on_deposed();
   if (over()) return;
   over_ = QueueError::gone;
+  ledger_.repeats().keep_only({}, host_);
   if (!ledger_.led()) {
     ledger_.pager().leave_budget();
     publish_held_up();
@@ -408,6 +409,7 @@ void Queue::on_deleted() {
 
 /// Somebody else's record comes, in the middle of a turn that is not the queue's: no calls of others from here.
 void Queue::cut_off() {
+  ledger_.repeats().keep_only({}, host_);
   ledger_.follow();
   over_ = QueueError::home_down;
 }

@@ -316,10 +316,13 @@ void ReadyIndex::shrink() {
   present_ = 0;
 }
 
-void ReadyIndex::clear() {
+void ReadyIndex::dispose(Remains& remains) {
+  if (holes_) holes_->dispose(remains);
   for (Level& l : levels_) {
     l.fresh.clear();
-    l.returned.clear();
+    l.returned.dispose(remains);
+    if (l.ahead) l.ahead->all.dispose(remains);
+    if (l.behind) l.behind->dispose(remains);
     l.ahead.reset();
     l.behind.reset();
     l.count = 0;

@@ -118,7 +118,7 @@ class ReadyIndex {
   template <class F>
   void each_in(Position first, Position end, F&& f) const;
 
-  void clear();
+  void dispose(Remains& remains);
   void shrink();
   std::size_t memory_bytes() const;
   /// Aborts when an invariant does not hold.

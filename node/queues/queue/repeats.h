@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <span>
 #include <utility>
 
 #include "node/queues/queue/deduplication_keys.h"
@@ -38,6 +39,13 @@ class Repeats {
 
   /// The keys of a deduplicating queue. The first call allocates them.
   DeduplicationKeys& keys() { return few().keys; }
+  /// All other messages have left the queue.
+  void keep_only(std::span<const Range> ranges, QueueHost& host) {
+    if (!few_) return;
+    Remains remains;
+    few_->keys.keep_only(ranges, remains);
+    remains.free_in_steps(host);
+  }
   /// The messages [first, end) have left the queue.
   void gone(Position first, Position end) {
     if (few_) [[unlikely]]

@@ -24,7 +24,10 @@ class RetryDelays {
   /// false when more are due.
   /// Requires: !empty().
   bool wake(Millis now, ReadyIndex& ready, TurnBudget& budget, MessageGroups* groups = nullptr);
-  void clear() { waiting_.reset(); }
+  void dispose(Remains& remains) {
+    if (waiting_) remains.take(waiting_->stretches);
+    waiting_.reset();
+  }
   /// Requires: !empty().
   Millis next_due() const { return waiting_->index.front().at; }
   /// Calls `f(Position)` for each message in [first, end), ascending.

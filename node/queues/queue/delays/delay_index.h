@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "node/queues/queue/disposal/remains.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {
@@ -67,6 +68,10 @@ class DelayIndex {
   /// Null if no message is in that stage.
   const Entry* first_in(DelayStage stage) const;
   std::size_t memory_bytes() const;
+  void dispose(Remains& remains) {
+    remains.take(blocks_);
+    size_ = capacity_ = 0;
+  }
 
  private:
   using Entries = std::vector<Entry>;

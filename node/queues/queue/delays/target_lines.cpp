@@ -123,6 +123,12 @@ void TargetLines::on_answer(Position p, Target target, Answer answer, Millis now
   agenda_.emplace(line.paused_until, target);
 }
 
+void TargetLines::dispose(Remains& remains) {
+  remains.take(messages_);
+  for (auto& [target, line] : lines_) remains.take(line.waiting);
+  *this = {};
+}
+
 std::size_t TargetLines::memory_bytes() const {
   constexpr std::size_t kTreeNode = 5 * sizeof(void*);
   return messages_.size() * (kTreeNode + sizeof(Message)) +

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/queues/queue/disposal/remains.h"
 #include "node/queues/queue/due_index.h"
 
 namespace warren::broker {
@@ -41,6 +42,7 @@ class TargetLines {
   /// The earliest time at which next() may return a message.
   std::optional<Millis> next_time() const;
   std::size_t memory_bytes() const;
+  void dispose(Remains& remains);
 
   // ---- for the host, during an attempt
   /// Names the targets that lack the message, ascending. It leaves the lines of all others.

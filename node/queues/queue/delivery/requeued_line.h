@@ -24,6 +24,10 @@ class RequeuedLine {
   void push(Position p, Position before);
   /// Requires: `range` is a part of one entry.
   void erase(Range range);
+  void dispose(Remains& remains) {
+    positions_.dispose(remains);
+    entries_.clear();
+  }
   std::size_t memory_bytes() const;
 
  private:

@@ -39,6 +39,13 @@ std::uint64_t PurgedMessages::count_in(Range range) const {
   return count;
 }
 
+void PurgedMessages::dispose(Remains& remains) {
+  for (; !purges_.empty(); purges_.pop_front()) {
+    purges_.front().ready.dispose(remains);
+    purges_.front().retries.dispose(remains);
+  }
+}
+
 std::vector<Range> StayingPositions::joined_with(std::vector<Range> ranges) const {
   std::ranges::sort(ranges, {}, &Range::first);
   std::vector<Range> joined;

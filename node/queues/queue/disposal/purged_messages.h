@@ -19,6 +19,7 @@ class PurgedMessages {
   /// Returns true if messages are left.
   bool release_some(Ledger& ledger, TurnBudget& budget);
   std::uint64_t count_in(Range range) const;
+  void dispose(Remains& remains);
 
  private:
   struct Purge {

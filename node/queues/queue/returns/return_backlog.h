@@ -54,7 +54,10 @@ class ReturnBacklog {
   void pump();
   /// Finishes all settlements at once.
   void finish();
-  void clear() { waiting_.clear(); }
+  void dispose(Remains& remains) {
+    for (Settlement& settlement : waiting_) settlement.held.dispose(remains);
+    waiting_.clear();
+  }
 
   bool empty() const { return waiting_.empty(); }
   /// The waiting messages that are not rejected.
