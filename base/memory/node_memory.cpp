@@ -26,6 +26,7 @@ constexpr std::array<UseFacts, kMemoryUses> kUses{{
     {"waiting_messages", 8},
     {"resident_bodies", 8},
     {"message_groups", 8, 80},
+    {"delayed_messages", 64},
     {"absent_nodes", 4},
     {"catch_ups", 4},
     {"listings", 8},

@@ -23,6 +23,7 @@ enum class MemoryUse : std::uint8_t {
   waiting_messages,  ///< messages without confirms that wait for the end of an outage
   resident_bodies,   ///< bodies that queues and streams keep in memory
   message_groups,    ///< the keys of the messages that queues look at ahead of their consumers
+  delayed_messages,  ///< the indexes of exchanges that delay or deduplicate
   absent_nodes,      ///< messages that are kept for nodes that are away
   catch_ups,         ///< log entries and snapshots for copies that are behind
   listings,          ///< answers for the tools and the HTTP API

@@ -180,6 +180,9 @@ class Queues final : public QueueHost,
   }
   Millis default_grace_ms() const override { return links_.options.consumer_grace_ms; }
   bool refuses_client(const PublishBatch& batch, std::span<const RecordRef> records) const override;
+  MemoryAccount* delayed_messages_account() override {
+    return &links_.node_memory.account(MemoryUse::delayed_messages);
+  }
   MemoryAccount* message_groups_account() override {
     return &links_.node_memory.account(MemoryUse::message_groups);
   }

@@ -105,7 +105,9 @@ bool MemorySurvey::add_clients(const AdminCall& call) {
 
 json::object MemorySurvey::parts(const AdminCall& call, const ProcessMemory& process) const {
   const std::uint64_t groups = replica::ReplicaMemory(call.app->group()->replica()).groups();
-  json::object parts{{"queue_procs", queue_bytes_},
+  const std::uint64_t delayed = call.broker().memory().account(MemoryUse::delayed_messages).used();
+  const std::uint64_t queues = queue_bytes_ - std::min(queue_bytes_, delayed);
+  json::object parts{{"queue_procs", queues},
                      {"queue_copies", copy_bytes_ + groups * kCopyBytes},
                      {"metadata_store", metadata_bytes_},
                      {"metrics", call.node.sampler ? call.node.sampler->memory_bytes() : 0},
@@ -124,7 +126,7 @@ json::object MemorySurvey::parts(const AdminCall& call, const ProcessMemory& pro
   for (const auto& part : parts) rest -= std::min(rest, part.value().to_number<std::uint64_t>());
   // Each queue counts a body that it shares with others, so the sum is only an upper bound.
   const std::uint64_t bodies = std::min(body_bytes_, rest);
-  parts["queue_procs"] = queue_bytes_ + bodies;
+  parts["queue_procs"] = queues + bodies;
   rest -= bodies;
   // The allocator also counts pages that it has never touched.
   const std::uint64_t unused = std::min(rest, process.unused);

@@ -30,6 +30,7 @@ void DelaySchedule::note(const MessageView& m, Position p) {
 }
 
 void DelaySchedule::added_from(Position first) {
+  charge_memory();
   const DelayIndex::Entry* next = index_.first_in(DelayStage::waiting);
   if (next == nullptr || next->place.position() >= first) state_.wants_pump = true;
 }
@@ -139,11 +140,18 @@ std::size_t DelaySchedule::memory_bytes() const {
   return sizeof *this + index_.memory_bytes() + lines_.memory_bytes() + remembered_.memory_bytes();
 }
 
+void DelaySchedule::charge_memory() {
+  if (MemoryAccount* account = state_.host.delayed_messages_account())
+    charge_.set(*account, memory_bytes() + sender_.memory_bytes() + state_.ready.memory_bytes() +
+                              state_.ledger.repeats().memory_bytes());
+}
+
 void DelaySchedule::dispose(Remains& remains) {
   index_.dispose(remains);
   lines_.dispose(remains);
   remembered_.dispose(remains);
   due_.clear();
+  charge_.clear();
 }
 
 // ---- requests of operators ----------------------------------------------------------------------

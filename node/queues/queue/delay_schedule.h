@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/memory/memory_account.h"
 #include "node/queues/queue/backlog_reader.h"
 #include "node/queues/queue/dead_letter_sender.h"
 #include "node/queues/queue/deduplicator.h"
@@ -73,6 +74,8 @@ class DelaySchedule {
   /// The steady time at which a pump has work again, or kNeverDue.
   Millis next_due(Millis now) const;
   std::size_t memory_bytes() const;
+  /// Brings the node's account up to date.
+  void charge_memory();
   void dispose(Remains& remains);
 
   // ---- for a DelayedSearch; each place and position must be in the index
@@ -111,6 +114,7 @@ class DelaySchedule {
   /// The next messages to send, in order; bodies are being read.
   boost::container::deque<Position> due_;
   RememberedKeys remembered_;
+  MemoryCharge charge_;
   std::vector<std::string> to_remember_;  ///< the records of this turn's keys
 };
 

@@ -259,6 +259,7 @@ bool Dispatcher::pump() {
   RosterKeeper(*this).enter_consumers();
   if (DelaySchedule* delayed = enqueuer_.delayed()) {
     if (all_read) delayed->pump();  // an unread message may be the first that is due
+    delayed->charge_memory();
     return state_.wants_pump;
   }
   if (!state_.retries.empty() && !state_.retries.wake(state_.now_wall, state_.ready, budget, state_.groups.get()))

@@ -487,6 +487,8 @@ class QueueHost : public PeerView {
   virtual Millis default_grace_ms() const = 0;
   /// Counts the look-ahead of message groups; null = it has no share of a budget. Outlives the queue.
   virtual MemoryAccount* message_groups_account() = 0;
+  /// The same for the index of delayed messages.
+  virtual MemoryAccount* delayed_messages_account() = 0;
   /// Calls `step` until it returns false, once in each turn. It may outlive the queue.
   virtual void free_in_steps(const std::function<bool()>& step) = 0;
   /// Where unlogged bodies may go; null = they stay in memory. Outlives the queue.

@@ -51,6 +51,7 @@ class StandaloneHost : public QueueHost {
     return holder / kHoldersPerSession;
   }
   Millis default_grace_ms() const override { return 0; }
+  MemoryAccount* delayed_messages_account() override { return nullptr; }
   MemoryAccount* message_groups_account() override { return nullptr; }
   void free_in_steps(const std::function<bool()>& step) override {
     while (step()) continue;
