@@ -140,6 +140,11 @@ class Subscriptions final {
   /// Quorum queues add `headers` to the messages (QueueEndpoint::settle), and others ignore them.
   void settle_between(std::uint64_t first, std::uint64_t last, Settle how,
                       std::string_view headers = {});
+  /// If settle() with `multiple` would take too long, returns the last tag that it covers. The
+  /// caller may then use settle_some(), and must settle nothing else until that has finished.
+  std::optional<std::uint64_t> end_of_long_settlement(std::uint64_t tag) const;
+  /// Settles deliveries up to `last` within the turn's budget. Returns true if some are left.
+  bool settle_some(std::uint64_t last, Settle how);
   /// Requeues all deliveries at once, except those that a transaction has settled.
   void requeue_all();
   /// Call when the client is gone. Cancels the consumers and returns all deliveries to their

@@ -55,6 +55,30 @@ void Subscriptions::settle_between(std::uint64_t first, std::uint64_t last, Sett
   trim_unacked();
 }
 
+std::optional<std::uint64_t> Subscriptions::end_of_long_settlement(std::uint64_t tag) const {
+  constexpr std::size_t kSettledAtOnce = 16'384;
+  if (unacked_.size() <= kSettledAtOnce || transactional_) return std::nullopt;
+  if (tag == 0) return unacked_.back().tag;
+  const std::size_t at = unacked_from(tag);
+  const bool is_known =
+      at < unacked_.size() && unacked_[at].tag == tag && unacked_[at].queue != nullptr;
+  return is_known && at >= kSettledAtOnce ? std::optional(tag) : std::nullopt;
+}
+
+bool Subscriptions::settle_some(std::uint64_t last, Settle how) {
+  // Returns must not outrun their queue, because this node remembers them until it has caught up.
+  constexpr WorkUnits kAckCost = 150, kReturnAllowance = 700, kRejectionAllowance = 3'000;
+  const WorkUnits allowance = how == Settle::ack  ? kAckCost
+                              : is_rejection(how) ? kRejectionAllowance
+                                                  : kReturnAllowance;
+  TurnBudget& budget = caller_.broker().work().budget();
+  const auto count = std::min<std::size_t>(unacked_from(last + 1), budget.room_for(allowance));
+  budget.pay(static_cast<WorkUnits>(count) * kAckCost);
+  settle_range(0, count, how);
+  trim_unacked();
+  return unacked_from(last + 1) != 0;
+}
+
 void Subscriptions::requeue_of(HolderId holder) {
   for (std::size_t from = 0; from < unacked_.size(); ++from) {
     std::size_t to = from;

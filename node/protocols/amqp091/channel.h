@@ -27,7 +27,9 @@ class Channel final : public amqp::ChannelHandler {
   }
   void on_content_body(std::string_view bytes) override { publisher_.on_content_body(bytes); }
   bool busy() const override { return calls_.waits(); }
-  bool delays_close() const override { return topology_.has_unawaited(); }
+  bool delays_close() const override {
+    return topology_.has_unawaited() || deliveries_.is_settling();
+  }
   bool refuses_commands() const override { return publisher_.transaction().publishing(); }
   void on_turn_end() override;
   void on_closed() override;

@@ -28,6 +28,7 @@ class ChannelDeliveries final : public ReplySink {
   /// Requeues all unacknowledged deliveries.
   void release();
 
+  bool is_settling() const { return settling_up_to_ != 0; }
   Subscriptions& subscriptions() { return subscriptions_; }
   /// Closes the channel when a delivery has been unacknowledged for longer than the consumer
   /// timeout.
@@ -47,13 +48,17 @@ class ChannelDeliveries final : public ReplySink {
   void write_got(const Subscriptions::Got& got);
   void consume_replies(std::string tag, bool no_ack, bool no_wait);
   void settle(std::uint64_t tag, bool multiple, Settle how, amqp::MethodId method);
+  /// Returns false if the deliveries up to `tag` are few. Otherwise later frames wait meanwhile.
+  bool settle_in_slices(std::uint64_t tag, Settle how, bool confirms_recovery = false);
 
   ChannelCalls& channel_;
   ChannelTopology& names_;
   Subscriptions subscriptions_;
   ContentWriter content_{channel_};
   std::string reply_tag_, reply_token_;
-  std::string get_queue_;  // of the latest basic.get
+  std::string get_queue_;            // of the latest basic.get
+  std::uint64_t settling_up_to_{0};  // the last tag of a settlement in slices
+  Settle settling_as_{Settle::ack};
 };
 
 }  // namespace warren::broker

@@ -31,17 +31,39 @@ void ChannelDeliveries::on_recover(MethodId id, std::string_view arguments) {
   amqp::BasicRecover method;
   if (!channel_.read(arguments, method)) return;
   if (!method.requeue) return channel_.error(ReplyCode::not_implemented, "requeue=false", id);
+  if (settle_in_slices(0, Settle::requeue, id == amqp::BasicRecover::kId)) return;
   subscriptions_.requeue_all();
   if (id == amqp::BasicRecover::kId) channel_.reply(amqp::BasicRecoverOk{});
 }
 
 void ChannelDeliveries::settle(std::uint64_t tag, bool multiple, Settle how, MethodId method) {
+  if (multiple && settle_in_slices(tag, how)) return;
   if (!subscriptions_.settle(tag, multiple, how))
     channel_.error(ReplyCode::precondition_failed, "unknown delivery tag " + std::to_string(tag),
                    method);
 }
 
+/// The consumers pause, or they would get newer messages between the requeued ones.
+bool ChannelDeliveries::settle_in_slices(std::uint64_t tag, Settle how, bool confirms_recovery) {
+  settling_up_to_ = subscriptions_.end_of_long_settlement(tag).value_or(0);
+  if (!is_settling()) return false;
+  settling_as_ = how;
+  subscriptions_.hold_back(true);
+  channel_.broker().work().add(
+      [this, confirms_recovery, alive = channel_.alive(), resume = channel_.suspend()] {
+        if (alive.expired()) return false;
+        if (subscriptions_.settle_some(settling_up_to_, settling_as_)) return true;
+        settling_up_to_ = 0;
+        if (confirms_recovery) channel_.reply(amqp::BasicRecoverOk{});
+        subscriptions_.hold_back(false);
+        resume();
+        return false;
+      });
+  return true;
+}
+
 void ChannelDeliveries::check_timeouts(Millis now) {
+  if (is_settling()) return;
   const bool hears_cancel = channel_.session().connection().client_can("consumer_cancel_notify");
   if (const auto limit = subscriptions_.timed_out(
           now, hears_cancel ? TimeoutAnswer::cancel : TimeoutAnswer::close))
