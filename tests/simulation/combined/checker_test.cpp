@@ -254,7 +254,7 @@ TEST_F(HistoryCheckerTest, OnlyARedeliveredMessageMayFallBehindItsSuccessor) {
   EXPECT_EQ(broken(), "");
 }
 
-TEST_F(HistoryCheckerTest, ADeduplicatingExchangeReordersOnlyForAnUnavailableQueue) {
+TEST_F(HistoryCheckerTest, ADeduplicatingExchangeKeepsTheOrderForAnUnavailableQueue) {
   publish(5).is_deduplicated = true;
   publish(20).is_deduplicated = true;
   deliver(1, 20);
@@ -262,7 +262,7 @@ TEST_F(HistoryCheckerTest, ADeduplicatingExchangeReordersOnlyForAnUnavailableQue
   set_fault(Fault::Kind::crash, {2}, 4, 19);
   EXPECT_EQ(broken(), "publisher-order");
   queue().few_copies = {{0, 30 * kSecond}};
-  EXPECT_EQ(broken(), "");
+  EXPECT_EQ(broken(), "publisher-order");
 }
 
 TEST_F(HistoryCheckerTest, ALatePublishBreaksTheOrderOfAKeyOrASession) {

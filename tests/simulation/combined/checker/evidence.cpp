@@ -128,15 +128,6 @@ bool Evidence::may_cost_majority(const Fault& fault, QueueId queue) const {
          std::ranges::any_of(history.faults, coincides) || had_few_copies(queue, fault.span);
 }
 
-bool Evidence::may_be_retried(const Message& message) const {
-  if (!message.is_deduplicated && message.delay == 0) return false;
-  const Micros routed_at = in_flight(message.publishes.back().sent_at + message.delay).end;
-  for (const Fault* fault : faults_during({message.sent_at(), routed_at}))
-    for (const QueueId queue : message.queues)
-      if (may_cost_majority(*fault, queue)) return true;
-  return false;
-}
-
 Reason Evidence::reason_for_return(const Delivery& delivery, Micros time) const {
   if (history.queues[delivery.queue].type == Queue::Type::stream) return nullptr;
   const Connection& connection = history.connections[delivery.connection];

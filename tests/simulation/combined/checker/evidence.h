@@ -51,9 +51,6 @@ class Evidence {
   std::vector<Span> absences(QueueId queue) const;
   bool may_be_absent(QueueId queue, Span span) const;
   bool had_few_copies(QueueId queue, Span span) const;
-  /// Whether an exchange that stores the message may have found one of its queues unavailable. It
-  /// then sends the message again after a pause, in which newer messages pass.
-  bool may_be_retried(const Message& message) const;
   /// The reason why the delivery's message may be back in its queue at `time`.
   Reason reason_for_return(const Delivery& delivery, Micros time) const;
 

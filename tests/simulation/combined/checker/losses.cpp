@@ -16,7 +16,6 @@ bool is_finished(const Evidence& evidence, QueueId queue, MessageId message) {
 /// The time during which the message was routed and stored. An exchange that deduplicates keeps the
 /// first publish, and routes it after the confirm. Otherwise the last publish counts.
 Span arrival_of(const Evidence& evidence, const Message& message) {
-  if (evidence.may_be_retried(message)) return {message.sent_at(), kNever};
   const Micros sent_at = message.publishes.back().sent_at;
   const Micros stored_at =
       message.wants_confirm ? message.confirmed_at() : evidence.in_flight(sent_at).end;

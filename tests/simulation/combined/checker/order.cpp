@@ -23,7 +23,7 @@ void check_connection_order(const Evidence& evidence, QueueId queue, Verdict& ve
   for (const Delivery* delivery : evidence.deliveries(queue)) {
     const Message& message = evidence.history.messages[delivery->message];
     if (delivery->is_redelivered || message.publishes.size() > 1 || message.delay != 0 ||
-        evidence.may_be_retried(message) || (has_changing_bindings && !message.wants_confirm))
+        (has_changing_bindings && !message.wants_confirm))
       continue;
     const Delivery* previous =
         std::exchange(latest[{message.publishes[0].connection, delivery->connection}], delivery);
@@ -34,7 +34,6 @@ void check_connection_order(const Evidence& evidence, QueueId queue, Verdict& ve
 
 /// The window that docs/develop/late-messages.md leaves.
 Reason reason_for_late_copy(const Evidence& evidence, const Message& message) {
-  if (evidence.may_be_retried(message)) return "kept by its exchange for an unavailable queue";
   if (message.is_deduplicated) return nullptr;
   for (const Publish& publish : message.publishes) {
     if (publish.confirmed_at != kNever ||

@@ -68,7 +68,6 @@ void check_workers(const Evidence& evidence, QueueId queue, Verdict& verdict) {
     const Micros stored_at = message.wants_confirm ? message.confirmed_at() : message.sent_at();
     const Micros ready_at = std::max(free_at, stored_at + message.delay);
     free_at = std::max(free_at, evidence.released_at(*delivery));
-    if (evidence.may_be_retried(message)) continue;
     for (const auto& [worker, span] : idle) {
       const Micros began_at = std::min(delivery->work_began_at, evidence.released_at(*delivery));
       const bool counts_buffer = has_groups && began_at - delivery->at > kLongestWait &&
