@@ -1,0 +1,141 @@
+// Many messages die, or are settled, at once.
+#include "tests/node/broker/broker_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+class LongPassTest : public BrokerTest {
+ protected:
+  LongPassTest() : client_(connect()) {}
+  Bodies fill(const std::string& queue, std::size_t count) {
+    Bodies all;
+    std::string frames;
+    while (all.size() < count) {
+      frames += publish_frame(1, {"", queue, all.emplace_back(std::to_string(all.size()))});
+      if (all.size() % 500 != 0 && all.size() != count) continue;
+      client_.send(std::exchange(frames, {}));
+      sync();
+    }
+    return all;
+  }
+  Bodies receive_all() {
+    Bodies all;
+    for (;;) {
+      sync();
+      const Bodies some = bodies(client_.receive());
+      if (some.empty()) return all;
+      all.insert(all.end(), some.begin(), some.end());
+    }
+  }
+
+  TestClient& client_;
+};
+
+class LetterRunsTest : public LongPassTest {
+ protected:
+  static FieldTable expiring() {
+    FieldTable arguments;
+    arguments.set("x-message-ttl", FieldValue(std::int32_t{100}));
+    arguments.set("x-dead-letter-exchange", FieldValue("amq.fanout"));
+    return arguments;
+  }
+  void add_target(const char* name, const FieldTable& arguments = {}) {
+    declare(client_, name, true, arguments);
+    bind(client_, name, "amq.fanout", "");
+  }
+};
+
+TEST_F(LetterRunsTest, DeadLettersShareLogEntriesAndKeepTheirOrder) {
+  add_target("dead");
+  declare(client_, "q", true, expiring());
+  const Bodies sent = fill("q", 2'000);
+  advance(100);
+  EXPECT_LT(env_.logs.at(uid("dead"))->last, 20U);
+  EXPECT_EQ(broker_->queues().dead_letters().under_way(), 0U);
+  consume(client_, "dead", "c");
+  EXPECT_EQ(receive_all(), sent);
+}
+
+TEST_F(LetterRunsTest, OneTurnHasOneBudgetForAllQueues) {
+  add_target("dead");
+  for (int n = 0; n < 30; ++n) {
+    declare(client_, std::to_string(n), true, expiring());
+    fill(std::to_string(n), 500);
+  }
+  env_.clock.advance(100);
+  broker_->on_time(env_.clock.steady_ms());
+  broker_->end_turn();
+  EXPECT_LT(ready("dead"), 4'000U);
+  sync();
+  EXPECT_EQ(ready("dead"), 15'000U);
+}
+
+TEST_F(LetterRunsTest, OnlyTheRefusedPartOfARunIsSentAgain) {
+  FieldTable small, source = expiring();
+  small.set("x-max-length", FieldValue(std::int32_t{4}));
+  small.set("x-overflow", FieldValue("reject-publish"));
+  source.set("x-queue-type", FieldValue("quorum"));
+  source.set("x-overflow", FieldValue("reject-publish"));
+  source.set("x-dead-letter-strategy", FieldValue("at-least-once"));
+  add_target("small", small);
+  add_target("large");
+  declare(client_, "q", true, source);
+  const Bodies sent = fill("q", 10);
+  advance(100);
+  EXPECT_EQ(unacked("q"), 6U);
+  consume(client_, "small", "c");
+  sync();
+  advance(1'000);
+  EXPECT_EQ(receive_all(), sent);
+  EXPECT_EQ(ready("large"), 10U);
+  EXPECT_EQ(unacked("q"), 0U);
+}
+
+class LongSettlementTest : public LongPassTest {
+ protected:
+  static constexpr std::uint64_t kHeld = 20'000;
+
+  LongSettlementTest() {
+    declare(client_, "q");
+    sent_ = fill("q", kHeld);
+    consume(client_, "q", "c");
+    EXPECT_EQ(receive_all().size(), kHeld);
+  }
+
+  Bodies sent_;
+};
+
+TEST_F(LongSettlementTest, LaterFramesWaitForTheSlices) {
+  ack(client_, kHeld - 1, true);
+  qos(client_, 0, false);
+  broker_->end_turn();
+  EXPECT_GT(unacked("q"), kHeld / 2);
+  EXPECT_TRUE(client_.receive().empty());
+  sync();
+  EXPECT_EQ(unacked("q"), 1U);
+  EXPECT_EQ(client_.receive().size(), 1U);
+}
+
+TEST_F(LongSettlementTest, NoNewMessagePassesTheRequeuedOnes) {
+  TestClient& other = connect();
+  client_.send(1, amqp::BasicNack{0, true, true});
+  publish(other, "q", sent_.emplace_back("new"));
+  EXPECT_TRUE(receive_all() == sent_);
+}
+
+TEST_F(LongSettlementTest, AConnectionThatEndsMeanwhileLosesNoAcknowledgement) {
+  ack(client_, kHeld - 1, true);
+  clients_.clear();
+  sync();
+  EXPECT_EQ(ready("q"), 1U);
+}
+
+TEST_F(LongSettlementTest, AnUnknownTagSettlesNothing) {
+  ack(client_, kHeld + 1, true);
+  sync();
+  EXPECT_EQ(closed_with(client_.receive()), 406);
+  EXPECT_EQ(ready("q"), kHeld);
+}
+
+}  // namespace
+}  // namespace warren::broker::test
