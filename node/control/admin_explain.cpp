@@ -10,6 +10,7 @@
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/impairments.h"
 #include "cluster/metadata/group_arguments.h"
+#include "cluster/metadata/walk.h"
 #include "cluster/metadata/witness.h"
 #include "cluster/placement/zone_losses.h"
 #include "node/app/app.h"
@@ -276,32 +277,37 @@ void explain_route(AdminCall& call) {
 
 // ---- explain stop -------------------------------------------------------------------------------
 
-void explain_stop_here(const AdminCall& call, std::string critical) {
-  const auto& catalogue = call.broker().catalogue();
+/// The queues that no other running node could serve.
+struct LoneQueues {
   struct Lone {
     std::uint64_t queues{0}, ready{0};
   } last, kept, deleted;
-  for (const auto& [uid, queue] : call.broker().queues().served()) {
-    const auto* def = catalogue.find_queue(uid);  // the served queue's may have stale replicas
+
+  void add(const AdminCall& call, metadata::QueueUid uid, broker::ServedQueue& queue) {
+    const auto* def = call.broker().catalogue().find_queue(uid);  // the queue's own may have stale replicas
     const auto runs_elsewhere = [&](std::uint64_t id) {
       return id != call.app->group()->self().value &&
              call.app->group()->standings().can(id, membership::Ability::vote_on_queues);
     };
-    if (def == nullptr || std::ranges::any_of(def->replicas, runs_elsewhere)) continue;
+    if (def == nullptr || std::ranges::any_of(def->replicas, runs_elsewhere)) return;
     Lone& lone = def->replicas.size() > 1 ? last : def->durable && !def->exclusive ? kept : deleted;
     ++lone.queues;
-    lone.ready += queue->stats().ready;
+    lone.ready += queue.stats().ready;
   }
+};
+
+void answer_about_stop(const AdminCall& call, std::string critical, const LoneQueues& found) {
+  const auto& catalogue = call.broker().catalogue();
   std::vector<std::string> reasons;
   if (!critical.empty()) reasons.push_back(std::move(critical));
-  const auto tell = [&](const Lone& lone, std::string_view fate) {
+  const auto tell = [&](const LoneQueues::Lone& lone, std::string_view fate) {
     if (lone.queues > 0)
       reasons.push_back(fmt::format("{} queues with {} ready messages have their {}", lone.queues,
                                     lone.ready, fate));
   };
-  tell(last, "last running copy here: they are unavailable until this node is back");
-  tell(kept, "only copy here: they are unavailable while the node is down");
-  tell(deleted,
+  tell(found.last, "last running copy here: they are unavailable until this node is back");
+  tell(found.kept, "only copy here: they are unavailable while the node is down");
+  tell(found.deleted,
        "only copy here: they are transient or exclusive, and are deleted with their messages");
   const std::string& self = call.node.settings().node_name;
   const std::string text = fmt::format("node {} of {}: {} client connections would be closed{}", self,
@@ -312,6 +318,18 @@ void explain_stop_here(const AdminCall& call, std::string critical) {
   gather_cluster_status(call, [sink = call.sink, self, text, reasons](const json::object& status) {
     answer(sink, text, reasons, nullptr, layout_notes(status, self));
   });
+}
+
+void explain_stop_here(const AdminCall& call, std::string critical) {
+  call.node.loop().background_tasks().add(
+      "explain", [call, critical = std::move(critical), found = LoneQueues(),
+                  walk = metadata::Walk<metadata::QueueUid>()]() mutable {
+        if (call.sink->closed() || !call.goes_on()) return false;
+        const auto add = [&](auto uid, const auto& queue) { found.add(call, uid, *queue); };
+        if (walk.some(call.broker().queues().served(), 32, add)) return true;
+        answer_about_stop(call, std::move(critical), found);
+        return false;
+      });
 }
 
 void explain_stop(AdminCall& call) {
