@@ -3,6 +3,7 @@
 import json
 import socket
 import subprocess
+import time
 
 from harness import case, check, eq, shows, until
 from test_encryption import PAIR, pass_message
@@ -195,3 +196,15 @@ def test_a_file_system_with_few_inodes_is_named(bed):
                     "cd mnesia/other && touch $(seq 3650)")
     bed.start("n1")
     await_warning(bed, "n1", "inodes_low", "less than 10 % of its inodes left")
+
+
+@case(1, env=PLUGINS, oracle=False)
+def test_a_paused_node_blames_its_host(bed):
+    def stalls():
+        return float(bed.metrics("n1").split('warren_loop_holds_total{reason="stalled"}')[1].split()[0])
+    before = stalls()
+    bed["n1"].pause()
+    time.sleep(0.8)
+    bed["n1"].resume()
+    until(lambda: stalls() > before, "the stall is counted")
+    bed.await_log("n1", "the event loop .* the host is overloaded or was paused")
