@@ -133,9 +133,7 @@ void App::run_measured(std::string_view cause, const std::function<void()>& work
 }
 
 void App::on_tick() {
-  std::vector<std::shared_ptr<SocketSession>> all;
-  for (auto& [key, session] : sockets_->sessions) all.push_back(session);
-  for (auto& session : all) session->tick();
+  sockets_->tick_sessions();
   bridges_->tick();
   resources_.memory.tick(memory_parts());
   check_resources();

@@ -6,6 +6,7 @@
 #include "base/feature_list.h"
 #include "node/broker/command_lines.h"
 #include "node/broker/oversight/queue_protection.h"
+#include "node/broker/turn/fan_outs.h"
 
 namespace warren::broker {
 
@@ -109,6 +110,7 @@ void purge_as(Broker& broker, const Actor& actor, QueueEndpoint& queue,
   line.add("vhost", queue.def().vhost).add("name", queue.def().name);
   if (request.id().sequence == 0 && takes_purge_id(broker, queue.def()))
     request.set_id({broker.options().self, broker.pipes().incarnation(), broker.next_holder()});
+  broker.flow().fan_outs().complete(queue.def().uid);
   queue.purge(request, [&log = broker.log(), actor, line,
                         done = std::move(done)](const Asked<std::uint64_t>& removed) {
     if (removed.error == QueueError::none)

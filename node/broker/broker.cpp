@@ -5,6 +5,7 @@
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/dead_letter_route.h"
 #include "node/broker/memory/definition_room.h"
+#include "node/broker/turn/fan_outs.h"
 #include "node/message/properties.h"
 #include "node/broker/attribution.h"
 #include "node/broker/object_limits.h"
@@ -200,7 +201,7 @@ std::size_t Broker::publish_internal(VhostRuntime& vhost, std::string_view excha
   const RecordRef record{0, 0};
   batch->expect();
   for (const auto uid : uids)
-    if (auto target = queues_.endpoint(uid)) target->publish(*batch, {&record, 1});
+    if (auto target = queues_.endpoint(uid)) flow_.fan_outs().publish({*batch, uids.size()}, *target, {&record, 1});
   batch->answered();
   return uids.size();
 }
@@ -222,6 +223,7 @@ std::uint64_t BrokerEnv::random_below(std::uint64_t bound) {
 
 void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition, QueueDeleter::Done done) {
   const auto& def = queue->def();
+  flow_.fan_outs().complete(def.uid);
   if (condition.any()) {
     const pipe::MemberId home = def.moves() ? queues_.leader_of(def.uid) : def.home;
     if (home == 0 || home == options_.self) return queue_deleter_.end_if(def.uid, condition, std::move(done));
@@ -265,24 +267,12 @@ void Broker::check_flow() {
 }
 
 void Broker::end_turn() {
-  // A backlog and a fast consumer could keep this going: others get their turn in between.
-  constexpr int kRounds = 16;
   queues_.begin_pumps();
   clients_.rooms().grant();
   if (turn_.pipes_due) pipes_.pump();
-  clients_.review_users();
   alarms_.holds().reconcile();
   queues_.go_on();
   turn_.work.run_turn();
-  for (int round = 0; queues_.wants_pump() || clients_.any_touched(); ++round) {
-    if (round == kRounds) {
-      env_.want_turn();
-      break;
-    }
-    queues_.pump();
-    if (queues_.wants_pump()) continue;
-    clients_.flush_touched();
-  }
   turn_.pipes_due |= clients_.rooms().deliveries().end_turn();
   if (std::exchange(turn_.pipes_due, false)) pipes_.flush();
   check_flow();

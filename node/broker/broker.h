@@ -210,7 +210,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
 
   // ---- the loop ----
   WorkLine& work() { return turn_.work; }
-  /// Pumps queues and flushes sessions until nothing is left to do. Once per loop turn.
+  /// Does the waiting work as far as the budget of a turn allows. Once per loop turn.
   void end_turn();
   /// Now and then, with the pipes' tick.
   void tick();

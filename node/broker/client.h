@@ -110,6 +110,7 @@ struct ChannelInfo {
 struct FlowState {
   bool waits_for_turn{false};
   WaitReason last_reason{WaitReason::none};  ///< of the current wait, or of the last one
+  std::uint32_t fan_outs{0};                 ///< its batches that wait in FanOuts
   Millis waits_since{0};                     ///< steady time; 0 = the last attempt was admitted
   std::uint64_t published_in{0};             ///< the last turn in which it published
   std::uint64_t waits_for_member{0};         ///< must answer some of its publishes first
@@ -183,7 +184,8 @@ class Client {
   /// The connection is closing or closed, and what it owned is gone or going.
   bool over() const { return over_; }
 
-  bool touched{false};  ///< ClientTable will flush it at the end of this turn
+  bool touched{false};     ///< ClientTable will flush it soon
+  bool is_leaving{false};  ///< it waits for its end in ClientTurns, and gets no deliveries
   FlowState flow;
   HoldState hold;
   ClientMemory memory;

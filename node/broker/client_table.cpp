@@ -12,6 +12,7 @@
 #include "node/broker/memory/object_costs.h"
 #include "node/broker/owners/local_owners.h"
 #include "node/broker/quotas/quotas.h"
+#include "node/broker/turn/client_turns.h"
 
 namespace warren::broker {
 
@@ -19,7 +20,8 @@ ClientTable::ClientTable(Broker& broker)
     : broker_(broker),
       rooms_(std::make_unique<ClientRooms>(broker)),
       quotas_(std::make_unique<Quotas>(broker)),
-      owners_(std::make_unique<LocalOwners>(broker)) {}
+      owners_(std::make_unique<LocalOwners>(broker)),
+      turns_(std::make_unique<ClientTurns>(broker.work(), clients_)) {}
 
 ClientTable::~ClientTable() = default;
 
@@ -91,6 +93,7 @@ void ClientTable::channel_closed(Client& client, std::uint16_t number) {
   count_objects(client, -kChannelCost);
   --channel_count_;
   quotas_->users().remove_channel(client.id());
+  broker_.work().budget().pay(3 * kMicrosecondOfWork);
   ++broker_.totals.channels_closed;
   broker_.events().channel(client, number, false);
 }
@@ -127,19 +130,7 @@ bool ClientTable::delete_exclusive_queues(std::uint64_t client, std::function<vo
 
 // ---- telling clients ----------------------------------------------------------------------------
 
-void ClientTable::note_touched(Client& client) {
-  client.touched = true;
-  touched_.push_back(client.id());
-  broker_.env().want_turn();
-}
-
-void ClientTable::flush_touched() {
-  for (const std::uint64_t id : std::exchange(touched_, {}))
-    if (Client* client = find(id)) {
-      client->touched = false;
-      client->flush();
-    }
-}
+void ClientTable::note_touched(Client& client) { turns_->flush_soon(client); }
 
 std::shared_ptr<void> ClientTable::watch_queue(metadata::QueueUid queue,
                                                std::function<void()> deleted) {
@@ -151,34 +142,32 @@ void ClientTable::queue_deleted(metadata::QueueUid queue) const {
   for (auto [at, end] = watches_.equal_range(queue); at != end; ++at) at->second();
 }
 
-void ClientTable::alarms_changed() {
-  std::vector<Client*> all;
-  all.reserve(clients_.size());
-  for (const auto& [id, client] : clients_) all.push_back(client);
-  for (Client* client : all) client->alarm_changed();
-}
+void ClientTable::alarms_changed() { turns_->announce_alarm(); }
 
 void ClientTable::vhost_deleted(const std::string& vhost) {
   std::vector<Client*> inside;
   for (const auto& [id, client] : clients_)
     if (client->vhost_name() == vhost) inside.push_back(client);
   for (Client* client : inside)
-    client->close(CloseReason::vhost_deleted, "vhost '" + vhost + "' is deleted");
+    turns_->close_soon(*client, CloseReason::vhost_deleted, "vhost '" + vhost + "' is deleted");
 }
 
 /// A user who logged in by token or remote backend has separate permissions, even if the catalogue
 /// has a user of the same name.
 void ClientTable::user_changed(const std::string& user) {
   const bool deleted = broker_.catalogue().find_user(user) == nullptr;
+  const bool has_task = !reviews_.empty();
   for (const auto& [id, client] : clients_)
     if (client->user() == user && !client->who().token && !client->who().remote)
       reviews_[id] |= deleted;
-  if (!reviews_.empty()) broker_.env().want_turn();
+  if (!has_task && !reviews_.empty()) broker_.work().add([this] { return review_users(); });
 }
 
-void ClientTable::review_users() {
-  constexpr std::size_t kAtOnce = 64;  // each may have some thousand consumers
-  for (std::size_t n = std::min(kAtOnce, reviews_.size()); n > 0; --n) {
+/// Closes some connections of deleted users, and has some of changed users check their consumers.
+bool ClientTable::review_users() {
+  constexpr WorkUnits kReviewCost = 20 * kMicrosecondOfWork;
+  for (TurnBudget& budget = broker_.work().budget(); !reviews_.empty() && budget.has_room();
+       budget.pay(kReviewCost)) {
     const auto [id, deleted] = *reviews_.begin();
     reviews_.erase(reviews_.begin());
     Client* client = find(id);
@@ -188,7 +177,7 @@ void ClientTable::review_users() {
     else
       client->recheck();
   }
-  if (!reviews_.empty()) broker_.env().want_turn();
+  return !reviews_.empty();
 }
 
 }  // namespace warren::broker

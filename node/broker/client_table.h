@@ -18,6 +18,7 @@
 namespace warren::broker {
 
 class ClientRooms;
+class ClientTurns;
 class Quotas;
 struct LocalOwners;
 struct VhostRuntime;
@@ -66,12 +67,11 @@ class ClientTable {
   void keep(std::shared_ptr<void> held) { requests_.insert(std::move(held)); }
   void let_go(const std::shared_ptr<void>& held) { requests_.erase(held); }
 
-  /// Client::flush is called at the end of the turn.
+  /// Client::flush is called at the end of this turn, or of a later one if the node is busy.
   void touch(Client& client) {
     if (!client.touched) note_touched(client);
   }
-  bool any_touched() const { return !touched_.empty(); }
-  void flush_touched();
+  ClientTurns& turns() const { return *turns_; }
 
   void set_state_keeper(std::unique_ptr<ClientStateKeeper> keeper) { keeper_ = std::move(keeper); }
   /// Null unless one has been set.
@@ -81,11 +81,10 @@ class ClientTable {
   void vhost_deleted(const std::string& vhost);
   /// The user's connections are reviewed in the next turns.
   void user_changed(const std::string& user);
-  /// Closes some connections of deleted users, and has some of changed users check their consumers.
-  void review_users();
 
  private:
   void note_touched(Client& client);
+  bool review_users();
 
   Broker& broker_;
   const std::unique_ptr<ClientRooms> rooms_;
@@ -96,7 +95,7 @@ class ClientTable {
   std::uint64_t channel_count_{0};
   std::map<std::uint64_t, std::set<metadata::QueueUid>> exclusive_;  // by client
   std::map<std::uint64_t, bool> reviews_;  // clients whose user changed; true = it was deleted
-  std::vector<std::uint64_t> touched_;
+  const std::unique_ptr<ClientTurns> turns_;
   std::multimap<metadata::QueueUid, std::function<void()>> watches_;
   std::unique_ptr<ClientStateKeeper> keeper_;
   std::set<std::shared_ptr<void>> requests_;  // never iterated, so the order does not matter

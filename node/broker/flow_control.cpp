@@ -6,11 +6,14 @@
 #include "node/broker/broker.h"
 #include "node/broker/fairness/fair_admission.h"
 #include "node/broker/quotas/quotas.h"
+#include "node/broker/turn/fan_outs.h"
 
 namespace warren::broker {
 
 FlowControl::FlowControl(Broker& broker)
-    : broker_(broker), fairness_(std::make_unique<FairAdmission>(broker)) {}
+    : broker_(broker),
+      fairness_(std::make_unique<FairAdmission>(broker)),
+      fan_outs_(std::make_unique<FanOuts>(broker)) {}
 
 FlowControl::~FlowControl() = default;
 
@@ -67,7 +70,7 @@ void FlowControl::when_room(std::function<void()> go_on) {
 }
 
 void FlowControl::check() {
-  const std::uint64_t waiting = broker_.queues().waiting_bytes();
+  const std::uint64_t waiting = broker_.queues().waiting_bytes() + fan_outs_->bytes();
   const std::uint64_t most = std::min(broker_.options().queue.flow_bytes, memory_share_);
   if (!closed_) {
     closed_ = waiting > most;
@@ -131,6 +134,11 @@ void FlowControl::begin_turn() {
   ++turn_;
   fairness_->end_turn();
   set_turn_budget();
+  // Publishers get no new budget while the work that they have caused waits, or they would outrun
+  // the consumers. Other work cannot hold them for longer than a few turns.
+  constexpr unsigned kTurnsBehindMax = 4;
+  if (broker_.work().is_behind() && ++turns_behind_ < kTurnsBehindMax) return;
+  turns_behind_ = 0;
   // The waiting commits and requests get a separate budget, so that a long commit does not starve
   // the sockets.
   copies_ = bytes_ = 0;

@@ -15,6 +15,7 @@
 namespace warren::broker {
 
 class FairAdmission;
+class FanOuts;
 class QueueEndpoint;
 
 /// Owner: the broker.
@@ -29,6 +30,7 @@ class FlowControl {
   ~FlowControl();
 
   FairAdmission& fairness() const { return *fairness_; }
+  FanOuts& fan_outs() const { return *fan_outs_; }
 
   // After each refusal of the next five methods, Client::gate_changed follows.
   /// Whether the node has room for more bytes on their way to discs and other nodes.
@@ -44,7 +46,7 @@ class FlowControl {
   bool is_within_rate(const Client& client) { return !limits_rates_ || quotas_admit(client); }
   /// Whether the budget of the turn has room for a message, a part of one, or a costly command.
   bool admits_part(Client& client) {
-    if (turn_has_room()) return true;
+    if (turn_has_room() && client.flow.fan_outs == 0) return true;
     defer(client);
     return false;
   }
@@ -115,6 +117,8 @@ class FlowControl {
   std::vector<std::uint64_t> served_;     // likewise, but already served in this turn
   std::vector<std::uint64_t> held_;       // clients that wait for a queue or its node
   const std::unique_ptr<FairAdmission> fairness_;
+  const std::unique_ptr<FanOuts> fan_outs_;  // its batches are charged to fairness_
+  unsigned turns_behind_{0};                 // since the budget was renewed
 };
 
 }  // namespace warren::broker

@@ -9,12 +9,13 @@
 #include "node/broker/memory/object_costs.h"
 #include "node/broker/publish_holds.h"
 #include "node/broker/quotas/quotas.h"
+#include "node/broker/turn/fan_outs.h"
 
 namespace warren::broker {
 
 Caller::Caller(ClientSession& session, std::uint16_t channel)
     : broker_(session.broker()),
-      vhost_(broker_.vhost(session.vhost_name())->shared_from_this()),
+      vhost_(session.entered_vhost()),
       who_(session.who()),
       protocol_(broker_.totals.protocols[session.protocol().label]),
       connection_(&session),
@@ -135,6 +136,7 @@ Result<void> Caller::may_read(std::string_view queue) const {
 
 Result<std::shared_ptr<QueueEndpoint>> Caller::find_queue(std::string_view name) const {
   auto queue = broker_.endpoint(vhost_name(), name);
+  if (queue) broker_.flow().fan_outs().complete(queue->def().uid);
   if (!queue) return make_error(Errc::not_found, "no " + where("queue", name));
   if (auto own = may_use_queue(broker_, asker(), queue->def()); !own) return own.error();
   if (!queue->reachable() && !may_await_leader(asker(), queue->def()))

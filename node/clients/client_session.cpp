@@ -126,7 +126,7 @@ void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
         [this, cost](const Done& answer) { answer(check_object_room(*this, "connection", cost)); });
   count_objects(*this, cost);
   vhost_name_ = vhost;
-  entered_ = true;
+  entered_ = runtime->shared_from_this();
   ++runtime->connections;
   broker().clients().quotas().users().add_connection(id(), user());
   broker().log().info(LogArea::connection,
@@ -239,8 +239,8 @@ bool ClientSession::end(LogLevel level, const std::string& why, std::function<vo
         id(), [alive = std::weak_ptr(alive_), gone = std::move(gone)] {
           if (!alive.expired()) gone();
         });
-    if (VhostRuntime* runtime = broker().vhost(vhost_name_)) --runtime->connections;
     broker().clients().quotas().users().remove_connection(id());
+    --entered_->connections;
     broker().events().connection(*this, false);
   }
   if (heard_)

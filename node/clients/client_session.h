@@ -22,12 +22,14 @@ class ClientSession : public Client, public Protocol {
   Client& client() final { return *this; }
   /// The value of {client_id} in topic permissions. Empty in protocols without a client id.
   const std::string& client_id() const { return client_id_; }
+  /// Null until the client has entered a virtual host. It may have been deleted since.
+  const std::shared_ptr<VhostRuntime>& entered_vhost() const { return entered_; }
 
   /// Has Client::flush called at the end of the turn.
   void touch() { broker().clients().touch(*this); }
   std::size_t output_bytes() const { return output_->size(); }
   /// Whether the output buffer has room for more deliveries.
-  bool output_open() const { return output_bytes() < output_window(); }
+  bool output_open() const { return output_bytes() < output_window() && !is_leaving; }
   /// Whether the node has memory for a delivery to this client. If not, resume_deliveries()
   /// follows.
   bool has_memory_for(std::size_t bytes, const Block* block);
@@ -128,8 +130,8 @@ class ClientSession : public Client, public Protocol {
   const MemoryAccount& deliveries_{broker().memory().account(MemoryUse::deliveries)};
   PublishAdmission admission_{*this};
   std::string client_id_;
+  std::shared_ptr<VhostRuntime> entered_;
   bool heard_{false};
-  bool entered_{false};  // has entered a virtual host
   bool starving_{false};
   bool has_consumed_{false};
   bool has_given_up_{false};

@@ -12,6 +12,7 @@
 #include "node/broker/fairness/fair_admission.h"
 #include "node/broker/message_stamps.h"
 #include "node/broker/publish_holds.h"
+#include "node/broker/turn/fan_outs.h"
 #include "node/clients/batch_counts.h"
 
 namespace warren::broker {
@@ -39,6 +40,12 @@ bool needs_own_entry(const PublishBatch& batch, std::uint32_t last_offset, std::
   return MessageView(block.data()).priority() != priority ||
          (last_offset < block.size() &&
           MessageView(block.data() + last_offset).priority() != priority);
+}
+
+void count_deferred(Broker& broker, const PublishBatch& batch, const metadata::QueueDef& queue,
+                    FanOuts::Records records) {
+  QueueExchangeCounts::Hint hint;
+  count_published(broker, batch, queue, records, hint);
 }
 
 }  // namespace
@@ -417,21 +424,31 @@ std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch, BatchCost& cost
   const bool awaits_confirm = !batch.is_abandoned() && !batch.is_unconfirmed;
   const bool is_late = awaits_confirm && order().is_input_late(caller_);
   if (awaits_confirm) batch.order_guard = outage_.order;
+  FlowControl& flow = caller_.broker().flow();
+  // Late input is judged at once.
+  const FanOuts::Source source{batch, is_late ? 1 : dirty_.size(), caller_.connection(),
+                               count_deferred};
+  // A further queue costs as much as many copies into the same queue.
+  constexpr std::size_t kCopiesPerQueue = 8;
+  if (source.client != nullptr && dirty_.size() >= kManyQueues)
+    flow.count_copies(source.client->flow, dirty_.size() * kCopiesPerQueue);
   for (Target* t : dirty_) {
     const metadata::QueueDef& def = t->queue->def();
     const bool elsewhere = !caller_.broker().queues().is_home(def);
     t->listed = false;
     batch.queue_types |= static_cast<std::uint8_t>(1U << static_cast<unsigned>(def.type));
     if (def.durable) logged += t->records.size();
-    count_published(caller_.broker(), batch, def, t->records, t->counted);
+    const bool is_deferred = flow.fan_outs().defer(source, def, t->records);
+    if (!is_deferred) count_published(caller_.broker(), batch, def, t->records, t->counted);
     const std::uint32_t pending = batch.pending();
     if (is_late && outage_.order->protects(def)) [[unlikely]]
       outage_.order->refuse(batch, t->records, def);
-    else
+    else if (!is_deferred)
       t->queue->publish(batch, t->records);
-    if (batch.pending() > pending) cost.add_queue(caller_.broker(), def, t->records.size());
+    if (is_deferred ? def.durable || elsewhere : batch.pending() > pending)
+      cost.add_queue(caller_.broker(), def, t->records.size());
     if (elsewhere && caller_.connection() != nullptr)
-      caller_.broker().flow().published_to(*caller_.connection(), *t->queue);
+      flow.published_to(*caller_.connection(), *t->queue);
     t->records.clear();
   }
   dirty_.clear();

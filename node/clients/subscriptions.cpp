@@ -8,6 +8,7 @@
 #include "node/broker/memory/object_costs.h"
 #include "node/broker/policies/consumer_arguments.h"
 #include "node/broker/policies/group_conflicts.h"
+#include "node/broker/turn/fan_outs.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
@@ -239,6 +240,7 @@ void Subscriptions::cancel(const std::string& tag, std::function<void()> done) {
 
 void Subscriptions::leave(Subscription& consumer, std::function<void()> then) {
   consumer.leaving_ = true;
+  caller_.broker().flow().fan_outs().complete(consumer.queue_->def().uid);
   consumer.queue_->unsubscribe(consumer.holder_,
                                [alive = caller_.alive(), &consumer, then = std::move(then)] {
                                  if (alive.expired()) return;

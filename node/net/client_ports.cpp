@@ -3,14 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/broker/turn/client_turns.h"
+
 namespace warren::server {
 
 namespace {
 
 void close_connection(SocketSession& socket, const std::string& reason) {
   if (broker::Client* client = socket.client())
-    client->close(broker::CloseReason::node_unavailable,
-                  "broker forced connection closure with reason '" + reason + "'");
+    client->broker().clients().turns().close_soon(
+        *client, broker::CloseReason::node_unavailable,
+        "broker forced connection closure with reason '" + reason + "'");
   else
     socket.drop(reason);
 }
@@ -72,7 +75,8 @@ void ClientPorts::send_away(const std::string& reason, std::size_t may_stay) {
   std::vector<std::shared_ptr<SocketSession>> open;
   for (auto& [key, socket] : sockets_.sessions)
     if (socket->client() == nullptr ||
-        socket->client()->info().state < broker::ClientState::closing)
+        (!socket->client()->is_leaving &&
+         socket->client()->info().state < broker::ClientState::closing))
       open.push_back(socket);
   for (std::size_t i = 0; i + may_stay < open.size(); ++i) close_connection(*open[i], reason);
   sockets_.loop.want_turn();

@@ -11,6 +11,7 @@
 
 #include "base/net/listening_socket.h"
 #include "node/broker/memory/client_rooms.h"
+#include "node/broker/turn/client_turns.h"
 #include "node/net/hang_up.h"
 #include "node/net/peer_addresses.h"
 
@@ -23,6 +24,12 @@ constexpr std::size_t kEncryptedMax = 256 << 10;  // not yet sent
 constexpr Millis kLingerMs = 30'000;  // for a peer to take what a finished connection still has to say
 
 }  // namespace
+
+void SocketShared::tick_sessions() {
+  constexpr WorkUnits kTickCost = 4 * kMicrosecondOfWork;
+  if (!tick_walk) tick_walk.emplace(broker.work(), sessions, kTickCost, [](const auto& session) { session->tick(); });
+  if (!tick_walk->is_walking()) tick_walk->start();
+}
 
 SocketSession::SocketSession(SocketShared& shared, Socket socket, std::unique_ptr<TlsFilter> tls,
                              std::shared_ptr<const ClientProtocol> protocol)
@@ -50,6 +57,7 @@ broker::PeerInfo SocketSession::peer_info() const {
 }
 
 void SocketSession::start() {
+  shared_.broker.clients().turns().end_next();
   shared_.sessions.emplace(this, shared_from_this());
   if (!take_place(peer_info().peer_host)) return;
   if (!tls_ && !awaits_proxy_) begin_session();
@@ -57,6 +65,7 @@ void SocketSession::start() {
 }
 
 void SocketSession::resume(std::string_view input, bool may_be_local) {
+  shared_.broker.clients().turns().end_next();
   shared_.sessions.emplace(this, shared_from_this());
   awaits_proxy_ = false;
   broker::PeerInfo peer = peer_info();
@@ -184,8 +193,14 @@ void SocketSession::end_input(ssize_t result) {
 }
 
 void SocketSession::end_connection(const std::string& why) {
-  if (session_ && !session_->finished()) session_->disconnected(why);
-  close();
+  const auto end = [this, why] {
+    // A client that has closed only its own direction still gets the answers to its input.
+    if (broker::Client* known = client(); known != nullptr && known->touched) known->flush();
+    if (session_ && !session_->finished()) session_->disconnected(why);
+    close();
+  };
+  reading_ = true;  // Nothing more is read.
+  client() == nullptr ? end() : shared_.broker.clients().turns().end_soon(*client(), end);
 }
 
 void SocketSession::count_read(std::size_t bytes) {
@@ -250,6 +265,8 @@ void SocketSession::read_on(bool open) {
 
 /// Offers bytes to the session and keeps the rest. False when the connection has closed.
 bool SocketSession::feed(std::string_view bytes) {
+  if (const broker::Client* known = client(); known != nullptr && known->is_leaving) [[unlikely]]
+    shared_.broker.clients().turns().end_now(*known);
   feeding_ = true;
   std::size_t done = 0;
   if (bytes.empty() && session_->holds_input()) session_->on_bytes({}, shared_.loop.steady_ms());
@@ -438,6 +455,8 @@ void SocketSession::write_some() {
 }
 
 void SocketSession::note_sent(std::size_t bytes) {
+  constexpr std::size_t kBytesPerUnit = 8;
+  shared_.broker.work().budget().pay(static_cast<WorkUnits>(bytes / kBytesPerUnit));
   if (broker::Client* known = client()) {
     known->traffic().send_oct += bytes;
     ++known->traffic().send_cnt;
@@ -481,7 +500,7 @@ void SocketSession::look_for_peer() {
 }
 
 void SocketSession::tick() {
-  if (closed_) return;
+  if (closed_ || (client() != nullptr && client()->is_leaving)) return;
   if (session_) {
     move_to_io_thread();  // a client may send nothing after its login
     session_->tick();
@@ -504,6 +523,8 @@ void SocketSession::drop(const std::string& why) {
 void SocketSession::close() {
   if (closed_) return;
   closed_ = true;
+  constexpr WorkUnits kCloseCost = 30 * kMicrosecondOfWork;
+  shared_.broker.work().budget().pay(kCloseCost);
   shared_.strangers.leave(this);
   if (threaded_) threaded_->close();
   boost::system::error_code ignored;

@@ -7,6 +7,7 @@
 #include "base/net/threads/io_threads.h"
 #include "base/net/threads/threaded_socket.h"
 #include "base/shares.h"
+#include "base/turn/sliced_walk.h"
 #include "node/broker/broker.h"
 #include "node/clients/connection_timers.h"
 #include "node/clients/framed_protocol.h"
@@ -53,6 +54,10 @@ struct SocketShared {
   Handshakes handshakes{loop};
   PauseGuard after_pause{};
   net::IoThreads* io_threads{net::IoThreads::of(loop.io())};  ///< null: the loop does all I/O
+  std::optional<SlicedWalk<decltype(sessions)>> tick_walk{};
+
+  /// Calls SocketSession::tick for all sessions, unless the previous round is still under way.
+  void tick_sessions();
 };
 
 /// Owner: the loop's thread; kept alive by SocketShared::sessions until closed.

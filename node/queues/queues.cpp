@@ -23,7 +23,21 @@ bool is_logged(const metadata::QueueDef& def) { return def.durable && !def.exclu
 Queues::Queues(const Links& links)
     : links_(links),
       budget_(links.memory),
-      stream_routes_({links.clock, links.stores, budget_, [this] { links_.owner.want_turn(); }}) {}
+      stream_routes_(
+          {links.clock, links.stores, budget_, [this] { links_.owner.want_turn(); }, links.work}),
+      trim_walk_(links.work, served_, kMicrosecondOfWork, [](const auto& queue) { queue->trim(); }),
+      pumps_({links.work, timers_, [this](metadata::QueueUid uid) { return served(uid); },
+              [this](const ServedQueue& queue) {
+                keep_bodies_within_budget();
+                links_.owner.size_changed(queue.def().uid);
+              }}) {
+  links.work.serve(WorkLane::proxies, [this] { return pump_next_proxy(); });
+  links.work.serve(WorkLane::stream_copies, [this] {
+    stream_routes_.pump_next();
+    keep_bodies_within_budget();
+    return stream_routes_.wants_pump();
+  });
+}
 
 // ---- look-up ------------------------------------------------------------------------------------
 
@@ -117,9 +131,12 @@ void Queues::drop(const metadata::QueueDef& def) {
 }
 
 void Queues::free_in_steps(const std::function<bool()>& step) {
-  if (!step()) return;
-  freeing_.push_back(step);
-  links_.owner.want_turn();
+  const auto paid_step = [&budget = turn_budget(), step] {
+    const bool has_more = step();
+    if (has_more) budget.pay(kSliceOfWork);
+    return has_more;
+  };
+  if (!turn_budget().has_room() || paid_step()) links_.work.add(paid_step);
 }
 
 /// Keeps the counters of a departing queue in the node's totals.
@@ -139,10 +156,7 @@ void Queues::watch(bool watched) {
 
 void Queues::want_pump(QueueEndpoint& queue) {
   const auto found = served_.find(queue.def().uid);
-  if (found == served_.end()) return;
-  auto& due = found->second->had_its_turn() ? pumps_.next_turn : pumps_.due;
-  if (due.empty()) links_.owner.want_turn();
-  due.push_back(found->second);
+  if (found != served_.end()) pumps_.add(found->second);
 }
 
 void Queues::want_timer(QueueEndpoint& queue, Millis at) {
@@ -151,13 +165,10 @@ void Queues::want_timer(QueueEndpoint& queue, Millis at) {
 }
 
 void Queues::begin_pumps() {
-  pumps_.due.insert(pumps_.due.end(), pumps_.next_turn.begin(), pumps_.next_turn.end());
-  pumps_.next_turn.clear();
+  pumps_.begin_turn();
   stream_routes_.on_time(steady_ms());
   keep_bodies_within_budget();
   if (came_to_.review.step(served_)) links_.owner.want_turn();
-  if (!freeing_.empty() && !freeing_.back()()) freeing_.pop_back();
-  if (!freeing_.empty()) links_.owner.want_turn();
 }
 
 void Queues::go_on() {
@@ -174,21 +185,6 @@ void Queues::want_tick_soon(metadata::QueueUid uid) {
   links_.owner.want_turn();
 }
 
-void Queues::pump() {
-  pump_proxies();
-  pumps_.running.swap(pumps_.due);
-  for (const auto& queue : pumps_.running) {
-    turn_budget().grant(kSliceOfWork);
-    queue->pump();
-    keep_bodies_within_budget();
-    links_.owner.size_changed(queue->def().uid);
-  }
-  pumps_.running.clear();
-  if (!stream_routes_.wants_pump()) return;
-  stream_routes_.pump();
-  keep_bodies_within_budget();
-}
-
 Millis Queues::next_timer() const {
   Millis next = 0;
   for (const Millis at : {timers_.next(), proxies_.timers.next(), stream_routes_.next_timer()})
@@ -199,11 +195,7 @@ Millis Queues::next_timer() const {
 void Queues::on_time(Millis now) {
   stream_routes_.on_time(now);
   for (const metadata::QueueUid uid : proxies_.timers.take_due(now)) want_proxy_pump(uid, 0);
-  for (const metadata::QueueUid uid : timers_.take_due(now))
-    if (const auto queue = served(uid)) {
-      queue->on_timer();
-      links_.owner.size_changed(uid);
-    }
+  pumps_.on_time(now);
 }
 
 void Queues::keep_bodies_within_budget() {
@@ -228,7 +220,7 @@ void Queues::follow_memory_limit() {
 void Queues::relieve_memory() {
   // A queue that has given up bodies reports its new figures when it is trimmed.
   if (!budget_.take_relieved() && !budget_.over()) return;
-  for (const auto& [uid, queue] : served_) queue->trim();
+  trim_walk_.start();
 }
 
 /// Shrinks some idle queues on each tick, in rotation.

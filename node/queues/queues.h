@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <set>
@@ -14,6 +15,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/memory/node_memory.h"
+#include "base/turn/sliced_walk.h"
 #include "base/turn/work_line.h"
 #include "cluster/metadata/types.h"
 #include "node/queues/dead_letters.h"
@@ -27,6 +29,7 @@
 #include "node/queues/queue/options.h"
 #include "node/queues/queue/queue_stores.h"
 #include "node/queues/queue/served_queue.h"
+#include "node/queues/queue_pumps.h"
 #include "node/queues/queue_review.h"
 #include "node/queues/queues_owner.h"
 #include "node/queues/stream/stream_routes.h"
@@ -94,10 +97,6 @@ class Queues final : public QueueHost,
   // ---- turns and time, in this order within a turn
   void begin_pumps();
   void go_on();
-  bool wants_pump() const {
-    return !pumps_.due.empty() || !proxies_.pumped.empty() || stream_routes_.wants_pump();
-  }
-  void pump();
   /// Timers; next_timer() = when to call again, 0 = no timer.
   void on_time(Millis now);
   Millis next_timer() const;
@@ -254,7 +253,7 @@ class Queues final : public QueueHost,
   std::shared_ptr<GroupQueue> group(metadata::QueueUid uid) const;
   std::shared_ptr<QueueProxy> proxy(metadata::QueueUid uid) const;
   std::vector<std::shared_ptr<HomedQueue>> consumed_at(pipe::MemberId home) const;
-  void pump_proxies();
+  bool pump_next_proxy();
   WaitingQueues::Links waiting_links();
   void add_group(const metadata::SharedQueueDef& def);
   void drop_group(const metadata::QueueDef& def);
@@ -288,8 +287,8 @@ class Queues final : public QueueHost,
   /// The proxies in remotes_ and groups_ that wait for an event.
   struct WaitingProxies {
     std::set<metadata::QueueUid> ticking;
-    std::set<metadata::QueueUid> soon;       // the subset of `ticking` that is due in the next turn
-    std::vector<metadata::QueueUid> pumped;  // in this turn
+    std::set<metadata::QueueUid> soon;      // the subset of `ticking` that is due in the next turn
+    std::deque<metadata::QueueUid> pumped;  // the lane WorkLane::proxies
     Timers timers;
     std::set<std::pair<pipe::MemberId, metadata::QueueUid>>
         consumed;  // they follow their home's sessions
@@ -316,11 +315,8 @@ class Queues final : public QueueHost,
   Former former_{};
   std::uint64_t leads_taken_{0};
   Timers timers_;
-  struct Pumps {
-    std::vector<std::shared_ptr<ServedQueue>> due, running, next_turn;
-  };
-  Pumps pumps_;
-  std::vector<std::function<bool()>> freeing_;  // see free_in_steps()
+  SlicedWalk<Served> trim_walk_;
+  QueuePumps pumps_;
 };
 
 }  // namespace warren::broker

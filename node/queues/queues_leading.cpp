@@ -246,15 +246,22 @@ Millis Queues::cancel_after_ms() const {
 }
 
 void Queues::want_proxy_pump(metadata::QueueUid uid, Millis at) {
-  at == 0 ? proxies_.pumped.push_back(uid) : proxies_.timers.set(uid, at);
-  links_.owner.want_turn();
+  if (at != 0) {
+    proxies_.timers.set(uid, at);
+    return links_.owner.want_turn();
+  }
+  proxies_.pumped.push_back(uid);
+  links_.work.wake(WorkLane::proxies);
 }
 
-void Queues::pump_proxies() {
-  if (proxies_.pumped.empty()) return;
+bool Queues::pump_next_proxy() {
+  constexpr WorkUnits kProxyPumpCost = 3 * kMicrosecondOfWork;
   note_running();
-  for (const metadata::QueueUid uid : std::exchange(proxies_.pumped, {}))
-    if (const auto queue = proxy(uid)) queue->pump();
+  const auto queue = proxy(proxies_.pumped.front());
+  proxies_.pumped.pop_front();
+  if (queue) queue->pump();
+  turn_budget().pay(kProxyPumpCost);
+  return !proxies_.pumped.empty();
 }
 
 // ---- queues without a leader --------------------------------------------------------------------

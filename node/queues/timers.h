@@ -28,13 +28,17 @@ class Timers {
   /// Removes and gives the ids that are due.
   std::vector<std::uint64_t> take_due(Millis now) {
     std::vector<std::uint64_t> due;
-    while (!order_.empty() && order_.begin()->first <= now) {
-      due.push_back(order_.begin()->second);
-      at_.erase(order_.begin()->second);
-      order_.erase(order_.begin());
-    }
+    while (is_due(now)) due.push_back(take_first());
     return due;
   }
+  bool is_due(Millis now) const { return !order_.empty() && order_.begin()->first <= now; }
+  /// Removes the earliest timer, and returns its id. Requires: a timer is set.
+  std::uint64_t take_first() {
+    const std::uint64_t id = order_.extract(order_.begin()).value().second;
+    at_.erase(id);
+    return id;
+  }
+  std::size_t size() const { return at_.size(); }
   Millis next() const { return order_.empty() ? 0 : order_.begin()->first; }
 
  private:

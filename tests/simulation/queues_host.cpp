@@ -13,6 +13,7 @@
 #include "tests/simulation/queue_sockets.h"
 #include "tests/simulation/queue_witness.h"
 #include "tests/simulation/queues_machine.h"
+#include "tests/simulation/turn/turn_bound.h"
 
 #include <algorithm>
 #include <utility>
@@ -238,6 +239,7 @@ void Queues::Host::after_step() {
       replica->turn();
       if (repair) repair->tick();
     });
+    check_turn_bound(stack.broker().work());
   }
   if (all.witness_) all.witness_->check_votes(*this);
 }

@@ -4,13 +4,15 @@
 
 #include "node/app/core/node_core.h"
 #include "node/broker/publish_holds.h"
+#include "node/broker/turn/fan_outs.h"
 
 namespace warren::server {
 
 namespace {
 
-constexpr int kLetterTicks = 6;  // ticks (0.5 s) to wait for dead letters to arrive
-constexpr int kStopTicks = 10;   // ticks (0.5 s) to wait for connection.close-ok
+constexpr int kLetterTicks = 6;    // ticks (0.5 s) to wait for dead letters to arrive
+constexpr int kStopTicks = 10;     // ticks (0.5 s) to wait for connection.close-ok
+constexpr int kLastTurns = 1'000;  // enough for a pump of each queue, but not for a long expiry
 
 }  // namespace
 
@@ -39,6 +41,7 @@ bool StopSequence::may_finish() const {
   if (core_.links().shell.client_count() != 0) return false;
   const auto& unconfirmed = core_.broker().alarms().holds().unconfirmed().counts();
   const bool all_arrived = unconfirmed.unanswered == unconfirmed.waiting &&
+                           core_.broker().flow().fan_outs().bytes() == 0 &&
                            core_.queue_groups().bytes_in_flight() == 0 &&
                            core_.broker().queues().dead_letters().under_way() == 0;
   return all_arrived || ticks_ >= kLetterTicks;
@@ -66,7 +69,10 @@ void StopSequence::finish() {
   warn_of_losses();
   core_.links().shell.drop_clients();
   core_.broker().access().logins().stop();
+  // The last pump of a queue logs its acknowledgements.
   core_.broker().end_turn();
+  for (int turns = 0; turns < kLastTurns && core_.broker().work().is_behind(); ++turns)
+    core_.broker().end_turn();
   core_.queue_groups().flush_before_stop();
   core_.group().turn(true);
   journal.write_checkpoints();

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "node/broker/turn/fan_outs.h"
 #include "node/wire/amqp091/waiting_close.h"
 
 namespace warren::broker {
@@ -221,6 +222,7 @@ void ChannelTopology::reply_declare(const ChannelCalls::KeptCall& call, const st
       (made && queue->def().moves() && channel_.broker().queues().leader_of(queue->def().uid) == 0))
     return answer({});
   QueueEndpoint& endpoint = *queue;
+  channel_.broker().flow().fan_outs().complete(endpoint.def().uid);
   endpoint.ask_depth([this, alive = channel_.alive(), call, queue, answer, again = std::move(again),
                       may_wait, resume = channel_.suspend()](const Asked<QueueDepth>& depth) {
     if (alive.expired()) return;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/broker/policies/group_conflicts.h"
+#include "node/broker/turn/fan_outs.h"
 #include "node/protocols/amqp10/faults.h"
 
 namespace warren::amqp10 {
@@ -277,6 +278,7 @@ void ConsumerLink::ask_for_end_of_stream() {
 /// The answer follows the deliveries that the queue has sent before, also from another node.
 void ConsumerLink::ask_depth() {
   asking_ = true;
+  caller().broker().flow().fan_outs().complete(sink_->queue().def().uid);
   sink_->queue().ask_depth([this, alive = std::weak_ptr(alive_),
                             asked_at = events_](const broker::Asked<broker::QueueDepth>& depth) {
     if (alive.expired()) return;

@@ -107,6 +107,8 @@ void Dispatcher::unsubscribe(HolderId id) {
 }
 
 void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
+  constexpr WorkUnits kConsumerEndCost = 3 * kMicrosecondOfWork;
+  state_.host.turn_budget().pay(kConsumerEndCost);
   last_used_ = state_.host.steady_ms();
   state_.window.consumers_changed();
   if (state_.leads && consumers_.empty())
@@ -152,6 +154,16 @@ Held Dispatcher::check_out(const Choice& choice) {
   return held;
 }
 
+namespace {
+
+/// A large body is sent from its block without a copy.
+WorkUnits cost_of_deliveries(std::uint64_t count, std::uint64_t bytes) {
+  constexpr std::uint64_t kDeliveryCost = 100, kCopiedBytesMax = 4096, kBytesPerUnit = 8;
+  return static_cast<WorkUnits>(count * kDeliveryCost + std::min(bytes, count * kCopiedBytesMax) / kBytesPerUnit);
+}
+
+}  // namespace
+
 bool Dispatcher::deliver_stretch() {
   const ReadyIndex::Head head = state_.ready.head();
   Cursor& cursor = state_.cursor_of(head.level);
@@ -162,7 +174,10 @@ bool Dispatcher::deliver_stretch() {
     wait_for(run);
     return false;
   }
-  const Position end = std::min({head.end, run->end(), limit});
+  // The first delivery of a turn to a connection costs far more than a further one.
+  constexpr std::size_t kManyConsumers = 128;
+  Position end = std::min({head.end, run->end(), limit});
+  if (consumers_.size() > kManyConsumers) end = std::min(end, head.first + kManyConsumers);
   const bool logged = run->logged();
   const bool ttl = departures_.ttl_active();
   const bool counts = head.returned && state_.counts_returns();
@@ -223,6 +238,7 @@ bool Dispatcher::deliver_stretch() {
   if (n != 0) {
     state_.ready.consume(head, n);
     state_.window.note_delivered(n);
+    state_.host.turn_budget().pay(cost_of_deliveries(n, bytes));
     state_.ready_bytes -= bytes;
     state_.counters().deliver_no_ack += no_ack;
     state_.counters().deliver += with_ack;
@@ -294,8 +310,16 @@ bool Dispatcher::deliver_ready() {
   if (is_reordering() || (awaited_ && awaited_->delays_deliveries())) return consumers_.any_listed();
   RosterKeeper(*this).enter_consumers();
   if (state_.groups) return KeyedDelivery(*this).deliver();
-  while (!state_.paused && !state_.ready.empty() && consumers_.next() != nullptr)
+  // The deliveries have half a slice even if the queue's other work has used the budget.
+  const TurnBudget& budget = state_.host.turn_budget();
+  const WorkUnits assured_until = budget.spent() + kSliceOfWork / 2;
+  while (!state_.paused && !state_.ready.empty() && consumers_.next() != nullptr) {
+    if (!budget.has_room() && budget.spent() >= assured_until) {
+      state_.wants_pump = true;
+      return true;
+    }
     if (!deliver_stretch()) return true;
+  }
   return false;
 }
 

@@ -445,7 +445,7 @@ class QueueHost : public PeerView {
   virtual Millis steady_ms() const = 0;
   /// Each pump and each timer begins with a new slice. All other calls share one allowance. Outlives the queue.
   virtual TurnBudget& turn_budget() = 0;
-  /// Calls Queue::pump() at the end of this loop turn (once, however often asked).
+  /// Calls Queue::pump() once, however often asked: at the end of this turn, or of a later one if the node is busy.
   virtual void want_pump(QueueEndpoint& queue) = 0;
   /// Calls Queue::on_timer() at or after `at` (steady); the latest call counts; 0 = never.
   virtual void want_timer(QueueEndpoint& queue, Millis at) = 0;

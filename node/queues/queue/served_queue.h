@@ -148,6 +148,8 @@ class ServedQueue : public QueueEndpoint, public AbsenceListener, public Backlog
   virtual void expect_from(std::uint64_t member, std::uint64_t incarnation,
                            std::uint64_t first) = 0;
 
+  bool awaits_pump{false};  ///< kept by QueuePumps
+
  protected:
   /// The error that marks an answer as stale because another member leads; `none` otherwise.
   virtual QueueError why_deposed() const = 0;

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/turn/turn_budget.h"
+
 namespace warren::broker {
 
 /// One limit applies to each pump, and another to old messages in one turn of the loop. A reader
@@ -16,6 +18,8 @@ class ReadBudget {
  public:
   void begin_turn() { turn_left_ = kTurnBytes; }
   bool turn_used() const { return turn_left_ == 0; }
+  /// The work since begin_turn(). A byte counts as half a unit.
+  WorkUnits work_done() const { return (kTurnBytes - turn_left_) / 2; }
   /// Returns false if readers of old messages must wait for refill().
   bool has_old() {
     awaited_ |= old_left_ == 0;

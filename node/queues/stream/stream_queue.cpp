@@ -340,6 +340,7 @@ void StreamQueue::serve_readers() {
   idle_since_ = host_.wall_ms();
   lent_.lend(index_->next());
   if (readers_.serve(durable_) || had_its_turn()) want_pump();
+  host_.turn_budget().pay(readers_.budget().work_done());
 }
 
 void StreamQueue::want_pump() {

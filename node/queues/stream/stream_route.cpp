@@ -264,6 +264,7 @@ void StreamRoute::pump() {
   reconcile_some();
   const bool is_recalled = std::exchange(is_recalled_, false);
   if (copy_ && (is_recalled || !copy_->pump())) fall_back();
+  if (copy_) routes_.links().work.budget().pay(copy_->readers().budget().work_done());
   for (const HolderId holder : draining_) report_if_moved(subscriptions_.at(holder));
   if (copy_ && copy_->readers().budget().awaited() && refill_at_ == 0)
     routes_.want_timer(weak_from_this(), refill_at_ = now());  // It fires in the next turn.

@@ -5,7 +5,7 @@
 namespace warren::broker {
 
 void StreamRoutes::want_pump(std::weak_ptr<StreamRoute> route) {
-  if (due_.empty()) links_.want_turn();
+  links_.work.wake(WorkLane::stream_copies);
   due_.push_back(std::move(route));
 }
 
@@ -14,11 +14,10 @@ void StreamRoutes::want_timer(std::weak_ptr<StreamRoute> route, Millis at) {
   links_.want_turn();
 }
 
-void StreamRoutes::pump() {
-  for (const auto& due : std::exchange(due_, {})) {
-    if (const auto route = due.lock()) route->pump();
-    links_.memory.relieve();
-  }
+void StreamRoutes::pump_next() {
+  const auto route = due_.front().lock();
+  due_.pop_front();
+  if (route) route->pump();
 }
 
 /// Timers beyond the limit of a call stay due for the next one.

@@ -1,13 +1,14 @@
 #pragma once
 // Gives turns and timers to the StreamRoutes of a node. Owner: Queues. Pure.
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <utility>
-#include <vector>
 
 #include "base/clock.h"
+#include "base/turn/work_line.h"
 
 namespace warren::broker {
 
@@ -22,6 +23,7 @@ class StreamRoutes {
     QueueStores& stores;
     MemoryBudget& memory;
     std::function<void()> want_turn;
+    WorkLine& work;
   };
   explicit StreamRoutes(Links links) : links_(std::move(links)) {}
 
@@ -33,13 +35,14 @@ class StreamRoutes {
 
   // ---- as in Queues
   bool wants_pump() const { return !due_.empty(); }
-  void pump();
+  /// Requires: wants_pump().
+  void pump_next();
   void on_time(Millis now);
   Millis next_timer() const { return timers_.empty() ? 0 : timers_.begin()->first; }
 
  private:
   const Links links_;
-  std::vector<std::weak_ptr<StreamRoute>> due_;
+  std::deque<std::weak_ptr<StreamRoute>> due_;
   std::multimap<Millis, std::weak_ptr<StreamRoute>> timers_;
 };
 

@@ -6,6 +6,7 @@
 #include "cluster/metadata/zones.h"
 #include "cluster/placement/copy_places.h"
 #include "tests/simulation/crowd/crowd.h"
+#include "tests/simulation/turn/turn_bound.h"
 
 namespace warren::simulation {
 
@@ -177,6 +178,7 @@ bool CrowdNode::turn() {
     replica->turn();
   };
   broker ? stack_.turn(replicate) : replicate();
+  if (broker) check_turn_bound(broker->work());
   return wants_turn_;
 }
 

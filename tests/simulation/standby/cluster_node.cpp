@@ -6,6 +6,7 @@
 #include "tests/simulation/standby/link_env.h"
 #include "tests/simulation/standby/site.h"
 #include "tests/simulation/standby/traffic.h"
+#include "tests/simulation/turn/turn_bound.h"
 
 namespace warren::simulation::sites {
 namespace {
@@ -122,6 +123,7 @@ void ClusterNode::run(const std::function<void()>& work) {
   want_turn();
   for (int turn = 0; turn < 100 && std::exchange(turn_due_, false); ++turn) {
     stack_.turn([this] { replica->turn(); });
+    check_turn_bound(stack_.broker().work());
   }
 }
 

@@ -4,13 +4,17 @@
 #include <utility>
 
 #include "node/app/app_options.h"
+#include "tests/simulation/turn/turn_bound.h"
 
 namespace warren::simulation::whole_nodes {
 
 App::App(Machine& machine, server::AppIdentity identity)
     : machine_(machine),
       identity_(std::move(identity)),
-      loop_(machine.site.world, machine.processor, [this] { core_->turn(); }) {
+      loop_(machine.site.world, machine.processor, [this] {
+        core_->turn();
+        check_turn_bound(core_->broker().work());
+      }) {
   constexpr std::uint64_t kMemoryBytes = std::uint64_t{16} << 30;
   if (const auto opened = machine.disc.open(); !opened) on_store_failed(opened.error());
   const config::Settings& settings = machine.site.settings;

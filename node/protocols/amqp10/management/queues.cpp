@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/error_cause.h"
+#include "node/broker/turn/fan_outs.h"
 #include "node/clients/topology.h"
 #include "node/protocols/amqp10/management/resources.h"
 #include "node/wire/amqp10/message/from_basic.h"
@@ -60,6 +61,7 @@ void describe_existing(const Call& call, const std::string& name, broker::Attemp
     return call.reply(queue_not_found(call, name));
   }
   queue->touched();
+  call.caller.broker().flow().fan_outs().complete(queue->def().uid);
   queue->ask_depth([call, queue, attempt, again,
                     alive = call.caller.alive()](const broker::Asked<broker::QueueDepth>& depth) {
     if (alive.expired()) return;

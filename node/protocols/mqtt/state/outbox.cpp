@@ -6,6 +6,7 @@
 #include "node/broker/broker.h"
 #include "node/broker/message_stamps.h"
 #include "node/broker/routing/mqtt_bindings.h"
+#include "node/broker/turn/fan_outs.h"
 #include "node/message/conversion.h"
 #include "node/message/copy_record.h"
 #include "node/message/properties.h"
@@ -89,11 +90,10 @@ void publish_unconfirmed(Broker& broker, const std::string& vhost, MessageView m
   const PublishBatchRef batch(new PublishBatch(std::make_shared<BatchAnswer>([](bool) {})));
   batch->block =
       stamped_copy(broker, message, {.timestamp_ms = static_cast<std::uint64_t>(broker.wall_ms())});
-  send_to_queues(broker, vhost, *batch,
-                 queues_of_record(*runtime, MessageView(batch->block->data())),
-                 [&batch](QueueEndpoint& queue) {
-                   queue.publish(*batch, {&kOnlyRecord, 1});
-                 });
+  const auto uids = queues_of_record(*runtime, MessageView(batch->block->data()));
+  send_to_queues(broker, vhost, *batch, uids, [&](QueueEndpoint& queue) {
+    broker.flow().fan_outs().publish({*batch, uids.size()}, queue, {&kOnlyRecord, 1});
+  });
 }
 
 Outbox::Outbox(Broker& broker) : broker_(broker), refused_wills_(broker) {}
@@ -180,7 +180,10 @@ void Outbox::publish(const Id& id) {
   batch->block = block;
   send_to_queues(broker_, id.first, *batch, uids, [&](QueueEndpoint& queue) {
     refused_wills_.send_first(queue.def().uid);
-    is_split ? publish_will(batch, queue, refusing) : queue.publish(*batch, {&kOnlyRecord, 1});
+    FanOuts& fan_outs = broker_.flow().fan_outs();
+    if (!is_split) return fan_outs.publish({*batch, uids.size()}, queue, {&kOnlyRecord, 1});
+    fan_outs.complete(queue.def().uid);
+    publish_will(batch, queue, refusing);
   });
 }
 

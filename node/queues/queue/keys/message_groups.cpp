@@ -57,6 +57,8 @@ bool MessageGroups::take_steps(std::size_t steps) {
     state_.wants_pump = true;
     return false;
   }
+  constexpr WorkUnits kKeyStepCost = 250;
+  state_.host.turn_budget().pay(static_cast<WorkUnits>(steps) * kKeyStepCost);
   steps_ += steps;
   return true;
 }

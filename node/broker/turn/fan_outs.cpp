@@ -1,0 +1,129 @@
+#include "node/broker/turn/fan_outs.h"
+
+#include "cluster/metadata/session_queues.h"
+#include "node/broker/broker.h"
+
+namespace warren::broker {
+
+namespace {
+
+/// This is no less than the pump that follows, so the pumps keep up with a fan-out.
+WorkUnits cost_of_share(std::size_t records) {
+  constexpr WorkUnits kQueueCost = 10 * kMicrosecondOfWork, kRecordCost = 100;
+  return kQueueCost + static_cast<WorkUnits>(records) * kRecordCost;
+}
+
+std::uint64_t bytes_of_share(std::size_t records) {
+  constexpr std::uint64_t kEntryBytes = 128;
+  return kEntryBytes + records * sizeof(RecordRef);
+}
+
+bool outlasts_subscribers(const metadata::QueueDef& queue) {
+  return queue.durable && !queue.exclusive && !queue.auto_delete &&
+         !queue.name.starts_with(metadata::kMqttQueuePrefix);
+}
+
+/// Whether the publisher may have sent the successors of late messages through another node.
+bool may_be_overtaken(const PublishBatch& batch, const metadata::QueueDef& queue) {
+  const OrderGuard* guard = batch.order_guard.get();
+  return guard != nullptr && guard->protects(queue) &&
+         (batch.is_abandoned() || guard->has_publisher_left() || guard->may_publisher_have_moved());
+}
+
+}  // namespace
+
+struct FanOuts::FanOut {
+  PublishBatchRef batch;
+  std::uint64_t client;
+  decltype(Source::count) count;
+  Millis since;
+  std::uint64_t block_bytes;
+  std::size_t shares{0};
+};
+
+FanOuts::FanOuts(Broker& broker) : broker_(broker) {
+  broker.work().serve(WorkLane::fan_outs, [this] { return serve_next_queue(); });
+}
+
+bool FanOuts::try_defer(const Source& source, const metadata::QueueDef& queue, Records records) {
+  TurnBudget& budget = broker_.work().budget();
+  if (source.queues <= kNarrow || (budget.has_room() && !waiting_.contains(queue.uid))) {
+    complete(queue.uid);
+    budget.pay(cost_of_share(records.size()));
+    return false;
+  }
+  Share share{fan_out_of(source), {records.begin(), records.end()}, outlasts_subscribers(queue)};
+  ++share.fan_out->shares;
+  bytes_ += bytes_of_share(records.size());
+  waiting_.emplace(queue.uid, std::move(share));
+  return true;
+}
+
+std::shared_ptr<FanOuts::FanOut> FanOuts::fan_out_of(const Source& source) {
+  auto fan_out = newest_.lock();
+  if (fan_out && fan_out->batch.get() == &source.batch) return fan_out;
+  fan_out = std::make_shared<FanOut>(
+      FanOut{PublishBatchRef(&source.batch), source.client == nullptr ? 0 : source.client->id(),
+             source.count, broker_.steady_ms(), source.batch.block->capacity()});
+  newest_ = fan_out;
+  source.batch.expect();
+  bytes_ += fan_out->block_bytes;
+  if (source.client != nullptr) ++source.client->flow.fan_outs;
+  broker_.work().wake(WorkLane::fan_outs);
+  return fan_out;
+}
+
+/// The queues are served in rotation, so new batches cannot keep one of them waiting.
+bool FanOuts::serve_next_queue() {
+  if (waiting_.empty()) return false;
+  const auto next = waiting_.upper_bound(last_served_);
+  last_served_ = (next == waiting_.end() ? waiting_.begin() : next)->first;
+  while (serve_first_share(last_served_) && broker_.work().budget().has_room()) continue;
+  return !waiting_.empty();
+}
+
+void FanOuts::complete(metadata::QueueUid uid) {
+  while (serve_first_share(uid)) continue;
+}
+
+/// Returns false if nothing waits for the queue.
+bool FanOuts::serve_first_share(metadata::QueueUid uid) {
+  const auto first = waiting_.lower_bound(uid);
+  if (first == waiting_.end() || first->first != uid) return false;
+  const auto taken = waiting_.extract(first);  // A settled batch may cause further publishes.
+  hand_over(uid, taken.mapped());
+  release(taken.mapped());
+  return true;
+}
+
+void FanOuts::hand_over(metadata::QueueUid uid, const Share& share) {
+  const FanOut& fan_out = *share.fan_out;
+  PublishBatch& batch = *fan_out.batch;
+  const Records records(share.records.data(), share.records.size());
+  broker_.work().budget().pay(cost_of_share(records.size()));
+  const auto queue = broker_.queues().endpoint(uid);
+  if (!queue || broker_.queue_deleter().state(uid) != QueueDeleter::State::open) {
+    // A subscriber may leave at any time, but a lasting queue may have been deleted as empty.
+    if (share.is_queue_lasting || broker_.catalogue().cluster().site.passive())
+      batch.reject(records, uid, RefusalReason::unavailable);
+    return;
+  }
+  if (fan_out.count != nullptr) fan_out.count(broker_, batch, queue->def(), records);
+  const bool is_late = broker_.steady_ms() - fan_out.since >= OrderGuard::kLateMs &&
+                       broker_.catalogue().members().size() > 1;
+  if (is_late && may_be_overtaken(batch, queue->def()))
+    batch.order_guard->refuse(batch, records, queue->def());
+  else
+    queue->publish(batch, records);
+}
+
+void FanOuts::release(const Share& share) {
+  FanOut& fan_out = *share.fan_out;
+  bytes_ -= bytes_of_share(share.records.size());
+  if (--fan_out.shares != 0) return;
+  bytes_ -= fan_out.block_bytes;
+  if (Client* client = broker_.clients().find(fan_out.client)) --client->flow.fan_outs;
+  fan_out.batch->answered();
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,20 @@
+#pragma once
+// The bound on the work of one turn, which the simulators check after every turn of a broker.
+
+#include <string>
+
+#include "base/turn/work_line.h"
+#include "tests/simulation/world.h"
+
+namespace warren::simulation {
+
+/// The last lane of a turn completes its share, and the last job of that lane its slice and item.
+inline constexpr WorkUnits kTurnBound = WorkLine::kTurn + 6 * kSliceOfWork;
+
+inline void check_turn_bound(const WorkLine& work) {
+  if (work.longest_turn() > kTurnBound)
+    throw Violation{"turn",
+                    "a turn has spent " + std::to_string(work.longest_turn()) + " units of work"};
+}
+
+}  // namespace warren::simulation
