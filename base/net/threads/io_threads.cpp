@@ -80,11 +80,18 @@ void IoThreads::post_dispatch() {
 void IoThreads::dispatch() {
   // Asio takes the same number of events from epoll before it runs timers and posted work.
   constexpr std::size_t kConnectionsAtOnce = 128;
+  // The end of a connection only joins a line, so many more of them fit.
+  constexpr std::size_t kEndsAtOnce = 1'024;
   send_notices();
+  const auto known = static_cast<std::ptrdiff_t>(ready_.size());
   mailbox_.take(ready_);
   if (ready_.empty() && mailbox_.try_sleep()) return;
-  for (std::size_t left = std::min(ready_.size(), kConnectionsAtOnce); left > 0; --left) {
-    ThreadedSocket::dispatch(*ready_.front());
+  if (ready_.size() > kConnectionsAtOnce)
+    for (auto at = ready_.begin() + known; at != ready_.end(); ++at)
+      if ((*at)->exchange.is_served_first) std::rotate(ready_.begin(), at, at + 1);
+  std::size_t served = 0, ended = 0;
+  while (!ready_.empty() && served < kConnectionsAtOnce && ended < kEndsAtOnce) {
+    ++(ThreadedSocket::dispatch(*ready_.front()) ? ended : served);
     ready_.pop_front();
   }
   post_dispatch();

@@ -61,6 +61,7 @@ struct SocketExchange {
   std::atomic<bool> is_posted_to_thread{false};
   std::atomic<bool> is_posted_to_loop{false};
   ThreadedSocket* owner{nullptr};  ///< used only by the loop; null after the close
+  bool is_served_first{false};     ///< used only by the loop
 };
 
 }  // namespace warren::net

@@ -134,21 +134,25 @@ void ThreadedSocket::when_sent(std::function<void()> then) {
   if (is_ready) threads_.notify_owner(pump_);
 }
 
-void ThreadedSocket::dispatch(SocketPump& pump) {
+bool ThreadedSocket::dispatch(SocketPump& pump) {
   SocketExchange& exchange = pump.exchange;
   exchange.is_posted_to_loop = false;
-  if (exchange.owner == nullptr) return;
+  if (exchange.owner == nullptr) return true;
   ThreadedSocket& self = *exchange.owner;
   std::unique_lock guard(exchange.lock);
   const bool has_sent = self.on_sent_ && !exchange.output.is_awaited;
   const bool is_readable = self.on_readable_ && !exchange.input.is_awaited;
   const bool is_bulk = exchange.input.is_bulk();
+  const bool has_ended = exchange.input.end && exchange.input.chunks.empty();
   guard.unlock();
   if (has_sent) self.threads_.end_write(self.pump_);
   if (is_readable && (!is_bulk || self.threads_.write_priority_.admits_bulk_read(self.pump_)))
     std::exchange(self.on_readable_, nullptr)();
   if (has_sent && exchange.owner != nullptr) std::exchange(self.on_sent_, nullptr)();
+  return has_ended;
 }
+
+void ThreadedSocket::serve_first() { pump_->exchange.is_served_first = true; }
 
 void ThreadedSocket::keep_connection_at_close() {
   const std::lock_guard guard(pump_->exchange.lock);

@@ -72,6 +72,8 @@ class ThreadedSocket {
   int descriptor() const;
   /// Lets the connection outlive close() for as long as a duplicate of the descriptor is open.
   void keep_connection_at_close();
+  /// The callbacks of this socket no longer wait behind those of a crowd of others.
+  void serve_first();
   /// Drops the callbacks. The thread sends as much output as the socket accepts at once, and then
   /// closes the socket.
   void close();
@@ -80,7 +82,8 @@ class ThreadedSocket {
   friend class IoThreads;
 
   /// Calls the callbacks whose events have occurred. A callback may destroy the owner.
-  static void dispatch(SocketPump& pump);
+  /// Returns true if the only input was the end of the connection.
+  static bool dispatch(SocketPump& pump);
 
   IoThreads& threads_;
   IoThread& thread_;

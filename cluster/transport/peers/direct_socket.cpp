@@ -40,6 +40,7 @@ void DirectSocket::establish(std::shared_ptr<net::TlsFilter> tls,
   if (threads == nullptr || !socket_.is_open()) return;
   threaded_ =
       std::make_unique<net::ThreadedSocket>(*threads, socket_, std::move(tls_), std::move(codec));
+  threaded_->serve_first();
   threaded_->keep_connection_at_close();
 }
 
