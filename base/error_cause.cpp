@@ -9,8 +9,30 @@ namespace warren {
 
 namespace {
 
-/// The words by which a cause travels. Released programs send and expect them, so they must stay.
-struct WireForm {
+constexpr auto kWireNames = std::to_array<std::pair<Cause, std::string_view>>({
+    {Cause::put_back_in_time, "put_back_in_time"},
+    {Cause::app_not_running, "app_not_running"},
+    {Cause::app_running, "app_running"},
+    {Cause::node_not_offline, "node_not_offline"},
+    {Cause::join_to_itself, "join_to_itself"},
+    {Cause::join_target_unreachable, "join_target_unreachable"},
+    {Cause::backend_pending, "backend_pending"},
+    {Cause::backend_failed, "backend_failed"},
+    {Cause::topic_refused, "topic_refused"},
+    {Cause::no_such_user, "no_such_user"},
+    {Cause::no_such_vhost, "no_such_vhost"},
+    {Cause::in_use, "in_use"},
+    {Cause::not_empty, "not_empty"},
+    {Cause::queue_unreachable, "queue_unreachable"},
+    {Cause::invalid_queue_property, "invalid_queue_property"},
+    {Cause::validation_failed, "validation_failed"},
+    {Cause::invalid_json, "invalid_json"},
+    {Cause::no_memory, "no_memory"},
+    {Cause::load_refused_by_alarm, "load_refused_by_alarm"},
+});
+
+/// The words by which releases before 0.7.0 send and recognise a cause. The errors must keep them.
+struct EarlierForm {
   enum class Place { start, end, anywhere };
 
   Cause cause;
@@ -27,10 +49,10 @@ struct WireForm {
 
 constexpr std::string_view kUnreachableTarget = "target_unreachable: ";
 
-constexpr auto kWireForms = [] {
+constexpr auto kEarlierForms = [] {
   using enum Cause;
-  using enum WireForm::Place;
-  return std::to_array<WireForm>({
+  using enum EarlierForm::Place;
+  return std::to_array<EarlierForm>({
       {app_not_running, {}, start, "app_not_running:"},
       {app_not_running, Errc::permission_denied, end, "its application is stopped or starting"},
       {app_running, {}, start, "app_running:"},
@@ -48,12 +70,29 @@ constexpr auto kWireForms = [] {
   });
 }();
 
+Cause cause_from_earlier_release(Errc code, std::string_view text) {
+  for (const EarlierForm& form : kEarlierForms)
+    if (form.matches(code, text)) return form.cause;
+  return Cause::unspecified;
+}
+
+Cause cause_named(std::string_view wanted) {
+  for (const auto& [cause, name] : kWireNames)
+    if (name == wanted) return cause;
+  return Cause::unspecified;
+}
+
 }  // namespace
 
-Error received_error(Errc code, std::string text) {
-  for (const WireForm& form : kWireForms)
-    if (form.matches(code, text)) return make_error(code, std::move(text), form.cause);
-  return make_error(code, std::move(text));
+std::string wire_name(Cause cause) {
+  for (const auto& [known, name] : kWireNames)
+    if (known == cause) return std::string(name);
+  return "unspecified";
+}
+
+Error received_error(Errc code, std::string text, std::string_view cause) {
+  const Cause found = cause.empty() ? cause_from_earlier_release(code, text) : cause_named(cause);
+  return make_error(code, std::move(text), found);
 }
 
 Error to_error(const UnreachableTarget& target) {
@@ -63,6 +102,7 @@ Error to_error(const UnreachableTarget& target) {
 }
 
 UnreachableTarget unreachable_target_of(const Error& error) {
+  if (!error.text.starts_with(kUnreachableTarget)) return {"", make_error(error.code, error.text)};
   const std::string rest = error.text.substr(kUnreachableTarget.size());
   const std::size_t end = rest.find(": ");
   return {rest.substr(0, end),

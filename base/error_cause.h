@@ -9,7 +9,7 @@
 
 namespace warren {
 
-/// The numbers are neither stored nor sent.
+/// The numbers are neither stored nor sent. A cause travels as its wire_name().
 enum class Cause : int {
   unspecified = 0,
 
@@ -45,9 +45,12 @@ enum class Cause : int {
   being_read,             ///< the entry is on its way from the disc
 };
 
-/// Rebuilds the error of a control call or of a peer's refusal. Those carry only a code and a text
-/// in every release, so this is the one place that derives a cause from a text.
-Error received_error(Errc code, std::string text);
+/// The value of the field that carries a cause to another process. It is never empty. A cause that
+/// concerns only this process, such as port_closed, is sent as unspecified.
+std::string wire_name(Cause cause);
+/// Rebuilds the error of another process. An unknown `cause` is unspecified. An empty one comes
+/// from a release before 0.7.0, and only then is the cause derived from the text.
+Error received_error(Errc code, std::string text, std::string_view cause);
 
 /// The node that `join_cluster` could not reach, and the reason.
 struct UnreachableTarget {

@@ -194,7 +194,8 @@ void Operations::join(const std::string& target, NodeType type, Done done) {
   if (!done) return;
   if (target == env_.self_name())
     return done(make_error(Errc::invalid_argument,
-                           "cannot_cluster_node_with_itself: cannot cluster node with itself: " + target));
+                           "cannot_cluster_node_with_itself: cannot cluster node with itself: " + target,
+                           warren::Cause::join_to_itself));
   env_.ask(target, "cluster_probe", {}, std::max(options_.probe_ms, options_.command_ms),  // the look-up may be slow
            [this, target, type, done = std::move(done)](Result<json::value> answer) {
              if (!answer) return done(unreachable(target, answer.error()));

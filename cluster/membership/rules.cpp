@@ -41,7 +41,7 @@ Result<JoinVerdict> may_join(const LocalState& self, const std::string& self_nam
                              const Release& release) {
   if (target.node_id == self.node_id || target.name == self_name)
     return make_error(Errc::invalid_argument,
-                      "cannot_cluster_node_with_itself: cannot cluster node with itself: " + self_name);
+                      "cannot_cluster_node_with_itself: cannot cluster node with itself: " + self_name, Cause::join_to_itself);
   if (is_only_disc_node(self))
     return make_error(Errc::conflict,
                       "clustering_only_disc_node: You cannot cluster a node if it is the only disc node in "

@@ -63,13 +63,18 @@ json::array to_json_array(const std::vector<std::string>& texts) {
   return array;
 }
 
+json::object failure_fields(const Error& error) {
+  return {
+      {"error", errc_name(error.code)}, {"text", error.text}, {"cause", wire_name(error.cause)}};
+}
+
 Result<void> failure_in(const json::object& object) {
   const std::string name = text_in(object, "error");
   if (name.empty()) return {};
   Errc code = Errc::invalid_argument;
   while (code != Errc::internal && name != errc_name(code))
     code = static_cast<Errc>(static_cast<int>(code) + 1);
-  return received_error(code, text_in(object, "text"));
+  return received_error(code, text_in(object, "text"), text_in(object, "cause"));
 }
 
 }  // namespace warren::cluster_access

@@ -54,7 +54,9 @@ const json::object& object_in(const json::object& object, std::string_view key);
 const json::object& object_of(const json::value& value);
 json::array to_json_array(const std::vector<std::string>& texts);
 
-/// The failure that an answer describes with the fields `error` and `text`, if it has them.
+/// Describes a failure with the fields `error`, `text` and `cause`.
+json::object failure_fields(const Error& error);
+/// The failure that an answer describes with those fields, if it has them.
 Result<void> failure_in(const json::object& object);
 
 }  // namespace warren::cluster_access

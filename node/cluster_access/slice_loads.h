@@ -18,7 +18,7 @@ struct SliceLoad {
   bool mirror{true};    ///< otherwise the messages are appended, even to a transient queue
 };
 
-/// A load that fails with this text has ended, and adds nothing later.
+/// Releases before 0.7.0 recognise Cause::load_refused_by_alarm by this text.
 inline constexpr std::string_view kAlarmRefusal = "no messages are added";
 
 struct Loaded {

@@ -4,6 +4,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <utility>
 
+#include "base/error_cause.h"
 #include "base/memory/answer_charge.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_damage.h"
@@ -56,7 +57,7 @@ std::weak_ptr<const void> AdminCall::life_of(const App* app) {
 
 bool AdminCall::goes_on() const {
   if (app_runs()) return true;
-  sink->fail(Errc::unavailable, "app_not_running: the broker on this node is stopping");
+  sink->fail(Errc::unavailable, "app_not_running: the broker on this node is stopping", Cause::app_not_running);
   return false;
 }
 
@@ -154,12 +155,12 @@ void carry_out(Node& node, const std::string& name, const AdminMethod& method, j
                const std::shared_ptr<transport::CallSink>& sink, bool caught_up, Millis waited_ms = 0) {
   AdminCall call{node, node.app(), std::move(args), sink};
   if (needs_app(method) && call.app == nullptr)
-    return sink->fail(Errc::unavailable, "app_not_running: the broker on this node is stopped");
+    return sink->fail(Errc::unavailable, "app_not_running: the broker on this node is stopped", Cause::app_not_running);
   if (method.needs == Needs::stopped_app && call.app != nullptr)
-    return sink->fail(Errc::conflict, "app_running: stop the broker on this node first");
+    return sink->fail(Errc::conflict, "app_running: stop the broker on this node first", Cause::app_running);
   if (method.needs == Needs::app_and_vhost && !call.flag("all_vhosts") &&
       call.broker().catalogue().find_vhost(call.vhost()) == nullptr)
-    return sink->fail(Errc::not_found, "Virtual host '" + call.vhost() + "' does not exist");
+    return sink->fail(Errc::not_found, "Virtual host '" + call.vhost() + "' does not exist", Cause::no_such_vhost);
   if (needs_app(method) && method.awaits == Awaits::catalogue && !caught_up &&
       call.app->broker().env().may_be_behind()) {
     const metadata::QueueUid target = queue_to_empty(name, call);

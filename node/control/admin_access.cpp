@@ -1,5 +1,6 @@
 // Users, permissions, virtual hosts and their limits.
 
+#include "base/error_cause.h"
 #include "base/lenient_values.h"
 #include "node/access/passwords.h"
 #include "node/broker/attribution.h"
@@ -19,14 +20,14 @@ namespace {
 /// Applies a command in the name of the caller, and answers.
 void apply(AdminCall& call, const metadata::Command& command) {
   broker::apply_as(call.broker(), call.sink->caller().for_events(), command, [sink = call.sink](Result<void> result) {
-    if (!result) return sink->fail(result.error().code, result.error().text);
+    if (!result) return sink->fail(result.error());
     sink->done(json::object{});
   });
 }
 
 void apply_each(AdminCall& call, const std::vector<metadata::Command>& commands) {
   call.broker().apply_all(commands, [sink = call.sink](Result<void> result) {
-    if (!result) return sink->fail(result.error().code, result.error().text);
+    if (!result) return sink->fail(result.error());
     sink->done(json::object{});
   }, call.sink->caller().for_events());
 }
@@ -35,7 +36,7 @@ void apply_each(AdminCall& call, const std::vector<metadata::Command>& commands)
 const metadata::UserDef* user_of(AdminCall& call) {
   const std::string name = call.text("username");
   const auto* user = call.broker().catalogue().find_user(name);
-  if (user == nullptr) call.sink->fail(Errc::not_found, fmt::format("User \"{}\" does not exist", name));
+  if (user == nullptr) call.sink->fail(Errc::not_found, fmt::format("User \"{}\" does not exist", name), Cause::no_such_user);
   return user;
 }
 
@@ -81,10 +82,10 @@ void add_user(AdminCall& call) {
   user.password_hash = call.text("password_hash");
   if (user.password_hash.empty()) {
     auto hash = hashed(call, user.hashing_algorithm, user.name, call.text("password"));
-    if (!hash) return call.sink->fail(hash.error().code, hash.error().text);
+    if (!hash) return call.sink->fail(hash.error());
     user.password_hash = *hash;
   } else if (auto valid = access::check_password_hash(user.hashing_algorithm, user.password_hash); !valid) {
-    return call.sink->fail(valid.error().code, valid.error().text);
+    return call.sink->fail(valid.error());
   }
   apply(call, metadata::PutUser{std::move(user), true});
 }
@@ -106,11 +107,11 @@ void put_user(AdminCall& call) {
   user.password_hash = call.text("password_hash");
   if (call.args.contains("password")) {
     auto hash = hashed(call, user.hashing_algorithm, user.name, call.text("password"));
-    if (!hash) return call.sink->fail(hash.error().code, hash.error().text);
+    if (!hash) return call.sink->fail(hash.error());
     user.password_hash = *hash;
   } else if (!user.password_hash.empty()) {
     if (auto valid = access::check_password_hash(user.hashing_algorithm, user.password_hash); !valid)
-      return call.sink->fail(valid.error().code, valid.error().text);
+      return call.sink->fail(valid.error());
   }
   apply(call, metadata::PutUser{std::move(user), false});
 }
@@ -125,7 +126,7 @@ void change_password(AdminCall& call) {
   metadata::UserDef user = *found;
   user.hashing_algorithm = call.node.settings().access.password_hashing;
   auto hash = hashed(call, user.hashing_algorithm, user.name, call.text("password"));
-  if (!hash) return call.sink->fail(hash.error().code, hash.error().text);
+  if (!hash) return call.sink->fail(hash.error());
   user.password_hash = *hash;
   apply(call, metadata::PutUser{std::move(user), false});
 }
@@ -143,7 +144,7 @@ void authenticate_user(AdminCall& call) {
       {call.text("username"), call.text("password")}, {true}, call.broker().wall_ms() / 1000,
       [call](const Result<access::Identity>& user) mutable {
         if (user) return done(call);
-        call.sink->fail(user.error().code, user.error().text);
+        call.sink->fail(user.error());
       });
 }
 
@@ -263,7 +264,7 @@ void change_vhost(AdminCall& call, const std::string& name,
                   const std::function<void(metadata::VhostDef&)>& change) {
   const auto* vhost = call.broker().catalogue().find_vhost(name);
   if (vhost == nullptr)
-    return call.sink->fail(Errc::not_found, fmt::format("Virtual host '{}' does not exist", name));
+    return call.sink->fail(Errc::not_found, fmt::format("Virtual host '{}' does not exist", name), Cause::no_such_vhost);
   metadata::VhostDef def = vhost->def;
   change(def);
   apply(call, metadata::PutVhost{std::move(def)});
@@ -297,7 +298,7 @@ void add_vhost(AdminCall& call) {
 void delete_vhost(AdminCall& call) {
   const std::string name = call.text("name");
   if (call.broker().catalogue().find_vhost(name) == nullptr)
-    return call.sink->fail(Errc::not_found, fmt::format("Virtual host '{}' does not exist", name));
+    return call.sink->fail(Errc::not_found, fmt::format("Virtual host '{}' does not exist", name), Cause::no_such_vhost);
   apply(call, metadata::DeleteVhost{name});
 }
 
@@ -345,7 +346,7 @@ void set_user_limits(AdminCall& call) {
   const auto* found = user_of(call);
   if (found == nullptr) return;
   auto limits = limits_of(call, "user");
-  if (!limits) return call.sink->fail(limits.error().code, limits.error().text);
+  if (!limits) return call.sink->fail(limits.error());
   metadata::UserDef user = *found;
   for (const auto& [name, limit] : *limits) user.limits[name] = limit;
   apply(call, metadata::PutUser{std::move(user), false});
@@ -374,7 +375,7 @@ void list_user_limits(AdminCall& call) {
 
 void set_vhost_limits(AdminCall& call) {
   auto limits = limits_of(call, "vhost");
-  if (!limits) return call.sink->fail(limits.error().code, limits.error().text);
+  if (!limits) return call.sink->fail(limits.error());
   change_vhost(call, call.vhost(), [&](metadata::VhostDef& def) { def.limits = *limits; });
 }
 
@@ -384,7 +385,7 @@ void clear_vhost_limits(AdminCall& call) {
 
 void list_vhost_limits(AdminCall& call) {
   if (!call.flag("global") && call.broker().catalogue().find_vhost(call.vhost()) == nullptr)
-    return call.sink->fail(Errc::not_found, fmt::format("Virtual host '{}' does not exist", call.vhost()));
+    return call.sink->fail(Errc::not_found, fmt::format("Virtual host '{}' does not exist", call.vhost()), Cause::no_such_vhost);
   for (const auto& [name, vhost] : call.broker().catalogue().vhosts())
     if ((call.flag("global") || name == call.vhost()) && !vhost.def.limits.empty())
       call.sink->row({{"vhost", name}, {"limits", limits_json(vhost.def.limits)}});

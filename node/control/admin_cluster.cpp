@@ -1,5 +1,6 @@
 // The cluster: what members tell each other, joining and leaving, and what all of them say together.
 
+#include "base/error_cause.h"
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/fault_tolerance.h"
 #include "cluster/membership/impairments.h"
@@ -40,7 +41,7 @@ using Sink = std::shared_ptr<transport::CallSink>;
 /// The answer of an operation: nothing, or a text for the operator.
 membership::Done to(const Sink& sink) {
   return [sink](Result<std::string> result) {
-    if (!result) return sink->fail(result.error().code, result.error().text);
+    if (!result) return sink->fail(result.error());
     json::object out;
     if (!result->empty()) out["message"] = *result;
     sink->done(out);
@@ -65,9 +66,9 @@ void cluster_probe(AdminCall& call) {
 void member_join(AdminCall& call) {
   if (!from_node(call)) return;
   auto request = membership::join_request_from_json(call.args);
-  if (!request) return call.sink->fail(request.error().code, request.error().text);
+  if (!request) return call.sink->fail(request.error());
   call.node.cluster().lifecycle().member_changes().admit(*request, [sink = call.sink](Result<membership::Admission> admission) {
-    if (!admission) return sink->fail(admission.error().code, admission.error().text);
+    if (!admission) return sink->fail(admission.error());
     sink->done(membership::to_json(*admission));
   });
 }
@@ -78,7 +79,7 @@ void member_leave(AdminCall& call) {
   if (!id || id->size() != membership::kIdBytes)
     return call.sink->fail(Errc::invalid_argument, "'node_id' is not an id of 16 bytes");
   call.node.cluster().lifecycle().member_changes().dismiss(*id, [sink = call.sink](const Result<void>& left) {
-    if (!left) return sink->fail(left.error().code, left.error().text);
+    if (!left) return sink->fail(left.error());
     sink->done(json::object{});
   });
 }
@@ -98,7 +99,7 @@ void lost_entries(AdminCall& call) {
   if (call.text("node_id") != membership::to_hex(call.node.local_state().node_id))
     return call.sink->fail(Errc::not_found, "the node was replaced by another one");
   if (auto begun = call.node.cluster().lifecycle().lost_members().come_back_as_new(); !begun)
-    return call.sink->fail(begun.error().code, begun.error().text);
+    return call.sink->fail(begun.error());
   call.sink->done(json::object{});
 }
 
@@ -278,15 +279,15 @@ void rename_nodes(AdminCall& call) {
     renamed.emplace_back((*names)[0].get_string(), (*names)[1].get_string());
   }
   if (auto may = membership::rename_members(state, renamed); !may)
-    return call.sink->fail(may.error().code, may.error().text);
+    return call.sink->fail(may.error());
   auto put = call.node.cluster().put_state(std::move(state));
-  if (!put) return call.sink->fail(put.error().code, put.error().text);
+  if (!put) return call.sink->fail(put.error());
   call.sink->done(json::object{});
 }
 
 void discover_peers(AdminCall& call) {
   call.node.cluster().discovery().discover([sink = call.sink](Result<std::vector<std::string>> names) {
-    if (!names) return sink->fail(names.error().code, names.error().text);
+    if (!names) return sink->fail(names.error());
     std::sort(names->begin(), names->end());
     if (names->empty()) return sink->done(json::object{{"message", "No peers discovered"}});
     sink->done(json::object{{"lines", strings_json(*names)}});
@@ -296,11 +297,11 @@ void discover_peers(AdminCall& call) {
 /// For the start that is under way, or the next one (cluster/membership/forced_start.h).
 void force_boot(AdminCall& call) {
   membership::LocalState state = call.node.local_state();
-  if (auto may = membership::may_force_boot(state); !may) return call.sink->fail(may.error().code, may.error().text);
+  if (auto may = membership::may_force_boot(state); !may) return call.sink->fail(may.error());
   if (state.alone() && state.older_cluster_node.empty()) return call.sink->done(json::object{});
   state.force_boot = true;
   auto put = call.node.cluster().put_state(std::move(state));
-  if (!put) return call.sink->fail(put.error().code, put.error().text);
+  if (!put) return call.sink->fail(put.error());
   call.node.cluster().warn("force_boot: if no majority forms at the start, this node goes on with the members that answer");
   call.sink->done(json::object{});
 }
@@ -318,7 +319,7 @@ void set_cluster_name(AdminCall& call) {
   const metadata::ParameterDef name{"", "", "cluster_name", json::serialize(json::value(call.text("name")))};
   call.broker().apply_all(broker::put_global_parameter(name),
                           [sink = call.sink](const Result<void>& result) {
-                            if (!result) return sink->fail(result.error().code, result.error().text);
+                            if (!result) return sink->fail(result.error());
                             sink->done(json::object{});
                           },
                           call.sink->caller().for_events());
@@ -329,7 +330,7 @@ void forget_member(Node& node, const Sink& sink, const metadata::MemberDef& memb
   if (node.app() == nullptr) return sink->fail(Errc::unavailable, "the broker on this node is stopping");
   const std::string way_out = membership::way_out(lifecycle::situation_of(node.cluster().host()));
   if (auto agreed = membership::majority_runs(node.app()->group()->table(), way_out); !agreed)
-    return sink->fail(agreed.error().code, agreed.error().text);
+    return sink->fail(agreed.error());
   const broker::Broker& broker = node.app()->broker();
   const auto leader_of = [&](metadata::QueueUid uid) { return broker.queues().leader_of(uid); };
   auto costs = membership::forgetting_costs(broker.catalogue(), leader_of, member, can_start);
@@ -339,7 +340,7 @@ void forget_member(Node& node, const Sink& sink, const metadata::MemberDef& memb
   node.cluster().lifecycle().member_changes().dismiss(member.node_id, [&node, sink, warnings = std::move(costs.warnings)](const Result<void>& removed) {
     if (!removed && removed.error().code == Errc::timeout)
       return sink->fail(Errc::timeout, removed.error().text + "; " + membership::way_out(lifecycle::situation_of(node.cluster().host())));
-    if (!removed) return sink->fail(removed.error().code, removed.error().text);
+    if (!removed) return sink->fail(removed.error());
     for (const std::string& text : warnings) node.cluster().warn(text);
     sink->done(warnings.empty() ? json::object{} : json::object{{"warnings", strings_json(warnings)}});
   });
@@ -350,10 +351,10 @@ void forget(AdminCall& call) {
   auto& cluster = call.node.cluster();
   if (call.flag("offline") && call.app != nullptr)
     return call.sink->fail(Errc::conflict, "online_node_offline_flag: You set the --offline flag, which is used to "
-                                           "remove remote nodes from offline nodes, but this node is online.");
+                                           "remove remote nodes from offline nodes, but this node is online.", Cause::node_not_offline);
   const auto members = cluster.members();
   auto first = membership::may_forget(members, cluster.self_name(), name, false);
-  if (!first) return call.sink->fail(first.error().code, first.error().text);
+  if (!first) return call.sink->fail(first.error());
   if (call.app == nullptr) {
     if (!call.flag("offline"))
       return call.sink->fail(Errc::conflict, "offline_node_no_offline_flag: You are trying to remove a node from an "
@@ -361,10 +362,10 @@ void forget(AdminCall& call) {
                                              "flag. Please consult the manual for rabbitmqctl for more information.");
     membership::LocalState state = call.node.local_state();
     auto may = membership::may_forget_offline(state, cluster.self_name(), name);
-    if (!may) return call.sink->fail(may.error().code, may.error().text);
+    if (!may) return call.sink->fail(may.error());
     if (std::find(state.forget.begin(), state.forget.end(), name) == state.forget.end()) state.forget.push_back(name);
     auto put = cluster.put_state(std::move(state));
-    if (!put) return call.sink->fail(put.error().code, put.error().text);
+    if (!put) return call.sink->fail(put.error());
     return call.sink->done(json::object{});
   }
   const Millis probe = call.within(call.node.settings().cluster.status_timeout_ms);
@@ -373,7 +374,7 @@ void forget(AdminCall& call) {
                 const auto view = answer ? membership::view_from_json(*answer) : Result<membership::NodeView>(answer.error());
                 const bool running = view && view->app_running;
                 auto member = membership::may_forget(members, node.cluster().self_name(), name, running);
-                if (!member) return sink->fail(member.error().code, member.error().text);
+                if (!member) return sink->fail(member.error());
                 forget_member(node, sink, *member, view && view->node_id == member->node_id, node.loop().steady_ms() + probe);
               });
 }

@@ -91,7 +91,7 @@ void ask_there(AdminCall& call, const std::string& node, const char* method, Mil
           // A refusal keeps its code, so that the caller does not take it for an outage.
           const Error& why = answers.front().answer.error();
           const bool is_refusal = why.code == Errc::invalid_argument || why.code == Errc::conflict;
-          return sink->fail(is_refusal ? why.code : Errc::unavailable, why.text);
+          return sink->fail(is_refusal ? why.code : Errc::unavailable, why.text, why.cause);
         }
         for (const auto& row : answers.front().answer->rows) sink->row(row);
         sink->done(answers.front().answer->result);
@@ -256,7 +256,7 @@ Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::s
 void remove_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node) {
   change_copy(call, def, node, ChangeReplica::What::remove,
               [call, uid = def.uid, node](const Result<void>& result) {
-                if (!result) return call.sink->fail(result.error().code, result.error().text);
+                if (!result) return call.sink->fail(result.error());
                 if (!call.goes_on()) return;
                 await_no_reason(call, "time is up",
                                 [uid, node](const AdminCall& again, const LagAnswer& answer) {
@@ -301,7 +301,7 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
                            "the second of two copies has no vote; it leads when the first one's "
                            "node is drained or stopped");
   const auto reply = [sink = call.sink, answer](const Result<void>& result) {
-    result ? sink->done(answer) : sink->fail(result.error().code, result.error().text);
+    result ? sink->done(answer) : sink->fail(result.error());
   };
   if (balancing::is_being_emptied(call.broker().catalogue(), to->id))
     return reply(refusal_of_emptied_node(node));

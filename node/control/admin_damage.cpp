@@ -51,7 +51,7 @@ void repair_there(AdminCall& call, const std::string& node) {
       {node}, "repair_queue", call.args, call.within(kLongestRepairMs),
       [sink = call.sink](const std::vector<transport::NodeAnswer>& answers) {
         const auto& answer = answers.front().answer;
-        if (!answer) return sink->fail(answer.error().code, answer.error().text);
+        if (!answer) return sink->fail(answer.error());
         for (const auto& row : answer->rows) sink->row(row);
         sink->done(answer->result);
       });
@@ -83,7 +83,7 @@ void repair_deciding_copy(AdminCall& call) {
                            "shows them and prints the token that the command needs");
   repair_of(call).queues().repair(
       *def, call.text("token"), [call, plan, uid = def->uid](const Result<void>& result) {
-        if (!result) return call.sink->fail(result.error().code, result.error().text);
+        if (!result) return call.sink->fail(result.error());
         send_loss_rows(call, *plan, "lost");
         await_leaders(call.node, {uid}, [sink = call.sink] {
           sink->done({{"message", "The queue goes on without these messages"}});

@@ -72,11 +72,11 @@ void enable_feature_flag(AdminCall& call) {
   ask_others(call, [&node = call.node, sink = call.sink, name = call.text("name"), opt_in](const auto& others,
                                                                                           const auto& silent) {
     auto flags = membership::flags_to_enable(release(), name, opt_in, node.cluster().flags(), others, silent);
-    if (!flags) return sink->fail(flags.error().code, flags.error().text);
+    if (!flags) return sink->fail(flags.error());
     if (flags->empty()) return sink->done(json::object{});
     if (node.app() == nullptr) return sink->fail(Errc::unavailable, "the broker on this node is stopping");
     node.app()->broker().apply(metadata::PutCluster{{"", "", std::move(*flags)}}, [&node, sink](const Result<void>& enabled) {
-      if (!enabled) return sink->fail(enabled.error().code, enabled.error().text);
+      if (!enabled) return sink->fail(enabled.error());
       if (!awaits_restart(node)) return sink->done(json::object{});
       sink->done(json::object{{"warnings", json::array{"durable queues of an earlier release keep their one copy until their node is "
                                                        "restarted: restart the disc nodes, one after the other"}}});
@@ -95,7 +95,7 @@ void set_compat_level(AdminCall& call) {
   metadata::PutCluster put;
   put.def.choose_level(*level);
   const auto answer = [sink = call.sink](const Result<void>& result) {
-    if (!result) return sink->fail(result.error().code, result.error().text);
+    if (!result) return sink->fail(result.error());
     sink->done(json::object{});
   };
   call.broker().apply_all({std::move(put)}, answer, call.sink->caller().for_events());

@@ -21,7 +21,7 @@ void stop_app(AdminCall& call) {
 
 void start_app(AdminCall& call) {
   call.node.start_app(StartMode::serve, [sink = call.sink](const Result<void>& started) {
-    if (!started) return sink->fail(started.error().code, started.error().text);
+    if (!started) return sink->fail(started.error());
     sink->done(json::object{});
   });
 }

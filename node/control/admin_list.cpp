@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/error_cause.h"
 #include "base/feature_list.h"
 #include "cluster/metadata/walk.h"
 #include "node/broker/attribution.h"
@@ -142,7 +143,7 @@ void purge_queue(AdminCall& call) {
     return call.sink->fail(Errc::not_found,
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
   if (const auto allowed = broker::check_unprotected(call.broker(), queue->def()); !allowed)
-    return call.sink->fail(allowed.error().code, allowed.error().text);
+    return call.sink->fail(allowed.error());
   const broker::PendingRequest request(broker::RequestKind::purge, call.sink->caller().requester);
   // The call has its own line in the audit log.
   broker::purge_as(call.broker(), {}, *queue, request,
@@ -167,8 +168,7 @@ void pause_queue(AdminCall& call) {
     return call.broker().apply(
         metadata::PauseQueue{queue->def().uid, paused},
         [sink = call.sink](const Result<void>& result) {
-          result ? sink->done(json::object{})
-                 : sink->fail(result.error().code, result.error().text);
+          result ? sink->done(json::object{}) : sink->fail(result.error());
         },
         call.sink->caller().requester);
   // The depth request waits for a leader, so its answer proves that the queue is reachable.
@@ -200,14 +200,18 @@ void delete_queue(AdminCall& call) {
         switch (end.refused) {
           case broker::QueueError::none: break;
           case broker::QueueError::not_empty:
-            return sink->fail(Errc::conflict, fmt::format("queue '{}' in vhost '{}' is not empty",
-                                                          def.name, def.vhost));
+            return sink->fail(
+                Errc::conflict,
+                fmt::format("queue '{}' in vhost '{}' is not empty", def.name, def.vhost),
+                Cause::not_empty);
           case broker::QueueError::in_use:
-            return sink->fail(Errc::conflict, fmt::format("queue '{}' in vhost '{}' is in use",
-                                                          def.name, def.vhost));
+            return sink->fail(
+                Errc::conflict,
+                fmt::format("queue '{}' in vhost '{}' is in use", def.name, def.vhost),
+                Cause::in_use);
           default: return sink->fail(Errc::unavailable, broker.home_down_text(def));
         }
-        if (!end.result) return sink->fail(end.result.error().code, end.result.error().text);
+        if (!end.result) return sink->fail(end.result.error());
         sink->done(json::object{{"messages", end.messages}});
       });
 }

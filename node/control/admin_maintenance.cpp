@@ -69,7 +69,7 @@ void drain(AdminCall& call) {
     return call.sink->fail(Errc::invalid_argument, "--spread must be between 0 and 3600 seconds");
   call.node.cluster().lifecycle().vote_hand_over().about_to_rest(
       [call, spread, since = call.node.loop().steady_ms()](const Result<void>& put) {
-        if (!put) return call.sink->fail(put.error().code, put.error().text);
+        if (!put) return call.sink->fail(put.error());
         if (!call.goes_on()) return;
         call.app->maintenance().drain(spread * 1000);
         tell_others(call, [call, since] { await_handed_over(call, {.began_at = since}); });
@@ -81,8 +81,7 @@ void revive(AdminCall& call) {
     return later(call.node, call.sink, 20, [again = call]() mutable {
       if (again.goes_on()) revive(again);
     });
-  if (auto back = call.app->maintenance().revive(); !back)
-    return call.sink->fail(back.error().code, back.error().text);
+  if (auto back = call.app->maintenance().revive(); !back) return call.sink->fail(back.error());
   tell_others(call, [sink = call.sink] { sink->done(json::object{}); });
 }
 

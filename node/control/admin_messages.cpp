@@ -286,7 +286,7 @@ void move_messages(AdminCall& call) {
   at_home(call, "move_messages", [&](const metadata::QueueDef& def) {
     if (target.empty() && call.flag("all"))
       if (const auto allowed = broker::check_unprotected(call.broker(), def); !allowed)
-        return call.sink->fail(allowed.error().code, allowed.error().text);
+        return call.sink->fail(allowed.error());
     std::vector<Position> chosen;
     if (const auto* ids = call.args.if_contains("ids"); ids != nullptr && ids->is_array())
       for (const auto& id : ids->get_array()) {

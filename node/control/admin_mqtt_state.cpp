@@ -75,7 +75,7 @@ void clear_some_retained(const AdminCall& call, state::RetainedWalk walk, std::u
                               });
   cleared += change.erase.size();
   const auto go_on = [call, walk = std::move(walk), cleared, more](const Result<void>& result) {
-    if (!result) return call.sink->fail(result.error().code, result.error().text);
+    if (!result) return call.sink->fail(result.error());
     if (!more) return call.sink->done(boost::json::object{{"cleared", cleared}});
     later(call.node, call.sink, 0, [call, walk, cleared] {
       if (call.goes_on()) clear_some_retained(call, walk, cleared);
@@ -144,7 +144,7 @@ void delete_mqtt_session(AdminCall& call) {
     if (const auto allowed =
             broker::check_deletion(call.broker(), metadata::DeleteQueue{call.vhost(), queue});
         !allowed)
-      return call.sink->fail(allowed.error().code, allowed.error().text);
+      return call.sink->fail(allowed.error());
   state::sessions_of(call.broker()).expire(*entry, [sink = call.sink](const Result<void>& result) {
     if (result) return sink->done(boost::json::object{});
     const Error& error = result.error();
@@ -188,7 +188,7 @@ void load_mqtt_state(AdminCall& call) {
   for (const boost::json::value& saved : entries->get_array()) {
     auto change = state::restoring_change(
         call.broker(), saved.is_object() ? saved.get_object() : boost::json::object());
-    if (!change) return call.sink->fail(change.error().code, change.error().text);
+    if (!change) return call.sink->fail(change.error());
     if (!change->put.empty()) commands.emplace_back(std::move(*change));
   }
   call.broker().apply_all(std::move(commands), [sink = call.sink](const Result<void>& result) {

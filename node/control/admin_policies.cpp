@@ -40,7 +40,7 @@ void apply(AdminCall& call, const metadata::Command& command) {
   for (auto& warning : placement_warnings(call.broker().catalogue(), command)) idle.push_back(std::move(warning));
   broker::apply_as(call.broker(), call.sink->caller().for_events(), command,
                    [&node = call.node, sink = call.sink, idle = std::move(idle)](Result<void> result) {
-    if (!result) return sink->fail(result.error().code, result.error().text);
+    if (!result) return sink->fail(result.error());
     sink->done(made(node, idle));
   });
 }
@@ -75,9 +75,9 @@ void set_policy(AdminCall& call) {
   policy.priority = call.number("priority", 0);
   policy.is_operator = is_operator;
   if (auto valid = broker::validate_policy(policy); !valid)
-    return call.sink->fail(valid.error().code, valid.error().text);
+    return call.sink->fail(valid.error());
   if (auto valid = broker::check_upstream_pattern(policy); !valid)
-    return call.sink->fail(valid.error().code, valid.error().text);
+    return call.sink->fail(valid.error());
   apply(call, metadata::PutPolicy{std::move(policy)});
 }
 
@@ -104,7 +104,7 @@ void list_policies_that_match(AdminCall& call) {
 // ---- parameters ---------------------------------------------------------------------------------
 
 void apply_if(AdminCall& call, const Result<metadata::Command>& command) {
-  if (!command) return call.sink->fail(command.error().code, command.error().text);
+  if (!command) return call.sink->fail(command.error());
   apply(call, *command);
 }
 
@@ -130,7 +130,7 @@ void set_global_parameter(AdminCall& call) {
   if (refuses_balancing_record(call)) return;
   const metadata::ParameterDef parameter{"", "", call.text("name"), json_text(call, "value")};
   call.broker().apply_all(broker::put_global_parameter(parameter), [sink = call.sink](const Result<void>& result) {
-    if (!result) return sink->fail(result.error().code, result.error().text);
+    if (!result) return sink->fail(result.error());
     sink->done(json::object{});
   }, call.sink->caller().for_events());
 }
@@ -293,9 +293,9 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
       idle.insert(idle.end(), options.left_out->begin(), options.left_out->end());
       return std::function<void()>([call, commands, idle = std::move(idle)] {
         if (!call.goes_on()) return;
-        if (!*commands) return call.sink->fail(commands->error().code, commands->error().text);
+        if (!*commands) return call.sink->fail(commands->error());
         call.broker().apply_all(std::move(**commands), [&node = call.node, sink = call.sink, idle](const Result<void>& result) {
-          result ? sink->done(made(node, idle)) : sink->fail(result.error().code, result.error().text);
+          result ? sink->done(made(node, idle)) : sink->fail(result.error());
         }, call.sink->caller());  // each object gets a line of the audit log
         call.node.loop().want_turn();
       });

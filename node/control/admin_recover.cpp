@@ -116,7 +116,7 @@ void member_recover_copy(AdminCall& call) {
   if (!of_a_node(call)) return;
   const auto done = take_copy_over(call, count_of(call.args, "uid"),
                                    {count_of(call.args, "term"), count_of(call.args, "index")});
-  done ? call.sink->done(json::object{}) : call.sink->fail(done.error().code, done.error().text);
+  done ? call.sink->done(json::object{}) : call.sink->fail(done.error());
 }
 
 // ---- the node that is asked ---------------------------------------------------------------------
@@ -288,7 +288,7 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
 void force_recover(AdminCall& call) {
   for (const char* pattern : {"vhost_pattern", "queue"})
     if (auto valid = access::check_pattern(call.text(pattern, ".*")); !valid)
-      return call.sink->fail(valid.error().code, valid.error().text);
+      return call.sink->fail(valid.error());
   const std::string from = call.text("from");
   if (!from.empty() && call.broker().catalogue().find_member(std::string_view(from)) == nullptr)
     return call.sink->fail(Errc::not_found, fmt::format("the cluster has no node '{}'", from));

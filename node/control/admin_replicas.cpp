@@ -74,7 +74,7 @@ void add_member(AdminCall& call) {
   if (def == nullptr) return;
   if (def->moves())
     return change_copy(call, *def, call.text("node"), ChangeReplica::What::add, [call](const Result<void>& result) mutable {
-      result ? changed(call) : call.sink->fail(result.error().code, result.error().text);
+      result ? changed(call) : call.sink->fail(result.error());
     });
   if (home_of(call, *def) == call.text("node")) return done(call);
   if (!is_member(call, call.text("node"))) return call.sink->fail(Errc::unavailable, "node_not_running");
@@ -134,7 +134,7 @@ bool for_queues(AdminCall& call, Each each) {
   const std::string vhosts = call.text("vhost_pattern", ".*"), queues = call.text("queue_pattern", ".*");
   for (const std::string& pattern : {vhosts, queues})
     if (auto valid = access::check_pattern(pattern); !valid) {
-      call.sink->fail(valid.error().code, valid.error().text);
+      call.sink->fail(valid.error());
       return false;
     }
   access::Patterns patterns;
@@ -321,7 +321,7 @@ bool has_leader(const AdminCall& call, const QueueDef& def) {
 
 void without_leader(AdminCall& call) {
   const std::string pattern = call.text("pattern", ".*");
-  if (auto valid = access::check_pattern(pattern); !valid) return call.sink->fail(valid.error().code, valid.error().text);
+  if (auto valid = access::check_pattern(pattern); !valid) return call.sink->fail(valid.error());
   access::Patterns patterns;
   std::size_t found = 0;
   for_quorum_queues(call, [&](const QueueDef& def) {

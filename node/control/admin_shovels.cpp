@@ -47,7 +47,7 @@ void restart_shovel(AdminCall& call) {
       {name}, "restart_shovel", args, call.within(call.node.settings().cluster.status_timeout_ms),
       [sink = call.sink](const std::vector<transport::NodeAnswer>& answers) {
         const auto& answer = answers.front().answer;
-        answer ? sink->done(json::object{}) : sink->fail(answer.error().code, answer.error().text);
+        answer ? sink->done(json::object{}) : sink->fail(answer.error());
       });
 }
 

@@ -104,7 +104,7 @@ void environment(AdminCall& call) {
 }
 
 void set_env(AdminCall& call) {
-  if (auto set = call.node.set_env(call.text("name"), call.text("value")); !set) return call.sink->fail(set.error().code, set.error().text);
+  if (auto set = call.node.set_env(call.text("name"), call.text("value")); !set) return call.sink->fail(set.error());
   done(call);
 }
 
@@ -227,7 +227,7 @@ void set_log_level(AdminCall& call) {
 void rotate_logs(AdminCall& call) {
   call.node.loop().background().run([&log = call.node.log(), sink = call.sink] {
     return [sink, rotated = log.rotate()] {
-      if (!rotated) return sink->fail(rotated.error().code, rotated.error().text);
+      if (!rotated) return sink->fail(rotated.error());
       sink->done(json::object{});
     };
   });
@@ -297,7 +297,7 @@ void certificate_expiration(AdminCall& call) {
   for (const std::string& file : files) {
     if (file.empty()) continue;
     auto ending = ending_certificates(file, static_cast<int>(within) * days);
-    if (!ending) return call.sink->fail(ending.error().code, ending.error().text);
+    if (!ending) return call.sink->fail(ending.error());
     for (const auto& line : *ending) lines += "\n" + line;
   }
   if (lines.empty()) return done(call);
@@ -313,7 +313,7 @@ void resume_listeners(AdminCall& call) {
   if (call.app->maintenance().draining())
     return call.sink->fail(Errc::conflict, "the node is in maintenance mode; `rabbitmq-upgrade revive` ends it");
   if (auto resumed = call.app->ports().open(); !resumed)
-    return call.sink->fail(resumed.error().code, resumed.error().text);
+    return call.sink->fail(resumed.error());
   if (!call.app->ports().paused()) return done(call);
   call.sink->done(json::object{{"warnings", json::array{"The node is in a minority, or its disc hangs: it listens when that has ended."}}});
 }
@@ -330,7 +330,7 @@ void plugins_changed(AdminCall& call) {
   const std::vector<std::string> before = call.node.running_plugins();
   call.node.use_plugins_file();
   if (auto applied = call.node.plugins_changed(); !applied)
-    return call.sink->fail(applied.error().code, applied.error().text);
+    return call.sink->fail(applied.error());
   const std::vector<std::string>& after = call.node.running_plugins();
   // Other nodes name this node's listeners to their clients.
   if (call.node.app() != nullptr && after != before)
@@ -340,7 +340,7 @@ void plugins_changed(AdminCall& call) {
     for (const std::string& plugin : after) {
       if (after != before && std::find(before.begin(), before.end(), plugin) != before.end()) continue;
       if (const auto open = app->ports().check_ports_of(plugin); !open)
-        return call.sink->fail(open.error().code, open.error().text);
+        return call.sink->fail(open.error());
     }
   call.sink->done(json::object{{"started", without(after, before)}, {"stopped", without(before, after)}});
 }

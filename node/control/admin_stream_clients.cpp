@@ -77,8 +77,7 @@ Result<void> require_group_name(const AdminCall& call) {
 }
 
 void list_stream_group_consumers(AdminCall& call) {
-  if (const auto named = require_group_name(call); !named)
-    return call.sink->fail(named.error().code, named.error().text);
+  if (const auto named = require_group_name(call); !named) return call.sink->fail(named.error());
   list_stream_clients(
       call, "stream_consumers", [](const AdminCall& call, boost::json::object& row) {
         row["state"] = row["active"] == true ? "active (connected)" : "waiting (connected)";
@@ -165,7 +164,7 @@ void with_stream_facts(
                             then = std::move(then)](const Result<StreamFacts>& facts) {
     const auto held = weak.lock();
     broker.clients().let_go(held);
-    facts ? then(held, *facts) : sink->fail(facts.error().code, facts.error().text);
+    facts ? then(held, *facts) : sink->fail(facts.error());
   });
 }
 
@@ -192,8 +191,7 @@ void list_stream_tracking(AdminCall& call) {
 }
 
 void reset_stream_offset(AdminCall& call) {
-  if (const auto named = require_group_name(call); !named)
-    return call.sink->fail(named.error().code, named.error().text);
+  if (const auto named = require_group_name(call); !named) return call.sink->fail(named.error());
   const std::string reference = call.text("reference");
   with_stream_facts(
       call, reference, [call, reference](const auto& handle, const StreamFacts& facts) {
@@ -215,8 +213,7 @@ void reset_stream_offset(AdminCall& call) {
 /// The leader of a stream keeps one member of each group active by itself. An answer from the
 /// leader therefore means that nothing is left to do.
 void activate_stream_consumer(AdminCall& call) {
-  if (const auto named = require_group_name(call); !named)
-    return call.sink->fail(named.error().code, named.error().text);
+  if (const auto named = require_group_name(call); !named) return call.sink->fail(named.error());
   with_stream_facts(call, call.text("reference"), [sink = call.sink](const auto&, const auto&) {
     sink->done(boost::json::object{});
   });

@@ -42,7 +42,7 @@ const QueueDef* named_stream(AdminCall& call, std::string_view what) {
 
 std::function<void(const Result<void>&)> answer(const AdminCall& call) {
   return [sink = call.sink](const Result<void>& result) {
-    if (!result) return sink->fail(result.error().code, result.error().text);
+    if (!result) return sink->fail(result.error());
     sink->done(json::object{});
   };
 }
@@ -147,7 +147,7 @@ FieldTable partition_arguments(const AdminCall& call) {
 void add_super_stream(AdminCall& call) {
   const auto& catalogue = call.broker().catalogue();
   const auto keys = partition_keys(call);
-  if (!keys) return call.sink->fail(keys.error().code, keys.error().text);
+  if (!keys) return call.sink->fail(keys.error());
   metadata::ExchangeDef exchange;
   exchange.vhost = call.vhost();
   exchange.name = call.text("name");
@@ -173,7 +173,7 @@ void add_super_stream(AdminCall& call) {
       valid = make_error(
           Errc::already_exists,
           fmt::format("There is already a queue '{}' in vhost '{}'", stream.name, stream.vhost));
-    if (!valid) return call.sink->fail(valid.error().code, valid.error().text);
+    if (!valid) return call.sink->fail(valid.error());
     metadata::BindingDef binding;
     binding.vhost = stream.vhost;
     binding.source = exchange.name;

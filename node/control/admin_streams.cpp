@@ -88,7 +88,7 @@ void log_tail_stream(AdminCall& call) {
   auto stream = std::make_shared<Stream>(call, [reader](transport::CallSink& sink) { return reader->step(sink), true; });
   call.node.loop().background().run([reader, stream = std::move(stream), path = logs.path, sink = call.sink]() mutable {
     return [stream = std::move(stream), sink, opened = reader->open(path)] {
-      opened ? stream->go() : sink->fail(opened.error().code, opened.error().text);
+      opened ? stream->go() : sink->fail(opened.error());
     };
   });
 }
@@ -96,7 +96,7 @@ void log_tail_stream(AdminCall& call) {
 void consume_event_stream(AdminCall& call) {
   const std::string pattern = call.text("pattern", ".*");
   if (auto checked = access::check_pattern(pattern); !checked)
-    return call.sink->fail(checked.error().code, checked.error().text);
+    return call.sink->fail(checked.error());
   auto patterns = std::make_shared<access::Patterns>(1);
   auto listener = std::make_shared<const broker::Events::Listener>(
       [sink = call.sink, pattern, patterns](std::string_view key, const FieldTable& data) {

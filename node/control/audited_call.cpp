@@ -82,9 +82,9 @@ class AuditedSink final : public transport::CallSink {
     }
     sink_->done(result);
   }
-  void fail(Errc code, std::string text) override {
-    if (!ended_.exchange(true)) line_.write_failed(log_, caller(), code);
-    sink_->fail(code, std::move(text));
+  void on_failure(const Error& error) override {
+    if (!ended_.exchange(true)) line_.write_failed(log_, caller(), error.code);
+    sink_->fail(error);
   }
   bool closed() const override { return sink_->closed(); }
   Millis deadline_ms() const override { return sink_->deadline_ms(); }

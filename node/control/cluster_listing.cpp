@@ -41,7 +41,7 @@ class ClusterListing final : public transport::CallSink,
 
   bool row(const json::object& row) override { return merger_->add(row); }
   void done(const json::value&) override { part_ended(); }
-  void fail(Errc code, std::string text) override { call_.sink->fail(code, std::move(text)); }
+  void on_failure(const Error& error) override { call_.sink->fail(error); }
   bool closed() const override { return call_.sink->closed(); }
   Millis deadline_ms() const override { return call_.sink->deadline_ms(); }
   const transport::PeerIdentity& peer() const override { return call_.sink->peer(); }

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <utility>
 
-#include "base/error_cause.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/runtime/node.h"
 
@@ -40,7 +39,7 @@ class OwnCallSink final : public transport::CallSink {
     if (!rows_.empty()) body.fields["rows"] = std::move(rows_);
     end(std::move(body));
   }
-  void fail(Errc code, std::string text) override { end(received_error(code, std::move(text))); }
+  void on_failure(const Error& error) override { end(error); }
   bool closed() const override { return ended_; }
   Millis deadline_ms() const override { return deadline_; }
   const transport::PeerIdentity& peer() const override { return nobody_; }

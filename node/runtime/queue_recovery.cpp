@@ -27,7 +27,7 @@ class QueueRecovery::Answer final : public transport::CallSink {
     return true;
   }
   void done(const boost::json::value&) override { end(); }
-  void fail(Errc, std::string) override { end(); }
+  void on_failure(const Error&) override { end(); }
   bool closed() const override { return false; }
   Millis deadline_ms() const override { return 0; }
   const transport::PeerIdentity& peer() const override { return peer_; }

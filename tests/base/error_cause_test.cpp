@@ -24,7 +24,7 @@ TEST(ErrorCauseTest, TheErrorsOfReleasedNodesGetTheirCauses) {
       {Errc::unavailable, "queue 'q' in vhost '/': no messages are added while a node is full",
        Cause::load_refused_by_alarm}};
   for (const Error& error : sent) {
-    const Error received = received_error(error.code, error.text);
+    const Error received = received_error(error.code, error.text, "");
     EXPECT_EQ(received.cause, error.cause) << error.text;
     EXPECT_EQ(received.code, error.code);
     EXPECT_EQ(received.text, error.text);
@@ -32,15 +32,36 @@ TEST(ErrorCauseTest, TheErrorsOfReleasedNodesGetTheirCauses) {
 }
 
 TEST(ErrorCauseTest, TheSameWordsWithAnotherCodeOrInANameAreNoCause) {
-  EXPECT_EQ(received_error(Errc::already_exists, "User \"u\" exists").cause, Cause::unspecified);
-  EXPECT_EQ(received_error(Errc::not_found, "no queue 'User x'").cause, Cause::unspecified);
-  EXPECT_EQ(received_error(Errc::conflict, "queue 'x in use' differs").cause, Cause::unspecified);
+  EXPECT_EQ(received_error(Errc::already_exists, "User \"u\" exists", "").cause,
+            Cause::unspecified);
+  EXPECT_EQ(received_error(Errc::not_found, "no queue 'User x'", "").cause, Cause::unspecified);
+  EXPECT_EQ(received_error(Errc::conflict, "queue 'x in use' differs", "").cause,
+            Cause::unspecified);
+}
+
+TEST(ErrorCauseTest, ACauseTravelsWithAnyTextUnlessItConcernsOnlyTheSender) {
+  for (int number = 0; number <= static_cast<int>(Cause::being_read); ++number) {
+    const auto sent = static_cast<Cause>(number);
+    const bool is_local = sent == Cause::port_closed || sent == Cause::other_node_answered ||
+                          sent == Cause::bad_certificate || sent == Cause::being_read;
+    EXPECT_EQ(received_error(Errc::conflict, "queue in use", wire_name(sent)).cause,
+              is_local ? Cause::unspecified : sent)
+        << number;
+  }
+}
+
+TEST(ErrorCauseTest, ACauseOfALaterReleaseIsUnspecified) {
+  EXPECT_EQ(received_error(Errc::conflict, "queue in use", "later").cause, Cause::unspecified);
+}
+
+TEST(ErrorCauseTest, AnUnreachableTargetWithAnotherTextKeepsThatText) {
+  EXPECT_EQ(unreachable_target_of({Errc::io, "x", Cause::join_target_unreachable}).why.text, "x");
 }
 
 TEST(ErrorCauseTest, AnUnreachableTargetTravelsInTheReleasedForm) {
   const Error sent = to_error(UnreachableTarget{"rabbit@a", {Errc::timeout, "port 1: no answer"}});
   EXPECT_EQ(sent.text, "target_unreachable: rabbit@a: port 1: no answer");
-  const UnreachableTarget target = unreachable_target_of(received_error(sent.code, sent.text));
+  const UnreachableTarget target = unreachable_target_of(received_error(sent.code, sent.text, ""));
   EXPECT_EQ(target.node, "rabbit@a");
   EXPECT_EQ(target.why.code, Errc::timeout);
   EXPECT_EQ(target.why.text, "port 1: no answer");

@@ -1,4 +1,5 @@
 // One host: its process, its app, and the hands it lends to cluster/membership, as a real node has them.
+#include "base/error_cause.h"
 #include "cluster/membership/duties.h"
 #include "tests/simulation/members.h"
 #include "tests/simulation/whole_nodes/partial_node.h"
@@ -366,7 +367,7 @@ void Members::Host::after_step() {
 
 void Members::Host::answer(const std::string& method, const json::object& args, Answer answer) {
   if (method == "cluster_probe") return answer(json::value(membership::to_json(roster->view(starting_since != 0))));
-  if (!running) return answer(make_error(Errc::unavailable, "app_not_running: the broker on this node is stopped"));
+  if (!running) return answer(make_error(Errc::unavailable, "app_not_running: the broker on this node is stopped", warren::Cause::app_not_running));
   if (method == "member_join") {
     auto request = membership::join_request_from_json(args);
     if (!request) return answer(request.error());

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "base/error_cause.h"
 #include "cluster/transport/calls/call_args.h"
 
 namespace warren::transport {
@@ -21,10 +22,10 @@ bool CallState::add_row(std::string row) {
     const bool has_room = charge_.add(row.size());
     rows_.push_back(std::move(row));
     if (row_bytes_ > backlog_max_) {
-      set_error(Errc::exhausted,
-                "the answer grew faster than it was read; ask for fewer columns or objects");
+      set_error({Errc::exhausted,
+                 "the answer grew faster than it was read; ask for fewer columns or objects"});
     } else if (!has_room) {
-      set_error(Errc::exhausted, std::string(kNoRoomForAnswer));
+      set_error({Errc::exhausted, std::string(kNoRoomForAnswer)});
       rows_.clear();
       charge_.set(row_bytes_ = 0);
     }
@@ -47,20 +48,20 @@ void CallState::finish(std::string result) {
   run(step);
 }
 
-void CallState::fail(Errc code, std::string text) {
+void CallState::fail(const Error& error) {
   Step step = Step::nothing;
   {
     const std::lock_guard guard(lock_);
     if (answered_ || cancelled_) return;
-    set_error(code, std::move(text));
+    set_error(error);
     step = next_step();
   }
   run(step);
 }
 
-void CallState::set_error(Errc code, std::string text) {
+void CallState::set_error(Error error) {
   answered_ = true;
-  error_ = make_error(code, std::move(text));
+  error_ = std::move(error);
 }
 
 bool CallState::closed() const {
@@ -127,6 +128,7 @@ CallState::Step CallState::next_step() {
     if (error_) {
       message_.mutable_error()->set_code(static_cast<std::uint32_t>(error_->code));
       message_.mutable_error()->set_text(error_->text);
+      message_.mutable_error()->set_cause(wire_name(error_->cause));
     } else {
       message_.set_result_part(result_.substr(result_sent_, kResultPartBytes));
       result_sent_ += message_.result_part().size();
@@ -162,7 +164,9 @@ void CallReactor::OnDone() {
   delete this;
 }
 
-StreamSink::~StreamSink() { state_->fail(Errc::internal, "the node gave no answer to this call"); }
+StreamSink::~StreamSink() {
+  state_->fail({Errc::internal, "the node gave no answer to this call"});
+}
 
 Actor StreamSink::caller() const {
   Actor actor = caller_;
@@ -175,7 +179,7 @@ Actor StreamSink::caller() const {
 
 bool StreamSink::row(const boost::json::object& row) {
   if (const Result<> allowed = permission_ ? permission_() : Result<>(); !allowed) {
-    fail(allowed.error().code, allowed.error().text);
+    fail(allowed.error());
     return false;
   }
   if (columns_.empty()) return state_->add_row(boost::json::serialize(row));

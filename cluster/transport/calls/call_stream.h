@@ -40,7 +40,7 @@ class CallState {
 
   bool add_row(std::string row);
   void finish(std::string result);
-  void fail(Errc code, std::string text);
+  void fail(const Error& error);
   bool closed() const;
   bool answered() const;
 
@@ -55,7 +55,7 @@ class CallState {
  private:
   enum class Step { nothing, write, end };
 
-  void set_error(Errc code, std::string text);
+  void set_error(Error error);
   Step next_step();
   void run(Step step);
 
@@ -111,7 +111,7 @@ class StreamSink final : public CallSink {
     state_->finish(std::move(result));
     return true;
   }
-  void fail(Errc code, std::string text) override { state_->fail(code, std::move(text)); }
+  void on_failure(const Error& error) override { state_->fail(error); }
   bool closed() const override { return state_->closed(); }
   Millis deadline_ms() const override { return state_->deadline_ms; }
   const PeerIdentity& peer() const override { return state_->peer; }

@@ -26,7 +26,8 @@ class CallSink {
   virtual void done(const boost::json::value& result) = 0;
   /// The same with the result as JSON text, for large ones that were made in pieces. False: not taken, use done().
   virtual bool done_text(std::string& /*result*/) { return false; }
-  virtual void fail(Errc code, std::string text) = 0;
+  void fail(const Error& error) { on_failure(error); }
+  void fail(Errc code, std::string text, Cause cause = {}) { on_failure(make_error(code, std::move(text), cause)); }
   /// True when nobody waits for the answer any more.
   virtual bool closed() const = 0;
   /// Time the caller will wait, counted from the call's arrival; 0 = no limit.
@@ -35,6 +36,9 @@ class CallSink {
   virtual const PeerIdentity& peer() const = 0;
   /// The caller as the audit log and events name it; nobody when it is another node.
   virtual Actor caller() const { return {}; }
+
+ protected:
+  virtual void on_failure(const Error& error) = 0;
 };
 
 /// Answers control calls.

@@ -49,7 +49,7 @@ bool ReplyReader::take_plain(const control::v1::CallReply& reply, const OnRow& o
                         ? static_cast<Errc>(code)
                         : Errc::internal;
     const std::string& text = reply.error().text();
-    failure_ = received_error(failure_.code, text.empty() ? errc_name(failure_.code) : text);
+    failure_ = received_error(failure_.code, text.empty() ? errc_name(failure_.code) : text, reply.error().cause());
   }
   return !failed();
 }

@@ -46,7 +46,7 @@ void RotationService::take_step(const std::string& step, bool is_forced,
             step, fmt::join(objections, "\n * ")));
   }
   const Result<RotationStep> taken = rotate_cookie(cookies, step);
-  if (!taken) return sink.fail(taken.error().code, taken.error().text);
+  if (!taken) return sink.fail(taken.error());
   std::string message = taken->message;
   if (!step.empty()) {
     sessions_.set_cookies(taken->cookies);

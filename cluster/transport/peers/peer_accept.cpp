@@ -5,6 +5,7 @@
 #include <charconv>
 #include <shared_mutex>
 
+#include "base/error_cause.h"
 #include "cluster/transport/auth/crypto.h"
 #include "cluster/transport/auth/direct_greeting.h"
 #include "cluster/transport/sockets/grpc_common.h"
@@ -181,7 +182,7 @@ class PeerModule final : public RpcModule,
       if (!core.is_stranger(open.from_node_id())) {
         // This error code makes the caller redial slowly. This node dials its peers once it has started.
         return make_error(Errc::permission_denied,
-                          self.node_name + " accepts no peer streams, because its application is stopped or starting");
+                          self.node_name + " accepts no peer streams, because its application is stopped or starting", Cause::app_not_running);
       }
       return make_error(
           Errc::permission_denied,

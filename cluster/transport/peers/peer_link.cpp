@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/error_cause.h"
 #include "base/net/address_book.h"
 #include "cluster/transport/auth/crypto.h"
 #include "cluster/transport/calls/dial_plan.h"
@@ -344,7 +345,7 @@ Result<> PeerLink::attach(const std::shared_ptr<InStream>& stream, const v1::Str
   const bool same_process = open.link() != 0 && open.incarnation() == peer_sent_.incarnation;
   if (same_process && std::pair(open.link(), open.frames_sent()) < std::pair(peer_sent_.link, peer_sent_.frames)) {
     return make_error(Errc::conflict, fmt::format("{}: the process of {} does not remember all that it has sent; was its "
-                                                  "machine resumed from a snapshot?", kPutBack, peer_.node_name));
+                                                  "machine resumed from a snapshot?", kPutBack, peer_.node_name), Cause::put_back_in_time);
   }
   peer_sent_ = {open.incarnation(), open.link(), open.frames_sent()};
   if (up_) {

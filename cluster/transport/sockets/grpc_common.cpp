@@ -62,11 +62,11 @@ grpc::Status to_status(const Error& error) {
     case Errc::io: code = StatusCode::ABORTED; break;
     case Errc::internal: code = StatusCode::INTERNAL; break;
   }
-  return {code, error.text};
+  return {code, error.text, wire_name(error.cause)};
 }
 
 Error from_status(const grpc::Status& status) {
-  return received_error(errc_of_status(status.error_code()), status.error_message());
+  return received_error(errc_of_status(status.error_code()), status.error_message(), status.error_details());
 }
 
 std::string peer_address(const std::string& peer) {

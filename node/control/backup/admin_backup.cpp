@@ -121,8 +121,7 @@ void restore_started(AdminCall& call) {
   if (!call.flag("start_over")) run = broker::unfinished_restore(catalogue, key).value_or(run);
   call.broker().apply_all({broker::record_restore(key, run)},
                           [sink = call.sink, run](const Result<void>& result) {
-                            if (!result)
-                              return sink->fail(result.error().code, result.error().text);
+                            if (!result) return sink->fail(result.error());
                             sink->done(json::object{{"run", run}});
                           });
 }
@@ -132,7 +131,7 @@ void restore_finished(AdminCall& call) {
                           [sink = call.sink](const Result<void>& result) {
                             if (result || result.error().code == Errc::not_found)
                               return sink->done(json::object{});
-                            sink->fail(result.error().code, result.error().text);
+                            sink->fail(result.error());
                           });
 }
 
@@ -152,7 +151,7 @@ void activate_queue(AdminCall& call) {
                           [sink = call.sink, not_inert](const Result<void>& result) {
                             if (result) return sink->done(json::object{});
                             if (result.error().code != Errc::not_found)
-                              return sink->fail(result.error().code, result.error().text);
+                              return sink->fail(result.error());
                             sink->done(not_inert);
                           });
 }

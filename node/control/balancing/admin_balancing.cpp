@@ -95,7 +95,7 @@ void when_members_obey_controls(const AdminCall& call, std::function<void()> the
 
 balancing::Balancer::Completion answer_to_control(const AdminCall& call) {
   return [sink = call.sink](const Result<void>& result) {
-    result ? sink->done(json::object{}) : sink->fail(result.error().code, result.error().text);
+    result ? sink->done(json::object{}) : sink->fail(result.error());
   };
 }
 
@@ -111,7 +111,7 @@ void set_balancing_rate(AdminCall& call) {
   const std::string text = call.text("rate");
   if (text == "default") return store_control(call, balancing::record_rate(std::nullopt));
   const auto size = config::parse_size(text);
-  if (!size) return call.sink->fail(size.error().code, size.error().text);
+  if (!size) return call.sink->fail(size.error());
   const auto rate = static_cast<std::uint64_t>(*size);
   if (rate < balancing::kLeastRate || rate > balancing::kMostRate)
     return call.sink->fail(Errc::invalid_argument,
@@ -161,7 +161,7 @@ void change_emptying_as_leader(const AdminCall& call) {
   if (balancer == nullptr || member == nullptr)
     return call.sink->fail(Errc::conflict, "the cluster has only one disc node");
   balancer->empty_node(member->id, [call, id = member->id](const Result<void>& result) {
-    if (!result) return call.sink->fail(result.error().code, result.error().text);
+    if (!result) return call.sink->fail(result.error());
     if (call.goes_on()) answer_with_immovable_queues(call, id);
   });
 }

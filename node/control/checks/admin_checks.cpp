@@ -129,7 +129,7 @@ void remove_mirroring_keys(AdminCall& call) {
   call.broker().apply_all(
       std::move(commands),
       [sink = call.sink](const Result<void>& result) {
-        if (!result) return sink->fail(result.error().code, result.error().text);
+        if (!result) return sink->fail(result.error());
         sink->done(json::object{});
       },
       call.sink->caller().for_events());
@@ -215,7 +215,7 @@ void show_checkpointed_queues(const AdminCall& call, const std::vector<std::stri
 void force_checkpoint(AdminCall& call) {
   for (const char* key : {"vhost_pattern", "queue_pattern"})
     if (auto valid = access::check_pattern(call.text(key, ".*")); !valid)
-      return call.sink->fail(valid.error().code, valid.error().text);
+      return call.sink->fail(valid.error());
   call.args["all_vhosts"] = true;
   call.app->group()->replica().write_checkpoints([call] {
     if (!call.goes_on()) return;

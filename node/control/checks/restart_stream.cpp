@@ -76,8 +76,7 @@ void restart_led_stream(AdminCall& call, const metadata::QueueDef& def) {
       {{"vhost", def.vhost}, {"name", def.name}, {"local_only", true}}, call.within(kRestartLimit),
       [call](const std::vector<transport::NodeAnswer>& answers) {
         const auto& answer = answers.front().answer;
-        answer ? call.sink->done(answer->result)
-               : call.sink->fail(answer.error().code, answer.error().text);
+        answer ? call.sink->done(answer->result) : call.sink->fail(answer.error());
       });
 }
 

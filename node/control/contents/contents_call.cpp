@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cluster/transport/calls/call_args.h"
+#include "node/cluster_access/cluster_access.h"
 #include "node/control/await_leaders.h"
 #include "node/queues/logs/copy_machine.h"
 
@@ -20,10 +21,6 @@ using transport::kRawBytesKey;
 namespace {
 
 constexpr Millis kContentsForwardMs = 60'000;  // a slice may hold a message of 512 MiB
-
-json::object failed_item(const Error& error) {
-  return {{"error", errc_name(error.code)}, {"text", error.text}};
-}
 
 std::string_view raw_bytes_of(const json::object& object) {
   const json::value* raw = object.if_contains(kRawBytesKey);
@@ -85,8 +82,7 @@ const metadata::QueueDef* ContentsCall::find_queue(const json::object& args) con
 }
 
 void ContentsCall::start() {
-  if (const auto read = read_items(); !read)
-    return call_.sink->fail(read.error().code, read.error().text);
+  if (const auto read = read_items(); !read) return call_.sink->fail(read.error());
   const auto known = [this](const Item& item) { return find_queue(item.args) != nullptr; };
   if (!call_.app->broker().env().may_be_behind() || std::ranges::all_of(items_, known))
     return await_elections(true);
@@ -126,16 +122,16 @@ void ContentsCall::route(bool up_to_date) {
     Item& item = items_[number];
     const metadata::QueueDef* def = find_queue(item.args);
     if (def == nullptr) {
-      item.result =
-          failed_item(up_to_date ? make_error(Errc::not_found, "the queue does not exist")
-                                 : make_error(Errc::unavailable,
-                                              "this node cannot reach the metadata's leader"));
+      item.result = cluster_access::failure_fields(
+          up_to_date
+              ? make_error(Errc::not_found, "the queue does not exist")
+              : make_error(Errc::unavailable, "this node cannot reach the metadata's leader"));
       continue;
     }
     const bool allows_transient =
         method_ == std::string_view("load_contents") && transport::flag_arg(item.args, "transient");
     if (!broker::has_stored_contents(*def) && !allows_transient) {
-      item.result = failed_item(make_error(
+      item.result = cluster_access::failure_fields(make_error(
           Errc::unsupported,
           fmt::format("queue '{}' in vhost '{}' is not durable", def->name, def->vhost)));
       continue;
@@ -180,10 +176,11 @@ bool ContentsCall::step_next() {
   } else if (tries_as_follower(item) && other_leader(item.def) != nullptr) {
     given_up_.push_back(number);
   } else {
-    item.result = failed_item(
+    item.result = cluster_access::failure_fields(
         make_error(stepped.error().code,
                    fmt::format("{} '{}' in vhost '{}': {}", item.def.delays ? "exchange" : "queue",
-                               item.def.name, item.def.vhost, stepped.error().text)));
+                               item.def.name, item.def.vhost, stepped.error().text),
+                   stepped.error().cause));
   }
   return true;
 }
@@ -220,7 +217,8 @@ bool ContentsCall::end_round() {
     if (const metadata::MemberDef* leader = other_leader(items_[number].def))
       elsewhere[leader->name].push_back(number);
     else
-      items_[number].result = failed_item(make_error(Errc::unavailable, "the leader has changed"));
+      items_[number].result =
+          cluster_access::failure_fields(make_error(Errc::unavailable, "the leader has changed"));
   }
   for (const auto& [node, numbers] : elsewhere) forward(node, numbers);
   here_ = std::exchange(waiting_, {});
@@ -275,7 +273,7 @@ void ContentsCall::take_answer(const std::vector<std::size_t>& numbers,
         results != nullptr && n < results->size() ? (*results)[n].if_object() : nullptr;
     const std::uint64_t size = own != nullptr ? unsigned_arg(*own, "size", 0) : 0;
     if (own == nullptr || size > raw.size()) {
-      item.result = failed_item(failure);
+      item.result = cluster_access::failure_fields(failure);
       continue;
     }
     item.result = *own;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/error_cause.h"
 #include "base/feature_list.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/cluster_access/slice_loads.h"
@@ -175,7 +176,8 @@ class LoadContents final : public ContentsCall {
     if (!stepped && stepped.error().code == Errc::exhausted)
       return make_error(Errc::unavailable,
                         fmt::format("{} while a node is {}", cluster_access::kAlarmRefusal,
-                                    alarms.any() ? alarms.reason() : "short of disc or memory"));
+                                    alarms.any() ? alarms.reason() : "short of disc or memory"),
+                        Cause::load_refused_by_alarm);
     if (!stepped || *stepped != ContentsStep::done) return stepped;
     const broker::LoadOutcome& loaded = load.job->outcome();
     item.result = json::object{{"next", loaded.next},           {"added", loaded.added},

@@ -37,8 +37,7 @@ void run_on_metadata_leader(const AdminCall& call, const std::string& method, Le
       leader != nullptr && !call.flag("forwarded"))
     return ask_metadata_leader(call, leader->name, method, call.within(kLeaderCommandMs),
                                [sink = call.sink](const Result<transport::CallAnswer>& answer) {
-                                 answer ? sink->done(answer->result)
-                                        : sink->fail(answer.error().code, answer.error().text);
+                                 answer ? sink->done(answer->result) : sink->fail(answer.error());
                                });
   if (waited >= kLeaderElectionMs)
     return call.sink->fail(

@@ -253,7 +253,7 @@ std::shared_ptr<broker::Queue> led_letter_queue(const AdminCall& call, const cha
       [sink = call.sink](const std::vector<transport::NodeAnswer>& answers) {
         if (answers.empty()) return sink->fail(Errc::unavailable, "the queue's node is down");
         const auto& answer = answers.front().answer;
-        if (!answer) return sink->fail(answer.error().code, answer.error().text);
+        if (!answer) return sink->fail(answer.error());
         for (const auto& row : answer->rows) sink->row(row);
         sink->done(answer->result);
       });
@@ -299,17 +299,17 @@ void list_dead_letters(AdminCall& call) {
   const json::value* ids = call.args.if_contains("ids");
   auto positions =
       ids != nullptr ? named_positions(*ids, queue->def().uid) : ready_positions(call, *queue);
-  if (!positions) return call.sink->fail(positions.error().code, positions.error().text);
+  if (!positions) return call.sink->fail(positions.error());
   std::make_shared<LetterListing>(call, queue, std::move(*positions), "list_dead_letters")->go_on();
 }
 
 void send_back_batch(AdminCall& call) {
   if (const auto primary = broker::check_primary(call.broker().catalogue()); !primary)
-    return call.sink->fail(primary.error().code, primary.error().text);
+    return call.sink->fail(primary.error());
   const auto queue = led_letter_queue(call, "send_back_batch");
   if (!queue) return;
   auto positions = named_positions(call.args["ids"], queue->def().uid);
-  if (!positions) return call.sink->fail(positions.error().code, positions.error().text);
+  if (!positions) return call.sink->fail(positions.error());
   std::make_shared<LetterSending>(call, queue, std::move(*positions), "send_back_batch")->go_on();
 }
 
@@ -318,7 +318,7 @@ void count_sent_back(AdminCall& call) {
   if (!queue) return;
   const auto source = static_cast<metadata::QueueUid>(call.number("source", 0));
   const auto positions = named_positions(call.args["ids"], source);
-  if (!positions) return call.sink->fail(positions.error().code, positions.error().text);
+  if (!positions) return call.sink->fail(positions.error());
   const broker::Browser browser = queue->browser();
   const auto arrived = std::ranges::count_if(
       *positions, [&](Position p) { return browser.has_received(source, p); });

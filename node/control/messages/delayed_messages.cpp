@@ -234,9 +234,9 @@ Result<metadata::QueueUid> check_delayed_request(const AdminCall& call, DelayedA
 template <DelayedAction kAction>
 void begin_delayed_request(AdminCall& call) {
   const auto uid = check_delayed_request(call, kAction);
-  if (!uid) return call.sink->fail(uid.error().code, uid.error().text);
+  if (!uid) return call.sink->fail(uid.error());
   auto ids = chosen_message_ids(call, kAction);
-  if (!ids) return call.sink->fail(ids.error().code, ids.error().text);
+  if (!ids) return call.sink->fail(ids.error());
   std::make_shared<DelayedRequest>(call, kAction, *uid, std::move(*ids))->ask_leader();
 }
 

@@ -4,7 +4,6 @@
 #include <deque>
 #include <set>
 
-#include "base/error_cause.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/publish_holds.h"
@@ -50,8 +49,8 @@ class LeaderAnswerSink final : public transport::CallSink {
     if (then_)
       std::exchange(then_, nullptr)(LeaderAnswer{std::move(letters_), result.get_object()});
   }
-  void fail(Errc code, std::string text) override {
-    if (then_) std::exchange(then_, nullptr)(received_error(code, std::move(text)));
+  void on_failure(const Error& error) override {
+    if (then_) std::exchange(then_, nullptr)(error);
   }
   bool closed() const override { return !then_; }
   Millis deadline_ms() const override { return 0; }
@@ -314,7 +313,7 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
       give_up_counting();
       return go_on();
     }
-    if (until_ == 0) return call_.sink->fail(error.code, error.text);
+    if (until_ == 0) return call_.sink->fail(error);
     finish(error.text);
   }
 
@@ -393,13 +392,13 @@ Result<std::vector<std::string>> chosen_letter_ids(const AdminCall& call, metada
 
 void send_back_dead_letters(const AdminCall& call, std::optional<access::Identity> user) {
   if (const auto primary = broker::check_primary(call.broker().catalogue()); !primary)
-    return call.sink->fail(primary.error().code, primary.error().text);
+    return call.sink->fail(primary.error());
   const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
   if (def == nullptr || def->delays)
     return call.sink->fail(Errc::not_found, fmt::format("no queue '{}' in vhost '{}'",
                                                         call.text("name"), call.vhost()));
   auto ids = chosen_letter_ids(call, def->uid);
-  if (!ids) return call.sink->fail(ids.error().code, ids.error().text);
+  if (!ids) return call.sink->fail(ids.error());
   std::make_shared<SendBack>(call, std::move(user), def->uid, std::move(*ids))->go_on();
 }
 

@@ -13,7 +13,7 @@ void when_migration_is_ready(const AdminCall& call, LeaderCommand run, Millis wa
   constexpr Millis kLookMs = 100, kWithinMs = 5000;
   if (!call.goes_on()) return;
   if (const auto serves = broker::check_primary(call.broker().catalogue()); !serves)
-    return call.sink->fail(serves.error().code, serves.error().text);
+    return call.sink->fail(serves.error());
   if (call.node.migration->is_ready()) return run(call);
   if (waited >= kWithinMs)
     return call.sink->fail(Errc::unavailable,
@@ -23,10 +23,10 @@ void when_migration_is_ready(const AdminCall& call, LeaderCommand run, Millis wa
 }
 
 void run_migration_step(const AdminCall& call) {
-  call.node.migration->command(
-      call.args, [sink = call.sink](const Result<boost::json::object>& result) {
-        result ? sink->done(*result) : sink->fail(result.error().code, result.error().text);
-      });
+  call.node.migration->command(call.args,
+                               [sink = call.sink](const Result<boost::json::object>& result) {
+                                 result ? sink->done(*result) : sink->fail(result.error());
+                               });
 }
 
 void send_migration_status(const AdminCall& call) {

@@ -35,7 +35,7 @@ class Rebalancing : public std::enable_shared_from_this<Rebalancing> {
   void run() {
     for (const std::string& pattern : {vhosts_, names_})
       if (auto valid = access::check_pattern(pattern); !valid)
-        return call_.sink->fail(valid.error().code, valid.error().text);
+        return call_.sink->fail(valid.error());
     walk(&Rebalancing::note_leader, &Rebalancing::plan);
   }
 

@@ -240,7 +240,7 @@ void member_salvage_copy(AdminCall& call) {
   if (call.sink->peer().role != "node")
     return call.sink->fail(Errc::permission_denied, "only nodes may call this method");
   run_salvage_step(call, call.args, [sink = call.sink](const Result<json::object>& answer) {
-    answer ? sink->done(*answer) : sink->fail(answer.error().code, answer.error().text);
+    answer ? sink->done(*answer) : sink->fail(answer.error());
   });
 }
 

@@ -16,7 +16,7 @@ namespace json = boost::json;
 
 StandbyService::Answer standby_answer_to(const AdminCall& call) {
   return [sink = call.sink](const Result<json::object>& result) {
-    result ? sink->done(*result) : sink->fail(result.error().code, result.error().text);
+    result ? sink->done(*result) : sink->fail(result.error());
   };
 }
 
@@ -70,7 +70,7 @@ void add_standby_methods(AdminTable& table) {
     auto& run = table.at(name).run;
     run = [on_primary = run](AdminCall& call) {
       const auto serves = broker::check_primary(call.broker().catalogue());
-      serves ? on_primary(call) : call.sink->fail(serves.error().code, serves.error().text);
+      serves ? on_primary(call) : call.sink->fail(serves.error());
     };
   }
 }

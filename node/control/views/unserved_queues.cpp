@@ -86,7 +86,7 @@ class EstimatingSink final : public transport::CallSink {
     if (held_.empty()) return call_.sink->done(result);
     list_unserved_queues(call_, std::move(held_), result.as_object());
   }
-  void fail(Errc code, std::string text) override { call_.sink->fail(code, std::move(text)); }
+  void on_failure(const Error& error) override { call_.sink->fail(error); }
   bool closed() const override { return call_.sink->closed(); }
   Millis deadline_ms() const override { return call_.sink->deadline_ms(); }
   const transport::PeerIdentity& peer() const override { return call_.sink->peer(); }

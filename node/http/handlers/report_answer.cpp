@@ -1,6 +1,5 @@
 #include "node/http/handlers/report_answer.h"
 
-#include "base/error_cause.h"
 #include "base/json_text.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/http/server/call.h"
@@ -29,9 +28,7 @@ class ReportAnswer final : public transport::CallSink {
     response.body = json_text(report);
     call_->respond(std::move(response));
   }
-  void fail(Errc code, std::string text) override {
-    call_->fail(received_error(code, std::move(text)));
-  }
+  void on_failure(const Error& error) override { call_->fail(error); }
   bool closed() const override { return call_->answered() && lines_.expired(); }
   Millis deadline_ms() const override { return 0; }
   const transport::PeerIdentity& peer() const override { return peer_; }

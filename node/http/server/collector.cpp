@@ -1,12 +1,10 @@
 #include "node/http/server/collector.h"
 
-#include "base/error_cause.h"
-
 namespace warren::http {
 
-void Collector::fail(Errc code, std::string text) {
+void Collector::on_failure(const Error& why) {
   if (ended) return;
-  error = received_error(code, std::move(text));
+  error = why;
   finish();
 }
 

@@ -27,7 +27,7 @@ class Collector final : public transport::CallSink {
     result = value;
     finish();
   }
-  void fail(Errc code, std::string text) override;
+  void on_failure(const Error& why) override;
   bool closed() const override { return ended; }
   Millis deadline_ms() const override { return 0; }
   const transport::PeerIdentity& peer() const override { return peer_; }

@@ -45,8 +45,7 @@ Result<void> Conversation::on_frame(std::string frame) {
       if (alive.expired()) return;
       --serving_;
       if (answer) return send(Kind::answer, id, "", std::move(*answer));
-      const Error why = answer.error();
-      send(Kind::answer, id, "", {{{"error", errc_name(why.code)}, {"text", why.text}}});
+      send(Kind::answer, id, "", {cluster_access::failure_fields(answer.error())});
     });
     return {};
   }

@@ -36,8 +36,7 @@ class FakeNode final : public transport::Handler {
     const auto found = answers_.find(method);
     if (found == answers_.end()) return sink->fail(Errc::unsupported, "unknown method " + method);
     for (const json::object& row : found->second.rows) sink->row(row);
-    if (found->second.error)
-      return sink->fail(found->second.error->code, found->second.error->text);
+    if (found->second.error) return sink->fail(*found->second.error);
     sink->done(found->second.result);
   }
   void on(const std::string& method, Canned canned = {}) {

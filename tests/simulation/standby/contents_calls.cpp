@@ -144,9 +144,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
   }
 
   void end_item(const Result<json::object>& row) {
-    rows_.emplace_back(
-        row ? *row
-            : json::object{{"error", errc_name(row.error().code)}, {"text", row.error().text}});
+    rows_.emplace_back(row ? *row : cluster_access::failure_fields(row.error()));
     read_.reset();
     load_.reset();
     follow_.reset();

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/error_cause.h"
+
 namespace warren::simulation::whole_nodes {
 
 namespace json = boost::json;
@@ -240,7 +242,8 @@ void Process::answer(const std::string& caller, const std::string& method, const
     return reply(json::value(json::object{{"brief", to_json(own_brief())}}));
   }
   if (!serves_)
-    return reply(make_error(Errc::unavailable, "app_not_running: the broker is stopped"));
+    return reply(make_error(Errc::unavailable, "app_not_running: the broker is stopped",
+                            warren::Cause::app_not_running));
   if (method == balancing::kReportMethod)
     return reply(
         json::value(to_json(app_->balancing().answer(balancing::request_from_json(args)))));

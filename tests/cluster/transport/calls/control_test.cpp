@@ -7,6 +7,7 @@
 #include <condition_variable>
 #include <thread>
 
+#include "base/error_cause.h"
 #include "cluster/transport/calls/control_client.h"
 #include "cluster/transport/calls/control_server.h"
 #include "cluster/transport/sockets/encryption.h"
@@ -26,6 +27,8 @@ class FakeHandler final : public Handler {
   void call(std::string method, json::object args, std::shared_ptr<CallSink> sink) override {
     if (method == "echo") return sink->done(args);
     if (method == "fail") return sink->fail(Errc::already_exists, "User \"u\" already exists");
+    if (method == "cause") return sink->fail(Errc::conflict, "busy", Cause::in_use);
+    if (method == "no_cause") return sink->fail(Errc::conflict, "the port is in use");
     if (method == "drop") return;
     if (method == "who") return sink->done(json::value(sink->peer().node_name));
     if (method == "rows") {
@@ -140,6 +143,12 @@ TEST_F(ControlTest, ErrorsKeepTheirCodeAndText) {
   EXPECT_EQ(failed.error().text, "User \"u\" already exists");
   EXPECT_EQ((*client)->call("drop", {}, {}, 5'000).error().code, Errc::internal);
   EXPECT_EQ((*client)->call("nonsense", {}, {}, 5'000).error().code, Errc::unsupported);
+}
+
+TEST_F(ControlTest, TheCauseOfAnErrorDoesNotDependOnItsText) {
+  const auto client = connect();
+  EXPECT_EQ((*client)->call("cause", {}, {}, 5'000).error().cause, Cause::in_use);
+  EXPECT_EQ((*client)->call("no_cause", {}, {}, 5'000).error().cause, Cause::unspecified);
 }
 
 TEST_F(ControlTest, RowsComeInOrderAndOnlyWithTheColumnsAsked) {

@@ -2,6 +2,7 @@
 // answers.
 #include <set>
 
+#include "base/error_cause.h"
 #include "node/ctl/invocation/help.h"
 #include "node/ctl/invocation/parse.h"
 #include "node/ctl/invocation/suggest.h"
@@ -78,37 +79,38 @@ struct ErrorCase {
   Errc code;
   std::string text;
   int exit;
+  Cause cause{};
 };
 
 TEST_F(CommandTest, ExitCodes) {
   const std::vector<ErrorCase> cases{
       {{"add_user", "u", "p"}, Errc::already_exists, "User \"u\" already exists", 70},
-      {{"delete_user", "u"}, Errc::not_found, "User \"u\" does not exist", 67},
+      {{"delete_user", "u"}, Errc::not_found, "User \"u\" does not exist", 67, Cause::no_such_user},
       {{"authenticate_user", "u", "p"},
        Errc::unauthenticated,
        "Error: failed to authenticate user \"u\"",
        65},
-      {{"delete_vhost", "v"}, Errc::not_found, "Virtual host 'v' does not exist", 65},
+      {{"delete_vhost", "v"}, Errc::not_found, "Virtual host 'v' does not exist", 65, Cause::no_such_vhost},
       {{"set_permissions", "-p", "v", "u", "a", "b", "c"},
        Errc::not_found,
        "Virtual host 'v' does not exist",
-       69},
-      {{"set_permissions", "u", "a", "b", "c"}, Errc::not_found, "User \"u\" does not exist", 67},
+       69, Cause::no_such_vhost},
+      {{"set_permissions", "u", "a", "b", "c"}, Errc::not_found, "User \"u\" does not exist", 67, Cause::no_such_user},
       {{"set_topic_permissions", "u", "x", "(", "c"}, Errc::invalid_argument, "bad pattern", 69},
       {{"clear_permissions", "-p", "v", "u"},
        Errc::not_found,
        "Virtual host 'v' does not exist",
-       69},
+       69, Cause::no_such_vhost},
       {{"set_user_limits", "u", "{\"x\":1}"}, Errc::invalid_argument, "unknown user limit", 69},
       {{"set_vhost_limits", "{\"x\":1}"}, Errc::invalid_argument, "unknown vhost limit", 69},
       {{"set_policy", "-p", "v", "p", "^a", "{}"},
        Errc::not_found,
        "Virtual host 'v' does not exist",
-       65},
+       65, Cause::no_such_vhost},
       {{"delete_queue", "q"}, Errc::not_found, "Queue not found", 64},
-      {{"delete_queue", "q"}, Errc::conflict, "Queue is in use", 64},
+      {{"delete_queue", "q"}, Errc::conflict, "Queue is in use", 64, Cause::in_use},
       {{"purge_queue", "q"}, Errc::not_found, "not_found", 69},
-      {{"set_policy", "p", "^a", "{}"}, Errc::invalid_argument, "Validation failed", 69},
+      {{"set_policy", "p", "^a", "{}"}, Errc::invalid_argument, "Validation failed", 69, Cause::validation_failed},
       {{"join_cluster", "rabbit@b"},
        Errc::conflict,
        "already_member: the node is already a member",
@@ -116,7 +118,7 @@ TEST_F(CommandTest, ExitCodes) {
       {{"join_cluster", "rabbit@a"},
        Errc::conflict,
        "cannot_cluster_node_with_itself: rabbit@a",
-       70},
+       70, Cause::join_to_itself},
       {{"list_queues"}, Errc::timeout, "timed out", 75},
       {{"start_app"}, Errc::unavailable, "cannot", 69},
       {{"start_app"}, Errc::internal, "broken", 70},
@@ -125,7 +127,7 @@ TEST_F(CommandTest, ExitCodes) {
   };
   for (const ErrorCase& one : cases) {
     Canned canned;
-    canned.error = make_error(one.code, one.text);
+    canned.error = make_error(one.code, one.text, one.cause);
     node_.on(one.args[0], canned);
     const Printed printed = run(one.args);
     EXPECT_EQ(printed.exit, one.exit) << one.args[0] << ": " << one.text;
@@ -214,7 +216,7 @@ TEST_F(CommandTest, BannersSayWhatIsCleared) {
 
 TEST_F(CommandTest, AStoppedAppIsToldAsUsersKnowIt) {
   Canned canned;
-  canned.error = make_error(Errc::unavailable, "app_not_running: the broker is stopped");
+  canned.error = make_error(Errc::unavailable, "app_not_running: the broker is stopped", Cause::app_not_running);
   node_.on("list_queues", canned);
   Printed printed = run({"list_queues"});
   EXPECT_EQ(printed.exit, 64);
@@ -225,7 +227,7 @@ TEST_F(CommandTest, AStoppedAppIsToldAsUsersKnowIt) {
              "'rabbitmqctl start_app'.\nArguments given:\n\tlist_queues");
   node_.on("delete_queue", canned);
   EXPECT_EQ(run({"delete_queue", "q"}).out, "") << "the refusal stands alone";
-  canned.error = make_error(Errc::conflict, "app_running: stop it");
+  canned.error = make_error(Errc::conflict, "app_running: stop it", Cause::app_running);
   node_.on("join_cluster", canned);
   printed = run({"join_cluster", "rabbit@b"});
   EXPECT_EQ(printed.exit, 64);
