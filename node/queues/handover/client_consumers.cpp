@@ -154,7 +154,7 @@ bool ClientConsumers::begin_drain(const LeaderWay& next) {
   const auto can_drain = [&](const pipe::RemoteQueue& way) {
     return answers(way) &&
            (!next.remote || (&next.remote->link() != &way.link() &&
-                             next.remote->link().peer_offered(pipe::Capability::hand_over)));
+                             next.remote->link().peer_release().resumes_consumers()));
   };
   if (former_) {  // The consumers have not subscribed at the leader in between.
     if (!can_drain(*former_)) end_drain();
@@ -233,11 +233,12 @@ void ClientConsumers::on_leader_lost() {
 void ClientConsumers::report(Attachment& attachment) {
   // A leader of an earlier release withholds nothing for a node that reports late.
   keeps_buffers_ &=
-      !proxy_.way_.remote || proxy_.way_.remote->link().peer_offered(pipe::Capability::hand_over);
+      !proxy_.way_.remote || proxy_.way_.remote->link().peer_release().resumes_consumers();
   for (const auto& [holder, consumer] : all_) consumer.report_held(attachment.holdings);
   report_waiting(attachment);
-  settlements_.claim(!proxy_.way_.remote || takes_counts(proxy_.way_.remote->link()),
-                     attachment.holdings);
+  settlements_.claim(
+      !proxy_.way_.remote || proxy_.way_.remote->link().peer_release().takes_counts(),
+      attachment.holdings);
 }
 
 /// Reports the consumers that have yet to subscribe, and their buffers once those are complete.

@@ -24,7 +24,7 @@ void HomedQueue::lose_leader() {
 
 void HomedQueue::on_session_changed() {
   if (deleted_ || check_session()) return;
-  const bool resumes = way_.remote->link().peer_offered(pipe::Capability::hand_over);
+  const bool resumes = way_.remote->link().peer_release().resumes_consumers();
   if (!resumes) consumers().abandon(QueueError::home_down);
   if (!reachable()) return consumers().answer_subscriptions(false);
   session_ = way_.remote->link().session();

@@ -31,7 +31,7 @@ void ClientSide::subscribe(const metadata::QueueDef& queue, ConsumerSpec spec, C
                 }
                 done(error);
               });
-  if (!link_.peer_offered(Capability::hand_over)) EarlierHome::adapt(spec);
+  EarlierHome(*this).adapt(spec);
   Out out = op(Op::subscribe);
   out.num(id);
   out.num(queue.uid);
@@ -63,8 +63,7 @@ void ClientSide::renew_grant(HolderId holder, Flow& flow, bool is_urgent) {
   const std::uint64_t room = flow.sink->room();
   if (room == 0) (void)flow.sink->can_take();  // A sink that has refused resumes when it has room.
   const Grant& last = flow.granted;
-  // The first release takes no limit on the number of deliveries.
-  const Grant next{room == ConsumerSink::kNoLimit || !link_.peer_offered(Capability::counted_grants) ? ConsumerSink::kNoLimit : flow.deliveries + room,
+  const Grant next{room == ConsumerSink::kNoLimit ? room : EarlierHome(*this).delivery_limit(flow.deliveries + room),
                    std::max(last.freed_bytes, flow.bytes - std::min<std::uint64_t>(flow.bytes, flow.sink->buffered_bytes())),
                    flow.permit.wanted == 0 ? 0 : permits_.grant(flow.permit, *flow.sink)};
   const std::uint64_t unused = last.deliveries - std::min(last.deliveries, flow.deliveries);
@@ -73,11 +72,9 @@ void ClientSide::renew_grant(HolderId holder, Flow& flow, bool is_urgent) {
                                 : (room == 0 ? unused != 0 : unused <= room / 2) ||
                                       freed >= permits_.window(options_.consumer_window) / 4;
   if (!is_due && next.permit == 0) return;
-  if (link_.peer_offered(Capability::hand_over)) {
+  if (!EarlierHome(*this).send_grant(flow.uid, holder, last, next)) {
     Out out = op(Op::grant);
     for (const std::uint64_t number : {holder, next.deliveries, next.freed_bytes, next.permit}) out.num(number);
-  } else {
-    EarlierHome(*this).send_grant(flow.uid, holder, last, next);
   }
   flow.granted = next;
 }
@@ -109,14 +106,14 @@ bool ClientSide::on_deliver(Op op, In& in, const BlockRef& block) {
   ++flow.deliveries;
   flow.bytes += d.message.record_size() + kDeliveryCost;
   flow.permit.charge.clear();
-  if (link_.peer_offered(Capability::hand_over) || !EarlierHome::pass_notice(d, *flow.sink)) flow.sink->deliver(d);
+  if (!EarlierHome(*this).pass_notice(d, *flow.sink)) flow.sink->deliver(d);
   renew_grant(d.holder, flow);
   return true;
 }
 
 void ClientSide::send_request(metadata::QueueUid uid, HolderId holder, const LeaderRequest& asked, const OnReply& done) {
   if (!reachable_) return done ? done({QueueError::home_down}) : void();
-  if (!link_.peer_offered(Capability::hand_over)) return EarlierHome(*this).send_request(uid, holder, asked, done);
+  if (EarlierHome(*this).send_request(uid, holder, asked, done)) return;
   const std::uint64_t id = !done ? 0 : request(uid, holder, [done](QueueError error, In& in, const BlockRef&) {
     done({error, in.u8() != 0, std::string(in.text())});
   });
@@ -130,7 +127,7 @@ void ClientSide::send_request(metadata::QueueUid uid, HolderId holder, const Lea
 void ClientSide::settle(metadata::QueueUid uid, HolderId holder, std::span<const Position> positions,
                         Settle how, std::string_view headers) {
   if (!reachable_) return;
-  if (holder == kNodeHolder && !link_.peer_offered(Capability::hand_over)) holder = EarlierHome(*this).holder_of_repeated(is_rejection(how));
+  if (holder == kNodeHolder) holder = EarlierHome(*this).holder_of_repeated(is_rejection(how));
   while (!positions.empty()) {
     const auto part = positions.first(std::min(positions.size(), kPositionsTogether));
     positions = positions.subspan(part.size());

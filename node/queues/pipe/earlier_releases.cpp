@@ -39,7 +39,8 @@ void deliver_carrier(ConsumerSink& sink, Position position, std::string_view bod
 
 }  // namespace
 
-void EarlierHome::adapt(ConsumerSpec& spec) {
+void EarlierHome::adapt(ConsumerSpec& spec) const {
+  if (peer().has_current_forms()) return;
   if (const auto group = std::exchange(spec.group, nullptr)) {
     spec.arguments.set(kGroupArgument, FieldValue(group->name));
     spec.arguments.set(kPartitionArgument, FieldValue(group->partition));
@@ -50,7 +51,7 @@ void EarlierHome::adapt(ConsumerSpec& spec) {
   spec.prefetch = 0;
 }
 
-bool EarlierHome::pass_notice(const Delivery& delivery, ConsumerSink& sink) {
+bool EarlierHome::pass_carried_notice(const Delivery& delivery, ConsumerSink& sink) {
   const bool is_role =
       delivery.position >= kNoticePositions && delivery.message.native().format == kLeaderAnswer;
   if (is_role) sink.on_role({delivery.position, delivery.message.body() == "1"});
@@ -59,32 +60,37 @@ bool EarlierHome::pass_notice(const Delivery& delivery, ConsumerSink& sink) {
 }
 
 HolderId EarlierHome::holder_of_repeated(bool is_rejected) const {
-  return is_rejected || !takes_counts(side_.link()) ? kRejectedHolder : kReturnedHolder;
+  if (peer().has_current_forms()) return kNodeHolder;
+  return is_rejected || !peer().takes_counts() ? kRejectedHolder : kReturnedHolder;
 }
 
-void EarlierHome::send_report(metadata::QueueUid uid, std::uint64_t term, Attachment report) {
+bool EarlierHome::send_report(metadata::QueueUid uid, std::uint64_t term,
+                              const Attachment& current) {
+  if (peer().has_current_forms()) return false;
+  Attachment report = current;
   for (Holding& holding : report.holdings)
     if (holding.is_settled() && !holding.is_acknowledged())
       holding.holder = holder_of_repeated(holding.claim == Claim::rejected);
-  const Op uncounted =
-      side_.link().peer_offered(Capability::active_consumers) ? Op::attach_active : Op::attach;
-  const Op op = takes_counts(side_.link()) ? Op::attach_counted : uncounted;
+  const Op uncounted = peer().takes(Op::attach_active) ? Op::attach_active : Op::attach;
+  const Op op = peer().takes_counts() ? Op::attach_counted : uncounted;
   Out out = side_.op(op);
   out.num(uid);
   out.num(term);
   out.num(report.first);
   put_holdings(out, report.holdings);
-  if (op == Op::attach) return;
+  if (op == Op::attach) return true;
   out.num(report.subscribers.active);
   out.num(report.subscribers.count);
   out.num(report.subscribers.again);
   out.u8(report.subscribers.ever ? 1 : 0);
   if (op == Op::attach_counted)
     for (const Holding& holding : report.holdings) out.num(holding.counts + 1U);
+  return true;
 }
 
-void EarlierHome::send_grant(metadata::QueueUid uid, HolderId holder, const Grant& last,
+bool EarlierHome::send_grant(metadata::QueueUid uid, HolderId holder, const Grant& last,
                              const Grant& next) {
+  if (peer().has_current_forms()) return false;
   const auto send = [this](Op op, std::initializer_list<std::uint64_t> numbers) {
     Out out = side_.op(op);
     for (const std::uint64_t number : numbers) out.num(number);
@@ -93,22 +99,26 @@ void EarlierHome::send_grant(metadata::QueueUid uid, HolderId holder, const Gran
   if (next.freed_bytes != last.freed_bytes)
     send(Op::credit, {uid, holder, next.freed_bytes - last.freed_bytes});
   if (next.permit != 0) send(Op::permit, {holder, next.permit});
+  return true;
 }
 
-void EarlierHome::send_request(metadata::QueueUid uid, HolderId holder,
+bool EarlierHome::send_request(metadata::QueueUid uid, HolderId holder,
                                const LeaderRequest& request, const OnReply& done) {
-  if (const auto* query = std::get_if<FactsQuery>(&request))
-    return send_query(uid, holder, *query, done);
-  if (const auto* place = std::get_if<PlaceReport>(&request)) {
+  if (peer().has_current_forms()) return false;
+  if (const auto* query = std::get_if<FactsQuery>(&request)) {
+    send_query(uid, holder, *query, done);
+  } else if (const auto* place = std::get_if<PlaceReport>(&request)) {
     std::vector<Position> positions = place->held;
     positions.insert(positions.begin(), kLoanPosition);
-    return side_.settle(uid, holder, positions, Settle::ack, place->report);
+    side_.settle(uid, holder, positions, Settle::ack, place->report);
+  } else if (const auto* step_down = std::get_if<StepDown>(&request)) {
+    side_.settle(uid, holder, step_down->notices, Settle::ack);
+  } else {
+    side_.get(uid, holder, false, [done](const GetResult& got) {
+      done({got.error, got.error == QueueError::none && got.remaining == 0});
+    });
   }
-  if (const auto* step_down = std::get_if<StepDown>(&request))
-    return side_.settle(uid, holder, step_down->notices, Settle::ack);
-  side_.get(uid, holder, false, [done](const GetResult& got) {
-    done({got.error, got.error == QueueError::none && got.remaining == 0});
-  });
+  return true;
 }
 
 /// The first request is never sent. It awaits the delivery, and fails with the session.
@@ -157,6 +167,15 @@ void EarlierClient::adapt(ConsumerSpec& spec) {
                       number(kJoinedArgument)});
 }
 
+QueueError EarlierClient::adapt(QueueError error) const {
+  return error == QueueError::consumer_silent && !peer().takes(error) ? QueueError::exclusive_use
+                                                                      : error;
+}
+
+void EarlierClient::on_session_lost(ServedQueue& queue) const {
+  if (!peer().resumes_consumers() && !queue.def().moves()) queue.forget_node(side_.peer_);
+}
+
 Attachment EarlierClient::take_report(Op op, In& in) {
   Attachment report;
   report.first = in.num();
@@ -189,12 +208,16 @@ std::pair<HolderId, Grant> EarlierClient::take_grant(Op op, In& in) const {
   return {holder, grant};
 }
 
-void EarlierClient::write_notice(HolderId holder, std::string_view notice) {
+bool EarlierClient::write_notice(HolderId holder, std::string_view notice) {
+  if (peer().has_current_forms()) return false;
   deliver_carrier(*side_.consumers_.at(holder), kLoanPosition, notice);
+  return true;
 }
 
-void EarlierClient::write_role(HolderId holder, RoleNotice notice) {
+bool EarlierClient::write_role(HolderId holder, RoleNotice notice) {
+  if (peer().has_current_forms()) return false;
   deliver_carrier(*side_.consumers_.at(holder), notice.number, notice.is_active ? "1" : "0");
+  return true;
 }
 
 bool EarlierClient::serve_query(ServedQueue& queue, std::uint64_t request, HolderId holder,

@@ -120,16 +120,14 @@ void HomeSide::write_wants(HolderId holder, std::size_t bytes) {
 }
 
 void HomeSide::write_notice(HolderId holder, std::string_view notice) {
-  if (!link_.peer_offered(Capability::hand_over))
-    return EarlierClient(*this).write_notice(holder, notice);
+  if (EarlierClient(*this).write_notice(holder, notice)) return;
   Out out = op(Op::notice);
   out.num(holder);
   out.text(notice);
 }
 
 void HomeSide::write_role(HolderId holder, RoleNotice notice) {
-  if (!link_.peer_offered(Capability::hand_over))
-    return EarlierClient(*this).write_role(holder, notice);
+  if (EarlierClient(*this).write_role(holder, notice)) return;
   Out out = op(Op::role);
   out.num(holder);
   out.num(notice.number);

@@ -43,7 +43,7 @@ Out HomeSide::op(Op op) {
 void HomeSide::answer(std::uint64_t request, QueueError error, std::string_view value, const Delivery* with,
                       metadata::QueueUid uid) {
   const std::string_view record = with != nullptr ? with->message.record() : std::string_view();
-  if (error == QueueError::consumer_silent && !link_.peer_takes(Capability::consumer_refusals)) error = QueueError::exclusive_use;
+  error = EarlierClient(*this).adapt(error);
   link_.prepare(record.size());
   Out out = op(Op::answer);
   out.num(request);
@@ -202,7 +202,7 @@ void HomeSide::end_turn() {
     }
   }
   if (answers_.empty()) return;
-  if (!refusals_.empty() && link_.peer_takes(Capability::refusal_reasons)) tell_reasons();
+  if (!refusals_.empty() && link_.peer_release().takes(Op::refused)) tell_reasons();
   Out out = op(Op::answered);
   out.num(answers_.size());
   for (const std::uint64_t id : answers_) {
@@ -250,7 +250,7 @@ void HomeSide::write_cancelled(HolderId holder) {
 }
 
 void HomeSide::write_active(HolderId holder, bool active) {
-  if (link_.peer_offered(Capability::active_consumers)) op(active ? Op::active : Op::inactive).num(holder);
+  if (link_.peer_release().takes(Op::active)) op(active ? Op::active : Op::inactive).num(holder);
 }
 
 bool HomeSide::on_subscribe(In& in) {
@@ -266,7 +266,7 @@ bool HomeSide::on_subscribe(In& in) {
   }
   // A consumer of a former leader is never refused, because its client would not subscribe again. Nor is a
   // request of the stream protocol, which names no connection, or of a peer that does not know this error.
-  if (!spec.again && spec.connection != 0 && link_.peer_takes(Capability::consumer_refusals) && !peer_memory_.charges.admits(host_.consumer_account(), spec.connection)) {
+  if (!spec.again && spec.connection != 0 && link_.peer_release().takes(QueueError::no_memory) && !peer_memory_.charges.admits(host_.consumer_account(), spec.connection)) {
     answer(request, QueueError::no_memory);
     return true;
   }
@@ -508,8 +508,7 @@ void HomeSide::on_loss(Loss) {
   for (const auto uid : std::exchange(used_, {}))
     if (auto queue = host_.local_queues().local_queue(uid)) {
       queue->suspend_node(peer_, base_);
-      // A node of an earlier release cancels the consumers of a queue without replicas.
-      if (!link_.peer_offered(Capability::hand_over) && !queue->def().moves()) queue->forget_node(peer_);
+      EarlierClient(*this).on_session_lost(*queue);
     }
   consumers_.clear();
   starved_.holders.clear();

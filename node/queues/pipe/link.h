@@ -4,9 +4,9 @@
 
 #include "base/clock.h"
 #include "cluster/replica/transport.h"
-#include "node/queues/pipe/capability.h"
 #include "node/queues/pipe/message_assembly.h"
 #include "node/queues/pipe/outgoing_message.h"
+#include "node/queues/pipe/peer_release.h"
 #include "node/queues/pipe/wire.h"
 
 #include <deque>
@@ -91,10 +91,7 @@ class Link {
   /// The number of the frame that out() begins, and whether the peer has confirmed such a frame.
   std::uint64_t next_frame() const { return first_seq_ + outbox_.size(); }
   bool is_confirmed(std::uint64_t frame) const { return frame < first_seq_; }
-  /// The peer's last hello has offered the capability, perhaps in an earlier session.
-  bool peer_offered(Capability capability) const { return includes(version_, capability); }
-  /// The peer of this session is known to have the capability.
-  bool peer_takes(Capability capability) const { return opened_ && peer_offered(capability); }
+  PeerRelease peer_release() const { return {version_, opened_}; }
   std::uint64_t peer_incarnation() const { return known_.incarnation; }
   std::uint64_t session() const { return me_.session; }
 
@@ -136,10 +133,5 @@ class Link {
   Millis told_at_{0};
   MessageAssembly assembly_;
 };
-
-/// Whether the peer is told Holding::counts, and knows Claim::returned.
-inline bool takes_counts(const Link& link) {
-  return link.peer_offered(Capability::hand_over) || link.peer_takes(Capability::return_counts);
-}
 
 }  // namespace warren::broker::pipe

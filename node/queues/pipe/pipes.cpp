@@ -46,7 +46,7 @@ void RemoteQueue::purge(const PendingRequest& request, std::function<void(Asked<
 }
 
 void RemoteQueue::ask_settled(std::function<void(Asked<bool>)> done) {
-  if (!deleted_ && !side_.link().peer_offered(Capability::settlement_receipts)) return done({false});
+  if (!deleted_ && !side_.link().peer_release().takes(Question::settled)) return done({false});
   ask<bool>(Question::settled, std::move(done), [](In&) { return true; });
 }
 
@@ -229,7 +229,7 @@ struct Pipes::Peer final : LinkUser {
   }
 
   void tell_gap(metadata::QueueUid uid) {
-    if (!link.peer_takes(Capability::gap_notices))
+    if (!link.peer_release().takes_gap_notices())
       return all.host_.pipe_log().warning(LogArea::queue, "a subscriber on node {} has missed messages, and the "
                                           "release of that node cannot tell it", all.host_.name_of(id));
     const metadata::ChangeClientState notice{.vhost = "", .expect = {{kGapNotice, uid}}};
@@ -239,7 +239,7 @@ struct Pipes::Peer final : LinkUser {
   }
 
   void tell_memory_room() {
-    if (told_room == all.memory_room_ || !link.peer_takes(Capability::memory_reports) || !client.reachable()) return;
+    if (told_room == all.memory_room_ || !link.peer_release().takes(Op::memory) || !client.reachable()) return;
     told_room = all.memory_room_;
     std::string number;
     Out(number).num(told_room);
@@ -386,10 +386,10 @@ void Pipes::queue_deleted(const metadata::QueueDef& def, bool was_here) {
 bool Pipes::end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition,
                       std::function<void(const QueueDeletion&)> done) {
   Peer& at = peer(home);
-  if (!at.link.peer_takes(Capability::conditional_deletion)) return false;
   const Question question = !condition.empty    ? Question::end_unused
                             : !condition.unused ? Question::end_empty
                                                 : Question::end_unused_empty;
+  if (!at.link.peer_release().takes(question)) return false;
   const PendingRequest request(RequestKind::queue_deletion, condition.requester);
   DeadlineQuestion(at.client, uid, question, request).send([done = std::move(done)](QueueError refused, In& in, const BlockRef&) {
     QueueDeletion end{refused, {}, 0};
