@@ -42,4 +42,13 @@ class Validity {
   Millis ms_{kFirstMs};
 };
 
+/// Whether a request has waited on its node for longer than a sent one would be valid.
+constexpr bool is_request_delayed(Millis waited_ms) { return waited_ms >= Validity::kFirstMs; }
+
+/// Whether the request must be dropped. A prompt one is carried out even if its caller has gone,
+/// because a client may send a request and close at once.
+inline bool has_gone_after_delay(const Requester& requester, Millis waited_ms) {
+  return is_request_delayed(waited_ms) && requester.has_gone();
+}
+
 }  // namespace warren

@@ -60,12 +60,13 @@ Asker Caller::asker() const {
 
 Actor Caller::actor(std::function<bool()> has_given_up) const {
   Actor actor = connection_ == nullptr ? *actor_ : actor_of(*connection_);
+  Requester client([this, alive = alive(), has_given_up = std::move(has_given_up)] {
+    if (alive.expired() || (has_given_up && has_given_up())) return false;
+    return connection_ != nullptr || !actor_->requester.has_gone();
+  });
   actor.requester =
-      Requester([this, alive = alive(), &broker = broker_, since = broker_.steady_ms(),
-                 has_given_up = std::move(has_given_up)] {
-        if (broker.steady_ms() - since < Validity::kFirstMs) return true;
-        if (alive.expired() || (has_given_up && has_given_up())) return false;
-        return connection_ != nullptr || !actor_->requester.has_gone();
+      Requester([client = std::move(client), &broker = broker_, since = broker_.steady_ms()] {
+        return !has_gone_after_delay(client, broker.steady_ms() - since);
       });
   return actor;
 }

@@ -166,10 +166,10 @@ void carry_out(Node& node, const std::string& name, const AdminMethod& method, j
     const metadata::QueueUid target = queue_to_empty(name, call);
     auto kept = std::make_shared<json::object>(std::move(call.args));
     return call.app->broker().env().catch_up([&node, name, &method, kept, sink, target, since = node.loop().steady_ms()](bool) {
-      const bool was_delayed = node.loop().steady_ms() - since >= Validity::kFirstMs;
-      if (was_delayed && method.effect != Effect::reads && sink->caller().requester.has_gone())
+      const Millis delay_ms = node.loop().steady_ms() - since;
+      if (method.effect != Effect::reads && has_gone_after_delay(sink->caller().requester, delay_ms))
         return sink->fail(Errc::cancelled, "the call was delayed and its caller has gone; nothing was changed");
-      if (was_delayed && target != 0 && node.app() != nullptr && node.app()->broker().catalogue().find_queue(target) == nullptr)
+      if (is_request_delayed(delay_ms) && target != 0 && node.app() != nullptr && node.app()->broker().catalogue().find_queue(target) == nullptr)
         return sink->fail(Errc::not_found, "the queue was deleted while the call waited; nothing was changed");
       carry_out(node, name, method, std::move(*kept), sink, true);
     });

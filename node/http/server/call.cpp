@@ -502,9 +502,9 @@ void handle(server::Node& node, Request request, std::function<void(Response)> a
     return authenticate(
         node, asked, [call, since = node.loop().steady_ms()](Result<access::Identity> user) {
           // A login may wait for the cluster or for a backend. Messages have their own rules.
-          if (call->node.loop().steady_ms() - since >= Validity::kFirstMs &&
-              call->request.method != "GET" && call->request.method != "POST" &&
-              actor_of(*call).requester.has_gone())
+          if (call->request.method != "GET" && call->request.method != "POST" &&
+              has_gone_after_delay(actor_of(*call).requester,
+                                   call->node.loop().steady_ms() - since))
             return call->fail(503, "unavailable",
                               "the client left while its login waited; nothing was changed");
           take_login(call, std::move(user));
