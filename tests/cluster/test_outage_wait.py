@@ -118,6 +118,8 @@ def test_super_streams_mqtt_sessions_and_management_requests_wait_for_the_majori
 
     def super_stream(name):
         return wire.text(name) + wire.texts([f"{name}-0"]) + wire.texts(["0"]) + wire.pairs({})
+    bed.ctl("n2", "enable", "rabbitmq_stream", tool="rabbitmq-plugins")
+    deleting = stream_client(bed, "n1")
     streams, device = stream_client(bed, "n1"), mqtt_wire.Client(connect(bed, "n1", 1883))
     eq(streams.code(wire.CREATE_SUPER, super_stream("old")), 1)
     eq(device.connect("device", props={"session_expiry": 600}).reason, 0)
@@ -135,7 +137,8 @@ def test_super_streams_mqtt_sessions_and_management_requests_wait_for_the_majori
     sharing.write(sharing.subscribe_packet({"$share/group/jobs": 1}))
     manager.transfer(requests, amqp10_wire.message(value=None, properties={
         "message_id": "1", "subject": "GET", "reply_to": "$me", "to": "/bindings?src=x&dstq=q&key=k"}), True)
-    until(lambda: outage_metric(bed, "waiting_requests") == 6, "the node knows of the outage", 60)
+    deleting.send(wire.DELETE, struct.pack("!I", 105) + wire.text("younger"))
+    until(lambda: outage_metric(bed, "waiting_requests") == 7, "the node knows of the outage", 60)
     device.write(device.publish_packet("news", qos=2))
     retaining.write(retaining.publish_packet("state", qos=1, retain=True))
     for client in (device, retaining, sharing):
@@ -144,7 +147,10 @@ def test_super_streams_mqtt_sessions_and_management_requests_wait_for_the_majori
     newcomer = mqtt_wire.Client(connect(bed, "n1", 1883))
     eq(newcomer.connect("newcomer", props={"session_expiry": 600}).reason, 136, "a login waits only briefly")
 
+    eq(stream_client(bed, "n2").create("younger"), 1)
+
     bed.heal()
+    eq(deleting.expect(wire.DELETE | wire.RESPONSE).take("IH"), (105, 6), "a later stream of that name stays")
     eq([streams.expect(key | wire.RESPONSE).take("IH")
         for key in (wire.CREATE_SUPER, wire.DELETE_SUPER, wire.PARTITIONS)], [(101, 1), (102, 1), (103, 2)])
     eq([streams.streams(wire.PARTITIONS, name) for name in ("new", "old")], [(1, ["new-0"]), (2, [])])

@@ -40,7 +40,7 @@ std::uint32_t limited_credit(std::uint64_t credit) {
 }  // namespace
 
 void Consumers::subscribe() {
-  context_.find_stream(access::Permission::read, [this](Code code, const Stream& stream) {
+  context_.find_stream(access::Permission::read, [this](Code code, const Stream& stream, auto&) {
     stream ? add(stream) : context_.respond(code);
   });
 }

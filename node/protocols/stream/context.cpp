@@ -60,8 +60,8 @@ void Context::refuse(const Error& error) {
   respond(code_of(error));
 }
 
-void Context::find_stream(access::Permission permission,
-                          const std::function<void(Code, Stream)>& found, broker::Attempt attempt) {
+void Context::find_stream(access::Permission permission, const OnFound& found,
+                          broker::Attempt attempt) {
   const auto fail = [&](const Error& error) {
     if (caller.may_retry(error, attempt))
       return caller.retry(error, attempt,
@@ -69,7 +69,7 @@ void Context::find_stream(access::Permission permission,
                             find_stream(permission, found, next);
                           }));
     const bool unsure = error.code == Errc::not_found && attempt.in_vain;
-    found(unsure ? Code::stream_not_available : code_of(error), nullptr);
+    found(unsure ? Code::stream_not_available : code_of(error), nullptr, attempt);
   };
   const std::string& vhost = caller.vhost_name();
   if (const auto allowed = broker().access().require(caller.who(), vhost, permission,
@@ -78,8 +78,9 @@ void Context::find_stream(access::Permission permission,
     return fail(allowed.error());
   Stream stream = broker().endpoint(vhost, command().name);
   if (!stream) return fail(make_error(Errc::not_found, "no such stream"));
-  if (!is_readable_stream(stream->def())) return found(Code::stream_does_not_exist, nullptr);
-  found(Code::ok, std::move(stream));
+  if (!is_readable_stream(stream->def()))
+    return found(Code::stream_does_not_exist, nullptr, attempt);
+  found(Code::ok, std::move(stream), attempt);
 }
 
 StreamHandle& Context::handle_of(const Stream& stream) {

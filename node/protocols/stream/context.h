@@ -55,9 +55,10 @@ class Context {
   /// Also logs the reason, which the protocol cannot carry.
   void refuse(const Error& error);
 
+  using OnFound = std::function<void(Code, Stream, const broker::Attempt&)>;
   /// Checks the permission and finds the stream that the current command names. `found` gets a null
-  /// stream with any code but `ok`.
-  void find_stream(access::Permission permission, const std::function<void(Code, Stream)>& found,
+  /// stream with any code but `ok`, and the attempt with which the command continues.
+  void find_stream(access::Permission permission, const OnFound& found,
                    broker::Attempt attempt = {});
   /// False once the stream has been deleted, also if a new one has its name.
   bool exists(const broker::QueueEndpoint& stream) const;

@@ -22,7 +22,7 @@ Publishers::~Publishers() { context_.caller.protocol_counts().publishers -= publ
 void Publishers::declare() {
   if (const Command& command = context_.command(); !publishers_.contains(command.id))
     named_ids_[command.id] = !command.text.empty();
-  context_.find_stream(access::Permission::write, [this](Code code, const Stream& stream) {
+  context_.find_stream(access::Permission::write, [this](Code code, const Stream& stream, auto&) {
     stream ? add(stream) : context_.respond(code);
   });
 }

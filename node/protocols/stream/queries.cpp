@@ -40,7 +40,7 @@ bool is_reference(std::string_view text) {
 
 void Queries::store_offset(Millis arrived_ms) {
   context_.find_stream(
-      access::Permission::read, [this, arrived_ms](Code code, const Stream& stream) {
+      access::Permission::read, [this, arrived_ms](Code code, const Stream& stream, auto&) {
         const Command& command = context_.command();
         if (stream && is_reference(command.text)) {
           offsets_.store(stream, command.text, command.offset.value, arrived_ms);
@@ -55,7 +55,7 @@ void Queries::store_offset(Millis arrived_ms) {
 }
 
 void Queries::ask() {
-  context_.find_stream(access::Permission::read, [this](Code code, const Stream& stream) {
+  context_.find_stream(access::Permission::read, [this](Code code, const Stream& stream, auto&) {
     const Command& command = context_.command();
     if (!stream) {
       FrameWriter frame = answer_to_query(command.key, command.correlation, {}, code, nullptr);

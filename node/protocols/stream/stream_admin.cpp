@@ -145,15 +145,14 @@ void StreamAdmin::create() {
 
 void StreamAdmin::remove() {
   broker::Operation deletion;  // The stream is chosen now, because the search may wait.
-  const Millis arrival = context_.broker().steady_ms();
   deletion.target.check(context_.broker().catalogue().find_queue(context_.caller.vhost_name(),
                                                                  context_.command().name),
                         false);
-  context_.find_stream(Permission::configure, [this, deletion, arrival](
-                                                  Code code, const Stream& stream) mutable {
+  context_.find_stream(Permission::configure, [this, deletion](
+                                                  Code code, const Stream& stream,
+                                                  const broker::Attempt& attempt) mutable {
     if (!stream) return context_.respond(code);
-    if (context_.broker().steady_ms() - arrival >= broker::kBriefWaitMs)
-      deletion.attempt.outage_since = arrival;
+    deletion.attempt = attempt;
     const auto answer = [this](const Result<std::uint64_t>& removed) {
       removed ? context_.respond(Code::ok) : context_.refuse(removed.error());
     };
