@@ -229,7 +229,7 @@ void put_raft(MetricsText& text, server::Node& node, const server::NodeTotals& l
   const auto now = [&](const char* name, const char* help, double value) {
     text.one(std::string("rabbitmq_raft_") + name, gauge, help, value);
   };
-  now("term", "Terms of the groups led here", number(last.queues.log.term));
+  now("term", "Terms of the Raft groups led here", number(last.queues.log.term));
   now("log_commit_index", "Indexes up to which majorities have the logs",
       number(last.queues.log.commit));
   now("log_last_applied_index", "Indexes up to which this node has applied the logs",
