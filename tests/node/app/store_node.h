@@ -1,71 +1,60 @@
 #pragma once
-// A node without sockets on a store that the test may crash: Loop, Journal and Broker as the app
-// wires them, a committer that writes when told to, and clients that are fed frames.
+// The shipped NodeCore on a store that the test may crash. Its committer writes when it is told to,
+// and its clients are fed frames.
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "node/app/metadata_group.h"
+#include "cluster/placement/copy_places.h"
+#include "node/app/app_options.h"
+#include "node/app/core/node_core.h"
 #include "node/net/loop.h"
-#include "node/queues/logs/journal.h"
-#include "node/queues/logs/stored_queues.h"
 #include "storage/faulty/faulty_store.h"
 #include "storage/journal/inline_committer.h"
 #include "storage/memory/memory_store.h"
 #include "tests/node/broker/broker_fixture.h"
-#include "tests/node/broker/standalone_env.h"
 
 namespace warren::server::test {
 
 using broker::test::TestClient;
 
-/// One life of a node, from start-up to a crash or a stop. Owner: the test; `store` outlives it.
-class StoreNode final : public broker::StandaloneEnv {
+/// One life of a node, from start-up to a crash or a stop. Its clock stands still, so that only the
+/// test causes writes. Its cluster has no feature flags, so its queues use the journal.
+/// Owner: the test; `store` outlives it.
+class StoreNode final : private NodeShell, private Scheduler {
  public:
-  explicit StoreNode(storage::FaultyStore& store, broker::BrokerOptions options = {})
-      : store_(store),
-        committer_(store, storage::InlineCommitter::Mode::manual),
-        journal_(loop_.turns(), store, committer_, [this](const Error& e) { failure = e; }),
-        broker_(std::make_unique<broker::Broker>(*this, with_self(std::move(options)))) {
-    GroupOptions group;
-    group.incarnation = ++incarnations()[&store];
-    group_ = std::make_unique<MetadataGroup>(
-        group, MetadataGroup::Links{loop_, store, committer_, *broker_, nullptr, nullptr, null_log_,
-                                    [this](const Error& e) { failure = e; }});
-    loop_.on_turn([this] {
-      broker_->end_turn();
-      group_->turn();
-      journal_.flush();
-    });
+  explicit StoreNode(storage::FaultyStore& store)
+      : committer_(store, storage::InlineCommitter::Mode::manual) {
+    constexpr std::uint64_t kMemoryBytes = std::uint64_t{16} << 30;
+    const config::MemoryLimits memory{kMemoryBytes,
+                                      config::memory_watermark(settings_.alarms, kMemoryBytes)};
+    identity_.incarnation = ++incarnations()[&store];
+    identity_.protection = config::make_protection_settings(config::Config());
+    identity_.introduction = {metadata::PutCluster{{std::string(16, 'c'), "test", {}}}};
+    core_ = std::make_unique<NodeCore>(
+        NodeCore::Links{*this, *this, log_, settings_, identity_, store, committer_, nullptr},
+        memory, broker_options(settings_, identity_, config::memory_sizes(settings_, memory)),
+        [this](const std::function<void()>& work, std::function<void()> done) {
+          work();
+          defer(std::move(done));
+        });
+    loop_.on_turn([this] { core_->turn(); });
   }
   ~StoreNode() override {
     clients.clear();
-    group_->stop();
+    core_->links().store.on_floors_wanted(nullptr);
+    core_->group().stop();
     committer_.drop_pending();
   }
 
   Result<void> start() {
-    broker_->begin_boot();
-    if (auto opened = group_->open(); !opened) return opened;
-    if (!group_->has_group())
-      if (auto founded = group_->found(); !founded) return founded;
-    std::optional<Result<void>> booted;
-    group_->boot([&](const Result<void>& result) { booted = result; }, [](const std::string&) {});
+    core_->start([this](const Result<void>& result) { started_ = result; });
     settle();
-    if (!booted || !*booted)
-      return booted ? *booted : make_error(Errc::timeout, "the group never boots");
-    if (auto restored = stores_.restore([this] { broker_->bring_up(); }); !restored)
-      return restored;
-    if (auto swept = journal_.sweep_retired(); !swept) return swept;
-    auto retired = journal_.retire_others([this](storage::GroupUid uid) {
-      return uid >= kMetadataGroup || broker_->queues().served().contains(uid);
-    });
-    if (!retired) return retired;
-    store_.floors_loaded();
-    if (broker_->vhost("/") == nullptr) seed();
-    return {};
+    if (started_ && broker().vhost("/") == nullptr) seed();
+    return started_;
   }
   void seed() {
     metadata::PutVhost vhost;
@@ -75,12 +64,12 @@ class StoreNode final : public broker::StandaloneEnv {
     user.def.hashing_algorithm = access::kDefaultHashing;
     user.def.password_hash =
         *access::hash_password(access::kDefaultHashing, "secret", [](auto salt) { salt[0] = 7; });
-    broker_->apply_all({vhost, user, metadata::PutPermission{{"guest", "/", ".*", ".*", ".*"}}},
+    broker().apply_all({vhost, user, metadata::PutPermission{{"guest", "/", ".*", ".*", ".*"}}},
                        [](const Result<void>& r) { ASSERT_TRUE(r); });
     settle();
   }
   TestClient& connect(std::initializer_list<std::uint16_t> channels = {1}) {
-    auto& client = *clients.emplace_back(std::make_unique<TestClient>(*broker_));
+    auto& client = *clients.emplace_back(std::make_unique<TestClient>(broker()));
     for (const auto number : channels) client.send(number, amqp::ChannelOpen{});
     run();
     (void)client.receive();
@@ -102,43 +91,63 @@ class StoreNode final : public broker::StandaloneEnv {
   void settle() {
     for (int i = 0; i < 50; ++i) {
       run();
-      if (committer_.pending() == 0) journal_.flush_lazy();
+      if (committer_.pending() == 0) core_->stack().flush_lazy();
       if (committer_.pending() == 0) return;
       commit();
     }
   }
-  void checkpoint_all() { journal_.write_checkpoints(); }
+  void checkpoint_all() { journal().write_checkpoints(); }
 
-  broker::Broker& broker() { return *broker_; }
-  queue_logs::Journal& journal() { return journal_; }
+  broker::Broker& broker() { return core_->broker(); }
+  queue_logs::Journal& journal() { return core_->stack().journal(); }
   Loop& loop() { return loop_; }
   storage::InlineCommitter& committer() { return committer_; }
 
-  // ---- broker::BrokerEnv
-  Millis wall_ms() const override { return clock.wall_ms(); }
-  Millis steady_ms() const override { return clock.steady_ms(); }
-  void random(std::span<char> into) override {
-    for (char& c : into) c = static_cast<char>(prng.next());
-  }
-  void propose(std::vector<metadata::Command> commands,
-               std::function<void(std::vector<Result<void>>)> done,
-               const Requester& requester) override {
-    group_->propose(commands, std::move(done), requester);
-  }
-  broker::QueueStores& stores() override { return stores_; }
-  void want_turn() override { loop_.want_turn(); }
-  Logger& log() override { return null_log_; }
-
-  ManualClock clock;
-  Prng prng{1};
   std::optional<Error> failure;
   std::vector<std::unique_ptr<TestClient>> clients;
 
  private:
-  static broker::BrokerOptions with_self(broker::BrokerOptions options) {
-    options.self = GroupOptions{}.self.value;
-    return options;
+  // Scheduler
+  Millis wall_ms() const override { return clock_.wall_ms(); }
+  Millis steady_ms() const override { return clock_.steady_ms(); }
+  const Clock& exact_clock() const override { return clock_; }
+  void defer(std::function<void()> work) override { loop_.defer(std::move(work)); }
+  void after(Millis delay, std::function<void()> work) override {
+    if (delay <= 0) defer(std::move(work));
   }
+  void want_turn() override { loop_.want_turn(); }
+
+  // NodeShell
+  void random(std::span<char> into) override {
+    for (char& c : into) c = static_cast<char>(prng_.next());
+  }
+  std::int64_t steady_us() const override { return steady_ms() * 1000; }
+  Millis running_ms() const override { return steady_ms(); }
+  Millis processor_ms() const override { return 0; }
+  placement::DiscSpace disc_space() const override { return {}; }
+  bool has_disc_alarm() const override { return false; }
+  bool is_disc_full() const override { return false; }
+  void set_timer(Millis delay, std::function<void()> work) override {
+    after(delay, std::move(work));
+  }
+  void run_in_slices(std::string_view, std::function<bool()> step) override {
+    defer([this, step = std::move(step)]() mutable {
+      if (step()) run_in_slices({}, std::move(step));
+    });
+  }
+  void run_measured(std::string_view, const std::function<void()>& work) override { work(); }
+  void on_tick() override {}
+  void prepare_for_clients(lifecycle::Completion done) override { done({}); }
+  Result<void> open_ports() override { return {}; }
+  void close_ports() override {}
+  std::size_t client_count() const override { return clients.size(); }
+  void send_clients_away(const char*, std::size_t) override { drop_clients(); }
+  void stop_serving() override { drop_clients(); }
+  void drop_clients() override { clients.clear(); }
+  void begin_background_reads() override {}
+  void stop_writing() override {}
+  void on_store_failed(const Error& why) override { failure = why; }
+
   /// How often a node was started on a store.
   static std::map<const void*, std::uint64_t>& incarnations() {
     static std::map<const void*, std::uint64_t> all;
@@ -146,13 +155,14 @@ class StoreNode final : public broker::StandaloneEnv {
   }
 
   Loop loop_;
-  storage::FaultyStore& store_;
+  ManualClock clock_;
+  Prng prng_{1};
+  NullLogger log_;
+  const config::Settings settings_{config::make_settings(config::Config())};
+  AppIdentity identity_;
   storage::InlineCommitter committer_;
-  queue_logs::Journal journal_;
-  queue_logs::StoredQueues stores_{store_, journal_, nullptr};
-  NullLogger null_log_;
-  std::unique_ptr<broker::Broker> broker_;
-  std::unique_ptr<MetadataGroup> group_;
+  Result<void> started_{make_error(Errc::timeout, "the node has not started")};
+  std::unique_ptr<NodeCore> core_;
 };
 
 }  // namespace warren::server::test
