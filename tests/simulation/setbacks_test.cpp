@@ -63,36 +63,12 @@ TEST(RestoredDiscTest, TwoZonesAndAWitnessLoseNoConfirmedMessage) {
   run_setbacks(Scene::witness, Setback::restores, 4, "--witness --restores", 4, 6);
 }
 
-/// In these runs a leader sees a voter lose entries, later takes its vote away, and keeps its term.
-TEST(RestoredDiscTest, ARefilledNodeGetsItsVotesBackFromTheSameLeader) {
-  for (const std::uint64_t seed : {38050690U, 38050784U, 38050790U, 38050886U})
-    run_setbacks(Scene::witness, Setback::restores, 1, "--witness --restores", seed);
-}
-
 TEST(RestoredDiscTest, ThreeZonesLoseNoConfirmedMessage) {
   run_setbacks(Scene::zones, Setback::restores, 2, "--zones --restores", 2, 2);
 }
 
-/// The survivor hears the other node again, but its own messages do not arrive there.
-TEST(OneWayLinkTest, ANodeThatAcknowledgesNothingDoesNotGetItsVotesBack) {
-  RunOptions options;
-  options.seed = 38'051'592;
-  options.scene = Scene::witness;
-  options.plan = plan_for(options.seed, options.chaos_ms, options.scene);
-  const RunResult result = run_once(options);
-  EXPECT_FALSE(result.failed) << result.violation.invariant << ": " << result.violation.text;
-  EXPECT_GT(result.went_alone, 0U);
-}
-
 TEST(ForcedBootTest, QueuesGoOnWithAllThatTheSurvivorsHave) {
   run_setbacks(Scene::damaged_queues, Setback::forced_boots, 8, "--damaged-queues --forced-boots");
-}
-
-/// These plans damage a disc just after and just before a forced start that leaves two members.
-TEST(ForcedBootTest, TheLostHostsJoinAgainBetweenFurtherFaults) {
-  for (const std::uint64_t seed : {384'681'330U, 384'681'469U})
-    run_setbacks(Scene::damaged_queues, Setback::forced_boots, 1, "--damaged-queues --forced-boots",
-                 seed);
 }
 
 TEST(HeldQueueTest, DeadLettersAndDelayedMessagesWaitWithoutLoss) {

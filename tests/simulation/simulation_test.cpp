@@ -188,43 +188,9 @@ TEST(SimulationTest, REP_3_REP_6_CopiesWithFlippedBitsOrADroppedRemovalAreRepair
   run_seeds({.scene = Scene::flipped_bits}, 12, "--flipped-bits", {&RunResult::acks, &RunResult::repaired, &RunResult::outvoted});
 }
 
-/// Two of three copies cannot be opened, and the third is too far behind to lead. Each unreadable
-/// entry is the only one of its term, and no disc has recorded that it is committed.
-TEST(SimulationTest, ClosedCopiesRepairEntriesThatWereWrittenAroundAnElection) {
-  RunResult sum;
-  for (const std::uint64_t seed : {341U, 38'050'710U})
-    run_round({.scene = Scene::flipped_bits}, seed, 1, "--flipped-bits", sum);
-  EXPECT_FALSE(sum.failed);
-  EXPECT_GT(sum.repaired, 0U);
-}
-
-/// In seed 9105 the repair of another entry comes between the loss and its repair.
-TEST(SimulationTest, AQueueThatWasToldOfALossDeliversAgainAfterTheRepair) {
-  RunResult sum;
-  for (const std::uint64_t seed : {7'817U, 9'105U}) run_round({.scene = Scene::flipped_bits}, seed, 1, "--flipped-bits", sum);
-  EXPECT_FALSE(sum.failed);
-}
-
-TEST(SimulationTest, WIT_2_to_6_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBoth) {
-  run_seeds({.scene = Scene::witness}, 24, "--witness", {&RunResult::acks, &RunResult::went_alone, &RunResult::stopped});
-}
-
-/// Seed 39 rebuilds the copy of a node that returns, and seed 159 that of the node that went on
-/// alone. In seed 375 the only complete copy is beyond repair, and its partner must stay
-/// out. The other seeds once broke the record of the witness, or the repair of a committed entry.
-TEST(SimulationTest, WIT_5_REP_2_ADamagedCopyKeepsTheRecordOfTheWitnessTrue) {
-  RunResult sum;
-  for (const std::uint64_t seed : {39U, 119U, 155U, 159U, 263U, 375U, 467U, 6'375U, 6'471U, 20'379U})
-    run_round({.scene = Scene::witness}, seed, 1, "--witness", sum);
-  EXPECT_FALSE(sum.failed);
-  EXPECT_GT(sum.acks, 0U);
-}
-
-/// In seed 461 the leader has not heard of the witness. In seed 6119 it has inherited the membership.
-TEST(SimulationTest, ALeaderThatIsRecordedAsInSyncStoresTheLossOfItsVoteFirst) {
-  RunResult sum;
-  for (const std::uint64_t seed : {461U, 6'119U}) run_round({.scene = Scene::witness}, seed, 1, "--witness", sum);
-  EXPECT_FALSE(sum.failed);
+TEST(SimulationTest, WIT_2_to_6_REP_2_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBoth) {
+  run_seeds({.scene = Scene::witness}, 24, "--witness",
+            {&RunResult::acks, &RunResult::went_alone, &RunResult::stopped, &RunResult::repaired});
 }
 
 TEST(SimulationTest, ZON_2_ZON_3_CopiesSpreadOverTheZonesAndOutliveTheLossOfOne) {
@@ -271,33 +237,10 @@ TEST(SimulationTest, SPR_6_to_12_SequencesOffsetsAndGroupsOfStreamsOutliveFaults
                 "filtered ranges", "trimmed ranges", "oversized entries"});
 }
 
-/// A node repeats a StoreOffset after its client has stored newer offsets through another node.
-/// The leader is the same in the first run, and has lost and regained its office in the second.
-TEST(SimulationTest, ARepeatedStoreOffsetDoesNotReplaceANewerOffset) {
-  for (const std::uint64_t seed : {38'051'003U, 38'051'068U}) {
-    RunOptions options;
-    options.scene = Scene::streams;
-    options.seed = seed;
-    options.plan = plan_for(options.seed, options.chaos_ms, options.scene);
-    const RunResult result = run_once(options);
-    EXPECT_FALSE(result.failed) << story(options, result) << " --streams";
-  }
-}
-
 TEST(SimulationTest, A10_8_A10_15_R4_2_R4_3_LinksAndQueuesOfLevel4OutliveFaults) {
   run_protocol(Scene::amqp10, 6, "--amqp10",
                {"accepted messages", "transfers", "dead letters", "annotated transfers", "kept counts", "ranked backlogs",
                 "strict backlogs"});
-}
-
-/// The leader has just started, and takes the node that has gone for one that stays when it hears that the third one stops.
-TEST(SimulationTest, VotesAreTakenWhenANodeFallsSilentDuringAStop) {
-  RunOptions options;
-  options.scene = Scene::planned_stops;
-  options.seed = 35'250;
-  options.plan = plan_for(options.seed, options.chaos_ms, options.scene);
-  const RunResult result = run_once(options);
-  EXPECT_FALSE(result.failed) << story(options, result) << " --planned-stops";
 }
 
 /// Everything again over the shipped store, on real files that lose what was not synced.

@@ -29,5 +29,24 @@ TEST(AmqpStreamTest, APublishAfterTheConnectionHasBrokenIsAnErrorAtTheNextTick) 
   EXPECT_EQ(confirmed["r"], 1U);
 }
 
+TEST(AmqpStreamTest, ADeadConnectionIsNotTakenForTheEndOfAStream) {
+  ScriptedEnv env;
+  Context context{env, ScriptedEnv::moving_record()};
+  NamedNumbers confirmed;
+  AmqpStream stream(context, {"/", "s"}, confirmed);
+  const auto reads_the_end = [&] {
+    std::optional<bool> is_at_end;
+    env.clock.advance(1'000);
+    stream.read([&](const OldChunks& read) { is_at_end = read.reaches_end; });
+    stream.tick();
+    return is_at_end.value();
+  };
+  env.serve();
+  EXPECT_FALSE(reads_the_end());
+  env.serve();  // This is the old broker's last answer.
+  EXPECT_TRUE(reads_the_end());
+  EXPECT_FALSE(reads_the_end());
+}
+
 }  // namespace
 }  // namespace warren::migration

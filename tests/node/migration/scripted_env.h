@@ -64,6 +64,7 @@ class ScriptedLink final : public server::ShovelLink {
       case amqp::ConnectionOpen::kId: return reply(0, amqp::ConnectionOpenOk{});
       case amqp::ChannelOpen::kId: return reply(1, amqp::ChannelOpenOk{});
       case amqp::ConfirmSelect::kId: return reply(1, amqp::ConfirmSelectOk{});
+      case amqp::BasicQos::kId: return reply(1, amqp::BasicQosOk{});
       case amqp::QueueBind::kId: return reply(1, amqp::QueueBindOk{});
       case amqp::BasicPublish::kId: return reply(1, amqp::BasicAck{++published_, false});
       case amqp::QueueDeclare::kId: break;
@@ -81,7 +82,7 @@ class ScriptedLink final : public server::ShovelLink {
   std::uint64_t published_{0};
 };
 
-class ScriptedEnv final : public Env {
+class ScriptedEnv : public Env {
  public:
   Millis steady_ms() const override { return clock.steady_ms(); }
   Millis wall_ms() const override { return clock.wall_ms(); }

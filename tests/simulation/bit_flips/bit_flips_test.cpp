@@ -121,6 +121,40 @@ TEST_F(BitFlips, TheLogThatARebuiltCopyGaveUpStillHelpsTheLeader) {
   EXPECT_EQ(cluster.verdict(), "");
 }
 
+TEST_F(BitFlips, ASecondRebuildSoonAfterTheFirstKeepsTheLastGoodCopyOfAnEntry) {
+  const int hit = follower();
+  const std::vector others{cluster.leader(), follower(2)};
+  const auto rebuild = [&] {
+    ASSERT_TRUE(cluster.rot_rows(hit));
+    cluster.start(hit);
+    for (int step = 0; step < 500 && counts(hit).copies_rebuilt == 0; ++step) cluster.run(20);
+    ASSERT_EQ(counts(hit).copies_rebuilt, 1U);
+  };
+  cluster.checkpoint();
+  cluster.crash(hit);
+  publish(10);
+  cluster.checkpoint();
+  const Index late = message(12);  // The first log of `hit` lacks it.
+  rebuild();
+  const auto is_refilled = [&] {
+    return cluster.core(hit) != nullptr && cluster.core(hit)->applied_index() >= message(19);
+  };
+  for (int step = 0; step < 500 && !is_refilled(); ++step) cluster.run(20);
+  cluster.checkpoint();
+  cluster.crash(hit);
+  ASSERT_TRUE(
+      cluster.host(hit).store.get(Keyspace::log, storage::log_key(kGroup, message(0))).value())
+      << "the first log has been released already";
+
+  for (const int n : others) cluster.start(n);
+  cluster.run(5'000);
+  for (const int n : others) ASSERT_TRUE(cluster.rot_entry(n, late));
+  rebuild();
+  for (const int n : others) cluster.host(n).store.start();
+  cluster.run(8'000);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
 TEST_F(BitFlips, ARebuiltCopyKeepsItsVoteAndElectsNoShorterLog) {
   cluster.checkpoint();
   const int leader = cluster.leader();

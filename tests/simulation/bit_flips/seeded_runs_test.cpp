@@ -71,11 +71,6 @@ TEST(BitFlipRuns, NoMessageIsLostWhileOneGoodCopyExists) {
     EXPECT_EQ(run_with_bit_flips(seed), "") << "seed " << seed;
 }
 
-TEST(BitFlipRuns, ASecondRebuildSoonAfterTheFirstKeepsTheLastGoodCopyOfAnEntry) {
-  for (const std::uint64_t seed : {734'120'730, 734'120'831})
-    EXPECT_EQ(run_with_bit_flips(seed), "") << "seed " << seed;
-}
-
 TEST(BitFlipRuns, TheMutantThatVotesForLostEntriesIsNoticed) {
   raft::active_mutant = 90;
   std::string verdict;

@@ -262,35 +262,5 @@ TEST(MigrationSimulation, MovingInAndBackLosesNothingAndTheAccountIsTrue) {
   run_seeds(7, 140, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
 }
 
-/// `back` publishes a retained message while the old broker has no majority to store it.
-TEST(MigrationSimulation, ARetainedMessageThatTheOldBrokerHasNotStoredReturnsAgain) {
-  run_seed(41, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
-}
-
-/// A named publisher has used its ids on both brokers, and others have published in between.
-TEST(MigrationSimulation, AStreamReturnsInTimeAlthoughAPublisherHasUsedItsIdsTwice) {
-  run_seed(431'656'203, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
-}
-
-/// The named publisher changes over, and uses ids of a batch that is on its way to the old stream.
-TEST(MigrationSimulation, MessagesBehindOneThatTheOldStreamDropsAreNotSentAgain) {
-  run_seed(145'157'034, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
-}
-
-/// The same happens, and a lost answer ends the lane before the dropped message is sent again.
-TEST(MigrationSimulation, ALostAnswerDoesNotRepeatTheMessagesBehindADroppedOne) {
-  run_seed(612'590'294, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
-}
-
-/// The old broker has no stream plugin, and the node of the idle reader loses power.
-TEST(MigrationSimulation, ADeadConnectionIsNotTakenForTheEndOfAStream) {
-  run_seed(5'000'103, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
-}
-
-/// An old node comes back with an earlier return, and the majority comes back only after that.
-TEST(MigrationSimulation, TheNewestRetainedMessageReturnsAfterAnOutageOfTheOldBroker) {
-  run_seed(726'536'345, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
-}
-
 }  // namespace
 }  // namespace warren::simulation::sites

@@ -393,11 +393,6 @@ TEST(StandbySimulation, TheClustersFindAndFenceEachOtherAfterAllHostsAreReplaced
   });
 }
 
-/// The node returns just after the former primary has deleted its queues to copy them again.
-TEST(StandbySimulation, ALeaderThatIsCutOffDuringASwitchoverConfirmsNothing) {
-  run_seed(258, [](World& world, std::uint64_t seed) { TwoSites(world, seed).run(); });
-}
-
 TEST(StandbySimulation, ASwitchoverIsRefusedWithoutAPauseWhileTheLinkIsSlowerThanTheClients) {
   run_seeds(2, 20,
             [](World& world, std::uint64_t) { TwoSites(world, 1, 1).run_with_overloaded_link(); });

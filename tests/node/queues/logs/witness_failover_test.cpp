@@ -5,6 +5,7 @@
 
 #include "cluster/metadata/witness.h"
 #include "node/broker/groups_owner.h"
+#include "node/queues/logs/group_members.h"
 #include "tests/cluster/replica/bench_nodes.h"
 #include "tests/node/broker/broker_fixture.h"
 
@@ -102,6 +103,60 @@ TEST_F(WitnessFailoverTest, AStoppingNodeHandsOverAQueueThatItLeadsAfterItWasMar
   EXPECT_FALSE(failover_of(leader).permits(kShared, both, raft::make_config({follower}, {leader})));
   nodes.run(1'000);
   EXPECT_EQ(current_leader(), follower);
+}
+
+TEST_F(WitnessFailoverTest, APartnerIsNotRecordedAsInSyncWhileASharedQueueHasNoLeader) {
+  nodes.found(kShared + 1, 2);  // This Raft group keeps the nodes in contact.
+  WitnessFailover failover = failover_of(follower);
+  const auto keeps_a_mark = [&] {
+    commit(metadata::MarkMember{leader.value, follower.value, kToken, true});
+    for (int round = 0; round < 10; ++round) {
+      failover.tick();
+      env.sync_metadata();
+      nodes.run(50);
+    }
+    return broker.catalogue().find_member(leader.value)->out_for(follower.value);
+  };
+  EXPECT_FALSE(keeps_a_mark());
+
+  // The partner returns without a usable copy.
+  nodes.lose = [](const auto&) { return true; };
+  replica_of(leader).remove(kShared);
+  nodes.run(6'000);
+  nodes.lose = nullptr;
+  nodes.run(3'000);
+  ASSERT_TRUE(replica_of(follower).peers().is_present(leader));
+  EXPECT_TRUE(keeps_a_mark());
+  EXPECT_EQ(current_leader(), raft::kNoNode);
+}
+
+TEST_F(WitnessFailoverTest, ANodeGetsItsVoteBackOnlyAfterItHasAcknowledgedTheLoss) {
+  const membership::Standings all_are_heard{[](raft::NodeId) { return membership::Standing(); }};
+  GroupMembers members({.replica = replica_of(leader),
+                        .owner = owner,
+                        .self = leader,
+                        .standings = all_are_heard,
+                        .plan =
+                            [](const metadata::QueueDef&) {
+                              return CopyPlan{2, {}};
+                            },
+                        .proposed = [](metadata::QueueUid) { return true; },
+                        .skip = [](metadata::QueueUid) {}});
+  const raft::Core& core = *replica_of(leader).core(kShared);
+  const auto voters_after_a_while = [&] {
+    for (int round = 0; round < 30; ++round) {
+      nodes.run(100);
+      members.hurry(kShared);
+    }
+    return core.config().voters.size();
+  };
+  nodes.lose = [this](const auto& frame) { return frame.from == leader; };
+  ASSERT_TRUE(replica_of(leader).change_config(kShared, core.term(),
+                                               raft::make_config({leader}, {follower})));
+  EXPECT_EQ(voters_after_a_while(), 1U);
+  EXPECT_TRUE(core.effective());
+  nodes.lose = nullptr;
+  EXPECT_EQ(voters_after_a_while(), 2U);
 }
 
 }  // namespace
