@@ -29,7 +29,8 @@ struct DiscOptions {
   std::uint64_t wal_bytes_max{256u << 20};
   /// Write-ahead files kept to be written over again: a sync then costs a third less. A store that is written to lets go of
   /// many at once, when a family with few rows has written them out: as many as `wal_bytes_max` holds.
-  std::size_t spare_logs_max{16};
+  /// That is more than 20, because large messages end a write buffer of 16 MiB early.
+  std::size_t spare_logs_max{32};
   /// Threads for flush and compaction, started when first needed.
   int background_jobs{2};
   std::size_t block_cache_bytes{8u << 20};

@@ -109,9 +109,16 @@ LogFiles::LogFiles(std::shared_ptr<rocksdb::FileSystem> base, std::string direct
       room_(std::move(room)) {}
 
 void LogFiles::drop_spares(std::size_t keep) {
-  std::lock_guard lock(mutex_);
   const auto found = spares(directory_);
-  for (std::size_t at = keep; at < found.size(); ++at) ::unlink(found[at].c_str());
+  for (std::size_t at = keep; at < found.size(); ++at) {
+    // An open file keeps its blocks, so the slow part of the deletion happens outside the lock.
+    const int fd = ::open(found[at].c_str(), O_RDONLY | O_CLOEXEC);
+    {
+      std::lock_guard lock(mutex_);
+      ::unlink(found[at].c_str());
+    }
+    if (fd >= 0) ::close(fd);
+  }
 }
 
 std::string LogFiles::take_spare() {
@@ -146,13 +153,16 @@ rocksdb::IOStatus LogFiles::NewWritableFile(const std::string& name,
 }
 
 void LogFiles::prepare_ahead() {
+  const std::uint64_t written = bytes();
+  // The first call must not count the bytes that the opening has replayed.
+  const std::uint64_t recent = written - std::exchange(prepared_at_bytes_, written).value_or(written);
   if (room_ && room_->is_tight()) return;
   std::shared_ptr<WalPreallocator> ahead;
   {
     std::lock_guard lock(mutex_);
     ahead = ahead_;
   }
-  if (ahead) ahead->prepare();
+  if (ahead) ahead->prepare(recent);
 }
 
 rocksdb::IOStatus LogFiles::DeleteFile(const std::string& name, const rocksdb::IOOptions& options,
@@ -163,13 +173,16 @@ rocksdb::IOStatus LogFiles::DeleteFile(const std::string& name, const rocksdb::I
   std::from_chars(file.data(), file.data() + file.size(), count.file);
   // Not under mutex_, which the committer needs. A failure must not keep the space of the file.
   (void)count.write(directory_);
-  std::lock_guard lock(mutex_);
   const auto base = read_base(name);
   const bool tight = room_ && room_->is_tight();
-  auto status = !tight && spares(directory_).size() < spares_max_
-                    ? target()->RenameFile(name, directory_ + "/" + std::string(kSpare) +
-                                                     std::to_string(next_spare_++), options, debug)
-                    : target()->DeleteFile(name, options, debug);
+  rocksdb::IOStatus status;
+  if (std::unique_lock lock(mutex_); !tight && spares(directory_).size() < spares_max_) {
+    const std::string spare = directory_ + "/" + std::string(kSpare) + std::to_string(next_spare_++);
+    status = target()->RenameFile(name, spare, options, debug);
+  } else {
+    lock.unlock();  // Freeing the blocks can take tens of milliseconds.
+    status = target()->DeleteFile(name, options, debug);
+  }
   // Only now: the mark must outlive the log file's name.
   if (status.ok() && base != 0) ::unlink(base_mark(name, base).c_str());
   return status;

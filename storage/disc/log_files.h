@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 namespace warren::storage {
@@ -44,7 +45,7 @@ class LogFiles final : public rocksdb::FileSystemWrapper {
   void add_bytes(std::uint64_t bytes) { bytes_.fetch_add(bytes, std::memory_order_relaxed); }
   std::uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   std::uint64_t reused() const { return reused_.load(std::memory_order_relaxed); }
-  /// Makes room ahead in the log file that is written, unless the disc is short of it. Every second.
+  /// Makes room ahead in the log file that is written, unless the disc is short of it. One thread calls it every second.
   void prepare_ahead();
   /// Gives the space of the spares back, but for `keep` of them.
   void drop_spares(std::size_t keep);
@@ -60,6 +61,7 @@ class LogFiles final : public rocksdb::FileSystemWrapper {
   std::atomic<std::uint64_t> highest_number_{0};
   std::atomic<std::uint64_t> bytes_{0};
   std::atomic<std::uint64_t> reused_{0};
+  std::optional<std::uint64_t> prepared_at_bytes_;  // bytes() at the last prepare_ahead()
   std::mutex mutex_;
   std::uint64_t next_spare_{0};  // under mutex_: names are never used twice in one run
   std::shared_ptr<WalPreallocator> ahead_;  // under mutex_: of the newest log file

@@ -125,7 +125,10 @@ rocksdb::DBOptions database_options(const DiscOptions& options, bool fresh) {
   out.enable_pipelined_write = false;
 
   out.max_total_wal_size = options.wal_bytes_max;
+  // A table goes to the disc in steps, each of which waits for the one before. Otherwise a sync of
+  // the log would stand in the device's queue behind a whole table.
   out.bytes_per_sync = kMiB;
+  out.strict_bytes_per_sync = true;
   out.max_background_jobs = options.background_jobs;
   out.max_subcompactions = 1;
   out.avoid_unnecessary_blocking_io = true;

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <utility>
 
 namespace warren::storage {
 namespace {
@@ -16,6 +15,8 @@ constexpr std::uint64_t kLeast = 512u << 10;
 constexpr std::uint64_t kMost = 8u << 20;
 /// An append waits for at most one step of this size.
 constexpr std::size_t kZerosStep = 16u << 10;
+/// The sync of a batch also writes all zeros of its file that are not yet on disc.
+constexpr std::uint64_t kUnsyncedZerosMax = 512u << 10;
 
 }  // namespace
 
@@ -35,19 +36,20 @@ void WalPreallocator::append(std::uint64_t bytes) {
   written_.store(end, std::memory_order_relaxed);
 }
 
-void WalPreallocator::prepare() {
+void WalPreallocator::prepare(std::uint64_t recent_bytes) {
   const std::uint64_t written = written_.load(std::memory_order_relaxed);
-  const std::uint64_t came = written - std::exchange(seen_, written);
-  const std::uint64_t wanted = std::clamp(2 * came, kLeast, kMost);
-  if (came > kMost || ready_.load() >= written + wanted / 2) return;
-  if (!write_zeros(written + wanted)) end();
+  const std::uint64_t wanted = std::clamp(2 * recent_bytes, kLeast, kMost);
+  if (recent_bytes > kMost || ready_.load() >= written + wanted / 2) return;
+  const std::uint64_t goal = written + wanted;
+  while (ready_.load() < goal)
+    if (!write_zeros(std::min(goal, ready_.load() + kUnsyncedZerosMax))) return end();
 }
 
 bool WalPreallocator::write_zeros(std::uint64_t upto) {
   static constexpr std::array<char, kZerosStep> kZeros{};
   while (ready_.load() < upto) {
     const std::lock_guard lock(mutex_);
-    if (ended_) return true;
+    if (ended_) return false;
     const std::uint64_t from = ready_.load();
     const auto wrote = ::pwrite(fd_, kZeros.data(), kZerosStep, static_cast<off_t>(from));
     if (wrote != static_cast<ssize_t>(kZerosStep)) return false;

@@ -26,19 +26,20 @@ class WalPreallocator {
 
   /// The next `bytes` are about to be appended.
   void append(std::uint64_t bytes);
-  /// Writes as many zeros as the appends until the next call may need, estimated from the appends
-  /// since the last call. A failure is ignored: the file then grows with each batch.
-  void prepare();
+  /// Writes as many zeros as the appends until the next call may need, estimated from the
+  /// `recent_bytes` that went to this file and its predecessors since the last call. A failure is
+  /// ignored: the file then grows with each batch.
+  void prepare(std::uint64_t recent_bytes);
   /// Called before the file is truncated to the appended size.
   void end();
   /// Syncs all that has been appended. Returns false if the disc reports a failure.
   bool sync() const;
 
  private:
+  /// Returns false if the file takes no more zeros.
   bool write_zeros(std::uint64_t upto);
 
   std::atomic<std::uint64_t> written_{0}, ready_;
-  std::uint64_t seen_{0};  ///< of written_, at the last prepare()
   const int fd_;
   std::mutex mutex_;
   bool ended_;  ///< under mutex_

@@ -26,7 +26,7 @@ TEST_F(WalPreallocatorTest, ZerosNeverGoOverWhatIsAppended) {
   WalPreallocator ahead(path_, 0);
   std::atomic<bool> done{false};
   std::thread other([&] {
-    while (!done) ahead.prepare();
+    while (!done) ahead.prepare(1 << 10);
   });
   std::string all;
   for (int i = 1; all.size() < (6u << 20); ++i) {
@@ -46,14 +46,14 @@ TEST_F(WalPreallocatorTest, ZerosNeverGoOverWhatIsAppended) {
 
 TEST_F(WalPreallocatorTest, AnIdleFileGetsZerosOnceAndNoneBehindItsEnd) {
   WalPreallocator ahead(path_, 0);
-  ahead.prepare();
+  ahead.prepare(0);
   const auto prepared = std::filesystem::file_size(path_);
   EXPECT_GT(prepared, 0U);
-  ahead.prepare();
+  ahead.prepare(0);
   EXPECT_EQ(std::filesystem::file_size(path_), prepared);
   ahead.append(prepared);
   ahead.end();
-  ahead.prepare();
+  ahead.prepare(0);
   EXPECT_EQ(std::filesystem::file_size(path_), prepared);
 }
 
