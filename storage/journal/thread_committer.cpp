@@ -65,7 +65,7 @@ void ThreadCommitter::submit(WriteBatch batch, Durability durability, Done done)
       ++wakes_;
     }
   }
-  if (wake) work_.notify_one();
+  if (wake) work_.notify();
 }
 
 std::int64_t ThreadCommitter::stalled_ms() const {
@@ -86,7 +86,7 @@ void ThreadCommitter::stop() {
     stopping_ = true;
     sleep_ = Sleep::awake;
   }
-  work_.notify_one();
+  work_.notify();
   room_.notify_all();
   if (thread_.joinable()) thread_.join();
 }
@@ -118,13 +118,10 @@ bool ThreadCommitter::wait_for_work(std::unique_lock<std::mutex>& lock) {
   while (queue_.empty()) {
     if (stopping_) return false;
     sleep_ = Sleep::until_work;
-    work_.wait(lock, [&] { return sleep_ == Sleep::awake; });
+    while (sleep_ != Sleep::awake) work_.wait(lock);
   }
   if (queue_has_sync_ || stopping_ || queue_bytes_ >= options_.max_write_bytes) return true;
-  sleep_ = Sleep::until_sync;
-  work_.wait_for(lock, std::chrono::microseconds(options_.buffered_wait_us),
-                 [&] { return sleep_ == Sleep::awake; });
-  sleep_ = Sleep::awake;
+  sleep_at_most(lock, Sleep::until_sync, options_.buffered_wait_us);
   return true;
 }
 
@@ -132,10 +129,14 @@ bool ThreadCommitter::wait_for_work(std::unique_lock<std::mutex>& lock) {
 void ThreadCommitter::gather(std::unique_lock<std::mutex>& lock) {
   if (options_.gather_us <= 0 || last_group_ < 2 || stopping_) return;
   if (queue_bytes_ >= options_.gather_bytes) return;
-  sleep_ = Sleep::until_full;
-  work_.wait_for(lock, std::chrono::microseconds(options_.gather_us),
-                 [&] { return sleep_ == Sleep::awake; });
-  sleep_ = Sleep::awake;
+  sleep_at_most(lock, Sleep::until_full, options_.gather_us);
+}
+
+void ThreadCommitter::sleep_at_most(std::unique_lock<std::mutex>& lock, Sleep until, std::int64_t us) {
+  const auto deadline = WakeSignal::Clock::now() + std::chrono::microseconds(us);
+  sleep_ = until;
+  while (sleep_ != Sleep::awake)
+    if (!work_.wait_until(lock, deadline)) sleep_ = Sleep::awake;
 }
 
 void ThreadCommitter::commit(std::vector<Item>& items) {

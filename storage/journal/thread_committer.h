@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "storage/api/committer.h"
+#include "storage/journal/wake_signal.h"
 
 #include <atomic>
 #include <condition_variable>
@@ -67,6 +68,7 @@ class ThreadCommitter final : public Committer {
   void run();
   bool wait_for_work(std::unique_lock<std::mutex>& lock);
   void gather(std::unique_lock<std::mutex>& lock);
+  void sleep_at_most(std::unique_lock<std::mutex>& lock, Sleep until, std::int64_t us);
   void commit(std::vector<Item>& items);
   void commit_group(std::vector<Item>& items, std::size_t begin, std::size_t end);
   static std::int64_t now_us();
@@ -76,7 +78,7 @@ class ThreadCommitter final : public Committer {
   Logger& log_;
 
   mutable std::mutex mutex_;
-  std::condition_variable work_;
+  WakeSignal work_;
   std::condition_variable room_;
   std::vector<Item> queue_;         // under mutex_
   std::size_t queue_bytes_{0};      // under mutex_: of queue_ alone

@@ -4,6 +4,7 @@
 #include <dlfcn.h>
 #include <limits.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <sys/epoll.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
@@ -40,4 +41,11 @@ int pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *mutex, cl
   if (!next) next = dlsym(RTLD_NEXT, "pthread_cond_clockwait");
   const struct timespec real = clock == CLOCK_REALTIME ? *until : stretched(*until);
   return next(condition, mutex, clock, &real);
+}
+
+int sem_clockwait(sem_t *semaphore, clockid_t clock, const struct timespec *until) {
+  static __thread __typeof__(sem_clockwait) *next;
+  if (!next) next = dlsym(RTLD_NEXT, "sem_clockwait");
+  const struct timespec real = clock == CLOCK_REALTIME ? *until : stretched(*until);
+  return next(semaphore, clock, &real);
 }
