@@ -6,12 +6,15 @@
 #include "node/queues/logs/turns.h"
 #include "node/net/background_tasks.h"
 #include "node/net/running_clock.h"
+#include "node/net/turn_gathering.h"
 
+#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <utility>
 
 namespace warren::server {
@@ -43,7 +46,8 @@ class Loop final : public Scheduler {
 
   /// What one turn's end does; set once before run().
   void on_turn(std::function<void()> turn) { turn_ = std::move(turn); }
-  /// Asks for a turn's end behind the handlers that are ready now; repeated calls cost nothing.
+  /// Asks for a turn's end before anything that is posted later; repeated calls cost nothing. A busy loop
+  /// first runs the handlers that are ready now, and a quiet one takes the turn directly after this handler.
   void want_turn() override;
 
   /// For the rooms that know no loop. What is posted finds the clocks read.
@@ -68,9 +72,20 @@ class Loop final : public Scheduler {
   Millis running_ms() const { return running_.now(); }
 
  private:
+  void end_handler();
+  void post_turn();
+  void take_direct_turns();
+  bool direct_turns_are_long() const;
+  void take_turn();
+
   boost::asio::io_context io_;
   std::function<void()> turn_;
   bool turn_wanted_{false};
+  TurnGathering gathering_;
+  /// Set while a turn is to follow the running handler, so that `io_` does not end for lack of work.
+  std::optional<boost::asio::executor_work_guard<Executor>> direct_turn_;
+  int direct_turns_left_{0};  ///< for the running handler; 0 outside run()
+  std::optional<std::chrono::steady_clock::time_point> direct_turns_began_;
   LongTurns long_turns_;
   std::function<void(std::function<void()>)> posting_ = [this](std::function<void()> work) { defer(std::move(work)); };
   BackgroundTasks background_tasks_{posting_, long_turns_};
