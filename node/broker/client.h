@@ -201,6 +201,11 @@ class Client {
   bool over_{false};
 
  private:
+  friend class ClientTurns;
+  /// Ends consumers without telling the client, while the budget of the turn has room. Returns
+  /// true if some are left. Requires: is_leaving.
+  virtual bool release_some_consumers() { return false; }
+
   Broker& broker_;
   const ProtocolNames* protocol_;
   const PeerInfo peer_;

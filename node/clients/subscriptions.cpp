@@ -52,6 +52,19 @@ void Subscriptions::release() {
   timed_out_ = 0;
 }
 
+/// A commit that is under way may still need the deliveries of its consumers.
+bool Subscriptions::release_some() {
+  if (transactional_) return false;
+  TurnBudget& budget = caller_.broker().work().budget();
+  for (; !consumers_.empty() && budget.has_room(); budget.pay(kMicrosecondOfWork)) {
+    auto consumer = std::move(consumers_.extract(consumers_.begin()).mapped());
+    consumer->queue_->release(consumer->holder_);
+    if (!unacked_.empty()) retired_.push_back(std::move(consumer));  // It keeps its queue alive.
+  }
+  caller_.note_consumers(consumers_.size());
+  return !consumers_.empty();
+}
+
 void Subscriptions::describe(ChannelInfo& info) const {
   info.consumers = consumers_.size();
   const std::size_t open = unacked_.size() - settled_inside_ - kept_count_;

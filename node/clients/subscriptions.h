@@ -150,6 +150,8 @@ class Subscriptions final {
   /// Call when the client is gone. Cancels the consumers and returns all deliveries to their
   /// queues.
   void release();
+  /// Does a part of release() within the budget of the turn. Returns true if it can do more.
+  bool release_some();
 
   /// From here on settlements are kept until settle_kept() or forget_kept().
   void begin_transactions() { transactional_ = true; }

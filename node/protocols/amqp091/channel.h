@@ -41,6 +41,7 @@ class Channel final : public amqp::ChannelHandler {
   }
   void resume_consumers() { deliveries_.subscriptions().resume_consumers(); }
   void check_timeouts(Millis now) { deliveries_.check_timeouts(now); }
+  bool release_some_consumers() { return deliveries_.subscriptions().release_some(); }
   void recheck_permissions() { deliveries_.subscriptions().recheck_permissions(); }
 
   ChannelInfo info() const;

@@ -360,6 +360,14 @@ void Session::tick() {
   if (!connection_.output().empty() || connection_.finished()) touch();
 }
 
+bool Session::release_some_consumers() {
+  bool has_more = false;
+  connection_.for_each_channel([&](std::uint16_t, amqp::ChannelHandler& handler) {
+    has_more = has_more || static_cast<Channel&>(handler).release_some_consumers();
+  });
+  return has_more;
+}
+
 void Session::recheck() {
   connection_.for_each_channel([](std::uint16_t, amqp::ChannelHandler& handler) {
     static_cast<Channel&>(handler).recheck_permissions();

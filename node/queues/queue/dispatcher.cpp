@@ -108,7 +108,8 @@ void Dispatcher::unsubscribe(HolderId id) {
 
 void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
   constexpr WorkUnits kConsumerEndCost = 3 * kMicrosecondOfWork;
-  state_.host.turn_budget().pay(kConsumerEndCost);
+  // The consumer was searched among all others.
+  state_.host.turn_budget().pay(kConsumerEndCost + 2 * static_cast<WorkUnits>(consumers_.size()));
   last_used_ = state_.host.steady_ms();
   state_.window.consumers_changed();
   if (state_.leads && consumers_.empty())

@@ -159,6 +159,23 @@ TEST_F(CrowdTurnTest, ClientsEndOverSeveralTurnsAndGetNoDeliveriesMeanwhile) {
     ASSERT_EQ(client.receive().at(0).id(), amqp::ConnectionClose::kId);
 }
 
+TEST_F(CrowdTurnTest, TheConsumersOfOneClientEndOverSeveralTurnsAndReturnTheirMessages) {
+  declare(other, "jobs", false);
+  for (std::size_t n = 0; n < kCrowd; ++n) {
+    consume(other, "jobs", std::to_string(n));
+    publish(publisher, "jobs", "job");
+  }
+  sync();
+  ASSERT_EQ(unacked("jobs"), kCrowd);
+  broker_->clients().turns().close_soon(other.session(), CloseReason::by_operator, "bye");
+  broker_->end_turn();
+  EXPECT_GT(unacked("jobs"), kCrowd / 2);
+  turn();
+  EXPECT_TRUE(other.session().over());
+  EXPECT_EQ(ready("jobs"), kCrowd);
+  EXPECT_EQ(broker_->queue("/", "jobs")->stats().counters.redeliver, 0U);
+}
+
 TEST_F(CrowdTurnTest, TheClientsOfADeletedVirtualHostDoNotCountInItsSuccessor) {
   gather(false);
   ASSERT_TRUE(broker_->commit(metadata::DeleteVhost{"/"}, false));
