@@ -215,13 +215,23 @@ MessageWriter::Outcome MessageWriter::finish() {
   }
   if (routed_at_ != caller_.broker().route_version(caller_.vhost())) [[unlikely]]
     leave_out_deleted();
-  if (doubts_bindings_ && needs_current_bindings(*route_)) [[unlikely]] {
-    if (outage_.is_unconfirmed)
-      batch_->reject(batch_->count, 0, RefusalReason::unconfirmable);
-    else
-      batch_->reject(batch_->count);
+  if (!doubts_bindings_ || !needs_current_bindings(*route_)) [[likely]]
+    return hand_over(*route_);
+  if (outage_.is_unconfirmed) {
+    batch_->reject(batch_->count, 0, RefusalReason::unconfirmable);
+    return hand_over(*route_);
   }
-  return hand_over(*route_);
+  batch_->reject(batch_->count);
+  const Outcome outcome = hand_over(*route_);
+  if (batch_->first_seq == 0) return outcome;
+  // The publisher repeats the refused message, so this copy could land behind its successors.
+  for (Target* target : route_->targets) {
+    if (!order().protects(target->queue->def())) continue;
+    target->records.pop_back();
+    target->listed = !target->records.empty();
+  }
+  std::erase_if(dirty_, [](const Target* target) { return !target->listed; });
+  return outcome;
 }
 
 MessageWriter::Outcome MessageWriter::hand_over(const Route& route) {

@@ -59,6 +59,8 @@ class FakeEnv : public StandaloneEnv, public QueueStores {
     return broker->commit(command, true);
   }
   bool may_be_behind() const override { return behind.has_value(); }
+  metadata::Freshness freshness() const override { return {has_lease}; }
+  bool has_lease{true};
   void catch_up(std::function<void(bool)> done) override {
     ++catch_ups;
     waiting.push_back([this, done = std::move(done)] {

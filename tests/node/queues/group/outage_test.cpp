@@ -144,6 +144,18 @@ TEST_F(LatePublishTest, MessageGroupsGetNoLateMessageOfAPublisherThatHasLeft) {
   EXPECT_EQ(take_all(), (Texts{"successor", "of another client"}));
 }
 
+TEST_F(LatePublishTest, MessageGroupsGetNoMessageThatIsRefusedForOutdatedBindings) {
+  begin_with_message_groups();
+  confirms_on(client_);
+  node(1).env->has_lease = false;
+  publish(client_, "q", "refused");
+  run();
+  EXPECT_EQ(client_.receive().at(0).id(), amqp::BasicNack::kId);
+  node(1).env->has_lease = true;
+  publish(client_, "q", "repeated");
+  EXPECT_EQ(take_all(), Texts{"repeated"});
+}
+
 TEST_F(LatePublishTest, APublisherThatStaysGetsItsConfirms) {
   begin_with_message_groups();
   confirms_on(client_);
