@@ -168,13 +168,23 @@ TEST_F(HistoryCheckerTest, APurgedMessageDoesNotComeBack) {
   EXPECT_EQ(broken(), "removed-stays-removed");
 }
 
+TEST_F(HistoryCheckerTest, OnlyACutOffNodeMayAnswerADeclarationForADeletedQueue) {
+  request(Request::Kind::delete_queue, 13, 14).connection = 0;
+  request(Request::Kind::declare, 15, 16);
+  publish(20);
+  set_fault(Fault::Kind::isolation, {1}, 10, 30);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::isolation, {2}, 10, 30);
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(HistoryCheckerTest, ALateDeletionMustNotHitANewQueueOfTheSameName) {
   set_fault(Fault::Kind::deafness, {2}, 10, 30);
   publish(5);
   request(Request::Kind::delete_queue, 10, std::nullopt);
   close(2, 12);
-  request(Request::Kind::delete_queue, 13, 14);
-  request(Request::Kind::declare, 15, 16);
+  request(Request::Kind::delete_queue, 13, 14).connection = 0;
+  request(Request::Kind::declare, 15, 16).connection = 0;
   EXPECT_EQ(broken(), "");
   publish(20);
   EXPECT_EQ(broken(), "loss-has-a-reason");

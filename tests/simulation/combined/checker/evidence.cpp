@@ -84,9 +84,17 @@ std::optional<Span> Evidence::effect_of(const Request& request) const {
 }
 
 Micros Evidence::declared_again_at(QueueId queue, Micros time) const {
+  // A node that has missed the removal answers from its own metadata, and declares nothing.
+  const auto may_be_outdated = [&](const Request& request) {
+    return std::ranges::any_of(history.faults, [&](const Fault& fault) {
+      return (fault.kind == Fault::Kind::isolation || fault.kind == Fault::Kind::deafness) &&
+             fault.nodes.contains(history.connections[request.connection].node) &&
+             fault.span.contains({time, request.succeeded_at});
+    });
+  };
   for (const Request& request : history.requests)
     if (request.kind == Request::Kind::declare && request.queue == queue &&
-        request.sent_at >= time && request.succeeded_at != kNever)
+        request.sent_at >= time && request.succeeded_at != kNever && !may_be_outdated(request))
       return request.succeeded_at;
   return kNever;
 }
