@@ -2,6 +2,7 @@
 
 import base64
 import json
+import random
 
 from harness import case, check, eq, until
 from store_files import rewrite_row, store_of
@@ -24,6 +25,15 @@ def all_agree(bed):
         until(lambda n=name, g=goal: compared(bed, n)["agreed"] >= g, f"{name} compares its copies", 60, 0.2)
         counts = compared(bed, name)
         eq((counts["undecided"], counts["outvoted"]), (0, 0), name)
+
+
+def checkpoint_and_stop_n3(bed):
+    def applied():
+        return {row[key] for row in bed.rows("n1", "quorum_status", "q", tool="rabbitmq-queues")
+                for key in ("Last Written", "Last Applied")}
+    until(lambda: len(applied()) == 1, "all copies have applied their logs", 60)
+    bed.ctl("n3", "scrub", tool="rabbitmq-diagnostics")  # It makes the copy write a checkpoint.
+    bed["n3"].stop()
 
 
 @case(weight=15, oracle=False, conf="warren.copy_compare_interval = 200\n",
@@ -58,13 +68,7 @@ def test_a_copy_with_another_stored_state_is_logged_counted_and_rebuilt(bed):
     channel.tx_commit()
     channel.basic_ack(channel.basic_get("q")[0].delivery_tag)
     channel.tx_commit()
-
-    def applied():
-        return {row[key] for row in bed.rows("n1", "quorum_status", "q", tool="rabbitmq-queues")
-                for key in ("Last Written", "Last Applied")}
-    until(lambda: len(applied()) == 1, "all copies have applied the acknowledgement", 60)
-    bed.ctl("n3", "scrub", tool="rabbitmq-diagnostics")  # It makes the copy write a checkpoint.
-    bed["n3"].stop()
+    checkpoint_and_stop_n3(bed)
     # The checkpoint says that three messages of the entry remain, from the second on. Now: from the first on.
     check(rewrite_row(bed["n3"], rb"(\x01\x04.{1,2}\x01\x01)\x01\x03", b"\\g<1>\x00\x03"),
           "no checkpoint was found")
@@ -79,4 +83,22 @@ def test_a_copy_with_another_stored_state_is_logged_counted_and_rebuilt(bed):
     until(lambda: bed.ctl("n1", "transfer_leadership", "q", "rabbit@n3", tool="rabbitmq-queues",
                           code=None).returncode == 0, "n3 leads", 60)
     eq(bed.drain("n3", "q"), list("bcd"))
+    eq([compared(bed, name)["outvoted"] for name in ("n1", "n2", "n3")], [0, 0, 1])
+
+
+@case(weight=10, oracle=False, conf="warren.copy_compare_interval = 200\n" + LATE_BALANCING,
+      env={"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_prometheus"})
+def test_a_copy_with_another_stored_message_is_rebuilt(bed):
+    channel = bed.channel("n1", confirm=True)
+    channel.queue_declare("q", durable=True, arguments=KINDS["quorum"])
+    noise = random.Random(1)  # It keeps the block uncompressed.
+    for word in (b"first", b"sound message", b"last"):
+        channel.basic_publish("", "q", word + noise.randbytes(1000), PERSISTENT)
+    checkpoint_and_stop_n3(bed)
+    check(rewrite_row(bed["n3"], b"sound message", b"wrong message"), "the message was not found")
+    bed.expect("queue 'q' in vhost '/' on this node differs from")
+    bed.start("n3")
+    until(lambda: "warren_outvoted_copies_rebuilt_total 1" in bed.metrics("n3"),
+          "the copy is rebuilt", 60, 0.2)
+    bed.await_log("n3", "in the messages of log entry", "2 messages of queue 'q'")
     eq([compared(bed, name)["outvoted"] for name in ("n1", "n2", "n3")], [0, 0, 1])
