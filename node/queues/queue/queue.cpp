@@ -100,10 +100,23 @@ bool Queue::came_before(PublishBatch& batch, std::span<const RecordRef> records)
   return true;
 }
 
+/// The new number must not apply to the earlier publishes that are held up, so it waits behind them
+/// as a batch without records.
+void Queue::expect_from(std::uint64_t member, std::uint64_t incarnation, std::uint64_t first) {
+  if (over()) return;
+  const PublishBatchRef mark(new PublishBatch(nullptr));
+  mark->origin = {member, incarnation, first};
+  mark->expect();
+  if (dispatcher_.enqueuer().holds_up(*mark, {})) return after();
+  ledger_.repeats().producers().expect(member, incarnation, first);
+}
+
 /// Each was counted as an answer to come when it came first.
 void Queue::publish_held_up() {
   for (const auto& held_up : dispatcher_.enqueuer().take_held_up(over())) {
-    publish(*held_up.batch, held_up.records);
+    const Origin& origin = held_up.batch->origin;
+    held_up.records.empty() ? expect_from(origin.member, origin.incarnation, origin.sequence)
+                            : publish(*held_up.batch, held_up.records);
     held_up.batch->answered();
   }
 }

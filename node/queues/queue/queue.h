@@ -101,9 +101,7 @@ class Queue final : public ServedQueue {
   void recovered();
   /// Takes over from the replica's ledger.
   bool take_over(std::vector<Holding> holdings, NodeReports reports) override;
-  void expect_from(std::uint64_t member, std::uint64_t incarnation, std::uint64_t first) override {
-    if (!over()) ledger_.repeats().producers().expect(member, incarnation, first);
-  }
+  void expect_from(std::uint64_t member, std::uint64_t incarnation, std::uint64_t first) override;
 
   /// Aborts when an invariant of the queue does not hold.
   void check_invariants() const;

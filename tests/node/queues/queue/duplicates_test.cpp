@@ -25,6 +25,25 @@ class DuplicatesTest : public QueueTest {
   }
 };
 
+TEST_F(DuplicatesTest, ANodeMaySkipNumbersWhileTheKeysAreRead) {
+  begin();
+  publish({Message{"old", true, 1}});
+  restart();
+  std::vector<PublishBatchRef> batches;
+  for (const std::uint8_t number : {2, 4, 7}) {
+    std::vector<RecordRef> refs;
+    const auto batch =
+        batches.emplace_back(make_batch(publisher_, {{"new", true, number}}, number, 0, refs));
+    batch->origin = {3, 1, number};
+    queue_->expect_from(3, 1, number);
+    queue_->publish(*batch, refs);
+  }
+  EXPECT_EQ(ready(), 1U);
+  run();
+  EXPECT_EQ(ready(), 4U);
+  for (const auto& batch : batches) EXPECT_TRUE(batch->settled() && !batch->lost);
+}
+
 TEST_F(DuplicatesTest, AKeyIsInTheQueueOnce) {
   begin();
   publish({Message{"a", true, 1}, Message{"a again", true, 1}, Message{"b", true, 2},
