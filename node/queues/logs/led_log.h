@@ -15,7 +15,7 @@
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/log_reads.h"
 #include "node/queues/logs/queue_groups.h"
-#include "node/queues/queue/served_queue.h"
+#include "node/queues/queue/queue.h"
 
 namespace warren::queue_logs {
 
@@ -142,6 +142,7 @@ class QueueGroups::Log final : public broker::QueueLog {
   bool needs_all_copies{false};  ///< cached for `policy_epoch`
   std::uint64_t policy_epoch{0};
   bool out_of_step{false};
+  raft::NodeId heir{raft::kNoNode};  ///< of a transfer that waits for dead letters
 
  private:
   broker::LogIndex add(std::string head, std::string_view tail = {}, const BlockRef& block = {}) {

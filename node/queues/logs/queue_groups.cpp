@@ -16,6 +16,12 @@ namespace warren::queue_logs {
 namespace {
 constexpr std::uint64_t kAtOnce = 16 << 20;  // the limit per turn, so that heartbeats get through
 
+/// The next leader would send the dead letters again that are under way.
+bool delays_hand_over(const std::weak_ptr<broker::ServedQueue>& queue) {
+  const auto served = queue.lock();
+  return served && broker::awaits_dead_letters(*served);
+}
+
 /// Whether the queue logs its backlog although other copies vote. They got their votes before the
 /// feature flag logged_backlogs was enabled.
 bool logs_backlog_for_voters(const GroupMembers& members, const raft::Core* core, metadata::QueueUid uid) {
@@ -81,6 +87,11 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
       WitnessFailover::Links{replica, *owner_, links_.clock, links_.log, links_.self,
                              links_.incarnation, confirms.failed_disc_ms, runs,
                              rests, proposed, skip, next_copy, copies, links_.turns.want});
+  const auto permits = [this](metadata::QueueUid uid, const raft::Config& from, const raft::Config& to) {
+    const auto found = to.is_voter(links_.self) ? copies_.end() : copies_.find(uid);
+    if (found != copies_.end() && found->second.log && delays_hand_over(found->second.log->queue)) return false;
+    return witness_->permits(uid, from, to);
+  };
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
       replica, *owner_, links_.self, links_.standings, links_.plan, proposed, skip,
       [this](metadata::QueueUid uid) {
@@ -92,7 +103,7 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
         if (def != nullptr && def->type != metadata::QueueType::stream)
           disputed_[uid] = copies_.at(uid).machine->queue().next_position();
       },
-      next_copy, std::bind_front(&WitnessFailover::permits, witness_.get()),
+      next_copy, permits,
       [this](metadata::QueueUid uid) { return size_of_copy(uid).stored; }, expect_replica,
       make_backlog_scheduler()});
   // Drops the replicas of queues that were deleted while this node was away.
@@ -241,6 +252,7 @@ void QueueGroups::before_turn() {
     if (found == copies_.end() || !found->second.log) continue;
     Log& log = *found->second.log;
     propose(uid, log);
+    if (log.heir != raft::kNoNode) (void)hand_over(uid, std::exchange(log.heir, raft::kNoNode));
     if (!log.reads.wanted.empty()) reads.add({uid, &log.reads, log.queue});
   }
   for (const auto uid : reads.run()) busy_.insert(uid);
@@ -419,6 +431,13 @@ Result<void> QueueGroups::hand_over(metadata::QueueUid uid, raft::NodeId to) {
                           : "the queue has transient messages that only its leader holds; it can "
                             "copy them when the feature flag logged_backlogs is enabled and the "
                             "leader's node has no disc alarm");
+  const auto found = copies_.find(uid);
+  if (Log* const log = found == copies_.end() ? nullptr : found->second.log.get();
+      log != nullptr && !log->is_handing_over() && replica_->core(uid)->config().is_voter(to) && delays_hand_over(log->queue)) {
+    log->heir = to;
+    busy_.insert(uid);
+    return {};
+  }
   (void)all_proposed(uid);
   return replica_->transfer(uid, to);
 }

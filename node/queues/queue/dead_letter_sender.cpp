@@ -62,7 +62,7 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason) {
 /// The run of a message whose dead letter may be sent now, with the side cursor on it; else
 /// null.
 const Run* DeadLetterSender::open_to_send(const Held& held) {
-  if (under_way() >= kMostUnderWay || awaits_metadata() ||
+  if (under_way() >= kMostUnderWay || is_paused() || awaits_metadata() ||
       (state_.leads && held.logged && state_.host.holds_back(state_.queue)))
     return nullptr;
   const Run* run = state_.ledger.open(state_.side, held.position);
@@ -154,7 +154,8 @@ void DeadLetterSender::refill_from_backlog() {
 /// Sends at-least-once dead letters, oldest first, with a limited number in flight. A refused
 /// message makes room for others.
 void DeadLetterSender::send_window() {
-  if (!letters_->unsent.empty() && (state_.host.holds_back(state_.queue) || awaits_metadata()))
+  if (!letters_->unsent.empty() &&
+      (is_paused() || state_.host.holds_back(state_.queue) || awaits_metadata()))
     return;
   std::uint32_t waiting = 0;  // for their bodies
   for (auto at = letters_->unsent.begin();
@@ -242,8 +243,27 @@ void DeadLetterSender::retry_now() {
   letters_->retry.reset();
 }
 
+bool DeadLetterSender::is_paused() const {
+  return letters_ && state_.now_steady < letters_->paused_until;
+}
+
+/// A target recognises the repetition of a delayed message, so that needs no wait.
+bool DeadLetterSender::delays_hand_over() {
+  constexpr Millis kPatienceMs = 1'500, kNextAttemptMs = 10'000;
+  if (!letters_ || state_.settings->delays) return false;
+  if (under_way() == 0) {
+    if (state_.ledger.has_pending()) state_.ledger.hurry();
+    return false;
+  }
+  const Millis now = state_.host.steady_ms();
+  Millis& until = letters_->paused_until;
+  if (until == 0 || now >= until + kNextAttemptMs) until = now + kPatienceMs;
+  return now < until;
+}
+
 Millis DeadLetterSender::next_retry() const {
   if (!letters_) return kNeverDue;
+  if (is_paused()) return letters_->paused_until;
   const Millis listed = letters_->retry ? letters_->retry->front().at : kNeverDue;
   const Millis others = letters_->backlog ? letters_->backlog->retry_at() : 0;
   return others == 0 ? listed : std::min(listed, others);

@@ -59,6 +59,9 @@ class DeadLetterSender {
   bool on_answer(Position p, bool accepted);
   /// Ends the waits of refused dead letters, which may have another route by now.
   void retry_now();
+  /// Returns true while a planned change of leader should wait for dead letters that are under way.
+  /// No further ones are sent meanwhile.
+  bool delays_hand_over();
   /// The steady time of the next retry, or kNeverDue.
   Millis next_retry() const;
 
@@ -126,6 +129,7 @@ class DeadLetterSender {
     std::unique_ptr<DueIndex> retry;             ///< by steady time; null: none
     std::unique_ptr<DeadLetterBacklog> backlog;  ///< null: none
     LazyContainer<boost::container::deque<Refusal>> refusals;
+    Millis paused_until{0};  ///< steady; see delays_hand_over()
   };
 
   Letters& letters() {
@@ -136,6 +140,7 @@ class DeadLetterSender {
   bool has_unlogged_refusals() const {
     return letters_ && !letters_->refusals.empty() && letters_->refusals.back().index == kNotLogged;
   }
+  bool is_paused() const;
   void count_death(DeathReason reason);
   void take_out(const Held& held, DeathReason reason);
   const Run* open_to_send(const Held& held);

@@ -367,6 +367,11 @@ void Queue::on_dead_letter(Position position, bool accepted) {
   after();
 }
 
+bool awaits_dead_letters(ServedQueue& served) {
+  auto* const queue = dynamic_cast<Queue*>(&served);
+  return queue != nullptr && !queue->over() && queue->dispatcher_.dead_letters().delays_hand_over();
+}
+
 TargetLines* target_lines_of(Queue& queue) {
   DelaySchedule* const delayed = queue.over() ? nullptr : queue.dispatcher_.enqueuer().delayed();
   return delayed == nullptr ? nullptr : &delayed->lines();

@@ -109,6 +109,7 @@ class Queue final : public ServedQueue {
  private:
   friend class QueueLoader;  // these two are in node/queues/contents
   friend class ServedContents;
+  friend bool awaits_dead_letters(ServedQueue& served);
   friend TargetLines* target_lines_of(Queue& queue);
 
   void suspend_node(std::uint64_t member, HolderId first) override;
@@ -155,6 +156,8 @@ class Queue final : public ServedQueue {
   Millis idle_since_;
 };
 
+/// As DeadLetterSender::delays_hand_over.
+bool awaits_dead_letters(ServedQueue& served);
 /// Null unless the queue is sending the messages of an exchange.
 TargetLines* target_lines_of(Queue& queue);
 

@@ -253,6 +253,21 @@ TEST_F(QueueDeadLetters, DLX07_ACrashDoublesADeadLetterOfTheDefaultStrategy) {
   }
 }
 
+TEST_F(QueueDeadLetters, AHandOverWaitsForTheLettersUnderWayAndPausesTheOthers) {
+  make_kept(100);
+  publish_numbered(0, 40);
+  run();
+  advance(100);
+  EXPECT_TRUE(awaits_dead_letters(*queue_));
+  answer(true);
+  EXPECT_FALSE(awaits_dead_letters(*queue_));
+  EXPECT_TRUE(host_.kept.empty());
+  EXPECT_EQ(host_.timer, host_.steady_ms() + 1'500);
+  advance(1'500);
+  EXPECT_EQ(host_.kept.size(), 8U) << "the hand-over has failed";
+  EXPECT_FALSE(awaits_dead_letters(*queue_)) << "a silent target cannot prevent it";
+}
+
 TEST_F(QueueDeadLetters, DeletedMeanwhile) {
   make_kept();
   publish({"a"});
