@@ -201,7 +201,7 @@ void PublishHolds::tick() {
 }
 
 /// Returns true while the pass over the changed queues is unfinished. The pause between two passes
-/// grows with the number of busy queues and of limits.
+/// grows with the number of busy queues, of their consumers and of limits.
 bool PublishHolds::measure(Millis now) {
   constexpr Millis kLeastPauseMs = 10;
   constexpr std::size_t kQueuesPerMs = 16, kCountedMax = 8'000;
@@ -211,6 +211,8 @@ bool PublishHolds::measure(Millis now) {
     ++measured_;
   });
   if (more) return true;
+  constexpr std::size_t kConsumersPerQueue = 2, kConsumersMax = 3'200;
+  measured_ += std::min(sizes_.take_visited_consumers(), kConsumersMax) / kConsumersPerQueue;
   const std::size_t work = std::min(std::exchange(measured_, 0) + limited_.size(), kCountedMax);
   measure_at_ = now + kLeastPauseMs + static_cast<Millis>(work / kQueuesPerMs);
   return false;

@@ -34,6 +34,7 @@ QueueSize QueueSizes::measure(metadata::QueueUid queue) {
   if (!served) return broker_.env().stores().size_of_copy(queue);
   (void)served->looked_at();  // A queue reports only the first change after this call.
   const QueueStats stats = served->stats();
+  visited_consumers_ += stats.consumers;
   if (stats.stored_bytes != 0) {
     const auto vhost = by_vhost_.try_emplace(served->def().vhost, 0).first;
     vhost->second += stats.stored_bytes;

@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "cluster/metadata/types.h"
 #include "node/queues/queue/queue_api.h"
@@ -28,6 +29,8 @@ class QueueSizes {
   void changed(metadata::QueueUid queue) { changed_.insert(queue); }
   /// Measures a bounded number of changed queues. Returns true if the pass over them is unfinished.
   bool measure_some(const Measured& measured);
+  /// The consumers of the queues that were measured since the previous call.
+  std::size_t take_visited_consumers() { return std::exchange(visited_consumers_, 0); }
   /// The stored bytes of the queues that this node serves. Copies on other nodes do not count.
   const ByVhost& by_vhost() const { return by_vhost_; }
 
@@ -43,6 +46,7 @@ class QueueSizes {
   Broker& broker_;
   std::set<metadata::QueueUid> changed_;
   metadata::QueueUid measured_to_{0};
+  std::size_t visited_consumers_{0};
   ByVhost by_vhost_;                            // no sum is 0
   std::map<metadata::QueueUid, Share> shares_;  // no share is 0
 };
