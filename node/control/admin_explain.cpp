@@ -14,6 +14,7 @@
 #include "cluster/metadata/witness.h"
 #include "cluster/placement/zone_losses.h"
 #include "node/app/app.h"
+#include "node/broker/policies/queue_arguments.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
 #include "node/control/admin_damage.h"
@@ -190,6 +191,8 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
   std::string notes;
   if (!facts.groups && queue.def().ignores_grouping && metadata::has_group_arguments(queue.def()))
     notes = "\nit ignores x-group-by, because it dates from a release before 0.6.0; the policy key group-by would apply";
+  if (facts.groups && broker::text_argument(queue.def().arguments, "x-requeue-to") == "back")
+    notes += "\nit ignores x-requeue-to, because its message groups return a message to the front";
   bool is_sound = why.reasons.empty() && discs.warning.empty();
   for (const auto& one : impaired_copies(call, queue.def().uid)) {
     notes += "\n" + one.text;

@@ -14,6 +14,7 @@
 #include "node/broker/definitions/without_effect.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/views/order_warnings.h"
 #include "node/control/zone_report.h"
 
 #include <sys/random.h>
@@ -35,13 +36,26 @@ json::object made(Node& node, const std::vector<std::string>& without_effect) {
   return {{"warnings", strings_json(without_effect)}};
 }
 
+/// The pattern of a policy that gives its queues message groups.
+std::optional<std::string> grouping_pattern(const metadata::Command& command) {
+  const auto* put = std::get_if<metadata::PutPolicy>(&command);
+  if (put == nullptr) return std::nullopt;
+  const auto definition = broker::parse_policy_definition(put->def.definition, put->def.is_operator);
+  if (!definition || !definition->contains("group-by")) return std::nullopt;
+  return put->def.pattern;
+}
+
 void apply(AdminCall& call, const metadata::Command& command) {
   auto idle = broker::without_effect({&command, 1});
   for (auto& warning : placement_warnings(call.broker().catalogue(), command)) idle.push_back(std::move(warning));
   broker::apply_as(call.broker(), call.sink->caller().for_events(), command,
-                   [&node = call.node, sink = call.sink, idle = std::move(idle)](Result<void> result) {
-    if (!result) return sink->fail(result.error());
-    sink->done(made(node, idle));
+                   [call, pattern = grouping_pattern(command), idle = std::move(idle)](Result<void> result) {
+    if (!result) return call.sink->fail(result.error());
+    const auto answer = [call, idle](std::vector<std::string> warnings) {
+      warnings.insert(warnings.begin(), idle.begin(), idle.end());
+      call.sink->done(made(call.node, warnings));
+    };
+    pattern ? find_order_warnings(call, *pattern, answer) : answer({});
   });
 }
 

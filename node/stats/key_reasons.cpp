@@ -40,4 +40,13 @@ std::string full_look_ahead_reason(const KeyFacts& facts) {
       facts.look_ahead.messages, facts.look_ahead.unread, largest_key_clause(facts));
 }
 
+std::string auto_ack_reason(const std::string& consumer) {
+  return fmt::format(
+      "consumer {} acknowledges automatically, so its messages have no order: the next message of "
+      "a "
+      "key does not wait for its work; let it subscribe with manual acknowledgements, or narrow "
+      "the policy",
+      printable(consumer));
+}
+
 }  // namespace warren::server

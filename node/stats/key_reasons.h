@@ -16,5 +16,7 @@ struct KeyFacts {
 std::string largest_key_clause(const KeyFacts& facts);
 /// Requires: the look-ahead is full.
 std::string full_look_ahead_reason(const KeyFacts& facts);
+/// `consumer` names a consumer that acknowledges automatically and is not alone.
+std::string auto_ack_reason(const std::string& consumer);
 
 }  // namespace warren::server

@@ -113,11 +113,7 @@ void add_group_reasons(const QueueFacts& facts, std::vector<std::string>& out) {
   if (ahead.is_full && (has_large_key || !ahead.has_free))
     out.push_back(full_look_ahead_reason(*facts.groups));
   const auto automatic = std::ranges::find(facts.consumers, true, &ConsumerFacts::auto_ack);
-  if (automatic != facts.consumers.end())
-    out.push_back(fmt::format(
-        "consumer {} acknowledges automatically, so the next message of a key does not wait for "
-        "its work; let it subscribe with manual acknowledgements",
-        printable(automatic->who)));
+  if (automatic != facts.consumers.end()) out.push_back(auto_ack_reason(automatic->who));
 }
 
 /// Adds the reasons why publishers to this queue are held up.

@@ -154,6 +154,17 @@ def celery_chord(suite):
 
 
 @program
+def celery_groups(suite):
+    if suite.kind == "oracle":
+        return 0, []  # RabbitMQ has no message groups.
+    node = suite.node("celery_groups").start()
+    node.ctl("set_policy", "order", "^celery", '{"group-by": "header:customer"}')
+    env = environment(suite, AMQP_PORT=str(node.port), JOBS_EVENTS=str(node.folder / "events"),
+                      C_FORCE_ROOT="1", PYTHONPATH=str(HERE / "celery"))
+    return suite.run_command("celery_groups", ["/usr/bin/python3", HERE / "celery" / "groups.py"], env)
+
+
+@program
 def librabbitmq(suite):
     binary = suite.folder / "c_client"
     build(["gcc", "-std=gnu11", "-Wall", "-Wextra", "-Wno-clobbered", "-o", binary,

@@ -28,6 +28,11 @@ def explained(env, queue, **login):
     return env.http("GET", f"/api/explain/queue/%2F/{queue}", **login)[1]["text"]
 
 
+def problems(env, queue):
+    return [problem["kind"] for problem in env.http("GET", "/api/problems")[1]
+            if any(example["name"] == queue for example in problem["examples"])]
+
+
 def columns(rows, *names):
     return [tuple(row[name] for name in names) for row in rows]
 
@@ -95,6 +100,18 @@ def test_explain_names_an_automatic_consumer_from_before_the_policy(env):
     ch, queue = filled(env, "a")
     ch.consume(queue, no_ack=True, exclusive=True)
     eq("acknowledges automatically" in explained(env, queue), False)
+
+
+@case(**OURS, table={"auto_ack": True, "manual": False})
+def test_set_policy_and_the_problems_name_a_consumer_without_order(env, no_ack):
+    ch, queue = filled(env, "a", {})
+    ch.consume(queue, "early", no_ack=no_ack)
+    ch.delivery()
+    said = env.ctl("set_policy", queue, f"^{queue}$", '{"group-by": "header:customer"}')
+    found = problems(env, queue)
+    env.ctl("clear_policy", queue)
+    eq(f"queue '{queue}': consumer 'early' acknowledges automatically" in said.out + said.err, no_ack)
+    eq(found, ["groups_unordered"] * no_ack)
 
 
 @case(**OURS)

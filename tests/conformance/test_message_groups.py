@@ -52,12 +52,10 @@ def test_settings_that_cannot_keep_the_order_are_refused(env):
                              ({"group-by": "group-id", "requeue-to": "back"}, "would break the order")):
         policy = {"pattern": "^$", "definition": definition}
         has(env.http("PUT", f"/api/policies/%2F/{env.name()}", policy)[1]["reason"], text)
-    for arguments, definition in ((BY_HEADER, {"requeue-to": "back"}),
-                                  ({"x-requeue-to": "back"}, {"group-by": "group-id"})):
-        queue = env.name()
-        env.policy(f"^{queue}$", definition)
-        with closes_channel(406, ".*a policy sets"):
-            env.ch().declare(queue, arguments, durable=True)
+    queue = env.name()
+    env.policy(f"^{queue}$", {"requeue-to": "back"})
+    with closes_channel(406, ".*a policy sets"):
+        env.ch().declare(queue, BY_HEADER, durable=True)
     for arguments in ({}, {"x-group-by": "group-id"}):
         channel, queue, _ = filled(env, arguments=arguments)
         with closes_channel(406, ".*inequivalent arg 'x-group-by'"):
@@ -75,6 +73,24 @@ def test_auto_ack_is_refused_unless_the_consumer_is_alone(env):
         channel.consume(queue, no_ack=True, exclusive=not is_single)
         publish(channel, queue, "a1", "a2")
         eq(bodies(channel.deliveries(2)), ["a1", "a2"])
+
+
+@case(**OURS)
+def test_a_policy_with_groups_refuses_no_client(env):
+    channel, queue = env.ch(), env.name()
+    env.policy(f"^{queue}$", {"group-by": "header:k"})
+    channel.declare(queue, {"x-requeue-to": "back"}, durable=True)
+    channel.confirm()
+    channel.consume(queue, no_ack=True)
+    publish(channel, queue, "a1", "a2")
+    eq(bodies(channel.deliveries(2)), ["a1", "a2"])
+    has(env.ctl("explain", "queue", queue, check=False).out, "ignores x-requeue-to")
+    channel, queue, address = filled(env)
+    env.policy(f"^{queue}$", {"group-by": "header:k"})
+    peer = client(env)
+    receiver = peer.receiver(address, snd_settle_mode=SETTLED)
+    publish(channel, queue, "a1")
+    eq(peer.receive(receiver).data, b"a1")
 
 
 @case(**OURS)

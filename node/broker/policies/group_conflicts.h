@@ -1,13 +1,13 @@
 #pragma once
-// Refuses the requests with which a queue could not keep the order of its message groups. Pure.
+// Refuses the requests with which a queue could not keep the order of its message groups. Only the
+// argument `x-group-by` refuses a client, because a policy may be newer than the application. Pure.
 
 #include "base/result.h"
 #include "node/broker/policies/policy.h"
 
 namespace warren::broker {
 
-/// Refuses a new queue if one of `group-by` and `requeue-to: back` is its argument, and the other
-/// comes from a policy.
+/// Refuses a new queue if a policy gives it `requeue-to: back`.
 /// Errors: invalid_argument (406), with the text.
 Result<void> check_grouping_with_policies(const metadata::QueueDef& queue,
                                           const AppliedPolicies& policies);

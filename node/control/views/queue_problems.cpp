@@ -13,6 +13,7 @@
 #include "node/control/copy_reasons.h"
 #include "node/control/queue_facts.h"
 #include "node/control/row_mergers.h"
+#include "node/control/views/order_warnings.h"
 #include "node/control/views/queue_account.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
@@ -116,6 +117,9 @@ class QueueProblemWalk {
              stall_text(*def, stats));
     const std::string limit = reached_limit(queue->settings(), stats);
     if (!limit.empty()) report(*def, "queue_full", limit);
+    if (stats.consumers != 0)
+      if (const auto reason = unordered_consumer_reason(call_.broker(), *queue); !reason.empty())
+        report(*def, kUnorderedConsumerKind, reason);
   }
 
   void check_dead_letters(const metadata::QueueDef& def, broker::Queue& queue,
