@@ -193,6 +193,8 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
     notes = "\nit ignores x-group-by, because it dates from a release before 0.6.0; the policy key group-by would apply";
   if (facts.groups && broker::text_argument(queue.def().arguments, "x-requeue-to") == "back")
     notes += "\nit ignores x-requeue-to, because its message groups return a message to the front";
+  if (facts.groups && facts.groups->look_ahead.tally.without_key != 0 && !facts.groups->look_ahead.tally.suggests_mistake())
+    notes += "\n" + missing_key_text(facts.groups->look_ahead);
   bool is_sound = why.reasons.empty() && discs.warning.empty();
   for (const auto& one : impaired_copies(call, queue.def().uid)) {
     notes += "\n" + one.text;

@@ -49,4 +49,12 @@ std::string auto_ack_reason(const std::string& consumer) {
       printable(consumer));
 }
 
+std::string missing_key_text(const broker::LookAheadReport& report) {
+  return fmt::format("{} of {} messages had no key for group-by '{}', and so have no order{}",
+                     report.tally.without_key, report.tally.seen, printable(report.group_by),
+                     report.tally.suggests_mistake()
+                         ? "; check the name that the publishers use, and its upper and lower case"
+                         : "");
+}
+
 }  // namespace warren::server

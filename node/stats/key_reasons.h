@@ -18,5 +18,7 @@ std::string largest_key_clause(const KeyFacts& facts);
 std::string full_look_ahead_reason(const KeyFacts& facts);
 /// `consumer` names a consumer that acknowledges automatically and is not alone.
 std::string auto_ack_reason(const std::string& consumer);
+/// Requires: some messages had no key.
+std::string missing_key_text(const broker::LookAheadReport& report);
 
 }  // namespace warren::server

@@ -112,6 +112,7 @@ void add_group_reasons(const QueueFacts& facts, std::vector<std::string>& out) {
   const bool has_large_key = ahead.largest && ahead.largest->waiting >= ahead.messages / 10;
   if (ahead.is_full && (has_large_key || !ahead.has_free))
     out.push_back(full_look_ahead_reason(*facts.groups));
+  if (ahead.tally.suggests_mistake()) out.push_back(missing_key_text(ahead));
   const auto automatic = std::ranges::find(facts.consumers, true, &ConsumerFacts::auto_ack);
   if (automatic != facts.consumers.end()) out.push_back(auto_ack_reason(automatic->who));
 }

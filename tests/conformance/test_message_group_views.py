@@ -114,6 +114,22 @@ def test_set_policy_and_the_problems_name_a_consumer_without_order(env, no_ack):
     eq(found, ["groups_unordered"] * no_ack)
 
 
+@case(**OURS, table={"all": ([""] * 3, True), "some": (["", "a", ""], False),
+                     "the_latest": (["a"] + [""] * 100, True)})
+def test_messages_without_a_key_are_counted_once(env, row):
+    keys, is_problem = row
+    ch, queue = filled(env, keys)
+    ch.consume(queue)
+    ch.reject(ch.deliveries(len(keys))[-1].delivery_tag)
+    ch.delivery()
+    text = f"{keys.count('')} of {len(keys)} messages had no key for group-by 'header:customer'"
+    has(explained(env, queue), text)
+    survey = groups(env, queue)[1]
+    eq(survey["messages_without_key"], keys.count(""))
+    has(survey["warnings"][0], text)
+    eq(problems(env, queue), ["group_key_missing"] * is_problem)
+
+
 @case(**OURS)
 def test_explain_says_that_an_old_queue_ignores_its_key(env):
     queue = {"name": env.name(), "durable": True, "arguments": GROUPED, "message_groups": False}

@@ -8,6 +8,7 @@
 #include "node/control/messages/queue_work.h"
 #include "node/queues/queue/keys/key_report.h"
 #include "node/queues/queue/queue.h"
+#include "node/stats/key_reasons.h"
 
 namespace warren::server {
 
@@ -81,6 +82,7 @@ class KeyListing final : public QueueWork {
     json::object out{{"keys", report.keys},
                      {"messages_examined", report.messages},
                      {"messages_unexamined", report.unread},
+                     {"messages_without_key", report.tally.without_key},
                      {"look_ahead_full", report.is_full}};
     json::array& warnings = out["warnings"].emplace_array();
     if (report.is_full)
@@ -89,6 +91,7 @@ class KeyListing final : public QueueWork {
     else if (is_reading_)
       warnings.emplace_back(
           "The queue is still reading its keys, so later messages are not counted yet.");
+    if (report.tally.without_key != 0) warnings.emplace_back(missing_key_text(report) + ".");
     return out;
   }
 

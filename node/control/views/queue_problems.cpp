@@ -17,6 +17,7 @@
 #include "node/control/views/queue_account.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
+#include "node/stats/key_reasons.h"
 
 namespace warren::server {
 
@@ -120,6 +121,10 @@ class QueueProblemWalk {
     if (stats.consumers != 0)
       if (const auto reason = unordered_consumer_reason(call_.broker(), *queue); !reason.empty())
         report(*def, kUnorderedConsumerKind, reason);
+    if (broker::LookAheadReport keys; queue->settings().grouping &&
+                                      queue->browser().report_look_ahead(keys) &&
+                                      keys.tally.suggests_mistake())
+      report(*def, "group_key_missing", missing_key_text(keys));
   }
 
   void check_dead_letters(const metadata::QueueDef& def, broker::Queue& queue,

@@ -469,6 +469,7 @@ objects:
     keys: required integer. The number of keys among the examined messages.
     messages_examined: required integer. The number of messages that the lists are based on.
     messages_unexamined: required integer. The number of messages behind them.
+    messages_without_key: integer. The number of messages in which the present leader has found no key.
     look_ahead_full: required boolean. The unexamined messages wait until others have left.
     warnings: required array of string. The reasons why the lists are incomplete.
   MessagePage:

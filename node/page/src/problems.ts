@@ -46,6 +46,7 @@ const KINDS: Record<string, [page: string, one: string, several: string]> = {
   queue_unconsumed: ["queues", "% has no consumer", "queues have waiting messages and no consumer"],
   one_disc: ["queues", "% confirms on one disc only", "queues confirm on one disc only"],
   groups_unordered: ["queues", "% has a consumer without order", "queues have consumers without order"],
+  group_key_missing: ["queues", "% gets messages without a key", "queues get messages without a key"],
   queue_paused: ["queues", "% is paused", "queues are paused"],
 };
 

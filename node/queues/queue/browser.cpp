@@ -4,6 +4,7 @@
 #include <iterator>
 #include <map>
 
+#include "node/message/group_key.h"
 #include "node/queues/queue/dispatcher.h"
 #include "node/queues/queue/keys/message_groups.h"
 
@@ -119,6 +120,8 @@ bool Browser::report_look_ahead(LookAheadReport& report) const {
   report = {schedule.keys(), schedule.messages(), unread, unread != 0 && groups->is_full(),
             schedule.likely_largest()};
   report.has_free = schedule.has_free_offer();
+  report.tally = groups->tally();
+  report.group_by = group_by_text(groups->grouping().by);
   if (report.largest) add_consumer(*dispatcher_, *report.largest);
   return true;
 }

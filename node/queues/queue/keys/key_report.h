@@ -30,6 +30,27 @@ struct KeyReport {
   std::optional<ConsumerSpec> consumer{};
 };
 
+/// The messages whose keys the present leader has looked for, each counted once.
+struct KeyTally {
+  std::uint64_t seen{0};
+  std::uint64_t without_key{0};
+  std::uint64_t latest_without_key{0};  ///< since the last message that had a key
+  Position last{0};
+
+  void count(Position position, bool has_key) {
+    if (position <= last) return;
+    last = position;
+    ++seen;
+    without_key += has_key ? 0 : 1;
+    latest_without_key = has_key ? 0 : latest_without_key + 1;
+  }
+  /// Messages without a key are allowed, but a long series of them suggests a wrong name.
+  bool suggests_mistake() const {
+    constexpr std::uint64_t kLongSeries = 100;
+    return seen != 0 && (without_key == seen || latest_without_key >= kLongSeries);
+  }
+};
+
 struct LookAheadReport {
   std::uint64_t keys{0};
   std::uint64_t messages{0};  ///< whose keys are known, including the unacknowledged ones
@@ -38,6 +59,8 @@ struct LookAheadReport {
   /// The key that takes most of the look-ahead, as far as that is known without a survey.
   std::optional<KeyReport> largest{};
   bool has_free{false};  ///< a known message could go to any consumer now
+  KeyTally tally{};
+  std::string group_by{};
 };
 
 /// A search for the keys with the most and with the oldest waiting messages. It takes many steps,

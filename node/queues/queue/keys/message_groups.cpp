@@ -223,6 +223,7 @@ Position MessageGroups::read_stretches(Position end) {
       state_.waits |= !message;
       if (!message) return p;
       schedule_->add(*message, place);
+      if (place.kind != Place::Kind::held) tally_.count(p, !message->key.empty());
     }
   return end;
 }

@@ -63,6 +63,7 @@ class MessageGroups final : public Consumers::Balancer {
   void read_all();
   bool is_reading_all() const { return first_unread_ < wanted_end_; }
   bool is_full() const;
+  const KeyTally& tally() const { return tally_; }
   /// Is called periodically. Frees a look-ahead that nobody has used for a while, and returns true
   /// if the queue needs a turn because other queues have made room for more keys.
   bool review();
@@ -97,6 +98,7 @@ class MessageGroups final : public Consumers::Balancer {
   MemoryCharge charge_;
   ScatteredReads bodies_;
   StoredKeys stored_keys_{state_, grouping_.by};
+  KeyTally tally_;
 
   Cursor cursor_;
   Position first_unread_{1};
