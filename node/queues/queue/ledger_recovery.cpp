@@ -243,6 +243,7 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
 /// False: a copy has done enough for one turn. What is gone already is passed over when it is called again.
 bool Ledger::replay_remove(const codec::Remove& remove) {
   Recorded& r = recording();
+  constexpr std::uint64_t kRunsPerPiece = 7;  // the further cost of a piece and its return counts
   const bool purged = remove.why == codec::Gone::purged;
   std::uint64_t left = copy_ ? options_->removals_per_turn : ~std::uint64_t{0};
   for (const Range& range : remove.ranges) {
@@ -252,7 +253,7 @@ bool Ledger::replay_remove(const codec::Remove& remove) {
       const Position reached = runs_.end_of(runs_.find(piece.first, r.hint), left);
       piece.end = std::min({piece.end, range.end, reached});
       r.live.erase(piece.first, piece.end);
-      left -= std::min(left, forget_recovered(piece, purged));
+      left -= std::min(left, forget_recovered(piece, purged) + (purged && !r.failures.empty() ? kRunsPerPiece : 0));
     }
   }
   r.tally.bytes -= std::min(r.tally.bytes, remove.body_bytes);
