@@ -145,6 +145,15 @@ Dispatcher::Choice Dispatcher::wait_for(const Run* run) {
   return {.waits = true};
 }
 
+Dispatcher::Choice Dispatcher::choose_head() {
+  const ReadyIndex::Head head = state_.ready.head();
+  Cursor& cursor = state_.cursor_of(head.level);
+  const Run* run = state_.ledger.open(cursor, head.first);
+  if (run == nullptr || state_.window.open(state_, nullptr, *run, head) <= head.first)
+    return wait_for(run);
+  return {head, run, MessageView(run->block->data() + run->base + cursor.offset)};
+}
+
 Held Dispatcher::check_out(const Choice& choice) {
   const Held held =
       state_.held_of(choice.message, choice.at.first, choice.at.level, choice.run->logged());
@@ -269,7 +278,7 @@ bool Dispatcher::pump() {
   if (awaited_ && awaited_->empty()) awaited_.reset();
   state_.had_its_turn = is_reordering() || purged_ != nullptr;
   state_.wants_pump |= state_.had_its_turn;
-  if (state_.ledger.failed()) return serve_gets(), false;
+  if (state_.ledger.failed()) return gets_.serve(), false;
   const bool all_read = enqueuer_.read_backlog(*this);
   if (state_.settings->passive) return state_.wants_pump;
   if (state_.auto_delete && !consumers_.empty()) state_.log_had_consumer();
@@ -284,7 +293,7 @@ bool Dispatcher::pump() {
   bool bound = false;
   if (dead_letters_.count() != 0) dead_letters_.pump();
   if (departures_.ttl_active()) bound |= departures_.expire_heads() == Step::bound;
-  if (!gets_.empty()) serve_gets();  // consumers had their turn before these began to wait
+  if (!gets_.empty()) gets_.serve();  // consumers had their turn before these began to wait
   const bool awaited = !bound && (deliver_ready() || !gets_.empty());
   if (!expects_consumers()) {
     if (departures_.over_length(0, 0) &&
@@ -335,83 +344,6 @@ void Dispatcher::catch_up() {
 void Dispatcher::on_dead_letter(Position p, bool accepted) {
   if (!dead_letters_.on_answer(p, accepted)) return;
   if (DelaySchedule* delayed = enqueuer_.delayed()) delayed->on_answer(p, accepted);
-}
-
-// ---- basic.get ----------------------------------------------------------------------------------
-
-void Dispatcher::get(HolderId id, bool no_ack, std::function<void(const GetResult&)> done) {
-  catch_up();
-  last_used_ = state_.host.steady_ms();
-  if (state_.settings->single_active && state_.quorum) {
-    // RabbitMQ refuses this for quorum queues only.
-    GetResult refused;
-    refused.error = QueueError::unsupported;
-    return done(refused);
-  }
-  gets_.push_back({id, no_ack, std::move(done)});
-  serve_gets();
-}
-
-void Dispatcher::serve_gets() {
-  while (!gets_.empty() && !state_.settings->passive && !is_reordering()) {
-    PendingGet get = std::move(gets_.front());
-    gets_.pop_front();
-    if (!try_get(get)) {
-      gets_.push_front(std::move(get));
-      state_.waits = true;
-      return;
-    }
-  }
-}
-
-Dispatcher::Choice Dispatcher::choose_head() {
-  const ReadyIndex::Head head = state_.ready.head();
-  Cursor& cursor = state_.cursor_of(head.level);
-  const Run* run = state_.ledger.open(cursor, head.first);
-  if (run == nullptr || state_.window.open(state_, nullptr, *run, head) <= head.first)
-    return wait_for(run);
-  return {head, run, MessageView(run->block->data() + run->base + cursor.offset)};
-}
-
-bool Dispatcher::try_get(PendingGet& get) {
-  if (!get.has_checked_length && departures_.enforce_length() == Step::bound) return false;
-  get.has_checked_length = true;
-  if (awaited_ && awaited_->delays_deliveries()) return false;
-  GetResult result;
-  // A message with a TTL of 0 can go only to a consumer, never to basic.get.
-  if (departures_.ttl_active() && consumers_.next() == nullptr) departures_.end_grace();
-  if (departures_.ttl_active() && !state_.ledger.failed() &&
-      departures_.expire_heads() != Step::done)
-    return false;  // the head now may be delivered
-  Choice choice;
-  // No client waits for a message that cannot be read.
-  if (!state_.ready.empty() && !state_.ledger.failed()) {
-    RosterKeeper(*this).enter_holder(get.holder);
-    choice = state_.groups ? KeyedDelivery(*this).choose_for_get(get.holder) : choose_head();
-  }
-  if (choice.waits) return false;
-  if (choice.run == nullptr) {
-    // The answer implies that x-expires has restarted, so this member must still be the leader.
-    if (state_.settings->expires_ms && !state_.ledger.may_leave()) return false;
-    ++state_.counters().get_empty;
-    get.done(result);
-    return true;
-  }
-  const BlockRef block = choice.run->block;
-  const CountedDelivery d(choice.delivery(get.holder, block), state_.ledger.failures(choice.at.first));
-  Held held = check_out(choice);
-  held.auto_ack = get.no_ack;
-  held.by_get = true;
-  if (!get.no_ack) ++state_.counters().get;
-  hold(get.holder, held);
-  result.delivery = d;
-  if (departures_.ttl_active())
-    departures_.expire_heads();  // expired messages are not counted as remaining
-  result.remaining = static_cast<std::uint32_t>(std::min<std::uint64_t>(state_.ready.count(), ~0u));
-  if (departures_.ttl_active() && !state_.ready.empty())
-    state_.wants_pump = true;  // the next head may have expired already
-  get.done(result);
-  return true;
 }
 
 void Dispatcher::hold(HolderId id, const Held& held) {
@@ -482,7 +414,7 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
 }
 
 void Dispatcher::release(HolderId id, Settle how) {
-  std::erase_if(gets_, [&](const PendingGet& get) { return get.holder == id; });
+  gets_.forget(id, id + 1);
   const auto it = holders_.find(id);
   if (it == holders_.end()) return;
   const auto consumer = consumers_.remove(id);
@@ -497,8 +429,7 @@ void Dispatcher::release(HolderId id, Settle how) {
 void Dispatcher::release_range(HolderId first, HolderId end) {
   if (awaited_) awaited_->give_up_place(first, end);
   state_.wants_pump = true;
-  std::erase_if(gets_,
-                [&](const PendingGet& get) { return get.holder >= first && get.holder < end; });
+  gets_.forget(first, end);
   std::vector<HolderId> ids;
   for (auto it = holders_.lower_bound(first); it != holders_.end() && it->first < end; ++it)
     ids.push_back(it->first);
@@ -557,12 +488,11 @@ void Dispatcher::close(QueueError why) {
   remains.free_in_steps(state_.host);
   if (state_.groups) state_.groups->restart();
   purged_.reset();
-  auto gets = std::move(gets_);
-  gets_.clear();
+  const auto gets = gets_.take_all();
   if (awaited_) awaited_->purges().answer_all();
   returns_.notify();
   for (ConsumerSink* sink : sinks) sink->cancelled();
-  for (PendingGet& get : gets) {
+  for (const auto& get : gets) {
     GetResult gone;
     gone.error = why;
     get.done(gone);

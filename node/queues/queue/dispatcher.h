@@ -4,7 +4,6 @@
 // from the host.
 
 #include <functional>
-#include <list>
 #include <map>
 #include <memory>
 #include <vector>
@@ -12,6 +11,7 @@
 #include "base/lazy_container.h"
 #include "node/queues/queue/consumers.h"
 #include "node/queues/queue/dead_letter_sender.h"
+#include "node/queues/queue/delivery/get_requests.h"
 #include "node/queues/queue/departures.h"
 #include "node/queues/queue/disposal/purged_messages.h"
 #include "node/queues/queue/enqueuer.h"
@@ -64,7 +64,7 @@ class Dispatcher final : public LiveSource {
   QueueError subscribe(ConsumerSpec spec, ConsumerSink& sink);
   void unsubscribe(HolderId holder);
   void resume(HolderId holder);
-  void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done);
+  GetRequests& gets() { return gets_; }
   void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {});
   /// A single holder is a client that has gone, which fails its deliveries at level 4.3. A wider
   /// range is a node that was lost, for which the messages are not to blame.
@@ -83,7 +83,7 @@ class Dispatcher final : public LiveSource {
   /// client that inspects the queue between a publish and the pump must see the same state.
   void catch_up();
   QueueState& state() { return state_; }
-  /// Delivers a ready message to `holder`, as get() does with the first one. The result is `none`
+  /// Delivers a ready message to `holder`, as basic.get does with the first one. The result is `none`
   /// if the message is not ready.
   Peeked take(HolderId holder, Position p, const std::function<void(const Delivery&)>& taken);
   /// Suspends deliveries to consumers. basic.get still works.
@@ -126,16 +126,11 @@ class Dispatcher final : public LiveSource {
   friend class QueueLoader;  // node/queues/contents
   friend class AwaitedNodes;
   friend class BacklogLogger;
+  friend class GetRequests;
   friend class RosterKeeper;
   friend class KeyedDelivery;
 
   using Step = Departures::Step;
-  struct PendingGet {
-    HolderId holder;
-    bool no_ack;
-    std::function<void(const GetResult&)> done;
-    bool has_checked_length{false};
-  };
 
   /// Delivers ready messages as far as the consumers and the store allow.
   bool deliver_ready();
@@ -149,10 +144,8 @@ class Dispatcher final : public LiveSource {
   Held check_out(const Choice& choice);
   /// Starts or ends message groups, as the settings say.
   void reconcile_groups();
-  bool try_get(PendingGet& get);
   void hold(HolderId id, const Held& held);
   TakeOver::Holders holder_calls();
-  void serve_gets();
   Holder& holder_of(HolderId id);
   void drop_holder_if_idle(HolderId id);
   void release(HolderId holder, Settle how);
@@ -170,7 +163,7 @@ class Dispatcher final : public LiveSource {
   std::unique_ptr<PurgedMessages> purged_;  ///< purged, not yet released; null = none
   Consumers consumers_;
   LazyContainer<std::map<HolderId, Holder>> holders_;
-  std::list<PendingGet> gets_;
+  GetRequests gets_{*this};
 
   std::unique_ptr<AwaitedNodes> awaited_;  ///< null while no node is awaited
 

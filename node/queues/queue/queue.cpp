@@ -146,7 +146,7 @@ void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult
     gone.error = why_gone();
     return done(gone);
   }
-  dispatcher_.get(holder, no_ack, std::move(done));
+  dispatcher_.gets().add({holder, no_ack, std::move(done)});
   if (ledger_.has_pending()) dispatcher_.ask_pump();
   after();
 }

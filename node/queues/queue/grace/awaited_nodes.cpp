@@ -77,8 +77,7 @@ bool AwaitedNodes::expect(const NodeReports& reports) {
 
 void AwaitedNodes::suspend(std::uint64_t member, HolderId first, bool is_taking_over) {
   const HolderId end = first + kHoldersPerSession;
-  std::erase_if(queue_.gets_,
-                [&](const auto& get) { return get.holder >= first && get.holder < end; });
+  queue_.gets_.forget(first, end);
   auto at = queue_.holders_.lower_bound(first);
   const auto is_of_session = [&] { return at != queue_.holders_.end() && at->first < end; };
   const auto known = nodes_.find(member);

@@ -28,7 +28,7 @@ Roster RosterKeeper::current() const {
   for (const auto& [id, holder] : queue_.holders_)
     if (!holder.held.empty() && (holder.consumer == nullptr || holder.consumer->waiting))
       add_holder(id);
-  for (const auto& get : queue_.gets_) add_holder(get.holder);
+  for (const auto& get : queue_.gets_.waiting()) add_holder(get.holder);
   if (queue_.awaited_) queue_.awaited_->add_roles(roster);
   return roster;
 }
