@@ -33,6 +33,7 @@
   FLAG(delayed_release, stable, "a delayed message may be released before it is due")              \
   FLAG(delivery_marks, stable,                                                                     \
        "a queue logs which messages were never delivered, and that it has had a consumer")         \
+  FLAG(delivery_pace, stable, "policies may have the keys max-delivery-rate and max-unacked")      \
   FLAG(drop_unroutable_metric, required, "counts published messages that were routed to no queue") \
   FLAG(empty_basic_get_metric, required, "counts basic.get calls on empty queues")                 \
   FLAG(encrypted_links, stable,                                                                    \

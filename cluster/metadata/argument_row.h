@@ -33,6 +33,7 @@ struct Values {
     word,      ///< one of `words`
     age,       ///< such as 7D
     group_by,  ///< a part of a message, such as header:customer
+    rate,      ///< a number above 0, which may have a fraction; only for policy keys
   };
   Kind kind{Kind::any};
   std::uint64_t least{0}, most{UINT64_MAX};  ///< range of a number; `most` also limits a text

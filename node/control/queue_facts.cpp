@@ -91,6 +91,7 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
     out.stall = stall_text(queue.def(), stats);
     out.parking = stats.progress.parking;
     const auto& settings = plain->settings();
+    out.pace = {settings.pace, stats.progress.limit, stats.unacked - plain->dead_letters()};
     out.limit = reached_limit(settings, stats);
     out.dead_letters = settings.dead_letter_at_least_once ? plain->dead_letters() : 0;
     out.dead_letter_exchange = settings.dead_letter_exchange.value_or("");
@@ -102,6 +103,7 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
   }
   for (const auto& consumer : queue.consumers()) {
     out.consumers.push_back(facts_of(call, consumer));
+    if (consumer.spec.no_ack) out.pace.auto_ack_consumer = out.consumers.back().who;
     // A consumer that has the queue to itself keeps the order of each key anyway.
     const bool is_alone = consumer.spec.exclusive || out.single_active || queue.def().exclusive;
     out.consumers.back().auto_ack = consumer.spec.no_ack && !is_alone;

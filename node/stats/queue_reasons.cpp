@@ -58,6 +58,35 @@ const char* purpose_of(broker::Parking parking) {
   }
 }
 
+/// Requires: a limit is reached.
+std::string pace_wait(const QueueFacts& facts) {
+  const PaceFacts& pace = facts.pace;
+  const std::string wait = messages_wait(facts.ready);
+  if (pace.reached == broker::PaceLimit::rate)
+    return fmt::format("{}: a policy limits the deliveries to {} a second (max-delivery-rate)",
+                       wait, pace.limits.max_rate);
+  std::string out =
+      fmt::format("{}: a policy limits the unacknowledged messages to {} (max-unacked)", wait,
+                  pace.limits.max_unacked);
+  if (pace.unacked < pace.limits.max_unacked)
+    return out + ", and the clients of a node that has not reported to this leader may hold some";
+  std::vector<const ConsumerFacts*> holders;
+  for (const auto& one : facts.consumers)
+    if (one.held != 0) holders.push_back(&one);
+  if (!holders.empty()) out += ": " + named_holders(holders);
+  return out;
+}
+
+void add_pace_reasons(const QueueFacts& facts, std::vector<std::string>& out) {
+  const PaceFacts& pace = facts.pace;
+  if (pace.reached != broker::PaceLimit::none) out.push_back(pace_wait(facts));
+  if (pace.limits.max_unacked != 0 && pace.auto_ack_consumer)
+    out.push_back(fmt::format(
+        "consumer {} acknowledges automatically, so max-unacked does not limit its work; let it "
+        "subscribe with manual acknowledgements",
+        printable(*pace.auto_ack_consumer)));
+}
+
 /// Explains why the consumers are not taking the ready messages.
 std::string consumers_wait(const QueueFacts& facts) {
   std::vector<const ConsumerFacts*> active, full, sharing, unread;
@@ -171,8 +200,10 @@ QueueReasons why_slow(const QueueFacts& facts) {
     out.ruled_out.push_back(fmt::format("it needs no consumer, because {}", purpose));
   else if (facts.ready > 0 && facts.consumers.empty())
     reasons.push_back(nobody_consumes(facts));
-  else if (facts.ready > 0 && facts.state == "running")
+  else if (facts.ready > 0 && facts.state == "running" &&
+           facts.pace.reached == broker::PaceLimit::none)
     reasons.push_back(consumers_wait(facts));
+  add_pace_reasons(facts, reasons);
   if (facts.groups) add_group_reasons(facts, reasons);
   if (purpose == nullptr && facts.died > kRateNoise && facts.died > facts.out)
     reasons.push_back(fmt::format(

@@ -32,6 +32,13 @@ struct WaitFacts {
   std::string example;  ///< one of the connections, with its user
 };
 
+struct PaceFacts {
+  broker::DeliveryPace limits{};
+  broker::PaceLimit reached{broker::PaceLimit::none};
+  std::uint64_t unacked{0};
+  std::optional<std::string> auto_ack_consumer{};  ///< names one of them
+};
+
 struct QueueFacts {
   std::string state{"running"};
   std::string stall;  ///< why the queue is stuck; "" = it is not
@@ -42,6 +49,7 @@ struct QueueFacts {
   std::string limit;  ///< the length limit that makes the queue reject messages; "" = none
   std::uint64_t ready{0}, dead_letters{0};
   std::string dead_letter_exchange;
+  PaceFacts pace;
   bool single_active{false};
   std::vector<ConsumerFacts> consumers;
   std::optional<broker::FormerConsumer> former;

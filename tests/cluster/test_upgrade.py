@@ -61,7 +61,7 @@ def test_CLU_25_flags_of_one_release(bed):
     eq([row["name"] for row in rows if row["stability"] != "required"],
        ["body_references", "body_tables", "compared_replicas", "compat_level", "compat_level_4_3",
         "connection_queues", "consumer_grace", "copy_digests", "copy_repair", "data_stamps", "delayed_messages",
-        "delayed_release", "delivery_marks",
+        "delayed_release", "delivery_marks", "delivery_pace",
         "encrypted_links", "extended_arguments", "inert_queues", "local_owners", "log_terms", "logged_backlogs",
         "message_deduplication", "message_groups", "message_restore", "metadata_leases",
         "migration", "migration_gradual", "migration_vhosts", "min_confirm_discs", "mqtt",
@@ -156,7 +156,8 @@ def test_CLU_26_queues_of_an_earlier_release_get_copies(bed):
     channel.basic_publish("", "q", "3000", PERSISTENT)
     channel.connection.close()
     policies = {"min_confirm_discs": '{"min-confirm-discs": 2}', "requeue_to": '{"requeue-to": "back"}',
-                "queue_safeguards": '{"protected": true}', "message_groups": '{"group-by": "group-id"}'}
+                "queue_safeguards": '{"protected": true}', "message_groups": '{"group-by": "group-id"}',
+                "delivery_pace": '{"max-delivery-rate": 0.5}'}
     for flag, policy in policies.items():
         shows(bed.ctl("n1", "set_policy", flag, "^none$", policy, code=None).text,
               f"needs the feature flag {flag}")

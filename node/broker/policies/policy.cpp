@@ -153,6 +153,10 @@ PolicyDefinition merge_policies(const PolicyDef* policy, const PolicyDef* operat
       merged[name] = theirs;
       continue;
     }
+    if (ours->is_double() || theirs.is_double()) {
+      if (theirs.to_number<double>() < ours->to_number<double>()) merged[name] = theirs;
+      continue;
+    }
     const auto both = lower(number(ours), number(&theirs));
     merged[name] = both.value_or(-1);
   }
@@ -178,6 +182,8 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
   }
 
   out.stuck_after_ms = number(merged.policy("stuck-after"));
+  if (const value* rate = merged.policy("max-delivery-rate")) out.pace.max_rate = rate->to_number<double>();
+  out.pace.max_unacked = static_cast<std::uint64_t>(number(merged.policy("max-unacked")).value_or(0));
   out.message_ttl_ms = merged.integer(queue_argument("x-message-ttl"));
   out.expires_ms = merged.integer(queue_argument("x-expires"));
   for (auto* time : {&out.message_ttl_ms, &out.expires_ms})

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
+#include <cmath>
 #include <string_view>
 #include <vector>
 
@@ -23,6 +24,7 @@ namespace table = metadata::table;
 using boost::json::value;
 using metadata::kClassic;
 using metadata::kEvery;
+using metadata::kNotStream;
 using metadata::Operators;
 using metadata::PolicyKey;
 using metadata::QueueType;
@@ -45,6 +47,8 @@ bool accepts(const Values& values, const value& v) {
     case Kind::integer:
     case Kind::not_negative:
     case Kind::positive: return is_number(values, v);
+    case Kind::rate:
+      return v.is_number() && std::isfinite(v.to_number<double>()) && v.to_number<double>() > 0;
     case Kind::text: return is_text(v) && v.get_string().size() <= values.most;
     case Kind::word:
       return is_text(v) && std::ranges::count(values.words, std::string_view(v.get_string())) > 0;
@@ -58,6 +62,7 @@ constexpr std::string_view kHaModes[] = {"all", "exactly", "nodes"};
 constexpr std::string_view kSyncModes[] = {"manual", "automatic"};
 constexpr std::string_view kPromotions[] = {"always", "when-synced"};
 constexpr std::string_view kPersistences[] = {"memory", "disk"};
+constexpr Values kRate{Kind::rate};
 
 /// The policy keys without a corresponding queue argument. All other keys are in the argument
 /// table.
@@ -87,6 +92,9 @@ constexpr PolicyKey kKeys[] = {
      Operators::decide},
     {"min-confirm-discs", kEvery, table::number(Kind::positive, 1, 7), "number of discs (1 to 7)",
      Operators::decide},
+    {"max-delivery-rate", kNotStream, kRate, "number of deliveries a second above 0",
+     Operators::lower},
+    {"max-unacked", kNotStream, table::kSize, "whole number of messages above 0", Operators::lower},
     {"protected", kEvery, table::kBoolean, "protection (true or false)", Operators::decide},
     {"stuck-after", kEvery, table::kCount, "number of milliseconds", Operators::decide},
 };
@@ -219,6 +227,8 @@ Result<void> check_policy_flags(const metadata::PolicyDef& policy,
       {"protected", Feature::queue_safeguards},
       {"stuck-after", Feature::queue_safeguards},
       {"group-by", Feature::message_groups},
+      {"max-delivery-rate", Feature::delivery_pace},
+      {"max-unacked", Feature::delivery_pace},
       {"requeue-to", Feature::requeue_to}};
   for (const auto& [key, flag] : kFlagOfKey) {
     if (catalogue.has_flag(flag)) continue;

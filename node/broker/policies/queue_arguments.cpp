@@ -63,6 +63,7 @@ Finding check_value(const Values& values, const FieldValue& value) {
                                                                            : unacceptable(value);
     case Kind::integer:
     case Kind::not_negative:
+    case Kind::rate:
     case Kind::positive: return check_number(values, value);
     case Kind::text:
     case Kind::word:

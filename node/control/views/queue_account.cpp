@@ -84,6 +84,7 @@ void put_queue_account(json::object& row, const metadata::QueueDef& queue,
   row["stuck"] = broker::stall_name(progress.stall);
   row["stuck_reason"] = stall_text(queue, stats);
   row["parked"] = broker::parking_name(progress.parking);
+  row["limited_by"] = broker::pace_limit_name(progress.limit);
   row["message_account"] =
       stats.account.since_ms == 0 ? json::value() : account_json(stats.account);
 }

@@ -71,6 +71,14 @@ json::value max_age_json(std::int64_t ms) {
   return json::value(std::to_string(ms / 1000) + "s");
 }
 
+/// A whole number is shown without a fraction, as the policy has it.
+json::value delivery_rate_json(double rate) {
+  if (rate == 0) return nullptr;
+  boost::system::error_code error;
+  const auto whole = json::value(rate).to_number<std::int64_t>(error);
+  return error ? json::value(rate) : json::value(whole);
+}
+
 const char* retry_type_name(const std::optional<broker::RetryWait>& retry) {
   if (!retry) return "disabled";
   if (retry->type == broker::RetryWait::Type::all) return "all";
@@ -109,6 +117,9 @@ json::object message_settings(metadata::QueueType type, const broker::QueueSetti
     out["group-by"] = broker::group_by_text(settings.grouping->by);
     out["group-window"] = settings.grouping->window;
   }
+  out["max-delivery-rate"] = delivery_rate_json(settings.pace.max_rate);
+  out["max-unacked"] = nullptr;
+  if (settings.pace.max_unacked != 0) out["max-unacked"] = settings.pace.max_unacked;
   out["requeue-to"] = settings.requeues_to_back ? "back" : "front";
   out["stuck-after"] = settings.stuck_after_ms.value_or(broker::kDefaultStuckAfterMs);
   out["delayed-retry-type"] = retry_type_name(settings.retry);

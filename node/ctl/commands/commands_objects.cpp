@@ -26,7 +26,8 @@ constexpr std::string_view kQueueColumns =
     "members=atoms online=atoms slave_pids=pids synchronised_slave_pids=pids mirror_pids=pids "
     "synchronised_mirror_pids=pids vhost confirm_after "
     "confirm_discs=number stale_since=number stored_bytes=number held counts counted_on "
-    "oldest_message_age_ms=number stuck stuck_reason parked message_account=json protected=bool";
+    "oldest_message_age_ms=number stuck stuck_reason parked limited_by message_account=json "
+    "protected=bool";
 
 const Command kTable[] = {
     {.name = "list_queues",

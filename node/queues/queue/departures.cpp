@@ -126,7 +126,7 @@ Departures::Returning Departures::returning(const Consumers& consumers) const {
   together.limited = !state_.quorum && state_.withheld.empty() && state_.settings->overflow == Overflow::drop_head &&
                      (state_.settings->max_length || state_.settings->max_length_bytes);
   if (!together.limited || state_.groups) return together;
-  together.awaited.count = consumers.capacity(state_.ready.count());
+  together.awaited.count = consumers.capacity(std::min(state_.ready.count(), state_.gate.room()));
   if (together.awaited.count != 0) together.awaited.bytes = state_.ready_bytes;
   return together;
 }
@@ -174,7 +174,8 @@ std::vector<RecordRef> Departures::admit(PublishBatch& batch, std::span<const Re
   admitted.reserve(records.size());
   // Messages that consumers take at once do not count towards the limit, because they are delivered
   // within this turn. With message groups, a consumer that has room may still get none.
-  const std::uint64_t room = state_.groups ? 0 : consumers.capacity(state_.ready.count() + records.size());
+  const std::uint64_t room =
+      state_.groups ? 0 : consumers.capacity(std::min(state_.ready.count() + records.size(), state_.gate.room()));
   std::uint64_t bytes = 0;
   for (const RecordRef& ref : records) {
     const MessageView m(batch.block->data() + ref.offset);

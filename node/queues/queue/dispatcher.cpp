@@ -18,6 +18,7 @@ Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settin
       consumers_(settings->single_active, state_.quorum, state_.weighted || state_.ranked),
       last_used_(host.steady_ms()) {
   reconcile_groups();
+  state_.gate.configure(state_, unacked_);
 }
 
 Dispatcher::~Dispatcher() = default;
@@ -46,6 +47,7 @@ void Dispatcher::reconcile_groups() {
 
 void Dispatcher::recovered(const IntervalSet& live) {
   restore_messages(state_, live);
+  state_.gate.note_new_leader();
   enqueuer_.begin_reading();
   state_.wants_pump = true;
 }
@@ -62,6 +64,7 @@ bool Dispatcher::take_over(TakeOver& rest) {
   state_.leads = true;
   if (!rest.begun() && awaited().expect(rest.reports())) rest.withhold_unclaimed();
   if (!rest.step(state_, dead_letters_, holder_calls())) return false;
+  state_.gate.note_new_leader();
   if (state_.groups) state_.groups->restart();
   enqueuer_.begin_reading();
   state_.wants_pump = true;
@@ -160,6 +163,7 @@ Held Dispatcher::check_out(const Choice& choice) {
   state_.ready.take(choice.at);
   state_.ready_bytes -= held.body_bytes;
   state_.window.note_delivered(1);
+  state_.gate.note_delivered(1);
   if (choice.at.returned) ++state_.counters().redeliver;
   return held;
 }
@@ -187,6 +191,7 @@ bool Dispatcher::deliver_stretch() {
   // The first delivery of a turn to a connection costs far more than a further one.
   constexpr std::size_t kManyConsumers = 128;
   Position end = std::min({head.end, run->end(), limit});
+  end = head.first + std::min(end - head.first, state_.gate.room());
   if (consumers_.size() > kManyConsumers) end = std::min(end, head.first + kManyConsumers);
   const bool logged = run->logged();
   const bool ttl = departures_.ttl_active();
@@ -248,6 +253,7 @@ bool Dispatcher::deliver_stretch() {
   if (n != 0) {
     state_.ready.consume(head, n);
     state_.window.note_delivered(n);
+    state_.gate.note_delivered(n);
     state_.host.turn_budget().pay(cost_of_deliveries(n, bytes));
     state_.ready_bytes -= bytes;
     state_.counters().deliver_no_ack += no_ack;
@@ -323,7 +329,7 @@ bool Dispatcher::deliver_ready() {
   // The deliveries have half a slice even if the queue's other work has used the budget.
   const TurnBudget& budget = state_.host.turn_budget();
   const WorkUnits assured_until = budget.spent() + kSliceOfWork / 2;
-  while (!state_.paused && !state_.ready.empty() && consumers_.next() != nullptr) {
+  while (state_.gate.is_open() && !state_.ready.empty() && consumers_.next() != nullptr) {
     if (!budget.has_room() && budget.spent() >= assured_until) {
       state_.wants_pump = true;
       return true;

@@ -88,7 +88,7 @@ class Dispatcher final : public LiveSource {
   Peeked take(HolderId holder, Position p, const std::function<void(const Delivery&)>& taken);
   /// Suspends deliveries to consumers. basic.get still works.
   void set_paused(bool paused) {
-    state_.paused = paused;
+    state_.gate.set_paused(paused);
     state_.wants_pump = true;
   }
   /// The steady time at which on_timer is due next; 0 = never.

@@ -12,7 +12,7 @@ namespace warren::broker {
 
 Millis Dispatcher::next_timer() {
   const Millis now = state_.host.steady_ms();
-  Millis at = departures_.next_expiry(now);
+  Millis at = std::min(departures_.next_expiry(now), state_.gate.next_due(consumers_));
   if (state_.settings->expires_ms && consumer_count() == 0)
     at = std::min(at, std::max(last_used_, expiry_told_) + *state_.settings->expires_ms);
   if (awaited_) at = std::min(at, awaited_->next_due());
@@ -36,6 +36,7 @@ void Dispatcher::settings_changed(bool new_lease) {
   if (new_lease) last_used_ = state_.host.steady_ms();
   departures_.forget_expiries();
   reconcile_groups();
+  state_.gate.configure(state_, unacked_);
   state_.wants_pump = true;
   dead_letters_.retry_now();
 }
@@ -117,7 +118,7 @@ void Dispatcher::fill(QueueStats& stats) {
   stats.bytes_ram = state_.ledger.pager().resident_bytes();
   stats.pinned_bytes = unacked_.logged.bytes;
   stats.consumers = consumers_.size();
-  if (state_.paused) stats.state = "paused";
+  if (state_.gate.is_paused()) stats.state = "paused";
   for (const auto& c : consumers_.all())
     if (c->spec.exclusive) stats.exclusive_consumer_tag = c->spec.tag;
   if (const Consumer* active = consumers_.active();

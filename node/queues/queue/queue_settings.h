@@ -54,6 +54,13 @@ struct Grouping {
   bool operator==(const Grouping&) const = default;
 };
 
+/// The limits on the deliveries to all clients together; 0 = no limit.
+struct DeliveryPace {
+  double max_rate{0};  ///< deliveries a second
+  std::uint64_t max_unacked{0};
+  bool operator==(const DeliveryPace&) const = default;
+};
+
 /// The effective settings of one queue. Nothing in an optional = no limit, not set.
 struct QueueSettings {
   std::optional<std::int64_t> message_ttl_ms;    ///< >= 0
@@ -74,6 +81,7 @@ struct QueueSettings {
   bool requeues_to_back{false};  ///< a message that a client returns goes behind the ready ones
   std::optional<RetryWait> retry;  ///< nothing = returned messages are ready at once
   std::optional<Grouping> grouping;
+  DeliveryPace pace{};
   bool deduplicates{false};   ///< takes no message with the key of another one that is in it
   std::int64_t remembers{0};  ///< keys of messages that have left it
   StreamRetention retention{};  ///< only of streams

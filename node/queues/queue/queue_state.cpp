@@ -59,7 +59,6 @@ QueueState::QueueState(const metadata::QueueDef& def, const KeptSettings& kept_s
       tells_failures(def.level >= metadata::CompatLevel::v4_3),
       auto_delete(def.auto_delete),
       all_kept(quorum || ledger.is_copy()),
-      paused(settings->paused),
       top_level(static_cast<std::uint8_t>(
           ranked     ? static_cast<int>(kHighestRank)
           : weighted ? 1

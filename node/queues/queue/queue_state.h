@@ -11,6 +11,7 @@
 #include "node/message/ranked_priority.h"
 #include "node/message/return_counts.h"
 #include "node/queues/queue/accounting/queue_history.h"
+#include "node/queues/queue/delivery/delivery_gate.h"
 #include "node/queues/queue/delivery/delivery_window.h"
 #include "node/queues/queue/held.h"
 #include "node/queues/queue/ledger.h"
@@ -128,8 +129,7 @@ struct QueueState {
   bool ranked : 1;          ///< a quorum queue of level 4.3, which has 32 strict priorities
   bool tells_failures : 1;  ///< a queue of level 4.3, in which not every return is a failure
   bool auto_delete : 1;
-  bool all_kept : 1;  ///< a logged message survives, also when it was published as transient
-  bool paused : 1;
+  bool all_kept : 1;       ///< a logged message survives, also when it was published as transient
   bool leads : 1 {false};  ///< the queue was taken over from a copy's ledger
   bool had_consumer : 1 {false};
   bool wants_pump : 1 {false};
@@ -147,6 +147,7 @@ struct QueueState {
       withheld;  ///< a former leader may have delivered these to a node that has not reported
   std::unique_ptr<MessageGroups> groups;          ///< null unless the queue groups its messages
   std::unique_ptr<BacklogLogger> backlog_logger;  ///< null unless a backlog is being logged
+  DeliveryGate gate{settings->paused};
   DeliveryWindow window;
   std::vector<Cursor> cursors;   ///< see cursor_of()
   Cursor side;                   ///< for messages that are not at a head

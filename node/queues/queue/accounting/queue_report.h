@@ -69,6 +69,9 @@ enum class Parking : std::uint8_t {
   policy
 };
 
+/// The limit of a policy for which the ready messages wait.
+enum class PaceLimit : std::uint8_t { none, rate, unacked };
+
 /// The names in listings and metrics; "" for `none`.
 constexpr const char* stall_name(Stall stall) {
   return std::array{"", "no_consumer", "hung_consumer", "idle_consumers", "returned_message"}.at(
@@ -78,12 +81,16 @@ constexpr const char* parking_name(Parking parking) {
   return std::array{"", "retry", "dead_letters", "offline_session", "copy", "stream", "policy"}.at(
       static_cast<std::size_t>(parking));
 }
+constexpr const char* pace_limit_name(PaceLimit limit) {
+  return std::array{"", "max-delivery-rate", "max-unacked"}.at(static_cast<std::size_t>(limit));
+}
 
 struct QueueProgress {
   /// The wall time at which the oldest message arrived; 0 if there is none, or it is not known yet.
   Millis oldest_arrived_ms{0};
   Stall stall{Stall::none};
   Parking parking{Parking::none};
+  PaceLimit limit{PaceLimit::none};
 
   /// Requires: oldest_arrived_ms != 0. Another node's clock may have been ahead.
   Millis age_ms(Millis wall_ms) const {

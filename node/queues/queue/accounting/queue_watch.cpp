@@ -123,7 +123,7 @@ void QueueWatch::note_progress() const {
       counters.deliver + counters.deliver_no_ack + counters.get + counters.get_no_ack;
   const bool has_consumers = !dispatcher_.consumers().empty();
   if (deliveries != history_->deliveries || has_consumers != history_->had_consumers ||
-      state_.ready.empty() || state_.paused || state_.settings->passive)
+      state_.ready.empty() || !state_.gate.is_open() || state_.settings->passive)
     history_->progress_ms = now_;
   history_->deliveries = deliveries;
   history_->had_consumers = has_consumers;
@@ -131,7 +131,8 @@ void QueueWatch::note_progress() const {
 
 QueueProgress QueueWatch::judge(Position oldest, StallEvidence& evidence) const {
   if (oldest == 0) return {};
-  QueueProgress progress{history_->oldest.arrived_ms, Stall::none, parking()};
+  QueueProgress progress{history_->oldest.arrived_ms, Stall::none, parking(),
+                         state_.gate.reached_limit(dispatcher_.consumers())};
   if (progress.parking == Parking::none && progress.oldest_arrived_ms != 0 &&
       !state_.ledger.failed())
     progress.stall = find_stall(progress.age_ms(state_.host.wall_ms()), evidence);

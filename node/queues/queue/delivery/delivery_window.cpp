@@ -66,7 +66,8 @@ std::uint64_t DeliveryWindow::size_for(const QueueState& state, const Consumers*
   Use& now = use();
   if (consumers == nullptr) return std::min<std::uint64_t>(now.pace, kMostForGet);
   const std::uint64_t most = state.ledger.options().watermark_reserve;
-  if (now.capacity == 0) now.capacity = holding_capacity(*consumers, most);
+  if (now.capacity == 0)
+    now.capacity = holding_capacity(*consumers, std::min(most, state.gate.largest_room()));
   // A fast consumer with a tiny prefetch limit would otherwise spend half of its time on commits.
   const std::uint64_t largest = std::max<std::uint64_t>(kMostMultiple * now.capacity, kMostForGet);
   return std::min(most, std::clamp(now.pace, kLeastMultiple * now.capacity, largest));

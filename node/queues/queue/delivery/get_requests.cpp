@@ -56,8 +56,9 @@ bool GetRequests::try_answer(Request& get) {
   if (departures.ttl_active() && !state.ledger.failed() && departures.expire_heads() != Step::done)
     return false;  // the head now may be delivered
   Dispatcher::Choice choice;
-  // No client waits for a message that cannot be read.
-  if (!state.ready.empty() && !state.ledger.failed()) {
+  // No client waits for a message that cannot be read. Neither does it wait for the gate, because
+  // its channel could acknowledge nothing meanwhile.
+  if (!state.ready.empty() && !state.ledger.failed() && state.gate.admits_get()) {
     RosterKeeper(queue_).enter_holder(get.holder);
     choice = state.groups ? KeyedDelivery(queue_).choose_for_get(get.holder) : queue_.choose_head();
   }

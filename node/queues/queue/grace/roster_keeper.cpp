@@ -9,8 +9,10 @@ namespace warren::broker {
 bool RosterKeeper::is_logged() const {
   QueueLog* const log = state_.ledger.log();
   if (log == nullptr) return false;
-  // Workers on other nodes keep their keys through a restart of the only copy.
-  return log->takes_roster() || (state_.groups && state_.ledger.is_copy() && log->takes_marks());
+  // Workers on other nodes keep their keys, and their share of max-unacked, through a restart of
+  // the only copy.
+  const bool limits_work = state_.groups || state_.settings->pace.max_unacked != 0;
+  return log->takes_roster() || (limits_work && state_.ledger.is_copy() && log->takes_marks());
 }
 
 Roster RosterKeeper::current() const {

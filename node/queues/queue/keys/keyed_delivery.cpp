@@ -4,7 +4,7 @@ namespace warren::broker {
 
 bool KeyedDelivery::deliver() {
   Consumers& consumers = queue_.consumers_;
-  if (state_.paused || state_.ready.empty() || consumers.next() == nullptr) return false;
+  if (!state_.gate.is_open() || state_.ready.empty() || consumers.next() == nullptr) return false;
   if (!groups_.prepare()) return true;
   state_.ledger.pager().read_ahead();
   Reading reading = Reading::advanced;
@@ -13,11 +13,11 @@ bool KeyedDelivery::deliver() {
     // A long search for a free key must not use up the turns of the keys that have a holder.
     if (!groups_.schedule().has_free_offer()) waits = !serve_owners();
     Consumer* const consumer = consumers.next();
-    if (consumer == nullptr) break;
+    if (consumer == nullptr || !state_.gate.is_open()) break;
     reading = read_until_free_offer();
     if (reading == Reading::advanced && !serve(*consumer)) reading = Reading::waits;
   }
-  return !serve_owners() || waits || reading == Reading::waits;
+  return (!serve_owners() || waits || reading == Reading::waits) && state_.gate.is_open();
 }
 
 /// Whether an unread message has a higher priority than the best offer.
@@ -95,6 +95,7 @@ Dispatcher::Choice KeyedDelivery::open_offer(HolderId holder) {
 
 /// Returns false if the delivery waits.
 bool KeyedDelivery::serve(Consumer& consumer) {
+  if (!state_.gate.is_open()) return false;
   const ConsumerSpec& spec = consumer.spec;
   const Dispatcher::Choice choice = open_offer(spec.holder);
   if (choice.run == nullptr) return !choice.waits;

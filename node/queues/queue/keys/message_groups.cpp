@@ -257,7 +257,7 @@ bool MessageGroups::review() {
     bodies_.drop_all();
     if (first_unread_ != 1 && queue_.holders().empty()) restart();
   }
-  return queue_.consumers().any_listed() && !state_.paused && !state_.ready.empty() &&
+  return queue_.consumers().any_listed() && state_.gate.is_open() && !state_.ready.empty() &&
          first_unread_ < state_.ledger.next() && !is_full();
 }
 

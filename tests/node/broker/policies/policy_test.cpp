@@ -376,5 +376,21 @@ TEST(Retention, policy_comes_first_on_streams) {
   EXPECT_EQ(effective_retention(def, {&p, nullptr}).max_length_bytes, 5000);
 }
 
+TEST(PacePolicyTest, TheLowerLimitOfThePolicyAndTheOperatorPolicyApplies) {
+  const char* const slow = R"({"max-delivery-rate":0.5,"max-unacked":9})";
+  const char* const narrow = R"({"max-delivery-rate":20,"max-unacked":3})";
+  for (const auto& [ours, theirs] : {std::pair{slow, narrow}, std::pair{narrow, slow}}) {
+    const PolicyDef user = policy("p", ours), operators = op("o", theirs);
+    EXPECT_EQ(effective_settings(queue("q"), &user, &operators).pace, (DeliveryPace{0.5, 3}));
+  }
+}
+
+TEST(PacePolicyTest, ALimitMustBeANumberAboveZero) {
+  for (const std::string key : {"max-delivery-rate", "max-unacked"})
+    for (const char* wrong : {"0", "-1", "-0.5", "1e999", "\"5\"", "true", "null"})
+      EXPECT_FALSE(validate_policy(policy("p", "{\"" + key + "\":" + wrong + "}"))) << key << wrong;
+  EXPECT_FALSE(validate_policy(policy("p", R"({"max-unacked":1.5})")));
+}
+
 }  // namespace
 }  // namespace warren::broker
