@@ -62,6 +62,23 @@ await test("a queue tells how many messages have expired, and can be paused but 
   await button("Pause…").waitFor();
 });
 
+await test("a paced queue names the limit for which its messages wait", async () => {
+  const definition = { "max-delivery-rate": 0.001, "stuck-after": 0 };
+  await ask("PUT", "/operator-policies/%2F/pace", { pattern: "^paced$", priority: 1, definition });
+  await ask("PUT", "/queues/%2F/paced", {});
+  for (let at = 0; at < 3; at++) await publish("paced");
+  const stop = await taker(port, "paced", 5, "worker");
+  try {
+    await open("queues", "Queues");
+    await page.getByRole("row", { name: /paced .*at max-delivery-rate/ }).waitFor();
+    await open("queues/%2F/paced", "Queue paced");
+    await page.getByText("2 messages wait: a policy limits the deliveries to 0.001 a second").waitFor();
+    await picture("paced");
+  } finally {
+    await stop();
+  }
+});
+
 await test("an exchange shows an unroutable key as text, with its publisher", async () => {
   await publish(MARKUP, undefined, "amq.direct");
   await open("exchanges/%2F/amq.direct", "Exchange amq.direct");

@@ -141,6 +141,8 @@ export interface Queue {
   stuck?: string;
   /** The reason why its messages are meant to wait; empty if they are not. */
   parked?: string;
+  /** The policy key whose limit makes the ready messages wait; empty if none does. */
+  limited_by?: string;
   protected?: boolean;
   message_account?: MessageAccount | null;
 }

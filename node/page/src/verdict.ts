@@ -124,6 +124,8 @@ export function verdict(
     .sort((a, b) => growth(b) - growth(a))) {
     const grows = `holds ${count(queue.messages)} ${queue.messages === 1 ? "message" : "messages"}, grows by ${rate(growth(queue))}/s`;
     if (lacksConsumer(queue) && growth(queue) > 0) found.push(about(queue, `${grows} and has no consumer`));
+    else if (queue.limited_by && !queue.parked && growth(queue) > 0)
+      found.push(about(queue, `${grows} and is limited by ${queue.limited_by}`));
     else if (isHeldUp(queue))
       found.push(
         about(queue, `${grows}, and consumers hold ${count(queue.messages_unacknowledged)} unacknowledged`),

@@ -100,3 +100,8 @@ test("a parked queue may grow, and a stuck one is left to the broker's verdict",
   assert.deepEqual(texts([], [queue({ ...growing, consumers: 0, parked: "retry" })]), []);
   assert.deepEqual(texts([], [queue({ ...growing, consumers: 0, stuck: "no_consumer" })]), []);
 });
+
+test("a queue that grows because of a policy names the limit, and not its consumers", () => {
+  const paced = queue({ ...growing, consumers: 1, messages_unacknowledged: 2, limited_by: "max-unacked" });
+  assert.match(texts([], [paced]).join(), /and is limited by max-unacked$/);
+});

@@ -29,7 +29,7 @@ import { type Finding, heldFinding, type Tolerance, verdict } from "../verdict";
 import { nodeColumns } from "./node_columns";
 
 const SHOWN =
-  "columns=name,vhost,type,state,stuck,parked,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate";
+  "columns=name,vhost,type,state,stuck,parked,limited_by,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate";
 
 /** The fastest-growing queues, and those whose state sorts first: crashed, down, minority. */
 function useWorst(): { growing: Queue[] | undefined; away: Queue[] | undefined } {

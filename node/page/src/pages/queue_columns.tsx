@@ -15,6 +15,7 @@ function StateOf(props: { queue: Queue }) {
   if (tone !== "bad" && lacksConsumer(queue) && (queue.messages ?? 0) > 0)
     return <State tone="warn">no consumer</State>;
   if (tone !== "bad" && queue.stuck) return <State tone="warn">stuck</State>;
+  if (tone !== "bad" && queue.limited_by) return <State tone={tone}>{`at ${queue.limited_by}`}</State>;
   if (tone !== "bad" && isHeldUp(queue)) return <State tone="warn">held up</State>;
   return <State tone={tone}>{queue.state ?? "unknown"}</State>;
 }
@@ -61,7 +62,7 @@ export const COLUMNS: QueueColumn[] = [
     width: "9em",
     narrow: "3.6em",
     needs:
-      "type,state,held,stuck,parked,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate",
+      "type,state,held,stuck,parked,limited_by,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate",
   },
   {
     id: "messages_ready",
