@@ -53,4 +53,6 @@ federation-upstream-pattern: The exchange or queue is federated with the upstrea
 confirm-after: With `all-disc`, a confirm waits for [every copy](../develop/publishing.md#a-message-on-every-copy). The other values all mean `majority-disc`, which is the default.
 min-confirm-discs: A durable queue [refuses publishes](../operate/confirms.md#refusing-publishes-instead) while fewer discs are available.
 protected: The queue [cannot be deleted or purged](../operate/policies.md#protected-queues).
+max-delivery-rate: The queue [delivers at most this many messages a second](../develop/consuming.md#pace-a-queue) to all its clients together.
+max-unacked: All clients together [hold at most this many unacknowledged messages](../develop/consuming.md#pace-a-queue).
 stuck-after: The queue [counts as stuck](../repair/message-accounting.md#stuck-queues) after this time, and with 0 never.

@@ -30,7 +30,7 @@ TYPES = {"kClassic": "classic", "kQuorum": "quorum", "kStream": "stream", "kNotS
          "kNotClassic": "quorum, stream", "kEvery": "all"}
 KINDS = {"any": "see the effect", "boolean": "`true`, `false`", "integer": "an integer", "text": "a text",
          "not_negative": "0 or more", "positive": "1 or more", "age": "an age, such as `7D`",
-         "group_by": "`routing-key`, `header:NAME`, `group-id`"}
+         "group_by": "`routing-key`, `header:NAME`, `group-id`", "rate": "a number above 0, such as 0.5"}
 OPERATOR_RULES = {"Operators::refused": "refuses the key", "Operators::decide": "wins",
                   "Operators::lower": "the lower value wins"}
 PRECEDENCES = {"kNobody": "neither applies", "kArgument": "the argument wins", "kPolicy": "the policy wins",

@@ -26,6 +26,7 @@ notes:
   delayed_messages: See [delayed messages](../develop/exchanges.md#delayed-messages).
   delayed_release: See [cancelling delayed messages](../develop/exchanges.md#cancelling-delayed-messages).
   delivery_marks: See [redelivered messages](../develop/consuming.md#the-flag-redelivered).
+  delivery_pace: See [pacing a queue](../develop/consuming.md#pace-a-queue).
   encrypted_links: See [encryption between nodes](../operate/cluster-encryption.md).
   inert_queues: See [inert queues](../operate/backup.md#inert-queues).
   message_deduplication: See [deduplication](../develop/exchanges.md#each-message-once).

@@ -520,6 +520,7 @@ objects:
     messages_ready: integer. The number of messages that wait for a consumer.
     messages_unacknowledged: integer. The number of messages that clients hold.
     stuck: string. The cause for which the queue is stuck; empty if it is not.
+    limited_by: string. The policy key whose limit makes the ready messages wait; empty if none does.
     message_account: object. The numbers of messages that came in and left, by their fate.
   QueueAction:
     action: required sync|cancel_sync. The action.
