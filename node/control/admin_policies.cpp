@@ -2,6 +2,7 @@
 
 #include "base/encoding.h"
 #include "base/json_limits.h"
+#include "base/json_text.h"
 #include "cluster/metadata/balancing_record.h"
 #include "cluster/metadata/row_walk.h"
 #include "cluster/transport/calls/packed_text.h"
@@ -66,7 +67,7 @@ std::string json_text(AdminCall& call, std::string_view key) {
 
 json::object policy_row(const metadata::PolicyDef& policy) {
   return {{"vhost", policy.vhost}, {"name", policy.name}, {"pattern", policy.pattern},
-          {"apply-to", policy.apply_to}, {"definition", policy.definition},
+          {"apply-to", policy.apply_to}, {"definition", warren::json_text(warren::parsed_json(policy.definition))},
           {"priority", policy.priority}};
 }
 

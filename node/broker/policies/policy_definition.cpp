@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/feature_list.h"
+#include "base/json_text.h"
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "node/access/patterns.h"
@@ -195,7 +196,7 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
   for (const auto& [name, v] : *object) {
     const PolicyKey* key = find_key({name.data(), name.size()});
     if (!accepts(key->values, v))
-      return refused(fmt::format("{} is not a valid {} ({})", boost::json::serialize(v), key->noun,
+      return refused(fmt::format("{} is not a valid {} ({})", warren::json_text(v), key->noun,
                                  key->name));
   }
   if (auto ok = check_mirroring(*object); !ok) return ok.error();

@@ -5,6 +5,7 @@
 
 #include <sstream>
 
+#include "base/json_text.h"
 #include "node/ctl/output/format.h"
 
 namespace warren::ctl {
@@ -143,7 +144,7 @@ std::string cell_text(const Column& column, const json::value& value) {
   if (value.is_null()) return {};
   if (column.kind == Kind::time && value.is_int64()) return date_text(value.get_int64());
   if (column.kind == Kind::table) return table_text(value);
-  if (column.kind == Kind::json || column.kind == Kind::encoded) return json::serialize(value);
+  if (column.kind == Kind::json || column.kind == Kind::encoded) return warren::json_text(value);
   if ((column.kind == Kind::atoms || column.kind == Kind::pids) && value.is_array())
     return joined(value);
   return text_of(value);

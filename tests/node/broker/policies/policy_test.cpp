@@ -79,7 +79,7 @@ TEST(Policy, POL05_bad_definitions_are_named) {
        R"([{<<"bogus">>,1},{<<"foo">>,<<"bar">>}] are not recognised policy settings)"},
       {R"({"message-ttl":-1})", "-1 is not a valid message TTL (message-ttl)"},
       {R"({"message-ttl":"a"})", "\"a\" is not a valid message TTL (message-ttl)"},
-      {R"({"message-ttl":1.5})", "1.5E0 is not a valid message TTL (message-ttl)"},
+      {R"({"message-ttl":1.5})", "1.5 is not a valid message TTL (message-ttl)"},
       {R"({"expires":0})", "0 is not a valid queue expiry (expires)"},
       {R"({"max-length-bytes":"x"})",
        "\"x\" is not a valid maximum length in bytes (max-length-bytes)"},
