@@ -46,6 +46,8 @@ def problems(node, path="problems", **login):
                                "group-window", [1, "default", "policy"]),
     "requeue_with_groups": ({}, {"requeue-to": "back"}, {"group-by": "group-id"}, "requeue-to",
                             ["front", "default", "policy"]),
+    "pace": ({}, {"max-delivery-rate": 2}, {"max-delivery-rate": 0.5}, "max-delivery-rate",
+             [0.5, "operator_policy", "policy"]),
     "mirrors": ({}, {"ha-mode": "exactly", "ha-params": 2}, {}, "replicas", [3, "policy"]),
     "default": ({}, {}, {}, "message-ttl", [None, "default"]),
     "ignored": ({"x-queue-mode": "lazy"}, {}, {}, "x-queue-mode", [None, "ignored", "argument"]),
