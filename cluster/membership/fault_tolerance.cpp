@@ -42,6 +42,12 @@ std::string uncounted_suffix(const MemberTable& table, const Standings& standing
   return text;
 }
 
+/// Null if this node does not know the voters of the queue.
+const raft::Config* known_config(const MemberTable& table, const metadata::QueueDef& queue) {
+  const raft::Core* core = table.replica().core(queue.uid);
+  return core != nullptr && !core->config().voters.empty() ? &core->config() : nullptr;
+}
+
 /// A group of one has no other member to wait for.
 bool shares_votes(const MemberTable& table, const raft::Config& config) {
   return config.voters.size() > 1 && config.is_voter(table.self());
@@ -238,9 +244,8 @@ Result<void> majority_runs(const MemberTable& table, const std::string& way_out)
 Result<void> may_lose_copy(const MemberTable& table, const metadata::QueueDef& queue,
                            std::uint64_t member) {
   if (!queue.still_has_copy(member)) return {};
-  const raft::Core* core = table.replica().core(queue.uid);
-  const bool is_known = core != nullptr && !core->config().voters.empty();
-  return check_removal(table, is_known ? core->config() : all_voting(queue.replicas),
+  const raft::Config* config = known_config(table, queue);
+  return check_removal(table, config != nullptr ? *config : all_voting(queue.replicas),
                        Ability::vote_on_queues, raft::NodeId(member),
                        fmt::format("queue '{}' in vhost '{}'", queue.name, queue.vhost));
 }
@@ -249,9 +254,16 @@ Result<void> may_go(const MemberTable& table, std::uint64_t member) {
   if (member == 0) return {};
   Result<void> may = check_removal(table, table.metadata_config(), Ability::vote_on_metadata,
                                    raft::NodeId(member), "the cluster's metadata");
+  // Queues with the same members have the same verdict.
+  std::set<raft::Config> configs;
+  std::set<std::vector<std::uint64_t>> placements;
   for (const auto& [vhost, entry] : table.catalogue().vhosts())
     entry.each_queue([&](const metadata::QueueDef& queue) {
-      if (may) may = may_lose_copy(table, queue, member);
+      if (!may || !queue.still_has_copy(member)) return;
+      const raft::Config* config = known_config(table, queue);
+      if (config != nullptr ? configs.insert(*config).second
+                            : placements.insert(queue.replicas).second)
+        may = may_lose_copy(table, queue, member);
     });
   return may;
 }
