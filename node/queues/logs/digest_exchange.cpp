@@ -28,6 +28,12 @@ NumberLists expand_ranges(const NumberLists& ranges, std::size_t prefix, std::si
   return all;
 }
 
+std::uint64_t hash_of_copy(ComparisonHost& host, metadata::QueueUid uid, CopyMachine* copy) {
+  if (copy == nullptr) return 0;
+  const StateDigest now = current_digest(*host.replica().core(uid), *copy);
+  return now.index == 0 ? 0 : digest_with(uid, {now.index, now.term, now.value});
+}
+
 /// The pending timer owns this object.
 struct StateRangeJob : std::enable_shared_from_this<StateRangeJob> {
   std::shared_ptr<ComparisonHost> host;
@@ -39,7 +45,8 @@ struct StateRangeJob : std::enable_shared_from_this<StateRangeJob> {
     for (std::size_t n = 0; hashes.size() < ranges.size(); ++n) {
       if (n == kCopiesPerSlice) return host->after(0, [self = shared_from_this()] { self->run(); });
       const NumberList& uids = ranges[hashes.size()];
-      digests.push_back(state_hash(*host, uids[digests.size()]));
+      const metadata::QueueUid uid = uids[digests.size()];
+      digests.push_back(hash_of_copy(*host, uid, host->copy(uid)));
       if (digests.size() < uids.size()) continue;
       hashes.push_back(range_hash(digests));
       digests.clear();
@@ -143,9 +150,12 @@ std::uint64_t range_hash(std::span<const std::uint64_t> digests) {
 
 std::uint64_t state_hash(ComparisonHost& host, metadata::QueueUid uid) {
   CopyMachine* copy = host.copy(uid);
-  if (copy == nullptr) return 0;
-  const StateDigest now = current_digest(*host.replica().core(uid), *copy);
-  return now.index == 0 ? 0 : digest_with(uid, {now.index, now.term, now.value});
+  // The digest that a resting copy remembers would hide a later change in its memory.
+  const bool is_resting = copy != nullptr && !copy->is_stream() && !copy->ledger();
+  if (is_resting) (void)copy->queue().next_position();  // This call loads the ledger.
+  const std::uint64_t hash = hash_of_copy(host, uid, copy);
+  if (is_resting) copy->on_rest();
+  return hash;
 }
 
 std::vector<StateDigest> state_digests(ComparisonHost& host, metadata::QueueUid uid) {

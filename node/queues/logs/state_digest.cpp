@@ -41,8 +41,9 @@ std::uint64_t digest_of(const broker::StreamIndex& stream) {
 
 std::uint64_t CopyMachine::digest() {
   if (stream_) return digest_of(*stream_->index());
-  if (const auto ledger = queue_.ledger()) return digest_of(ledger->recorded());
-  if (rested_digest_ == 0) {
+  if (const auto ledger = queue_.ledger()) {
+    rested_digest_ = digest_of(ledger->recorded());
+  } else if (rested_digest_ == 0) {
     (void)queue_.next_position();  // An idle replica loads its ledger on this call.
     rested_digest_ = digest_of(queue_.ledger()->recorded());
     queue_.on_rest();

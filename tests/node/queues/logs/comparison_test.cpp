@@ -193,6 +193,26 @@ TEST_F(ComparisonTest, ADifferenceOnAnotherNodeMattersOnlyWithoutAMajority) {
   EXPECT_EQ(found, (Findings{{20, CopyVerdict::undecided, 0}}));
 }
 
+TEST_F(ComparisonTest, AChangeInARestingCopyIsFoundInTheNextPass) {
+  declare(1);
+  CopyMachine& copy = *hosts.at(2)->copy(1);
+  copy.on_rest();
+  compare_states();
+  run(1'000);
+  ASSERT_EQ(agreed, 1U);
+  ASSERT_EQ(copy.ledger(), nullptr);
+
+  // The ledger changes without the knowledge of the copy.
+  const raft::Core& core = *nodes.replica(2).core(1);
+  copy.queue().apply(
+      {core.applied_index(), core.term(), raft::Slice::of(broker::codec::encode_watermark(7))});
+  (void)copy.ledger()->changed_rows();  // A copy rests only behind a checkpoint.
+  copy.on_rest();
+  ASSERT_EQ(copy.ledger(), nullptr);
+  run(kInterval);
+  EXPECT_EQ(found, (Findings{{1, CopyVerdict::outvoted, 0}}));
+}
+
 TEST_F(ComparisonTest, NodesOfAnEarlierReleaseAreAskedForSingleDigests) {
   earlier_release = {1, 3};
   declare(200);
