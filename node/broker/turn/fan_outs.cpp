@@ -7,6 +7,10 @@ namespace warren::broker {
 
 namespace {
 
+/// The work of a queue's Raft group, which runs outside the line. At this cost, a turn wakes fewer
+/// groups than ReplicaNode serves in one.
+constexpr WorkUnits kLogRoundCost = 30 * kMicrosecondOfWork;
+
 /// This is no less than the pump that follows, so the pumps keep up with a fan-out.
 WorkUnits cost_of_share(std::size_t records) {
   constexpr WorkUnits kQueueCost = 10 * kMicrosecondOfWork, kRecordCost = 100;
@@ -76,8 +80,10 @@ std::shared_ptr<FanOuts::FanOut> FanOuts::fan_out_of(const Source& source) {
 /// The queues are served in rotation, so new batches cannot keep one of them waiting.
 bool FanOuts::serve_next_queue() {
   if (waiting_.empty()) return false;
-  const auto next = waiting_.upper_bound(last_served_);
-  last_served_ = (next == waiting_.end() ? waiting_.begin() : next)->first;
+  auto next = waiting_.upper_bound(last_served_);
+  if (next == waiting_.end()) next = waiting_.begin();
+  last_served_ = next->first;
+  if (next->second.is_queue_lasting) broker_.work().budget().pay(kLogRoundCost);
   while (serve_first_share(last_served_) && broker_.work().budget().has_room()) continue;
   return !waiting_.empty();
 }

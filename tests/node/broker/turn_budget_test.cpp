@@ -131,6 +131,24 @@ TEST_F(CrowdTurnTest, ABroadcastIsRefusedOnlyIfADurableQueueIsDeletedMeanwhile) 
   }
 }
 
+TEST_F(CrowdTurnTest, ABroadcastPaysForTheLogsOfDurableQueues) {
+  constexpr std::size_t kDurable = 300;
+  gather(false);
+  for (std::size_t n = kCrowd; n < kCrowd + kDurable; ++n) {
+    declare(other, std::to_string(n));
+    bind(other, std::to_string(n), "amq.fanout", "");
+  }
+  broadcast("news");
+  std::size_t reached = 0;
+  for (int turns = 0; turns < 50; ++turns) {
+    broker_->end_turn();
+    const std::size_t before = std::exchange(reached, 0);
+    for (std::size_t n = kCrowd; n < kCrowd + kDurable; ++n) reached += ready(std::to_string(n));
+    EXPECT_LE(reached - before, 128U);
+  }
+  EXPECT_EQ(reached, kDurable);
+}
+
 TEST_F(CrowdTurnTest, TimersOfTheSameMomentFireOverSeveralTurns) {
   FieldTable arguments;
   arguments.set("x-message-ttl", FieldValue(1'000));
