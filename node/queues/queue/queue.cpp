@@ -171,7 +171,9 @@ void Queue::purge(const PendingRequest& request, std::function<void(Asked<std::u
   if (over()) return done({0, why_deposed()});
   if (settings_->passive) return done({0, QueueError::unsupported});
   if (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty())
-    return returns.when_empty([this, request, done = std::move(done)] { purge(request, done); });
+    return returns.when_empty([this, request, done = std::move(done)] {
+      !over() && request.is_abandoned() ? done({0, QueueError::expired}) : purge(request, done);
+    });
   const auto answer = [this, request, done = std::move(done)](std::uint64_t removed) {
     const auto on_durable = [request, done, removed](QueueError error) {
       if (error != QueueError::none) request.note_unknown_outcome();

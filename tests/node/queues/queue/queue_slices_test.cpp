@@ -92,6 +92,21 @@ TEST_F(QueueSlicesTest, APurgeWaitsForReturnsAndLeavesTheHeldMessages) {
   EXPECT_EQ(sink.positions(), sinks_[1]->positions());
 }
 
+TEST_F(QueueSlicesTest, APurgeWhoseCallerLeavesDuringTheReturnsRemovesNothing) {
+  fill();
+  share_out();
+  host_.turn_budget().grant(0);
+  queue_->release(1);
+  bool is_waiting = true;
+  QueueError error = QueueError::none;
+  queue_->purge({RequestKind::purge, Requester([&] { return is_waiting; })},
+                [&](Asked<std::uint64_t> answer) { error = answer.error; });
+  is_waiting = false;
+  expect_many_slices();
+  EXPECT_EQ(error, QueueError::expired);
+  EXPECT_EQ(ready(), kMessages / 2U);
+}
+
 TEST_F(QueueSlicesTest, PurgedRetriesAreReleasedInSlices) {
   settings_.retry = RetryWait{1'000, 1'000};
   fill(transient, settings_);
