@@ -28,6 +28,24 @@ bool is_awaited_request(MethodId id, std::string_view arguments) {
   }
 }
 
+bool is_settling_method(MethodId id) {
+  return id == amqp::BasicAck::kId || id == amqp::BasicNack::kId || id == amqp::BasicReject::kId;
+}
+
+/// Settlements and publishes must not wait like this, because a client may drop its socket behind
+/// them.
+void repeat_after_settlement(Channel& channel, ChannelCalls& calls,
+                             const ChannelDeliveries& deliveries) {
+  calls.broker().work().add([&channel, &deliveries, alive = calls.alive(), call = calls.keep_call(),
+                             resume = calls.suspend()] {
+    if (alive.expired()) return false;
+    if (deliveries.is_settling()) return true;
+    channel.on_method(call.id, call.arguments);
+    resume();
+    return false;
+  });
+}
+
 }  // namespace
 
 Channel::Channel(Session& session, std::uint16_t number)
@@ -44,7 +62,10 @@ Channel::~Channel() { on_closed(); }
 void Channel::on_method(MethodId id, std::string_view arguments) {
   calls_.begin(id, arguments);
   publisher_.flush_before_method();
-  if (!is_awaited_request(id, arguments) || !calls_.session().has_given_up()) make(id, arguments);
+  if (deliveries_.is_settling() && !is_settling_method(id))
+    repeat_after_settlement(*this, calls_, deliveries_);
+  else if (!is_awaited_request(id, arguments) || !calls_.session().has_given_up())
+    make(id, arguments);
   calls_.end();
 }
 

@@ -48,7 +48,7 @@ class ChannelDeliveries final : public ReplySink {
   void write_got(const Subscriptions::Got& got);
   void consume_replies(std::string tag, bool no_ack, bool no_wait);
   void settle(std::uint64_t tag, bool multiple, Settle how, amqp::MethodId method);
-  /// Returns false if the deliveries up to `tag` are few. Otherwise later frames wait meanwhile.
+  /// Returns false if the deliveries up to `tag` are few. Otherwise later requests wait meanwhile.
   bool settle_in_slices(std::uint64_t tag, Settle how, bool confirms_recovery = false);
 
   ChannelCalls& channel_;

@@ -1,5 +1,7 @@
 // Settling: acknowledgements of deliveries, at once or with a transaction.
 
+#include <utility>
+
 #include "node/protocols/amqp091/channel_deliveries.h"
 
 namespace warren::broker {
@@ -37,6 +39,12 @@ void ChannelDeliveries::on_recover(MethodId id, std::string_view arguments) {
 }
 
 void ChannelDeliveries::settle(std::uint64_t tag, bool multiple, Settle how, MethodId method) {
+  if (is_settling()) [[unlikely]] {
+    const bool is_later = tag > settling_up_to_ || (multiple && tag == 0);
+    const bool keeps_order =
+        multiple ? how == settling_as_ : how == Settle::ack || settling_as_ == Settle::ack;
+    if (!is_later || !keeps_order) subscriptions_.settle_between(0, settling_up_to_, settling_as_);
+  }
   if (multiple && settle_in_slices(tag, how)) return;
   if (!subscriptions_.settle(tag, multiple, how))
     channel_.error(ReplyCode::precondition_failed, "unknown delivery tag " + std::to_string(tag),
@@ -45,20 +53,20 @@ void ChannelDeliveries::settle(std::uint64_t tag, bool multiple, Settle how, Met
 
 /// The consumers pause, or they would get newer messages between the requeued ones.
 bool ChannelDeliveries::settle_in_slices(std::uint64_t tag, Settle how, bool confirms_recovery) {
-  settling_up_to_ = subscriptions_.end_of_long_settlement(tag).value_or(0);
-  if (!is_settling()) return false;
+  const auto last = subscriptions_.end_of_long_settlement(tag);
+  if (!last) return false;
   settling_as_ = how;
+  if (std::exchange(settling_up_to_, *last) != 0) return true;  // The running task goes on to it.
   subscriptions_.hold_back(true);
-  channel_.broker().work().add(
-      [this, confirms_recovery, alive = channel_.alive(), resume = channel_.suspend()] {
-        if (alive.expired()) return false;
-        if (subscriptions_.settle_some(settling_up_to_, settling_as_)) return true;
-        settling_up_to_ = 0;
-        if (confirms_recovery) channel_.reply(amqp::BasicRecoverOk{});
-        subscriptions_.hold_back(false);
-        resume();
-        return false;
-      });
+  channel_.broker().work().add([this, confirms_recovery, alive = channel_.alive()] {
+    if (alive.expired()) return false;
+    if (subscriptions_.settle_some(settling_up_to_, settling_as_)) return true;
+    settling_up_to_ = 0;
+    if (confirms_recovery) channel_.reply(amqp::BasicRecoverOk{});
+    subscriptions_.hold_back(false);
+    channel_.session().touch();  // A connection.close may wait.
+    return false;
+  });
   return true;
 }
 

@@ -363,6 +363,7 @@ void Session::tick() {
 bool Session::release_some_consumers() {
   bool has_more = false;
   connection_.for_each_channel([&](std::uint16_t, amqp::ChannelHandler& handler) {
+    if (handler.delays_close()) return;  // Its consumers may hold acknowledged messages.
     has_more = has_more || static_cast<Channel&>(handler).release_some_consumers();
   });
   return has_more;

@@ -105,7 +105,7 @@ class LongSettlementTest : public LongPassTest {
   Bodies sent_;
 };
 
-TEST_F(LongSettlementTest, LaterFramesWaitForTheSlices) {
+TEST_F(LongSettlementTest, LaterRequestsWaitForTheSlices) {
   ack(client_, kHeld - 1, true);
   qos(client_, 0, false);
   broker_->end_turn();
@@ -128,6 +128,27 @@ TEST_F(LongSettlementTest, AConnectionThatEndsMeanwhileLosesNoAcknowledgement) {
   clients_.clear();
   sync();
   EXPECT_EQ(ready("q"), 1U);
+}
+
+TEST_F(LongSettlementTest, LaterAcknowledgementsAndMessagesOutlastADroppedSocket) {
+  declare(client_, "results");
+  ack(client_, kHeld - 10, true);
+  ack(client_, kHeld - 2, true);
+  ack(client_, kHeld, false);
+  publish(client_, "results", "done");
+  EXPECT_GT(unacked("q"), kHeld / 2);
+  clients_.clear();
+  sync();
+  EXPECT_EQ(ready("q"), 1U);
+  EXPECT_EQ(ready("results"), 1U);
+}
+
+TEST_F(LongSettlementTest, ALaterAcknowledgementOfAllSparesTheRequeuedMessages) {
+  client_.send(1, amqp::BasicNack{kHeld - 10, true, true});
+  ack(client_, 0, true);
+  clients_.clear();
+  sync();
+  EXPECT_EQ(ready("q"), kHeld - 10);
 }
 
 TEST_F(LongSettlementTest, AnUnknownTagSettlesNothing) {
