@@ -258,7 +258,7 @@ void Dispatcher::check_invariants() const {
     return a.count == b.count && a.bytes == b.bytes;
   };
   WARREN_ASSERT(same(unacked, unacked_) && same(unacked.logged, unacked_.logged) &&
-                same(unacked.persistent, unacked_.persistent));
+                same(unacked.persistent, unacked_.persistent) && unacked.automatic == unacked_.automatic);
   WARREN_ASSERT(state_.waiting_count() != 0 || state_.ready_bytes == 0);
   const RunTable& runs = state_.ledger.runs();
   std::uint64_t total = 0;

@@ -25,10 +25,12 @@ struct DeliveryGate::Limits {
     if (pace.max_rate == 0) return kUnlimited;
     return static_cast<std::uint64_t>(tokens_at(time) + kRoundingError);
   }
-  /// Each withheld message may be in work on a node that has not reported.
+  /// Each withheld message may be in work on a node that has not reported. Automatic
+  /// acknowledgements are not awaited, because a client's node collects them for a while.
   std::uint64_t unacked_room() const {
     if (pace.max_unacked == 0) return kUnlimited;
-    return pace.max_unacked - std::min(pace.max_unacked, unacked.count + state.withheld.count());
+    const std::uint64_t in_work = unacked.count - unacked.automatic + state.withheld.count();
+    return pace.max_unacked - std::min(pace.max_unacked, in_work);
   }
   Millis now() const { return state.host.steady_ms(); }
 

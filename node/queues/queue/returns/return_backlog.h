@@ -20,14 +20,17 @@ namespace warren::broker {
 struct Unacknowledged : Tally {
   Tally logged;
   Tally persistent;
+  std::uint64_t automatic{0};  ///< the number of those with Held::auto_ack
 
   void hold(const Held& held) {
     add(1, held.body_bytes);
+    automatic += held.auto_ack;
     if (held.logged) logged.add(1, held.body_bytes);
     if (held.persistent) persistent.add(1, held.body_bytes);
   }
   void let_go(const Held& held) {
     sub(1, held.body_bytes);
+    automatic -= held.auto_ack;
     if (held.logged) logged.sub(1, held.body_bytes);
     if (held.persistent) persistent.sub(1, held.body_bytes);
   }
