@@ -79,7 +79,9 @@ def test_a_body_crosses_the_network_twice_with_clients_on_the_other_nodes(bed, k
     reader.expect(publish(bed, "n2", reader))
     times = transfers_since(bed, before)
     check(2 <= times["all"] < 2.6, times)
-    check(1 <= times["forwarding"] < 1.2 and 1 <= times["replication"] and times["delivery"] < 0.4, times)
+    check(1 <= times["forwarding"] < 1.2 and times["delivery"] < 0.4, times)
+    # If a delivery overtakes the reader's copy, it carries the body, and the replication refers to it.
+    check(1 <= times["replication"] + times["delivery"], times)
     check(times["delivery"] > 0 or kind == "stream", times)  # The reader's own copy delivers a stream.
     check(abs(sum(times.values()) - 2 * times["all"]) < 0.1, "the purposes do not add up:", times)
 
