@@ -35,7 +35,7 @@ struct SortKey {
 struct Place {
   std::string vhost, name;
 
-  auto operator<=>(const Place&) const = default;
+  auto operator<=>(const Place&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 /// Rows with equal keys are ordered by Place, then by insertion order.
