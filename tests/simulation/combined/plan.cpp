@@ -116,7 +116,8 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   std::string text = fmt::format(
       "\n    {}: {}, {} workers{}", queue.name, kTypes.at(static_cast<std::size_t>(queue.type)),
       plan.workers.size(), kLimits.at(static_cast<std::size_t>(queue.limit)));
-  if (queue.has_message_groups) text += fmt::format(", message groups with a window of {}", queue.group_window);
+  if (queue.has_message_groups)
+    text += fmt::format(", message groups with a window of {}", queue.group_window);
   if (queue.has_auto_ack) text += ", auto-ack";
   if (queue.has_single_active_consumer) text += ", single active consumer";
   for (const Request::Kind kind : plan.requests) text += fmt::format(", {}", name_of(kind));

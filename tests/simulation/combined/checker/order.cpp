@@ -74,12 +74,14 @@ void check_key_holders(const Evidence& evidence, QueueId queue, Verdict& verdict
   for (const Delivery* delivery : evidence.deliveries(queue)) {
     auto& held = in_work[evidence.history.messages[delivery->message].key];
     std::erase_if(held, [&](const Delivery* earlier) {
-      return earlier->answered_at <= delivery->at || evidence.may_be_absent(queue, {earlier->at, delivery->at}) ||
+      return earlier->answered_at <= delivery->at ||
+             evidence.may_be_absent(queue, {earlier->at, delivery->at}) ||
              evidence.reason_for_return(*earlier, delivery->at) != nullptr;
     });
     if (!held.empty() && (held.back()->connection != delivery->connection ||
                           std::ssize(held) >= evidence.history.queues[queue].group_window))
-      verdict.violations.emplace("key-has-one-worker", describe_pair(evidence, *held.back(), *delivery));
+      verdict.violations.emplace("key-has-one-worker",
+                                 describe_pair(evidence, *held.back(), *delivery));
     held.push_back(delivery);
   }
 }

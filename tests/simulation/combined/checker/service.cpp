@@ -53,8 +53,8 @@ bool was_passed_over(const Evidence& evidence, ConnectionId worker, const Delive
       ++surely_with_receiver;
   }
   const std::size_t enough = may_fill_window ? 1 : history.connections[worker].prefetch;
-  return history.connections[worker].subscribed_at < decision.begin &&
-         evidence.is_calm(decision) && possibly_with_worker < std::min(enough, surely_with_receiver);
+  return history.connections[worker].subscribed_at < decision.begin && evidence.is_calm(decision) &&
+         possibly_with_worker < std::min(enough, surely_with_receiver);
 }
 
 void check_workers(const Evidence& evidence, QueueId queue, Verdict& verdict) {
