@@ -13,7 +13,7 @@ namespace warren::metadata {
 /// A queue counts as this many parts of an Allowance. Any other object is one part.
 inline constexpr std::int64_t kPartsOfQueue = 4;
 
-/// What must be freed before a command can be applied.
+/// The parts that must be freed before a command can be applied.
 struct Obstacle {
   QueueUid queue{0};  ///< 0 if it is not one known queue
 };

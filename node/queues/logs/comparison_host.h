@@ -1,5 +1,5 @@
 #pragma once
-// What the comparison of copies needs from its node, and the requests that it sends to other nodes.
+// The services that a node gives to the comparison of copies, and the requests to other nodes.
 // Owner: the broker's thread, outside the replica's turn.
 
 #include <cstdint>

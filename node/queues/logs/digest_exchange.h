@@ -54,7 +54,7 @@ void ask_peers(ComparisonHost& host, const RequestsByPeer& requests,
 /// Whether the n-th range in the answer has this hash.
 bool has_range_hash(const NumberLists& answer, std::size_t n, std::uint64_t hash);
 
-/// What the hashes of ranges say about one copy.
+/// The result of comparing one copy by the hashes of ranges.
 struct RangeVotes {
   std::size_t copies{0};  ///< of the queue
   std::size_t asked{0}, equal{0};
