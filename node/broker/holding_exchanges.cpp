@@ -16,6 +16,7 @@
 #include "node/message/conversion.h"
 #include "node/message/copy_record.h"
 #include "node/message/properties.h"
+#include "node/queues/queue/queue.h"
 
 namespace warren::broker {
 
@@ -46,6 +47,15 @@ bool honours_delay(const metadata::QueueDef& delay, const metadata::Catalogue& c
   if (delay.arguments.empty()) return true;
   const auto* exchange = catalogue.find_exchange(delay.vhost, delay.name);
   return exchange == nullptr || routing::holding_of(*exchange).delays;
+}
+
+/// A message keeps the queues that it waits for, even if the bindings lead elsewhere by now.
+void add_awaited_queues(Queue& source, Position position, std::vector<metadata::QueueUid>& uids) {
+  const TargetLines* const lines = target_lines_of(source);
+  if (lines == nullptr || lines->awaited_by(position).empty()) return;
+  for (const TargetLines::Stop& stop : lines->awaited_by(position)) uids.push_back(stop.queue_uid);
+  std::ranges::sort(uids);
+  uids.erase(std::unique(uids.begin(), uids.end()), uids.end());
 }
 
 }  // namespace
@@ -141,6 +151,8 @@ Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position 
   vhost->router.route(delay.name, message.routing_key(), extra, routed.headers(), uids,
                       routed.props(), routing::Hold::behind,
                       routing::mqtt_topic_of(message, message.routing_key()));
+  if (const auto source = broker_.queues().queue(delay.uid))
+    add_awaited_queues(*source, position, uids);
   for (const auto uid : uids)
     if (auto target = broker_.queues().endpoint(uid)) out.targets.push_back(std::move(target));
   if (out.targets.empty()) return out;

@@ -88,8 +88,8 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   // An unroutable delayed message is dropped.
   const bool lacks_route = way.targets.empty() && !reached_some && !def.delays;
   if (lacks_route) tell_kept(def, "they are routed to no queue");
-  const bool must_wait =
-      def.delays ? leave_out_waiting(def, message.position, way) : leave_out_held(def, way);
+  const bool must_wait = def.delays ? leave_out_waiting(def, message.position, way, reached_some)
+                                    : leave_out_held(def, way);
   collect(def, LetterStrategy::kept, message.position, way, lacks_route || must_wait);
 }
 
@@ -109,18 +109,20 @@ TargetLines* DeadLetters::lines_of(metadata::QueueUid source) const {
 }
 
 bool DeadLetters::leave_out_waiting(const metadata::QueueDef& source, Position position,
-                                    Departure& way) {
+                                    Departure& way, bool reached_some) {
   TargetLines* const lines = lines_of(source.uid);
   if (lines == nullptr) {  // The leadership has just ended.
     way.targets.clear();
     return true;
   }
-  std::vector<TargetLines::Target> route;
+  std::vector<TargetLines::Stop> route;
   route.reserve(way.targets.size());
-  for (const auto& target : way.targets) route.push_back(line_of(target->def(), way));
-  std::ranges::sort(route);
-  lines->set_route(position, route);
-  work_.budget().pay(std::ssize(route) * kLetterTargetCost);
+  for (const auto& target : way.targets)
+    route.push_back({line_of(target->def(), way), target->def().uid});
+  // A delayed message outlives the deletion of all its queues. An exchange that deduplicates must
+  // keep its publishers' order instead, and only the queue of such an exchange has arguments.
+  lines->set_route(position, std::move(route), !reached_some && source.arguments.empty());
+  work_.budget().pay(std::ssize(way.targets) * kLetterTargetCost);
   const Millis now = clock_.steady_ms();
   bool must_wait = false;
   std::erase_if(way.targets, [&](const auto& target) {
@@ -187,15 +189,16 @@ bool DeadLetters::is_down(metadata::QueueUid target) const {
 }
 
 bool DeadLetters::leave_out_reached(const Key& key, Departure& way) const {
-  bool any = false;
+  std::vector<std::uint64_t> reached;  // ascending
   for (auto at = reached_.lower_bound({key.first, 0});
        at != reached_.end() && at->first.first == key.first; ++at) {
-    if (!at->second.contains(key.second)) continue;
-    any = true;
-    std::erase_if(way.targets,
-                  [&](const auto& target) { return target->def().uid == at->first.second; });
+    if (at->second.contains(key.second)) reached.push_back(at->first.second);
   }
-  return any;
+  if (reached.empty()) return false;
+  std::erase_if(way.targets, [&](const auto& target) {
+    return std::ranges::binary_search(reached, line_of(target->def(), way));
+  });
+  return true;
 }
 
 void DeadLetters::forget_reached(const Key& key) {
@@ -258,7 +261,7 @@ void DeadLetters::report(const LetterRun& run) {
     for (const auto& [target, part] : run.parts())
       for (const RecordRef& record : part.records)
         if (const auto [position, has_failed] = letters[record.number]; has_failed)
-          reached_[{run.source(), target}].insert(position, position + 1);
+          reached_[{run.source(), part.line}].insert(position, position + 1);
   }
   for (const auto [position, has_failed] : letters) {
     if (!has_failed) forget_reached({run.source(), position});

@@ -92,7 +92,8 @@ class DeadLetters {
   /// Returns true if it has removed a target.
   bool leave_out_held(const metadata::QueueDef& source, Departure& way);
   /// The same for the targets that a delayed message must wait for in their lines.
-  bool leave_out_waiting(const metadata::QueueDef& source, Position position, Departure& way);
+  bool leave_out_waiting(const metadata::QueueDef& source, Position position, Departure& way,
+                         bool reached_some);
   TargetLines* lines_of(metadata::QueueUid source) const;
   void tell_lines(const RunKey& key, metadata::QueueUid target);
   bool is_down(metadata::QueueUid target) const;
@@ -122,9 +123,9 @@ class DeadLetters {
   std::map<RunKey, RunRef> sent_;  // some target has not answered
   std::deque<RunRef> answered_;    // the source has not been told
   bool is_in_line_{false};
-  /// By source and target queue: messages that must be sent again, but that this target already
-  /// has.
-  std::map<std::pair<metadata::QueueUid, metadata::QueueUid>, IntervalSet> reached_;
+  /// By source queue and line_of() the target: messages that must be sent again, but that a queue
+  /// of this name has already accepted.
+  std::map<std::pair<metadata::QueueUid, std::uint64_t>, IntervalSet> reached_;
   std::uint64_t last_run_{0};
   std::size_t under_way_{0}, of_movable_{0};
   bool holds_all_{false};

@@ -45,11 +45,15 @@ void TargetLines::leave(Position p, Target target) {
 void TargetLines::end_attempt(Position p) {
   Message& message = messages_.at(p);
   message.is_under_way = message.takes_new_targets = false;
+  std::erase_if(message.route, [&](const Stop& stop) {
+    return !is_in(message, stop.target) && !is_in(message, ~stop.target);
+  });
+  message.route.shrink_to_fit();
   for (const Target target : message.lines) agenda_.emplace(lines_.at(target).paused_until, target);
 }
 
 Millis TargetLines::remove(Position p) {
-  set_route(p, {});
+  set_route(p, {}, false);
   return messages_.extract(p).mapped().due_ms;
 }
 
@@ -72,16 +76,18 @@ std::optional<Millis> TargetLines::next_time() const {
   return agenda_.empty() ? std::nullopt : std::optional(agenda_.begin()->first);
 }
 
-/// A message that has lost a target may go to the queues that have taken its place.
-void TargetLines::set_route(Position p, std::span<const Target> targets) {
+void TargetLines::set_route(Position p, std::vector<Stop> route, bool may_start_over) {
   Message& message = messages_.at(p);
+  message.route = std::move(route);
+  std::ranges::sort(message.route, {}, &Stop::target);
+  const auto leads_to = [&](Target target) {
+    return std::ranges::binary_search(message.route, target, {}, &Stop::target);
+  };
   for (std::size_t i = message.lines.size(); i-- > 0;) {
     const Target line = message.lines[i];
-    if (std::ranges::binary_search(targets, line) || std::ranges::binary_search(targets, ~line))
-      continue;
-    leave(p, line);
-    message.takes_new_targets = true;
+    if (!leads_to(line) && !leads_to(~line)) leave(p, line);
   }
+  if (may_start_over && message.lines.empty()) message.takes_new_targets = true;
 }
 
 TargetLines::Verdict TargetLines::offer(Position p, Target target, Millis now) {
@@ -133,7 +139,7 @@ std::size_t TargetLines::memory_bytes() const {
   constexpr std::size_t kTreeNode = 5 * sizeof(void*);
   return messages_.size() * (kTreeNode + sizeof(Message)) +
          lines_.size() * (2 * kTreeNode + sizeof(Line)) +
-         places_ * (kTreeNode + sizeof(DueIndex::Entry));
+         places_ * (kTreeNode + sizeof(DueIndex::Entry) + sizeof(Stop));
 }
 
 }  // namespace warren::broker

@@ -23,6 +23,10 @@ class TargetLines {
  public:
   /// The complement of a target names the line of the messages that are too large for it.
   using Target = std::uint64_t;
+  struct Stop {
+    Target target;
+    std::uint64_t queue_uid;  ///< a queue that is declared again is the same target
+  };
   enum class Verdict : std::uint8_t {
     send,
     wait,
@@ -45,8 +49,11 @@ class TargetLines {
   void dispose(Remains& remains);
 
   // ---- for the host, during an attempt
-  /// Names the targets that lack the message, ascending. It leaves the lines of all others.
-  void set_route(Position p, std::span<const Target> targets);
+  /// The queues that the last attempt has left without the message.
+  std::span<const Stop> awaited_by(Position p) const { return messages_.at(p).route; }
+  /// Names the queues that lack the message. It leaves the lines of all others. If it is then in no
+  /// line and `may_start_over` is set, the attempt counts as its first.
+  void set_route(Position p, std::vector<Stop> route, bool may_start_over);
   Verdict offer(Position p, Target target, Millis now);
   /// Requires: the verdict was `send`.
   void on_answer(Position p, Target target, Answer answer, Millis now);
@@ -55,6 +62,7 @@ class TargetLines {
   struct Message {
     Millis due_ms{0};
     std::vector<Target> lines;  ///< ascending
+    std::vector<Stop> route;    ///< by ascending target
     bool is_under_way{false};
     bool takes_new_targets{true};
   };

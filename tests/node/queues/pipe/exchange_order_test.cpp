@@ -29,6 +29,15 @@ class ExchangeOrderTest : public ClusterTest {
     method.exchange = "once";
     ASSERT_EQ(ask(client_, method).id(), amqp::QueueBindOk::kId);
   }
+  void unbind(const char* name) {
+    amqp::QueueUnbind method;
+    method.queue = name;
+    method.exchange = "once";
+    ASSERT_EQ(ask(client_, method).id(), amqp::QueueUnbindOk::kId);
+  }
+  void delete_queue(const char* name) {
+    everywhere(metadata::DeleteQueue{"/", name, broker(1).catalogue().find_queue("/", name)->uid});
+  }
   void send(const Bodies& texts) {
     for (const std::string& text : texts) {
       Pub pub{"once", "", text};
@@ -118,6 +127,74 @@ TEST_F(ExchangeOrderTest, AQueueThatIsBoundLaterGetsNoEarlierMessage) {
   send({"c"});
   EXPECT_EQ(drain_far_for(5'000), sent_);
   EXPECT_EQ(drain(1, "late"), Bodies{"c"});
+}
+
+TEST_F(ExchangeOrderTest, TheEndOfALineSendsNoEarlierMessageToNewQueues) {
+  add_queue(2, "far", "x-max-length", 1);
+  send({"a", "b"});
+  delete_queue("near");
+  add_queue(1, "near");
+  add_queue(1, "late");
+  send({"c"});
+  delete_queue("far");
+  pass(5'000);
+  EXPECT_EQ(kept(), 0U);
+  EXPECT_EQ(drain(1, "near"), Bodies{"c"});
+  EXPECT_EQ(drain(1, "late"), Bodies{"c"});
+}
+
+TEST_F(ExchangeOrderTest, AQueueThatIsUnboundStillGetsTheMessagesThatWaitedForIt) {
+  add_queue(2, "far", "x-max-length", 1);
+  send({"a", "b", "c"});
+  unbind("far");
+  add_queue(1, "late");
+  send({"d"});
+  EXPECT_EQ(drain_far_for(5'000), (Bodies{"a", "b", "c"}));
+  EXPECT_EQ(drain(1, "late"), Bodies{"d"});
+  EXPECT_EQ(kept(), 0U);
+}
+
+TEST_F(ExchangeOrderTest, ADelayedMessageWhoseOnlyQueueIsDeletedIsRoutedAgain) {
+  amqp::ExchangeDelete method;
+  method.exchange = "once";
+  ask(client_, method);
+  metadata::ExchangeDef exchange;
+  exchange.vhost = "/";
+  exchange.name = "once";
+  exchange.type = "x-delayed-message";
+  exchange.arguments.set("x-delayed-type", FieldValue("fanout"));
+  everywhere(metadata::DeclareExchange{exchange});
+  next_uid_ = broker(1).catalogue().find_delay("/", "once")->uid + 1;
+  add_queue(2, "far", "x-max-length", 0);
+  Pub pub{"once", "", "a"};
+  pub.headers.set("x-delay", FieldValue(std::int32_t{100}));
+  client_.send(publish_frame(1, pub));
+  settle();
+  pass(500);
+  ASSERT_EQ(kept(), 1U);
+  add_queue(1, "late");
+  delete_queue("far");
+  pass(5'000);
+  EXPECT_EQ(drain(1, "late"), Bodies{"a"});
+}
+
+TEST_F(ExchangeOrderTest, AKeptDeadLetterIsNotRepeatedToAQueueThatIsDeclaredAgain) {
+  add_queue(2, "far", "x-max-length", 1);
+  FieldTable arguments;
+  arguments.set("x-message-ttl", FieldValue(std::int32_t{10}));
+  arguments.set("x-dead-letter-exchange", FieldValue("once"));
+  arguments.set("x-dead-letter-strategy", FieldValue("at-least-once"));
+  queue_on(1, "source", true, arguments);
+  // Without a key, the dead letters pass the exchange's queue by.
+  for (const char* text : {"a", "b"}) client_.send(publish_frame(1, Pub{"", "source", text}));
+  settle();
+  pass(500);
+  ASSERT_EQ(kept(), 0U);
+  EXPECT_EQ(drain(1, "near"), (Bodies{"a", "b"}));
+  delete_queue("near");
+  add_queue(1, "near");
+  EXPECT_EQ(drain_far_for(5'000), (Bodies{"a", "b"}));
+  EXPECT_EQ(drain(1, "near"), Bodies{});
 }
 
 TEST_F(ExchangeOrderTest, TheLineEndsWithItsQueue) {
