@@ -190,7 +190,7 @@ struct Allowance {
   Author author{};
 };
 
-/// What has been deleted in one vhost, and is not freed yet. It is never empty.
+/// The deleted objects of one vhost that are not freed yet. There is always at least one.
 struct Remains {
   struct Queues {
     std::set<QueueUid> uids;

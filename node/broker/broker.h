@@ -90,7 +90,7 @@ struct BrokerOptions {
   std::string default_queue_type{defaults::kQueueType};
   /// Each byte counts so many times against a fair share. The simulator's small messages fill the windows that way.
   std::uint64_t share_cost_factor{1};
-  /// What one command or one slice frees of a deletion (metadata::Allowance). Tests lower it to make small deletions sweep.
+  /// The parts of a deletion that one command or slice frees (metadata::Allowance). Tests lower it to make small deletions sweep.
   std::int64_t parts_freed_at_once{512};
   bool hold_runaway_queues{defaults::kHoldRunawayQueues};
   bool node_alarm_scope{defaults::kAlarmScope == "node"};                   ///< an alarm blocks only its own node
