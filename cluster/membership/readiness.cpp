@@ -30,6 +30,10 @@ bool all_other_discs_stall(const MemberTable& table, Millis waited_ms) {
 
 }  // namespace
 
+bool own_disc_hangs(const MemberTable& table) {
+  return !table.standings().can(table.self(), Ability::write) && wait_of_own_sync(table) != 0;
+}
+
 std::optional<Reason> why_not_ready(const MemberTable& table) {
   constexpr Millis kLongestSyncMs = 10'000;
   Standing own = table.standings().of(table.self());

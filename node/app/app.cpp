@@ -7,6 +7,7 @@
 #include <ctime>
 
 #include "base/bytes.h"
+#include "cluster/membership/readiness.h"
 #include "node/app/core/node_core.h"
 #include "node/app/data_repair.h"
 #include "node/app/initial_definitions.h"
@@ -55,6 +56,10 @@ metadata::DeclareExchange own_exchange(const char* name) {
   def.internal = true;
   def.user = "rmq-internal";
   return {std::move(def)};
+}
+
+void follow_standing(ClientPorts& ports, const MetadataGroup& group) {
+  ports.follow_majority(group.outvoted(), membership::own_disc_hangs(group.table()));
 }
 
 void follow_flags(ClientPorts& ports, const broker::Broker& broker) {
@@ -137,9 +142,12 @@ void App::on_tick() {
   bridges_->tick();
   resources_.memory.tick(memory_parts());
   check_resources();
-  ports_->follow_majority(group()->outvoted(),
-                          !group()->standings().can(identity_.self, membership::Ability::write));
+  follow_standing(*ports_, *group());
   follow_flags(*ports_, broker());
+}
+
+void App::review_pause() {
+  if (ports_->paused()) follow_standing(*ports_, *group());
 }
 
 void App::check_resources() {

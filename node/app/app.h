@@ -71,6 +71,8 @@ class App final : private NodeShell {
   /// They were changed while the app runs.
   void settings_changed();
   ClientPorts& ports() const { return *ports_; }
+  /// Opens paused ports now if the cause has ended, so that no health check passes before that.
+  void review_pause();
   /// Plugins that this server has something for: rabbitmq_event_exchange makes its exchange.
   void apply_plugins(const std::vector<std::string>& enabled);
   /// A line for the log exchange, while `log.exchange` is on. From the loop's thread.

@@ -121,9 +121,13 @@ void alarms(AdminCall& call) {
   for (const auto& alarm : all)
     if (alarm.at("node").as_string() == call.node.settings().node_name) local.push_back(alarm);
   json::object out{{"alarms", std::move(all)}, {"local", std::move(local)}};
-  if (const MetadataGroup* group = call.app != nullptr ? call.app->group() : nullptr)
+  if (const MetadataGroup* group = call.app != nullptr ? call.app->group() : nullptr) {
+    call.app->review_pause();
     if (const auto reason = group->standings().of(group->self()).why_not(membership::Ability::write))
       out["fault"] = group->table().describe(group->self(), *reason);
+    else if (call.app->ports().has_failed())
+      out["fault"] = call.node.settings().node_name + " cannot open its client ports";
+  }
   call.sink->done(std::move(out));
 }
 

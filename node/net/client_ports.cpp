@@ -28,6 +28,7 @@ Result<void> ClientPorts::open() {
     }
   }
   opened_ = true;
+  failed_ = false;
   return {};
 }
 

@@ -51,6 +51,8 @@ class ClientPorts {
   Result<void> check_ports_of(std::string_view plugin) const;
   SocketShared& sockets() const { return sockets_; }
   bool paused() const { return paused_; }
+  /// True while the ports cannot be opened again after a pause.
+  bool has_failed() const { return failed_; }
   const std::vector<std::unique_ptr<Listener>>& listeners() const { return listeners_; }
 
  private:

@@ -1,5 +1,6 @@
 """A node that is cut off sends its clients to the majority, by itself or through a load balancer."""
 
+import socket
 import time
 
 import pika
@@ -47,7 +48,8 @@ def test_pause_minority_sends_clients_to_the_majority(bed):
     eq([status(bed, "n3", path) for path in (READY, IN_SERVICE)], [503, 503])
     stays.basic_publish("", "orders", "meanwhile", PERSISTENT)
     bed.heal()
-    until(lambda: takes_clients(bed, "n3"), "n3 listens again")
+    until(lambda: status(bed, "n3", READY) == 200, "n3 is ready again")
+    check(takes_clients(bed, "n3"), "n3 is ready, but takes no clients")
     until(lambda: bed.rows("n1", "list_queues", "messages_ready", options=("--online",))
           == [{"messages_ready": 2}], "the message that the client held is back")
     eq(bed.drain("n3", "orders"), ["held", "meanwhile"])
@@ -65,6 +67,23 @@ def test_the_end_of_a_pause_opens_no_port_that_an_operator_closed(bed):
     check(not takes_clients(bed, "n3"), "n3 takes clients")
     bed.ctl("n3", "resume_listeners")
     check(takes_clients(bed, "n3"), "n3 takes no clients")
+
+
+@case(conf=PAUSE + QUICK, env=PLUGIN, oracle=False, steady=False)
+def test_a_node_that_cannot_open_its_port_after_a_pause_is_not_ready(bed):
+    bed.expect("this node takes no clients, and keeps trying")
+    bed.cut("n3")
+    until(lambda: not takes_clients(bed, "n3"), "n3 pauses")
+    with bed["n3"].network():
+        other_program = socket.create_server(("127.0.0.1", 5672))
+    with other_program:
+        bed.heal()
+        bed.await_log("n3", "takes no clients, and keeps trying")
+        for path in (READY, IN_SERVICE, "aliveness-test/%2F", "healthchecks/node"):
+            shows(get(bed, "n3", path, code=503)["reason"], "cannot open its client ports")
+        shows(bed.ctl("n3", "node_health_check", code=70).text, "cannot open its client ports")
+    until(lambda: status(bed, "n3", READY) == 200, "n3 is ready again")
+    check(takes_clients(bed, "n3"), "n3 is ready, but takes no clients")
 
 
 @case(2, conf=PAUSE + QUICK, env=PLUGIN, oracle=False, steady=False)

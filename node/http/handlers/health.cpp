@@ -74,10 +74,18 @@ bool fails_without(const CallRef& call, membership::Ability ability) {
   return reason.has_value();
 }
 
+/// Ends a pause that is over, and fails the check if the client ports do not open again.
+bool fails_to_listen(const CallRef& call) {
+  call->app().review_pause();
+  const bool has_failed = call->app().ports().has_failed();
+  if (has_failed) failed(call, "this node cannot open its client ports", {});
+  return has_failed;
+}
+
 }  // namespace
 
 void check_own_node(const CallRef& call) {
-  if (!fails_without(call, membership::Ability::write)) check_alarms(call);
+  if (!fails_without(call, membership::Ability::write) && !fails_to_listen(call)) check_alarms(call);
 }
 
 void check_alarms(const CallRef& call) {
@@ -98,7 +106,7 @@ void check_mirror_sync_critical(const CallRef& call) {
 }
 
 void check_alive(const CallRef& call) {
-  if (fails_without(call, membership::Ability::write)) return;
+  if (fails_without(call, membership::Ability::write) || fails_to_listen(call)) return;
   if (!call->app().group()->outvoted() && !call->app().ports().paused()) return check_passes(call);
   failed(call, "this node does not reach a majority of the disc nodes", {});
 }
@@ -107,6 +115,7 @@ void check_in_service(const CallRef& call) {
   if (const auto& site = call->broker().catalogue().cluster().site; site.passive())
     return failed(call, "this cluster is not the primary", {{"role", metadata::site_role_name(site.role)}});
   if (fails_without(call, membership::Ability::stay) || fails_without(call, membership::Ability::write)) return;
+  if (fails_to_listen(call)) return;
   call->app().ports().paused() ? check_alive(call) : check_passes(call);
 }
 
@@ -118,6 +127,8 @@ void check_ready(const CallRef& call) {
   if (!call->request.flag("ignore_descriptor_limit") &&
       server::is_out_of_descriptors(call->app().ports().sockets().descriptor_max))
     return failed(call, "this node has no file descriptors left for new clients", {});
+  if (fails_to_listen(call)) return;
+  // A pause for a stall that why_not_ready() tolerates passes, or a load balancer would end the sessions.
   group.outvoted() ? check_alive(call) : check_passes(call);
 }
 
