@@ -174,8 +174,9 @@ void Queue::purge(const PendingRequest& request, std::function<void(Asked<std::u
     return returns.when_empty([this, request, done = std::move(done)] {
       !over() && request.is_abandoned() ? done({0, QueueError::expired}) : purge(request, done);
     });
-  const auto answer = [this, request, done = std::move(done)](std::uint64_t removed) {
-    const auto on_durable = [request, done, removed](QueueError error) {
+  const auto answer = [this, request, done = std::move(done)](std::optional<std::uint64_t> count) {
+    if (!count) return done({0, QueueError::expired});
+    const auto on_durable = [request, done, removed = *count](QueueError error) {
       if (error != QueueError::none) request.note_unknown_outcome();
       done({removed, error});
     };
@@ -183,7 +184,7 @@ void Queue::purge(const PendingRequest& request, std::function<void(Asked<std::u
     over() ? on_durable(why_deposed()) : when_durable(on_durable);
   };
   if (dispatcher_.state().withheld.empty()) return answer(purge_once(dispatcher_, request.id()));
-  dispatcher_.awaited().purges().add(request.id(), answer);
+  dispatcher_.awaited().purges().add(request, answer);
   after();
 }
 

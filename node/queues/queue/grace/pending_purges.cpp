@@ -34,12 +34,22 @@ std::uint64_t purge_once(Dispatcher& queue, const Origin& id) {
   return removed;
 }
 
-void PendingPurges::add(const Origin& id, Done done) {
-  purges_.push_back({id, std::move(done), state_.ledger.repeats().producers().purged_by(id)});
+void PendingPurges::add(const PendingRequest& request, Done done) {
+  const Origin id = request.id();
+  purges_.push_back(
+      {id, Requester(), std::move(done), state_.ledger.repeats().producers().purged_by(id)});
   advance();
+  // A client may send a purge and close at once, so the caller matters only after a wait.
+  if (!purges_.empty()) purges_.back().caller = request.requester();
 }
 
 void PendingPurges::advance() {
+  // Purges act in their order, so these are all behind `last_acted_`.
+  std::erase_if(purges_, [this](const Purge& purge) {
+    if (purge.removed || !purge.caller.has_gone()) return false;
+    queue_.returns().when_empty([done = purge.done] { done(std::nullopt); });
+    return true;
+  });
   for (std::size_t at = 0; at < purges_.size(); ++at) {
     Purge& purge = purges_[at];
     if (purge.removed) continue;

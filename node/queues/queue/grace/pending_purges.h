@@ -16,12 +16,13 @@ namespace warren::broker {
 /// Invariant: every measured message is withheld, and arrived before a purge.
 class PendingPurges {
  public:
-  using Done = std::function<void(std::uint64_t removed)>;
+  /// Gets nothing if the caller had gone before the purge could act.
+  using Done = std::function<void(std::optional<std::uint64_t> removed)>;
 
   explicit PendingPurges(Dispatcher& queue) : queue_(queue), state_(queue.state()) {}
 
   bool empty() const { return purges_.empty(); }
-  void add(const Origin& id, Done done);
+  void add(const PendingRequest& request, Done done);
   /// Measures, purges and answers as far as possible.
   void advance();
   void answer_all();
@@ -38,6 +39,7 @@ class PendingPurges {
  private:
   struct Purge {
     Origin id;
+    Requester caller;
     Done done;
     std::optional<std::uint64_t> removed{};
   };

@@ -195,6 +195,24 @@ TEST_F(RequestsActOnceTest, APurgeInTheGraceActsOnceIfTheLeaderChangesAgain) {
   EXPECT_EQ(stats().ready_bytes, 5U);
 }
 
+TEST_F(RequestsActOnceTest, APurgeWhoseCallerLeavesWhileWithheldMessagesAreReadRemovesNothing) {
+  begin_with_ids(GracePlot::leader_is_silent);
+  worker_on(1, {5'000});
+  submit(Texts(5'000, "held"));
+  fall_silent();
+  submit({"ready"});
+  bool is_waiting = true;
+  QueueError error = QueueError::none;
+  broker(2).queue("/", "q")->purge({RequestKind::purge, Requester([&] { return is_waiting; })},
+                                   [&](Asked<std::uint64_t> answer) { error = answer.error; });
+  is_waiting = false;
+  elapse(1'000);
+  EXPECT_EQ(error, QueueError::expired);
+  come_back();
+  EXPECT_EQ(stats().unacked, 5'000U);
+  EXPECT_EQ(stats().ready, 1U);
+}
+
 TEST_F(RequestsActOnceTest, WaitingDeletionsSpareALaterExchangeAndALaterBinding) {
   const metadata::DeclareExchange exchange{{"/", "x", "fanout"}};
   const metadata::Bind binding{{"/", "amq.direct", "q", true, "key", {}}};
