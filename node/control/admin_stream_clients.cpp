@@ -199,6 +199,8 @@ void reset_stream_offset(AdminCall& call) {
           return call.sink->fail(Errc::not_found, "There is no offset for the given reference.");
         broker::Broker& broker = call.broker();
         broker.clients().keep(handle);
+        const Millis now =
+            broker.catalogue().has_flag(Feature::offset_times) ? broker.wall_ms() : 0;
         handle->store_offset(
             reference, std::nullopt,
             [&broker, sink = call.sink, weak = std::weak_ptr<StreamHandle>(handle)](bool stored) {
@@ -206,7 +208,8 @@ void reset_stream_offset(AdminCall& call) {
               broker.clients().let_go(held);
               stored ? sink->done(boost::json::object{})
                      : sink->fail(Errc::unavailable, "The stream has no leader. Try again.");
-            });
+            },
+            static_cast<std::uint64_t>(now));
       });
 }
 

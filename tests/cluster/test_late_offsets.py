@@ -8,10 +8,11 @@ import time
 
 from harness import case, eq
 from test_hiccups import cut_off, stalled
-from test_stream_protocol_state import PLUGIN, Client, text
+from test_stream_protocol_state import ANSWER, PLUGIN, Client, text
 from wall_clock import shift_clock
 
 STORE_OFFSET, QUERY_OFFSET = 10, 11
+NO_OFFSET = 19
 
 
 def store(client, offsets):
@@ -61,13 +62,16 @@ def test_a_waiting_offset_yields_to_a_rewind_after_all_copies_have_restarted(bed
     successor = Client(bed, "n1").create()
     bed.await_copies("n1")
     former = Client(bed, "n4")
-    store(former, {"reader": 500})
+    store(former, {"erased": 500, "reader": 500})
     expect_stored(former, {"reader": 500})
     with cut_off(bed, "n4"):
-        store(former, {"reader": 510})
+        store(former, {"erased": 510, "reader": 510})
         time.sleep(1)
+        bed.ctl("n1", "reset_offset", "--stream", "events", "--reference", "erased", tool="rabbitmq-streams")
         store(successor, {"reader": 1})
         expect_stored(successor, {"reader": 1})
         bed.power_off("n1", "n2", "n3")
         bed.start("n1", "n2", "n3")
     expect_stored(former, {"reader": 1})
+    former.send(QUERY_OFFSET, bytes(4) + text("erased") + text("events"))
+    eq(struct.unpack_from(">H", former.expect(QUERY_OFFSET | ANSWER), 4)[0], NO_OFFSET)

@@ -34,20 +34,24 @@ std::optional<std::string> PackIntake::fence(const FactsQuery& query, const Stre
   return encode_tracking({*reference, ms}, Tracked::fence);
 }
 
-PackIntake::Decision PackIntake::admit_offset(std::string_view request,
-                                              const TrackedNumbers& offsets, std::uint64_t now) {
+PackIntake::Decision PackIntake::admit_offset(std::string_view request, const StreamIndex& index,
+                                              std::uint64_t now) {
   auto stored = decode_offset(request);
   if (!stored) return {.refused = true};
   const auto appended = arrivals_.find(stored->reference);
-  const std::uint64_t newest =
-      appended != arrivals_.end() ? appended->second : offsets.arrived_ms(stored->reference);
+  const std::uint64_t newest = appended != arrivals_.end()
+                                   ? appended->second
+                                   : index.offsets().changed_ms(stored->reference);
   // The time of a clock that is ahead would make all later offsets look older.
   stored->arrived_ms = std::min(stored->arrived_ms, now);
+  // An erasure has a caller that waits for it, so it counts from now.
+  if (!stored->offset && stored->arrived_ms != 0) stored->arrived_ms = now;
   const bool has_waited = stored->arrived_ms != 0 && now - stored->arrived_ms > kPromptOffsetMs;
   if (has_waited && stored->arrived_ms < newest) return {.refused = true};
   if (arrivals_.size() > 2 * kept_arrivals_) {
-    std::erase_if(arrivals_,
-                  [&](const auto& each) { return offsets.arrived_ms(each.first) == each.second; });
+    std::erase_if(arrivals_, [&](const auto& each) {
+      return index.offsets().changed_ms(each.first) == each.second;
+    });
     kept_arrivals_ = arrivals_.size();
   }
   arrivals_.insert_or_assign(std::string(stored->reference), stored->arrived_ms);
@@ -59,7 +63,7 @@ std::optional<PackIntake::Decision> PackIntake::admit(const MessageView& record,
                                                       Millis now) {
   if (!record.has_native()) return std::nullopt;
   if (record.native().format == kOffsetRequest)
-    return admit_offset(record.native().bytes, index.offsets(), static_cast<std::uint64_t>(now));
+    return admit_offset(record.native().bytes, index, static_cast<std::uint64_t>(now));
   if (!is_pack(record)) return std::nullopt;
   const auto pack = read_pack(record);
   // A sub-entry can claim many records in a few bytes. Half of the positions stay for messages.

@@ -37,7 +37,7 @@ class PackIntake {
     std::uint64_t id{0};
     Position end{0};
   };
-  Decision admit_offset(std::string_view request, const TrackedNumbers& offsets, std::uint64_t now);
+  Decision admit_offset(std::string_view request, const StreamIndex& index, std::uint64_t now);
   std::optional<std::uint64_t> highest_id(std::string_view reference, const StreamIndex& index);
   std::uint64_t newest_fence(std::string_view reference, const StreamIndex& index);
 

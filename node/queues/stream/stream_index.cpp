@@ -180,7 +180,7 @@ std::size_t StreamIndex::mean_entry_bytes(LogIndex entry) const {
 std::size_t StreamIndex::memory_bytes() const {
   return sizeof *this + blocks_.size() * sizeof(Block) + segments_.size() * sizeof(Segment) +
          chunks_.memory_bytes() + transfers_.memory_bytes() + offsets_.memory_bytes() +
-         sequences_.memory_bytes() + fences_.memory_bytes() +
+         sequences_.memory_bytes() + fences_.memory_bytes() + offsets_.erasures.memory_bytes() +
          (follow_ ? follow_->outbox().memory_bytes() : 0);
 }
 
@@ -219,6 +219,7 @@ StreamIndex::Rows StreamIndex::changed_rows() {
   offsets_.add_changed_rows(rows);
   sequences_.add_changed_rows(rows);
   fences_.add_changed_rows(rows);
+  offsets_.erasures.add_changed_rows(rows);
   if (follow_) follow_->add_changed_rows(rows);
   for (const std::uint64_t row : std::exchange(dirty_, {})) {
     const bool any = std::max(front_, row << kRowBits) <
@@ -238,6 +239,7 @@ Result<void> StreamIndex::restore(std::string_view key, std::string_view value) 
   if (offsets_.owns(key)) return offsets_.restore(key, value);
   if (sequences_.owns(key)) return sequences_.restore(key, value);
   if (fences_.owns(key)) return fences_.restore(key, value);
+  if (offsets_.erasures.owns(key)) return offsets_.erasures.restore(key, value);
   if (FollowIndex::owns(key)) return follow().restore(key, value);
   if (key.size() == 9 && key.front() == kChunks)
     return chunks_.restore(load_be<std::uint64_t>(&key[1]), value) ? Result<void>{} : damaged();

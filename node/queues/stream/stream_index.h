@@ -80,9 +80,9 @@ class StreamIndex {
   const Producers& producers() const { return producers_; }
   const Transfers& transfers() const { return transfers_; }
   /// The stored offsets and the highest publishing ids of the stream protocol.
-  const TrackedNumbers& offsets() const { return offsets_; }
+  const TrackedOffsets& offsets() const { return offsets_; }
   const TrackedNumbers& sequences() const { return sequences_; }
-  TrackedNumbers& offsets() { return offsets_; }
+  TrackedOffsets& offsets() { return offsets_; }
   TrackedNumbers& sequences() { return sequences_; }
   /// The wall time at which a client has last asked for the publishing id of each reference.
   const TrackedNumbers& fences() const { return fences_; }
@@ -136,7 +136,8 @@ class StreamIndex {
   std::uint64_t bytes_{0};
   Producers producers_;
   Transfers transfers_;
-  TrackedNumbers offsets_{'o'}, sequences_{'w'}, fences_{'f'};
+  TrackedOffsets offsets_{TrackedNumbers('o'), TrackedNumbers('r')};
+  TrackedNumbers sequences_{'w'}, fences_{'f'};
   std::shared_ptr<FollowIndex> follow_;
   std::set<std::uint64_t> dirty_;  ///< rows of blocks
 };

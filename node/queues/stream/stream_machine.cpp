@@ -79,6 +79,8 @@ void StreamMachine::track(StreamRecord kind, std::string_view reference,
                           std::uint64_t arrived_ms) {
   if (kind == StreamRecord::fence) return void(index_->fences().set(reference, value, entry));
   const bool offset = kind == StreamRecord::offset;
+  if (offset && !value && arrived_ms != 0)
+    index_->offsets().erasures.set(reference, arrived_ms, entry);
   TrackedNumbers& numbers = offset ? index_->offsets() : index_->sequences();
   const std::size_t count = numbers.set(reference, value, entry, arrived_ms);
   if (count != 0 && dropped_) dropped_(offset ? "stored offsets" : "publishing ids", count);

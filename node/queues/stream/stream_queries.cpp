@@ -47,7 +47,7 @@ void StreamQueries::answer(const StreamIndex& index, LogIndex committed, Positio
     }
     if (query.reference) {
       facts.offsets = numbers_asked(index.offsets(), *query.reference);
-      facts.offset_arrived_ms = index.offsets().arrived_ms(*query.reference);
+      facts.offset_arrived_ms = index.offsets().changed_ms(*query.reference);
       facts.sequences = numbers_asked(index.sequences(), *query.reference);
       facts.fence_ms = index.fences().find(*query.reference).value_or(0);
       // The fence of a clock that was ahead must age too, or it would stop every later publisher.

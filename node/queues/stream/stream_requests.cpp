@@ -9,14 +9,20 @@ std::string encode_offset(const StoredOffset& stored) {
   ByteWriter out(bytes);
   out.str8(stored.reference);
   if (stored.offset) out.u64(*stored.offset);
-  if (stored.offset && stored.arrived_ms != 0) out.u64(stored.arrived_ms);
+  if (stored.arrived_ms == 0) return bytes;
+  if (!stored.offset) out.u8(0);  // The length tells a time from an offset.
+  out.u64(stored.arrived_ms);
   return bytes;
 }
 
 std::optional<StoredOffset> decode_offset(std::string_view bytes) {
   ByteReader in(bytes);
   StoredOffset stored{in.str8(), std::nullopt};
-  if (in.ok() && !in.at_end()) stored.offset = in.u64();
+  if (in.remaining() == 1 + sizeof stored.arrived_ms) {
+    if (in.u8() != 0) return std::nullopt;
+  } else if (in.ok() && !in.at_end()) {
+    stored.offset = in.u64();
+  }
   if (in.ok() && !in.at_end()) {
     stored.arrived_ms = in.u64();
     if (stored.arrived_ms == 0) return std::nullopt;

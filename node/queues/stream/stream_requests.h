@@ -30,7 +30,7 @@ struct StoredOffset {
   std::string_view reference;
   std::optional<std::uint64_t> offset;  ///< nothing erases it
   /// The wall time at which the offset reached its client's node, or 0 if that is unknown. Any
-  /// other value needs an offset and the feature flag offset_times.
+  /// other value needs the feature flag offset_times.
   std::uint64_t arrived_ms{0};
 };
 std::string encode_offset(const StoredOffset& stored);

@@ -51,4 +51,13 @@ class TrackedNumbers {
   std::set<std::string, std::less<>> changed_;
 };
 
+struct TrackedOffsets : TrackedNumbers {
+  /// The wall time of the last change of an offset, or 0 if that is unknown.
+  std::uint64_t changed_ms(std::string_view reference) const {
+    return find(reference) ? arrived_ms(reference) : erasures.find(reference).value_or(0);
+  }
+
+  TrackedNumbers erasures;  ///< the wall time at which each offset was last erased
+};
+
 }  // namespace warren::broker

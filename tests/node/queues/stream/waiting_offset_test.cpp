@@ -8,7 +8,7 @@ namespace {
 
 class WaitingOffsetTest : public StreamTest {
  protected:
-  void send(std::uint64_t offset, Millis waited_ms) {
+  void send(std::optional<std::uint64_t> offset, Millis waited_ms) {
     const auto arrived_ms = static_cast<std::uint64_t>(host_.clock.wall_ms() - waited_ms);
     const PublishBatchRef batch(new PublishBatch(nullptr));
     batch->block =
@@ -30,6 +30,31 @@ TEST_F(WaitingOffsetTest, ItYieldsToALaterOffsetBeforeItsCommitAndAtTheNextLeade
   lead();
   send(2000, 2'000);
   EXPECT_EQ(stored(), 1000U);
+}
+
+TEST_F(WaitingOffsetTest, ItYieldsToAnErasureBeforeItsCommitAndAtTheNextLeader) {
+  send(1000, 0);
+  host_.clock.advance(9'000);
+  send(std::nullopt, 0);
+  send(1010, 2'000);
+  EXPECT_EQ(stored(), 0U);
+  lead();
+  send(1020, 2'000);
+  EXPECT_EQ(stored(), 0U);
+  host_.clock.advance(9'000);
+  send(5, 2'000);
+  EXPECT_EQ(stored(), 5U);
+}
+
+TEST_F(WaitingOffsetTest, ACheckpointKeepsTheLeadersTimeOfAnErasure) {
+  send(1000, 0);
+  const auto now = static_cast<std::uint64_t>(host_.clock.wall_ms());
+  send(std::nullopt, 2'000);
+  ASSERT_EQ(stored(), 0U);
+  StreamIndex restored;
+  for (const auto& [key, row] : machine_.index()->changed_rows())
+    ASSERT_TRUE(!row || restored.restore(key, *row));
+  EXPECT_EQ(restored.offsets().changed_ms("reader"), now);
 }
 
 TEST_F(WaitingOffsetTest, ItRewindsIfNothingWasStoredMeanwhile) {
