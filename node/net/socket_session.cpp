@@ -1,6 +1,7 @@
 #include "node/net/socket_session.h"
 
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
@@ -10,6 +11,7 @@
 #include <cstring>
 
 #include "base/net/listening_socket.h"
+#include "base/net/socket_round.h"
 #include "node/broker/memory/client_rooms.h"
 #include "node/broker/turn/client_turns.h"
 #include "node/net/hang_up.h"
@@ -126,20 +128,30 @@ void SocketSession::begin_session() {
   session_ = protocol_->make(*this, std::move(peer));
 }
 
+/// Until its login, a connection waits in one line with the listener, which thus accepts no faster than clients log in.
+void SocketSession::move_behind_peers() {
+  if (threaded_ || in_crowd_ || closed_ || !session_ || !session_->trusted()) return;
+  if (shared_.io_threads != nullptr) return move_to_io_thread();
+  if (shared_.sessions.size() > net::SocketRound::kSocketsMin) in_crowd_ = net::CrowdSocket::take(socket_);
+}
+
+/// The callbacks of a moved socket need no reference to the session, because close() drops them.
 void SocketSession::wait_readable() {
   if (reading_ || closed_) return;
   reading_ = true;
-  move_to_io_thread();
-  if (threaded_) return wait_for_thread_input();
+  move_behind_peers();
+  if (threaded_) return threaded_->when_readable(read_size_.get(read_max()), [this] { on_readable(); });
+  if (in_crowd_) return in_crowd_->when_readable([this] { on_readable(); });
   socket_.async_wait(Socket::wait_read, [self = shared_from_this()](boost::system::error_code ec) {
     self->reading_ = false;
-    if (self->threaded_) return self->wait_readable();  // the move has cancelled this wait
+    if (self->threaded_ || self->in_crowd_) return self->wait_readable();  // the move has cancelled this wait
     if (ec || self->closed_) return;
     self->on_readable();
   });
 }
 
 void SocketSession::on_readable() {
+  reading_ = false;
   shared_.loop.refresh(LoopWork::clients);
   if (shared_.after_pause.holds(shared_.loop.steady_ms())) [[unlikely]] {
     reading_ = true;
@@ -158,7 +170,7 @@ void SocketSession::on_readable() {
   std::memcpy(buffer, kept_.data(), kept);
   const bool trusted = session_ && session_->trusted();
   const std::size_t most = trusted ? read_size_.get(read_max()) : std::min(kReadUntrustedMax, shared_.read_max);
-  const ssize_t n = ::recv(socket_.native_handle(), buffer + kept, most, MSG_DONTWAIT);
+  const ssize_t n = ::recv(descriptor(), buffer + kept, most, MSG_DONTWAIT);
   if (n <= 0) return end_input(n);
   if (!opened_counted_) shared_.strangers.heard(this, shared_.loop.steady_ms());
   if (!session_) timers_.heard(shared_.loop.steady_ms());
@@ -239,7 +251,7 @@ void SocketSession::read_body(broker::Protocol::BodyWindow window) {
     msghdr message{};
     message.msg_iov = vectors.data();
     message.msg_iovlen = vectors.size();
-    const ssize_t n = ::recvmsg(socket_.native_handle(), &message, MSG_DONTWAIT);
+    const ssize_t n = ::recvmsg(descriptor(), &message, MSG_DONTWAIT);
     if (n <= 0) return end_input(n);
     const auto got = static_cast<std::size_t>(n);
     const std::size_t of_body = std::min(got, window.body.size());
@@ -384,8 +396,8 @@ void SocketSession::want_read() {
 
 std::size_t SocketSession::unread_bytes() const {
   if (threaded_ && !closed_) return threaded_->unread_bytes();
-  boost::system::error_code closed;
-  return socket_.available(closed);
+  int bytes = 0;
+  return !closed_ && ::ioctl(descriptor(), FIONREAD, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
 }
 
 std::size_t SocketSession::unsent_bytes() const {
@@ -394,6 +406,7 @@ std::size_t SocketSession::unsent_bytes() const {
 }
 
 int SocketSession::descriptor() const {
+  if (in_crowd_) return in_crowd_->descriptor();
   return threaded_ ? threaded_->descriptor() : const_cast<Socket&>(socket_).native_handle();
 }
 
@@ -436,7 +449,7 @@ void SocketSession::write_some() {
     msghdr message{};
     message.msg_iov = vectors.data();
     message.msg_iovlen = count;
-    const ssize_t n = ::sendmsg(socket_.native_handle(), &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    const ssize_t n = ::sendmsg(descriptor(), &message, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (n < 0) {
       if (errno == EINTR) continue;
       if (errno == EAGAIN || errno == EWOULDBLOCK) return wait_writable();
@@ -472,12 +485,15 @@ void SocketSession::wait_writable() {
   if (writing_ || closed_) return;
   writing_ = true;
   if (threaded_) return wait_for_thread_output();
-  socket_.async_wait(Socket::wait_write, [self = shared_from_this()](boost::system::error_code ec) {
-    self->writing_ = false;
-    if ((ec && !self->threaded_) || self->closed_) return;
-    self->shared_.loop.refresh(LoopWork::clients);
-    self->write_some();
-  });
+  if (in_crowd_) return in_crowd_->when_writable([this] { on_writable(); });
+  socket_.async_wait(Socket::wait_write, [self = shared_from_this()](boost::system::error_code) { self->on_writable(); });
+}
+
+void SocketSession::on_writable() {
+  writing_ = false;
+  if (closed_) return;
+  shared_.loop.refresh(LoopWork::clients);
+  write_some();
 }
 
 /// Nobody reads the socket of a client that an alarm blocks, so nobody else would notice that it went; and half a message
@@ -494,15 +510,14 @@ void SocketSession::look_for_peer() {
                          known->flow.last_reason != broker::WaitReason::body_memory))
     return;
   // A body that waits for memory may be complete in the socket, so only a reset ends its wait.
-  pollfd socket{threaded_ ? threaded_->descriptor() : socket_.native_handle(),
-                ends_at_close ? short{POLLRDHUP} : short{0}, 0};
+  pollfd socket{descriptor(), ends_at_close ? short{POLLRDHUP} : short{0}, 0};
   if (::poll(&socket, 1, 0) == 1 && !(is_held && session_->peer_gone())) drop(kClosedByClient);
 }
 
 void SocketSession::tick() {
   if (closed_ || (client() != nullptr && client()->is_leaving)) return;
   if (session_) {
-    move_to_io_thread();  // a client may send nothing after its login
+    move_behind_peers();  // a client may send nothing after its login
     session_->tick();
     if (!closed_) look_for_peer();
     if (closed_ || !session_->finished()) return;
@@ -527,6 +542,7 @@ void SocketSession::close() {
   shared_.broker.work().budget().pay(kCloseCost);
   shared_.strangers.leave(this);
   if (threaded_) threaded_->close();
+  in_crowd_.reset();
   boost::system::error_code ignored;
   socket_.shutdown(Socket::shutdown_both, ignored);
   socket_.close(ignored);

@@ -3,6 +3,7 @@
 // An idle connection holds no buffer at all.
 
 #include "base/defaults/node.h"
+#include "base/net/crowd_socket.h"
 #include "base/net/socket.h"
 #include "base/net/threads/io_threads.h"
 #include "base/net/threads/threaded_socket.h"
@@ -118,14 +119,15 @@ class SocketSession final : public broker::SessionDriver,
   void write_some();
   void note_sent(std::size_t bytes);
   void wait_writable();
+  void on_writable();
   void close();
   broker::PeerInfo peer_info() const;
   /// Who does not read what he asked for is not read either (gets, returns, closes).
   bool output_full() const;
   void look_for_peer();
 
+  void move_behind_peers();
   void move_to_io_thread();
-  void wait_for_thread_input();
   void wait_for_thread_output();
   void read_from_thread();
   bool feed_chunk(const InputChunk& chunk);
@@ -150,6 +152,7 @@ class SocketSession final : public broker::SessionDriver,
   bool tls_ended_{false};     // the peer has closed TLS behind input that the session has yet to take
   bool opened_counted_{false};
   bool output_pause_{false};  // not read until the output has drained
+  std::unique_ptr<net::CrowdSocket> in_crowd_;     // replaces socket_
   std::unique_ptr<net::ThreadedSocket> threaded_;  // replaces socket_ and tls_
   broker::FramedProtocol* framed_{nullptr};        // the session, if the I/O thread does its framing
 };

@@ -7,23 +7,13 @@
 
 namespace warren::server {
 
-/// A connection stays on the loop until its login, where the limits for strangers apply.
 void SocketSession::move_to_io_thread() {
-  if (shared_.io_threads == nullptr || threaded_ || closed_ || tls_ended_) return;
-  if (!session_ || !session_->trusted() || session_->paused() || session_->finished()) return;
+  if (tls_ended_ || session_->paused() || session_->finished()) return;
   framed_ = dynamic_cast<broker::FramedProtocol*>(session_.get());
   if (framed_ != nullptr && !kept_.empty()) return;  // those bytes still have their framing
   threaded_ = std::make_unique<net::ThreadedSocket>(
       *shared_.io_threads, socket_, std::move(tls_),
       framed_ != nullptr ? framed_->release_codec() : nullptr);
-}
-
-/// The callbacks need no reference to the session, because close() drops them.
-void SocketSession::wait_for_thread_input() {
-  threaded_->when_readable(read_size_.get(read_max()), [this] {
-    reading_ = false;
-    on_readable();
-  });
 }
 
 void SocketSession::wait_for_thread_output() {

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/net/socket_round.h"
 #include "base/net/threads/io_thread.h"
 
 namespace warren::net {
@@ -78,20 +79,24 @@ void IoThreads::post_dispatch() {
 /// Order: the work that the callbacks post runs before the next dispatch. The broker thus answers a
 /// connection's input before it sees more of it, or its end.
 void IoThreads::dispatch() {
-  // Asio takes the same number of events from epoll before it runs timers and posted work.
-  constexpr std::size_t kConnectionsAtOnce = 128;
-  // The end of a connection only joins a line, so many more of them fit.
+  // The end of a connection only joins a line, so many more of them fit into a round.
   constexpr std::size_t kEndsAtOnce = 1'024;
   send_notices();
   const auto known = static_cast<std::ptrdiff_t>(ready_.size());
   mailbox_.take(ready_);
   if (ready_.empty() && mailbox_.try_sleep()) return;
-  if (ready_.size() > kConnectionsAtOnce)
+  if (ready_.size() > SocketRound::kSocketsMin)
     for (auto at = ready_.begin() + known; at != ready_.end(); ++at)
       if ((*at)->exchange.is_served_first) std::rotate(ready_.begin(), at, at + 1);
-  std::size_t served = 0, ended = 0;
-  while (!ready_.empty() && served < kConnectionsAtOnce && ended < kEndsAtOnce) {
-    ++(ThreadedSocket::dispatch(*ready_.front()) ? ended : served);
+  // The round begins after the other nodes, so that they cannot use up the time of the clients.
+  for (; !ready_.empty() && ready_.front()->exchange.is_served_first; ready_.pop_front())
+    ThreadedSocket::dispatch(*ready_.front());
+  SocketRound round;
+  for (std::size_t ended = 0; !ready_.empty() && round.has_room() && ended < kEndsAtOnce;) {
+    if (ThreadedSocket::dispatch(*ready_.front()))
+      ++ended;
+    else
+      round.count_socket();
     ready_.pop_front();
   }
   post_dispatch();

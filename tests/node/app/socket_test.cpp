@@ -2,6 +2,7 @@
 // loop is polled, nothing sleeps.
 
 #include "base/feature_list.h"
+#include "base/net/socket_round.h"
 #include "node/net/client_ports.h"
 #include "node/net/listener.h"
 #include "tests/node/app/store_node.h"
@@ -81,6 +82,7 @@ class SocketTest : public testing::TestWithParam<bool> {
   }
   void TearDown() override {
     client.close();
+    for (Client& other : crowd) other.close();
     if (listener) listener->close();
     std::vector<std::shared_ptr<SocketSession>> all;
     for (auto& [key, session] : shared.sessions) all.push_back(session);
@@ -205,6 +207,21 @@ class SocketTest : public testing::TestWithParam<bool> {
     until([this] { return count<amqp::ChannelOpenOk>() == 1; });
     client.got.clear();
   }
+  void log_in_crowd(std::size_t size) {
+    const Client first = client;
+    while (crowd.size() < size) {
+      client = {};
+      client.open(listener->port(), GetParam());
+      log_in();
+      crowd.push_back(client);
+    }
+    client = first;
+  }
+  std::size_t unread_sessions() const {
+    std::size_t unread = 0;
+    for (const auto& [key, session] : shared.sessions) unread += session->unread_bytes() != 0 ? 1U : 0U;
+    return unread;
+  }
   std::uint64_t ready(const char* queue) {
     auto found = node.broker().queue("/", queue);
     return found ? found->stats().ready : 0;
@@ -221,6 +238,7 @@ class SocketTest : public testing::TestWithParam<bool> {
   std::shared_ptr<net::CertificateWatcher> tls;
   std::unique_ptr<Listener> listener;
   Client client;
+  std::vector<Client> crowd;
   std::string unsent;
 };
 
@@ -233,6 +251,39 @@ TEST_P(SocketTest, LogsInAndSaysGoodbye) {
   until([this] { return count<amqp::ConnectionCloseOk>() == 1; });
   client.close();
   until([this] { return shared.sessions.empty(); });
+}
+
+TEST_P(SocketTest, AnotherSocketPassesACrowdOfReadyClients) {
+  log_in_crowd(2 * (net::SocketRound::kSocketsMax + net::SocketRound::kSocketsMin));
+  for (Client& other : crowd) ASSERT_NE(other.write(amqp::encode_frame(2, amqp::ChannelOpen{})), 0U);
+  while (unread_sessions() < crowd.size()) std::this_thread::yield();
+  net::Socket peer(node.loop().io());
+  ASSERT_TRUE(net::adopt(peer, std::exchange(client.fd, -1)));
+  std::size_t passed = 0;
+  peer.async_wait(net::Socket::wait_write, [&](boost::system::error_code) { passed = unread_sessions(); });
+  node.settle();
+  EXPECT_GE(passed, net::SocketRound::kSocketsMin);
+  EXPECT_EQ(unread_sessions(), 0U);
+}
+
+TEST_P(SocketTest, AClientWithAFullSocketGoesOnAfterACrowdHasCome) {
+  log_in();
+  SocketSession& session = *shared.sessions.begin()->second;
+  amqp::BasicConsume consume;
+  consume.queue = "q";
+  consume.no_ack = true;
+  send(Say::declare_frame(1, "q"));
+  const std::string body(100'000, 'x');
+  constexpr std::size_t kMessages = 200;
+  for (std::size_t i = 0; i < kMessages; ++i) send(Say::publish_frame(1, Pub{"", "q", body}));
+  until([&] { return ready("q") == kMessages; });
+  unsent = amqp::encode_frame(1, consume);
+  until([&] { return !session.session()->output().empty(); }, false);
+  log_in_crowd(net::SocketRound::kSocketsMin);
+  session.tick();
+  until([&] { return client.got.size() > kMessages * body.size() && ready("q") == 0; });
+  client.close();
+  until([this] { return shared.sessions.size() == crowd.size(); });
 }
 
 TEST_P(SocketTest, FramesCutAnywhereArriveWhole) {
