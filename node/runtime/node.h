@@ -79,7 +79,8 @@ class Node final : public transport::Handler {
   const App* member_app() const { return app_failed_ ? nullptr : app_.get(); }
   /// The app is told to stop, and has not ended yet.
   bool app_stops() const { return !stop_waiters_.empty(); }
-  bool booting() const { return booting_; }
+  /// True during the first start, and while a later one awaits the node's vote before it opens the plugins' ports.
+  bool booting() const { return booting_ || (app_running_ && !start_waiters_.empty()); }
   Millis started_wall_ms() const { return started_.wall_ms; }
   Millis uptime_ms() const { return loop_.steady_ms() - started_.steady_ms; }
   std::uint16_t control_port() const { return control_.server ? control_.server->port() : 0; }

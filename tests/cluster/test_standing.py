@@ -1,5 +1,6 @@
 """A node that answers but protects no data is named, and no verdict, stop or drain relies on it."""
 
+import concurrent.futures
 import socket
 
 from harness import case, check, eq, limping, shows, until
@@ -25,9 +26,9 @@ def stop_without_waiting_in_vain(bed, name):
     check("did not take over in time" not in said_by(bed[name]), bed[name].tail())
 
 
-def listens(host):
+def listens(host, port=5672):
     with host.network(), socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", 5672)) == 0
+        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 @case(start=False, weight=15, oracle=False, conf="cluster_partition_handling = pause_minority\n",
@@ -67,6 +68,19 @@ def test_a_node_with_a_hung_disc_is_named_and_does_not_count(bed):
     until(lambda: ask(bed, "n3", "GET", "health/checks/ready-to-serve-clients", code=None).status == 200,
           "n3 is ready again")
     eq(bed.drain("n3", "q"), ["0", "1", "2"])
+
+
+@case(2, start=False, weight=5, oracle=False, env=PLUGINS)
+def test_a_joining_node_counts_as_running_only_when_the_ports_of_its_plugins_are_open(bed):
+    bed.start("n1", "n2", env=bed.slow_disc())
+    bed.ctl("n2", "stop_app")
+    bed.ctl("n2", "join_cluster", bed["n1"].node)
+    # The ports open when n2 has its vote, which takes several syncs.
+    with limping.slow_disc(bed["n1"], sync_ms=300), concurrent.futures.ThreadPoolExecutor(1) as pool:
+        starting = pool.submit(bed.ctl, "n2", "start_app")
+        until(lambda: bed.ctl("n2", "check_running", tool="rabbitmq-diagnostics"), "n2 runs")
+        check(listens(bed["n2"], 15672), "the port of the HTTP API is closed")
+        starting.result()
 
 
 @case(weight=8, oracle=False, steady=False)
