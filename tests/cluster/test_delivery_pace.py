@@ -11,7 +11,7 @@ JOBS = [str(number) for number in range(20)]
 
 def fill(bed, definition):
     bed.ctl("n1", "set_policy", "pace", "^q$", definition)
-    channel = bed.channel("n1")
+    channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments=QUORUM)
     publish(channel, "q", JOBS)
 
@@ -23,6 +23,7 @@ def ready(bed, node, queue="q"):
 @case(weight=5, oracle=False)
 def test_max_unacked_holds_through_a_transfer_and_a_crash_of_the_leader(bed):
     fill(bed, '{"max-unacked": 2}')
+    bed.await_copies("n1")
     first = until(lambda: leader(bed, "n1"), "a leader")
     second, other = [node for node in ALL if node != first]
     worker = Subscriber(bed, other, "q", prefetch=0)

@@ -37,6 +37,9 @@ def test_a_lagging_copy_keeps_its_messages_through_a_restart_of_all_nodes(bed):
     for name in ("n1", "n2"):
         bed[name].kill()
     bed.start("n1", "n2", "n3")
+    for name in ("n1", "n2"):
+        bed.ctl(name, "await_startup")  # The port of the metrics opens later than that of AMQP.
+    bed.await_leaders("n1", "n2", "n3")
     bed.await_complete("n1", "n2", "n3")
     sent = sum(float(value) for name in ("n1", "n2") for value in SENT_TO_N3.findall(bed.metrics(name)))
     ratio = sent / (len(KINDS) * sum(map(len, BODIES[HELD:])))

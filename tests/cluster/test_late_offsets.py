@@ -49,7 +49,7 @@ def test_an_offset_yields_only_to_those_stored_while_it_waited_through(bed, faul
 def test_a_client_rewinds_its_offset_through_nodes_with_wrong_clocks(bed):
     for node, shift_s in (("n2", -3_600), ("n3", 3_600)):
         bed[node].stop()
-        bed[node].start(env={**PLUGIN, **shift_clock(bed, node, shift_s)})
+        bed.start(node, env=shift_clock(bed, node, shift_s))
     Client(bed, "n1").create()
     for node, offset in (("n1", 50), ("n2", 40), ("n3", 30), ("n2", 20), ("n1", 10)):
         client = Client(bed, node)

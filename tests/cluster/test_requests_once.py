@@ -70,7 +70,7 @@ def test_requests_do_not_act_after_their_callers_have_given_up(bed, delay_s):
     other.basic_publish("events", "", b"in the cut")
     bed.heal()
 
-    bed.ctl("n3", "add_vhost", "marker", code=None)  # The calls of tools first wait for the metadata.
+    until(lambda: bed.ctl("n3", "add_vhost", "marker"), "n3 reaches the majority")
     # These requests take the same ways as the abandoned ones, and come behind them.
     returned = bed.channel("n3")
     for queue in queues:

@@ -3,10 +3,22 @@
 from harness import case, eq, has, until, until_count
 from mqtt_site import Site
 from mqtt_wire import PUBACK, PUBLISH
-from test_amqp10 import client, filled
+from test_amqp10 import client
 from test_stomp import raw
 
 OURS = {"oracle": False, "reason": "RabbitMQ cannot pace a queue"}
+
+
+def paced(env, definition, bodies, kind="classic", operator=False):
+    """The policy comes first, because it reaches the existing queues of a large virtual host in slices."""
+    channel, queue = env.ch(), env.name()
+    env.policy(f"^{queue}$", definition, operator=operator)
+    channel.declare(queue, {"x-queue-type": kind}, durable=True)
+    channel.confirm()
+    for body in bodies:
+        channel.publish("", queue, body)
+    channel.wait_confirms()
+    return channel, queue
 
 
 def explanation(env, queue):
@@ -15,15 +27,14 @@ def explanation(env, queue):
 
 @case("stomp", **OURS, table={"classic": "classic", "quorum": "quorum"})
 def test_the_clients_of_three_protocols_share_max_unacked(env, kind):
-    channel, queue, address = filled(env, b"a", b"b", b"c", b"d", b"e", kind=kind)
-    env.policy(f"^{queue}$", {"max-unacked": 3})
+    channel, queue = paced(env, {"max-unacked": 3}, "abcde", kind)
     held = channel.get(queue, no_ack=False)
     stomp = raw(env).connect()
     stomp.send("SUBSCRIBE", {"destination": f"/amq/queue/{queue}", "id": "1", "ack": "client",
                              "prefetch-count": "1"})
     eq(stomp.expect("MESSAGE").body, b"b")
     peer = client(env)
-    receiver = peer.receiver(address)
+    receiver = peer.receiver(f"/queues/{queue}")
     eq(peer.receive(receiver).data, b"c")
     eq(channel.get(queue), None)
     has(explanation(env, queue), "2 messages wait: a policy limits the unacknowledged messages to 3")
@@ -48,8 +59,7 @@ def test_a_shared_mqtt_subscription_is_paced(env):
 
 @case(**OURS)
 def test_an_auto_ack_consumer_waits_for_the_rate_until_a_policy_raises_it(env):
-    channel, queue, _ = filled(env, b"a", b"b", b"c")
-    env.policy(f"^{queue}$", {"max-delivery-rate": 0.001, "max-unacked": 1}, operator=True)
+    channel, queue = paced(env, {"max-delivery-rate": 0.001, "max-unacked": 1}, "abc", operator=True)
     channel.consume(queue, no_ack=True)
     eq(channel.delivery().body, b"a")
     text = explanation(env, queue)
