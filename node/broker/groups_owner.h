@@ -19,6 +19,7 @@ class GroupsOwner final : public queue_logs::GroupsOwner {
   explicit GroupsOwner(Broker& broker) : broker_(broker) {}
 
   const metadata::Catalogue& catalogue() const override { return broker_.catalogue(); }
+  WorkLine& work() override { return broker_.work(); }
   void apply_all(std::vector<metadata::Command> commands,
                  std::function<void(Result<void>)> done) override {
     broker_.apply_all(std::move(commands), std::move(done));

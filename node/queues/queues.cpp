@@ -133,7 +133,7 @@ void Queues::drop(const metadata::QueueDef& def) {
 void Queues::free_in_steps(const std::function<bool()>& step) {
   const auto paid_step = [&budget = turn_budget(), step] {
     const bool has_more = step();
-    if (has_more) budget.pay(kSliceOfWork);
+    if (has_more && budget.has_room()) budget.pay(kSliceOfWork);
     return has_more;
   };
   if (!turn_budget().has_room() || paid_step()) links_.work.add(paid_step);
@@ -173,7 +173,6 @@ void Queues::begin_pumps() {
 
 void Queues::go_on() {
   dead_letters_.answer();
-  leaderships_.go_on();
   if (contacts_.announce_ends(served_)) links_.owner.want_turn();
   waiting_.go_on(steady_ms());
   for (const auto uid : std::exchange(proxies_.soon, {}))

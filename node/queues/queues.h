@@ -248,7 +248,6 @@ class Queues final : public QueueHost,
   std::shared_ptr<ServedQueue> make_queue(metadata::QueueUid uid, std::uint64_t term,
                                           std::vector<Holding>& holdings) override;
   void served(ServedQueue& queue, std::uint64_t term) override;
-  void want_leadership_turn() override { links_.owner.want_turn(); }
 
   std::shared_ptr<GroupQueue> group(metadata::QueueUid uid) const;
   std::shared_ptr<QueueProxy> proxy(metadata::QueueUid uid) const;
@@ -308,7 +307,7 @@ class Queues final : public QueueHost,
     bool has_shrunk{false};
   };
   Unsent unsent_;
-  Leaderships leaderships_{*this, links_.self, links_.options};
+  Leaderships leaderships_{*this, links_.work, links_.self, links_.options};
   LeadNews lead_news_;
   bool watched_{false};
   std::vector<metadata::QueueUid> changed_;

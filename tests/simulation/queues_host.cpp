@@ -72,8 +72,15 @@ class Queues::WatchedGroups final : public queue_logs::QueueGroups {
   }
 
  private:
+  /// The copies apply even short records in several steps.
+  TurnBudget* turn_budget() override {
+    tiny_budget_.grant(1);
+    return &tiny_budget_;
+  }
+
   Host& host_;
   Queues& all_;
+  TurnBudget tiny_budget_;
 };
 
 Queues::Host::Host(Queues& all, int slot, StoreKind store)
@@ -131,7 +138,6 @@ Result<void> Queues::Host::open() {
   broker::BrokerOptions options;
   options.self = id.value;
   options.node_name = name();
-  options.queue.removals_per_turn = 3;
   if (all.keys_) options.queue.consumer_grace_ms = all.keys_->grace_ms();
   if (slot % 2 == 0) options.share_cost_factor = 2'000;  // the sessions of these hosts wait for their fair shares
   stack.assemble({*this, disc, disc, turns, on_failure}, std::make_unique<WatchedGroups>(std::move(links), *this), options);

@@ -76,8 +76,7 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
   std::erase_if(reports.missing, answered);
   reports.had_consumer = (reports.had_consumer || led.queue->remembers_consumer()) && std::ranges::all_of(host_.heard(), answered);
   if (led.queue->take_over(std::move(holdings), std::move(reports))) return serve(uid, led);
-  taken_over_.insert(uid);
-  host_.want_leadership_turn();
+  go_on_later(uid);
 }
 
 void Leaderships::void_disputed(metadata::QueueUid uid, Range now, std::vector<Holding>& holdings) {
@@ -94,9 +93,16 @@ void Leaderships::void_disputed(metadata::QueueUid uid, Range now, std::vector<H
   if (now.first != ~Position{0}) holdings.push_back(Holding::acknowledged(now.end + kLostLead, 0));
 }
 
-void Leaderships::go_on() {
-  if (taken_over_.empty()) return;
-  // One step of one queue: others wait for this turn.
+void Leaderships::go_on_later(metadata::QueueUid uid) {
+  taken_over_.insert(uid);
+  if (std::exchange(is_in_line_, true)) return;
+  work_.add([this] {
+    while (!taken_over_.empty() && work_.budget().has_room()) take_next_step();
+    return is_in_line_ = !taken_over_.empty();
+  });
+}
+
+void Leaderships::take_next_step() {
   const metadata::QueueUid uid = *taken_over_.begin();
   const auto found = led_.find(uid);
   if (found == led_.end() || !found->second.queue) {
@@ -105,7 +111,7 @@ void Leaderships::go_on() {
     taken_over_.erase(uid);
     led.served ? admit_attached(uid, led) : serve(uid, led);
   }
-  if (!taken_over_.empty()) host_.want_leadership_turn();
+  work_.budget().pay(10 * kMicrosecondOfWork);
 }
 
 void Leaderships::serve(metadata::QueueUid uid, Led& led) {
@@ -118,17 +124,17 @@ void Leaderships::serve(metadata::QueueUid uid, Led& led) {
 /// Holdings that are still here have missed the take-over. They are applied in steps, before their
 /// node's consumers can subscribe and get the same messages again.
 void Leaderships::admit_attached(metadata::QueueUid uid, Led& led) {
-  constexpr std::size_t kStep = 2'048;
+  constexpr WorkUnits kHoldingCost = 500;
+  constexpr std::uint64_t kAssuredHoldings = 256;
   for (; !led.late.empty(); led.late.erase(led.late.begin())) {
     auto& [member, applied] = *led.late.begin();
     const Attachment& attachment = led.attached.at(member);
-    const std::size_t count = std::min(attachment.holdings.size() - applied, kStep);
+    const std::size_t most = std::max(kAssuredHoldings, work_.budget().room_for(kHoldingCost));
+    const std::size_t count = std::min(attachment.holdings.size() - applied, most);
+    work_.budget().pay(static_cast<WorkUnits>(count) * kHoldingCost);
     led.queue->reclaim(member, std::span(attachment.holdings).subspan(applied, count));
     applied += count;
-    if (applied < attachment.holdings.size()) {
-      taken_over_.insert(uid);
-      return host_.want_leadership_turn();
-    }
+    if (applied < attachment.holdings.size()) return go_on_later(uid);
     led.queue->resume_node(member, attachment.subscribers);
   }
   led.late.rest();

@@ -3,6 +3,7 @@
 // what that member's clients hold of the former leader's deliveries. Pure. Owner: the broker's thread.
 
 #include "base/lazy_container.h"
+#include "base/turn/work_line.h"
 #include "node/queues/pipe/host.h"
 #include "node/queues/queue/interval_set.h"
 #include "node/queues/queue/options.h"
@@ -32,8 +33,6 @@ class LeadershipHost {
                                                   std::vector<Holding>& holdings) = 0;
   /// ServedQueue::take_over is done.
   virtual void served(ServedQueue& queue, std::uint64_t term) = 0;
-  /// Calls Leaderships::go_on soon, and others before.
-  virtual void want_leadership_turn() = 0;
 };
 
 /// Applies a report that says nothing about publishes, and gets no answer.
@@ -45,8 +44,8 @@ void apply_report(ServedQueue& queue, pipe::MemberId member, Attachment report);
 /// other queues gets more time. The queue is served when the take-over is done, step by step.
 class Leaderships {
  public:
-  Leaderships(LeadershipHost& host, std::uint64_t self, const QueueOptions& options)
-      : host_(host), self_(self), options_(options) {}
+  Leaderships(LeadershipHost& host, WorkLine& work, std::uint64_t self, const QueueOptions& options)
+      : host_(host), work_(work), self_(self), options_(options) {}
 
   /// This member leads the queue's group since `term`. It attaches by itself as the others do.
   void won(metadata::QueueUid uid, std::uint64_t term);
@@ -61,8 +60,6 @@ class Leaderships {
   void on_session_lost(pipe::MemberId member);
   /// Every 50 ms or so.
   void tick();
-  /// The next step of queues that are taken over.
-  void go_on();
 
   /// As pipe::LocalQueues::led.
   std::vector<std::pair<metadata::QueueUid, std::uint64_t>> led(metadata::QueueUid behind, std::size_t most) const;
@@ -79,11 +76,14 @@ class Leaderships {
     std::shared_ptr<ServedQueue> queue;  ///< once nobody is awaited
     bool served{false};
   };
+  void go_on_later(metadata::QueueUid uid);
+  void take_next_step();
   void serve_if_ready(metadata::QueueUid uid);
   void serve(metadata::QueueUid uid, Led& led);
   void admit_attached(metadata::QueueUid uid, Led& led);
 
   LeadershipHost& host_;
+  WorkLine& work_;
   const std::uint64_t self_;
   const QueueOptions& options_;
   std::map<metadata::QueueUid, Led> led_;
@@ -91,6 +91,7 @@ class Leaderships {
   std::map<pipe::MemberId, Millis> attached_at_;  ///< when each member last attached to any queue
   std::set<metadata::QueueUid> unserved_;  ///< of led_, and perhaps a few that are served by now
   std::set<metadata::QueueUid> taken_over_;  ///< the same, while a take-over or a late attachment needs further steps
+  bool is_in_line_{false};
 };
 
 }  // namespace warren::broker

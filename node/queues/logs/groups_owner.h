@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/turn/work_line.h"
 #include "cluster/metadata/catalogue.h"
 
 namespace warren::queue_logs {
@@ -16,6 +17,7 @@ class GroupsOwner {
  public:
   virtual ~GroupsOwner() = default;
   virtual const metadata::Catalogue& catalogue() const = 0;
+  virtual WorkLine& work() = 0;
   /// Calls `done` when the commands are committed and this member has applied them.
   virtual void apply_all(std::vector<metadata::Command> commands,
                          std::function<void(Result<void>)> done) = 0;

@@ -274,8 +274,9 @@ void QueueGroups::forget_left() {
   const auto at = std::find_if(left_.begin(), left_.end(),
                                [](const auto& ledger) { return ledger.use_count() == 1; });
   if (at == left_.end()) return;  // tick() looks again
-  if (!(*at)->forget_some()) left_.erase(at);
-  links_.turns.want();
+  WorkLine& work = owner_->work();
+  work.add([&work, ledger = *at] { return ledger->forget_some(work.budget()); });
+  left_.erase(at);
 }
 
 /// Whether a second replica is expected, which must receive the messages published in the meantime.

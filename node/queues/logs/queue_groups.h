@@ -124,6 +124,7 @@ class QueueGroups : private broker::CopyOwner {
   void on_leadership(metadata::QueueUid uid, const replica::Leadership& now) override;
   void on_unreadable(const Error& error) override { links_.on_failure(error); }
   void on_overruled(metadata::QueueUid uid) override;
+  TurnBudget* turn_budget() override { return owner_ ? &owner_->work().budget() : nullptr; }
   void on_applied(metadata::QueueUid uid) override {
     if (owner_) owner_->copy_changed(uid);
   }

@@ -48,12 +48,12 @@ Ledger::Ledger(QueueLog* log, QueuePages* pages, metadata::QueueUid queue,
       pager_(runs_, log, pages, queue, options, budget) {}
 
 Ledger::~Ledger() {
-  while (forget_some()) {
-  }
+  for (TurnBudget unlimited; forget_some(unlimited);) continue;
 }
 
-bool Ledger::forget_some() {
-  for (std::uint32_t left = options_->removals_per_turn; left > 0 && !runs_.empty(); --left, runs_.pop_back())
+bool Ledger::forget_some(TurnBudget& budget) {
+  constexpr WorkUnits kForgottenRunCost = 120;
+  for (; !runs_.empty() && budget.has_room(); runs_.pop_back(), budget.pay(kForgottenRunCost))
     pager_.removed(runs_.last(), runs_.last().live, true);
   if (!runs_.empty()) return true;
   repeats_ = {};

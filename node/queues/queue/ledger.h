@@ -210,16 +210,16 @@ class Ledger {
   bool failed() const { return failed_; }
   /// Answers every batch still waiting, as accepted, or as lost.
   void answer_all(bool lost = false);
-  /// Releases a bounded number of a deleted queue's messages. Returns false when none are left.
-  bool forget_some();
+  /// Releases a deleted queue's messages within the budget. Returns false when none are left.
+  bool forget_some(TurnBudget& budget);
 
   // ---- recovery: restore(), then replay() in order, then recovered() unless this is a replica
   Result<void> restore(const std::vector<std::pair<std::string, std::string>>& rows);
   /// `levels` = priority levels of the queue.
   /// With `messages`, `record` is only the head of the enqueue record that they belong to.
-  /// `omitted`: as in AbridgedRecord.
+  /// `omitted`: as in AbridgedRecord. With a `budget`, a long record may stay unfinished.
   Result<void> replay(LogIndex index, std::string_view record, unsigned levels,
-                      std::string_view messages = {}, std::uint64_t omitted = 0);
+                      std::string_view messages = {}, std::uint64_t omitted = 0, TurnBudget* budget = nullptr);
   /// Ends recovery and gives the live positions; those below marks() may have been delivered.
   IntervalSet recovered();
 
@@ -320,7 +320,7 @@ class Ledger {
   const Appended* appended_at(LogIndex index);
   Result<void> replay_enqueue(LogIndex index, std::string_view record, unsigned levels,
                               std::string_view messages, std::uint64_t omitted);
-  bool replay_remove(const codec::Remove& remove);
+  bool replay_remove(const codec::Remove& remove, TurnBudget& budget);
   std::uint64_t forget_recovered(Range piece, bool purged);
 
   QueueLog* log_;

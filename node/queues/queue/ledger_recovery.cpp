@@ -96,7 +96,34 @@ Result<void> Ledger::restore_chunk(std::string_view value) {
   return {};
 }
 
-Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned levels, std::string_view messages, std::uint64_t omitted) {
+namespace {
+
+constexpr WorkUnits kReplayedRunCost = 120;
+constexpr std::uint64_t kRunsPerPiece = 7;  // the further cost of a piece and its return counts
+
+/// A short record is applied whatever the budget says.
+std::uint64_t runs_to_replay(const TurnBudget& budget) {
+  constexpr std::uint64_t kAssuredRuns = 8;
+  return std::max(kAssuredRuns, budget.room_for(kReplayedRunCost));
+}
+
+/// Returns the number of runs that are left.
+std::uint64_t pay_for_runs(TurnBudget& budget, std::uint64_t runs, std::uint64_t left) {
+  budget.pay(static_cast<WorkUnits>(runs) * kReplayedRunCost);
+  return left - std::min(left, runs);
+}
+
+bool make_room_within(RunTable& runs, Position first, TurnBudget& budget) {
+  const std::uint64_t most = runs_to_replay(budget);
+  if (runs.make_room(first, most)) return true;
+  pay_for_runs(budget, most, most);
+  return false;
+}
+
+}  // namespace
+
+Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned levels, std::string_view messages, std::uint64_t omitted, TurnBudget* budget) {
+  TurnBudget unlimited;
   if (index <= covers_) return {};
   Recorded& r = recording();
   if (index <= r.index && r.index != covers_) return damaged("records out of order");
@@ -105,12 +132,12 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
   if (*kind == codec::Kind::remove) {
     auto remove = codec::decode_remove(record);
     if (!remove) return remove.error();
-    r.unfinished = !replay_remove(*remove);
+    r.unfinished = !replay_remove(*remove, budget != nullptr ? *budget : unlimited);
     if (r.unfinished) return {};
   } else if (*kind == codec::Kind::backlog && !led_) {
     const auto head = codec::decode_enqueue(record);
     if (!head) return head.error();
-    r.unfinished = !runs_.make_room(head->first, copy_ ? options_->removals_per_turn : ~std::uint64_t{0});
+    r.unfinished = !make_room_within(runs_, head->first, budget != nullptr ? *budget : unlimited);
     pager_.start_cold();  // A former leader's bodies may have moved.
     if (r.unfinished) return {};
   }
@@ -241,11 +268,10 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
 }
 
 /// False: a copy has done enough for one turn. What is gone already is passed over when it is called again.
-bool Ledger::replay_remove(const codec::Remove& remove) {
+bool Ledger::replay_remove(const codec::Remove& remove, TurnBudget& budget) {
   Recorded& r = recording();
-  constexpr std::uint64_t kRunsPerPiece = 7;  // the further cost of a piece and its return counts
   const bool purged = remove.why == codec::Gone::purged;
-  std::uint64_t left = copy_ ? options_->removals_per_turn : ~std::uint64_t{0};
+  std::uint64_t left = runs_to_replay(budget);
   for (const Range& range : remove.ranges) {
     for (Range piece = r.live.next_from(range.first); piece.end != 0 && piece.first < range.end;
          piece = r.live.next_from(piece.end)) {
@@ -253,7 +279,7 @@ bool Ledger::replay_remove(const codec::Remove& remove) {
       const Position reached = runs_.end_of(runs_.find(piece.first, r.hint), left);
       piece.end = std::min({piece.end, range.end, reached});
       r.live.erase(piece.first, piece.end);
-      left -= std::min(left, forget_recovered(piece, purged) + (purged && !r.failures.empty() ? kRunsPerPiece : 0));
+      left = pay_for_runs(budget, forget_recovered(piece, purged) + (purged && !r.failures.empty() ? kRunsPerPiece : 0), left);
     }
   }
   r.tally.bytes -= std::min(r.tally.bytes, remove.body_bytes);

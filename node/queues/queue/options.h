@@ -23,8 +23,6 @@ struct QueueOptions {
   std::int64_t suspect_max_ms{defaults::kSuspectMaxMs};      ///< these three are membership::SilenceLimits
   std::int64_t consumer_grace_ms{defaults::kConsumerGraceMs};
   std::int64_t net_ticktime_ms{defaults::kNetTicktimeS * 1000};
-  std::uint32_t removals_per_turn{8192};   ///< runs, or stretches of messages, that a purge lets go of in one turn
-  std::uint32_t returns_per_turn{2048};    ///< the most messages that are returned or rejected between two pumps
   std::uint32_t look_ahead_messages{1 << 20};  ///< whose keys a queue with message groups may know
 };
 

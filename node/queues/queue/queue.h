@@ -86,7 +86,7 @@ class Queue final : public ServedQueue {
   void close() override { closed_ = true; }
   void on_deleted() override;
   void on_deposed() override;
-  bool forget_some() override { return over() && !ledger_.is_copy() && ledger_.forget_some(); }
+  bool forget_some() override { return over() && !ledger_.is_copy() && ledger_.forget_some(host_.turn_budget()); }
   bool had_its_turn() const override { return dispatcher_.state().had_its_turn; }
   /// Writes a checkpoint now, if anything changed since the last (orderly shutdown: the next start
   /// replays nothing).

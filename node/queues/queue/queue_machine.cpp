@@ -52,6 +52,8 @@ void QueueMachine::apply(const replica::Command& command) {
   // The node learns of a new leader only at the end of its turn, but its queue must not see that
   // leader's records.
   if (command.term != led_term_ || command.index <= led_from_) overrule();
+  TurnBudget* const budget = owner_.turn_budget();
+  if (unfinished() && budget != nullptr && !budget->has_room()) return;
   if (!command.body.tail.empty() && !has_messages_as_tail(command.body) && !is_piece(command.body))
     return apply({command.index, command.term, command.body.joined()});
   auto record = large_.take(command.index, command.body);
@@ -61,10 +63,9 @@ void QueueMachine::apply(const replica::Command& command) {
   Ledger& ledger = awake();
   // A reassembled record cannot be fetched again.
   const bool in_pieces = taken.bytes.data() != command.body.bytes.data();
-  do {
-    auto done = ledger.replay(command.index, taken.bytes, kLevels, taken.tail, taken.omitted_bytes);
-    if (!done) return owner_.on_unreadable(done.error());
-  } while (in_pieces && ledger.recorded().unfinished);
+  auto done = ledger.replay(command.index, taken.bytes, kLevels, taken.tail, taken.omitted_bytes,
+                            in_pieces ? nullptr : budget);
+  if (!done) owner_.on_unreadable(done.error());
 }
 
 void QueueMachine::checkpoint(replica::RowSink& rows) {

@@ -25,6 +25,8 @@ class CopyOwner {
   /// A record from another leader has arrived, so the queue that was served from the replica must
   /// be recreated.
   virtual void on_overruled(metadata::QueueUid uid) = 0;
+  /// The budget within which a long record is applied. Without one, it is applied at once.
+  virtual TurnBudget* turn_budget() { return nullptr; }
   /// The copy has applied a record or a snapshot.
   virtual void on_applied(metadata::QueueUid) {}
   /// A stream has dropped its oldest references to make room. See StreamMachine::Dropped.

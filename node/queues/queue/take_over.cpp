@@ -214,9 +214,12 @@ void TakeOver::forget(HolderId first, HolderId end) {
 bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Holders& holders) {
   if (!std::exchange(begun_, true)) restore_sums(state);
   const IntervalSet& live = state.ledger.recorded().live;
+  constexpr WorkUnits kStepCost = 250;          // of a holding or a range
+  constexpr std::uint64_t kAssuredSteps = 256;  // so that a usual queue is served at once
+  const std::size_t most = std::max(kAssuredSteps, state.host.turn_budget().room_for(kStepCost));
   std::size_t steps = 0;
   std::vector<Position> settled;
-  for (; looked_at_ < holdings_.size() && steps < kStep; ++looked_at_, ++steps) {
+  for (; looked_at_ < holdings_.size() && steps < most; ++looked_at_, ++steps) {
     const Holding& holding = holdings_[looked_at_];
     state.ledger.skip(holding.position);
     if (live.contains(holding.position) && !not_ready_.contains(holding.position))
@@ -228,10 +231,10 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
     if (holding.is_acknowledged()) settled.push_back(holding.position);
   }
   if (!settled.empty()) holders.acknowledge(kNodeHolder, settled);
-  for (; !returns_.empty() && steps < kStep; returns_.pop_back(), ++steps) {
+  for (; !returns_.empty() && steps < most; returns_.pop_back(), ++steps) {
     if (!is_known_return(state, returns_.back())) hold_again(state, returns_.back(), holders);
   }
-  for (; steps < kStep; ++steps) {
+  for (; steps < most; ++steps) {
     const auto run = state.ledger.returned().next_from(returned_ + 1);
     if (!run) break;
     const Position p = run->first;
@@ -252,12 +255,12 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
     else
       state.retries.add(p, returns.until, logged_level_of(state, p));
   }
-  for (; !at_back_.empty() && steps < kStep; ++steps) restore_at_back(state, at_back_);
-  for (; steps < kStep; ++steps) {
+  for (; !at_back_.empty() && steps < most; ++steps) restore_at_back(state, at_back_);
+  for (; steps < most; ++steps) {
     Range piece = live.next_from(next_);
-    if (state.top_level != 0 && piece.end - piece.first > kStep - steps)
-      piece.end = piece.first + kStep - steps;
-    if (piece.end == 0) return true;
+    if (state.top_level != 0 && piece.end - piece.first > most - steps)
+      piece.end = piece.first + most - steps;
+    if (piece.end == 0) break;
     const Range held = not_ready_.next_from(piece.first);
     next_ = piece.end;
     if (held.end != 0 && held.first < piece.end) {
@@ -268,7 +271,8 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
     make_ready(state, piece, withholds_ ? Delivered::withhold : Delivered::recover);
     if (state.top_level != 0) steps += piece.end - piece.first - 1;  // message by message
   }
-  return false;
+  state.pay(static_cast<WorkUnits>(steps) * kStepCost);
+  return steps < most;
 }
 
 /// Restores a delivery of the former leader that a client still holds. Settled deliveries are

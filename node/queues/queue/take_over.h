@@ -44,8 +44,6 @@ class TakeOver {
   void forget(HolderId first, HolderId end);
 
  private:
-  static constexpr std::size_t kStep = 4096;  ///< holdings or ranges; about a millisecond
-
   void hold_again(QueueState& state, const Holding& holding, const Holders& holders);
 
   std::vector<Holding> holdings_;

@@ -42,10 +42,10 @@ void CopyReaders::on_chunk(LogIndex entry, const Chunk& chunk, std::string_view 
   want_pump_();
 }
 
-bool CopyReaders::pump() {
+bool CopyReaders::pump(TurnBudget& turn) {
   const auto copy = copy_.lock();
   if (!copy || !copy->is_valid() || readers_.has_failed()) return false;
-  if (readers_.serve(index_->last_entry())) want_pump_();
+  if (readers_.serve(index_->last_entry(), turn)) want_pump_();
   readers_.end_turn(true);
   return true;
 }

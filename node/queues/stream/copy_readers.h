@@ -25,7 +25,7 @@ class CopyReaders final : public StreamCopyListener {
   void refresh();
 
   /// Gives the readers a turn. Returns false if the copy is gone or damaged.
-  bool pump();
+  bool pump(TurnBudget& turn);
   /// Call at regular intervals. Returns false if the disc is sick, if a read takes too long, or if
   /// a reader waits for a message before `due_end` that the copy lacks.
   bool check(Position due_end);

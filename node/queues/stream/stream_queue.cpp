@@ -339,8 +339,7 @@ void StreamQueue::pump() {
 void StreamQueue::serve_readers() {
   idle_since_ = host_.wall_ms();
   lent_.lend(index_->next());
-  if (readers_.serve(durable_) || had_its_turn()) want_pump();
-  host_.turn_budget().pay(readers_.budget().work_done());
+  if (readers_.serve(durable_, host_.turn_budget()) || had_its_turn()) want_pump();
 }
 
 void StreamQueue::want_pump() {

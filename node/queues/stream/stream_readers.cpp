@@ -11,6 +11,11 @@ constexpr std::size_t kCacheBytes = 8 << 20;
 constexpr std::size_t kShareBytes = 64 << 10;  // for one reader before the next gets its turn
 constexpr std::size_t kMessageCost = 256;      // the minimum cost of a delivery, and of a visit
 
+/// A large record is sent from its block without a copy.
+WorkUnits work_of_bytes(std::size_t bytes) {
+  return std::min(static_cast<WorkUnits>(bytes / 2), kSliceOfWork);
+}
+
 }  // namespace
 
 StreamReaders::StreamReaders(std::string_view stream_name, const StreamIndex& index,
@@ -192,7 +197,7 @@ std::size_t StreamReaders::give_next(StreamReader& reader) {
 
 /// Delivers while the reader has room, its next message is cached, and its share lasts. Returns the
 /// line in which the reader waits afterwards.
-StreamReaders::Line* StreamReaders::serve_one(StreamReader& reader) {
+StreamReaders::Line* StreamReaders::serve_one(StreamReader& reader, TurnBudget& turn) {
   std::size_t share = kShareBytes;
   while (reader.wants()) {
     if (Line* line = reader.walk.at_end() ? open_next(reader) : nullptr) return line;
@@ -200,14 +205,15 @@ StreamReaders::Line* StreamReaders::serve_one(StreamReader& reader) {
     std::size_t cost = give_next(reader) + kMessageCost;
     cost += reader.walk.take_inflated_bytes();
     if (reader.walk.at_end()) reader.walk = {};
-    budget_.spend(cost, reader.old);
+    if (reader.old) budget_.spend(cost);
+    turn.pay(work_of_bytes(cost));
     share -= std::min(share, cost);
-    if (budget_.turn_used() || share == 0) return &lines_.ready;
+    if (!turn.has_room() || share == 0) return &lines_.ready;
   }
   return nullptr;
 }
 
-bool StreamReaders::serve(LogIndex committed) {
+bool StreamReaders::serve(LogIndex committed, TurnBudget& turn) {
   const LogIndex last_entry = std::min(committed, index_.last_entry());
   if (std::exchange(last_entry_, last_entry) != last_entry)
     lines_.ready.splice(lines_.ready.end(), lines_.at_end);
@@ -215,14 +221,14 @@ bool StreamReaders::serve(LogIndex committed) {
   const auto may_unthrottle = [this] { return !lines_.throttled.empty() && budget_.has_old(); };
   Line round;
   round.swap(lines_.ready);
-  for (budget_.begin_turn(); !budget_.turn_used(); budget_.spend(kMessageCost, false)) {
+  for (; turn.has_room(); turn.pay(work_of_bytes(kMessageCost))) {
     // The two lines alternate, so that neither keeps the other waiting.
     const bool unthrottles = may_unthrottle() && (prefers_throttled_ || round.empty());
     Line& line = unthrottles ? lines_.throttled : round;
     prefers_throttled_ = !unthrottles;
     if (line.empty()) break;
     ServedReader& reader = line.front();
-    line_up(reader, serve_one(reader));
+    line_up(reader, serve_one(reader, turn));
   }
   lines_.ready.splice(lines_.ready.begin(), round);
   cache_.drop_new_through(cache_.open_chunks().passed(committed));

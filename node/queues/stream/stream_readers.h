@@ -52,7 +52,7 @@ class StreamReaders {
 
   /// Gives the next readers a share of the entries up to `committed`. Returns true if another turn
   /// may deliver more.
-  bool serve(LogIndex committed);
+  bool serve(LogIndex committed, TurnBudget& turn);
   /// Call at the end of each turn, whether or not serve() was called in it.
   void end_turn(bool has_served);
   /// Answers a read. Returns false if the entry was not requested.
@@ -81,7 +81,7 @@ class StreamReaders {
   void open_loaded();
   Line* open_next(StreamReader& reader);
   void request_next_run(StreamReader& reader);
-  Line* serve_one(StreamReader& reader);
+  Line* serve_one(StreamReader& reader, TurnBudget& turn);
   std::size_t give_next(StreamReader& reader);
 
   const std::string_view stream_name_;

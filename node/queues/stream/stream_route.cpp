@@ -13,7 +13,7 @@ constexpr Millis kCopyCheckMs = 100, kCopySearchMs = 500, kBetweenReportsMs = 50
 constexpr Millis kFirstRetryMs = 1'000, kLongestRetryMs = 30'000;
 /// A pipe would divide a much longer settlement.
 constexpr std::size_t kHeldPerReport = 1 << 15;
-constexpr int kReconciledPerTurn = 256;
+constexpr WorkUnits kReconcileCost = 2 * kMicrosecondOfWork;
 
 }  // namespace
 
@@ -174,7 +174,8 @@ void StreamRoute::request_place(Subscription& subscription) {
 /// Moves readers towards the copy if there is one, and otherwise back to the leader.
 void StreamRoute::reconcile_some() {
   bool has_adopted = false;
-  for (int left = kReconciledPerTurn; left > 0 && !due_.empty(); --left) {
+  TurnBudget& budget = routes_.links().work.budget();
+  for (; !due_.empty() && budget.has_room(); budget.pay(kReconcileCost)) {
     Subscription* subscription = find(due_.front());
     due_.pop_front();
     if (subscription == nullptr) continue;
@@ -263,8 +264,7 @@ void StreamRoute::pump() {
   has_moved_ = true;
   reconcile_some();
   const bool is_recalled = std::exchange(is_recalled_, false);
-  if (copy_ && (is_recalled || !copy_->pump())) fall_back();
-  if (copy_) routes_.links().work.budget().pay(copy_->readers().budget().work_done());
+  if (copy_ && (is_recalled || !copy_->pump(routes_.links().work.budget()))) fall_back();
   for (const HolderId holder : draining_) report_if_moved(subscriptions_.at(holder));
   if (copy_ && copy_->readers().budget().awaited() && refill_at_ == 0)
     routes_.want_timer(weak_from_this(), refill_at_ = now());  // It fires in the next turn.

@@ -14,8 +14,7 @@ void PurgedMessages::take_from(QueueState& state) {
 bool PurgedMessages::release_some(Ledger& ledger, TurnBudget& budget) {
   constexpr WorkUnits kReleaseCost = 120;
   // Half of the slice stays for the queue's other work.
-  std::size_t left =
-      std::min<std::size_t>(ledger.options().removals_per_turn, budget.room_for(2 * kReleaseCost));
+  std::size_t left = budget.room_for(2 * kReleaseCost);
   for (; !purges_.empty(); purges_.pop_front()) {
     auto& [ready, retries] = purges_.front();
     while (!ready.empty() || !retries.empty()) {

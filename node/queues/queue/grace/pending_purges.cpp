@@ -71,18 +71,20 @@ void PendingPurges::answer_all() {
 }
 
 bool PendingPurges::measure() {
-  constexpr int kMessagesPerTurn = 4096;
+  constexpr WorkUnits kMeasureCost = 250;
+  constexpr std::uint64_t kAssuredMessages = 256;
   const auto add_size = [this](const Delivery& shown) {
     measured_.insert(shown.position, shown.position + 1);
     measured_bytes_ += shown.message.body_size();
   };
-  int left = kMessagesPerTurn;
+  auto left = std::max(kAssuredMessages, state_.host.turn_budget().room_for(kMeasureCost));
   for (Position p = 0; measured_.count() < state_.withheld.count() && left > 0;) {
     p = state_.withheld.next_from(p).first;
     if (const Range known = measured_.next_from(p); known.first == p) {
       p = known.end;
     } else if (queue_.show(p, true, add_size) == Peeked::shown) {
       --left;
+      state_.pay(kMeasureCost);
     } else {
       read_withheld_ahead(state_, p);
       state_.waits = true;

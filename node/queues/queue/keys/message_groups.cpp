@@ -9,8 +9,8 @@ namespace warren::broker {
 
 namespace {
 
-/// A step is about the work of reading one key. A turn then takes less than a millisecond.
-constexpr std::size_t kKeyStepsPerTurn = 2048;
+/// A step is about the work of reading one key.
+constexpr WorkUnits kKeyStepCost = 400;
 constexpr Position kKeysAtOnce = 64;
 
 }  // namespace
@@ -26,7 +26,11 @@ void MessageGroups::restart() {
   const std::shared_ptr former =
       std::exchange(schedule_, std::make_unique<KeySchedule>(grouping_.window));
   const auto charge = std::make_shared<MemoryCharge>(std::move(charge_));
-  state_.host.free_in_steps([former, charge] { return former->free_some(kKeyStepsPerTurn); });
+  state_.host.free_in_steps([former, charge, &budget = state_.host.turn_budget()] {
+    const std::size_t most = budget.room_for(kKeyStepCost) + 1;
+    budget.pay(static_cast<WorkUnits>(std::min(most, former->messages())) * kKeyStepCost);
+    return former->free_some(most);
+  });
   if (!is_reading_all()) wanted_end_ = 0;
   first_unread_ = first_unread_delivery_ = 1;
   woken_ = {};
@@ -53,12 +57,10 @@ void MessageGroups::note_ready(Range range) {
 // ---- turns --------------------------------------------------------------------------------------
 
 bool MessageGroups::take_steps(std::size_t steps) {
-  if (steps_ >= kKeyStepsPerTurn) {
-    state_.wants_pump = true;
-    return false;
-  }
-  constexpr WorkUnits kKeyStepCost = 250;
-  state_.host.turn_budget().pay(static_cast<WorkUnits>(steps) * kKeyStepCost);
+  // A pump makes progress even if the queue's other work has used the budget.
+  constexpr std::size_t kAssuredSteps = 256;
+  if (steps_ >= kAssuredSteps && !state_.has_time()) return false;
+  state_.pay(static_cast<WorkUnits>(steps) * kKeyStepCost);
   steps_ += steps;
   return true;
 }
@@ -91,7 +93,6 @@ void MessageGroups::end_turn() {
   stored_keys_.update_charge();
   if (MemoryAccount* account = state_.host.message_groups_account())
     charge_.set(*account, schedule_->memory_bytes());
-  if (steps_ >= kKeyStepsPerTurn) state_.had_its_turn = state_.wants_pump = true;
 }
 
 bool MessageGroups::wake_ready() {
@@ -183,7 +184,8 @@ void MessageGroups::list_stretches(Range range) {
     ready += r.end - r.first;
   });
   if (ready != range.end - range.first) {
-    steps_ += std::min(queue_.holders().size() / 8, kKeyStepsPerTurn / 4);
+    const auto holders = static_cast<WorkUnits>(queue_.holders().size());
+    state_.pay(std::min(holders * kKeyStepCost / 8, kSliceOfWork / 4));
     state_.withheld.each(range.first, range.end, [&](const Range& r) {
       stretches_.push_back({r, {Kind::withheld}});
     });
@@ -237,7 +239,7 @@ std::optional<KeySchedule::Message> MessageGroups::read_key(Position p) {
     if (const auto stored = stored_keys_.find(run, p)) return stored;
   if (bodies_.open(cursor_, p, ScatteredReads::Neighbours::many) == nullptr) return std::nullopt;
   const MessageView m(run.block->data() + run.base + cursor_.offset);
-  steps_ += (m.record_size() - m.body_size()) / kPropertyBytesPerStep;
+  take_steps((m.record_size() - m.body_size()) / kPropertyBytesPerStep);
   return KeySchedule::Message{p, group_key(m, grouping_.by, key_bytes_),
                               state_.level_of(state_.kept_priority(m)),
                               static_cast<Millis>(m.timestamp_ms())};

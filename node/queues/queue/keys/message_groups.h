@@ -51,7 +51,7 @@ class MessageGroups final : public Consumers::Balancer {
   /// Reads the keys of some more messages.
   Reading read_more();
   Position first_unread() const { return first_unread_; }
-  /// Counts work. Returns false, and asks for another turn, if this one has had enough.
+  /// Pays for work. Returns false, and asks for another turn, if the budget is spent.
   bool take_steps(std::size_t steps);
   /// Has the log commit the removals for which keys wait. A turn follows the commit.
   void hurry_commit();

@@ -9,16 +9,17 @@ namespace warren::broker {
 namespace {
 
 constexpr WorkUnits kReturnCost = 400;
-constexpr std::size_t kReturnsAtOnce = 16;  // of each call, whatever the budget says
+constexpr WorkUnits kCountedReturnCost = 1'500;  // including the replay of its count
+constexpr std::size_t kReturnsAtOnce = 16;       // of each call, whatever the budget says
 
 }  // namespace
 
 /// A temporary queue may end with its consumer's next frame, and would take waiting rejections
 /// along.
 bool ReturnBacklog::may_go_on(std::size_t done_in_call, Settle how) {
-  if (done_in_turn_ >= state_.ledger.options().returns_per_turn) return false;
-  return done_in_call < kReturnsAtOnce ||
-         (is_rejection(how) && (state_.auto_delete || state_.queue.def().exclusive)) ||
+  constexpr std::size_t kTemporaryRejectionsAtOnce = 2048;
+  const bool is_urgent = is_rejection(how) && (state_.auto_delete || state_.queue.def().exclusive);
+  return done_in_call < (is_urgent ? kTemporaryRejectionsAtOnce : kReturnsAtOnce) ||
          state_.has_time();
 }
 
@@ -52,7 +53,6 @@ void ReturnBacklog::release(HeldRing held, Settle how) {
 }
 
 void ReturnBacklog::pump() {
-  done_in_turn_ = 0;
   if (!empty()) go_on();
 }
 
@@ -80,8 +80,7 @@ void ReturnBacklog::go_on() {
 void ReturnBacklog::carry_out(Departures::Returning& together, const Held& held, Settle how,
                               std::string_view headers) {
   const Position p = held.position;
-  ++done_in_turn_;
-  state_.pay(kReturnCost);
+  state_.pay(state_.counts_returns() ? kCountedReturnCost : kReturnCost);
   unacknowledged_.let_go(held);
   state_.note_settlement(p, how, headers);
   if (is_rejection(how)) return dead_letters_.bury(held, DeathReason::rejected);

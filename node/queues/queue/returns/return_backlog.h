@@ -1,5 +1,5 @@
 #pragma once
-// Carries out the returns and rejections of consumers, a bounded number in each turn. Owned by a
+// Carries out the returns and rejections of consumers, within the budget of a turn. Owned by a
 // queue's Dispatcher.
 
 #include <cstddef>
@@ -53,7 +53,7 @@ class ReturnBacklog {
               std::string_view headers);
   /// Returns all messages of a holder that has gone.
   void release(HeldRing held, Settle how);
-  /// Begins a turn, and goes on with the waiting settlements.
+  /// Goes on with the waiting settlements.
   void pump();
   /// Finishes all settlements at once.
   void finish();
@@ -101,7 +101,6 @@ class ReturnBacklog {
   DeadLetterSender& dead_letters_;
   const Consumers& consumers_;
   Unacknowledged& unacknowledged_;
-  std::uint64_t done_in_turn_{0};
   LazyContainer<std::list<Settlement>> waiting_;
   LazyContainer<std::vector<std::function<void()>>> observers_;
 };

@@ -17,7 +17,6 @@ class Host final : public LeadershipHost {
     return nullptr;
   }
   void served(ServedQueue&, std::uint64_t) override {}
-  void want_leadership_turn() override {}
 
   Millis now{5'000};
   int made{0};
@@ -28,7 +27,8 @@ TEST(LeadershipsTest, AnotherNodeIsWaitedForAsLongAsWasSet) {
     Host host;
     QueueOptions options;
     options.holders_wait_ms = wait;
-    Leaderships leaderships(host, 1, options);
+    WorkLine work([] {});
+    Leaderships leaderships(host, work, 1, options);
     leaderships.won(7, 1);
     leaderships.on_attach(1, 7, 1, {});
     EXPECT_EQ(host.made, 0) << "member 2 has not said what its clients hold";

@@ -20,6 +20,7 @@ class ConfirmDiscsTest : public ::testing::Test, public GroupsOwner, public brok
   static constexpr Millis kPatience = ConfirmOptions{}.patience_ms;
 
   const metadata::Catalogue& catalogue() const override { return catalogue_; }
+  WorkLine& work() override { return work_; }
   void apply_all(std::vector<metadata::Command>, std::function<void(Result<void>)>) override {}
   std::uint64_t policy_epoch() const override { return 1; }
   std::string confirm_after(const metadata::QueueDef&) const override { return {}; }
@@ -117,6 +118,7 @@ class ConfirmDiscsTest : public ::testing::Test, public GroupsOwner, public brok
 
  private:
   metadata::Catalogue catalogue_;
+  WorkLine work_{[] {}};
   Answers answers_;
 };
 

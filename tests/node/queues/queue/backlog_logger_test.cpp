@@ -276,7 +276,7 @@ TEST_F(BacklogLoggerTest, ACopyRefusesARecordThatIsCutOrOverlapsItsMessages) {
 
 TEST_F(BacklogLoggerTest, TheNextLeaderHasTheUnsettledMessagesAfterRandomWork) {
   use_little_memory();
-  options_.removals_per_turn = options_.returns_per_turn = 2;
+  limit_turns(kMicrosecondOfWork / 2);
   for (const std::uint64_t seed : test_seeds(15)) {
     SCOPED_TRACE("WARREN_SEED=" + std::to_string(seed));
     std::mt19937_64 random(seed);
@@ -284,6 +284,7 @@ TEST_F(BacklogLoggerTest, TheNextLeaderHasTheUnsettledMessagesAfterRandomWork) {
     FakeSink& sink = consume(1, prefetch(20));
     std::map<Position, std::string> expected;
     for (int step = 0; step < 900; ++step) {
+      begin_turn();
       const std::uint64_t choice = random() % 1'000;
       if (choice < 300) {
         std::vector<Message> batch(1 + random() % 4);
@@ -293,6 +294,9 @@ TEST_F(BacklogLoggerTest, TheNextLeaderHasTheUnsettledMessagesAfterRandomWork) {
           expected[position++] = message.body;
         }
         publish(batch);
+      } else if (choice < 320) {
+        settle(1, sink.positions(), Settle::requeue);  // The last of them wait for a turn.
+        sink.got.clear();
       } else if (choice < 450) {
         std::ranges::shuffle(sink.got, random);
         const Settle how = choice < 400 ? Settle::ack : Settle::requeue;
@@ -322,6 +326,7 @@ TEST_F(BacklogLoggerTest, TheNextLeaderHasTheUnsettledMessagesAfterRandomWork) {
       }
       queue_->check_invariants();
     }
+    host_.turn_budget() = {};
     hand_over();
     Bodies bodies;
     for (const auto& [position, body] : expected) bodies.push_back(body);

@@ -72,8 +72,10 @@ class CopyTest : public QueueTest {
     queue_ = std::make_unique<Queue>(def_, settings_, host_, *group_,
                                      here_.machine.lead(term, applied_), budget_, options_);
     int calls = 1;
-    for (bool done = queue_->take_over(std::move(holdings)); !done; done = queue_->take_over())
+    for (bool done = queue_->take_over(std::move(holdings)); !done; done = queue_->take_over()) {
       ++calls;
+      begin_turn();
+    }
     return calls;
   }
   void commit(std::size_t n = SIZE_MAX) {
@@ -85,6 +87,7 @@ class CopyTest : public QueueTest {
     queue_->on_durable(applied_);
     for (const LogIndex index : std::exchange(group_->reads, {}))
       queue_->on_read(index, Block::copy_of(read_.at(index)), {});
+    begin_turn();
     queue_->pump();
     queue_->check_invariants();
   }
@@ -102,6 +105,7 @@ class CopyTest : public QueueTest {
 TEST_F(CopyTest, ALeaderTakesOverALongBacklogAtOnce) {
   constexpr Position kMessages = 200'000;
   for (Position p = 1; p <= kMessages; ++p) agree(1, enqueue(p));
+  limit_turns(kSliceOfWork);
   EXPECT_EQ(lead(2), 1) << "neighbours are one step, however many entries they are";
   EXPECT_EQ(queue_->stats().ready, kMessages);
   queue_->check_invariants();
@@ -118,6 +122,7 @@ TEST_F(CopyTest, ALeaderTakesOverAScatteredBacklogStepByStep) {
   std::vector<Holding> holdings;
   for (Position p = 1; p <= kMessages; p += 10)
     holdings.push_back(p % 20 == 1 ? Holding{5, p, 4} : Holding::acknowledged(p, 4));
+  limit_turns(kSliceOfWork);
   EXPECT_GE(lead(2, holdings), 10) << "so many stretches in one turn would stop everybody else";
   EXPECT_EQ(queue_->stats().ready, kMessages / 2 - kMessages / 10);
   EXPECT_EQ(queue_->stats().unacked, kMessages / 20);
@@ -190,7 +195,7 @@ class PurgeTest : public CopyTest {
  protected:
   static constexpr Position kMessages = 100;
   PurgeTest() {
-    options_.removals_per_turn = 10;
+    copy_owner_.slice = 1;
     for (Position p = 1; p <= kMessages; ++p) {
       agree(1, enqueue(p));
       read_[applied_] = enqueue(p);
@@ -234,6 +239,20 @@ TEST_F(PurgeTest, ManyMessagesGoInSteps) {
   EXPECT_EQ(here_.machine.live().size(), 2U);
 }
 
+TEST_F(PurgeTest, AllCopiesShareOneBudget) {
+  copy_owner_.slice.reset();
+  copy_owner_.turn_budget()->grant(5 * kMicrosecondOfWork);
+  const raft::Slice record = raft::Slice::of(std::string(group_->waiting.front()));
+  for (int round = 0; round < 32; ++round)
+    for (Copy* copy : {&here_, &there_}) copy->machine.apply({applied_ + 1, term_, record});
+  EXPECT_TRUE(here_.machine.unfinished());
+  EXPECT_GT(there_.machine.messages(), here_.machine.messages());
+  copy_owner_.slice = kSliceOfWork;
+  commit();
+  EXPECT_EQ(there_.machine.messages(), 3U);
+  expect_equal();
+}
+
 TEST_F(PurgeTest, WhatTheGroupHasNotAgreedOnComesBack) {
   publish({"later"});
   settle(5, {2});
@@ -248,7 +267,7 @@ TEST_F(PurgeTest, WhatTheGroupHasNotAgreedOnComesBack) {
 
 /// As many acknowledgements may come in one turn.
 TEST_F(CopyTest, ALeaderThatFallsWhileManyRemovalsAreReplayedKeepsTheRest) {
-  options_.removals_per_turn = 5;
+  copy_owner_.slice = 1;
   for (Position p = 1; p <= 30; ++p) {
     agree(1, enqueue(p));
     read_[applied_] = enqueue(p);
@@ -327,6 +346,7 @@ TEST_F(CopyTest, ManyKeptDeadLettersAreNotCountedAsReadyBytesByTheNextLeader) {
   for (Position p = 1; p <= kKept + 1; ++p) agree(1, enqueue(p));
   for (Position p = 1; p <= kKept; ++p) marks.push_back({p, codec::Returns::of_dead(0, false, 4)});
   agree(1, codec::encode_returned(marks));
+  limit_turns(kSliceOfWork);
   EXPECT_GT(lead(2), 1);
   EXPECT_EQ(queue_->dead_letters(), kKept);
   EXPECT_EQ(queue_->stats().ready, 1U);
@@ -522,7 +542,7 @@ TEST_F(ClassicCopyTest, AConsumerThatWaitsGetsWhatMayNotWait) {
 }
 
 TEST_F(ClassicCopyTest, PurgedTransientMessagesGoInStepsToo) {
-  options_.removals_per_turn = 5;
+  limit_turns(kMicrosecondOfWork);
   lead_alone(1);
   for (int i = 0; i < 40; ++i) publish({{"a", i % 4 == 0}});
   std::uint64_t removed = 0;
@@ -646,6 +666,7 @@ TEST_F(ClassicCopyTest, PrioritiesOutliveTheirLeader) {
   commit();
   queue_->on_deposed();
   expect_equal();
+  limit_turns(kSliceOfWork);
   EXPECT_EQ(lead(2), 1);
   read_ = agreed_;
   FakeSink& sink = consume(5);

@@ -9,11 +9,9 @@ namespace {
 class ManyReturnsTest : public QueueTest {
  protected:
   static constexpr std::uint32_t kPerTurn = 100, kHeld = 1'000;
+  static constexpr WorkUnits kReturnCost = 1'500;
 
-  ManyReturnsTest() {
-    def_.type = metadata::QueueType::quorum;
-    options_.returns_per_turn = kPerTurn;
-  }
+  ManyReturnsTest() { def_.type = metadata::QueueType::quorum; }
   /// Holder 1 has the first `held` messages, and one more is ready.
   void hold(Kind kind, const QueueSettings& settings = {}, std::uint32_t held = kHeld) {
     make(kind, settings);
@@ -22,6 +20,7 @@ class ManyReturnsTest : public QueueTest {
     consume(1, prefetch(held));
     run();
     ASSERT_EQ(unacked(), held);
+    limit_turns(kReturnCost * kPerTurn * held / kHeld);
   }
   static std::vector<Position> up_to(Position last) {
     std::vector<Position> positions(last);
@@ -41,6 +40,7 @@ TEST_F(ManyReturnsTest, ATurnReturnsItsShareAndNoFreshMessageOvertakes) {
   queue_->release(1);
   EXPECT_EQ(unacked(), kHeld - kPerTurn);
   EXPECT_EQ(queue_->depth().ready, kHeld + 1);
+  begin_turn();
   queue_->pump();
   EXPECT_EQ(unacked(), kHeld - 2 * kPerTurn);
   EXPECT_TRUE(queue_->had_its_turn());
@@ -64,6 +64,7 @@ TEST_F(ManyReturnsTest, OneLargeNackKeepsItsOrder) {
   std::vector<Position> order = up_to(kHeld);
   std::ranges::reverse(order);
   queue_->unsubscribe(1);
+  begin_turn();
   settle(1, order, Settle::requeue);
   EXPECT_EQ(unacked(), kHeld - kPerTurn);
   const FakeSink& sink = consume(2, prefetch(kHeld));
@@ -76,7 +77,7 @@ TEST_F(ManyReturnsTest, OneLargeRejectionBuriesEachMessageOnce) {
   settings.dead_letter_exchange = "dlx";
   hold(durable, settings);
   settle(1, up_to(kHeld), Settle::reject);
-  EXPECT_EQ(host_.dead.size(), kPerTurn);
+  EXPECT_LE(host_.dead.size(), kPerTurn);
   run();
   EXPECT_EQ(host_.dead.size(), kHeld);
 }
@@ -141,7 +142,6 @@ TEST_F(ManyReturnsTest, APurgeTakesTheMessagesThatAreOnTheirWayBack) {
 
 TEST_F(ManyReturnsTest, ReturnedMessagesTakeLessThanAByteEach) {
   constexpr std::uint32_t kMany = 50'000;
-  options_.returns_per_turn = kMany / 4;
   QueueSettings delayed;
   delayed.retry = RetryWait{1'000, 1'000};
   for (const QueueSettings& settings : {QueueSettings(), delayed}) {

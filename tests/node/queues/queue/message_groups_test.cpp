@@ -275,6 +275,41 @@ TEST_F(MessageGroupsTest, MixedPrioritiesThatPassABlockedKeyLeaveNoMemoryBehind)
   EXPECT_LT(queue_->stats().memory_bytes, 200U << 10);
 }
 
+TEST_F(MessageGroupsTest, TheSearchForAFreeKeyTakesAsManyTurnsAsTheBudgetDemands) {
+  for (const WorkUnits slice : {kSliceOfWork / 5, 100 * kSliceOfWork}) {
+    make(transient, grouped());
+    send(Bodies(10'000, "a"));
+    send({"b"});
+    const FakeSink& sink = consume(1);
+    int turns = 0;
+    for (; sink.got.size() < 2 && turns < 100; ++turns) {
+      limit_turns(slice);
+      const WorkUnits before = host_.turn_budget().spent();
+      queue_->pump();
+      EXPECT_LT(host_.turn_budget().spent() - before, 2 * slice);
+    }
+    EXPECT_EQ(sink.bodies(), (Bodies{"a", "b"}));
+    EXPECT_EQ(turns == 1, slice > kSliceOfWork);
+  }
+}
+
+TEST_F(MessageGroupsTest, NoSuccessorPassesAMessageWhoseReturnWaitsForATurn) {
+  make(durable, grouped());
+  Bodies firsts;
+  for (char key = 'A'; key <= 'z'; ++key) {
+    firsts.push_back({key, '1'});
+    send({firsts.back(), std::string{key, '2'}});
+  }
+  consume(1);
+  run();
+  const FakeSink& sink = consume(2);
+  limit_turns(1);
+  queue_->release(1);
+  EXPECT_NE(unacked(), 0U);
+  run();
+  EXPECT_EQ(sink.bodies(), firsts);
+}
+
 TEST_F(MessageGroupsTest, AQueueWithoutConsumersReadsKeysOnlyForAnOperator) {
   make(durable, grouped());
   log_->has_keys = false;
@@ -485,7 +520,6 @@ class MessageGroupsWalk : public MessageGroupsTest {
     options_.resident_bytes_min = 200;
     options_.read_ahead_bytes = 1000;
     options_.look_ahead_messages = 20;
-    options_.returns_per_turn = 2;
     def_.type = seed % 2 == 0 ? metadata::QueueType::quorum : metadata::QueueType::classic;
     def_.level = seed % 4 == 0 ? metadata::CompatLevel::v4_3 : metadata::CompatLevel::v4_2;
     QueueSettings settings = grouped();

@@ -302,12 +302,11 @@ TEST_F(QueueBasics, QUE32_DeletionCancelsAndAnswers) {
 }
 
 TEST_F(QueueBasics, QUE32_ALongBacklogIsLetGoOfInSteps) {
-  options_.removals_per_turn = 10;
   make(transient);
   for (std::uint64_t i = 1; i <= 35; ++i) publish({{"a"}}, i);
   queue_->on_deleted();
   int steps = 1;
-  for (; queue_->forget_some(); ++steps) EXPECT_NE(budget_.used(), 0U);
+  for (limit_turns(kMicrosecondOfWork); queue_->forget_some(); ++steps, begin_turn()) EXPECT_NE(budget_.used(), 0U);
   EXPECT_EQ(steps, 4);
   EXPECT_EQ(budget_.used(), 0U);
 }

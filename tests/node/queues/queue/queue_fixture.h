@@ -393,10 +393,19 @@ class QueueTest : public ::testing::Test {
   void settle(HolderId holder, std::vector<Position> positions, Settle how = Settle::ack) {
     queue_->settle(holder, positions, how);
   }
+  /// Gives the next calls this budget, and each further turn too.
+  void limit_turns(WorkUnits slice) {
+    slice_ = slice;
+    begin_turn();
+  }
+  void begin_turn() {
+    if (slice_) host_.turn_budget().grant(*slice_);
+  }
   /// Turns until nothing moves: pumps, answers reads, makes everything durable.
   void run() {
     for (int i = 0; i < 1000; ++i) {
       host_.pumps_wanted = 0;
+      begin_turn();
       queue_->pump();
       queue_->check_invariants();
       if (log_) {
@@ -456,6 +465,7 @@ class QueueTest : public ::testing::Test {
   QueueSettings settings_;
   NodeReports reports_;  ///< for the next leader
   QueueOptions options_;
+  std::optional<WorkUnits> slice_;
   MemoryBudget budget_;
   FakeHost host_;
   FakePublisher publisher_;

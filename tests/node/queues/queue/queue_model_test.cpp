@@ -82,7 +82,6 @@ class Model : public Publisher, public StandaloneHost {
     }
     options_.checkpoint_bytes = 3000;
     options_.watermark_reserve = 8;
-    options_.removals_per_turn = 3;
     make();
     queue_->check_invariants();
   }

@@ -62,6 +62,20 @@ TEST_F(LateReadersTest, ManyReadersShareOneBoundedTurn) {
   EXPECT_EQ(deliveries(), 8 * kHistory);
 }
 
+TEST_F(LateReadersTest, TheBudgetOfTheTurnBoundsThePumpForCurrentReaders) {
+  for (HolderId holder = 1; holder <= 100; ++holder)
+    ASSERT_EQ(queue_->subscribe(spec(holder, "next", 10), sinks_.emplace_back()), QueueError::none);
+  run();
+  publish_chunks(1);
+  host_.turn_budget().grant(kSliceOfWork / 20);
+  commit();
+  queue_->pump();
+  EXPECT_EQ(deliveries(), 5U);
+  host_.turn_budget().grant(2 * kSliceOfWork);
+  queue_->pump();
+  EXPECT_EQ(deliveries(), 100U);
+}
+
 TEST_F(LateReadersTest, AllReadersGainOnAHeavyPublisher) {
   constexpr std::size_t kTurns = 50, kChunksPerTurn = 10;
   add_late_readers(4);

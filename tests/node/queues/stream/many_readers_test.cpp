@@ -79,8 +79,10 @@ TEST_F(ManyReadersTest, ANewMessageReachesAllReadersOverSeveralTurns) {
   add_readers(true);
   publish({"a"});
   commit();
+  host_.turn_budget().grant(kSliceOfWork / 8);
   queue_->pump();
   EXPECT_LT(questions_, kReaders / 2);
+  host_.turn_budget() = {};
   run();
   for (const CountingSink& sink : sinks_) ASSERT_EQ(sink.deliveries, 1U);
   EXPECT_EQ(budget_.used(), 0U) << "all readers have passed the chunk";
