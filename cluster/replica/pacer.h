@@ -76,6 +76,10 @@ class Pacer {
   /// Called immediately before a leadership is transferred, unless the disc has stalled. The heir
   /// gets the entries that this function proposes.
   std::function<void(storage::GroupUid)> before_transfer{[](storage::GroupUid) {}};
+  /// Is asked by ReplicaNode::transfer, unless the disc has stalled. Returns true if the group's
+  /// owner is going to repeat the call.
+  std::function<bool(storage::GroupUid, raft::NodeId)> defers_transfer{
+      [](storage::GroupUid, raft::NodeId) { return false; }};
   /// While `ms` is not 0, all groups give up their leaderships, and stand back until `ms` later.
   void stand_back(Millis ms) { stand_back_ms_ = ms; }
 

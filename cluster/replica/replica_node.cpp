@@ -304,9 +304,10 @@ void ReplicaNode::read(GroupUid uid, ReadDone done) {
 Result<void> ReplicaNode::transfer(GroupUid uid, raft::NodeId to) {
   Group* group = find(uid);
   if (!group) return make_error(Errc::not_found, "no such group on this node");
+  const bool disc_stalls = committer_.stalled_ms() >= options_.stall_transfer_ms;
+  if (!disc_stalls && pacer_->defers_transfer(uid, to)) return {};
   touch(*group);
   advance(*group, clock_.steady_ms());
-  const bool disc_stalls = committer_.stalled_ms() >= options_.stall_transfer_ms;
   if (!disc_stalls) pacer_->before_transfer(uid);
   return group->core().transfer(to, disc_stalls);
 }

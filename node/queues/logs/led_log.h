@@ -15,7 +15,7 @@
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/log_reads.h"
 #include "node/queues/logs/queue_groups.h"
-#include "node/queues/queue/queue.h"
+#include "node/queues/queue/served_queue.h"
 
 namespace warren::queue_logs {
 
@@ -58,8 +58,7 @@ class QueueGroups::Log final : public broker::QueueLog {
     all_.confirms_->add(uid_, index, batch, records);
     if (!shared_) return;
     const bool wished = AllCopies::wished(batch, records);
-    if (!wished && (!all_.needs_all_copies(uid_, *this) || AllCopies::are_dead(batch, records)))
-      return;
+    if (!wished && (!needs_all_copies() || AllCopies::are_dead(batch, records))) return;
     all_copies.add(index, batch, wished);
     all_.awaited_.insert(uid_);
   }
@@ -129,6 +128,17 @@ class QueueGroups::Log final : public broker::QueueLog {
               !core->config().is_voter(all_.links_.self) || all_.more_to_come(uid_);
     if (!queue.expired()) all_.members_->backlogs().look_at(uid_);
   }
+  /// Follows the confirm-after policy, or else the node's setting. Every other confirm-after value
+  /// needs at most a majority of the discs.
+  bool needs_all_copies() {
+    const GroupsOwner& owner = *all_.owner_;
+    if (policy_epoch_ == owner.policy_epoch()) return needs_all_copies_;
+    const auto* def = owner.catalogue().find_queue(uid_);
+    if (def == nullptr) return needs_all_copies_;
+    policy_epoch_ = owner.policy_epoch();
+    const std::string said = owner.confirm_after(*def);
+    return needs_all_copies_ = said.empty() ? all_.links_.needs_all_copies : said == "all-disc";
+  }
   /// Whether the Raft group has another member, or is about to get one.
   bool has_other_members() const { return shared_; }
 
@@ -139,10 +149,7 @@ class QueueGroups::Log final : public broker::QueueLog {
   std::weak_ptr<broker::ServedQueue> queue;
   broker::LogIndex durable{0};  ///< reported to the queue in the next turn
   AllCopies all_copies;
-  bool needs_all_copies{false};  ///< cached for `policy_epoch`
-  std::uint64_t policy_epoch{0};
   bool out_of_step{false};
-  raft::NodeId heir{raft::kNoNode};  ///< of a transfer that waits for dead letters
 
  private:
   broker::LogIndex add(std::string head, std::string_view tail = {}, const BlockRef& block = {}) {
@@ -173,6 +180,8 @@ class QueueGroups::Log final : public broker::QueueLog {
   std::uint64_t bytes_{0};
   bool shared_{true};
   bool takes_marks_{false}, takes_roster_{false}, takes_keys_{false};
+  bool needs_all_copies_{false};  ///< cached for `policy_epoch_`
+  std::uint64_t policy_epoch_{0};
 };
 
 }  // namespace warren::queue_logs

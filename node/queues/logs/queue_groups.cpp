@@ -8,6 +8,7 @@
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/followed_stream.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/logs/hand_overs.h"
 #include "node/queues/logs/led_log.h"
 #include "node/queues/logs/witness_failover.h"
 
@@ -15,19 +16,6 @@ namespace warren::queue_logs {
 
 namespace {
 constexpr std::uint64_t kAtOnce = 16 << 20;  // the limit per turn, so that heartbeats get through
-
-/// The next leader would send the dead letters again that are under way.
-bool delays_hand_over(const std::weak_ptr<broker::ServedQueue>& queue) {
-  const auto served = queue.lock();
-  return served && broker::awaits_dead_letters(*served);
-}
-
-/// Whether the queue logs its backlog although other copies vote. They got their votes before the
-/// feature flag logged_backlogs was enabled.
-bool logs_backlog_for_voters(const GroupMembers& members, const raft::Core* core, metadata::QueueUid uid) {
-  return core != nullptr && core->role() == raft::Role::leader && core->config().voters.size() > 1 &&
-         members.backlog_of(uid) == UnloggedBacklog::movable;
-}
 }  // namespace
 
 QueueGroups::QueueGroups(Links links) : links_(std::move(links)) {}
@@ -88,8 +76,7 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
                              links_.incarnation, confirms.failed_disc_ms, runs,
                              rests, proposed, skip, next_copy, copies, links_.turns.want});
   const auto permits = [this](metadata::QueueUid uid, const raft::Config& from, const raft::Config& to) {
-    const auto found = to.is_voter(links_.self) ? copies_.end() : copies_.find(uid);
-    if (found != copies_.end() && found->second.log && delays_hand_over(found->second.log->queue)) return false;
+    if (!to.is_voter(links_.self) && hand_overs_->awaits_dead_letters(uid)) return false;
     return witness_->permits(uid, from, to);
   };
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
@@ -114,26 +101,23 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
     if (const auto* def = owner_->catalogue().find_queue(uid);
         def == nullptr || !def->still_has_copy(links_.self.value))
       dropped_.insert(uid);
-  replica.pacer().before_transfer = [this](metadata::QueueUid uid) {
-    if (const auto found = copies_.find(uid); found != copies_.end() && found->second.log)
-      found->second.log->close_delivery_window();
-    (void)all_proposed(uid);
-  };
+  hand_overs_ = std::make_unique<HandOvers>(HandOvers::Links{replica, *members_, std::bind_front(&QueueGroups::served, this), proposed});
   replica.pacer().allow_elections();
 }
 
+std::shared_ptr<broker::ServedQueue> QueueGroups::served(metadata::QueueUid uid) const {
+  const auto found = copies_.find(uid);
+  return found != copies_.end() && found->second.log ? found->second.log->queue.lock() : nullptr;
+}
+
 std::shared_ptr<BacklogScheduler> QueueGroups::make_backlog_scheduler() {
-  const auto queue = [this](metadata::QueueUid uid) {
-    const auto found = copies_.find(uid);
-    return found != copies_.end() && found->second.log ? found->second.log->queue.lock() : nullptr;
-  };
   const auto obstacle = [this] {
     using enum BacklogScheduler::Obstacle;
     if (!owner_->catalogue().has_flag(Feature::logged_backlogs)) return missing_flag;
     return owner_->has_disc_alarm(links_.self.value) ? disc_alarm : none;
   };
   return std::make_shared<BacklogScheduler>(BacklogScheduler::Links{
-      links_.log, queue,
+      links_.log, std::bind_front(&QueueGroups::served, this),
       [this](metadata::QueueUid uid) { return copies_.at(uid).log->has_other_members(); },
       [this] { return links_.standings.of(links_.self).has(membership::Reason::stopping); },
       obstacle, [this](metadata::QueueUid uid) { members_->look_at(uid); }, links_.turns.want});
@@ -199,7 +183,7 @@ void QueueGroups::end_copy(metadata::QueueUid uid) {
   confirms_->end(uid);
   if (const auto copy = copies_.extract(uid); !copy.empty()) {
     if (copy.mapped().log) copy.mapped().log->all_copies.end();
-    if (copy.mapped().machine->messages() > kFew) left_.push_back(copy.mapped().machine->ledger());
+    if (copy.mapped().machine->messages() > kFew) unneeded_.ledgers.push_back(copy.mapped().machine->ledger());
   }
   changed_.erase(uid);
   disputed_.erase(uid);
@@ -230,8 +214,8 @@ void QueueGroups::begin_copy(metadata::QueueUid uid) {
 void QueueGroups::before_turn() {
   constexpr int kCopiesPerTurn = 128;
   if (replica_ == nullptr) return;
-  if (!cooling_.empty()) cool_down();
-  if (!left_.empty()) forget_left();
+  if (!unneeded_.bodies.empty()) cool_down();
+  if (!unneeded_.ledgers.empty()) forget_left();
   // A copy that is renewed ends before it begins.
   for (int n = 0; n < kCopiesPerTurn && !(dropped_.empty() && wanted_.empty()); ++n)
     dropped_.empty() ? begin_copy(wanted_.extract(wanted_.begin()).value())
@@ -240,6 +224,7 @@ void QueueGroups::before_turn() {
   members_->backlogs().turn(bytes_in_flight_);
   members_->continue_step();
   witness_->turn();
+  hand_overs_->go_on();
   const bool is_contested = owner_ != nullptr && owner_->is_contested();
   replica_->pacer().set_catch_ups_yield(is_contested);
   ReadScheduler reads(*replica_, links_.turns, is_contested, [this](metadata::QueueUid uid) {
@@ -252,7 +237,6 @@ void QueueGroups::before_turn() {
     if (found == copies_.end() || !found->second.log) continue;
     Log& log = *found->second.log;
     propose(uid, log);
-    if (log.heir != raft::kNoNode) (void)hand_over(uid, std::exchange(log.heir, raft::kNoNode));
     if (!log.reads.wanted.empty()) reads.add({uid, &log.reads, log.queue});
   }
   for (const auto uid : reads.run()) busy_.insert(uid);
@@ -261,22 +245,22 @@ void QueueGroups::before_turn() {
 /// Frees the cached bodies of one long backlog, or of several short ones, in each turn.
 void QueueGroups::cool_down() {
   constexpr int kQueues = 64;
-  for (int i = 0; i < kQueues && !cooling_.empty(); ++i) {
-    const auto found = copies_.find(*cooling_.begin());
+  for (int i = 0; i < kQueues && !unneeded_.bodies.empty(); ++i) {
+    const auto found = copies_.find(*unneeded_.bodies.begin());
     if (found != copies_.end() && found->second.machine->cool_down()) break;
-    cooling_.erase(cooling_.begin());
+    unneeded_.bodies.erase(unneeded_.bodies.begin());
   }
-  if (!cooling_.empty()) links_.turns.want();
+  if (!unneeded_.bodies.empty()) links_.turns.want();
 }
 
 /// Frees the ledger of a removed queue over many turns, because its backlog may be long.
 void QueueGroups::forget_left() {
-  const auto at = std::find_if(left_.begin(), left_.end(),
+  const auto at = std::find_if(unneeded_.ledgers.begin(), unneeded_.ledgers.end(),
                                [](const auto& ledger) { return ledger.use_count() == 1; });
-  if (at == left_.end()) return;  // tick() looks again
+  if (at == unneeded_.ledgers.end()) return;  // tick() looks again
   WorkLine& work = owner_->work();
   work.add([&work, ledger = *at] { return ledger->forget_some(work.budget()); });
-  left_.erase(at);
+  unneeded_.ledgers.erase(at);
 }
 
 /// Whether a second replica is expected, which must receive the messages published in the meantime.
@@ -380,19 +364,8 @@ void QueueGroups::tell_all_copies(metadata::QueueUid uid) {
   for (const raft::NodeId member : core->config().members()) wait_for(member);
   for (const std::uint64_t copy : def->replicas)
     wait_for(raft::NodeId(copy));  // includes future members
-  waiting.reached(everywhere, needs_all_copies(uid, *found->second.log));
+  waiting.reached(everywhere, found->second.log->needs_all_copies());
   if (!waiting.empty()) awaited_.insert(uid);
-}
-
-/// Follows the confirm-after policy, or else the node's setting. Every other confirm-after value
-/// needs at most a majority of the discs.
-bool QueueGroups::needs_all_copies(metadata::QueueUid uid, Log& log) const {
-  if (log.policy_epoch == owner_->policy_epoch()) return log.needs_all_copies;
-  const auto* def = owner_->catalogue().find_queue(uid);
-  if (def == nullptr) return log.needs_all_copies;
-  log.policy_epoch = owner_->policy_epoch();
-  const std::string said = owner_->confirm_after(*def);
-  return log.needs_all_copies = said.empty() ? links_.needs_all_copies : said == "all-disc";
 }
 
 void QueueGroups::follow_leadership(metadata::QueueUid uid) {
@@ -405,7 +378,7 @@ void QueueGroups::follow_leadership(metadata::QueueUid uid) {
     owner_->deposed(uid);
     std::exchange(found->second.log, nullptr)->all_copies.end();
     confirms_->end(uid);
-    cooling_.insert(uid);
+    unneeded_.bodies.insert(uid);
     links_.turns.want();
     // The group still has records in flight that the new queue object must see, or it would accept
     // their messages twice. The other nodes must also report what their clients hold. A new term
@@ -424,24 +397,7 @@ void QueueGroups::members_changed() {
   if (members_ != nullptr) members_->look_at_all();
 }
 
-Result<void> QueueGroups::hand_over(metadata::QueueUid uid, raft::NodeId to) {
-  if (const auto backlog = members_->backlog_of(uid); backlog != UnloggedBacklog::none)
-    return make_error(Errc::unavailable,
-                      backlog == UnloggedBacklog::movable
-                          ? "the queue is still copying its transient messages; try again later"
-                          : "the queue has transient messages that only its leader holds; it can "
-                            "copy them when the feature flag logged_backlogs is enabled and the "
-                            "leader's node has no disc alarm");
-  const auto found = copies_.find(uid);
-  if (Log* const log = found == copies_.end() ? nullptr : found->second.log.get();
-      log != nullptr && !log->is_handing_over() && replica_->core(uid)->config().is_voter(to) && delays_hand_over(log->queue)) {
-    log->heir = to;
-    busy_.insert(uid);
-    return {};
-  }
-  (void)all_proposed(uid);
-  return replica_->transfer(uid, to);
-}
+Result<void> QueueGroups::hand_over(metadata::QueueUid uid, raft::NodeId to) { return hand_overs_->begin(uid, to); }
 
 void QueueGroups::flush() {
   busy_.merge(std::exchange(lazy_, {}));
@@ -464,9 +420,7 @@ Millis QueueGroups::syncs_ms(int count) const {
 bool QueueGroups::hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead, bool insists) {
   if (replica_ == nullptr) return false;
   flush();  // so that the next leaders have the pending records
-  const auto must_wait = [this](const auto& copy) {
-    return logs_backlog_for_voters(*members_, replica_->core(copy.first), copy.first);
-  };
+  const auto must_wait = [this](const auto& copy) { return hand_overs_->logs_backlog_for_voters(copy.first); };
   // The callers repeat their order.
   if (members_->backlogs().is_logging() && std::ranges::any_of(copies_, must_wait)) return true;
   return replica_->drain_leaderships(may_lead, insists);
@@ -480,7 +434,7 @@ void QueueGroups::flush_lazy() {
 
 void QueueGroups::tick() {
   if (replica_ == nullptr) return;
-  if (!left_.empty() || confirms_->waits()) links_.turns.want();
+  if (!unneeded_.ledgers.empty() || confirms_->waits()) links_.turns.want();
   confirms_->tick();
   witness_->tick();
   members_->backlogs().tick();
@@ -516,32 +470,8 @@ void QueueGroups::reconcile() {
   if (replica_ == nullptr) return;
   busy_.merge(std::exchange(lazy_, {}));
   if (!busy_.empty()) links_.turns.want();
-  look_for_changes();
+  if (member_watch_.update(*owner_, links_.standings, links_.self)) members_changed();
   members_->step();
-}
-
-/// Detects changes that affect the groups' memberships. Policies and long absences change which
-/// replicas are wanted, and a member that responds again can take a replica. Whether a stopping
-/// member's votes are needed depends on which other members are silent. A member in maintenance
-/// keeps its votes when another falls silent, because its disc still counts.
-void QueueGroups::look_for_changes() {
-  Members now;
-  now.policy_epoch = owner_->policy_epoch();
-  for (const auto& [id, member] : owner_->catalogue().members()) {
-    const raft::NodeId node(id);
-    const membership::Standing standing = links_.standings.of(node);
-    if (standing.has(membership::Reason::stopping)) now.stopping.insert(id);
-    if (node == links_.self) continue;
-    if (!standing.can(membership::Ability::vote_on_queues)) now.silent.insert(id);
-    if (standing.has(membership::Reason::long_absent)) now.lost.insert(id);
-  }
-  const bool some_answer_again = !std::ranges::includes(now.silent, seen_.silent);
-  const bool votes_may_be_needed = !now.stopping.empty() && !now.silent.empty() &&
-                                   (now.stopping != seen_.stopping || now.silent != seen_.silent);
-  const bool same_copies = now.lost == seen_.lost && now.policy_epoch == seen_.policy_epoch;
-  seen_ = std::move(now);
-  if (same_copies && !some_answer_again && !votes_may_be_needed) return;
-  members_changed();
 }
 
 /// Lazy records, for which no client waits, must not hold up a membership change either.
@@ -556,14 +486,11 @@ bool QueueGroups::all_proposed(metadata::QueueUid uid) {
 std::size_t QueueGroups::votes_to_give() const {
   if (replica_ == nullptr) return 0;
   const membership::Look look = membership::look_at(links_.standings, membership::GroupKind::queue);
-  return static_cast<std::size_t>(
-      std::count_if(copies_.begin(), copies_.end(), [&](const auto& copy) {
-        const raft::Core* core = replica_->core(copy.first);
-        return core != nullptr && (membership::has_to_give(core->config(), core->config_pending(),
-                                                           links_.self, look) ||
-                                   members_->awaits_next_voter(copy.first) ||
-                                   logs_backlog_for_voters(*members_, core, copy.first));
-      }));
+  return static_cast<std::size_t>(std::ranges::count_if(copies_, [&](const auto& copy) {
+    const raft::Core* core = replica_->core(copy.first);
+    return core != nullptr && (membership::has_to_give(core->config(), core->config_pending(), links_.self, look) ||
+                               members_->awaits_next_voter(copy.first) || hand_overs_->logs_backlog_for_voters(copy.first));
+  }));
 }
 
 }  // namespace warren::queue_logs

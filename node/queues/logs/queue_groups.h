@@ -8,6 +8,7 @@
 #include "node/queues/logs/confirm_options.h"
 #include "node/queues/logs/copy_machine.h"
 #include "node/queues/logs/groups_owner.h"
+#include "node/queues/logs/member_watch.h"
 #include "node/queues/logs/turns.h"
 #include "node/queues/queue/queue_stores.h"
 #include "node/queues/queue/served_queue.h"
@@ -25,6 +26,7 @@ class BacklogScheduler;
 class ConfirmDiscs;
 class FollowedStream;
 class GroupMembers;
+class HandOvers;
 class WitnessFailover;
 struct CopyPlan;
 
@@ -139,20 +141,19 @@ class QueueGroups : private broker::CopyOwner {
   };
 
   void connect_if_stream(metadata::QueueUid uid, const std::shared_ptr<broker::ServedQueue>& queue);
+  std::shared_ptr<broker::ServedQueue> served(metadata::QueueUid uid) const;
   std::shared_ptr<BacklogScheduler> make_backlog_scheduler();
   void follow_leadership(metadata::QueueUid uid);
   bool all_proposed(metadata::QueueUid uid);
   bool more_to_come(metadata::QueueUid uid) const;
   void tell_durable(metadata::QueueUid uid);
   void tell_all_copies(metadata::QueueUid uid);
-  bool needs_all_copies(metadata::QueueUid uid, Log& log) const;
   void propose(metadata::QueueUid uid, Log& log);
   void end_copy(metadata::QueueUid uid);
   void begin_copy(metadata::QueueUid uid);
   void check_unsure();
   void cool_down();
   void forget_left();
-  void look_for_changes();
 
   Links links_;
   replica::ReplicaNode* replica_{nullptr};
@@ -160,22 +161,23 @@ class QueueGroups : private broker::CopyOwner {
   std::unique_ptr<GroupMembers> members_;
   std::unique_ptr<ConfirmDiscs> confirms_;
   std::unique_ptr<WitnessFailover> witness_;
+  std::unique_ptr<HandOvers> hand_overs_;
   broker::QueueOptions options_;
   broker::MemoryBudget budget_;  ///< of copies that are not led here: they keep no bodies for long
-  std::vector<std::shared_ptr<broker::Ledger>> left_;  ///< of copies that went, with their messages
-  std::map<metadata::QueueUid, Copy> copies_;
-  struct Members {
-    std::set<std::uint64_t> lost, silent, stopping;
-    std::uint64_t policy_epoch{0};
+  /// Memory that is freed over several turns.
+  struct Unneeded {
+    std::vector<std::shared_ptr<broker::Ledger>> ledgers;  ///< of copies that went, with their messages
+    std::set<metadata::QueueUid> bodies;                   ///< of queues that were led here until lately
   };
-  Members seen_;                                   ///< at the last look
+  Unneeded unneeded_;
+  std::map<metadata::QueueUid, Copy> copies_;
+  MemberWatch member_watch_;
   std::set<metadata::QueueUid> wanted_, dropped_;  ///< to be begun, and to be ended
   std::set<metadata::QueueUid> changed_;           ///< their leadership
   std::set<metadata::QueueUid> busy_;              ///< their logs have something to propose or to read
   std::set<metadata::QueueUid> lazy_;              ///< their logs may have something that nobody waits for
   std::set<metadata::QueueUid> unsure_;            ///< led here, as far as we know: nothing is delivered meanwhile
   std::map<metadata::QueueUid, broker::Position> disputed_;  ///< see LedLog, for the first leader
-  std::set<metadata::QueueUid> cooling_;           ///< led here until lately: their bodies leave memory
   std::vector<metadata::QueueUid> durable_;        ///< their groups have agreed on more
   std::set<metadata::QueueUid> awaited_;           ///< their publishers wait for all copies
   CopyChanges changes_;

@@ -1,0 +1,64 @@
+#include "node/queues/logs/hand_overs.h"
+
+#include <utility>
+
+#include "cluster/replica/pacer.h"
+#include "node/queues/logs/group_members.h"
+#include "node/queues/queue/queue.h"
+
+namespace warren::queue_logs {
+
+HandOvers::HandOvers(Links links) : links_(std::move(links)) {
+  replica::Pacer& pacer = links_.replica.pacer();
+  pacer.defers_transfer = std::bind_front(&HandOvers::defer, this);
+  pacer.before_transfer = [this](metadata::QueueUid uid) {
+    if (const auto queue = links_.queue(uid)) queue->close_delivery_window();
+    links_.propose(uid);
+  };
+}
+
+Result<void> HandOvers::begin(metadata::QueueUid uid, raft::NodeId to) {
+  if (const auto backlog = links_.members.backlog_of(uid); backlog != UnloggedBacklog::none)
+    return make_error(Errc::unavailable,
+                      backlog == UnloggedBacklog::movable
+                          ? "the queue is still copying its transient messages; try again later"
+                          : "the queue has transient messages that only its leader holds; it can "
+                            "copy them when the feature flag logged_backlogs is enabled and the "
+                            "leader's node has no disc alarm");
+  links_.propose(uid);
+  return links_.replica.transfer(uid, to);
+}
+
+bool HandOvers::awaits_dead_letters(metadata::QueueUid uid) const {
+  const auto queue = links_.queue(uid);
+  return queue && broker::awaits_dead_letters(*queue);
+}
+
+bool HandOvers::logs_backlog_for_voters(metadata::QueueUid uid) const {
+  const raft::Core* core = links_.replica.core(uid);
+  return core != nullptr && core->role() == raft::Role::leader &&
+         core->config().voters.size() > 1 &&
+         links_.members.backlog_of(uid) == UnloggedBacklog::movable;
+}
+
+/// An impossible transfer is not deferred, so that its caller gets the error.
+bool HandOvers::defer(metadata::QueueUid uid, raft::NodeId to) {
+  const raft::Core& core = *links_.replica.core(uid);
+  if (core.role() != raft::Role::leader || core.transferee() != raft::kNoNode ||
+      to == core.self() || !core.config().is_voter(to))
+    return false;
+  waiting_.erase(uid);
+  if (!awaits_dead_letters(uid)) return false;
+  waiting_[uid] = {to, core.term()};
+  return true;
+}
+
+void HandOvers::go_on() {
+  if (waiting_.empty()) return;
+  for (const auto& [uid, transfer] : std::exchange(waiting_, {}))
+    if (const raft::Core* core = links_.replica.core(uid);
+        core != nullptr && core->term() == transfer.term)
+      (void)links_.replica.transfer(uid, transfer.heir);
+}
+
+}  // namespace warren::queue_logs
