@@ -95,6 +95,7 @@ struct QueueDef {
   CompatLevel level{CompatLevel::v3_10};  ///< fixed when the queue is declared
   std::int64_t kept_ms{0};  ///< of a stream: how long messages are kept; 0 = as its arguments say
   std::uint64_t source{0};  ///< names the queue of a primary that this one was made as a copy of; 0 = none
+  bool outlasts_clients() const { return durable && !exclusive; }
   bool moves() const { return !replicas.empty(); }
   bool has_copy(std::uint64_t member) const { return std::find(replicas.begin(), replicas.end(), member) != replicas.end(); }
   /// It has a copy, or one that is to go.

@@ -40,8 +40,6 @@ Result<void> check_extra_keys(Caller& caller, std::string_view exchange, std::st
                                 extra.size(), kExtraKeyStepsMax));
 }
 
-bool outlasts_clients(const metadata::QueueDef& def) { return def.durable && !def.exclusive; }
-
 }  // namespace
 
 Result<void> MessageWriter::resolve(std::string_view exchange, std::string_view key,
@@ -147,7 +145,7 @@ bool MessageWriter::needs_current_bindings(const Route& route) const {
   if (route.targets.empty()) return unroutable_ == IfUnroutable::drop;
   return (checked_.flags() & kPersistent) != 0 ||
          std::ranges::any_of(route.targets,
-                             [](const Target* t) { return outlasts_clients(t->queue->def()); });
+                             [](const Target* t) { return t->queue->def().outlasts_clients(); });
 }
 
 bool MessageWriter::is_route_in_doubt() const {

@@ -36,7 +36,7 @@ bool PublisherOrder::is_input_late(const Caller& caller) const {
 
 bool PublisherOrder::protects(const metadata::QueueDef& queue) const {
   const bool is_of_mqtt_session =
-      queue.durable && !queue.exclusive && queue.name.starts_with(metadata::kMqttQueuePrefix);
+      queue.outlasts_clients() && queue.name.starts_with(metadata::kMqttQueuePrefix);
   return is_resumable_ || is_of_mqtt_session ||
          obeyed_settings(broker_, queue, broker_.policies_for(queue)).grouping.has_value();
 }

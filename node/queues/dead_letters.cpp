@@ -16,7 +16,7 @@ constexpr WorkUnits kLetterCost = 2'000, kLetterTargetCost = 200, kLetterBatchCo
 constexpr WorkUnits kLetterAnswerCost = 250, kLetterBytesPerUnit = 2;
 
 bool outlives_its_node(const metadata::QueueDef& def) {
-  return def.moves() || (def.durable && !def.exclusive);
+  return def.moves() || def.outlasts_clients();
 }
 
 }  // namespace

@@ -22,16 +22,10 @@ std::uint64_t bytes_of_share(std::size_t records) {
   return kEntryBytes + records * sizeof(RecordRef);
 }
 
-bool outlasts_subscribers(const metadata::QueueDef& queue) {
-  return queue.durable && !queue.exclusive && !queue.auto_delete &&
+/// An auto-delete queue and that of an MQTT session end when their subscribers leave.
+bool is_lasting(const metadata::QueueDef& queue) {
+  return queue.outlasts_clients() && !queue.auto_delete &&
          !queue.name.starts_with(metadata::kMqttQueuePrefix);
-}
-
-/// Whether the publisher may have sent the successors of late messages through another node.
-bool may_be_overtaken(const PublishBatch& batch, const metadata::QueueDef& queue) {
-  const OrderGuard* guard = batch.order_guard.get();
-  return guard != nullptr && guard->protects(queue) &&
-         (batch.is_abandoned() || guard->has_publisher_left() || guard->may_publisher_have_moved());
 }
 
 }  // namespace
@@ -56,7 +50,7 @@ bool FanOuts::try_defer(const Source& source, const metadata::QueueDef& queue, R
     budget.pay(cost_of_share(records.size()));
     return false;
   }
-  Share share{fan_out_of(source), {records.begin(), records.end()}, outlasts_subscribers(queue)};
+  Share share{fan_out_of(source), {records.begin(), records.end()}, is_lasting(queue)};
   ++share.fan_out->shares;
   bytes_ += bytes_of_share(records.size());
   waiting_.emplace(queue.uid, std::move(share));
@@ -117,8 +111,10 @@ void FanOuts::hand_over(metadata::QueueUid uid, const Share& share) {
   if (fan_out.count != nullptr) fan_out.count(broker_, batch, queue->def(), records);
   const bool is_late = broker_.steady_ms() - fan_out.since >= OrderGuard::kLateMs &&
                        broker_.catalogue().members().size() > 1;
-  if (is_late && may_be_overtaken(batch, queue->def()))
-    batch.order_guard->refuse(batch, records, queue->def());
+  OrderGuard* const guard = batch.order_guard.get();
+  if (is_late && guard != nullptr && guard->protects(queue->def()) &&
+      guard->judge_late(batch) != OrderGuard::Verdict::in_order)
+    guard->refuse(batch, records, queue->def());
   else
     queue->publish(batch, records);
 }

@@ -127,9 +127,10 @@ bool GroupQueue::drop_late_publishes() {
     if (!is_protected) continue;
     if (suspects_leader()) return false;
     if (!late.contains(&guard)) continue;
-    if (batch.is_abandoned() || guard.has_publisher_left())
+    const OrderGuard::Verdict verdict = guard.judge_late(batch);
+    if (verdict == OrderGuard::Verdict::overtaken)
       guard.refuse(batch, std::exchange(sending.records, {}), *def_);
-    else if (guard.may_publisher_have_moved() && now - since_ < kCatchUpMs)
+    else if (verdict == OrderGuard::Verdict::unknown && now - since_ < kCatchUpMs)
       return false;
   }
   outbox_.has_met_fault = false;

@@ -53,7 +53,11 @@ class OrderGuard {
   /// A message is late when a fault has delayed it for this long.
   static constexpr Millis kLateMs = 1'000;
 
+  /// Whether the publisher may have sent the successors of a late batch through another node.
+  enum class Verdict : std::uint8_t { in_order, unknown, overtaken };
+
   virtual ~OrderGuard() = default;
+  Verdict judge_late(const PublishBatch& batch) const;
   /// Whether the order of the publisher's messages in this queue is promised across a reconnect.
   virtual bool protects(const metadata::QueueDef& queue) const = 0;
   virtual bool has_publisher_left() const = 0;
@@ -169,5 +173,10 @@ using PublishBatchRef = boost::intrusive_ptr<PublishBatch>;
 
 /// Largest record, body and properties, that a quorum queue or a stream takes.
 inline constexpr std::size_t kCopiedRecordMax = 47U << 20;
+
+inline OrderGuard::Verdict OrderGuard::judge_late(const PublishBatch& batch) const {
+  if (batch.is_abandoned() || has_publisher_left()) return Verdict::overtaken;
+  return may_publisher_have_moved() ? Verdict::unknown : Verdict::in_order;
+}
 
 }  // namespace warren::broker
