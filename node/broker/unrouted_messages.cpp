@@ -8,6 +8,7 @@
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/delivery_headers.h"
+#include "node/broker/turn/fan_outs.h"
 #include "node/broker/unconfirmed_publishes.h"
 #include "node/message/conversion.h"
 #include "node/message/copy_record.h"
@@ -27,6 +28,8 @@ bool UnroutedMessages::add(const std::string& vhost, std::uint64_t client, Messa
 void UnroutedMessages::go_on() {
   if (entries_.empty()) return;
   if (routable_ == 0) return catch_up();
+  if (broker_.flow().fan_outs().bytes() > broker_.queues().share_bytes())
+    return broker_.env().want_turn();
   constexpr std::size_t kStepsPerTurn = 128;
   for (std::size_t steps = 0; routable_ != 0 && steps < kStepsPerTurn; --routable_) {
     const Entry entry = std::move(entries_.front());
@@ -77,7 +80,8 @@ std::size_t UnroutedMessages::route(const Entry& entry) {
   batch->expect();
   const RecordRef record{0, 0};
   for (const metadata::QueueUid uid : queues)
-    if (const auto queue = broker_.queues().endpoint(uid)) queue->publish(*batch, {&record, 1});
+    if (const auto queue = broker_.queues().endpoint(uid))
+      broker_.flow().fan_outs().publish({*batch, queues.size()}, *queue, {&record, 1});
   batch->answered();
   return queues.size();
 }

@@ -12,7 +12,7 @@ namespace warren::broker {
 namespace {
 
 constexpr Millis kTellAgain = 60'000;
-constexpr WorkUnits kLetterCost = 2'000, kLetterTargetCost = 200, kLetterBatchCost = 4'000;
+constexpr WorkUnits kLetterCost = 2'000, kLetterTargetCost = 200, kLetterBatchCost = 1'000;
 constexpr WorkUnits kLetterAnswerCost = 250, kLetterBytesPerUnit = 2;
 
 bool outlives_its_node(const metadata::QueueDef& def) {
@@ -46,12 +46,13 @@ void DeadLetters::flush() {
   const RunRef run = std::exchange(open_, nullptr);  // A target may have dead letters of its own.
   const RunKey key{run->source(), ++last_run_};
   sent_.emplace(key, run);
-  run->publish(
+  run->seal(
       [this, key, movable = run->is_movable()](metadata::QueueUid target, std::size_t letters) {
         under_way_ -= letters;
         if (movable) of_movable_ -= letters;
         on_settled(key, target);
       });
+  wide_runs_.publish(run);
   end_wait(key);
 }
 
@@ -155,11 +156,12 @@ void DeadLetters::tell_lines(const RunKey& key, metadata::QueueUid target) {
       answer = Answer::too_large;
   }
   lines->on_answer(run.letters().front().position, part.line, answer, clock_.steady_ms());
-  if (answer != Answer::refused || batch.withdrawn) return;
+  if (answer == Answer::accepted || answer == Answer::too_large || batch.withdrawn) return;
   // The target's next leader would not know of the refusal, and would accept the successors.
+  // After an outage, the same holds for the parts that are not published yet.
   for (auto at = sent_.upper_bound(key); at != sent_.end() && at->first.first == key.first; ++at)
     if (const auto later = at->second->parts().find(target); later != at->second->parts().end())
-      later->second.batch->withdrawn = true;
+      if (answer == Answer::refused || later->second.target) later->second.batch->withdrawn = true;
 }
 
 /// The rules follow those for a publish with a confirm, because the source forgets the message.

@@ -20,6 +20,7 @@
 #include "node/queues/queue/interval_set.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queues_owner.h"
+#include "node/queues/wide_runs.h"
 
 namespace warren::broker {
 
@@ -62,7 +63,7 @@ class DeadLetters {
   void hold_back_movable(Millis until) { held_until_ = until; }
   bool holds_back() const { return holds_all_ || clock_.steady_ms() < held_until_; }
   bool holds_back(const metadata::QueueDef& def) const {
-    return holds_all_ || (is_movable(def) && holds_back());
+    return holds_all_ || (is_movable(def) && holds_back()) || wide_runs_.has_run_of(def.uid);
   }
   /// The dead letters that some target has not answered. They would be lost or duplicated if this
   /// node stopped now.
@@ -119,6 +120,7 @@ class DeadLetters {
   const Clock& clock_;
   Logger& log_;
   WorkLine& work_;
+  WideRuns wide_runs_{queues_, work_};
   RunRef open_;                    // null if no dead letter has been collected
   std::map<RunKey, RunRef> sent_;  // some target has not answered
   std::deque<RunRef> answered_;    // the source has not been told

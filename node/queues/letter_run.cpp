@@ -41,7 +41,7 @@ void LetterRun::add(Letter letter, const Departure& way) {
   records_.push_back(way.block);
   bytes_ += way.block->size();
   for (const auto& target : way.targets) {
-    Part& part = parts_[target->def().uid];
+    Part& part = parts_.try_emplace(parts_.end(), target->def().uid)->second;
     if (!part.target) part = {target, {}, nullptr, line_of(target->def(), way)};
     part.records.push_back(record);
   }
@@ -57,7 +57,8 @@ BlockRef LetterRun::take_block() {
   return block;
 }
 
-void LetterRun::publish(const Settled& settled) {
+void LetterRun::seal(const Settled& settled) {
+  next_ = parts_.begin();
   if (parts_.empty()) return;
   const BlockRef block = take_block();
   for (auto& [uid, part] : parts_) {
@@ -66,11 +67,13 @@ void LetterRun::publish(const Settled& settled) {
     part.batch->block = block;
     part.batch->count = static_cast<std::uint32_t>(letters_.size());
   }
-  for (auto& [uid, part] : parts_) {
-    part.batch->expect();
-    std::exchange(part.target, nullptr)->publish(*part.batch, part.records);
-    part.batch->answered();
-  }
+}
+
+void LetterRun::publish_next() {
+  Part& part = next_++->second;
+  part.batch->expect();
+  if (part.target) std::exchange(part.target, nullptr)->publish(*part.batch, part.records);
+  part.batch->answered();
 }
 
 void LetterRun::fail_refused(metadata::QueueUid target) {

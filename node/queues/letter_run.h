@@ -47,9 +47,13 @@ class LetterRun {
 
   bool has_room_for(const Departure& way) const;
   void add(Letter letter, const Departure& way);
-  /// Calls `settled` once for each target, possibly inside this call or after the run's end.
-  void publish(const Settled& settled);
-  /// Call once for each target, and once after publish(). The last call returns true.
+  /// Ends the collection. `settled` is called once for each target, possibly after the run's end.
+  void seal(const Settled& settled);
+  /// The part that publish_next() sends; null after the last one. Requires: seal().
+  Part* next_part() { return next_ == parts_.end() ? nullptr : &next_->second; }
+  /// A part without a target is only answered. Requires: there is a next part.
+  void publish_next();
+  /// Call once for each target, and once after seal(). The last call returns true.
   bool end_wait() { return ended_waits_++ == parts_.size(); }
   /// Marks the letters that the target has refused as failed, and takes them out of its part.
   void fail_refused(metadata::QueueUid target);
@@ -64,6 +68,7 @@ class LetterRun {
   std::vector<BlockRef> records_;
   std::size_t bytes_{0};
   std::map<metadata::QueueUid, Part> parts_;
+  std::map<metadata::QueueUid, Part>::iterator next_;
   std::size_t ended_waits_{0};
 };
 

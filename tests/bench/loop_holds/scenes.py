@@ -153,6 +153,16 @@ class Queues(Scene):
         self.await_depth(f"q{self.size - 1}", 1)
 
     @row
+    def dead_letter(self) -> None:
+        """One expired message goes to all queues."""
+        last = f"q{self.size - 1}"
+        before = self.client.depth(last)
+        self.client.call("queue.declare", queue="source", durable=True,
+                         arguments={"x-dead-letter-exchange": "amq.fanout"})
+        self.client.send(message("", "source", expiration="1"))
+        self.await_depth(last, before + 1)
+
+    @row
     def delete_vhost(self) -> None:
         self.ctl("delete_vhost", VHOST)
 

@@ -91,6 +91,48 @@ TEST_F(LetterRunsTest, OnlyTheRefusedPartOfARunIsSentAgain) {
   EXPECT_EQ(unacked("q"), 0U);
 }
 
+class WideRunsTest : public LetterRunsTest {
+ protected:
+  static constexpr int kTargets = 1'100;
+
+  WideRunsTest() {
+    for (int n = 1; n <= kTargets; ++n) add_target(std::to_string(n).c_str());
+    declare(client_, "q", false, expiring());
+  }
+  /// Lets the messages expire, and stops when the first target has a dead letter.
+  void begin_expiry() {
+    env_.clock.advance(100);
+    broker_->on_time(env_.clock.steady_ms());
+    for (int turn = 0; turn < 10 && ready("1") == 0; ++turn) broker_->end_turn();
+    EXPECT_NE(ready("1"), 0U);
+    EXPECT_EQ(ready(last_), 0U);
+  }
+
+  const std::string last_ = std::to_string(kTargets);
+};
+
+TEST_F(WideRunsTest, VeryManyTargetsGetTheLettersInSeveralTurnsAndInOrder) {
+  const Bodies sent = fill("q", 3);
+  begin_expiry();
+  sync();
+  for (int n = 1; n <= kTargets; ++n) ASSERT_EQ(ready(std::to_string(n)), 3U);
+  consume(client_, last_, "c");
+  EXPECT_EQ(receive_all(), sent);
+  EXPECT_EQ(broker_->queues().dead_letters().under_way(), 0U);
+}
+
+TEST_F(WideRunsTest, ARunOutlastsItsSourceAndOneOfItsTargets) {
+  fill("q", 1);
+  begin_expiry();
+  amqp::QueueDelete source, target;
+  source.queue = "q";
+  target.queue = "1000";
+  client_.send(amqp::encode_frame(1, source) + amqp::encode_frame(1, target));
+  sync();
+  EXPECT_EQ(ready(last_), 1U);
+  EXPECT_EQ(broker_->queues().dead_letters().under_way(), 0U);
+}
+
 class LongSettlementTest : public LongPassTest {
  protected:
   static constexpr std::uint64_t kHeld = 20'000;
