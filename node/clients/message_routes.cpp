@@ -193,23 +193,6 @@ bool MessageWriter::look_for_targets(const Attempt& attempt) {
   return false;
 }
 
-MessageWriter::Target* MessageWriter::target(metadata::QueueUid uid) {
-  auto& slot = targets_[uid];
-  if (!slot) {
-    auto queue = caller_.broker().queues().endpoint(uid);
-    if (!queue) {
-      targets_.erase(uid);
-      return nullptr;
-    }
-    slot = std::make_unique<Target>();
-    slot->queue = std::move(queue);
-  } else if (!slot->listed) {
-    if (auto queue = caller_.broker().queues().endpoint(uid))
-      slot->queue = std::move(queue);  // the endpoint may have changed
-  }
-  return slot.get();
-}
-
 MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::string_view key,
                                                std::span<const std::string_view> extra,
                                                std::string_view headers, std::string_view props) {
@@ -233,7 +216,7 @@ MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::s
     if (now.empty()) uids.clear();
   }
   for (const auto uid : uids)
-    if (Target* t = target(uid)) {
+    if (Target* t = targets_.find_or_add(caller_.broker().queues(), uid)) {
       const bool is_available = t->queue->takes_publishes();
       outage_.has_routes = outage_.has_routes || !is_available;
       if (is_available || outage_.is_unconfirmed) {
@@ -282,7 +265,7 @@ MessageWriter::Route MessageWriter::route_of(const KeptPublish& kept) {
       route.unreachable = route.unreachable || kept.unreachable;
       continue;
     }
-    Target* t = target(uid);
+    Target* t = targets_.find_or_add(caller_.broker().queues(), uid);
     if (t->queue->takes_publishes())
       route.targets.push_back(t);
     else

@@ -457,7 +457,7 @@ std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch, BatchCost& cost
       t->queue->publish(batch, t->records);
     if (is_deferred ? def.durable || elsewhere : batch.pending() > pending)
       cost.add_queue(caller_.broker(), def, t->records.size());
-    if (elsewhere && caller_.connection() != nullptr)
+    if (elsewhere && !is_deferred && caller_.connection() != nullptr)
       flow.published_to(*caller_.connection(), *t->queue);
     t->records.clear();
   }

@@ -8,7 +8,6 @@
 #include <cstring>
 #include <functional>
 #include <list>
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -19,6 +18,7 @@
 #include "node/broker/routing/route_cache.h"
 #include "node/clients/caller.h"
 #include "node/clients/checked_properties.h"
+#include "node/clients/publish_targets.h"
 #include "node/clients/publisher_order.h"
 
 namespace warren::broker {
@@ -185,13 +185,7 @@ class MessageWriter final {
   static constexpr std::size_t kOwnBlockFrom = 32 << 10;
   static constexpr std::size_t kBlockMin = 1024;
 
-  /// A queue that this writer publishes to, with the records for the next flush.
-  struct Target {
-    std::shared_ptr<QueueEndpoint> queue;
-    std::vector<RecordRef> records;
-    bool listed{false};
-    QueueExchangeCounts::Hint counted;
-  };
+  using Target = PublishTargets::Target;
   struct Route {
     boost::container::small_vector<Target*, 4> targets;
     std::string reply_token;     // direct reply-to instead of queues
@@ -241,7 +235,6 @@ class MessageWriter final {
                    std::string_view props);
   Result<void> route_by_properties(std::string_view props);
   Route route_of(const KeptPublish& kept);
-  Target* target(metadata::QueueUid uid);
   bool look_for_targets(const Attempt& attempt);
   void leave_out_deleted();
   bool needs_current_bindings(const Route& route) const;
@@ -268,7 +261,7 @@ class MessageWriter final {
   std::shared_ptr<BatchPublisher> shared_publisher_;
   const std::string* reply_token_{nullptr};
   std::uint64_t next_seq_{0};  // 0 = messages are not numbered
-  std::map<metadata::QueueUid, std::unique_ptr<Target>> targets_;
+  PublishTargets targets_;
   routing::RouteCache<Route> routes_;
   CachedRoute cached_;
   std::vector<Target*> dirty_;

@@ -53,7 +53,7 @@ bool FanOuts::try_defer(const Source& source, const metadata::QueueDef& queue, R
   Share share{fan_out_of(source), {records.begin(), records.end()}, is_lasting(queue)};
   ++share.fan_out->shares;
   bytes_ += bytes_of_share(records.size());
-  waiting_.emplace(queue.uid, std::move(share));
+  waiting_.emplace_hint(waiting_.end(), queue.uid, std::move(share));
   return true;
 }
 
@@ -117,6 +117,8 @@ void FanOuts::hand_over(metadata::QueueUid uid, const Share& share) {
     guard->refuse(batch, records, queue->def());
   else
     queue->publish(batch, records);
+  if (Client* client = broker_.clients().find(fan_out.client))
+    broker_.flow().published_to(*client, *queue);
 }
 
 void FanOuts::release(const Share& share) {
