@@ -112,6 +112,7 @@ void Ledger::add_transfers(Rows& rows) {
 
 std::vector<LogIndex> Ledger::live_indexes(std::uint32_t from_bytes) const {
   std::vector<LogIndex> indexes;
+  if (from_bytes == 0) indexes.reserve(runs_.end_id() - runs_.front_id());
   for (std::uint64_t id = runs_.front_id(); id < runs_.end_id(); ++id)
     if (const Run& run = runs_.at(id); counts(run) && run.bytes >= from_bytes)
       indexes.push_back(run.index);

@@ -58,10 +58,17 @@ std::optional<codec::ReturnedRun> ReturnTable::next_from(Position from) const {
 
 codec::ReturnedMessages ReturnTable::runs_in(Range range) const {
   codec::ReturnedMessages runs;
-  for (auto run = next_from(range.first); run && run->first < range.end;
-       run = next_from(runs.back().end())) {
-    run->count = std::min(run->count, range.end - run->first);
-    runs.push_back(std::move(*run));
+  if (!all_ || range.first >= range.end) return runs;
+  for (auto page = all_->pages.lower_bound(return_page_of(range.first));
+       page != all_->pages.end() && page->first < range.end; ++page) {
+    const std::uint16_t from = place_in_return_page(page->first, range.first);
+    const std::uint16_t to = place_in_return_page(page->first, range.end);
+    for (auto at = std::ranges::upper_bound(page->second, from, {}, &Stretch::end);
+         at != page->second.end() && at->first < to; ++at) {
+      const std::uint16_t first = std::max(from, at->first);
+      runs.push_back({page->first + first, at->returns(),
+                      static_cast<std::uint64_t>(std::min(to, at->end) - first)});
+    }
   }
   return runs;
 }
