@@ -3,6 +3,8 @@
 #include "base/bytes.h"
 #include "node/message/properties.h"
 
+#include <boost/container/static_vector.hpp>
+
 #include <algorithm>
 #include <array>
 #include <map>
@@ -169,12 +171,12 @@ std::string record_death(const std::vector<EarlierDeath>& earlier, const DyingMe
   return out;
 }
 
+using HeaderEdits = boost::container::static_vector<PairEdit, 9>;
+
 /// x-last-death-* each time, x-first-death-* once (DLX-03, DLX-04).
-std::vector<PairEdit> header_edits(const DyingMessage& dying, std::string_view deaths, bool is_first) {
-  constexpr std::size_t kMostEdits = 9;
+HeaderEdits header_edits(const DyingMessage& dying, std::string_view deaths, bool is_first) {
   const std::string_view reason = death_reason_name(dying.reason);
-  std::vector<PairEdit> edits;
-  edits.reserve(kMostEdits);
+  HeaderEdits edits;
   edits.push_back({kDeaths, 'A', deaths});
   if (is_first) {
     edits.push_back({"x-first-death-reason", 'S', reason});
@@ -190,7 +192,7 @@ std::vector<PairEdit> header_edits(const DyingMessage& dying, std::string_view d
 }
 
 /// The scanned properties with edited headers, and without an expiration.
-std::string dead_properties(const amqp::PropertiesScan& scan, std::vector<PairEdit> edits) {
+std::string dead_properties(const amqp::PropertiesScan& scan, HeaderEdits edits) {
   std::string wire;
   ByteWriter out(wire);
   const auto copy_text = [&](amqp::PropertyFlag flag, std::string_view text) {
@@ -200,7 +202,7 @@ std::string dead_properties(const amqp::PropertiesScan& scan, std::vector<PairEd
                                      ~(amqp::kFlagExpiration | amqp::kFlagContinuation)));
   copy_text(amqp::kFlagContentType, scan.content_type);
   copy_text(amqp::kFlagContentEncoding, scan.content_encoding);
-  append_edited(wire, scan.headers, edits);
+  append_edited(wire, scan.headers, {edits.data(), edits.size()});
   if (scan.has(amqp::kFlagDeliveryMode)) out.u8(scan.delivery_mode);
   if (scan.has(amqp::kFlagPriority)) out.u8(scan.priority);
   copy_text(amqp::kFlagCorrelationId, scan.correlation_id);

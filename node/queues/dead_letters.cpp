@@ -12,7 +12,7 @@ namespace warren::broker {
 namespace {
 
 constexpr Millis kTellAgain = 60'000;
-constexpr WorkUnits kLetterCost = 2'000, kLetterTargetCost = 200, kLetterBatchCost = 1'000;
+constexpr WorkUnits kLetterCost = 2'500, kLetterTargetCost = 200, kLetterBatchCost = 1'000;
 constexpr WorkUnits kLetterAnswerCost = 250, kLetterBytesPerUnit = 2;
 
 bool outlives_its_node(const metadata::QueueDef& def) {

@@ -110,7 +110,7 @@ void DeadLetterSender::keep(const Held& held, DeathReason reason) {
 void DeadLetterSender::add_dying(const Dying& dying) {
   letters().bytes += dying.held.body_bytes;
   letters_->asked += dying.asked;
-  letters_->dying.emplace(Position{dying.held.position}, dying);
+  letters_->dying.emplace_hint(letters_->dying.end(), Position{dying.held.position}, dying);
 }
 
 DeadLetterSender::Dying DeadLetterSender::forget_dying(std::map<Position, Dying>::iterator it) {
