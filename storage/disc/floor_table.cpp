@@ -34,7 +34,7 @@ void FloorTable::set(GroupUid uid, Floor floor) {
 bool FloorTable::retire(GroupUid uid) {
   std::lock_guard lock(mutex_);
   auto& entry = groups_[uid];
-  const bool first = !entry.retired;
+  const bool first = retired_.insert(uid).second;
   entry.retired = true;
   entry.floor = {};
   changes_.fetch_add(1, std::memory_order_relaxed);
@@ -43,19 +43,12 @@ bool FloorTable::retire(GroupUid uid) {
 
 void FloorTable::forget_retired(GroupUid uid) {
   std::lock_guard lock(mutex_);
-  const auto at = groups_.find(uid);
-  if (at != groups_.end() && at->second.retired) groups_.erase(at);
+  if (retired_.erase(uid) != 0) groups_.erase(uid);
 }
 
 std::vector<GroupUid> FloorTable::retired() const {
-  std::vector<GroupUid> out;
-  {
-    std::lock_guard lock(mutex_);
-    for (const auto& [uid, entry] : groups_)
-      if (entry.retired) out.push_back(uid);
-  }
-  std::sort(out.begin(), out.end());
-  return out;
+  std::lock_guard lock(mutex_);
+  return {retired_.begin(), retired_.end()};
 }
 
 FloorSnapshot FloorTable::snapshot() const {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <mutex>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -75,6 +76,7 @@ class FloorTable {
   };
   mutable std::mutex mutex_;
   std::unordered_map<GroupUid, Entry> groups_;
+  std::set<GroupUid> retired_;  ///< of groups_, which is too large to search while the loop waits for the lock
   std::atomic<bool> loaded_{false};
   std::atomic<std::uint64_t> changes_{0};
 
