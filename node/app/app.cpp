@@ -228,6 +228,8 @@ void App::drop_clients() {
   std::vector<std::shared_ptr<SocketSession>> all;
   for (auto& [key, session] : sockets_->sessions) all.push_back(session);
   for (auto& session : all) session->drop("shutdown");
+  for (const auto& session : all)
+    if (broker::Client* client = session->client()) client->releases.finish();
 }
 
 void App::stop(std::function<void()> done) {

@@ -10,7 +10,8 @@
 namespace warren::broker {
 
 Client::Client(Broker& broker, PeerInfo peer, const ProtocolNames& protocol)
-    : broker_(broker),
+    : releases(broker.work()),
+      broker_(broker),
       protocol_(&protocol),
       peer_(std::move(peer)),
       id_(broker.clients().add(*this)),

@@ -14,6 +14,7 @@
 #include "node/access/access.h"
 #include "node/broker/memory/client_memory.h"
 #include "node/broker/message_counts.h"
+#include "node/broker/turn/pending_releases.h"
 #include "node/broker/wait_reason.h"
 
 namespace warren::broker {
@@ -189,6 +190,7 @@ class Client {
   FlowState flow;
   HoldState hold;
   ClientMemory memory;
+  PendingReleases releases;      ///< a driver keeps a closed client until these are complete
   std::uint64_t owner_stamp{0};  ///< from the OwnerClock; 0 = the connection has no client id
 
  protected:
@@ -201,11 +203,6 @@ class Client {
   bool over_{false};
 
  private:
-  friend class ClientTurns;
-  /// Ends consumers without telling the client, while the budget of the turn has room. Returns
-  /// true if some are left. Requires: is_leaving.
-  virtual bool release_some_consumers() { return false; }
-
   Broker& broker_;
   const ProtocolNames* protocol_;
   const PeerInfo peer_;

@@ -235,10 +235,14 @@ bool ClientSession::end(LogLevel level, const std::string& why, std::function<vo
   admission_.close();
   bool waits = false;
   if (entered_) {
-    waits = broker().clients().delete_exclusive_queues(
-        id(), [alive = std::weak_ptr(alive_), gone = std::move(gone)] {
-          if (!alive.expired()) gone();
-        });
+    waits = broker().clients().delete_exclusive_queues(id(),
+                                                       [this, alive = std::weak_ptr(alive_), gone] {
+                                                         if (!alive.expired()) releases.then(gone);
+                                                       });
+    if (!waits && !releases.empty()) {
+      waits = true;
+      releases.then(std::move(gone));
+    }
     broker().clients().quotas().users().remove_connection(id());
     --entered_->connections;
     broker().events().connection(*this, false);

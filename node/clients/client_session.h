@@ -104,8 +104,8 @@ class ClientSession : public Client, public Protocol {
     return reason == WaitReason::none;
   }
 
-  /// Ends the connection, whose channels must be closed already. Returns false if exclusive queues
-  /// are still being deleted; `gone` is then called when they are deleted. Repeat: does nothing.
+  /// Ends the connection, whose channels must be closed already. Returns false if its consumers or
+  /// exclusive queues are not gone yet; `gone` is then called when they are. Repeat: does nothing.
   bool end(LogLevel level, const std::string& why, std::function<void()> gone);
 
   SessionDriver& driver_;

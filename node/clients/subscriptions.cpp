@@ -9,16 +9,18 @@
 #include "node/broker/policies/consumer_arguments.h"
 #include "node/broker/policies/group_conflicts.h"
 #include "node/broker/turn/fan_outs.h"
+#include "node/clients/abandoned_consumers.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
 
 std::uint64_t Subscription::room() const {
-  if (timed_out_ != 0) return 0;
+  if (timed_out_ != 0 || *is_abandoned_) return 0;
   return shares_limits() ? std::min(credit, owner_->shared_room()) : credit;
 }
 
 bool Subscription::can_take() const {
+  if (*is_abandoned_) return false;
   ClientSession& connection = *owner_->caller_.connection();
   if (connection.output_open() && !owner_->holds_back_ && !awaits_memory_ && room() != 0 &&
       (no_ack_ || owner_->has_unacked_room()))
@@ -29,12 +31,15 @@ bool Subscription::can_take() const {
 }
 
 bool Subscription::has_memory_for(std::size_t bytes, const Block* block) {
+  if (*is_abandoned_) return false;
   if (owner_->caller_.connection()->has_memory_for(bytes, block)) return true;
   starved_ = awaits_memory_ = true;
   return false;
 }
 
-void Subscription::cancelled() { owner_->end_by_server(*this); }
+void Subscription::cancelled() {
+  if (!*is_abandoned_) owner_->end_by_server(*this);
+}
 
 Subscriptions::Subscriptions(Caller& caller, bool fails_at_every_level)
     : caller_(caller),
@@ -44,25 +49,17 @@ Subscriptions::Subscriptions(Caller& caller, bool fails_at_every_level)
       fails_at_every_level_(fails_at_every_level) {}
 
 void Subscriptions::release() {
-  for (auto& [tag, consumer] : consumers_) consumer->queue_->release(consumer->holder_);
-  for (auto& consumer : retired_) consumer->queue_->release(consumer->holder_);
+  AbandonedConsumers::release(*this);
   for (auto& [uid, got] : got_from_) got.queue->release(get_holder_);
   unacked_.clear();
   waiting_get_ = nullptr;
-  timed_out_ = 0;
+  timed_out_ = settled_inside_ = kept_count_ = 0;
 }
 
-/// A commit that is under way may still need the deliveries of its consumers.
-bool Subscriptions::release_some() {
-  if (transactional_) return false;
-  TurnBudget& budget = caller_.broker().work().budget();
-  for (; !consumers_.empty() && budget.has_room(); budget.pay(kMicrosecondOfWork)) {
-    auto consumer = std::move(consumers_.extract(consumers_.begin()).mapped());
-    consumer->queue_->release(consumer->holder_);
-    if (!unacked_.empty()) retired_.push_back(std::move(consumer));  // It keeps its queue alive.
-  }
-  caller_.note_consumers(consumers_.size());
-  return !consumers_.empty();
+bool Subscriptions::has_many_consumers() const {
+  if (consumers_.empty() && retired_.empty()) return false;
+  return retired_.size() > kFewConsumers ||
+         caller_.connection()->memory.objects.bytes() > kFewConsumers * kConsumerCost;
 }
 
 void Subscriptions::describe(ChannelInfo& info) const {
@@ -208,7 +205,9 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
   spec.user = connection.user();
   spec.connection = connection.id();
   Subscription& consumer = *sink;
+  if (!is_abandoned_) is_abandoned_ = std::make_unique<bool>(false);
   consumer.owner_ = this;
+  consumer.is_abandoned_ = is_abandoned_.get();
   consumer.queue_ = queue;
   consumer.tag_ = spec.tag;
   consumer.holder_ = spec.holder;

@@ -28,13 +28,16 @@ inline bool follows_4_3(const Broker& broker) {
   return broker.catalogue().cluster().level >= metadata::CompatLevel::v4_3;
 }
 
-/// One consumer. A protocol derives from it: deliver() calls Subscriptions::hold and writes the
+/// One consumer. A protocol derives from it: on_delivery() calls Subscriptions::hold and writes the
 /// message into the connection's output. Owner: its Subscriptions.
 class Subscription : public ConsumerSink {
  public:
   bool can_take() const final;
   bool has_memory_for(std::size_t bytes, const Block* block) final;
   std::uint64_t room() const final;
+  void deliver(const Delivery& delivery) final {
+    if (!*is_abandoned_) on_delivery(delivery);
+  }
   void cancelled() final;
 
   const std::string& tag() const { return tag_; }
@@ -49,6 +52,7 @@ class Subscription : public ConsumerSink {
   std::uint64_t credit{kNoLimit};
 
  protected:
+  virtual void on_delivery(const Delivery& delivery) = 0;
   /// Called when the server has cancelled the consumer, because its queue is gone or the client has
   /// lost the read permission.
   virtual void on_cancelled() = 0;
@@ -64,12 +68,14 @@ class Subscription : public ConsumerSink {
   const char* listed_tag{nullptr};
 
  private:
+  friend class AbandonedConsumers;
   friend class Subscriptions;
 
   /// A shared prefetch limit applies only to classic queues.
   bool shares_limits() const { return type_ == metadata::QueueType::classic; }
 
   Subscriptions* owner_{nullptr};
+  const bool* is_abandoned_{nullptr};  // if it is true, the owner may have been destroyed
   std::shared_ptr<QueueEndpoint> queue_;
   std::string tag_;
   HolderId holder_{0};
@@ -148,10 +154,10 @@ class Subscriptions final {
   /// Requeues all deliveries at once, except those that a transaction has settled.
   void requeue_all();
   /// Call when the client is gone. Cancels the consumers and returns all deliveries to their
-  /// queues.
+  /// queues. With has_many_consumers(), the answer to the client must wait for Client::releases.
   void release();
-  /// Does a part of release() within the budget of the turn. Returns true if it can do more.
-  bool release_some();
+  /// Whether this channel has consumers, and its connection has so many that they take slices.
+  bool has_many_consumers() const;
 
   /// From here on settlements are kept until settle_kept() or forget_kept().
   void begin_transactions() { transactional_ = true; }
@@ -179,7 +185,10 @@ class Subscriptions final {
   void describe(ChannelInfo& info) const;
 
  private:
+  friend class AbandonedConsumers;
   friend class Subscription;
+
+  static constexpr std::size_t kFewConsumers = 256;
 
   struct Unacked {
     std::uint64_t tag;
@@ -253,6 +262,7 @@ class Subscriptions final {
   void forget_timed_out(HolderId holder);
 
   Caller& caller_;
+  std::unique_ptr<bool> is_abandoned_;  // one flag for all consumers; null before the first
   std::map<std::string, std::unique_ptr<Subscription>, std::less<>> consumers_;
   std::vector<std::unique_ptr<Subscription>> retired_;  // ended; kept for deliveries not settled
   std::size_t retired_look_{64};                        // look through retired_ at this size

@@ -76,7 +76,7 @@ void close_sessions(const AdminCall& asked, const ChoosesClient& chosen, std::si
           return false;
         }
         const broker::Client* next = call.broker().clients().find(doomed[closed]);
-        if (next == nullptr || !next->is_leaving) ++closed;
+        if (next == nullptr || (!next->is_leaving && next->releases.empty())) ++closed;
         return true;
       });
 }

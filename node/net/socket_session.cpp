@@ -547,10 +547,13 @@ void SocketSession::close() {
   socket_.shutdown(Socket::shutdown_both, ignored);
   socket_.close(ignored);
   // The session may be on the stack of whoever closes it; it goes with the next turn.
-  shared_.loop.post([self = shared_from_this()] {
-    self->session_.reset();
-    self->shared_.sessions.erase(self.get());
-  });
+  const auto remove = [this] {
+    shared_.loop.post([self = shared_from_this()] {
+      self->session_.reset();
+      self->shared_.sessions.erase(self.get());
+    });
+  };
+  client() == nullptr ? remove() : client()->releases.then(remove);
 }
 
 }  // namespace warren::server

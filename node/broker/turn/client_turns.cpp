@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "node/broker/memory/object_costs.h"
-
 namespace warren::broker {
 
 namespace {
@@ -13,10 +11,6 @@ constexpr WorkUnits kClientFlushCost = 6 * kMicrosecondOfWork;
 constexpr WorkUnits kAlarmNoticeCost = 8 * kMicrosecondOfWork;
 /// The channels and consumers of the client pay for themselves.
 constexpr WorkUnits kClientEndCost = 50 * kMicrosecondOfWork;
-
-bool has_many_consumers(const Client& client) {
-  return client.memory.objects.bytes() > 256 * kConsumerCost;
-}
 
 }  // namespace
 
@@ -62,8 +56,8 @@ void ClientTurns::end_soon(Client& client, std::function<void()> end) {
   }
   // A login that is under way must not complete, and a client within this node has no socket whose
   // driver would call end_now().
-  if ((ends_.empty() && work_.budget().has_room() && !has_many_consumers(client)) ||
-      client.peer().known || client.info().state < ClientState::running) {
+  if ((ends_.empty() && work_.budget().has_room()) || client.peer().known ||
+      client.info().state < ClientState::running) {
     end();
     return work_.budget().pay(kClientEndCost);
   }
@@ -86,12 +80,7 @@ void ClientTurns::end(std::uint64_t id) {
 }
 
 void ClientTurns::end_next() {
-  if (ends_.empty()) return;
-  const std::uint64_t id = ends_.begin()->first;
-  const auto found = clients_.find(id);
-  const bool has_more = found != clients_.end() && has_many_consumers(*found->second) &&
-                        found->second->release_some_consumers();
-  if (!has_more) end(id);
+  if (!ends_.empty()) end(ends_.begin()->first);
 }
 
 bool ClientTurns::end_some() {

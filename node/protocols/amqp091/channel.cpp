@@ -28,6 +28,22 @@ bool is_awaited_request(MethodId id, std::string_view arguments) {
   }
 }
 
+/// Whether the answer may depend on consumers of a channel that the client knows to be closed.
+bool must_follow_releases(const Session& session, MethodId id, std::string_view arguments) {
+  if (session.releases.empty()) return false;
+  return id == amqp::QueueDeclare::kId ? asks_for_reply<amqp::QueueDeclare>(arguments)
+                                       : is_awaited_request(id, arguments);
+}
+
+void repeat_after_releases(Channel& channel, ChannelCalls& calls) {
+  calls.session().releases.then(
+      [&channel, alive = calls.alive(), call = calls.keep_call(), resume = calls.suspend()] {
+        if (alive.expired()) return;
+        channel.on_method(call.id, call.arguments);
+        resume();
+      });
+}
+
 bool is_settling_method(MethodId id) {
   return id == amqp::BasicAck::kId || id == amqp::BasicNack::kId || id == amqp::BasicReject::kId;
 }
@@ -64,6 +80,8 @@ void Channel::on_method(MethodId id, std::string_view arguments) {
   publisher_.flush_before_method();
   if (deliveries_.is_settling() && !is_settling_method(id))
     repeat_after_settlement(*this, calls_, deliveries_);
+  else if (must_follow_releases(calls_.session(), id, arguments))
+    repeat_after_releases(*this, calls_);
   else if (!is_awaited_request(id, arguments) || !calls_.session().has_given_up())
     make(id, arguments);
   calls_.end();
@@ -132,6 +150,25 @@ void Channel::on_turn_end() {
   if (!calls_.closed()) publisher_.flush();
 }
 
+bool Channel::prepare_close() {
+  if (calls_.closed() || !deliveries_.subscriptions().has_many_consumers()) return true;
+  on_turn_end();
+  on_closed();
+  Session& session = calls_.session();
+  const std::uint16_t number = calls_.number();
+  // An error may have removed this channel meanwhile.
+  if (session.releases.empty() || session.connection().channel(number) != this) return true;
+  awaits_release_ = true;
+  session.releases.then([&session, number] {
+    auto* channel = static_cast<Channel*>(session.connection().channel(number));
+    if (channel == nullptr) return;
+    channel->awaits_release_ = false;
+    session.connection().channel_ready(number);
+    session.touch();
+  });
+  return false;
+}
+
 void Channel::on_closed() {
   if (calls_.closed()) return;
   calls_.close();
@@ -141,7 +178,7 @@ void Channel::on_closed() {
 }
 
 void Channel::flush_confirms() {
-  if (!std::exchange(calls_.flush_due, false)) return;
+  if (!std::exchange(calls_.flush_due, false) || calls_.closed()) return;
   // A transaction has no confirms. The frames that waited for its commit may have closed this
   // channel.
   if (!publisher_.transaction().continue_commit()) publisher_.confirms().flush();

@@ -26,12 +26,13 @@ class Channel final : public amqp::ChannelHandler {
     publisher_.on_content_header(body_size, props);
   }
   void on_content_body(std::string_view bytes) override { publisher_.on_content_body(bytes); }
-  bool busy() const override { return calls_.waits(); }
+  bool busy() const override { return calls_.closed() ? awaits_release_ : calls_.waits(); }
   bool delays_close() const override {
     return topology_.has_unawaited() || deliveries_.is_settling();
   }
   bool refuses_commands() const override { return publisher_.transaction().publishing(); }
   void on_turn_end() override;
+  bool prepare_close() override;
   void on_closed() override;
 
   /// Sends the confirms that are due, if any. Called at the end of a turn.
@@ -41,7 +42,6 @@ class Channel final : public amqp::ChannelHandler {
   }
   void resume_consumers() { deliveries_.subscriptions().resume_consumers(); }
   void check_timeouts(Millis now) { deliveries_.check_timeouts(now); }
-  bool release_some_consumers() { return deliveries_.subscriptions().release_some(); }
   void recheck_permissions() { deliveries_.subscriptions().recheck_permissions(); }
 
   ChannelInfo info() const;
@@ -56,6 +56,7 @@ class Channel final : public amqp::ChannelHandler {
   ChannelTopology topology_{calls_};
   ChannelDeliveries deliveries_{calls_, topology_};
   ChannelPublisher publisher_{calls_, deliveries_};
+  bool awaits_release_{false};  // it is closed, and its close-ok waits for Client::releases
 };
 
 }  // namespace warren::broker

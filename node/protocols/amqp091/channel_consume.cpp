@@ -39,7 +39,7 @@ std::string get_arguments(std::string_view queue, bool no_ack) {
 
 // ---- deliveries -------------------------------------------------------------------------------
 
-void ChannelConsumer::deliver(const Delivery& delivery) {
+void ChannelConsumer::on_delivery(const Delivery& delivery) {
   channel_.write_delivery(*this, delivery);
 }
 

@@ -12,7 +12,7 @@ class ChannelConsumer final : public Subscription {
  public:
   explicit ChannelConsumer(ChannelDeliveries& channel) : channel_(channel) {}
 
-  void deliver(const Delivery& delivery) override;
+  void on_delivery(const Delivery& delivery) override;
 
  private:
   void on_cancelled() override;

@@ -345,7 +345,8 @@ void Session::act_on_timers() {
 }
 
 void Session::tick() {
-  connection_.on_tick(broker().env().running_ms());
+  // The time limit of a close must not bring the close-ok before the consumers have left.
+  if (!over() || releases.empty()) connection_.on_tick(broker().env().running_ms());
   if (connection_.state() < amqp::ConnectionState::closing) act_on_timers();
   mind_turn();
   tell_of_long_wait();
@@ -358,15 +359,6 @@ void Session::tick() {
     for (Channel* channel : channels) channel->check_timeouts(broker().env().running_ms());
   }
   if (!connection_.output().empty() || connection_.finished()) touch();
-}
-
-bool Session::release_some_consumers() {
-  bool has_more = false;
-  connection_.for_each_channel([&](std::uint16_t, amqp::ChannelHandler& handler) {
-    if (handler.delays_close()) return;  // Its consumers may hold acknowledged messages.
-    has_more = has_more || static_cast<Channel&>(handler).release_some_consumers();
-  });
-  return has_more;
 }
 
 void Session::recheck() {

@@ -29,7 +29,6 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
   void alarm_changed() override;
   void hold_changed(std::string_view reason) override;
   void recheck() override;
-  bool release_some_consumers() override;
   void close(CloseReason reason, std::string text) override;
   ClientInfo info() const override;
   const FieldTable& properties() const override { return connection_.client_properties(); }

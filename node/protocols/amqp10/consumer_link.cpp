@@ -34,7 +34,7 @@ class ConsumerLink::Sink final : public broker::Subscription {
     credit = 0;
     if (link_ != nullptr) std::exchange(link_, nullptr)->sink_ = nullptr;
   }
-  void deliver(const broker::Delivery& delivery) override {
+  void on_delivery(const broker::Delivery& delivery) override {
     if (link_ != nullptr) link_->deliver(delivery);
   }
   void activated() override {

@@ -21,6 +21,16 @@ bool alarm_closes_window(const Connection& connection) {
   return connection.broker().alarms().any() && !connection.admission().has_admitted_body();
 }
 
+/// The frame and the later input of its channel wait until the consumers have left their queues.
+void send_end(Connection& connection, std::uint16_t channel, const End& end) {
+  if (connection.releases.empty()) return connection.send(channel, end);
+  connection.hold(channel);
+  connection.releases.then([&connection, channel, end] {
+    if (!connection.over()) connection.send(channel, end);
+    connection.go_on(channel);
+  });
+}
+
 }  // namespace
 
 Session::Session(Connection& connection, std::uint16_t channel, const Begin& begin)
@@ -175,7 +185,7 @@ void Session::tick(Millis now) {
 void Session::on_end() {
   if (!active()) return;
   stop();
-  connection_.send(channel_, End{});
+  send_end(connection_, channel_, {});
 }
 
 void Session::fail(const Fault& fault) {
@@ -184,7 +194,7 @@ void Session::fail(const Fault& fault) {
                                  "AMQP 1.0 connection {}: ending the session on channel {}: {}",
                                  connection_.name(), channel_, log_text(fault));
   stop();
-  connection_.send(channel_, End{fault});
+  send_end(connection_, channel_, End{fault});
 }
 
 void Session::fail_later(Fault fault) {

@@ -43,7 +43,7 @@ class MqttDeliveries::Consumer final : public Subscription {
       : source(std::move(from)), queue(uid), deliveries_(owner) {
     listed_tag = "mqtt";
   }
-  void deliver(const Delivery& delivery) override { deliveries_.deliver(*this, delivery); }
+  void on_delivery(const Delivery& delivery) override { deliveries_.deliver(*this, delivery); }
 
   const Source source;
   const metadata::QueueUid queue;

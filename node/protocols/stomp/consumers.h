@@ -47,7 +47,9 @@ class Consumers {
   class Consumer final : public broker::Subscription {
    public:
     Consumer(Consumers& owner, Request from) : request(std::move(from)), consumers_(owner) {}
-    void deliver(const broker::Delivery& delivery) override { consumers_.write(*this, delivery); }
+    void on_delivery(const broker::Delivery& delivery) override {
+      consumers_.write(*this, delivery);
+    }
 
     const Request request;
     std::deque<std::uint64_t> unacknowledged;  ///< delivery tags; only for AckMode::cumulative

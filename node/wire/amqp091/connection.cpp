@@ -17,6 +17,16 @@ const char* what_it_speaks(std::string_view header) {
   return "the peer's protocol header is not AMQP 0-9-1";
 }
 
+/// Returns the number of bytes that were added.
+std::size_t append_to_inbox(std::string& inbox, std::uint8_t type, std::string_view payload) {
+  ByteWriter out(inbox);
+  const std::size_t before = inbox.size();
+  out.u8(type);
+  out.u32(static_cast<std::uint32_t>(payload.size()));
+  out.bytes(payload);
+  return inbox.size() - before;
+}
+
 }  // namespace
 
 Connection::Connection(ConnectionHandler& handler, ConnectionLimits limits, Millis now)
@@ -221,17 +231,13 @@ bool Connection::channel_frame(std::uint8_t type, std::uint16_t number, std::str
     if (id == ChannelCloseOk::kId || id == ChannelClose::kId) drop_channel(number);
     return true;
   }
-  if (!s->inbox.empty() || s->handler->busy()) {
-    if (refused(*s, type, payload)) return true;
-    ByteWriter out(s->inbox);
-    const std::size_t before = s->inbox.size();
-    out.u8(type);
-    out.u32(static_cast<std::uint32_t>(payload.size()));
-    out.bytes(payload);
-    inbox_bytes_ += s->inbox.size() - before;
-    return true;
+  if (s->inbox.empty() && !s->handler->busy()) {
+    if (deliver(*s, number, type, payload)) return true;
+    if (!s->handler->busy()) return false;
   }
-  return deliver(*s, number, type, payload);
+  if (refused(*s, type, payload)) return true;
+  inbox_bytes_ += append_to_inbox(s->inbox, type, payload);
+  return true;
 }
 
 bool Connection::refused(const Slot& s, std::uint8_t type, std::string_view payload) {
@@ -261,6 +267,7 @@ bool Connection::deliver(Slot& s, std::uint16_t number, std::uint8_t type, std::
       s.handler->on_publish(payload.substr(4));
       return true;
     }
+    if (id == ChannelClose::kId && !s.handler->prepare_close()) return false;
     channel_method(s, number, id, payload.substr(4));
     return true;
   }

@@ -57,6 +57,8 @@ class ChannelHandler {
   virtual bool refuses_commands() const { return false; }
   /// The bytes at hand have been read: hand over what was gathered.
   virtual void on_turn_end() = 0;
+  /// The client's channel.close is next. If this returns false, the handler is busy(), and is asked again afterwards.
+  virtual bool prepare_close() { return true; }
   /// The channel is over, whoever closed it. The last call.
   virtual void on_closed() = 0;
 };
