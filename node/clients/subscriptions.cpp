@@ -22,8 +22,8 @@ std::uint64_t Subscription::room() const {
 bool Subscription::can_take() const {
   if (*is_abandoned_) return false;
   ClientSession& connection = *owner_->caller_.connection();
-  if (connection.output_open() && !owner_->holds_back_ && !awaits_memory_ && room() != 0 &&
-      (no_ack_ || owner_->has_unacked_room()))
+  if (connection.output_open() && !owner_->holds_back_ && !owner_->is_settling() &&
+      !awaits_memory_ && room() != 0 && (no_ack_ || owner_->has_unacked_room()))
     return true;
   starved_ = true;
   connection.starve();
@@ -49,6 +49,7 @@ Subscriptions::Subscriptions(Caller& caller, bool fails_at_every_level)
       fails_at_every_level_(fails_at_every_level) {}
 
 void Subscriptions::release() {
+  long_settlement_.finish();
   AbandonedConsumers::release(*this);
   for (auto& [uid, got] : got_from_) got.queue->release(get_holder_);
   unacked_.clear();

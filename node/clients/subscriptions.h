@@ -16,6 +16,7 @@
 
 #include "node/clients/caller.h"
 #include "node/clients/consumer_timeout.h"
+#include "node/clients/long_settlement.h"
 #include "node/clients/unacked_room.h"
 
 namespace warren::broker {
@@ -147,10 +148,10 @@ class Subscriptions final {
   void settle_between(std::uint64_t first, std::uint64_t last, Settle how,
                       std::string_view headers = {});
   /// If settle() with `multiple` would take too long, returns the last tag that it covers. The
-  /// caller may then use settle_some(), and must settle nothing else until that has finished.
+  /// caller may then use long_settlement().
   std::optional<std::uint64_t> end_of_long_settlement(std::uint64_t tag) const;
-  /// Settles deliveries up to `last` within the turn's budget. Returns true if some are left.
-  bool settle_some(std::uint64_t last, Settle how);
+  LongSettlement& long_settlement() { return long_settlement_; }
+  bool is_settling() const { return long_settlement_.is_running(); }
   /// Requeues all deliveries at once, except those that a transaction has settled.
   void requeue_all();
   /// Call when the client is gone. Cancels the consumers and returns all deliveries to their
@@ -161,7 +162,8 @@ class Subscriptions final {
 
   /// From here on settlements are kept until settle_kept() or forget_kept().
   void begin_transactions() { transactional_ = true; }
-  bool has_kept() const { return !kept_.empty(); }
+  /// The number of deliveries that the kept settlements concern.
+  std::size_t kept_count() const { return kept_count_; }
   /// An unavailable queue that a kept settlement concerns, or null.
   const QueueEndpoint* find_unavailable_kept() const;
   /// Applies the deferred settlements, and then calls `each` for the affected queues.
@@ -186,6 +188,7 @@ class Subscriptions final {
 
  private:
   friend class AbandonedConsumers;
+  friend class LongSettlement;
   friend class Subscription;
 
   static constexpr std::size_t kFewConsumers = 256;
@@ -245,6 +248,8 @@ class Subscriptions final {
   std::size_t unacked_from(std::uint64_t tag) const;
   void settle_range(std::size_t from, std::size_t to, Settle how, std::uint32_t kept = 0,
                     std::string_view headers = {});
+  void settle_of(HolderId holder, std::size_t from, std::size_t end, Settle how);
+  void clear_kept();
   void keep_settle(std::size_t from, std::size_t to, Settle how);
   void trim_unacked();
   /// Keeps a cancelled consumer while it has unacknowledged deliveries, and destroys the retired
@@ -268,6 +273,7 @@ class Subscriptions final {
   std::size_t retired_look_{64};                        // look through retired_ at this size
   std::deque<Unacked> unacked_;
   UnackedRoom unacked_room_;
+  LongSettlement long_settlement_{*this};
   std::function<void()> waiting_get_;  // asks again when the connection has memory
   std::string resumed_first_;          // tag of the consumer that was resumed first the last time
   std::size_t settled_inside_{0};      // tombstones in unacked_

@@ -56,7 +56,7 @@ void Subscriptions::settle_between(std::uint64_t first, std::uint64_t last, Sett
 }
 
 std::optional<std::uint64_t> Subscriptions::end_of_long_settlement(std::uint64_t tag) const {
-  constexpr std::size_t kSettledAtOnce = 16'384;
+  constexpr std::size_t kSettledAtOnce = LongSettlement::kSettledAtOnce;
   if (unacked_.size() <= kSettledAtOnce || transactional_) return std::nullopt;
   if (tag == 0) return unacked_.back().tag;
   const std::size_t at = unacked_from(tag);
@@ -65,26 +65,17 @@ std::optional<std::uint64_t> Subscriptions::end_of_long_settlement(std::uint64_t
   return is_known && at >= kSettledAtOnce ? std::optional(tag) : std::nullopt;
 }
 
-bool Subscriptions::settle_some(std::uint64_t last, Settle how) {
-  // Returns must not outrun their queue, because this node remembers them until it has caught up.
-  constexpr WorkUnits kAckCost = 150, kReturnAllowance = 700, kRejectionAllowance = 3'000;
-  const WorkUnits allowance = how == Settle::ack  ? kAckCost
-                              : is_rejection(how) ? kRejectionAllowance
-                                                  : kReturnAllowance;
-  TurnBudget& budget = caller_.broker().work().budget();
-  const auto count = std::min<std::size_t>(unacked_from(last + 1), budget.room_for(allowance));
-  budget.pay(static_cast<WorkUnits>(count) * kAckCost);
-  settle_range(0, count, how);
-  trim_unacked();
-  return unacked_from(last + 1) != 0;
+void Subscriptions::settle_of(HolderId holder, std::size_t from, std::size_t end, Settle how) {
+  for (; from < end; ++from) {
+    std::size_t to = from;
+    while (to < end && unacked_[to].holder == holder) ++to;
+    if (to != from) settle_range(std::exchange(from, to), to, how);
+  }
 }
 
 void Subscriptions::requeue_of(HolderId holder) {
-  for (std::size_t from = 0; from < unacked_.size(); ++from) {
-    std::size_t to = from;
-    while (to < unacked_.size() && unacked_[to].holder == holder) ++to;
-    if (to != from) settle_range(std::exchange(from, to), to, Settle::requeue);
-  }
+  long_settlement_.finish();  // The client may have acknowledged some of them.
+  settle_of(holder, 0, unacked_.size(), Settle::requeue);
   trim_unacked();
 }
 
@@ -111,18 +102,27 @@ void Subscriptions::keep_settle(std::size_t from, std::size_t to, Settle how) {
 }
 
 void Subscriptions::forget_kept() {
-  for (const Kept& kept : std::exchange(kept_, {}))
+  for (const Kept& kept : kept_)
     for (std::size_t i = unacked_from(kept.first);
          i < unacked_.size() && unacked_[i].tag <= kept.last; ++i)
       unacked_[i].kept = 0;
+  clear_kept();
+}
+
+void Subscriptions::clear_kept() {
+  kept_ = std::vector<Kept>();
   kept_count_ = 0;
   kept_below_ = 0;
 }
 
 const QueueEndpoint* Subscriptions::find_unavailable_kept() const {
-  if (!has_kept()) return nullptr;
-  for (const Unacked& u : unacked_)
-    if (u.queue != nullptr && u.kept != 0 && !u.queue->reachable()) return u.queue;
+  if (kept_.empty()) return nullptr;
+  const QueueEndpoint* checked = nullptr;
+  for (const Unacked& u : unacked_) {
+    if (u.queue == checked || u.queue == nullptr || u.kept == 0) continue;
+    checked = u.queue;
+    if (!checked->reachable()) return checked;
+  }
   return nullptr;
 }
 

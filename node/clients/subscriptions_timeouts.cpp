@@ -62,7 +62,7 @@ Subscriptions::OverdueByHolder Subscriptions::find_overdue(Millis now) {
 }
 
 std::optional<Millis> Subscriptions::timed_out(Millis now, TimeoutAnswer answer) {
-  if (caller_.closed() || unacked_.empty()) return std::nullopt;
+  if (caller_.closed() || unacked_.empty() || is_settling()) return std::nullopt;
   if (unacked_room_.review(unacked_.size() - settled_inside_)) resume_consumers();
   const OverdueByHolder all = find_overdue(now);
   if (all.empty()) return std::nullopt;

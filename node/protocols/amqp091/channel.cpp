@@ -50,16 +50,16 @@ bool is_settling_method(MethodId id) {
 
 /// Settlements and publishes must not wait like this, because a client may drop its socket behind
 /// them.
-void repeat_after_settlement(Channel& channel, ChannelCalls& calls,
-                             const ChannelDeliveries& deliveries) {
-  calls.broker().work().add([&channel, &deliveries, alive = calls.alive(), call = calls.keep_call(),
-                             resume = calls.suspend()] {
-    if (alive.expired()) return false;
-    if (deliveries.is_settling()) return true;
-    channel.on_method(call.id, call.arguments);
-    resume();
-    return false;
-  });
+void wait_for_settlement(ChannelCalls& calls, const ChannelDeliveries& deliveries,
+                         std::function<void()> then) {
+  calls.broker().work().add(
+      [&deliveries, alive = calls.alive(), then = std::move(then), resume = calls.suspend()] {
+        if (alive.expired()) return false;
+        if (deliveries.is_settling()) return true;
+        then();
+        resume();
+        return false;
+      });
 }
 
 }  // namespace
@@ -79,7 +79,8 @@ void Channel::on_method(MethodId id, std::string_view arguments) {
   calls_.begin(id, arguments);
   publisher_.flush_before_method();
   if (deliveries_.is_settling() && !is_settling_method(id))
-    repeat_after_settlement(*this, calls_, deliveries_);
+    wait_for_settlement(calls_, deliveries_,
+                        [this, call = calls_.keep_call()] { on_method(call.id, call.arguments); });
   else if (must_follow_releases(calls_.session(), id, arguments))
     repeat_after_releases(*this, calls_);
   else if (!is_awaited_request(id, arguments) || !calls_.session().has_given_up())
@@ -151,7 +152,12 @@ void Channel::on_turn_end() {
 }
 
 bool Channel::prepare_close() {
-  if (calls_.closed() || !deliveries_.subscriptions().has_many_consumers()) return true;
+  if (calls_.closed()) return true;
+  if (deliveries_.is_settling()) {
+    wait_for_settlement(calls_, deliveries_, [] {});
+    return false;
+  }
+  if (!deliveries_.subscriptions().has_many_consumers()) return true;
   on_turn_end();
   on_closed();
   Session& session = calls_.session();

@@ -47,8 +47,6 @@ void ChannelConsumer::on_cancelled() { channel_.consumer_cancelled(tag()); }
 
 void ChannelDeliveries::release() {
   if (!reply_token_.empty()) channel_.broker().replies().remove(reply_token_);
-  if (is_settling())
-    subscriptions_.settle_between(0, std::exchange(settling_up_to_, 0), settling_as_);
   subscriptions_.release();
 }
 

@@ -28,7 +28,7 @@ class ChannelDeliveries final : public ReplySink {
   /// Requeues all unacknowledged deliveries.
   void release();
 
-  bool is_settling() const { return settling_up_to_ != 0; }
+  bool is_settling() const { return subscriptions_.is_settling(); }
   Subscriptions& subscriptions() { return subscriptions_; }
   /// Closes the channel when a delivery has been unacknowledged for longer than the consumer
   /// timeout.
@@ -56,9 +56,7 @@ class ChannelDeliveries final : public ReplySink {
   Subscriptions subscriptions_;
   ContentWriter content_{channel_};
   std::string reply_tag_, reply_token_;
-  std::string get_queue_;            // of the latest basic.get
-  std::uint64_t settling_up_to_{0};  // the last tag of a settlement in slices
-  Settle settling_as_{Settle::ack};
+  std::string get_queue_;  // of the latest basic.get
 };
 
 }  // namespace warren::broker

@@ -1,7 +1,5 @@
 // Settling: acknowledgements of deliveries, at once or with a transaction.
 
-#include <utility>
-
 #include "node/protocols/amqp091/channel_deliveries.h"
 
 namespace warren::broker {
@@ -40,10 +38,11 @@ void ChannelDeliveries::on_recover(MethodId id, std::string_view arguments) {
 
 void ChannelDeliveries::settle(std::uint64_t tag, bool multiple, Settle how, MethodId method) {
   if (is_settling()) [[unlikely]] {
-    const bool is_later = tag > settling_up_to_ || (multiple && tag == 0);
+    const LongSettlement::Request& running = subscriptions_.long_settlement().request();
+    const bool is_later = tag > running.last || (multiple && tag == 0);
     const bool keeps_order =
-        multiple ? how == settling_as_ : how == Settle::ack || settling_as_ == Settle::ack;
-    if (!is_later || !keeps_order) subscriptions_.settle_between(0, settling_up_to_, settling_as_);
+        multiple ? how == running.how : how == Settle::ack || running.how == Settle::ack;
+    if (!is_later || !keeps_order) subscriptions_.long_settlement().finish();
   }
   if (multiple && settle_in_slices(tag, how)) return;
   if (!subscriptions_.settle(tag, multiple, how))
@@ -51,27 +50,17 @@ void ChannelDeliveries::settle(std::uint64_t tag, bool multiple, Settle how, Met
                    method);
 }
 
-/// The consumers pause, or they would get newer messages between the requeued ones.
 bool ChannelDeliveries::settle_in_slices(std::uint64_t tag, Settle how, bool confirms_recovery) {
   const auto last = subscriptions_.end_of_long_settlement(tag);
   if (!last) return false;
-  settling_as_ = how;
-  if (std::exchange(settling_up_to_, *last) != 0) return true;  // The running task goes on to it.
-  subscriptions_.hold_back(true);
-  channel_.broker().work().add([this, confirms_recovery, alive = channel_.alive()] {
-    if (alive.expired()) return false;
-    if (subscriptions_.settle_some(settling_up_to_, settling_as_)) return true;
-    settling_up_to_ = 0;
+  subscriptions_.long_settlement().start({0, *last, how}, [this, confirms_recovery] {
     if (confirms_recovery) channel_.reply(amqp::BasicRecoverOk{});
-    subscriptions_.hold_back(false);
     channel_.session().touch();  // A connection.close may wait.
-    return false;
   });
   return true;
 }
 
 void ChannelDeliveries::check_timeouts(Millis now) {
-  if (is_settling()) return;
   const bool hears_cancel = channel_.session().connection().client_can("consumer_cancel_notify");
   if (const auto limit = subscriptions_.timed_out(
           now, hears_cancel ? TimeoutAnswer::cancel : TimeoutAnswer::close))

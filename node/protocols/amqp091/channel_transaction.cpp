@@ -100,17 +100,24 @@ void ChannelTransaction::publish_some() {
 void ChannelTransaction::settle() {
   batches_.clear();
   stage_ = Stage::settling;
-  if (failure_ != Failure::none || !deliveries_.has_kept()) return wait_for_disc();
+  if (failure_ != Failure::none || deliveries_.kept_count() == 0) return wait_for_disc();
   waiting_ = 1;
-  deliveries_.settle_kept([this](QueueEndpoint& queue) {
+  const auto ask = [this](QueueEndpoint& queue) {
     ++waiting_;
     queue.ask_settled([this, alive = channel_.alive()](const Asked<bool>& answer) {
       if (alive.expired()) return;
       if (answer.error == QueueError::home_down) failure_ = Failure::outage;
       if (--waiting_ == 0) continue_after_turn(Stage::settled);
     });
-  });
-  if (--waiting_ == 0) continue_after_turn(Stage::settled);
+  };
+  const auto all_asked = [this] {
+    if (--waiting_ == 0) continue_after_turn(Stage::settled);
+    channel_.session().touch();  // A connection.close may wait.
+  };
+  if (deliveries_.kept_count() > LongSettlement::kSettledAtOnce)
+    return deliveries_.long_settlement().start_commit(ask, all_asked);
+  deliveries_.settle_kept(ask);
+  all_asked();
 }
 
 void ChannelTransaction::await(const PublishBatchRef& batch) {
@@ -124,7 +131,7 @@ void ChannelTransaction::settled(const PublishBatch& batch) {
     if (refusal.reason == RefusalReason::outage || refusal.reason == RefusalReason::unknown_route)
       failure_ = Failure::outage;
   if (--waiting_ != 0) return;
-  deliveries_.has_kept() ? continue_after_turn(Stage::published) : settle();
+  deliveries_.kept_count() != 0 ? continue_after_turn(Stage::published) : settle();
 }
 
 /// The messages of a requested commit are all published. Its deliveries are settled only if those

@@ -23,6 +23,19 @@ broker::Settle settlement_of(const Disposition& disposition) {
   return disposition.delivery_failed ? Settle::failed : Settle::requeue;
 }
 
+Disposition settled_by_sender(Disposition disposition) {
+  disposition.receiver = false;
+  disposition.settled = true;
+  return disposition;
+}
+
+/// Returns "" if the client expects no answer.
+std::string answer_frame(std::uint16_t channel, const Disposition& disposition) {
+  std::string frame;
+  if (!disposition.settled) append_frame(frame, channel, settled_by_sender(disposition));
+  return frame;
+}
+
 }  // namespace
 
 void Deliveries::send_held(std::uint32_t handle, std::uint64_t tag, bool settled, bool acknowledge,
@@ -138,9 +151,9 @@ void Deliveries::set_window(std::uint32_t next_incoming_id, std::uint32_t incomi
   subscriptions_.hold_back(blocked());
 }
 
-void Deliveries::on_disposition(const Disposition& disposition) {
+bool Deliveries::on_disposition(const Disposition& disposition, const std::function<void()>& done) {
   if (!disposition.receiver || (!disposition.settled && disposition.outcome == Outcome::none))
-    return;
+    return true;
   const auto tag_of = [this](std::uint32_t id) {
     const auto age = static_cast<std::int32_t>(next_delivery_id() - id);
     return static_cast<std::int64_t>(last_tag_) + 1 - age;
@@ -150,13 +163,21 @@ void Deliveries::on_disposition(const Disposition& disposition) {
   acknowledge_sent();  // the range may include settled deliveries
   if (first <= last) {
     const auto from = static_cast<std::uint64_t>(first), to = static_cast<std::uint64_t>(last);
-    subscriptions_.settle_between(from, to, settlement_of(disposition), added_headers(disposition));
+    const broker::Settle how = settlement_of(disposition);
+    broker::LongSettlement& slices = subscriptions_.long_settlement();
+    if (!slices.is_running() && slices.is_long(from, to)) {
+      slices.start({from, to, how, 0, added_headers(disposition)},
+                   [this, done, answer = answer_frame(channel_, disposition)] {
+                     if (!answer.empty()) connection_.output().append(answer);
+                     done();
+                   });
+      return false;
+    }
+    slices.finish();
+    subscriptions_.settle_between(from, to, how, added_headers(disposition));
   }
-  if (disposition.settled) return;
-  Disposition answer = disposition;
-  answer.receiver = false;
-  answer.settled = true;
-  connection_.send(channel_, answer);
+  if (!disposition.settled) connection_.send(channel_, settled_by_sender(disposition));
+  return true;
 }
 
 /// Returns the annotations of a modified outcome as encoded headers.

@@ -45,7 +45,8 @@ class Deliveries final {
 
   /// Takes the fields of the client's begin or flow.
   void set_window(std::uint32_t next_incoming_id, std::uint32_t incoming_window);
-  void on_disposition(const Disposition& disposition);
+  /// Returns false if the deliveries are so many that it takes several turns. `done` then follows.
+  bool on_disposition(const Disposition& disposition, const std::function<void()>& done);
   void acknowledge_sent();
   /// Tells the client that the server has released these deliveries. The client has to settle them.
   void tell_released(std::span<const std::uint64_t> tags);

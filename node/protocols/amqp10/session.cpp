@@ -88,7 +88,7 @@ void Session::on_transfer(const Transfer& transfer) {
 void Session::on_frame(const Performative& performative) {
   if (!active()) return;
   if (const auto* disposition = std::get_if<Disposition>(&performative))
-    return deliveries_.on_disposition(*disposition);
+    return deliveries_.on_disposition(*disposition, [this] { go_on(); }) ? void() : hold();
   if (const auto* flow = std::get_if<Flow>(&performative)) return on_flow(*flow);
   on_detach(std::get<Detach>(performative));
 }

@@ -223,6 +223,7 @@ void Consumers::settle(broker::Settle how) {
   // The deliveries of a subscription that has ended can still be settled, one by one.
   const bool cumulative =
       found != by_tag_.end() && found->second->request.mode == AckMode::cumulative;
+  if (cumulative && settle_in_slices(*found->second, *tag, how)) return;
   if (cumulative ? settle_through(*found->second, *tag, how)
                  : subscriptions_.settle(*tag, false, how))
     return connection_.complete();
@@ -232,6 +233,18 @@ void Consumers::settle(broker::Settle how) {
          fmt::format("Message with id {} has no subscription", in_quotes(*id))});
   connection_.refuse(
       refusal_of(make_error(Errc::invalid_argument, fmt::format("unknown delivery tag {}", *tag))));
+}
+
+/// Returns false if the deliveries are few. Otherwise the frame is completed in a later turn.
+bool Consumers::settle_in_slices(Consumer& consumer, std::uint64_t tag, broker::Settle how) {
+  constexpr std::size_t kFew = broker::LongSettlement::kSettledAtOnce;
+  auto& waiting = consumer.unacknowledged;
+  if (waiting.size() <= kFew || tag < waiting[kFew] || !std::ranges::binary_search(waiting, tag))
+    return false;
+  subscriptions_.long_settlement().start({waiting.front(), tag, how, consumer.holder()},
+                                         [this] { connection_.complete(); });
+  waiting.erase(waiting.begin(), std::ranges::upper_bound(waiting, tag));
+  return true;
 }
 
 /// Settles the earlier deliveries of this subscription too, but none of another subscription.

@@ -66,6 +66,7 @@ class Consumers {
   void bind(const Destination& source, const std::string& queue, const std::string& tag);
   void complete_subscribe(const std::string& tag);
   void settle(broker::Settle how);
+  bool settle_in_slices(Consumer& consumer, std::uint64_t tag, broker::Settle how);
   bool settle_through(Consumer& consumer, std::uint64_t tag, broker::Settle how);
   void write(Consumer& consumer, const broker::Delivery& delivery);
   void on_cancelled(const Consumer& consumer);
