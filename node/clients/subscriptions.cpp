@@ -276,15 +276,32 @@ void Subscriptions::end_by_server(Subscription& consumer) {
 }
 
 void Subscriptions::recheck_permissions() {
+  std::string next_tag;
+  if (TurnBudget unlimited; !has_many_consumers()) {
+    recheck_some(next_tag, unlimited);
+    return;
+  }
+  caller_.broker().work().add([this, alive = caller_.alive(), next_tag]() mutable {
+    return !alive.expired() && recheck_some(next_tag, caller_.broker().work().budget());
+  });
+}
+
+bool Subscriptions::recheck_some(std::string& next_tag, TurnBudget& budget) {
+  constexpr WorkUnits kCheckCost = 500, kCancelCost = 3 * kMicrosecondOfWork;
   std::vector<Subscription*> lost;
-  for (auto& [tag, consumer] : consumers_)
-    if (auto allowed = caller_.may_read(consumer->queue_->def().name);
-        !allowed && !access::is_pending(allowed.error()))
-      lost.push_back(consumer.get());
+  auto next = consumers_.lower_bound(next_tag);
+  for (; next != consumers_.end() && budget.has_room(); ++next) {
+    const auto allowed = caller_.may_read(next->second->queue_->def().name);
+    if (!allowed && !access::is_pending(allowed.error())) lost.push_back(next->second.get());
+    budget.pay(allowed ? kCheckCost : kCancelCost);
+  }
+  const bool has_more = next != consumers_.end();
+  if (has_more) next_tag = next->first;
   for (Subscription* consumer : lost) {
     leave(*consumer, [] {});
     end_by_server(*consumer);
   }
+  return has_more;
 }
 
 Result<void> Subscriptions::get(std::string_view queue_name, bool no_ack,

@@ -181,7 +181,8 @@ class Subscriptions final {
   /// Returns that timeout if the channel has to be closed, which is always so below level 4.3.
   /// `now` is BrokerEnv::running_ms.
   std::optional<Millis> timed_out(Millis now, TimeoutAnswer answer = TimeoutAnswer::close);
-  /// Cancels the consumers of queues that the client may not read any more.
+  /// Cancels the consumers of queues that the client may not read any more. With
+  /// has_many_consumers(), that happens in the next turns.
   void recheck_permissions();
   /// Fills in the fields about consumers and deliveries.
   void describe(ChannelInfo& info) const;
@@ -240,6 +241,8 @@ class Subscriptions final {
   bool has_unacked_room() { return unacked_room_.admits(unacked_.size() - settled_inside_); }
   Result<void> check_consumer(const metadata::QueueDef& def, ConsumerSpec& spec) const;
   Result<void> check_stream_consumer(const metadata::QueueDef& def, const ConsumerSpec& spec) const;
+  /// Checks the consumers from `next_tag` on, and advances it. Returns true if some are left.
+  bool recheck_some(std::string& next_tag, TurnBudget& budget);
   void end_by_server(Subscription& consumer);
   /// Unsubscribes. The consumer stays until the queue has let it go.
   void leave(Subscription& consumer, std::function<void()> then);
