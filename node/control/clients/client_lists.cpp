@@ -95,21 +95,27 @@ class ChannelList final : public ClientList {
   bool has_sort_key() const override { return key_ != nullptr; }
 
   bool visit_some() override {
-    if (channels_.empty()) {
-      has_more_ = walk_.some(
-          call_.broker().sessions(), 1, [this](std::uint64_t id, const broker::Client* client) {
-            client_ = id;
-            if (covers(*client))
-              client->each_channel([this](const auto& channel) { channels_.push_back(channel); });
-          });
-      std::ranges::reverse(channels_);
-    }
+    const auto& clients = call_.broker().sessions();
+    auto next = clients.upper_bound(client_);
     const broker::Client* client = call_.broker().clients().find(client_);
-    for (std::size_t left = objects_per_step(); left > 0 && !channels_.empty(); --left) {
+    for (std::size_t left = objects_per_step(); left > 0; --left) {
+      if (channels_.empty()) {
+        if (next == clients.end()) return false;
+        client = (next++)->second;
+        take_channels(*client);
+        if (channels_.empty()) continue;
+      }
       if (client != nullptr) visit(*client, channels_.back());
       channels_.pop_back();
     }
-    return has_more_ || !channels_.empty();
+    return true;
+  }
+
+  void take_channels(const broker::Client& client) {
+    client_ = client.id();
+    if (covers(client))
+      client.each_channel([this](const auto& channel) { channels_.push_back(channel); });
+    std::ranges::reverse(channels_);
   }
 
   void visit(const broker::Client& client, const broker::ChannelInfo& channel) {
@@ -128,8 +134,6 @@ class ChannelList final : public ClientList {
   }
 
   const ChannelSortKey key_ = channel_sort_key(call_, page_.sort_column());
-  metadata::Walk<std::uint64_t> walk_;
-  bool has_more_{true};
   std::uint64_t client_{0};
   std::vector<broker::ChannelInfo> channels_;  ///< of that client, still to visit, in reverse
 };
@@ -142,20 +146,26 @@ class ConsumerList final : public ClientList {
   bool has_sort_key() const override { return key_ != nullptr; }
 
   bool visit_some() override {
-    if (next_ == consumers_.size()) take_next_queue();
-    for (std::size_t left = objects_per_step(); left > 0 && next_ < consumers_.size(); --left)
-      visit(std::move(consumers_[next_++]));
-    return has_more_ || next_ < consumers_.size();
+    for (std::size_t left = objects_per_step(); left > 0 && (queue_ || has_more_);) {
+      if (!queue_) take_next_queue();
+      left -= std::max<std::size_t>(1, queue_ ? visit_consumers(left) : 0);
+    }
+    return queue_ || has_more_;
+  }
+
+  std::size_t visit_consumers(std::size_t most) {
+    auto consumers = queue_->consumers_after(cursor_, most);
+    for (broker::ConsumerInfo& consumer : consumers) visit(std::move(consumer));
+    if (consumers.size() < most) queue_.reset();
+    return consumers.size();
   }
 
   void take_next_queue() {
-    consumers_.clear();
-    next_ = 0;
+    cursor_ = 0;
     has_more_ = walk_.some(call_.broker().queues().served(), 1, [this](auto, const auto& queue) {
       if (!is_of_all_vhosts_ && queue->def().vhost != vhost_) return;
       if (is_of_one_queue_ && queue->def().name != queue_name_) return;
       queue_ = queue;
-      consumers_ = queue->consumers();
     });
   }
 
@@ -183,8 +193,7 @@ class ConsumerList final : public ClientList {
   metadata::Walk<metadata::QueueUid> walk_;
   bool has_more_{true};
   std::shared_ptr<broker::ServedQueue> queue_;
-  std::vector<broker::ConsumerInfo> consumers_;  ///< of that queue
-  std::size_t next_{0};
+  std::uint64_t cursor_{0};  ///< among the consumers of that queue
 };
 
 template <class List>

@@ -11,10 +11,21 @@ std::int64_t round_rank(const Consumer& c) { return (std::int64_t{c.spec.priorit
 
 }  // namespace
 
-Consumer* Consumers::find(HolderId id) const {
-  for (const auto& c : order_)
-    if (c->spec.holder == id) return c.get();
-  return nullptr;
+const Consumer* Consumers::exclusive() const {
+  if (exclusive_count_ == 0) return nullptr;
+  return std::find_if(all().rbegin(), all().rend(), [](const auto& c) { return c->spec.exclusive; })->get();
+}
+
+std::vector<ConsumerInfo> Consumers::infos_after(std::uint64_t& cursor, std::size_t most) const {
+  std::vector<ConsumerInfo> out;
+  out.reserve(std::min(most, size()));
+  for (auto next = all().upper_bound(cursor); next != all().end() && out.size() < most; ++next) {
+    const Consumer& c = **next;
+    const char* status = !single_active_ ? "up" : c.waiting ? "waiting" : "single_active";
+    out.push_back({c.spec, !c.waiting, status, static_cast<std::uint32_t>(c.holder->held.size())});
+    cursor = c.number;
+  }
+  return out;
 }
 
 Consumer& Consumers::add(ConsumerSpec spec, ConsumerSink& sink, Holder& holder) {
@@ -27,7 +38,9 @@ Consumer& Consumers::add(ConsumerSpec spec, ConsumerSink& sink, Holder& holder) 
   has_news_ = true;
   nodes_.add_consumer(c.spec.node);
   c.waiting = single_active_ && (expected_ != 0 ? c.spec.holder != expected_ : !order_.empty());
-  order_.push_back(std::move(owned));
+  c.number = ++last_number_;
+  exclusive_count_ += c.spec.exclusive ? 1 : 0;
+  order_.insert(order_.own().end(), std::move(owned));
   renew(c);
   if (single_active_ && !c.waiting) {
     expected_ = 0;
@@ -37,26 +50,27 @@ Consumer& Consumers::add(ConsumerSpec spec, ConsumerSink& sink, Holder& holder) 
   return c;
 }
 
-std::unique_ptr<Consumer> Consumers::remove(HolderId id) {
-  const auto it = std::find_if(order_.begin(), order_.end(),
-                               [&](const auto& c) { return c->spec.holder == id; });
-  if (it == order_.end()) return nullptr;
-  std::unique_ptr<Consumer> c = std::move(*it);
-  order_.erase(it);
-  nodes_.remove_consumer(c->spec.node);
-  unlist(*c);
-  c->holder->consumer = nullptr;
+void Consumers::detach(Consumer& c) {
+  nodes_.remove_consumer(c.spec.node);
+  exclusive_count_ -= c.spec.exclusive ? 1 : 0;
+  unlist(c);
+  c.holder->consumer = nullptr;
+}
+
+std::unique_ptr<Consumer> Consumers::remove(const Holder& holder) {
+  if (holder.consumer == nullptr) return nullptr;
+  std::unique_ptr<Consumer> c = std::move(order_.own().extract(order_.find(holder.consumer->number)).value());
+  order_.rest();
+  detach(*c);
   if (single_active_ && !c->waiting) activate_next();
   if (preempts_) compare_with_waiting();
   return c;
 }
 
 void Consumers::forget(HolderId first, HolderId end) {
-  std::erase_if(order_, [&](const std::unique_ptr<Consumer>& c) {
+  order_.erase_if([&](const std::unique_ptr<Consumer>& c) {
     if (c->spec.holder < first || c->spec.holder >= end) return false;
-    nodes_.remove_consumer(c->spec.node);
-    unlist(*c);
-    c->holder->consumer = nullptr;
+    detach(*c);
     return true;
   });
 }
@@ -76,8 +90,10 @@ void Consumers::give_up(HolderId first, HolderId end) {
 void Consumers::activate_next() {
   if (expected_ != 0) return;
   Consumer* best = nullptr;
-  for (const auto& c : order_)
-    if (best == nullptr || (by_priority_ && c->spec.priority > best->spec.priority)) best = c.get();
+  for (const auto& c : order_) {
+    if (best == nullptr || c->spec.priority > best->spec.priority) best = c.get();
+    if (!by_priority_) break;
+  }
   if (best == nullptr) return;
   best->waiting = false;
   has_news_ = true;
@@ -174,6 +190,7 @@ void Consumers::unlist(Consumer& c) {
 }
 
 std::uint64_t Consumers::capacity(std::uint64_t limit) const {
+  if (!any_listed()) return 0;
   std::uint64_t total = 0;
   for (const auto& c : order_) {
     if (!c->listed || !c->sink->can_take()) continue;

@@ -1,6 +1,7 @@
 #pragma once
 // The consumers of a queue and whose turn it is. Owned by a queue's Dispatcher.
 
+#include "base/lazy_container.h"
 #include "node/queues/queue/delivery/consumer_nodes.h"
 #include "node/queues/queue/held.h"
 #include "node/queues/queue/queue_api.h"
@@ -9,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -40,11 +42,20 @@ struct Consumer {
   std::uint32_t load{0};     ///< that of its round, while it is listed
   Consumer* next{nullptr};   ///< in its round
   Consumer* prev{nullptr};
+  std::uint64_t number{0};   ///< rises in the order of subscription, from 1
 
   bool has_credit() const {
     return spec.no_ack || spec.prefetch == 0 || holder->held.size() < spec.prefetch;
   }
 };
+
+struct BySubscription {
+  using is_transparent = void;
+  static std::uint64_t key(std::uint64_t number) { return number; }
+  static std::uint64_t key(const std::unique_ptr<Consumer>& consumer) { return consumer->number; }
+  bool operator()(const auto& a, const auto& b) const { return key(a) < key(b); }
+};
+using ConsumerSet = std::set<std::unique_ptr<Consumer>, BySubscription>;
 
 /// Invariants: 1. a listed consumer has credit and is not waiting; 2. with single active, at most
 /// one consumer does not wait, and nobody while the former leader's is expected; 3. no round is empty, and they ascend by rank.
@@ -66,8 +77,13 @@ class Consumers {
 
   bool empty() const { return order_.empty(); }
   std::size_t size() const { return order_.size(); }
-  const std::vector<std::unique_ptr<Consumer>>& all() const { return order_; }
-  Consumer* find(HolderId id) const;
+  const ConsumerSet& all() const { return *order_; }
+  /// Requires: !empty().
+  const Consumer& oldest() const { return **order_.begin(); }
+  /// The newest consumer that has asked for exclusive use, or null.
+  const Consumer* exclusive() const;
+  /// See ServedQueue::consumers_after.
+  std::vector<ConsumerInfo> infos_after(std::uint64_t& cursor, std::size_t most) const;
 
   Consumer& add(ConsumerSpec spec, ConsumerSink& sink, Holder& holder);
   /// The single active consumer under the former leader comes back: nobody is active before.
@@ -75,7 +91,7 @@ class Consumers {
   /// It does not, if it is one of [first, end): the next one takes its place.
   void give_up(HolderId first, HolderId end);
   /// Takes the consumer out; with single active the next one takes its place.
-  std::unique_ptr<Consumer> remove(HolderId id);
+  std::unique_ptr<Consumer> remove(const Holder& holder);
   /// Takes all of [first, end) out of a queue that is over: they hear nothing of that, and nobody takes their places.
   void forget(HolderId first, HolderId end);
 
@@ -131,6 +147,7 @@ class Consumers {
   void update_load(Consumer& c);
   void list(Consumer& c);
   void unlist(Consumer& c);
+  void detach(Consumer& c);
   void activate_next();
   void compare_with_waiting();
   bool make_way(Consumer& c);
@@ -139,8 +156,10 @@ class Consumers {
   bool by_priority_;
   bool preempts_;
   bool has_news_{false};
+  std::uint32_t exclusive_count_{0};
+  std::uint64_t last_number_{0};
   HolderId expected_{0};
-  std::vector<std::unique_ptr<Consumer>> order_;  ///< by subscription
+  LazyContainer<ConsumerSet> order_;
   std::vector<Round> rounds_;
   ConsumerNodes nodes_;
   std::unique_ptr<FormerConsumer> former_;

@@ -103,7 +103,8 @@ QueueError Dispatcher::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
 
 void Dispatcher::unsubscribe(HolderId id) {
   catch_up();
-  const auto consumer = consumers_.remove(id);
+  const auto it = holders_.find(id);
+  const auto consumer = it == holders_.end() ? nullptr : consumers_.remove(it->second);
   if (!consumer) return;
   drop_holder_if_idle(id);
   consumer_left(*consumer, true);
@@ -111,8 +112,9 @@ void Dispatcher::unsubscribe(HolderId id) {
 
 void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
   constexpr WorkUnits kConsumerEndCost = 3 * kMicrosecondOfWork;
-  // The consumer was searched among all others.
-  state_.host.turn_budget().pay(kConsumerEndCost + 2 * static_cast<WorkUnits>(consumers_.size()));
+  // The successor of a single active consumer may be searched among all others.
+  const std::size_t searched = state_.settings->single_active && state_.quorum ? consumers_.size() : 0;
+  state_.host.turn_budget().pay(kConsumerEndCost + 20 * static_cast<WorkUnits>(searched));
   last_used_ = state_.host.steady_ms();
   state_.window.consumers_changed();
   if (state_.leads && consumers_.empty())
@@ -423,7 +425,7 @@ void Dispatcher::release(HolderId id, Settle how) {
   gets_.forget(id, id + 1);
   const auto it = holders_.find(id);
   if (it == holders_.end()) return;
-  const auto consumer = consumers_.remove(id);
+  const auto consumer = consumers_.remove(it->second);
   // The node of a consumer without acknowledgements has settled all that the client has seen.
   returns_.release(std::move(it->second.held), consumer && consumer->spec.no_ack ? Settle::unseen : how);
   holders_.erase(it);

@@ -117,7 +117,6 @@ class Dispatcher final : public LiveSource {
   QueueDepth depth() const;
   Consumers& consumers() { return consumers_; }
   void fill(QueueStats& stats);
-  std::vector<ConsumerInfo> consumer_infos() const;
   std::uint64_t reader_run() const { return state_.cursors[0].run_id; }
   void live_in(Position first, Position end, std::vector<Range>& out) override;
   void check_invariants() const;

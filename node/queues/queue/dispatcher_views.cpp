@@ -8,6 +8,19 @@
 
 namespace warren::broker {
 
+namespace {
+
+/// The memory of many holders is estimated, because a walk through them would take too long.
+std::uint64_t memory_of_holders(const std::map<HolderId, Holder>& holders, std::uint64_t unacked) {
+  constexpr std::size_t kMeasuredMax = 64;
+  std::uint64_t bytes = holders.size() * sizeof(Holder);
+  if (holders.size() > kMeasuredMax) return bytes + unacked * sizeof(Held);
+  for (const auto& [id, holder] : holders) bytes += holder.held.memory_bytes();
+  return bytes;
+}
+
+}  // namespace
+
 // ---- timers -------------------------------------------------------------------------------------
 
 Millis Dispatcher::next_timer() {
@@ -51,7 +64,7 @@ std::uint64_t Dispatcher::consumer_count() const {
 bool Dispatcher::shuts_out(const ConsumerSpec& spec) const {
   if (state_.quorum) return false;
   if (awaited_ && awaited_->shuts_out(spec)) return true;
-  if (!spec.exclusive) return !consumers_.empty() && consumers_.all().front()->spec.exclusive;
+  if (!spec.exclusive) return !consumers_.empty() && consumers_.oldest().spec.exclusive;
   return state_.settings->single_active || !consumers_.empty();
 }
 
@@ -119,8 +132,7 @@ void Dispatcher::fill(QueueStats& stats) {
   stats.pinned_bytes = unacked_.logged.bytes;
   stats.consumers = consumers_.size();
   if (state_.gate.is_paused()) stats.state = "paused";
-  for (const auto& c : consumers_.all())
-    if (c->spec.exclusive) stats.exclusive_consumer_tag = c->spec.tag;
+  if (const Consumer* c = consumers_.exclusive()) stats.exclusive_consumer_tag = c->spec.tag;
   if (const Consumer* active = consumers_.active();
       state_.settings->single_active && active != nullptr)
     stats.single_active_tag = active->spec.tag;
@@ -142,8 +154,7 @@ void Dispatcher::fill(QueueStats& stats) {
   if (const DelaySchedule* delayed = enqueuer_.delayed())
     stats.memory_bytes += delayed->memory_bytes();
   if (state_.groups) stats.memory_bytes += state_.groups->schedule().memory_bytes();
-  for (const auto& [id, holder] : holders_)
-    stats.memory_bytes += sizeof holder + holder.held.memory_bytes();
+  stats.memory_bytes += memory_of_holders(holders_, unacked_.count);
 }
 
 void Dispatcher::shrink() {
@@ -152,21 +163,6 @@ void Dispatcher::shrink() {
   for (auto& [id, holder] : holders_) holder.held.shrink();
   holders_.rest();
   dead_letters_.shrink();
-}
-
-std::vector<ConsumerInfo> Dispatcher::consumer_infos() const {
-  std::vector<ConsumerInfo> out;
-  for (const auto& c : consumers_.all()) {
-    ConsumerInfo info;
-    info.spec = c->spec;
-    info.active = !c->waiting;
-    info.activity_status = !state_.settings->single_active ? "up"
-                           : c->waiting                    ? "waiting"
-                                                           : "single_active";
-    info.unacked = static_cast<std::uint32_t>(c->holder->held.size());
-    out.push_back(std::move(info));
-  }
-  return out;
 }
 
 std::optional<std::uint64_t> timestamp_property(std::string_view props) {

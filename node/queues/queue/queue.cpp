@@ -241,7 +241,9 @@ QueueStats Queue::stats() const {
   return stats;
 }
 
-std::vector<ConsumerInfo> Queue::consumers() const { return dispatcher_.consumer_infos(); }
+std::vector<ConsumerInfo> Queue::consumers_after(std::uint64_t& cursor, std::size_t most) const {
+  return dispatcher_.consumers().infos_after(cursor, most);
+}
 
 void Queue::touched() { dispatcher_.touched(); }
 

@@ -53,7 +53,7 @@ class Queue final : public ServedQueue {
   /// A position above that of every message so far.
   Position next_position() const { return ledger_.next(); }
   QueueStats stats() const override;
-  std::vector<ConsumerInfo> consumers() const override;
+  std::vector<ConsumerInfo> consumers_after(std::uint64_t& cursor, std::size_t most) const override;
   /// Null while there are consumers, or when none has left since this member serves the queue.
   const FormerConsumer* former_consumer() const { return dispatcher_.consumers().former(); }
   /// The number of messages that are kept until the dead letter targets have them.

@@ -79,7 +79,14 @@ class ServedQueue : public QueueEndpoint, public AbsenceListener, public Backlog
 
   virtual QueueDepth depth() const = 0;
   virtual QueueStats stats() const = 0;
-  virtual std::vector<ConsumerInfo> consumers() const = 0;
+  /// Returns up to `most` further consumers, and advances `cursor`, which begins as 0. Consumers
+  /// may come and go between the calls.
+  virtual std::vector<ConsumerInfo> consumers_after(std::uint64_t& cursor,
+                                                    std::size_t most) const = 0;
+  std::vector<ConsumerInfo> consumers() const {
+    std::uint64_t cursor = 0;
+    return consumers_after(cursor, SIZE_MAX);
+  }
   /// Notes that the figures have been sampled. Returns true if QueueHost::figures_changed will
   /// report the next change; otherwise the caller must poll.
   virtual bool looked_at() { return false; }

@@ -106,13 +106,24 @@ Peeked StreamQueue::look(Position from, const std::function<void(const Delivery&
   }
 }
 
-std::vector<ConsumerInfo> StreamQueue::consumers() const {
+std::vector<ConsumerInfo> StreamQueue::consumers_after(std::uint64_t& cursor,
+                                                       std::size_t most) const {
   std::vector<ConsumerInfo> out;
-  for (const auto& [holder, reader] : readers_.all())
-    if (reader.sink != nullptr)
-      out.push_back({reader.spec, true, "up", static_cast<std::uint32_t>(reader.held.size())});
-  for (const auto& [holder, lent] : lent_.all())
-    out.push_back({lent.reader.spec, true, "up", static_cast<std::uint32_t>(lent.unacknowledged)});
+  auto own = readers_.all().upper_bound(cursor);
+  auto lent = lent_.all().upper_bound(cursor);
+  while (out.size() < most && (own != readers_.all().end() || lent != lent_.all().end())) {
+    if (lent == lent_.all().end() || (own != readers_.all().end() && own->first < lent->first)) {
+      const auto& [holder, reader] = *own++;
+      cursor = holder;
+      if (reader.sink != nullptr)
+        out.push_back({reader.spec, true, "up", static_cast<std::uint32_t>(reader.held.size())});
+    } else {
+      const auto& [holder, loan] = *lent++;
+      cursor = holder;
+      out.push_back(
+          {loan.reader.spec, true, "up", static_cast<std::uint32_t>(loan.unacknowledged)});
+    }
+  }
   return out;
 }
 

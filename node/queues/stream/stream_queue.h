@@ -54,7 +54,7 @@ class StreamQueue final : public ServedQueue {
   void set_paused(bool paused) override;
   QueueDepth depth() const override;
   QueueStats stats() const override;
-  std::vector<ConsumerInfo> consumers() const override;
+  std::vector<ConsumerInfo> consumers_after(std::uint64_t& cursor, std::size_t most) const override;
   Peeked look(Position from, const std::function<void(const Delivery&)>& show) override;
 
   void pump() override;

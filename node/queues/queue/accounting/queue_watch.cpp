@@ -183,7 +183,7 @@ Stall QueueWatch::find_stall(Millis age_ms, StallEvidence& evidence) const {
   if (state_.groups && consumers.any_listed() && !state_.groups->schedule().has_free_offer())
     return Stall::none;
   const Consumer* active = state_.settings->single_active ? consumers.active() : nullptr;
-  name_consumer(active != nullptr ? active : consumers.all().front().get(), evidence);
+  name_consumer(active != nullptr ? active : &consumers.oldest(), evidence);
   return Stall::idle_consumers;
 }
 

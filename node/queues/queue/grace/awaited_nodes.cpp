@@ -93,7 +93,7 @@ void AwaitedNodes::suspend(std::uint64_t member, HolderId first, bool is_taking_
     ++node.consumers.count;
     ++node.consumers.again;
     if (has_sole_place(state_, *holder.consumer)) set_place(node, kUnknownHolder);
-    const auto consumer = queue_.consumers_.remove(holder.id);
+    const auto consumer = queue_.consumers_.remove(holder);
     queue_.drop_holder_if_idle(holder.id);
     queue_.consumer_left(*consumer, false);
   }
@@ -213,7 +213,7 @@ Millis AwaitedNodes::due_of(const Node& node) const {
 bool AwaitedNodes::advance(std::uint64_t member, Node& node) {
   const auto& present = queue_.consumers_.all();
   const bool is_displaced =
-      node.phase >= Phase::absent && !present.empty() && present.back()->spec.is_sole;
+      node.phase >= Phase::absent && !present.empty() && (*present.rbegin())->spec.is_sole;
   const bool has_nothing =
       node.consumers.count == 0 && node.sessions.empty() && !node.may_hold_withheld;
   const bool is_over = node.has_ended || is_displaced || has_nothing || state_.settings->passive;
@@ -291,7 +291,7 @@ bool AwaitedNodes::delays_deliveries() const {
   if (state_.withheld.empty()) return false;
   const auto& present = queue_.consumers_.all();
   if (state_.settings->single_active ||
-      (!present.empty() && has_sole_place(state_, *present.front())))
+      (!present.empty() && has_sole_place(state_, **present.begin())))
     return true;
   return now() < proof_until_ && std::ranges::any_of(nodes_, [this](const auto& n) {
            return n.second.may_hold_withheld && state_.host.is_disconnected(n.first);

@@ -47,7 +47,7 @@ void RosterKeeper::enter_consumers() {
   Consumers& consumers = queue_.consumers_;
   if (consumers.empty()) return;
   const bool matters = !state_.ready.empty() || state_.auto_delete || state_.settings->expires_ms ||
-                       state_.settings->single_active || consumers.all().front()->spec.exclusive;
+                       state_.settings->single_active || consumers.oldest().spec.exclusive;
   if (!matters || !is_logged() || !consumers.take_news()) return;
   Roster roster = current();
   // The last acknowledgements of a node that has left may not be in the log yet.
