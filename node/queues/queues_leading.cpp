@@ -66,7 +66,8 @@ void Queues::drop_group(const metadata::QueueDef& def) {
   leaderships_.deleted(def.uid);
   const auto found = groups_.extract(def.uid);
   if (found.empty()) return;
-  found.mapped()->on_deleted();
+  if (found.mapped()->on_deleted())
+    free_in_steps([queue = found.mapped()] { return queue->cancel_some(); });
   leaderless_.remove(def.uid);
   links_.stores.drop_copy(def.uid);
 }

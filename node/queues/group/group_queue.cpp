@@ -191,11 +191,12 @@ void GroupQueue::release(HolderId holder) {
 
 /// Refuses every publish that is still unanswered, because a client that deleted the queue as empty could not know of it.
 /// A leader on this node has already answered its publishes, except for those that wait for more discs.
-void GroupQueue::on_deleted() {
-  if (std::exchange(deleted_, true)) return;
+bool GroupQueue::on_deleted() {
+  if (std::exchange(deleted_, true)) return false;
   for (const Sending& sending : outbox_.all)
     if (sending.batch) sending.batch->reject(sending.records, def_->uid, RefusalReason::unavailable);
-  leave_way();
+  const bool takes_slices = consumers_ && consumers_->are_many();
+  takes_slices && !way_.remote ? lose_leader() : leave_way();
   leave_line();
   const auto outbox = std::exchange(outbox_, {}).all;
   const auto waiting = std::exchange(waiting_, {});
@@ -204,8 +205,15 @@ void GroupQueue::on_deleted() {
     host_.waiting_for_leader(-bytes_of(sending));
     sending.batch->answered();
   }
-  if (consumers_) consumers_->abandon(QueueError::gone);
+  if (consumers_ && !takes_slices) consumers_->abandon(QueueError::gone);
   for (const Waiting& each : waiting) each.again();  // finds it gone
+  return takes_slices;
+}
+
+bool GroupQueue::cancel_some() {
+  if (consumers_->abandon_some()) return true;
+  way_ = {};
+  return false;
 }
 
 }  // namespace warren::broker

@@ -66,7 +66,10 @@ class GroupQueue final : public QueueProxy, private Publisher {
     if (leader_ == self) lose_leader();
   }
   bool tick() override;
-  void on_deleted();
+  /// Returns true if the queue has so many consumers that they are left to cancel_some().
+  bool on_deleted();
+  /// Returns false when all consumers of the deleted queue are cancelled.
+  bool cancel_some();
 
   // ---- as WaitingQueues::Links
   bool on_admitted(QueueTurn line);

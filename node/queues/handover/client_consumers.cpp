@@ -10,6 +10,7 @@ using ConsumerState = ClientConsumer::State;
 
 /// A leader commits an acknowledgement, or is deposed, long before this has passed.
 constexpr Millis kSettledKeptMs = 3'000;
+constexpr std::size_t kCancelledInSlice = 512;
 constexpr Millis kDrainPeriodMs = 5'000, kDrainCheckMs = 50;
 
 }  // namespace
@@ -323,6 +324,20 @@ void ClientConsumers::abandon(QueueError why) {
   for (auto& [holder, consumer] : all_) consumer.forget_held();
   settlements_ = {};
   each([why](ClientConsumer& consumer) { consumer.end(why); });
+}
+
+bool ClientConsumers::are_many() const { return all_.size() > kCancelledInSlice && !is_stream(); }
+
+bool ClientConsumers::abandon_some() {
+  end_drain();
+  for (std::size_t n = 0; n < kCancelledInSlice && !all_.empty(); ++n) {
+    auto& [holder, consumer] = *all_.begin();
+    withdraw(holder);
+    consumer.forget_held();
+    consumer.end(QueueError::gone);
+  }
+  settlements_ = {};
+  return !all_.empty();
 }
 
 // ---- turns and time -----------------------------------------------------------------------------

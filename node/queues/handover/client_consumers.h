@@ -47,6 +47,11 @@ class ClientConsumers {
   void flush_buffers();
   /// Also forgets the deliveries and settlements, because the queue or its process has ended.
   void abandon(QueueError why);
+  /// Whether the consumers of a deleted queue need abandon_some() instead.
+  bool are_many() const;
+  /// Does a slice of withdraw_all() and abandon(). Returns true if consumers are left.
+  /// Requires: the queue is deleted.
+  bool abandon_some();
 
   void pump();
   /// Returns false if no further tick is needed.

@@ -75,6 +75,17 @@ void Consumers::forget(HolderId first, HolderId end) {
   });
 }
 
+std::vector<ConsumerSink*> Consumers::dispose(Remains& remains) {
+  std::vector<ConsumerSink*> sinks;
+  sinks.reserve(size());
+  for (const auto& c : order_) sinks.push_back(c->sink);
+  if (!empty()) remains.take(order_.own());
+  rounds_.clear();
+  nodes_ = {};
+  exclusive_count_ = 0;
+  return sinks;
+}
+
 void Consumers::set_balancer(Balancer* balancer) {
   if (std::exchange(balancer_, balancer) == balancer) return;
   for (const auto& c : order_)

@@ -94,6 +94,8 @@ class Consumers {
   std::unique_ptr<Consumer> remove(const Holder& holder);
   /// Takes all of [first, end) out of a queue that is over: they hear nothing of that, and nobody takes their places.
   void forget(HolderId first, HolderId end);
+  /// The same for all consumers, whose sinks are returned. Their holders must not be used any more.
+  std::vector<ConsumerSink*> dispose(Remains& remains);
 
   /// With a balancer, the turn within a priority goes to a consumer that holds the fewest messages.
   /// With null, it goes round.

@@ -480,12 +480,11 @@ std::uint64_t Dispatcher::purge(const Origin& id) {
 }
 
 void Dispatcher::close(QueueError why) {
-  std::vector<ConsumerSink*> sinks;
-  for (const auto& c : consumers_.all()) sinks.push_back(c->sink);
-  consumers_.forget(0, ~HolderId{0});  // No waiting consumer may hear that it is active.
   Remains remains;
-  for (auto& [id, holder] : holders_) holder.held.dispose(remains);
-  holders_.clear();
+  const auto sinks = consumers_.dispose(remains);  // No waiting consumer may hear that it is active.
+  if (unacked_.count != 0)
+    for (auto& [id, holder] : holders_) holder.held.dispose(remains);
+  if (!holders_.empty()) remains.take(holders_.own());
   returns_.dispose(remains);
   dead_letters_.dispose(remains);
   state_.ready.dispose(remains);
