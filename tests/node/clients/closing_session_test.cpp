@@ -1,0 +1,330 @@
+// Very many consumers or deliveries of one connection end in slices, and the answer follows them.
+#include <gtest/gtest.h>
+
+#include <set>
+
+#include "node/protocols/amqp10/connection.h"
+#include "node/protocols/stomp/stomp.h"
+#include "node/wire/amqp10/frames.h"
+#include "tests/node/broker/broker_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+/// Drives a session of any protocol.
+struct ByteClient final : SessionDriver {
+  void want_write() override {
+    OutputBuffer& output = session->output();
+    for (std::string_view piece; !output.empty(); output.consume(piece.size())) {
+      output.gather({&piece, 1});
+      written += piece;
+    }
+  }
+  void want_read() override {}
+  void offer() { unread.erase(0, session->on_bytes(unread, 0)); }
+
+  std::string unread, written;
+  std::unique_ptr<Protocol> session;
+};
+
+class ClosingSessionTest : public BrokerTest {
+ protected:
+  static constexpr std::size_t kConsumers = 3'000, kDeliveries = 20'000;
+  static constexpr WorkUnits kBound = 3 * kSliceOfWork;
+
+  ClosingSessionTest() { declare(other, "q"); }
+
+  void fill(std::size_t count) {
+    for (std::size_t sent = 0; sent < count; sent += 500) {
+      std::string frames;
+      for (int n = 0; n < 500; ++n) frames += publish_frame(1, {"", "q", "job"});
+      other.send(frames);
+      sync();
+      worker.receive();
+      if (raw.session) raw.session->on_sent(0);
+    }
+    ASSERT_EQ(unacked("q"), count);
+  }
+  void subscribe(TestClient& client, std::size_t channels = 1) {
+    for (std::size_t n = 0; n < kConsumers; ++n) {
+      const auto channel = static_cast<std::uint16_t>(1 + n % channels);
+      if (n != 0 && n < channels) client.send(channel, amqp::ChannelOpen{});
+      consume(client, "q", std::to_string(n), false, channel);
+    }
+    sync();
+    fill(kConsumers);
+    client.receive();
+  }
+  std::size_t consumers() const { return broker_->queue("/", "q")->depth().consumers; }
+
+  /// Neither the request nor a turn may exceed its bound. Returns the number of turns.
+  int run(const std::function<void()>& request, const std::function<bool()>& is_answered) {
+    const TurnBudget& budget = broker_->work().budget();
+    WorkUnits before = budget.spent();
+    request();
+    EXPECT_LE(budget.spent() - before, WorkLine::kTurn + kBound);
+    int turns = 0;
+    for (; !is_answered() && turns < 1'000; ++turns) {
+      before = budget.spent();
+      broker_->end_turn();
+      EXPECT_LE(budget.spent() - before, kBound);
+    }
+    EXPECT_TRUE(is_answered());
+    return turns;
+  }
+  template <class Method>
+  int ask(std::uint16_t channel, const Method& method) {
+    return run([&] { worker.send(channel, method); }, [&] { return !worker.written.empty(); });
+  }
+  int ask_raw(const std::string& frame) {
+    raw.written.clear();
+    raw.unread = frame;
+    return run([&] { raw.offer(); }, [&] { return !raw.written.empty(); });
+  }
+  void expect_all_returned() const {
+    EXPECT_EQ(consumers(), 0U);
+    EXPECT_EQ(broker_->queue("/", "q")->depth().ready, kConsumers);
+    EXPECT_EQ(broker_->queue("/", "q")->stats().counters.redeliver, 0U);
+  }
+
+  void send_raw(const std::string& bytes) {
+    raw.unread = bytes;
+    for (int n = 0; n < 10'000 && !raw.unread.empty(); ++n) {
+      raw.offer();
+      sync();
+    }
+  }
+  static std::string stomp_frame(const std::string& head) { return head + "\n\n" + '\0'; }
+  void subscribe_in_stomp(std::size_t count) {
+    raw.session = make_stomp_session(*broker_, raw, TestClient::peer(), {});
+    std::string frames = stomp_frame("CONNECT\naccept-version:1.2\nlogin:guest\npasscode:secret");
+    for (std::size_t n = 0; n < count; ++n)
+      frames +=
+          stomp_frame("SUBSCRIBE\ndestination:/amq/queue/q\nack:client\nid:" + std::to_string(n));
+    send_raw(frames);
+  }
+  template <class Body>
+  static std::string amqp10_frame(const Body& body) {
+    std::string frame;
+    amqp10::append_frame(frame, 0, body);
+    return frame;
+  }
+  void subscribe_in_amqp10(std::uint32_t count) {
+    using namespace std::string_literals;
+    const std::string sasl_init =
+        "\0\0\0\x24\2\1\0\0\0\x53\x41\xc0\x17\2\xa3\5PLAIN\xa0\x0d\0guest\0secret"s;
+    const std::string source = "\0\x53\x28\xc0\x0c\1\xa1\x09/queues/q"s;
+    raw.session = std::make_unique<amqp10::Connection>(*broker_, raw, TestClient::peer(),
+                                                       Amqp10Options{.links_max = count});
+    amqp10::Open open;
+    open.container_id = "worker";
+    std::string frames = std::string(amqp10::kSaslHeader) + sasl_init +
+                         std::string(amqp10::kAmqpHeader) + amqp10_frame(open) +
+                         amqp10_frame(amqp10::Begin{});
+    for (std::uint32_t handle = 0; handle < count; ++handle) {
+      const std::string name = std::to_string(handle);
+      amqp10::Attach attach;
+      attach.name = name;
+      attach.receiver = true;
+      attach.source = amqp10::value_of(source);
+      amqp10::Flow flow;
+      flow.handle = attach.handle = handle;
+      flow.link_credit = flow.incoming_window = kDeliveries;
+      frames += amqp10_frame(attach) + amqp10_frame(flow);
+    }
+    send_raw(frames);
+  }
+
+  TestClient& worker{connect()};
+  TestClient& other{connect()};
+  ByteClient raw;
+};
+
+TEST_F(ClosingSessionTest, TheCloseOkOfATransactionalChannelFollowsItsConsumers) {
+  call(worker, 1, amqp::TxSelect{});
+  subscribe(worker);
+  ack(worker, 0, true);
+  ask(1, amqp::ChannelClose{});
+  expect_all_returned();
+  EXPECT_EQ(worker.receive().at(0).id(), amqp::ChannelCloseOk::kId);
+}
+
+TEST_F(ClosingSessionTest, AnAutoDeleteQueueIsGoneWithTheCloseOk) {
+  amqp::QueueDeclare method;
+  method.queue = "temporary";
+  method.durable = method.auto_delete = true;
+  call(worker, 1, method);
+  consume(worker, "temporary", "the last tag");
+  subscribe(worker);
+  ASSERT_TRUE(broker_->queue("/", "temporary"));
+  ask(1, amqp::ChannelClose{});
+  method.passive = true;
+  EXPECT_EQ(closed_with({call(other, 1, method)}), 404);
+}
+
+TEST_F(ClosingSessionTest, OtherChannelsGoOnAndTheSameNumberWaits) {
+  subscribe(worker);
+  worker.send(1, amqp::ChannelClose{});
+  worker.send(1, amqp::ChannelOpen{});
+  worker.send(2, amqp::ChannelOpen{});
+  worker.send(0, amqp::ConnectionClose{});
+  sync();
+  std::vector<amqp::MethodId> ids;
+  for (const Received& answer : worker.receive()) ids.push_back(answer.id());
+  EXPECT_EQ(ids, (std::vector{amqp::ChannelOpenOk::kId, amqp::ChannelCloseOk::kId,
+                              amqp::ChannelOpenOk::kId, amqp::ConnectionCloseOk::kId}));
+}
+
+TEST_F(ClosingSessionTest, TheCloseOkOfAConnectionFollowsAllChannelsEvenIfThatTakesLong) {
+  subscribe(worker, 100);
+  const auto close = [&] {
+    worker.send(0, amqp::ConnectionClose{});
+    env_.clock.advance(6'000);
+    worker.session().tick();
+  };
+  run(close, [&] { return !worker.written.empty(); });
+  expect_all_returned();
+  EXPECT_EQ(worker.receive().at(0).id(), amqp::ConnectionCloseOk::kId);
+}
+
+TEST_F(ClosingSessionTest, AnExclusiveConsumerCanFollowAChannelError) {
+  subscribe(worker);
+  ask(1, amqp::BasicAck{kConsumers + 1, false});
+  EXPECT_EQ(closed_with(worker.receive()), 406);
+  worker.send(1, amqp::ChannelCloseOk{});
+  worker.send(1, amqp::ChannelOpen{});
+  amqp::BasicConsume method;
+  method.queue = "q";
+  method.exclusive = true;
+  worker.send(1, method);
+  sync();
+  EXPECT_EQ(worker.receive().at(1).id(), amqp::BasicConsumeOk::kId);
+}
+
+TEST_F(ClosingSessionTest, ASessionThatIsDestroyedMeanwhileLeavesNothingBehind) {
+  subscribe(worker);
+  worker.send(1, amqp::ChannelClose{});
+  broker_->end_turn();
+  ASSERT_NE(consumers(), 0U);
+  clients_.clear();
+  expect_all_returned();
+  sync();
+  EXPECT_EQ(broker_->memory().account(MemoryUse::connections).used(), 0U);
+}
+
+TEST_F(ClosingSessionTest, ASmallChannelClosesAtOnceEvenWithoutBudget) {
+  consume(worker, "q", "c");
+  sync();
+  broker_->work().budget().grant(0);
+  worker.send(1, amqp::ChannelClose{});
+  EXPECT_EQ(consumers(), 0U);
+  EXPECT_EQ(worker.connection().channel_count(), 0U);
+}
+
+TEST_F(ClosingSessionTest, TheReceiptOfAStompDisconnectFollowsTheConsumers) {
+  subscribe_in_stomp(kConsumers);
+  fill(kConsumers);
+  ask_raw(stomp_frame("DISCONNECT\nreceipt:bye"));
+  expect_all_returned();
+  EXPECT_TRUE(raw.written.starts_with("RECEIPT"));
+}
+
+TEST_F(ClosingSessionTest, TheEndOfAnAmqp10SessionFollowsTheConsumers) {
+  subscribe_in_amqp10(kConsumers);
+  fill(kConsumers);
+  ask_raw(amqp10_frame(amqp10::End{}) + amqp10_frame(amqp10::Close{}));
+  expect_all_returned();
+  sync();
+  raw.offer();
+  sync();
+  EXPECT_EQ(raw.written, amqp10_frame(amqp10::End{}) + amqp10_frame(amqp10::Close{}));
+}
+
+TEST_F(ClosingSessionTest, ALongDispositionIsAnsweredAfterItsSlices) {
+  subscribe_in_amqp10(1);
+  fill(kDeliveries);
+  amqp10::Disposition most;
+  most.receiver = true;
+  most.first = 1;
+  most.last = kDeliveries - 2;
+  most.outcome = amqp10::Outcome::accepted;
+  EXPECT_GT(ask_raw(amqp10_frame(most)), 2);
+  EXPECT_EQ(unacked("q"), 2U);
+}
+
+TEST_F(ClosingSessionTest, ALongStompAckSparesTheOtherSubscription) {
+  subscribe_in_stomp(2);
+  fill(2 * kDeliveries);
+  const std::size_t at = raw.written.rfind("\nack:") + 5;
+  const std::string id = raw.written.substr(at, raw.written.find('\n', at) - at);
+  EXPECT_GT(ask_raw(stomp_frame("ACK\nreceipt:r\nid:" + id)), 2);
+  EXPECT_EQ(unacked("q"), kDeliveries);
+}
+
+class LongCommitTest : public ClosingSessionTest {
+ protected:
+  LongCommitTest() {
+    call(worker, 1, amqp::TxSelect{});
+    consume(worker, "q", "c");
+    fill(kDeliveries);
+    worker.send(1, amqp::BasicNack{5, false, true});
+    ack(worker, kDeliveries - 2, true);
+    ack(worker, kDeliveries);
+    worker.send(1, amqp::TxCommit{});
+    broker_->end_turn();
+    EXPECT_GT(unacked("q"), kDeliveries / 2);
+  }
+};
+
+TEST_F(LongCommitTest, TheAnswerFollowsAllSlicesAndTheNextCommitWorks) {
+  sync();
+  EXPECT_EQ(worker.receive().size(), 2U);  // The other frame is the requeued message.
+  EXPECT_EQ(unacked("q"), 2U);
+  ack(worker, 0, true);
+  EXPECT_EQ(call(worker, 1, amqp::TxCommit{}).id(), amqp::TxCommitOk::kId);
+  EXPECT_EQ(unacked("q"), 0U);
+}
+
+TEST_F(LongCommitTest, ItIsCompletedIfItsConnectionEnds) {
+  clients_.clear();
+  sync();
+  EXPECT_EQ(ready("q"), 2U);
+}
+
+TEST_F(ClosingSessionTest, ALostPermissionCancelsAllConsumersInSlices) {
+  subscribe(worker);
+  const metadata::PutPermission none{{"guest", "/", ".*", ".*", ""}};
+  run([&] { EXPECT_TRUE(broker_->commit(none, false)); }, [&] { return consumers() == 0; });
+}
+
+TEST_F(ClosingSessionTest, ADeletedQueueCancelsItsConsumersInSlicesWhileSomeClose) {
+  subscribe(worker, 2);
+  worker.send(1, amqp::ChannelClose{});
+  amqp::QueueDelete method;
+  method.queue = "q";
+  other.send(1, method);
+  for (int n = 0; n < 5 && broker_->queue("/", "q"); ++n) {
+    broker_->end_turn();
+    env_.sync_metadata();
+  }
+  ASSERT_FALSE(broker_->queue("/", "q"));
+  EXPECT_GT(run([] {}, [&] { return worker.session().channel(2)->consumers == 0; }), 1);
+  sync();
+  EXPECT_EQ(worker.connection().channel_count(), 1U);
+}
+
+TEST_F(ClosingSessionTest, AListingShowsEachStayingConsumerOnceWhileOthersLeave) {
+  subscribe(worker, 2);
+  worker.send(1, amqp::ChannelClose{});
+  std::multiset<std::string> tags;
+  for (std::uint64_t cursor = 0;; broker_->end_turn()) {
+    const auto some = broker_->queue("/", "q")->consumers_after(cursor, 100);
+    if (some.empty()) break;
+    EXPECT_LE(some.size(), 100U);
+    for (const ConsumerInfo& one : some) tags.insert(one.spec.tag);
+  }
+  for (std::size_t n = 1; n < kConsumers; n += 2) ASSERT_EQ(tags.count(std::to_string(n)), 1U);
+}
+
+}  // namespace
+}  // namespace warren::broker::test
