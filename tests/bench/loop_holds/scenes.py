@@ -69,6 +69,20 @@ class Unacked(Scene):
         self.await_depth("q", 0)
 
 
+class Transaction(Scene):
+    """The same on a transactional channel."""
+
+    FULL_SIZE = 1_000_000
+
+    deliver = Unacked.deliver
+
+    @row
+    def commit(self) -> None:
+        self.client.call("tx.select")
+        self.client.send(request("basic.ack", multiple=True))
+        self.client.call("tx.commit")
+
+
 class Letters(Scene):
     """A backlog in 100 queues, and one queue for their dead letters."""
 
@@ -228,6 +242,21 @@ class Consumers(Scene):
     def disconnect(self) -> None:
         self.client.socket.close()
         self.await_count("consumers", 0)
+
+
+class Channel(Scene):
+    """The consumers of one queue, which share one channel."""
+
+    @needed_row
+    def subscribe(self) -> None:
+        self.client.call("queue.declare", queue="q", durable=True)
+        for _ in range(self.size // 100):
+            self.client.send(request("basic.consume", queue="q") * 100, answers=100)
+            self.client.wait()
+
+    @row
+    def close(self) -> None:
+        self.client.call("channel.close")
 
 
 class Workers(Scene):
