@@ -42,8 +42,8 @@ std::uint64_t unsigned_in(const json::value& value) {
 }
 
 /// Null without a copy here. Requires: `uid` is that of a queue.
-const queue_logs::CopyMachine* copy_machine_of(App& app, metadata::QueueUid uid) {
-  return static_cast<const queue_logs::CopyMachine*>(app.group()->replica().machine(uid));
+queue_logs::CopyMachine* copy_machine_of(App& app, metadata::QueueUid uid) {
+  return static_cast<queue_logs::CopyMachine*>(app.group()->replica().machine(uid));
 }
 
 /// Adds a file to the folder, and deletes all but the newest files. The names sort by age. Returns
@@ -274,6 +274,9 @@ void CopyComparison::on_set_aside(App& app, const metadata::QueueDef& def,
       return;
     }
   }
+  // The copy lasts until the next turn. An answer that is under way must not outvote it again,
+  // because its sound successor would then be rebuilt too.
+  if (queue_logs::CopyMachine* copy = copy_machine_of(app, def.uid)) copy->comparison() = {};
   app.queue_groups().renew_copy(def.uid);
   ++counts_.rebuilt;
   drop_next();
