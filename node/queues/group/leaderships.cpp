@@ -1,6 +1,7 @@
 #include "node/queues/group/leaderships.h"
 
 #include <algorithm>
+#include <map>
 #include <span>
 #include <utility>
 
@@ -12,6 +13,21 @@ namespace {
 void put_returns_last(std::vector<Holding>& holdings) {
   std::stable_partition(holdings.begin(), holdings.end(),
                         [](const Holding& holding) { return holding.claim != Claim::returned; });
+}
+
+/// The first claim to a message wins. One client may have acknowledged a message that another still
+/// claims, and a client that has lost a message after the grace goes on claiming it. Acknowledgements
+/// therefore go first, and then the latest deliveries.
+void order_rival_claims(std::vector<Holding>& holdings) {
+  const auto rank = [](const Holding& holding) { return holding.is_acknowledged() ? 0 : std::uint64_t{holding.age_ms} + 1; };
+  if (std::ranges::is_sorted(holdings, {}, rank)) return;
+  std::map<std::uint64_t, std::size_t> places;  // There are few ranks, so this sorts by counting.
+  for (const Holding& holding : holdings) ++places[rank(holding)];
+  std::size_t next = 0;
+  for (auto& entry : places) next += std::exchange(entry.second, next);
+  std::vector<Holding> ordered(holdings.size());
+  for (const Holding& holding : holdings) ordered[places[rank(holding)]++] = holding;
+  holdings = std::move(ordered);
 }
 
 }  // namespace
@@ -66,8 +82,7 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
     const auto theirs = std::exchange(attachment.holdings, {});
     holdings.insert(holdings.end(), theirs.begin(), theirs.end());
   }
-  // One node's client may have acknowledged what another's still claims.
-  std::stable_partition(holdings.begin(), holdings.end(), [](const Holding& holding) { return holding.is_acknowledged(); });
+  order_rival_claims(holdings);
   led.queue = host_.make_queue(uid, led.term, holdings);
   if (!led.queue) return lost(uid);
   // A node that is heard and has not answered in time may have consumers.

@@ -165,6 +165,7 @@ void ClientConsumer::deactivated() {
 void ClientConsumer::on_role(RoleNotice notice) {
   Held held{};
   held.position = notice.number;
+  held.level = ages_.note_delivery(all_.host_.steady_ms());
   held_.add(held);
   sink_->on_role(notice);
 }
@@ -195,9 +196,15 @@ void ClientConsumer::report_subscription(Subscribers& subscribers) const {
   if (is_active_) subscribers.active = spec_.holder;
 }
 
-void ClientConsumer::report_held(std::vector<Holding>& holdings) const {
+void ClientConsumer::report_held(std::vector<Holding>& holdings) {
+  if (held_.empty()) ages_ = {};
+  ages_.end_period();
+  const Millis now = all_.host_.steady_ms();
   const Claim claim = spec_.group ? Claim::role : Claim::held;
-  held_.each([&](const Held& held) { holdings.push_back(holding_of(spec_.holder, held, claim)); });
+  held_.each([&](const Held& held) {
+    holdings.push_back(holding_of(spec_.holder, held, claim));
+    if (!all_.is_stream()) holdings.back().age_ms = ages_.age_ms(held.level, now);
+  });
 }
 
 void ClientConsumer::report_waiting(Attachment& attachment) const {
@@ -244,7 +251,8 @@ void ClientConsumer::hand_over(const Delivery& delivery, bool is_kept) {
 }
 
 Holding ClientConsumer::hold(const Delivery& delivery) {
-  const Held held = held_by_client(delivery);
+  Held held = held_by_client(delivery);
+  held.level = ages_.note_delivery(all_.host_.steady_ms());
   held_.add(held);
   return holding_of(spec_.holder, held);
 }

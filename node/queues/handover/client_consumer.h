@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "node/queues/handover/delivery_ages.h"
 #include "node/queues/handover/delivery_buffer.h"
 #include "node/queues/queue/held.h"
 
@@ -47,7 +48,7 @@ class ClientConsumer final : public ConsumerSink {
   /// Moves a consumer that is in the state `from` to `detached`.
   void detach(State from);
   bool begin_drain();
-  void report_held(std::vector<Holding>& holdings) const;
+  void report_held(std::vector<Holding>& holdings);
   /// Adds the subscription and the buffer of a consumer that waits for a leader.
   void report_waiting(Attachment& attachment) const;
   /// Empties the buffer, and tells a leader that may know of its deliveries.
@@ -95,6 +96,7 @@ class ClientConsumer final : public ConsumerSink {
   ConsumerSink* sink_{nullptr};
   OnAnswer on_answer_;  ///< set until a leader has answered the subscription
   DeliveryBuffer buffer_;
+  DeliveryAges ages_;
   HeldRing held_;  ///< for a member of a group, the numbers of its notices
   std::vector<Position> auto_acknowledged_;  ///< not sent yet
   Millis period_ends_{0};

@@ -235,7 +235,7 @@ void ClientConsumers::report(Attachment& attachment) {
   // A leader of an earlier release withholds nothing for a node that reports late.
   keeps_buffers_ &=
       !proxy_.way_.remote || proxy_.way_.remote->link().peer_release().resumes_consumers();
-  for (const auto& [holder, consumer] : all_) consumer.report_held(attachment.holdings);
+  for (auto& [holder, consumer] : all_) consumer.report_held(attachment.holdings);
   report_waiting(attachment);
   settlements_.claim(
       !proxy_.way_.remote || proxy_.way_.remote->link().peer_release().takes_counts(),

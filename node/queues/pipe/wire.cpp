@@ -139,6 +139,7 @@ void put_report(Out& out, const Attachment& report) {
   for (const Holding& holding : report.holdings) {
     out.num(holding.counts + 1U);  // kUnknownCounts becomes 0, which takes one byte.
     out.num(static_cast<std::uint64_t>(holding.claim));
+    out.num(holding.age_ms);
   }
 }
 
@@ -157,6 +158,7 @@ Attachment take_report(In& in) {
   for (Holding& holding : report.holdings) {
     holding.counts = static_cast<std::uint32_t>(in.num(UINT32_MAX)) - 1U;
     holding.claim = static_cast<Claim>(in.num(static_cast<std::uint64_t>(Claim::role)));
+    holding.age_ms = static_cast<std::uint32_t>(in.num(UINT32_MAX));
     if (holding.is_settled() != (holding.holder == kNodeHolder)) in.fail();
   }
   return report;

@@ -13,7 +13,7 @@ namespace warren::broker {
 /// One unsettled delivery. Positions fit in 48 bits (see README, Decisions).
 struct Held {
   std::uint64_t position : 48;
-  std::uint64_t level : 8;
+  std::uint64_t level : 8;  ///< on the client's node, a DeliveryAges::Period
   std::uint64_t persistent : 1;
   std::uint64_t logged : 1;
   std::uint64_t settled : 1;  ///< a tombstone inside the ring

@@ -166,6 +166,7 @@ struct Holding {
   std::uint32_t body_bytes{0};
   std::uint32_t counts{kUnknownCounts};  ///< the encoded ReturnCounts with which it was delivered
   Claim claim{Claim::held};
+  std::uint32_t age_ms{0};  ///< the client has held it for at least so long
 
   static Holding acknowledged(Position position, std::uint32_t body_bytes) {
     return {kNodeHolder, position, body_bytes, kUnknownCounts, Claim::acknowledged};

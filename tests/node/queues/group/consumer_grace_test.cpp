@@ -56,6 +56,27 @@ TEST_P(ConsumerGraceTest, JobsMoveAfterTheGraceAndTheConsumerStillReturns) {
   EXPECT_EQ(bodies(first.receive()), Texts{"c"});
 }
 
+TEST_P(ConsumerGraceTest, JobsThatHaveMovedStayWithTheirNewWorkerAtTheNextLeader) {
+  begin(GetParam());
+  TestClient& first = worker_on(1, {3});
+  submit({"a", "b"});
+  TestClient& second = worker_on(3, {2});
+  fall_silent();
+  elapse(14'500);
+  ASSERT_EQ(bodies(second.receive()), (Texts{"a", "b"}));
+  come_back();
+  submit({"c"});
+  ASSERT_EQ(bodies(first.receive()), (Texts{"a", "b", "c"}));
+  if (GetParam() != GracePlot::without_replicas) elect(3);
+  elapse(1'000);
+  first.disconnect();
+  elapse(1'000);
+  ack(second, 1);
+  ack(second, 2);
+  elapse(1'000);
+  EXPECT_EQ(bodies(second.receive()), Texts{"c"});
+}
+
 TEST_P(ConsumerGraceTest, ASoleWorkerKeepsItsJobsBeyondTheGrace) {
   TestClient& worker = begin_with_busy_worker();
   fall_silent();
