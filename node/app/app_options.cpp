@@ -50,6 +50,7 @@ broker::BrokerOptions broker_options(const config::Settings& settings, const App
       static_cast<Millis>(positive_or_none(settings.queues.consumer_timeout_ms));
   if (!settings.queues.default_type.empty())
     options.default_queue_type = settings.queues.default_type;
+  options.relaxed_redeclaration = settings.queues.relaxed_redeclaration;
   options.mechanisms = settings.access.mechanisms;
   options.anonymous_user = settings.access.anonymous_user;
   options.access.logins.loopback_users = {settings.access.loopback_users.begin(),

@@ -88,6 +88,7 @@ struct BrokerOptions {
   std::optional<bool> stamp_time, stamp_node;
   Millis consumer_timeout_ms{defaults::kConsumerTimeoutMs};          ///< 0 = never
   std::string default_queue_type{defaults::kQueueType};
+  bool relaxed_redeclaration{false};  ///< see relaxed_declaration()
   /// Each byte counts so many times against a fair share. The simulator's small messages fill the windows that way.
   std::uint64_t share_cost_factor{1};
   /// The parts of a deletion that one command or slice frees (metadata::Allowance). Tests lower it to make small deletions sweep.

@@ -150,8 +150,11 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
   if (auto existing = broker.endpoint(def.vhost, def.name);
       existing && find_stranded_queue(broker, def) == nullptr) {
     if (auto usable = at_hand(broker, asker, *existing, true); !usable) return usable.error();
-    if (auto same = check_equivalence(existing->def(), def, broker.catalogue().cluster()); !same)
-      return same.error();
+    const metadata::ClusterDef& cluster = broker.catalogue().cluster();
+    auto same = check_equivalence(existing->def(), def, cluster);
+    if (!same && broker.options().relaxed_redeclaration)
+      same = check_equivalence(existing->def(), relaxed_declaration(existing->def(), def), cluster);
+    if (!same) return same.error();
     return existing;
   }
   if (auto valid = validate_queue_arguments(def); !valid) return valid.error();

@@ -91,6 +91,7 @@ constexpr const char* kOfErlang[] = {
 constexpr std::pair<const char*, const char*> kRenamed[] = {
     {"num_tcp_acceptors", "num_acceptors.tcp"},
     {"num_ssl_acceptors", "num_acceptors.ssl"},
+    {"quorum_relaxed_checks_on_redeclaration", "quorum_queue.property_equivalence.relaxed_checks_on_redeclaration"},
     {"quorum_cluster_size", "quorum_queue.initial_cluster_size"},
     {"quorum_compute_checksums", "quorum_queue.compute_checksums"},
     {"classic_queue_default_version", "classic_queue.default_version"},

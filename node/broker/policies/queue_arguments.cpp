@@ -197,6 +197,17 @@ Result<void> check_equivalence(const QueueDef& existing, const QueueDef& request
   return {};
 }
 
+QueueDef relaxed_declaration(const QueueDef& existing, const QueueDef& requested) {
+  if (existing.type != QueueType::quorum || requested.type != QueueType::classic || requested.exclusive) return requested;
+  QueueDef relaxed = existing;
+  for (const char* name : {"x-expires", "x-message-ttl", "x-dead-letter-exchange", "x-dead-letter-routing-key",
+                           "x-max-length", "x-max-length-bytes", "x-single-active-consumer", "x-group-by"}) {
+    std::erase_if(relaxed.arguments.entries(), [&](const auto& entry) { return entry.first == name; });
+    if (const FieldValue* value = requested.arguments.find(name)) relaxed.arguments.set(name, *value);
+  }
+  return relaxed;
+}
+
 Result<void> check_equivalence(const metadata::ExchangeDef& existing,
                                const metadata::ExchangeDef& requested) {
   if (auto text = metadata::find_inequivalence(existing, requested))

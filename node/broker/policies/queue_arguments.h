@@ -36,6 +36,9 @@ Result<void> check_equivalence(const metadata::QueueDef& existing,
                                const metadata::ClusterDef& cluster);
 Result<void> check_equivalence(const metadata::ExchangeDef& existing,
                                const metadata::ExchangeDef& requested);
+/// The declaration that is compared under `relaxed_checks_on_redeclaration`. If `requested` declares a quorum queue as
+/// classic, only its limits, dead lettering and order of consumption count. Other declarations are returned unchanged.
+metadata::QueueDef relaxed_declaration(const metadata::QueueDef& existing, const metadata::QueueDef& requested);
 
 /// The integer of an argument of any integer type; nothing for others, timestamps too.
 std::optional<std::int64_t> integer_argument(const FieldTable& arguments, std::string_view name);

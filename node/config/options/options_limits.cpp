@@ -181,8 +181,9 @@ const std::vector<OptionSpec>& limit_options() {
       {.key = "quorum_queue.property_equivalence.relaxed_checks_on_redeclaration",
        .type = boolean,
        .default_text = "false",
-       .state = OptionState::accepted,
-       .doc = "Does not apply here."},
+       .doc = "Clients may declare an existing quorum queue as a classic queue that is not exclusive. Only `x-expires`, "
+              "`x-message-ttl`, the dead letter exchange and key, the length limits, `x-single-active-consumer` and "
+              "`x-group-by` must then match."},
       {.key = "quorum_queue.continuous_membership_reconciliation.enabled",
        .type = boolean,
        .default_text = "true",
