@@ -9,6 +9,7 @@
 
 // The list is sorted by name. The required flags are those of RabbitMQ 3.10, which tools look for.
 #define WARREN_FEATURES(FLAG)                                                                      \
+  FLAG(altered_queues, stable, "the arguments and the type of a queue may change in place")        \
   FLAG(body_references, stable,                                                                    \
        "a node is sent a reference in the place of a message body that it has")                    \
   FLAG(body_tables, stable,                                                                        \

@@ -35,6 +35,8 @@ class Applier {
   Result<void> operator()(const DeclareExchange& command);
   Result<void> operator()(const DeleteExchange& command);
   Result<void> operator()(const DeclareQueue& command);
+  Result<void> operator()(const AlterQueue& command);
+  Result<void> operator()(const NoteFormerUse& command);
   Result<void> operator()(const DeleteQueue& command);
   Result<void> operator()(const DeleteQueues& command);
   Result<void> operator()(const Bind& command);

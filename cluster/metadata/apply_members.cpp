@@ -211,7 +211,9 @@ Result<void> Applier::operator()(const ChangeReplica& command) {
     case ChangeReplica::What::remove:
       if (queue.replicas == std::vector{command.member}) return make_error(Errc::conflict, "last_node");
       if (!take_copy(queue, command.member)) return {};
-      queue.copies = static_cast<std::uint32_t>(queue.replicas.size());
+      // An alteration may want still fewer.
+      if (queue.revision == 0 || queue.copies > queue.replicas.size())
+        queue.copies = static_cast<std::uint32_t>(queue.replicas.size());
       break;
     case ChangeReplica::What::begin: break;  // done above
     case ChangeReplica::What::gone:

@@ -62,6 +62,28 @@ auto find_binding_of(Vhost& vhost, const std::string& name, bool is_queue) {
   return to;
 }
 
+Result<void> check_alteration(const QueueDef& queue, const AlterQueue& command) {
+  if (queue.revision != command.revision)
+    return make_error(Errc::conflict,
+                      fmt::format("queue '{}' in vhost '{}' has been altered in the meantime",
+                                  queue.name, queue.vhost));
+  const bool may_be_quorum = queue.outlasts_clients() && !queue.auto_delete;
+  if (queue.delays || queue.type == QueueType::stream || command.type == QueueType::stream ||
+      (command.type == QueueType::quorum && !may_be_quorum))
+    return make_error(Errc::invalid_argument,
+                      fmt::format("queue '{}' in vhost '{}' cannot be altered to a {} queue",
+                                  queue.name, queue.vhost, queue_type_name(command.type)));
+  for (const FormerArguments& former : command.former)
+    if (auto ok = check_table("queue", queue.name, former.arguments); !ok) return ok;
+  return check_table("queue", queue.name, command.arguments);
+}
+
+void note_use(std::vector<FormerArguments>& all, std::int64_t replaced_ms, std::int64_t used_ms) {
+  for (FormerArguments& former : all)
+    if (former.replaced_ms == replaced_ms)
+      former.last_used_ms = std::max(former.last_used_ms, used_ms);
+}
+
 }  // namespace
 
 std::string full_vhost_text(const QueueDef& queue, std::int64_t limit) {
@@ -260,6 +282,30 @@ Result<void> Applier::operator()(const DeclareQueue& command) {
   queues.emplace(kept->name, kept);
   effect(QueuePut{kept});
   return {};
+}
+
+Result<void> Applier::operator()(const AlterQueue& command) {
+  const QueueDef* known = c_.find_queue(command.uid);
+  if (known == nullptr || known->own) return make_error(Errc::not_found, "no such queue");
+  if (auto ok = check_alteration(*known, command); !ok) return ok;
+  return change_queue(command.uid, [&command](QueueDef& queue) {
+    std::vector<FormerArguments> former = command.former;
+    // A use may have been recorded since the command was planned.
+    for (const FormerArguments& one : queue.former)
+      note_use(former, one.replaced_ms, one.last_used_ms);
+    queue.former = std::move(former);
+    replace_arguments(queue, command.type, command.arguments);
+    if (command.copies != 0 && queue.moves()) queue.copies = command.copies;
+    ++queue.revision;
+  });
+}
+
+Result<void> Applier::operator()(const NoteFormerUse& command) {
+  const QueueDef* known = c_.find_queue(command.uid);
+  if (known == nullptr || known->former.empty()) return {};
+  return change_queue(command.uid, [&command](QueueDef& queue) {
+    note_use(queue.former.own(), command.replaced_ms, command.used_ms);
+  });
 }
 
 Result<void> Applier::operator()(const DeleteQueue& command) {

@@ -96,13 +96,32 @@ struct Activate {
   bool exchange{false};
 };
 
+/// Replaces the type, the arguments and the former arguments of a queue that is no stream. It fails with conflict
+/// unless the queue is at `revision`, so it acts at most once. Requires: the feature flag `altered_queues`.
+struct AlterQueue {
+  QueueUid uid{0};
+  std::uint32_t revision{0};
+  QueueType type{QueueType::classic};
+  FieldTable arguments{};
+  std::vector<FormerArguments> former{};
+  std::uint32_t copies{0};  ///< the wanted number from now on; 0 = unchanged
+};
+
+/// Records a declaration with the former arguments that were replaced at `replaced_ms`.
+/// Requires: the feature flag `altered_queues`.
+struct NoteFormerUse {
+  QueueUid uid{0};
+  std::int64_t replaced_ms{0};
+  std::int64_t used_ms{0};
+};
+
 using Command =
     std::variant<PutVhost, DeleteVhost, PutUser, DeleteUser, PutPermission, DeletePermission,
                  PutTopicPermission, DeleteTopicPermission, DeclareExchange, DeleteExchange,
                  DeclareQueue, DeleteQueue, DeleteQueues, Bind, Unbind, PutPolicy, DeletePolicy,
                  PutParameter, DeleteParameter, PutCluster, PutMember, RemoveMember,
                  DropTransient, ChangeReplica, KeepStream, PauseQueue, MarkMember, ChangeClientState,
-                 Activate>;
+                 Activate, AlterQueue, NoteFormerUse>;
 
 // ---- effects: what the node must do after an apply, in order; idempotent ----------------------
 

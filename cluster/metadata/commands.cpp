@@ -96,6 +96,13 @@ struct FillCommand {
     out.set_name(c.name);
     out.set_exchange(c.exchange);
   }
+  void operator()(const AlterQueue& c) { write(c, *to.mutable_alter_queue()); }
+  void operator()(const NoteFormerUse& c) {
+    auto& out = *to.mutable_note_former_use();
+    out.set_uid(c.uid);
+    out.set_replaced_ms(c.replaced_ms);
+    out.set_used_ms(c.used_ms);
+  }
   void operator()(const PauseQueue& c) {
     to.mutable_pause_queue()->set_uid(c.uid);
     to.mutable_pause_queue()->set_paused(c.paused);
@@ -107,6 +114,16 @@ Result<Command> read_def(const Message& from) {
   Put put;
   if (!read(from, put.def)) return make_error(Errc::corruption, "metadata command: bad value");
   return Command(std::move(put));
+}
+
+Result<Command> read_alter_queue(const pb::AlterQueue& from) {
+  AlterQueue alter;
+  if (!read(from, alter)) return make_error(Errc::corruption, "metadata command: bad value");
+  return Command(std::move(alter));
+}
+
+Command read_former_use(const pb::NoteFormerUse& from) {
+  return NoteFormerUse{from.uid(), from.replaced_ms(), from.used_ms()};
 }
 
 Result<Command> read_put_user(const pb::PutUser& from) {
@@ -204,6 +221,8 @@ Result<Command> decode_command(std::string_view bytes) {
       return Command(MarkMember{c.member(), c.by(), c.token(), c.out()});
     }
     case pb::Command::kChangeClientState: return read_client_state(in.change_client_state());
+    case pb::Command::kAlterQueue: return read_alter_queue(in.alter_queue());
+    case pb::Command::kNoteFormerUse: return read_former_use(in.note_former_use());
     case pb::Command::KIND_NOT_SET: break;
   }
   return make_error(Errc::corruption, "metadata command: of no known kind");

@@ -2,6 +2,7 @@
 
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/group_arguments.h"
+#include "cluster/metadata/inert.h"
 
 #include <fmt/format.h>
 
@@ -114,6 +115,8 @@ bool is_compared(const QueueArgument& row, QueueType type, const ClusterDef& clu
 
 std::optional<std::string> find_inequivalence(const QueueDef& existing, const QueueDef& requested,
                                               const ClusterDef& cluster) {
+  for (const FormerArguments& former : existing.former)
+    if (matches_former(existing, former, requested, cluster)) return std::nullopt;
   const std::string place = where("queue", existing.name, existing.vhost);
   const bool is_durable = existing.durable && !existing.exclusive;
   const bool asks_durable = requested.durable && !requested.exclusive;
@@ -147,6 +150,42 @@ std::optional<std::string> find_inequivalence(const ExchangeDef& existing,
   if (existing.type == "x-delayed-message")
     return compare_argument("x-delayed-type", place, existing.arguments, requested.arguments);
   return std::nullopt;
+}
+
+void replace_arguments(QueueDef& queue, QueueType type, FieldTable arguments) {
+  for (const std::string_view name : {kGroupByArgument, kGroupWindowArgument}) {
+    const FieldValue* before = queue.arguments.find(name);
+    const FieldValue* after = arguments.find(name);
+    if (before != nullptr && after != nullptr ? *before != *after : before != after)
+      queue.ignores_grouping = false;
+  }
+  if (const FieldValue* mark = queue.arguments.find(kInertArgument))
+    arguments.set(std::string(kInertArgument), *mark);
+  else
+    arguments.erase(kInertArgument);
+  queue.type = type;
+  queue.arguments = std::move(arguments);
+}
+
+bool matches_former(const QueueDef& queue, const FormerArguments& former, const QueueDef& requested,
+                    const ClusterDef& cluster) {
+  QueueDef earlier;
+  earlier.type = former.type;
+  earlier.arguments = former.arguments;
+  earlier.durable = queue.durable;
+  earlier.exclusive = queue.exclusive;
+  earlier.auto_delete = queue.auto_delete;
+  earlier.ignores_grouping = queue.ignores_grouping;
+  return !find_inequivalence(earlier, requested, cluster);
+}
+
+const FormerArguments* find_used_former(const QueueDef& queue, const QueueDef& requested,
+                                        const ClusterDef& cluster) {
+  const auto matches = [&](const FormerArguments& former) {
+    return matches_former(queue, former, requested, cluster);
+  };
+  const auto found = std::ranges::find_if(*queue.former, matches);
+  return found == queue.former.end() || matches({queue.type, queue.arguments}) ? nullptr : &*found;
 }
 
 bool is_locked(const QueueDef& existing, const QueueDef& requested) {

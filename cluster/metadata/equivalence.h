@@ -16,11 +16,26 @@ bool is_compared(const QueueArgument& row, QueueType type, const ClusterDef& clu
 
 /// Nothing when `requested` describes what exists; else the text of the 406 refusal.
 /// Exclusive queues count as not durable. Integer widths do not matter. Which arguments of a queue are
-/// compared, and in which order, says the table of arguments.
+/// compared, and in which order, says the table of arguments. The former arguments of a queue are accepted too.
 std::optional<std::string> find_inequivalence(const QueueDef& existing, const QueueDef& requested,
                                               const ClusterDef& cluster);
 std::optional<std::string> find_inequivalence(const ExchangeDef& existing,
                                               const ExchangeDef& requested);
+
+/// The most sets of former arguments that a queue keeps.
+inline constexpr std::size_t kFormerArgumentsMax = 8;
+
+/// An inert queue stays inert. A queue that has ignored its arguments for message groups obeys them
+/// as soon as one of them changes.
+void replace_arguments(QueueDef& queue, QueueType type, FieldTable arguments);
+
+/// Whether a queue with only these former arguments would accept the declaration.
+bool matches_former(const QueueDef& queue, const FormerArguments& former, const QueueDef& requested,
+                    const ClusterDef& cluster);
+
+/// The former arguments without which the declaration would fail, or null.
+const FormerArguments* find_used_former(const QueueDef& queue, const QueueDef& requested,
+                                        const ClusterDef& cluster);
 
 /// True when the declare must be refused with 405: the queue is another connection's, or the exclusive
 /// bit differs.

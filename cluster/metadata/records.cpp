@@ -117,6 +117,44 @@ bool read(const pb::Exchange& from, ExchangeDef& to) {
   return read_table(from.arguments(), to.arguments);
 }
 
+namespace {
+
+void write_former(const FormerArguments& from, pb::FormerArguments& to) {
+  to.set_quorum(from.type == QueueType::quorum);
+  to.set_arguments(from.arguments.encode());
+  to.set_replaced_ms(from.replaced_ms);
+  to.set_last_used_ms(from.last_used_ms);
+}
+
+bool read_former(const pb::FormerArguments& from, FormerArguments& to) {
+  to.type = from.quorum() ? QueueType::quorum : QueueType::classic;
+  to.replaced_ms = from.replaced_ms();
+  to.last_used_ms = from.last_used_ms();
+  return read_table(from.arguments(), to.arguments);
+}
+
+}  // namespace
+
+void write(const AlterQueue& from, pb::AlterQueue& to) {
+  to.set_uid(from.uid);
+  to.set_revision(from.revision);
+  to.set_type(static_cast<std::uint32_t>(from.type));
+  to.set_arguments(from.arguments.encode());
+  for (const FormerArguments& former : from.former) write_former(former, *to.add_former());
+  to.set_copies(from.copies);
+}
+
+bool read(const pb::AlterQueue& from, AlterQueue& to) {
+  if (from.type() > static_cast<std::uint32_t>(QueueType::stream)) return false;
+  to.uid = from.uid();
+  to.revision = from.revision();
+  to.type = static_cast<QueueType>(from.type());
+  to.copies = from.copies();
+  for (const auto& former : from.former())
+    if (!read_former(former, to.former.emplace_back())) return false;
+  return read_table(from.arguments(), to.arguments);
+}
+
 void write(const QueueDef& from, pb::Queue& to) {
   to.set_vhost(from.vhost);
   to.set_name(from.name);
@@ -141,6 +179,8 @@ void write(const QueueDef& from, pb::Queue& to) {
   to.set_user(from.user);
   to.set_delays(from.delays);
   to.set_grouped(obeys_group_arguments(from));
+  to.set_revision(from.revision);
+  for (const FormerArguments& former : from.former) write_former(former, *to.add_former());
 }
 
 bool read(const pb::Queue& from, QueueDef& to) {
@@ -169,6 +209,9 @@ bool read(const pb::Queue& from, QueueDef& to) {
   to.user = from.user();
   if (!read_table(from.arguments(), to.arguments)) return false;
   to.ignores_grouping = !from.grouped() && has_group_arguments(to);
+  to.revision = from.revision();
+  for (const auto& former : from.former())
+    if (!read_former(former, to.former.emplace_back())) return false;
   return true;
 }
 

@@ -73,6 +73,8 @@ class ObstacleSearch {
   Found operator()(const ChangeReplica& c) const { return of_uid(c.uid); }
   Found operator()(const KeepStream& c) const { return of_uid(c.uid); }
   Found operator()(const PauseQueue& c) const { return of_uid(c.uid); }
+  Found operator()(const AlterQueue& c) const { return of_uid(c.uid); }
+  Found operator()(const NoteFormerUse& c) const { return of_uid(c.uid); }
   Found operator()(const PutMember& c) const {
     return anything_if(catalogue_.members().contains(c.replaces));
   }

@@ -69,6 +69,15 @@ const char* queue_type_name(QueueType type);
 /// classic, quorum or stream; nothing for other words.
 std::optional<QueueType> parse_queue_type(std::string_view name);
 
+/// The type and arguments that a queue had before it was altered. A declaration with them still succeeds.
+struct FormerArguments {
+  QueueType type{QueueType::classic};
+  FieldTable arguments;
+  std::int64_t replaced_ms{0};   ///< the wall time of the alteration
+  std::int64_t last_used_ms{0};  ///< the wall time of a recent declaration with them; 0 = there was none
+  bool operator==(const FormerArguments&) const = default;
+};
+
 struct QueueDef {
   std::string vhost, name;
   QueueUid uid{0};
@@ -85,6 +94,7 @@ struct QueueDef {
   /// that is to lead. Empty = one copy.
   std::vector<std::uint64_t> replicas;
   std::uint32_t copies{0};             ///< wanted, as soon as there are disc nodes for them
+  std::uint32_t revision{0};           ///< the number of AlterQueue commands that have acted on it
   LazyContainer<std::vector<std::uint64_t>> founders;  ///< the group's first members, when they are others than `replicas`
   LazyContainer<std::vector<std::uint64_t>> joined;    ///< those of `replicas` that came later: they never found the group
   LazyContainer<std::vector<std::uint64_t>> leaving;   ///< shall have no copy any more, but the group may still count on it
@@ -95,6 +105,7 @@ struct QueueDef {
   CompatLevel level{CompatLevel::v3_10};  ///< fixed when the queue is declared
   std::int64_t kept_ms{0};  ///< of a stream: how long messages are kept; 0 = as its arguments say
   std::uint64_t source{0};  ///< names the queue of a primary that this one was made as a copy of; 0 = none
+  LazyContainer<std::vector<FormerArguments>> former;  ///< the oldest first
   bool outlasts_clients() const { return durable && !exclusive; }
   bool moves() const { return !replicas.empty(); }
   bool has_copy(std::uint64_t member) const { return std::find(replicas.begin(), replicas.end(), member) != replicas.end(); }

@@ -87,7 +87,7 @@ bool is_one_of(const metadata::Command& command) {
 bool concerns_leases(const metadata::Command& command) {
   using namespace metadata;
   return !is_one_of<PutCluster, PutMember, RemoveMember, MarkMember, DropTransient, ChangeReplica, KeepStream,
-                    DeleteQueues, ChangeClientState>(command);
+                    DeleteQueues, ChangeClientState, NoteFormerUse>(command);
 }
 
 }  // namespace
