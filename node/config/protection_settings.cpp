@@ -73,15 +73,6 @@ ShovelSettings shovel_settings(const Config& c) {
   return out;
 }
 
-void add_tls_limits(const Config& c, const std::string& prefix, TlsSettings& out) {
-  out.depth = static_cast<int>(c.get_int(prefix + "depth"));
-  out.honor_cipher_order = c.get_bool(prefix + "honor_cipher_order");
-  for (const NamedEntry& entry : named_entries(c, prefix + "versions.$num"))
-    out.versions.push_back(entry.text);
-  for (const NamedEntry& entry : named_entries(c, prefix + "ciphers.$num"))
-    out.ciphers.push_back(entry.text);
-}
-
 HttpGuardSettings http_guard_settings(const Config& c) {
   HttpGuardSettings out;
   out.passwords_refused = c.get_bool("management.disable_basic_auth");
@@ -101,15 +92,6 @@ HttpGuardSettings http_guard_settings(const Config& c) {
   }
   out.metrics_need_login = c.get_bool("prometheus.authentication.enabled");
   out.metrics_only_tls = c.get_string("prometheus.tcp.listener") == "none";
-  const Settings settings = make_settings(c);
-  out.api_tls = settings.http.tls;
-  out.metrics_tls = settings.http.metrics_tls;
-  add_tls_limits(c, "management.ssl.", out.api_tls);
-  add_tls_limits(c, "prometheus.ssl.", out.metrics_tls);
-  if (!c.has_value("management.ssl.certfile")) {  // the listener uses ssl_options
-    if (out.api_tls.versions.empty()) out.api_tls.versions = settings.tls.versions;
-    if (out.api_tls.ciphers.empty()) out.api_tls.ciphers = settings.tls.ciphers;
-  }
   return out;
 }
 

@@ -41,7 +41,6 @@ struct HttpGuardSettings {
   std::vector<std::pair<std::string, std::string>> security_headers;
   bool metrics_need_login{defaults::kMetricsNeedLogin};
   bool metrics_only_tls{false};
-  TlsSettings api_tls, metrics_tls;  ///< those of HttpSettings, with their versions and ciphers
 };
 
 struct HttpAuthSettings;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/config/formats/values.h"
+#include "node/config/listener_tls.h"
 
 namespace warren::config {
 
@@ -40,40 +41,13 @@ PortSettings plain_ports(const Config& c, const Settings& node, const std::strin
   return out;
 }
 
-/// A port without a certificate of its own uses ssl_options, with the values that are given for it.
-TlsSettings web_tls(const Config& c, const Settings& node, const std::string& prefix) {
-  TlsSettings out = c.has_value(prefix + "certfile") ? TlsSettings{} : node.tls;
-  const auto take = [&](const char* key, std::string& to) {
-    if (c.has_value(prefix + key)) to = c.get_string(prefix + key);
-  };
-  take("certfile", out.cert_file);
-  take("keyfile", out.key_file);
-  take("cacertfile", out.ca_file);
-  take("password", out.key_password);
-  if (c.has_value(prefix + "verify"))
-    out.verify_peer = c.get_string(prefix + "verify") == "verify_peer";
-  if (c.is_given(prefix + "fail_if_no_peer_cert"))
-    out.fail_if_no_peer_cert = c.get_bool(prefix + "fail_if_no_peer_cert");
-  if (c.has_value(prefix + "depth")) out.depth = static_cast<int>(c.get_int(prefix + "depth"));
-  if (c.is_given(prefix + "honor_cipher_order"))
-    out.honor_cipher_order = c.get_bool(prefix + "honor_cipher_order");
-  const auto take_all = [&](const char* key, std::vector<std::string>& to) {
-    const auto given = c.get_all(prefix + key);
-    if (!given.empty()) to.clear();
-    for (const auto& [number, entry] : given) to.push_back(entry.text);
-  };
-  take_all("versions.$num", out.versions);
-  take_all("ciphers.$num", out.ciphers);
-  return out;
-}
-
 /// As in RabbitMQ, the unencrypted port stays open beside a TLS port, unless `tcp.listener` is
 /// `none`.
 WebSocketSettings web_settings(const Config& c, const Settings& node, const std::string& plugin,
                                std::uint16_t default_tls_port) {
   WebSocketSettings out;
   out.ports = {
-      {}, node.sockets, web_tls(c, node, plugin + ".ssl."), c.get_bool(plugin + ".proxy_protocol")};
+      {}, node.sockets, listener_tls(c, plugin + ".ssl."), c.get_bool(plugin + ".proxy_protocol")};
   const bool tls_given = !first_given(c, plugin + ".ssl.").empty();
   for (const bool tls : {false, true}) {
     const std::string prefix = plugin + (tls ? ".ssl." : ".tcp.");

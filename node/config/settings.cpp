@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "node/config/discovery.h"
 #include "node/config/formats/values.h"
+#include "node/config/listener_tls.h"
 
 namespace warren::config {
 
@@ -59,23 +60,6 @@ std::vector<Listener> listeners(const Config& config) {
   };
   add("listeners.tcp", "listeners.tcp.$name", false);
   add("listeners.ssl", "listeners.ssl.$name", true);
-  return out;
-}
-
-TlsSettings tls(const Config& c, const std::string& prefix) {
-  TlsSettings out;
-  out.ca_file = c.get_string(prefix + "cacertfile");
-  out.cert_file = c.get_string(prefix + "certfile");
-  out.key_file = c.get_string(prefix + "keyfile");
-  out.key_password = c.get_string(prefix + "password");
-  out.verify_peer = c.get_string(prefix + "verify") == "verify_peer";
-  out.fail_if_no_peer_cert = c.get_bool(prefix + "fail_if_no_peer_cert");
-  if (prefix == "ssl_options.") {
-    out.depth = static_cast<int>(c.get_int("ssl_options.depth"));
-    out.versions = texts(c, "ssl_options.versions.$num");
-    out.ciphers = texts(c, "ssl_options.ciphers.$num");
-    out.honor_cipher_order = c.get_bool("ssl_options.honor_cipher_order");
-  }
   return out;
 }
 
@@ -322,14 +306,7 @@ HttpSettings http(const Config& c) {
     out.tls_port = static_cast<std::uint16_t>(maybe_int(c, "management.ssl.port").value_or(15671));
   }
   out.tls_address = c.get_string("management.ssl.ip");
-  out.tls = tls(c, "management.ssl.");
-  if (out.tls.cert_file.empty()) {  // as RabbitMQ's listener with {ssl, true} and no more
-    const TlsSettings shared = tls(c, "ssl_options.");
-    out.tls.cert_file = shared.cert_file;
-    out.tls.key_file = shared.key_file;
-    out.tls.key_password = shared.key_password;
-    if (out.tls.ca_file.empty()) out.tls.ca_file = shared.ca_file;
-  }
+  out.tls = listener_tls(c, "management.ssl.");
   out.path_prefix = c.get_string("management.path_prefix");
   out.rates_mode = c.get_string("management.rates_mode");
   out.disable_stats = c.get_bool("management.disable_stats");
@@ -343,7 +320,7 @@ HttpSettings http(const Config& c) {
   if (metrics_tls_given)
     out.metrics_tls_port = static_cast<std::uint16_t>(maybe_int(c, "prometheus.ssl.port").value_or(15691));
   out.metrics_tls_address = c.get_string("prometheus.ssl.ip");
-  out.metrics_tls = tls(c, "prometheus.ssl.");
+  out.metrics_tls = listener_tls(c, "prometheus.ssl.");
   out.metrics_address = c.get_string("prometheus.tcp.ip");
   out.metrics_path = c.get_string("prometheus.path");
   out.metrics_per_object = c.get_bool("prometheus.return_per_object_metrics");
@@ -393,7 +370,7 @@ Settings make_settings(const Config& c) {
   }
   out.definitions_skip_if_unchanged = c.get_bool("definitions.skip_if_unchanged");
   out.listeners = listeners(c);
-  out.tls = tls(c, "ssl_options.");
+  out.tls = listener_tls(c, "ssl_options.");
   out.sockets = sockets(c);
   out.connections = connections(c);
   out.access = access(c);

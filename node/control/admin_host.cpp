@@ -3,6 +3,7 @@
 #include "base/regular_file.h"
 #include "cluster/transport/sockets/resolver.h"
 #include "cluster/transport/sockets/tls_files.h"
+#include "node/config/listener_tls.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/net/tls.h"
@@ -138,20 +139,18 @@ std::string certificates_in(const std::string& path) {
 
 /// Those of every listener with TLS.
 void certificates(AdminCall& call) {
-  const auto& settings = call.node.settings();
-  const auto& between = transport::tls_in_use();
-  const std::map<std::string_view, std::pair<std::string, std::string>> files{
-      {"amqp/ssl", {settings.tls.cert_file, settings.tls.ca_file}},
-      {"https", {settings.http.tls.cert_file, settings.http.tls.ca_file}},
-      {"https/prometheus", {settings.http.metrics_tls.cert_file, settings.http.metrics_tls.ca_file}},
-      {"clustering", {between.certificate, between.ca}}};
   json::array out;
   for (const auto& listener : listeners_json(call.node)) {
-    const auto found = files.find(listener.at("protocol").as_string());
-    if (found == files.end() || found->second.first.empty()) continue;
+    const std::string_view protocol = listener.at("protocol").as_string();
+    auto tls = config::tls_of_protocol(call.node.config(), protocol).value_or(config::TlsSettings{});
+    if (protocol == "clustering") {
+      tls.cert_file = transport::tls_in_use().certificate;
+      tls.ca_file = transport::tls_in_use().ca;
+    }
+    if (tls.cert_file.empty()) continue;
     json::object one = listener.as_object();
-    one["certfile"] = certificates_in(found->second.first);
-    one["cacertfile"] = certificates_in(found->second.second);
+    one["certfile"] = certificates_in(tls.cert_file);
+    one["cacertfile"] = certificates_in(tls.ca_file);
     out.push_back(std::move(one));
   }
   call.sink->done(json::object{{"certificates", std::move(out)}});

@@ -5,6 +5,7 @@
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/app/maintenance.h"
 #include "node/config/formats/values.h"
+#include "node/config/listener_tls.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/resources/memory_report.h"
@@ -294,9 +295,12 @@ void certificate_expiration(AdminCall& call) {
   if (const std::string why = transport::RenewalStatus::of_process().rejection(); !why.empty())
     return call.sink->fail(Errc::unavailable, why);
   const auto& settings = call.node.settings();
-  const std::set<std::string> files{settings.tls.cert_file, settings.http.tls_port ? settings.http.tls.cert_file : "",
-                                    settings.http.metrics_tls_port ? settings.http.metrics_tls.cert_file : "",
-                                    transport::tls_in_use().certificate, transport::tls_in_use().ca};
+  std::set<std::string> files{settings.tls.cert_file, settings.http.tls_port ? settings.http.tls.cert_file : "",
+                              settings.http.metrics_tls_port ? settings.http.metrics_tls.cert_file : "",
+                              transport::tls_in_use().certificate, transport::tls_in_use().ca};
+  for (const auto& listener : listeners_json(call.node))
+    if (const auto tls = config::tls_of_protocol(call.node.config(), listener.at("protocol").as_string()))
+      files.insert(tls->cert_file);
   std::string lines;
   for (const std::string& file : files) {
     if (file.empty()) continue;

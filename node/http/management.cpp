@@ -42,7 +42,7 @@ Result<void> Management::open_api() {
   Result<void> opened;
   if (settings.port) opened = open(api_, service(), {settings.address, *settings.port, nullptr}, "http", "HTTP API");
   if (opened && settings.tls_port)
-    opened = open(api_, service(), {settings.tls_address, *settings.tls_port, &guard_->settings().api_tls}, "https", "HTTP API over TLS (HTTPS)");
+    opened = open(api_, service(), {settings.tls_address, *settings.tls_port, &settings.tls}, "https", "HTTP API over TLS (HTTPS)");
   if (!opened) return opened;
   for (const auto& one : shown_api_)
     node_.log().info(LogArea::general, "Management plugin: {} listener started on port {}",
@@ -67,7 +67,7 @@ Result<void> Management::open_metrics() {
     opened = open(metrics_, service(), {settings.metrics_address, *settings.metrics_port, nullptr}, "http/prometheus",
                   "Prometheus exporter API over HTTP");
   if (opened && settings.metrics_tls_port)
-    opened = open(metrics_, service(), {settings.metrics_tls_address, *settings.metrics_tls_port, &guard_->settings().metrics_tls},
+    opened = open(metrics_, service(), {settings.metrics_tls_address, *settings.metrics_tls_port, &settings.metrics_tls},
                   "https/prometheus", "Prometheus exporter API over TLS (HTTPS)");
   if (!opened) return opened;
   for (const auto& one : shown_metrics_)

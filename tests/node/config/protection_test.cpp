@@ -107,7 +107,7 @@ TEST_F(ProtectionTest, TheOlderListenerKeysGiveTlsAndAddress) {
                   .http;
   EXPECT_EQ(std::tie(http.tls_port, http.tls_address), std::tuple(9, "::1"));
   EXPECT_FALSE(http.port);
-  EXPECT_EQ(make_protection_settings(loaded()).http_guard.api_tls.versions, Words{"tlsv1.3"});
+  EXPECT_EQ(http.tls.versions, Words{"tlsv1.3"});
   http = make_settings(with(listener + "management.listener.ssl_opts.certfile = /own\n"
                                        "management.listener.ssl_opts.keyfile = /k\n"
                                        "management.listener.ssl_opts.verify = verify_peer\n"))

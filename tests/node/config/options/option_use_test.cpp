@@ -50,6 +50,8 @@ std::set<std::string> options_that_are_asked_for() {
     EXPECT_TRUE(config.set(key, "5671", {OriginKind::command, "test"}));
   EXPECT_TRUE(config.set("prometheus.tcp.ip", "::1", {OriginKind::command, "test"}));
   EXPECT_TRUE(config.set("management.tcp.ip", "::1", {OriginKind::command, "test"}));
+  for (const char* key : {"management.ssl.certfile", "prometheus.ssl.certfile"})
+    EXPECT_TRUE(config.set(key, "/own", {OriginKind::command, "test"}));
   std::set<std::string> keys;
   config.record_reads(keys);
   make_protection_settings(config);
