@@ -29,6 +29,11 @@ std::string distinguished_name(const X509_NAME* name) {
   return text.data();
 }
 
+Millis start_of_warning(Millis start_ms, Millis end_ms) {
+  constexpr Millis kNoticeMaxMs = Millis{30} * 86'400'000;
+  return end_ms - std::clamp<Millis>((end_ms - start_ms) / 4, 0, kNoticeMaxMs);
+}
+
 }  // namespace
 
 /// Of several certificates of one authority, the latest counts, because it replaces the others.
@@ -39,18 +44,19 @@ std::vector<ExpiryReader::Certificate> ExpiryReader::parse(const std::string& pe
   const auto no_phrase = [](char*, int, int, void*) { return 0; };
   while (X509* one = in ? PEM_read_bio_X509_AUX(in.get(), nullptr, no_phrase, nullptr) : nullptr) {
     const std::unique_ptr<X509, decltype(&X509_free)> owned(one, &X509_free);
-    std::tm end{};
+    std::tm start{}, end{};
+    if (ASN1_TIME_to_tm(X509_get0_notBefore(one), &start) != 1) continue;
     if (ASN1_TIME_to_tm(X509_get0_notAfter(one), &end) != 1) continue;
     Certificate next{distinguished_name(X509_get_subject_name(one)),
                      distinguished_name(X509_get_issuer_name(one)), X509_check_ca(one) != 0,
-                     Millis{timegm(&end)} * 1000};
+                     Millis{timegm(&start)} * 1000, Millis{timegm(&end)} * 1000};
     const auto same = std::ranges::find_if(all, [&](const Certificate& other) {
       return next.is_authority && other.is_authority && other.subject == next.subject;
     });
     if (same == all.end())
       all.push_back(std::move(next));
-    else
-      same->end_ms = std::max(same->end_ms, next.end_ms);
+    else if (next.end_ms > same->end_ms)
+      *same = std::move(next);
   }
   ERR_clear_error();
   return all;
@@ -92,7 +98,8 @@ std::set<CertificateExpiry> ExpiryReader::read(std::set<net::CertificateFile> fi
       for (const Certificate& one : certificates) {
         const bool is_public = one.is_authority && certificates.size() > kOwnCertificatesMax;
         if (is_public && !issuers.contains(one.subject)) continue;
-        all.insert({file.path, one.subject, one.end_ms});
+        all.insert(
+            {file.path, one.subject, one.end_ms, start_of_warning(one.start_ms, one.end_ms)});
         if (issuers.insert(one.issuer).second) has_new_issuer = true;
       }
   return all;

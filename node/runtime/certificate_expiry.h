@@ -15,6 +15,9 @@ namespace warren::server {
 struct CertificateExpiry {
   std::string path, subject;
   Millis wall_ms{0};
+  /// The warning begins 30 days before the expiry, but not before the last quarter of the validity.
+  /// Automatic renewals usually happen when a third is left.
+  Millis warn_from_ms{0};
   // NOLINTNEXTLINE(modernize-use-nullptr): the generated comparison uses a literal 0.
   auto operator<=>(const CertificateExpiry&) const = default;
 };
@@ -33,7 +36,7 @@ class ExpiryReader {
   struct Certificate {
     std::string subject, issuer;
     bool is_authority{false};
-    Millis end_ms{0};
+    Millis start_ms{0}, end_ms{0};
   };
 
   static std::vector<Certificate> parse(const std::string& pem);

@@ -59,7 +59,7 @@ NodeWarnings certificate_warnings(const std::string& self,
                                   const std::set<CertificateExpiry>& expiries, Millis wall_ms) {
   NodeWarnings found;
   for (const CertificateExpiry& one : expiries) {
-    if (one.wall_ms > wall_ms + 30 * kDayMs) continue;
+    if (wall_ms < one.warn_from_ms) continue;
     const bool is_over = one.wall_ms < wall_ms;
     found.insert(
         NodeWarning{is_over ? kCertificateExpired : kCertificateExpiring, self,

@@ -64,7 +64,7 @@ def certify_pair(bed, *days):
     for file in ("ca.pem", "ca.key", "ca.conf", "host.key", "host.csr"):
         (bed["n2"].etc / file).write_bytes((bed["n1"].etc / file).read_bytes())
     for name, valid in zip(PAIR, days):
-        issue(bed[name], f"-days {valid}")
+        issue(bed[name], f"-startdate 20200101000000Z -days {valid}")
         (bed[name].etc / "rabbitmq-env.conf").write_text(CONF)
 
 
@@ -109,7 +109,7 @@ def test_all_members_name_an_expiring_inter_node_certificate(bed):
     told = until(lambda: reasons(bed, "n2", "certificate_expiring"), "n2 knows it", timeout=90, pause=0.5)
     eq(told, reasons(bed, "n1", "certificate_expiring"))
     check("rabbit@n2" not in told, told)
-    issue(bed["n1"], "-days 90")
+    issue(bed["n1"], "-days 7")  # It expires even sooner, but it is new.
     await_end(bed, "n1", "certificate_expiring")
     pass_message(bed)
 

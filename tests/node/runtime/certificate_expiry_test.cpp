@@ -74,5 +74,15 @@ TEST(CertificateExpiryTest, TheFileOfAnEndedConnectionCountsForAWhile) {
   std::filesystem::remove(path);
 }
 
+TEST(CertificateExpiryTest, TheWarningCoversTheLastQuarterOfTheValidityAndAtMostThirtyDays) {
+  constexpr std::time_t kDayS = 86'400;
+  for (const auto& [days, quiet_days] : {std::pair{8, 6}, {120, 90}, {365, 335}}) {
+    const auto found = ExpiryReader().read(
+        {net::CertificateFile{"file", certificate("host", "ca", days * kDayS)}}, 0);
+    ASSERT_EQ(found.size(), 1U);
+    EXPECT_EQ(found.begin()->warn_from_ms, quiet_days * kDayS * 1000);
+  }
+}
+
 }  // namespace
 }  // namespace warren::server
