@@ -26,8 +26,7 @@ ResourceMonitor::ResourceMonitor(const config::AlarmSettings& settings, std::str
     : settings_(settings),
       data_dir_(std::move(data_dir)),
       memory_total_(read_memory_limits(settings).limit) {
-  struct statvfs fs {};
-  if (statvfs(data_dir_.c_str(), &fs) == 0) disk_total_ = std::uint64_t{fs.f_blocks} * fs.f_frsize;
+  if (const auto bytes = measure_disc(data_dir_)) disk_total_ = bytes->total;
 }
 
 std::uint64_t ResourceMonitor::memory_limit() const { return config::memory_watermark(settings_, memory_total_); }
@@ -85,13 +84,14 @@ void ResourceMonitor::set_disk_limit(std::optional<double> memory_relative,
   disk_due_ = 0;
 }
 
-namespace {
-
-std::optional<std::uint64_t> free_bytes_in(const std::string& directory) {
+/// The size is read each time, because a volume can grow while it is mounted.
+std::optional<ResourceMonitor::DiscBytes> ResourceMonitor::measure_disc(const std::string& directory) {
   struct statvfs fs {};
   if (statvfs(directory.c_str(), &fs) != 0) return std::nullopt;
-  return std::uint64_t{fs.f_bavail} * fs.f_frsize;
+  return DiscBytes{std::uint64_t{fs.f_bavail} * fs.f_frsize, std::uint64_t{fs.f_blocks} * fs.f_frsize};
 }
+
+namespace {
 
 /// Again before the fastest client, or disc, could have used up what is left. In an alarm there is no hurry, and what
 /// comes and goes every moment helps nobody.
@@ -117,11 +117,14 @@ void ResourceMonitor::check(Millis now) {
   }
   // A node that starts on a full disc must know it before its first client comes.
   if (now >= disk_due_ && !free_space_.is_started())
-    free_space_.start(disk_known_ ? reader_ : nullptr, std::bind_front(free_bytes_in, data_dir_), check_again_);
+    free_space_.start(disk_known_ ? reader_ : nullptr, std::bind_front(measure_disc, data_dir_), check_again_);
   if (free_space_.is_ready()) {
     const auto bytes = free_space_.take();
     disk_known_ = bytes.has_value();
-    disk_free_ = bytes.value_or(disk_free_);
+    if (bytes) {
+      disk_free_ = bytes->free;
+      disk_total_ = bytes->total;
+    }
     disk_due_ = now + next_look(disk_limit(), disk_free_, 10'000);
   }
 }

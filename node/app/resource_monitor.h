@@ -71,6 +71,11 @@ class ResourceMonitor {
   const config::AlarmSettings& settings() const { return settings_; }
 
  private:
+  struct DiscBytes {
+    std::uint64_t free{0}, total{0};
+  };
+
+  static std::optional<DiscBytes> measure_disc(const std::string& directory);
   bool has_default_watermark() const;
 
   config::AlarmSettings settings_;
@@ -87,7 +92,7 @@ class ResourceMonitor {
   Millis disk_due_{0};
   storage::Reader* reader_{nullptr};
   std::function<void()> check_again_;
-  storage::PendingRead<std::optional<std::uint64_t>> free_space_;
+  storage::PendingRead<std::optional<DiscBytes>> free_space_;
 };
 
 }  // namespace warren::server
