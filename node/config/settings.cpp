@@ -262,6 +262,18 @@ LogSettings logs(const Config& c) {
   out.console = output("log.console", c.get_bool("log.console"));
   out.exchange = output("log.exchange", c.get_bool("log.exchange"));
   out.syslog = output("log.syslog", c.get_bool("log.syslog"));
+  const auto journald = parse_flag(c.get_string("log.journald"));
+  out.journald = journald.has_value() && *journald;
+  const LogLevel journal_level = level("log.journald.level").value_or(LogLevel::debug);
+  // `log.file.level = debug` alone is RabbitMQ's usual way to ask for debug lines.
+  for (const auto& [key, on] : {std::pair{"log.file.level", out.file.on}, {"log.console.level", out.console.on},
+                                {"log.exchange.level", out.exchange.on}, {"log.syslog.level", out.syslog.on},
+                                {"log.journald.level", out.journald}})
+    if (on && level(key) == LogLevel::debug && !c.is_given("log.default.level")) out.default_level = LogLevel::debug;
+  if (out.journald) {
+    out.console.level = out.console.on ? std::min(out.console.level, journal_level) : journal_level;
+    out.console.on = true;
+  }
   const std::string dir = c.has_value("log.dir") ? c.get_string("log.dir") : c.env().log_base;
   if (file.starts_with('/')) {
     out.path = file;

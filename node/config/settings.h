@@ -182,6 +182,7 @@ struct LogSettings {
   std::string audit_path;  ///< the audit log's own file; empty: its lines go to `path`
   bool audit_json{false};
   bool console_stderr{false};
+  bool journald{false};  ///< the console marks its lines with priorities if it leads to the journal
   std::string colors;  ///< auto, on, off
   std::string syslog_identity, syslog_facility;
   LogLevel default_level{LogLevel::info};

@@ -4,6 +4,7 @@
 #include "node/config/config.h"
 #include "node/http/management.h"
 #include "node/main/allocator.h"
+#include "node/config/logging/log_outputs.h"
 #include "node/control/admin.h"
 #include "node/offline/store_tool.h"
 #include "node/runtime/data_owner.h"
@@ -86,6 +87,8 @@ int server_main(const std::vector<std::string>& args) {
     std::fprintf(stderr, "\nBOOT FAILED\n===========\nError: %s\n\n", config.error().text.c_str());
     return 78;
   }
+  const std::string log_warning = warren::config::ensure_log_output(*config, warren::config::this_log_host(detached));
+  if (!log_warning.empty()) std::fprintf(stderr, "Warning: %s\n", log_warning.c_str());
   if (detached && !detach()) {
     std::perror("Error: cannot detach");
     return 71;

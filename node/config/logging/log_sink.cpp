@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <spdlog/async.h>
 #include <spdlog/sinks/base_sink.h>
+#include <sys/stat.h>
 #include <syslog.h>
 #include <unistd.h>
 
@@ -12,6 +13,7 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
 #include <list>
 #include <mutex>
 #include <thread>
@@ -55,6 +57,18 @@ LogArea area_of(const spdlog::details::log_msg& msg) {
 std::string formatted(const spdlog::details::log_msg& msg, bool json, std::string_view node) {
   const std::string_view text{msg.payload.data(), msg.payload.size()};
   return format_log_line(json, level_of(msg), area_of(msg), micros(msg.time), text, node);
+}
+
+int priority_of(const spdlog::details::log_msg& msg) {
+  static constexpr int kPriorities[] = {LOG_DEBUG, LOG_INFO, LOG_NOTICE, LOG_WARNING, LOG_ERR, LOG_CRIT};
+  return kPriorities[std::min<std::size_t>(msg.level, 5)];
+}
+
+/// systemd names the device and the inode of the journal's stream in a variable (systemd.exec(5)).
+bool leads_to_journal(int descriptor) {
+  const char* stream = std::getenv("JOURNAL_STREAM");
+  struct stat file {};
+  return stream != nullptr && ::fstat(descriptor, &file) == 0 && fmt::format("{}:{}", file.st_dev, file.st_ino) == stream;
 }
 
 // Entries of a queue that are no log lines. They are told apart by the name of their logger.
@@ -102,8 +116,8 @@ class Destination : public spdlog::sinks::base_sink<spdlog::details::null_mutex>
 /// Writes to the descriptor, because a thread that hangs in stdio keeps the process from exiting.
 class ConsoleSink final : public Destination {
  public:
-  ConsoleSink(int descriptor, bool json, bool colour, std::string node)
-      : descriptor_(descriptor), json_(json), colour_(colour && !json), node_(std::move(node)) {}
+  ConsoleSink(int descriptor, bool json, bool colour, bool is_journal, std::string node)
+      : descriptor_(descriptor), json_(json), colour_(colour && !json), is_journal_(is_journal), node_(std::move(node)) {}
 
  private:
   void put(const spdlog::details::log_msg& msg) override {
@@ -111,7 +125,9 @@ class ConsoleSink final : public Destination {
     if (msg.logger_name == kPlainTextName)
       return write_whole({msg.payload.data(), msg.payload.size()});
     std::string line = formatted(msg, json_, node_);
-    if (colour_) {
+    if (is_journal_) {
+      line.insert(0, fmt::format("<{}>", priority_of(msg)));
+    } else if (colour_) {
       line.pop_back();
       line = fmt::format("\033[{}m{}\033[m\n", kColours[std::min<std::size_t>(msg.level, 5)], line);
     }
@@ -134,7 +150,7 @@ class ConsoleSink final : public Destination {
   }
 
   int descriptor_;
-  bool json_, colour_;
+  bool json_, colour_, is_journal_;
   std::string node_;
 };
 
@@ -180,11 +196,7 @@ class SyslogSink final : public Destination {
 
  private:
   void put(const spdlog::details::log_msg& msg) override {
-    static constexpr int kPriorities[] = {LOG_DEBUG,   LOG_INFO, LOG_NOTICE,
-                                          LOG_WARNING, LOG_ERR,  LOG_CRIT};
-    const auto level = static_cast<std::size_t>(level_of(msg));
-    ::syslog(kPriorities[std::min<std::size_t>(level, 5)], "%s",
-             formatted(msg, json_, node_).c_str());
+    ::syslog(priority_of(msg), "%s", formatted(msg, json_, node_).c_str());
   }
 
   std::string identity_;  // openlog keeps the pointer
@@ -325,8 +337,9 @@ struct LogSink::Parts {
         settings.console.on && settings.console_stderr == (descriptor == STDERR_FILENO);
     const bool colour =
         settings.colors == "on" || (settings.colors != "off" && ::isatty(descriptor) != 0);
+    const bool is_journal = settings.journald && leads_to_journal(descriptor);
     return add_output(
-        std::make_shared<ConsoleSink>(descriptor, settings.console.json, colour, node),
+        std::make_shared<ConsoleSink>(descriptor, settings.console.json, colour, is_journal, node),
         has_lines ? settings.console.level : LogLevel::none);
   }
 

@@ -219,8 +219,6 @@ const std::vector<OptionSpec>& network_options() {
       {.key = "product.name", .state = OptionState::accepted, .doc = "Does not apply here."},
       {.key = "product.version", .state = OptionState::accepted, .doc = "Does not apply here."},
       {.key = "log.console.color_esc_seqs.$name", .state = OptionState::accepted, .doc = "Does not apply here."},
-      {.key = "log.journald", .state = OptionState::accepted, .doc = "Does not apply here."},
-      {.key = "log.journald.$name", .state = OptionState::accepted, .doc = "Does not apply here."},
       {.key = "log.syslog.ssl_options.$name", .state = OptionState::accepted, .doc = "Does not apply here."},
       {.key = "quorum_queue.compute_checksums", .state = OptionState::accepted, .doc = "Does not apply here."},
       {.key = "event_exchange.vhost", .state = OptionState::accepted, .doc = "Does not apply here."},
