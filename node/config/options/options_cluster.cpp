@@ -220,7 +220,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .default_text = "4096",
        .min = 1,
        .state = OptionState::accepted,
-       .doc = "Does not apply here."},
+       .doc = "All queues share one store, which chooses the size of its files."},
       {.key = "raft.snapshot_chunk_size",
        .type = size,
        .default_text = "1000000",

@@ -119,5 +119,15 @@ TEST(OptionUseTest, EveryFieldOfSettingsHasAReader) {
   EXPECT_FALSE(is_field_read("no_such_field"));
 }
 
+TEST(OptionUseTest, EveryOptionWithoutEffectGivesAReason) {
+  for (const auto& group : option_groups()) {
+    for (const auto& spec : *group.options) {
+      if (spec.state != OptionState::accepted) continue;
+      const std::string_view reason = spec.doc;
+      EXPECT_FALSE(reason.empty() || reason.starts_with("Does not apply")) << spec.key;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace warren::config
