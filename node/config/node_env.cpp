@@ -233,7 +233,7 @@ void Resolver::take_paths() {
       take("ENABLED_PLUGINS_FILE", etc_usable ? plugins : own_base() + "/enabled_plugins");
   const std::string list = take("ENABLED_PLUGINS", "");
   if (!list.empty()) out_.enabled_plugins = split_list(list, ',');
-  out_.feature_flags_file = take("FEATURE_FLAGS_FILE", out_.data_dir + "-feature_flags");
+  take("FEATURE_FLAGS_FILE", out_.data_dir + "-feature_flags");
 }
 
 void Resolver::take_logs() {

@@ -70,7 +70,6 @@ struct NodeEnv {
   std::string enabled_plugins_file;
   std::optional<std::vector<std::string>> enabled_plugins;  ///< set: overrides the file
   std::string previous_cookie;        ///< RABBITMQ_ERLANG_COOKIE_PREVIOUS
-  std::string feature_flags_file;
   std::string cookie_file;
   std::optional<std::string> cookie;  ///< RABBITMQ_ERLANG_COOKIE: overrides the file
 

@@ -243,9 +243,6 @@ ClusterSettings cluster(const Config& c) {
   out.drain_spread_s = c.get_int("warren.drain_spread");
   out.stop_timeout_ms = c.get_int("warren.stop_timeout");
   out.compat_level = c.get_string("warren.compat_level");
-  for (const auto& [name, entry] : c.get_all("deprecated_features.permit.$name")) {
-    out.deprecated_features[name] = std::get<bool>(entry.value);
-  }
   return out;
 }
 
@@ -369,10 +366,7 @@ Settings make_settings(const Config& c) {
   out.cookie = env.cookie;
   out.enabled_plugins_file = env.enabled_plugins_file;
   out.enabled_plugins = env.enabled_plugins;
-  out.feature_flags_file = env.feature_flags_file;
   out.keep_pid_file = env.keep_pid_file;
-  out.motd_file = c.get_string("motd_file");
-  out.shards = static_cast<int>(c.get_int("warren.shards"));
   for (const char* key :
        {"load_definitions", "management.load_definitions", "definitions.local.path"}) {
     const std::string path = c.get_string(key);

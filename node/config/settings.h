@@ -163,7 +163,6 @@ struct ClusterSettings {
   std::string on_leader_elected, on_leader_lost;  ///< lines for `sh -c`; empty: nothing is run
   std::int64_t hook_timeout_ms{defaults::kHookTimeoutMs};
   std::string compat_level{defaults::kCompatLevel};  ///< 3.10, 4.2, 4.3
-  std::map<std::string, bool> deprecated_features;
   bool operator==(const ClusterSettings&) const = default;
 };
 
@@ -217,11 +216,10 @@ struct GivenSizes {
 
 struct Settings {
   std::string node_name;
-  std::string data_dir, pid_file, cookie_file, enabled_plugins_file, feature_flags_file, motd_file;
+  std::string data_dir, pid_file, cookie_file, enabled_plugins_file;
   std::optional<std::string> cookie;
   std::optional<std::vector<std::string>> enabled_plugins;
   bool keep_pid_file{false};
-  int shards{0};                         ///< 0: one per usable processor
   std::vector<std::string> definitions;  ///< files or directories to load at start
   bool definitions_skip_if_unchanged{defaults::kSkipUnchangedDefinitions};
   std::vector<Listener> listeners;

@@ -49,7 +49,7 @@ const std::vector<VariableSpec>& known_variables() {
       {"ENABLED_PLUGINS", "(unset)", true, "comma-separated list; replaces that file at each start, until `rabbitmq-plugins` changes it"},
       {"PLUGINS_DIR", "(none)", false, "plugins are part of the program"},
       {"PLUGINS_EXPAND_DIR", "(none)", false, "plugins are part of the program"},
-      {"FEATURE_FLAGS_FILE", "$MNESIA_DIR-feature_flags", true, "which feature flags are on"},
+      {"FEATURE_FLAGS_FILE", "$MNESIA_DIR-feature_flags", false, "feature flags are stored with the cluster's metadata"},
       {"FEATURE_FLAGS", "(unset)", false, "a new cluster enables all stable flags"},
       {"FORCED_FEATURE_FLAGS_ON_INIT", "(unset)", false, "a new cluster enables all stable flags"},
       {"DEFAULT_USER", "guest", true, "name of the user that the first boot creates"},

@@ -1,5 +1,6 @@
 // Every option is read by some code, or is marked as having no effect. An option gets to its code
-// in two steps, and each step has a test: from the key to Settings, and from there to a reader.
+// in up to three steps, and each has a test: from the key to a field of the settings, from there to
+// the options of a component, and from there to a reader. Fields are matched by name only.
 
 #include <gtest/gtest.h>
 
@@ -22,26 +23,68 @@ std::string source_text(const std::filesystem::path& path) {
   return text.str();
 }
 
-/// The sources of the node, without the option tables and the code that fills Settings.
-const std::string& reader_sources() {
-  static const std::string all = [] {
-    std::string out;
-    std::filesystem::recursive_directory_iterator at(WARREN_SOURCE_DIR "/node");
-    for (const auto& file : at) {
-      const std::filesystem::path& path = file.path();
-      const std::string name = path.filename();
-      if (name == "page") at.disable_recursion_pending();
-      const std::string folder = path.parent_path().filename();
-      const bool fills = (folder == "options" && name.starts_with("options_")) ||
-                         (folder == "config" && path.stem().string().ends_with("settings"));
-      if (!fills && (name.ends_with(".cpp") || name.ends_with(".h"))) out += source_text(path);
+bool is_name_character(char c) { return std::isalnum(static_cast<unsigned char>(c)) || c == '_'; }
+
+/// The names that source files use outside their comments.
+struct SourceNames {
+  std::set<std::string> literals, read_fields, assigned_fields, called_fields;
+
+  void add(std::string_view text) {
+    while (!text.empty()) text.remove_prefix(std::min(text.size(), add_token(text)));
+  }
+
+ private:
+  /// Returns the length of the token with which `text` begins.
+  std::size_t add_token(std::string_view text) {
+    if (text[0] == '/' && text.starts_with("//")) return text.find('\n');
+    if (text[0] == '"') {
+      const std::string_view literal = text.substr(1, text.find_first_of("\"\n", 1) - 1);
+      literals.emplace(literal);
+      return literal.size() + 2;
     }
-    return out;
+    if (text[0] != '.' && text[0] != '>') return 1;
+    std::size_t end = 1;
+    while (end < text.size() && is_name_character(text[end])) ++end;
+    const std::string_view name = text.substr(1, end - 1), rest = text.substr(end);
+    if (rest.starts_with(" =") && !rest.starts_with(" =="))
+      assigned_fields.emplace(name);
+    else
+      (rest.starts_with('(') ? called_fields : read_fields).emplace(name);
+    return end;
+  }
+};
+
+/// Whether the file only declares, translates, lists or copies options.
+bool only_passes_options_on(const std::filesystem::path& path) {
+  const std::string folder = path.parent_path().filename(), name = path.stem();
+  return folder == "options" ||
+         (folder == "config" && (name.ends_with("settings") || name.starts_with("advanced") ||
+                                 name == "listing" || name == "listener_tls"));
+}
+
+const SourceNames& names_of_readers() {
+  static const SourceNames all = [] {
+    SourceNames names;
+    for (const std::string layer : {"/base", "/cluster", "/node", "/storage"}) {
+      std::filesystem::recursive_directory_iterator at(WARREN_SOURCE_DIR + layer);
+      for (const auto& file : at) {
+        const std::filesystem::path& path = file.path();
+        if (path.filename() == "page") at.disable_recursion_pending();
+        if ((path.extension() == ".cpp" || path.extension() == ".h") &&
+            !only_passes_options_on(path))
+          names.add(source_text(path));
+      }
+    }
+    return names;
   }();
   return all;
 }
 
-bool is_name_character(char c) { return std::isalnum(static_cast<unsigned char>(c)) || c == '_'; }
+TEST(OptionUseTest, CommentsTextsCallsAndAssignmentsAreNoReaders) {
+  SourceNames names;
+  names.add("a.assigned = b->read; // c.comment\nd.called(\"e.text\", f.compared == 1);");
+  EXPECT_EQ(names.read_fields, (std::set<std::string>{"compared", "read"}));
+}
 
 /// The options that the functions which fill the typed settings ask for.
 std::set<std::string> options_that_are_asked_for() {
@@ -64,12 +107,16 @@ std::set<std::string> options_that_are_asked_for() {
 TEST(OptionUseTest, EveryOptionIsReadOrMarkedAsWithoutEffect) {
   const std::set<std::string> asked = options_that_are_asked_for();
   const auto is_read = [&](const std::string& key) {
-    return asked.contains(key) || reader_sources().find('"' + key + '"') != std::string::npos;
+    return asked.contains(key) || names_of_readers().literals.contains(key);
   };
   for (const auto& group : option_groups()) {
     for (const auto& spec : *group.options) {
-      if (spec.state == OptionState::accepted) continue;
-      EXPECT_TRUE(is_read(spec.key)) << spec.key << " is read by no code";
+      if (spec.state == OptionState::accepted) {
+        EXPECT_FALSE(asked.contains(spec.key))
+            << spec.key << " is read, but said to have no effect";
+      } else {
+        EXPECT_TRUE(is_read(spec.key)) << spec.key << " is read by no code";
+      }
     }
   }
   EXPECT_FALSE(is_read("raft.data_dir")) << "the check can fail";
@@ -81,7 +128,8 @@ std::set<std::string> field_names(const std::string& header) {
   std::istringstream lines(header);
   for (std::string line; std::getline(lines, line);) {
     line = line.substr(0, line.find("//"));
-    if (!line.starts_with("  ") || line.find("operator") != std::string::npos) continue;
+    if (line.starts_with("  enum ")) continue;
+    if (!line.starts_with("  ") || line.find_first_of("()") != std::string::npos) continue;
     std::string name;
     int depth = 0;
     for (const char c : line) {
@@ -97,26 +145,28 @@ std::set<std::string> field_names(const std::string& header) {
   return names;
 }
 
-bool is_field_read(const std::string& name) {
-  const std::string& sources = reader_sources();
-  for (auto at = sources.find(name); at != std::string::npos; at = sources.find(name, at + 1))
-    if (at > 0 && (sources[at - 1] == '.' || sources[at - 1] == '>') &&
-        !is_name_character(sources[at + name.size()]))
-      return true;
-  return false;
+TEST(OptionUseTest, EveryFieldOfSettingsHasAReader) {
+  std::set<std::string> names;
+  for (const auto& file : std::filesystem::directory_iterator(WARREN_SOURCE_DIR "/node/config")) {
+    const std::string name = file.path().filename();
+    if (name.ends_with("settings.h") || name == "client_tls.h" || name == "discovery.h" ||
+        name == "memory_sizes.h" || name == "vhost_defaults.h")
+      names.merge(field_names(source_text(file.path())));
+  }
+  EXPECT_GT(names.size(), 250U);
+  for (const std::string& name : names)
+    EXPECT_TRUE(names_of_readers().read_fields.contains(name)) << name << " has no reader";
 }
 
-TEST(OptionUseTest, EveryFieldOfSettingsHasAReader) {
-  const auto names =
-      field_names(source_text(WARREN_SOURCE_DIR "/node/config/settings.h") +
-                  source_text(WARREN_SOURCE_DIR "/node/config/protection_settings.h"));
-  EXPECT_GT(names.size(), 150U);
-  // Three belong to options without effect. RestrictionSettings has the denied features.
-  const std::set<std::string> unused{"motd_file", "relaxed_redeclaration", "shards",
-                                     "deprecated_features"};
-  for (const std::string& name : names)
-    EXPECT_TRUE(unused.contains(name) || is_field_read(name)) << name << " has no reader";
-  EXPECT_FALSE(is_field_read("no_such_field"));
+TEST(OptionUseTest, EveryFieldThatASettingIsCopiedToHasAReader) {
+  SourceNames copies;
+  copies.add(source_text(WARREN_SOURCE_DIR "/node/app/app_options.cpp"));
+  copies.add(source_text(WARREN_SOURCE_DIR "/node/app/client_protocols.cpp"));
+  EXPECT_GT(copies.assigned_fields.size(), 50U);
+  const SourceNames& readers = names_of_readers();
+  for (const std::string& name : copies.assigned_fields)
+    EXPECT_TRUE(readers.read_fields.contains(name) || readers.called_fields.contains(name))
+        << name << " has no reader";
 }
 
 TEST(OptionUseTest, EveryOptionWithoutEffectGivesAReason) {
