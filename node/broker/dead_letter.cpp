@@ -16,6 +16,8 @@ namespace warren::broker {
 namespace {
 
 constexpr std::string_view kDeaths = "x-death";
+/// Marks an entry of x-death that a client has published. It works like kSentBackField.
+constexpr std::string_view kRepublishedField = "republished";
 
 Result<void> append_keys(std::string_view headers, std::string_view name,
                          std::vector<std::string_view>& out) {
@@ -56,7 +58,7 @@ struct PairEdit {
   std::string_view name;
   char tag{0};
   std::string_view payload{};
-  std::uint64_t number{0};  ///< the value for the tags `l` and `T`
+  std::uint64_t number{0};  ///< the value for the tags `l`, `T` and `t`
   bool is_written{false};
 };
 
@@ -65,6 +67,10 @@ char* write_edit(char* at, PairEdit& edit) {
   *at++ = static_cast<char>(edit.name.size());
   at = std::copy(edit.name.begin(), edit.name.end(), at);
   *at++ = edit.tag;
+  if (edit.tag == 't') {
+    *at++ = static_cast<char>(edit.number);
+    return at;
+  }
   if (edit.tag == 'l' || edit.tag == 'T') {
     store_be(at, edit.number);
     return at + sizeof edit.number;
@@ -159,14 +165,21 @@ std::string record_death(const std::vector<EarlierDeath>& earlier, const DyingMe
   if (same == earlier.end()) {
     append_new_death(out, dying, copy_keys, scan);
   } else {
-    std::array<PairEdit, 2> edits{{{kSentBackField}, {"count", 'l', {}, same->count + 1}}};
+    std::array<PairEdit, 3> edits{
+        {{kSentBackField}, {kRepublishedField}, {"count", 'l', {}, same->count + 1}}};
     append_edited(out, same->pairs, edits);
   }
+  // Entries behind a rejection are no part of a cycle anyway, and stay as the client sent them.
+  bool needs_mark =
+      (dying.message.flags() & kDeadLettered) == 0 && dying.reason != DeathReason::rejected;
   for (auto death = earlier.begin(); death != earlier.end(); ++death) {
     if (death == same) continue;
-    PairEdit count{"count", 'l', {}, death->count};
+    needs_mark = needs_mark && death->reason != "rejected";
+    boost::container::static_vector<PairEdit, 2> edits;
+    if (death->has_stale_count) edits.push_back({"count", 'l', {}, death->count});
+    if (needs_mark) edits.push_back({kRepublishedField, 't', {}, 1});
     out.push_back('F');
-    append_edited(out, death->pairs, {&count, death->has_stale_count ? 1U : 0U});
+    append_edited(out, death->pairs, {edits.data(), edits.size()});
   }
   return out;
 }
@@ -260,6 +273,11 @@ std::string_view DeadLetter::headers() const {
 
 namespace {
 
+bool precedes_latest_publish(std::string_view death) {
+  return !pair_named(death, kSentBackField).bytes.empty() ||
+         !pair_named(death, kRepublishedField).bytes.empty();
+}
+
 QueueNames read_deaths(std::string_view properties, bool until_rejection) {
   QueueNames queues;
   amqp::PropertiesScan scan;
@@ -268,7 +286,7 @@ QueueNames read_deaths(std::string_view properties, bool until_rejection) {
   for (amqp::RawValue death; amqp::take_value(entries, death);) {
     if (death.tag != 'F') continue;
     if (until_rejection && text_named(death.payload, "reason") == "rejected") break;
-    if (until_rejection && !pair_named(death.payload, kSentBackField).bytes.empty()) continue;
+    if (until_rejection && precedes_latest_publish(death.payload)) continue;
     if (const auto queue = text_named(death.payload, "queue")) queues.emplace(*queue);
   }
   return queues;

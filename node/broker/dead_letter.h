@@ -54,7 +54,7 @@ Result<DeadLetter> make_dead_letter(const DyingMessage& dying);
 using QueueNames = std::set<std::string, std::less<>>;
 
 /// The queues that a dead letter must not enter: it has been there before, and since then died
-/// by itself only, never by a reject (DLX-06).
+/// by itself only, never by a reject (DLX-06). Deaths before a client's publish do not count.
 /// Shape: `properties` = DeadLetter::properties, so with the latest death in it.
 QueueNames queues_of_cycle(std::string_view properties);
 

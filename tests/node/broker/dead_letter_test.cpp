@@ -204,6 +204,29 @@ TEST_F(DeadLetterTest, Dlx06Cycles) {
   EXPECT_FALSE(queues_of_cycle(last.properties).contains("b")) << "the reject lies between";
 }
 
+TEST_F(DeadLetterTest, OnlyDeathsSinceTheLatestPublishFormACycle) {
+  for (int round = 1; round <= 3; ++round) {
+    flags = 0;
+    QueueNames passed;
+    for (const char* queue : {"a", "b", "c"}) {
+      die(queue, DeathReason::expired);
+      passed.insert(queue);
+      EXPECT_EQ(queues_of_cycle(last.properties), passed) << "round " << round;
+      EXPECT_EQ(death(0).find("count")->as_int(), round);
+    }
+  }
+}
+
+TEST_F(DeadLetterTest, PublishedDeathsBehindARejectionStayUnchanged) {
+  die("a", DeathReason::expired);
+  die("b", DeathReason::rejected);
+  const FieldArray published = deaths();
+  flags = 0;
+  die("c", DeathReason::expired);
+  EXPECT_EQ(FieldArray(deaths().begin() + 1, deaths().end()), published);
+  EXPECT_EQ(queues_of_cycle(last.properties), QueueNames{"c"});
+}
+
 TEST_F(DeadLetterTest, MalformedPropertiesAreAnError) {
   const Message message("", "k", std::string("\x20\0\0\0", 4));
   const DyingMessage dying{message.view(), "q", DeathReason::expired, 1, "", {}};
