@@ -193,6 +193,19 @@ def test_only_declared_publishers_may_publish(site):
     eq(client.chunk().data, sized(b"no AMQP") + sized(b""))
 
 
+@rule()
+def test_a_message_for_a_deleted_named_publisher_is_refused_and_can_be_repeated(site):
+    client = site.filled()
+    eq([client.declare(1, "s", "r"), client.code(wire.DELETE_PUBLISHER, b"\1")], [1, 1])
+    client.send_entries(1, {1: sized(b"late")})
+    eq(client.errors(), (1, [(1, 18)]))
+    eq(client.declare(1, "s", "r"), 1)
+    client.send_entries(1, {1: sized(b"again")})
+    eq(client.confirms(1), [1])
+    client.subscribe(0, "s")
+    eq(client.chunk().data, sized(b"again"))
+
+
 @rule(tls=True)
 def test_many_frames_in_any_pieces_to_a_reader_that_is_behind(site):
     client, reader = site.filled(), site.client()

@@ -60,6 +60,7 @@ void Publishers::remove() {
   if (found == publishers_.end()) return context_.respond(Code::publisher_does_not_exist);
   write_answers(found->second);
   forget(found->second);
+  named_ids_.reset(found->first);  // The client has ended the sequence that an error could break.
   publishers_.erase(found);
   context_.respond(Code::ok);
 }

@@ -84,7 +84,7 @@ class Publishers {
   broker::Confirms confirms_{context_.caller};
   std::map<std::uint8_t, Publisher> publishers_;
   std::uint32_t declared_{0};
-  std::bitset<256> named_ids_;  // The ids last declared with a reference, also if they are gone.
+  std::bitset<256> named_ids_;  // Declared with a reference, and not deleted by the client.
   std::size_t unanswered_{0}, held_bytes_{0};
   std::string close_reason_;
   bool any_ready_{false}, lost_some_{false}, is_fenced_{false}, resend_is_due_{false};
