@@ -53,8 +53,12 @@ bool shares_votes(const MemberTable& table, const raft::Config& config) {
   return config.voters.size() > 1 && config.is_voter(table.self());
 }
 
-std::vector<const metadata::QueueDef*> critical_queues(const MemberTable& table,
-                                                       const Standings& standings) {
+struct CriticalQueues {
+  std::vector<const metadata::QueueDef*> replicated;   ///< would lose their majority
+  std::vector<const metadata::QueueDef*> only_copies;  ///< of quorum queues and streams
+};
+
+CriticalQueues critical_queues(const MemberTable& table, const Standings& standings) {
   const std::vector self{table.self()};
   // The few distinct memberships are judged first, because there may be very many queues.
   std::set<raft::Config> critical;
@@ -68,14 +72,16 @@ std::vector<const metadata::QueueDef*> critical_queues(const MemberTable& table,
     return !def.has_copy(table.self().value) ||
            (def.replicas.size() > 1 && !has_one_vote(def, table.catalogue()));
   };
-  std::vector<const metadata::QueueDef*> queues;
+  CriticalQueues queues;
   for (const auto& [vhost, entry] : table.catalogue().vhosts())
     entry.each_queue([&](const metadata::QueueDef& def) {
       const raft::Core* core =
           def.still_has_copy(table.self().value) ? table.replica().core(def.uid) : nullptr;
       if (core == nullptr || !critical.contains(core->config())) return;
-      if (core->config().voters == self && !should_share(def)) return;
-      queues.push_back(&def);
+      if (core->config().voters != self || should_share(def))
+        queues.replicated.push_back(&def);
+      else if (def.replicas.size() == 1 && def.type != metadata::QueueType::classic)
+        queues.only_copies.push_back(&def);
     });
   return queues;
 }
@@ -108,7 +114,7 @@ std::string critical_queues_text(const MemberTable& table, const Standings& stan
 
 std::string critical_text(const MemberTable& table, const Standings& standings) {
   if (std::string text = critical_metadata_text(table, standings); !text.empty()) return text;
-  return critical_queues_text(table, standings, critical_queues(table, standings));
+  return critical_queues_text(table, standings, critical_queues(table, standings).replicated);
 }
 
 /// A vote does not prove that a copy is complete: a new copy may have one while it is filled.
@@ -213,9 +219,16 @@ std::string quorum_critical_text(const MemberTable& table) {
 
 QuorumVerdict quorum_critical_verdict(const MemberTable& table) {
   const Standings& standings = table.standings();
-  QuorumVerdict verdict{critical_metadata_text(table, standings),
-                        critical_queues(table, standings)};
+  auto [replicated, only_copies] = critical_queues(table, standings);
+  QuorumVerdict verdict{critical_metadata_text(table, standings), std::move(replicated)};
   if (verdict.text.empty()) verdict.text = critical_queues_text(table, standings, verdict.queues);
+  if (only_copies.empty()) return verdict;
+  verdict.text += fmt::format(
+      "{}{} quorum queues or streams have their only copy on node {}, and are unavailable while it "
+      "is down, among them '{}' in vhost '{}'",
+      verdict.text.empty() ? "" : "; ", only_copies.size(), table.name(table.self()),
+      only_copies.front()->name, only_copies.front()->vhost);
+  verdict.queues.insert(verdict.queues.end(), only_copies.begin(), only_copies.end());
   return verdict;
 }
 

@@ -36,10 +36,11 @@ std::string quorum_critical_text(const MemberTable& table);
 /// two of them would wait for each other.
 std::string rejoin_critical_text(const MemberTable& table);
 struct QuorumVerdict {
-  std::string text;  ///< as quorum_critical_text()
+  std::string text;  ///< empty if this node is not critical
   std::vector<const metadata::QueueDef*> queues;
 };
-/// Also names the queues that would lose their majority if this node failed.
+/// The health check's verdict, which names the queues. It also counts the only copy of a quorum
+/// queue or a stream, which quorum_critical_text() leaves out because no wait would help.
 QuorumVerdict quorum_critical_verdict(const MemberTable& table);
 
 /// Checks that enough disc nodes can vote to agree on a change. Errors: unavailable; the text ends

@@ -104,8 +104,9 @@ void ask_critical(const AdminCall& call, Need need, LagAnswer done) {
   if (call.broker().catalogue().members().size() < 2) return done("");
   if (draining || need == Need::other_copy || need == Need::rebuilt)
     return ask_lag(call, {.need = need, .only_running = draining}, std::move(done));
-  ask_quorum_critical(call, need, [call, need, done = std::move(done)](std::string why) {
-    if (need != Need::plus_one || !why.empty()) return done(std::move(why));
+  if (need == Need::majority) return ask_quorum_health(call, std::move(done));
+  ask_quorum_critical(call, need, [call, done = std::move(done)](std::string why) {
+    if (!why.empty()) return done(std::move(why));
     ask_lag(call, {Need::rebuilt}, done);
   });
 }

@@ -295,8 +295,10 @@ void initial_sync(AdminCall& call) {
   if (!for_queues(call, [&](const QueueDef& def) {
         if (!def.has_copy(self.value)) return;
         const raft::Core* core = call.app->group()->replica().core(def.uid);
-        if (core == nullptr || !(queue_logs::has_one_vote(def, call.broker().catalogue()) ? core->config().is_member(self) : core->config().is_voter(self)))
+        if (core == nullptr || !(queue_logs::has_one_vote(def, call.broker().catalogue()) ? core->config().is_member(self) : core->config().is_voter(self))) {
+          if (filling.size() < kNamedQueuesMax) name_failing_queue(call, def);
           filling.push_back(fmt::format("'{}' in vhost '{}'", def.name, def.vhost));
+        }
       }))
     return;
   const std::string& node = call.node.settings().node_name;

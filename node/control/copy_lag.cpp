@@ -287,12 +287,6 @@ std::string in_words(const AdminCall& call, Need need, const Lag& lag) {
   return fmt::format("without node {}, {} would have to wait: {}", self, whose, why);
 }
 
-/// Sends a row for a queue that fails a check.
-void name_queue(const AdminCall& call, const metadata::QueueDef& def) {
-  call.sink->row(
-      {{"vhost", def.vhost}, {"name", def.name}, {"type", metadata::queue_type_name(def.type)}});
-}
-
 /// Collects what this node and the others say.
 struct Asking {
   AdminCall call;
@@ -313,9 +307,8 @@ struct Asking {
 
   void arrived() {
     if (--missing > 0 || !call.goes_on()) return;
-    if (const auto* def = call.broker().catalogue().find_queue(lag.first);
-        def != nullptr && call.flag("name_queues"))
-      name_queue(call, *def);
+    if (const auto* def = call.broker().catalogue().find_queue(lag.first))
+      name_failing_queue(call, *def);
     const bool waits = question.need == Need::plus_one || question.need == Need::rebuilt;
     if (lag.waiting > 0) {
       std::string why = in_words(call, question.need, lag);
@@ -333,6 +326,12 @@ struct Asking {
 };
 
 }  // namespace
+
+void name_failing_queue(const AdminCall& call, const metadata::QueueDef& def) {
+  if (!call.flag("name_queues")) return;
+  call.sink->row(
+      {{"vhost", def.vhost}, {"name", def.name}, {"type", metadata::queue_type_name(def.type)}});
+}
 
 void member_lag(AdminCall& call) {
   const std::int64_t need = call.number("need", 0);
@@ -373,14 +372,16 @@ void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done) {
 }
 
 void ask_quorum_critical(const AdminCall& call, Need need, LagAnswer done) {
-  constexpr std::size_t kNamedMax = 100;
-  const auto& table = call.app->group()->table();
-  auto verdict = call.flag("name_queues")
-                     ? membership::quorum_critical_verdict(table)
-                     : membership::QuorumVerdict{membership::quorum_critical_text(table), {}};
-  if (verdict.text.empty()) return ask_lag(call, {need}, std::move(done));
-  verdict.queues.resize(std::min(verdict.queues.size(), kNamedMax));
-  for (const metadata::QueueDef* def : verdict.queues) name_queue(call, *def);
+  std::string why = membership::quorum_critical_text(call.app->group()->table());
+  if (why.empty()) return ask_lag(call, {need}, std::move(done));
+  done(std::move(why));
+}
+
+void ask_quorum_health(const AdminCall& call, LagAnswer done) {
+  auto verdict = membership::quorum_critical_verdict(call.app->group()->table());
+  if (verdict.text.empty()) return ask_lag(call, {Need::majority}, std::move(done));
+  verdict.queues.resize(std::min(verdict.queues.size(), kNamedQueuesMax));
+  for (const metadata::QueueDef* def : verdict.queues) name_failing_queue(call, *def);
   done(std::move(verdict.text));
 }
 

@@ -21,12 +21,18 @@ struct LagQuestion {
 /// Receives the reason why the need is not met, or an empty text if it is.
 using LagAnswer = std::function<void(std::string)>;
 
+inline constexpr std::size_t kNamedQueuesMax = 100;
+/// Sends a row for a queue that fails a check, if the caller has asked for such rows.
+void name_failing_queue(const AdminCall& call, const metadata::QueueDef& def);
+
 /// Asks the leaders about this node. `done` is not called when the caller has gone or the call has
 /// failed. A leader of the first release cannot answer, so its copies count as up to date.
 void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done);
 
 /// Reports why the metadata or some queue would lose its majority, even briefly, without this node.
 void ask_quorum_critical(const AdminCall& call, membership::Need need, LagAnswer done);
+/// The same for the health check, which also fails for the only copy of a quorum queue or a stream.
+void ask_quorum_health(const AdminCall& call, LagAnswer done);
 
 /// Runs `ask` again and again until it gives no reason, and then answers the call. When the
 /// caller's time is up, the call fails with `late` and the last reason.

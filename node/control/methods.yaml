@@ -319,7 +319,9 @@ actions:
       the newest first; `seen_by` names the node that tells it when `to` does not answer or was restarted
   check_if_metadata_store_initialized_with_data:
     result: '{"message"} or unavailable'
-  ? has_reached_target_cluster_size, check_if_any_deprecated_features_are_used, check_if_cluster_has_classic_queue_mirroring_policy
+  check_if_any_deprecated_features_are_used:
+    result: '{"message"}, or a row {name} for each feature and then an error'
+  ? has_reached_target_cluster_size, check_if_cluster_has_classic_queue_mirroring_policy
   : result: '{"message"}, or an error that names the findings'
   list_policies_with_classic_queue_mirroring, list_operator_policies_with_classic_queue_mirroring:
     result: 'rows: as list_policies, of all virtual hosts'

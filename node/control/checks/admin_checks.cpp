@@ -68,6 +68,7 @@ void check_deprecated_features(AdminCall& call) {
     if (access::is_feature_used(feature.name, call.broker().catalogue()))
       used.push_back(feature.name);
   if (used.empty()) return check_passed(call, "Cluster reported no deprecated features in use");
+  for (const std::string_view name : used) call.sink->row({{"name", name}});
   call.sink->fail(Errc::conflict, fmt::format("Cluster reported deprecated features in use: {}",
                                               fmt::join(used, ", ")));
 }
