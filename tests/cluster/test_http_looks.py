@@ -1,5 +1,7 @@
 """What the management API alone tells of a cluster: failovers."""
 
+import json
+
 from harness import case, check, eq, until
 from test_http import ALL, PLUGIN, ask, get, queue_at
 
@@ -74,3 +76,20 @@ def test_the_quorum_critical_check_names_the_queues(bed):
     wanted = [{"name": "q", "readable_name": "queue 'q' in vhost '/'", "virtual_host": "/", "type": "quorum"}]
     until(lambda: get(bed, "n2", "health/checks/node-is-quorum-critical", code=None).get("queues") == wanted,
           "the check fails for the queue")
+
+
+@case(env=PLUGIN, oracle=False)
+def test_an_only_copy_fails_the_quorum_check_and_is_not_awaited(bed):
+    sizes = {"quorum": "x-quorum-initial-group-size", "stream": "x-initial-cluster-size",
+             "classic": "x-replicas"}
+    for kind, size in sizes.items():
+        bed.channel("n1").queue_declare(kind, durable=True, arguments={"x-queue-type": kind, size: 1})
+    bed.await_copies("n1")  # This runs await_online_quorum_plus_one.
+    path = "health/checks/node-is-quorum-critical"
+    until(lambda: len(get(bed, "n1", path, code=None).get("queues", ())) == 2, "two queues are named")
+    done = bed.ctl("n1", "check_if_node_is_quorum_critical", "--formatter", "json",
+                   tool="rabbitmq-queues", code=69)
+    queues = json.loads(done.stderr)["queues"]
+    eq(sorted((queue["virtual_host"], queue["name"], queue["type"]) for queue in queues),
+       [("/", "quorum", "rabbit_quorum_queue"), ("/", "stream", "rabbit_stream_queue")])
+    until(lambda: get(bed, "n2", path, code=None) == {"status": "ok"}, "another node may stop")

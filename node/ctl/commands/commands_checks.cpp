@@ -1,5 +1,6 @@
 // The checks and reports that came with RabbitMQ 3.13 and 4.
 #include "node/ctl/invocation/command.h"
+#include "node/ctl/runners/check_findings.h"
 #include "node/ctl/runners/runners.h"
 
 namespace warren::ctl {
@@ -38,7 +39,8 @@ const Command kCheckTable[] = {
      .group = Group::observe,
      .summary = "Fails if a queue, a policy or a node uses a deprecated feature",
      .flags = kApp | kCheck,
-     .banner = "Checking if any deprecated features are used ..."},
+     .banner = "Checking if any deprecated features are used ...",
+     .run = run_check_of_features},
     {.name = "check_if_cluster_has_classic_queue_mirroring_policy",
      .scopes = kDiagnostics | kQueues,
      .group = Group::observe,

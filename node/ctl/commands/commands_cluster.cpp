@@ -3,6 +3,7 @@
 #include "node/ctl/balancing/empty_node.h"
 #include "node/ctl/invocation/command.h"
 #include "node/ctl/migrate/migrate_command.h"
+#include "node/ctl/runners/check_findings.h"
 #include "node/ctl/runners/last_resort.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/standby.h"
@@ -315,20 +316,23 @@ const Command kTable[] = {
      .group = Group::observe,
      .summary = "Fails when queues would lose their majority if the node stopped",
      .flags = kApp | kCheck,
-     .banner = "Checking if node {node} is critical for quorum of any quorum queues ..."},
+     .banner = "Checking if node {node} is critical for quorum of any quorum queues ...",
+     .run = run_check_of_queues},
     {.name = "check_if_node_is_mirror_sync_critical",
      .scopes = kQueues | kDiagnostics | kUpgrade,
      .group = Group::observe,
      .summary = "Fails when queues would lose their last up-to-date copy if the node stopped",
      .flags = kApp | kCheck,
      .banner =
-         "Checking if node {node} is critical for data safety of any classic mirrored queues ..."},
+         "Checking if node {node} is critical for data safety of any classic mirrored queues ...",
+     .run = run_check_of_queues},
     {.name = "check_if_new_quorum_queue_replicas_have_finished_initial_sync",
      .scopes = kQueues | kDiagnostics,
      .group = Group::observe,
      .summary = "Fails while new replicas are still being filled",
      .flags = kApp | kCheck,
-     .banner = "Checking whether new replicas have finished their initial sync ..."},
+     .banner = "Checking whether new replicas have finished their initial sync ...",
+     .run = run_check_of_queues},
     {.name = "drain",
      .scopes = kUpgrade,
      .group = Group::operations,

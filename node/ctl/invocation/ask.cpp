@@ -194,6 +194,22 @@ bool print_formatted(Context& context, const Invocation& invocation, const json:
   return false;
 }
 
+bool print_json_success(Context& context, const Invocation& invocation, json::object fields) {
+  if (!invocation.globals.formatter.starts_with("json")) return false;
+  fields.emplace("node", context.node);
+  fields.emplace("result", "ok");
+  return print_formatted(context, invocation, std::move(fields));
+}
+
+bool print_success(Context& context, const Invocation& invocation, const json::value& answer,
+                   const json::object& more) {
+  if (!answer.is_object()) return print_formatted(context, invocation, answer);
+  json::object fields = answer.get_object();
+  for (const auto& field : more) fields.emplace(field.key(), field.value());
+  return print_json_success(context, invocation, std::move(fields)) ||
+         print_formatted(context, invocation, answer);
+}
+
 int usage_error(Context& context, const Invocation& invocation, const std::string& what) {
   std::ostream& err = context.world.err;
   err << what << "\nArguments given:\n\t";
@@ -236,7 +252,8 @@ int exit_code_of(const Command& command, const Error& error) {
   }
 }
 
-int print_error(Context& context, const Invocation& invocation, const Error& error) {
+int print_error(Context& context, const Invocation& invocation, const Error& error,
+                const json::object& more) {
   std::ostream& err = context.world.err;
   if (app_objects(error)) {
     const bool running = error.cause == Cause::app_running;
@@ -256,11 +273,12 @@ int print_error(Context& context, const Invocation& invocation, const Error& err
   if (error.cause == Cause::node_not_offline)
     return usage_error(context, invocation, "Error: this command requires the target node to be stopped.");
   if (invocation.globals.formatter == "json") {
-    err << json_text(json::object{{"result", "error"},
-                                        {"error", errc_name(error.code)},
-                                        {"message", error.text},
-                                        {"node", context.node}})
-        << "\n";
+    json::object fields{{"result", "error"},
+                        {"error", errc_name(error.code)},
+                        {"message", error.text},
+                        {"node", context.node}};
+    for (const auto& field : more) fields.emplace(field.key(), field.value());
+    err << json_text(fields) << "\n";
   } else {
     err << usual_words(invocation, error) << "\n" << error.text << "\n";
   }

@@ -151,11 +151,18 @@ std::string expand(const Invocation& invocation, std::string_view node, std::str
 /// A result as JSON or Erlang when the formatter asks for it. False: the caller prints its own
 /// form.
 bool print_formatted(Context& context, const Invocation& invocation, const json::value& result);
+/// The same. JSON also gets `result`, `node` and the fields of `more`, where the answer lacks them.
+bool print_success(Context& context, const Invocation& invocation, const json::value& answer,
+                   const json::object& more = {});
+/// As print_success, for a command that prints text with every other formatter than JSON.
+bool print_json_success(Context& context, const Invocation& invocation, json::object fields);
 
 int usage_error(Context& context, const Invocation& invocation, const std::string& what);
 /// The same for an argument that is there and makes no sense: another exit code.
 int bad_argument(Context& context, const Invocation& invocation, const std::string& why);
-int print_error(Context& context, const Invocation& invocation, const Error& error);
+/// JSON also gets the fields of `more`.
+int print_error(Context& context, const Invocation& invocation, const Error& error,
+                const json::object& more = {});
 /// "Error:", or what RabbitMQ's tools say of such a refusal.
 std::string usual_words(const Invocation& invocation, const Error& error);
 int exit_code_of(const Command& command, const Error& error);

@@ -5,7 +5,6 @@
 #include <ostream>
 
 #include "base/error_cause.h"
-#include "base/json_text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/help.h"
 #include "node/ctl/invocation/parse.h"
@@ -143,7 +142,12 @@ int run_plain(Context& context, const Invocation& invocation, json::object args)
     if (invocation.globals.formatter == "json") {
       json::object ok{{"node", context.node}, {"result", "ok"}};
       if (!success.empty()) ok["value"] = success;
-      context.world.out << json_text(empty ? json::value(ok) : outcome.result) << "\n";
+      if (!success.empty() && command.has(kCheck)) ok["message"] = success;
+      // Any other answer is data, whose keys a script may go through.
+      if (outcome.result.is_object() && outcome.result.get_object().contains("message"))
+        print_success(context, invocation, outcome.result);
+      else
+        print_formatted(context, invocation, empty ? json::value(ok) : outcome.result);
       return kExitOk;
     }
     // What was asked for is said even to -s; advice is not.

@@ -272,9 +272,12 @@ int run_plugins_list(Context& context, const Invocation& invocation) {
                       {"version", version(name)},
                       {"enabled", state},
                       {"running", plugins.running.contains(name)}});
+      if (plugins.running.contains(name)) rows.back().as_object()["running_version"] = version(name);
     }
+    const char* format = invocation.flag("minimal") ? "minimal" : invocation.flag("verbose") ? "verbose" : "normal";
     context.world.out << json_text(
                              json::object{{"status", plugins.online ? "running" : "node_down"},
+                                          {"format", format},
                                           {"plugins", std::move(rows)}})
                       << "\n";
     return kExitOk;
@@ -324,11 +327,10 @@ int run_plugins_is_enabled(Context& context, const Invocation& invocation) {
   tell(context, invocation,
       fmt::format("Asking node {} if {} {} {} enabled...", context.node, word, all, is));
   if (missing.empty()) {
-    if (!invocation.globals.silent) {
-      context.world.out << fmt::format("{} {} {} enabled on node {}\n",
-                                       wanted.size() == 1 ? "Plugin" : "Plugins", all, is,
-                                       context.node);
-    }
+    const std::string text = fmt::format("{} {} {} enabled on node {}",
+                                         wanted.size() == 1 ? "Plugin" : "Plugins", all, is, context.node);
+    if (!print_json_success(context, invocation, {{"message", text}}) && !invocation.globals.silent)
+      context.world.out << text << "\n";
     return kExitOk;
   }
   std::string have;

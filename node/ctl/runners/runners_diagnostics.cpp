@@ -34,8 +34,22 @@ Outcome inquire(Context& context, const Invocation& invocation) {
   return ask(context, invocation, call_args(invocation));
 }
 
-int refuse(Context& context, const Invocation& invocation, const std::string& text) {
-  return print_error(context, invocation, make_error(Errc::unavailable, text));
+int refuse(Context& context, const Invocation& invocation, const std::string& text,
+           const json::object& more = {}) {
+  return print_error(context, invocation, make_error(Errc::unavailable, text), more);
+}
+
+bool print_passed(Context& context, const Invocation& invocation, const json::object& more = {}) {
+  return print_success(context, invocation, json::object{{"result", "ok"}}, more);
+}
+
+/// The alarms in words, as `local` for those of the asked node and `global` for the others.
+json::object alarms_by_place(const json::object& answer) {
+  const json::array own = array_at(answer, "local");
+  json::array local, global;
+  for (const json::value& alarm : array_at(answer, "alarms"))
+    (std::ranges::find(own, alarm) != own.end() ? local : global).emplace_back(alarm_line(alarm));
+  return {{"local", local}, {"global", global}};
 }
 
 /// A health check must not find a stopped broker healthy, though the node answers for it.
@@ -79,7 +93,6 @@ std::string listener_protocol(const std::string& given) {
 int run_is(Context& context, const Invocation& invocation) {
   const Outcome outcome = inquire(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
-  if (print_formatted(context, invocation, outcome.result)) return kExitOk;
   const json::object result = object_of(outcome);
   const json::value* value = result.if_contains("result");
   const bool yes = value != nullptr && value->is_bool() && value->get_bool();
@@ -89,7 +102,9 @@ int run_is(Context& context, const Invocation& invocation) {
   if (!running)
     state = yes ? "booting"
                 : "fully booted (check with is_running), stopped or has not started booting yet";
-  context.world.out << fmt::format("RabbitMQ on node {} is {}\n", context.node, state);
+  const std::string text = fmt::format("RabbitMQ on node {} is {}", context.node, state);
+  if (!print_success(context, invocation, outcome.result, {{"message", text}}))
+    context.world.out << text << "\n";
   return kExitOk;  // a question; check_running is the check
 }
 
@@ -108,7 +123,7 @@ int run_check_running(Context& context, const Invocation& invocation) {
   }
   const std::string text =
       fmt::format("RabbitMQ on node {} is fully booted and running", context.node);
-  if (print_formatted(context, invocation, json::object{{"message", text}})) return kExitOk;
+  if (print_success(context, invocation, json::object{{"message", text}})) return kExitOk;
   context.world.out << text << "\n";
   return kExitOk;
 }
@@ -122,14 +137,18 @@ int run_alarms(Context& context, const Invocation& invocation) {
   const json::array alarms = array_at(object_of(outcome), local ? "local" : "alarms");
   std::string lines;
   for (const json::value& alarm : alarms) lines += alarm_line(alarm) + "\n";
+  json::object more = alarms_by_place(object_of(outcome));
+  if (local) more.erase("global");
+  if (!alarms.empty()) more["message"] = fmt::format("Node {} reported alarms", context.node);
   if (invocation.command->has(kCheck)) {
     if (!alarms.empty()) {
       return refuse(context, invocation,
                     fmt::format("Node {} reported {} alarms:\n{}", context.node,
-                                local ? "local" : "", lines));
+                                local ? "local" : "", lines),
+                    more);
     }
-    if (print_formatted(context, invocation, json::object{{"result", "ok"}})) return kExitOk;
-  } else if (print_formatted(context, invocation, outcome.result)) {
+    if (print_passed(context, invocation)) return kExitOk;
+  } else if (print_success(context, invocation, outcome.result, more)) {
     return kExitOk;
   }
   if (alarms.empty()) {
@@ -157,14 +176,14 @@ int run_node_health_check(Context& context, const Invocation& invocation) {
     context.world.err << fmt::format("Error:\nhealth check of node {} failed:{}\n", context.node, lines);
     return kExitSoftware;
   }
-  context.world.out << "Health check passed\n";
+  if (!print_json_success(context, invocation, {})) context.world.out << "Health check passed\n";
   return kExitOk;
 }
 
 int run_listeners(Context& context, const Invocation& invocation) {
   const Outcome outcome = inquire(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
-  if (print_formatted(context, invocation, outcome.result)) return kExitOk;
+  if (print_success(context, invocation, outcome.result)) return kExitOk;
   for (const json::value& listener : array_at(object_of(outcome), "listeners")) {
     context.world.out << listener_line(listener, false) << "\n";
   }
@@ -204,6 +223,7 @@ int run_check_ports(Context& context, const Invocation& invocation) {
   if (outcome.exit != kExitOk) return outcome.exit;
   const json::array listeners = array_at(object_of(outcome), "listeners");
   std::string failed;
+  json::array failures;
   for (const json::value& listener : listeners) {
     std::string address = invocation.text("address");
     const std::string interface = text_at(listener, "interface");
@@ -224,14 +244,17 @@ int run_check_ports(Context& context, const Invocation& invocation) {
         if (open) break;
       }
     }
-    if (!open) failed += fmt::format("\n{}: {}", listener_line(listener, false), open.error().text);
+    if (open) continue;
+    failures.push_back(listener);
+    failed += fmt::format("\n{}: {}", listener_line(listener, false), open.error().text);
   }
   if (!failed.empty()) {
     return refuse(context, invocation,
                   fmt::format("Connection to ports of the following listeners on node {} failed:{}",
-                              context.node, failed));
+                              context.node, failed),
+                  {{"failures", failures}});
   }
-  if (print_formatted(context, invocation, json::object{{"result", "ok"}})) return kExitOk;
+  if (print_passed(context, invocation, {{"listeners", listeners}})) return kExitOk;
   if (!invocation.globals.silent) {
     context.world.out << fmt::format("Successfully connected to ports {} on node {}.\n",
                                      numbers(listeners), context.node);
@@ -249,17 +272,20 @@ int run_check_listener(Context& context, const Invocation& invocation) {
   const std::string wanted =
       by_port ? invocation.text("port") : listener_protocol(invocation.text("protocol"));
   std::set<std::string> protocols;
+  const std::string key = by_port ? "port" : "protocol";
+  json::array present;
   bool found = false;
   for (const json::value& listener : listeners) {
     protocols.insert(text_at(listener, "protocol"));
+    if (const json::value* value = find_at(listener, key)) present.push_back(*value);
     found = found || (by_port ? std::to_string(number_at(listener, "port")) == wanted
                               : text_at(listener, "protocol") == wanted);
   }
   if (found) {
-    if (print_formatted(context, invocation, json::object{{"result", "ok"}})) return kExitOk;
+    if (print_passed(context, invocation, {{key, wanted}})) return kExitOk;
     if (!invocation.globals.silent) {
       context.world.out << fmt::format("A listener for {} {} is running on node {}.\n",
-                                       by_port ? "port" : "protocol", wanted, context.node);
+                                       key, wanted, context.node);
     }
     return kExitOk;
   }
@@ -271,22 +297,25 @@ int run_check_listener(Context& context, const Invocation& invocation) {
                                       wanted, context.node, numbers(listeners))
                         : fmt::format("No listener for protocol {} is active on node {}. Found "
                                       "listeners for the following protocols: {}",
-                                      wanted, context.node, all));
+                                      wanted, context.node, all),
+                {{"missing", wanted}, {key + "s", present}, {"listeners", listeners}});
 }
 
 int run_server_version(Context& context, const Invocation& invocation) {
   const Outcome outcome = inquire(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
-  if (print_formatted(context, invocation, outcome.result)) return kExitOk;
   const bool runtime = invocation.command->name == "erlang_version";
-  context.world.out << text_at(outcome.result, runtime ? "runtime" : "rabbitmq_version") << "\n";
+  const std::string version = text_at(outcome.result, runtime ? "runtime" : "rabbitmq_version");
+  if (!print_success(context, invocation, outcome.result, {{"value", version}}))
+    context.world.out << version << "\n";
   return kExitOk;
 }
 
 int run_cookie_hash(Context& context, const Invocation& invocation) {
   const Outcome outcome = inquire(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
-  context.world.out << text_at(outcome.result, "hash") << "\n";
+  const std::string hash = text_at(outcome.result, "hash");
+  if (!print_json_success(context, invocation, {{"value", hash}})) context.world.out << hash << "\n";
   return kExitOk;
 }
 
@@ -297,8 +326,11 @@ int run_lines(Context& context, const Invocation& invocation) {
     named.args["number"] = 50;
   const Outcome outcome = inquire(context, named);
   if (outcome.exit != kExitOk) return outcome.exit;
-  if (print_formatted(context, named, outcome.result)) return kExitOk;
   const json::object result = object_of(outcome);
+  json::object more;
+  if (const json::value* paths = result.if_contains("locations"))
+    more = json::object{{"node_name", context.node}, {"paths", *paths}};
+  if (print_success(context, named, outcome.result, more)) return kExitOk;
   for (const char* key : {"lines", "locations", "versions"}) {
     for (const json::value& line : array_at(result, key)) {
       context.world.out << plain_text(line) << "\n";

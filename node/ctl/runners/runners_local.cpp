@@ -49,8 +49,11 @@ int run_help(Context& context, const Invocation& invocation) {
 }
 
 int run_version(Context& context, const Invocation& invocation) {
-  (void)invocation;
-  context.world.out << version_text() << "\n";
+  if (invocation.machine())
+    context.node = full_node_name(context.world, invocation.globals, invocation.globals.node);
+  const json::object value{{"version", version_text()}};
+  if (!print_json_success(context, invocation, {{"value", value}}))
+    context.world.out << version_text() << "\n";
   return kExitOk;
 }
 

@@ -186,6 +186,19 @@ std::string setting_unit(const Invocation& invocation) {
   return unit.empty() ? "gb" : unit;
 }
 
+/// An object {bytes, percentage} for each part.
+json::object memory_shares(const json::value& memory) {
+  const double total = std::max(1.0, total_of(memory));
+  json::object shares;
+  for (const auto& part : memory.as_object()) {
+    if (part.key() == "total" || !part.value().is_number()) continue;
+    const std::int64_t bytes = number_at(memory, part.key());
+    const double percentage = std::round(static_cast<double>(bytes) / total * 10'000) / 100;
+    shares[part.key()] = json::object{{"bytes", bytes}, {"percentage", percentage}};
+  }
+  return shares;
+}
+
 }  // namespace
 
 bool known_unit(std::string_view unit) {
@@ -273,11 +286,11 @@ int run_memory_breakdown(Context& context, const Invocation& invocation) {
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   const Outcome outcome = ask(context, invocation, {{"timeout_ms", timeout_of(invocation)}});
   if (outcome.exit != kExitOk) return outcome.exit;
-  if (print_formatted(context, invocation, outcome.result)) return kExitOk;
   const json::value* memory = find_at(outcome.result, "memory");
-  if (memory == nullptr || !memory->is_object()) return kExitOk;
-  json::object whole = memory->get_object();
+  json::object whole =
+      memory != nullptr && memory->is_object() ? memory->get_object() : json::object();
   if (const json::value* total = find_at(outcome.result, "total")) whole["total"] = *total;
+  if (print_success(context, invocation, outcome.result, memory_shares(whole))) return kExitOk;
   context.world.out << memory_lines(whole, unit, false);
   // Scripts read the parts from the quiet output, one on each line.
   if (!invocation.globals.quiet && !invocation.globals.silent)
