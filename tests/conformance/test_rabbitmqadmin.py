@@ -165,9 +165,19 @@ def test_admin_keeps_the_released_layout_of_each_copy(env, expected):
         admin.tool = admin.home / "served"
         admin.tool.write_text(served_source())
     eq(admin("-f tsv list queues"), empty)
+    eq(admin("-q -f tsv list queues"), "")
     admin("""declare exchange name=x type=topic 'arguments={"n":1}'""")
     has(admin("list exchanges name arguments arguments.n -ftsv"), f"\nx\t{nested}\t1\n")
     eq(type(json.loads(admin("--format=raw_json show overview"))), overview)
+
+
+@tool_case()
+def test_admin_says_which_object_an_import_lacks(env):
+    admin = Admin(env)
+    admin.options = f"-P {admin.node.http_port}"
+    queue = {"name": "q", "vhost": "absent", "durable": True, "auto_delete": False, "arguments": {}}
+    (admin.home / "file").write_text(json.dumps({"queues": [queue]}))
+    has(admin("import file", code=1), "absent")
 
 
 @tool_case(node="own")
