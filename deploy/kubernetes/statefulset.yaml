@@ -116,6 +116,8 @@ spec:
             periodSeconds: 30
             timeoutSeconds: 15
             failureThreshold: 5
+            # A hung node ends only when it is killed, which must not wait for the pod's long grace period.
+            terminationGracePeriodSeconds: 60
           # The port is closed while the node starts, is in maintenance, has a hung disc, or is cut off from the majority.
           readinessProbe:
             tcpSocket:

@@ -37,6 +37,14 @@ def test_the_pod_has_the_memory_and_the_time_that_it_may_use(bed):
     check(0 < hook_s <= POD["terminationGracePeriodSeconds"] - 30, "no time is left for the stop")
 
 
+@case(count=0, start=False, oracle=False)
+def test_a_hung_pod_is_killed_within_five_minutes(bed):
+    probe = CONTAINER["livenessProbe"]
+    grace_s = probe.get("terminationGracePeriodSeconds", POD["terminationGracePeriodSeconds"])
+    total_s = probe["failureThreshold"] * probe["periodSeconds"] + probe["timeoutSeconds"] + grace_s
+    check(total_s <= 300, f"the pod is killed after {total_s} s")
+
+
 @case(names=("w-0",), start=False, weight=2, **SET)
 def test_the_liveness_probe_passes_while_dns_is_silent(bed):
     pod = bed["w-0"]
