@@ -207,6 +207,19 @@ void QueuePlacement::place_copies(metadata::QueueDef& def) const {
   if (!free.empty() && !free.front().away) def.replicas.push_back(free.front().node);
 }
 
+/// A new type may add copies, but only an argument takes some away.
+void QueuePlacement::choose_copies(metadata::AlterQueue& alter) const {
+  const metadata::QueueDef* before = links_.broker.catalogue().find_queue(alter.uid);
+  if (before == nullptr) return;
+  metadata::QueueDef after = *before;
+  after.uid = 0;  // The broker caches the policies of a queue under its uid.
+  after.type = alter.type;
+  after.arguments = alter.arguments;
+  const auto asked = broker::effective_copies(after, {}).copies;
+  if (asked == broker::effective_copies(*before, {}).copies && after.type == before->type) return;
+  alter.copies = asked ? wanted_copies(after) : std::max(before->copies, wanted_copies(after));
+}
+
 /// Clients declare the same queues again and again, so the log names a tag only when it changes.
 void QueuePlacement::warn_of_unknown_tag(const metadata::QueueDef& def) {
   if (def.arguments.find("x-member-placement-tag") == nullptr) return;
@@ -230,6 +243,7 @@ void QueuePlacement::propose(std::vector<metadata::Command> commands,
   // all go to one node.
   std::map<std::uint64_t, std::size_t> placed;
   for (auto& command : commands) {
+    if (auto* alter = std::get_if<metadata::AlterQueue>(&command)) choose_copies(*alter);
     auto* declare = std::get_if<metadata::DeclareQueue>(&command);
     if (declare == nullptr) continue;
     place(declare->def);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/requester.h"
 #include "base/result.h"
 #include "cluster/balancing/messages.h"
 #include "cluster/metadata/catalogue.h"
@@ -70,6 +71,7 @@ class QueuePlacement {
   balancing::NodeAdvice advice_on(std::uint64_t member) const;
   void place(metadata::QueueDef& def) const;
   void place_copies(metadata::QueueDef& def) const;
+  void choose_copies(metadata::AlterQueue& alter) const;
   void warn_of_unknown_tag(const metadata::QueueDef& def);
 
   Links links_;

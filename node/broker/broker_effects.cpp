@@ -35,7 +35,9 @@ Result<metadata::Applied> Broker::change(const metadata::Command& command, bool 
   if (!applied || booting_) return applied;
   if (!own && std::holds_alternative<metadata::DeclareQueue>(command)) clients_.owners().peer_queues.note_replaced(applied->effects);
   sweeper_.after(command, *applied);
-  carry_out(applied->effects, tell);
+  // Their effect would be announced as a new queue.
+  const bool alters = std::holds_alternative<metadata::AlterQueue>(command) || std::holds_alternative<metadata::NoteFormerUse>(command);
+  carry_out(applied->effects, tell && !alters);
   if (applied->changed)
     for (auto& [key, data] : told) events_.emit(key, std::move(data));
   return applied;
@@ -106,7 +108,12 @@ void Broker::on(const metadata::ExchangeDeleted& effect) {
 }
 
 void Broker::on(const metadata::QueuePut& effect) {
-  if (!queues_.endpoint(effect.def->uid)) appear(effect.def);
+  if (const auto known = queues_.endpoint(effect.def->uid); !known) {
+    appear(effect.def);
+  } else if (known->def().revision != effect.def->revision) {
+    applied_.erase(effect.def->uid);  // Another policy may apply to its new type.
+    ++policy_epoch_;
+  }
   if (const auto queue = queues_.queue(effect.def->uid); queue && queue->settings().inert)
     queue->apply_settings(settings_for(effect.def));  // it may have been activated
   queues_.put(effect.def);
@@ -234,7 +241,7 @@ AppliedPolicies Broker::policies_for(const metadata::ExchangeDef& def) const {
 }
 
 QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
-  // A queue keeps its definition as it was when the queue was made.
+  // A queue keeps its definition as it was when the queue was made or last altered.
   const metadata::QueueDef* const listed = catalogue_.find_queue(kept.uid);
   const metadata::QueueDef& def = listed != nullptr ? *listed : kept;
   QueueSettings settings = obeyed_settings(*this, def, def.delays ? AppliedPolicies{} : policies_for(def));

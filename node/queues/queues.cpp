@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/queues/handover/homed_queue.h"
+#include "node/queues/queue/alteration/redefinition.h"
 #include "node/queues/queue/queue.h"
 
 namespace warren::broker {
@@ -74,6 +75,12 @@ bool Queues::refuses_client(const PublishBatch& batch, std::span<const RecordRef
 
 void Queues::put(const metadata::SharedQueueDef& kept) {
   const metadata::QueueDef& def = *kept;
+  const auto is_outdated = [&def](const QueueEndpoint& known) {
+    return known.def().revision != def.revision && known.def().moves() == def.moves();
+  };
+  if (const auto known = proxy(def.uid); known && is_outdated(*known)) known->redefine(kept);
+  if (const auto known = queue(def.uid); known && is_outdated(*known))
+    Redefinition::apply(*known, kept, links_.owner.settings_for(def));
   if (groups_.contains(def.uid)) {
     if (const auto queue = served(def.uid)) {
       if (def.type == metadata::QueueType::stream)

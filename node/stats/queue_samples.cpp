@@ -148,8 +148,9 @@ void QueueSamples::look_at(App& app, metadata::QueueUid uid) {
     note_copies(def, *core);
   }
   // The counters were reset, because another node has led the queue since the last sample or the
-  // app has restarted.
-  if (found != rows_.end() && now.counters.publish < found->second.look->counters.publish) {
+  // app has restarted. A queue whose type was altered takes its counters to the new type.
+  if (found != rows_.end() && (now.counters.publish < found->second.look->counters.publish ||
+                               now.type != found->second.look->type)) {
     forget(found);
     found = rows_.end();
   }

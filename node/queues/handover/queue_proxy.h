@@ -47,6 +47,8 @@ class QueueProxy : public QueueEndpoint {
 
   const metadata::QueueDef& def() const override { return *def_; }
   const metadata::SharedQueueDef& kept_def() const { return def_; }
+  /// The queue has been altered. References from def() become invalid.
+  void redefine(const metadata::SharedQueueDef& def) { def_ = def; }
   void unsubscribe(HolderId holder, std::function<void()> done) override;
   void resume(HolderId holder) override;
   void settle(HolderId holder, std::span<const Position> positions, Settle how,
@@ -64,7 +66,7 @@ class QueueProxy : public QueueEndpoint {
   bool check_session();
   ClientConsumers& consumers();
 
-  const metadata::SharedQueueDef def_;
+  metadata::SharedQueueDef def_;
   std::uint64_t leader_{0}, term_{0};
   std::uint64_t session_{0};  ///< of the pipe, when the leader was last told of this node's clients
   std::uint64_t epoch_{0};  ///< grows with each leader won or lost, whose late answers are ignored

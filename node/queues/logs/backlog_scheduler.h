@@ -29,7 +29,8 @@ class BacklogScheduler {
     Logger& log;
     /// Returns null unless this node serves the queue.
     std::function<std::shared_ptr<broker::BacklogSource>(metadata::QueueUid)> queue;
-    /// Whether a queue that this node serves has another copy, or is about to get one.
+    /// Whether a queue that this node serves has another copy, or is about to get one. An
+    /// alteration may also require that its messages are logged.
     std::function<bool(metadata::QueueUid)> is_shared;
     std::function<bool()> is_stopping;
     std::function<Obstacle()> obstacle;

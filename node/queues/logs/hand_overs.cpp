@@ -1,9 +1,11 @@
 #include "node/queues/logs/hand_overs.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "cluster/replica/pacer.h"
 #include "node/queues/logs/group_members.h"
+#include "node/queues/queue/alteration/redefinition.h"
 #include "node/queues/queue/queue.h"
 
 namespace warren::queue_logs {
@@ -53,7 +55,33 @@ bool HandOvers::defer(metadata::QueueUid uid, raft::NodeId to) {
   return true;
 }
 
+void HandOvers::look_at(metadata::QueueUid uid) {
+  if (const auto queue = links_.queue(uid); queue && broker::Redefinition::awaits_new_term(*queue))
+    altered_.push_back(uid);
+}
+
+/// The next term knows only the messages that are in the log.
+void HandOvers::renew_terms() {
+  constexpr std::size_t kLooksPerTurn = 1'024, kTermsPerTurn = 8;
+  std::size_t renewed = 0;
+  for (auto n = std::min(altered_.size(), kLooksPerTurn); n > 0 && renewed < kTermsPerTurn; --n) {
+    const metadata::QueueUid uid = altered_.front();
+    altered_.pop_front();
+    const auto queue = links_.queue(uid);
+    if (!queue || !broker::Redefinition::awaits_new_term(*queue)) continue;
+    if (queue->has_unlogged_backlog() || awaits_dead_letters(uid) || !links_.propose(uid)) {
+      altered_.push_back(uid);
+      continue;
+    }
+    queue->close_delivery_window();
+    links_.propose(uid);
+    links_.renew_term(uid);
+    ++renewed;
+  }
+}
+
 void HandOvers::go_on() {
+  renew_terms();
   if (waiting_.empty()) return;
   for (const auto& [uid, transfer] : std::exchange(waiting_, {}))
     if (const raft::Core* core = links_.replica.core(uid);

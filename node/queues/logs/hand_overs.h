@@ -2,6 +2,7 @@
 // Planned changes of a queue's leader, and the work that must precede them. Pure. Owner:
 // QueueGroups.
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -22,8 +23,10 @@ class HandOvers {
     GroupMembers& members;
     /// Null unless this node serves the queue.
     std::function<std::shared_ptr<broker::ServedQueue>(metadata::QueueUid)> queue;
-    /// Proposes the queue's pending records.
-    std::function<void(metadata::QueueUid)> propose;
+    /// Proposes the queue's pending records, and returns whether none is left.
+    std::function<bool(metadata::QueueUid)> propose;
+    /// Ends the served queue, and lets this node stand for the next term.
+    std::function<void(metadata::QueueUid)> renew_term;
   };
   /// Installs the hooks of the replica node, which must not transfer after this is destroyed.
   explicit HandOvers(Links links);
@@ -37,6 +40,8 @@ class HandOvers {
   /// Whether the queue logs its backlog although other copies vote. They got their votes before the
   /// feature flag logged_backlogs was enabled.
   bool logs_backlog_for_voters(metadata::QueueUid uid) const;
+  /// Begins a new term soon if the queue has been altered in a way that needs one.
+  void look_at(metadata::QueueUid uid);
   /// Repeats the waiting transfers. Call before each turn of the replica node.
   void go_on();
 
@@ -46,9 +51,11 @@ class HandOvers {
     raft::Term term{0};
   };
   bool defer(metadata::QueueUid uid, raft::NodeId to);
+  void renew_terms();
 
   const Links links_;
   std::map<metadata::QueueUid, Transfer> waiting_;
+  std::deque<metadata::QueueUid> altered_;
 };
 
 }  // namespace warren::queue_logs

@@ -11,6 +11,7 @@
 #include "node/queues/logs/hand_overs.h"
 #include "node/queues/logs/led_log.h"
 #include "node/queues/logs/witness_failover.h"
+#include "node/queues/queue/alteration/redefinition.h"
 
 namespace warren::queue_logs {
 
@@ -101,7 +102,8 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
     if (const auto* def = owner_->catalogue().find_queue(uid);
         def == nullptr || !def->still_has_copy(links_.self.value))
       dropped_.insert(uid);
-  hand_overs_ = std::make_unique<HandOvers>(HandOvers::Links{replica, *members_, std::bind_front(&QueueGroups::served, this), proposed});
+  hand_overs_ = std::make_unique<HandOvers>(HandOvers::Links{replica, *members_, std::bind_front(&QueueGroups::served, this), proposed,
+                                                             std::bind_front(&QueueGroups::on_overruled, this)});
   replica.pacer().allow_elections();
 }
 
@@ -118,7 +120,9 @@ std::shared_ptr<BacklogScheduler> QueueGroups::make_backlog_scheduler() {
   };
   return std::make_shared<BacklogScheduler>(BacklogScheduler::Links{
       links_.log, std::bind_front(&QueueGroups::served, this),
-      [this](metadata::QueueUid uid) { return copies_.at(uid).log->has_other_members(); },
+      [this](metadata::QueueUid uid) {
+        return copies_.at(uid).log->has_other_members() || broker::Redefinition::logs_everything(*served(uid));
+      },
       [this] { return links_.standings.of(links_.self).has(membership::Reason::stopping); },
       obstacle, [this](metadata::QueueUid uid) { members_->look_at(uid); }, links_.turns.want});
 }
@@ -132,6 +136,8 @@ void QueueGroups::keep_copy(const metadata::QueueDef& def) {
     copy->second.machine->declare(def.type);
     if (!copy->second.now.effective) return;
     members_->look_at(def.uid);
+    members_->backlogs().look_at(def.uid);
+    hand_overs_->look_at(def.uid);
     changed_.insert(def.uid);
   } else if (def.has_copy(links_.self.value)) {  // a leaving replica need not be created first
     wanted_.insert(def.uid);

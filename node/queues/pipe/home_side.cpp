@@ -12,6 +12,12 @@ namespace warren::broker::pipe {
 
 namespace {
 
+QueueStats stats_for_peer(const ServedQueue& queue, PeerRelease peer) {
+  QueueStats stats = queue.stats();
+  stats.has_priorities = stats.has_priorities && peer.takes_priority_flag();
+  return stats;
+}
+
 /// The queues here compare a message's time with this node's clock, so it is not left to another one.
 BlockRef arrived(BlockRef block, Millis wall_ms) {
   std::size_t at = 0;
@@ -397,7 +403,7 @@ bool HomeSide::on_ask(In& in, Op op) {
     switch (question) {
       case Question::purge: return queue->purge(pending, later);
       case Question::settled: return queue->ask_settled(later);
-      case Question::stats: put_stats(out, queue->stats()); break;
+      case Question::stats: put_stats(out, stats_for_peer(*queue, link_.peer_release())); break;
       case Question::consumers: put_infos(out, queue->consumers()); break;
       case Question::touched: queue->touched(); break;
       case Question::pause: queue->set_paused(true); break;

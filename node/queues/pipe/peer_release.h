@@ -45,6 +45,8 @@ class PeerRelease {
     return (error != QueueError::consumer_silent && error != QueueError::no_memory) ||
            has_agreed(6);
   }
+  /// Whether the peer is told QueueStats::has_priorities.
+  constexpr bool takes_priority_flag() const { return has_agreed(8); }
   constexpr bool takes_gap_notices() const { return has_agreed(5); }
   /// Whether the peer is told Holding::counts, and knows Claim::returned.
   constexpr bool takes_counts() const { return has_current_forms() || has_agreed(5); }

@@ -276,12 +276,14 @@ constexpr std::array kDeathReasons{DeathReason::expired, DeathReason::maxlen, De
 
 }  // namespace
 
+constexpr std::uint8_t kStatsHaveTimestamp = 1, kStatsHavePriorities = 2;
+
 void put_stats(Out& out, const QueueStats& s) {
   for (const std::uint64_t v : {s.ready, s.unacked, s.ready_bytes, s.unacked_bytes, s.persistent,
                                 s.persistent_bytes, s.ready_ram, s.unacked_ram, s.bytes_ram,
                                 s.memory_bytes, s.consumers})
     out.num(v);
-  out.u8(s.head_timestamp ? 1 : 0);
+  out.u8((s.head_timestamp ? kStatsHaveTimestamp : 0) | (s.has_priorities ? kStatsHavePriorities : 0));
   out.num(s.head_timestamp.value_or(0));
   out.text(s.exclusive_consumer_tag);
   out.text(s.single_active_tag);
@@ -301,9 +303,10 @@ QueueStats take_stats(In& in) {
                            &s.persistent_bytes, &s.ready_ram, &s.unacked_ram, &s.bytes_ram,
                            &s.memory_bytes, &s.consumers})
     *v = in.num();
-  const bool timestamp = in.u8() != 0;
+  const std::uint8_t flags = in.u8();
   const std::uint64_t at = in.num();
-  if (timestamp) s.head_timestamp = at;
+  if ((flags & kStatsHaveTimestamp) != 0) s.head_timestamp = at;
+  s.has_priorities = (flags & kStatsHavePriorities) != 0;
   s.exclusive_consumer_tag = in.text();
   s.single_active_tag = in.text();
   s.state = in.text();

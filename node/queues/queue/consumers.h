@@ -139,6 +139,8 @@ class Consumers {
   void check_invariants() const;
 
  private:
+  friend class Redefinition;
+
   /// The listed consumers with one priority and one load.
   struct Round {
     std::int64_t rank;

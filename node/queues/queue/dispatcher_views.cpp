@@ -131,6 +131,7 @@ void Dispatcher::fill(QueueStats& stats) {
   stats.bytes_ram = state_.ledger.pager().resident_bytes();
   stats.pinned_bytes = unacked_.logged.bytes;
   stats.consumers = consumers_.size();
+  stats.has_priorities = stats.ready + stats.unacked != 0 && state_.ledger.runs().may_have_priorities();
   if (state_.gate.is_paused()) stats.state = "paused";
   if (const Consumer* c = consumers_.exclusive()) stats.exclusive_consumer_tag = c->spec.tag;
   if (const Consumer* active = consumers_.active();

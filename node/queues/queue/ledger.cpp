@@ -133,6 +133,7 @@ LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> re
   }
   if (copy_ && logged) levels = scan.priority ? levels_of(*batch.block, records, scan.ranked) : std::vector<std::uint8_t>();
   if (!levels.empty()) extra_of(run).levels = std::move(levels);
+  if (scan.priority) runs_.note_priorities(run);
   if (scan.source) [[unlikely]]
     for (const RecordRef& ref : records) repeats_.note(MessageView(batch.block->data() + ref.offset));
   next_ += count;

@@ -272,6 +272,7 @@ class Ledger {
   friend class QueueLoader;  // these two are in node/queues/contents
   friend class ServedContents;
   friend class BacklogLogger;
+  friend class Redefinition;
 
   struct Waiting {
     LogIndex index{0};

@@ -109,6 +109,7 @@ class Queue final : public ServedQueue {
  private:
   friend class QueueLoader;  // these two are in node/queues/contents
   friend class ServedContents;
+  friend class Redefinition;
   friend bool awaits_dead_letters(ServedQueue& served);
   friend TargetLines* target_lines_of(Queue& queue);
 
@@ -138,7 +139,7 @@ class Queue final : public ServedQueue {
   QueueError why_deposed() const override { return deposed() ? over_ : QueueError::none; }
   QueueError why_gone() const { return over() ? over_ : QueueError::gone; }
 
-  const metadata::SharedQueueDef def_;
+  metadata::SharedQueueDef def_;
   KeptSettings settings_;
   QueueHost& host_;
   const std::shared_ptr<Ledger> kept_ledger_;  ///< shared with the replica, if there is one

@@ -263,6 +263,7 @@ struct QueueStats : QueueFigures {
   std::string state{"running"};
   Millis idle_since{0};
   QueueCounters counters;
+  bool has_priorities{false};  ///< it may hold messages that were published with a priority
   // These three are not sent through a pipe.
   MessageAccount account;
   QueueProgress progress;

@@ -114,7 +114,9 @@ void QueueState::log_had_consumer() {
 
 LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> records,
                              std::uint64_t deliverable, bool last) {
-  const Scan scan = scan_records(*batch.block, records, ranked);
+  // A queue that has just become a quorum queue logs the priorities as its next term reads them.
+  const bool logs_ranks = ranked || (quorum && tells_failures && top_level == 0);
+  const Scan scan = scan_records(*batch.block, records, logs_ranks);
   const Position first = ledger.next();
   if (ledger.runs().empty())
     history().oldest =

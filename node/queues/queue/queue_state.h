@@ -136,6 +136,7 @@ struct QueueState {
   bool waits : 1 {false};         ///< for a body or for durability; Dispatcher::on_progress ends it
   bool had_its_turn : 1 {false};  ///< the last pump stopped at a bound
   bool has_unflushed_letters : 1 {false};  ///< see QueueHost::flush_dead_letters
+  bool awaits_new_term : 1 {false};        ///< see Redefinition
   std::uint8_t top_level;                  ///< the highest priority level
   std::uint32_t late_arrivals{0};          ///< see Departures::note_arrivals
   Millis now_wall{0};                      ///< of this turn

@@ -50,6 +50,7 @@ bool RunTable::insert(Run run) {
     if (!at(high_).dead()) return false;
     at(high_) = Run{};
   }
+  if (run.extra && !run.extra->levels.empty()) note_priorities(run);
   unordered_below_ = std::max(unordered_below_, run.end());
   bytes_ += run.bytes;
   key_bytes_ += run.key_bytes();

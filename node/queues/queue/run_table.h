@@ -83,6 +83,7 @@ class RunTable {
   bool valid(std::uint64_t id) const { return id >= ring_.front_id() && id < ring_.end_id(); }
 
   std::uint64_t push(Run run) {
+    if (run.extra && !run.extra->levels.empty()) note_priorities(run);
     bytes_ += run.bytes;
     key_bytes_ += run.key_bytes();
     if (!run.logged()) {
@@ -106,6 +107,9 @@ class RunTable {
   }
   /// Whether a run with live messages is not in the log.
   bool has_unlogged() const { return unlogged_ != 0; }
+  void note_priorities(const Run& run) { prioritized_below_ = std::max<Position>(prioritized_below_, run.end()); }
+  /// True until the last run with a priority has left, and all runs before it.
+  bool may_have_priorities() const { return !ring_.empty() && ring_.front().first < prioritized_below_; }
   /// Whether all runs are logged, and their indexes ascend.
   bool is_in_log_order() const { return ring_.empty() || ring_.front().first >= unordered_below_; }
   /// The id of the run with position `p`, or of the first above it, or end_id(). `hint` is a guess
@@ -206,6 +210,7 @@ class RunTable {
   std::uint64_t low_{0}, high_{0};
   std::uint64_t unlogged_{0};  ///< runs that are neither logged nor dead
   Position unordered_below_{0};  ///< the runs from here on are in the order of the log
+  Position prioritized_below_ : 48 {0};
   std::uint16_t tidy_pause_{0};  ///< keeps the gap in its place for the next insertion
 };
 

@@ -31,9 +31,13 @@ enum class Delivered : std::uint8_t {
 
 void make_ready(QueueState& state, Range range, Delivered delivered = Delivered::recover) {
   const DeliveryMarks& marks = state.ledger.marks().latest();
+  // Before an alteration, these messages may have been delivered from another level.
+  const bool has_one_level = state.top_level == 0 || !state.ledger.runs().may_have_priorities();
+  const Position of_any_level =
+      has_one_level && state.queue.def().revision != 0 ? marks.delivered_below() : 0;
   const auto add = [&](unsigned level, Position first, Position end) {
-    const Position split =
-        delivered == Delivered::release ? end : std::clamp(marks.of(level), first, end);
+    const Position mark = std::max(marks.of(level), of_any_level);
+    const Position split = delivered == Delivered::release ? end : std::clamp(mark, first, end);
     if (delivered == Delivered::withhold)
       state.withheld.insert(first, split);
     else if (first < split)
