@@ -38,6 +38,19 @@ Result<void> check_new_queue(const Restrictions& restrictions, const metadata::Q
                                 queue.name, queue.vhost, type, type));
 }
 
+/// A queue may keep a type or a feature that it already has.
+Result<void> check_altered_queue(const Restrictions& restrictions,
+                                 const metadata::AlterQueue& alter,
+                                 const metadata::Catalogue& catalogue) {
+  const metadata::QueueDef* before = catalogue.find_queue(alter.uid);
+  if (before == nullptr || (before->type == alter.type && !check_new_queue(restrictions, *before)))
+    return {};
+  metadata::QueueDef after = *before;
+  after.type = alter.type;
+  after.arguments = alter.arguments;
+  return check_new_queue(restrictions, after);
+}
+
 Result<void> check_parameter_limit(const std::string& component, std::int64_t limit,
                                    std::span<const metadata::Command> commands,
                                    const metadata::Catalogue& catalogue) {
@@ -102,6 +115,8 @@ Result<void> Restrictions::check(std::span<const metadata::Command> commands,
     const auto* queue = std::get_if<metadata::DeclareQueue>(&command);
     if (queue != nullptr && catalogue.find_queue(queue->def.vhost, queue->def.name) == nullptr)
       if (auto allowed = check_new_queue(*this, queue->def); !allowed) return allowed;
+    if (const auto* alter = std::get_if<metadata::AlterQueue>(&command))
+      if (auto allowed = check_altered_queue(*this, *alter, catalogue); !allowed) return allowed;
     if (const auto* policy = std::get_if<metadata::PutPolicy>(&command))
       for (const std::string& feature : denied_features)
         if (policy_uses(policy->def, feature)) return permit(feature);

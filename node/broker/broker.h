@@ -11,6 +11,7 @@
 #include "cluster/metadata/walk.h"
 #include "node/access/access.h"
 #include "node/broker/alarms.h"
+#include "node/broker/alteration/redeclarations.h"
 #include "node/broker/catalogue_sweeper.h"
 #include "node/broker/client_table.h"
 #include "node/broker/oversight/removal_watches.h"
@@ -236,6 +237,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
     std::map<std::string, ProtocolCounts> protocols;  ///< by ProtocolNames::label; an entry is never removed
     QueueExchangeCounts queue_exchanges;
     UnroutableKeys unroutable;
+    Redeclarations redeclarations;
   };
   Totals totals;
   RemovalWatches removal_watches;

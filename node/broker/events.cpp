@@ -107,6 +107,14 @@ struct CommandEvents {
   void operator()(const metadata::DeleteTopicPermission& c) {
     add("topic.permission.deleted", texts({{"user", c.user}, {"vhost", c.vhost}, {"exchange", c.exchange}}));
   }
+  void operator()(const metadata::AlterQueue& c) {
+    const metadata::QueueDef* before = catalogue.find_queue(c.uid);
+    if (before == nullptr) return;
+    metadata::QueueDef after = *before;
+    after.type = c.type;
+    after.arguments = c.arguments;
+    add("queue.altered", describe(after));
+  }
   void operator()(const metadata::PutPolicy& c) {
     add("policy.set", texts({{"name", c.def.name}, {"vhost", c.def.vhost}, {"pattern", c.def.pattern},
                              {"apply-to", c.def.apply_to}, {"definition", c.def.definition}}));

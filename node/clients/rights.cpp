@@ -152,9 +152,18 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
     if (auto usable = at_hand(broker, asker, *existing, true); !usable) return usable.error();
     const metadata::ClusterDef& cluster = broker.catalogue().cluster();
     auto same = check_equivalence(existing->def(), def, cluster);
-    if (!same && broker.options().relaxed_redeclaration)
+    const bool is_relaxed = !same && broker.options().relaxed_redeclaration;
+    if (is_relaxed)
       same = check_equivalence(existing->def(), relaxed_declaration(existing->def(), def), cluster);
+    Redeclarations& redeclarations = broker.totals.redeclarations;
+    if (!same && same.error().code == Errc::conflict)
+      redeclarations.note_refused(broker, existing->def(), def, same.error().text);
     if (!same) return same.error();
+    if (is_relaxed)
+      redeclarations.note_accepted(broker, existing->def(),
+                                   relaxed_declaration(existing->def(), def));
+    else
+      redeclarations.note_accepted(broker, existing->def(), def);
     return existing;
   }
   if (auto valid = validate_queue_arguments(def); !valid) return valid.error();

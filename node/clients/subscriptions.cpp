@@ -159,7 +159,10 @@ Result<void> Subscriptions::check_consumer(const metadata::QueueDef& def,
     if (auto fits = check_stream_consumer(def, spec); !fits) return fits;
   if (spec.no_ack && !spec.exclusive)
     if (auto fits = check_auto_ack(def, caller_.broker().policies_for(def)); !fits) return fits;
-  if (def.type != metadata::QueueType::classic && shared_prefetch_ != 0)
+  // An application that may still declare the queue as classic may also consume as it did.
+  constexpr auto kClassic = metadata::QueueType::classic;
+  if (def.type != kClassic && shared_prefetch_ != 0 &&
+      std::ranges::count(*def.former, kClassic, &metadata::FormerArguments::type) == 0)
     return make_error(Errc::unsupported,
                       caller_.where("queue", def.name) + " does not support global qos");
   if (const auto most = caller_.broker().options().consumers_max_per_channel;

@@ -73,7 +73,7 @@ class Subscription : public ConsumerSink {
   friend class Subscriptions;
 
   /// A shared prefetch limit applies only to classic queues.
-  bool shares_limits() const { return type_ == metadata::QueueType::classic; }
+  bool shares_limits() const { return type_ == metadata::QueueType::classic || shared_limit_; }
 
   Subscriptions* owner_{nullptr};
   const bool* is_abandoned_{nullptr};  // if it is true, the owner may have been destroyed

@@ -88,8 +88,17 @@ class Admission {
   }
 
   Result<void> operator()(const metadata::DeclareQueue& declare) const {
+    if (!declare.def.former.empty())
+      if (auto known = check_altered(declare.def.name); !known) return known;
     if (auto known = check_inert(declare.def.name, declare.def.arguments); !known) return known;
     return check_size("arguments of queue", declare.def.name, declare.def.arguments);
+  }
+
+  Result<void> operator()(const metadata::AlterQueue& alter) const {
+    const metadata::QueueDef* queue = catalogue_.find_queue(alter.uid);
+    if (queue == nullptr) return make_error(Errc::not_found, "no such queue");
+    if (auto known = check_altered(queue->name); !known) return known;
+    return check_size("arguments of queue", queue->name, alter.arguments);
   }
 
   Result<void> operator()(const metadata::Bind& bind) const {
@@ -113,6 +122,12 @@ class Admission {
     return make_error(Errc::invalid_argument,
                       fmt::format("'{}' is inert, which needs the feature flag {}", name,
                                   feature_name(Feature::inert_queues)));
+  }
+  Result<void> check_altered(std::string_view name) const {
+    if (catalogue_.has_flag(Feature::altered_queues)) return {};
+    return make_error(Errc::invalid_argument,
+                      fmt::format("the altered queue '{}' needs the feature flag {}", name,
+                                  feature_name(Feature::altered_queues)));
   }
   static Result<void> check_not_reserved(std::string_view vhost, std::string_view name) {
     if (!vhost.empty() || !is_migration_record(name)) return {};

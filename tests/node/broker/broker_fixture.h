@@ -265,6 +265,7 @@ struct Pub {
   bool persistent{true};
   std::string reply_to, expiration;
   FieldTable headers;
+  std::uint8_t priority{0};
 };
 
 class BrokerTest : public ::testing::Test {
@@ -425,6 +426,7 @@ class BrokerTest : public ::testing::Test {
     if (!pub.reply_to.empty()) properties.reply_to = pub.reply_to;
     if (!pub.expiration.empty()) properties.expiration = pub.expiration;
     if (!pub.headers.empty()) properties.headers = pub.headers;
+    if (pub.priority != 0) properties.priority = pub.priority;
     std::string payload;
     ByteWriter out(payload);
     out.u16(60);

@@ -1,0 +1,75 @@
+#include "node/broker/alteration/alter_queue.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "node/broker/broker.h"
+#include "node/broker/definitions/admission.h"
+#include "node/broker/object_limits.h"
+
+namespace warren::broker {
+
+namespace {
+
+using AlterationDone = std::function<void(Result<AlterationPlan>)>;
+
+Error altered_queue_is_gone() { return make_error(Errc::not_found, "the queue has been deleted"); }
+
+void carry_out_alteration(Broker& broker, AlterationPlan plan, bool is_dry_run, const Actor& actor,
+                          AlterationDone done) {
+  if (plan.verdict != AlterationPlan::Verdict::allowed) return done(std::move(plan));
+  const metadata::QueueDef& result = plan.result;
+  std::vector<metadata::Command> commands{metadata::AlterQueue{
+      result.uid, result.revision, result.type, result.arguments, *result.former}};
+  if (auto allowed = check_limits(broker, commands); !allowed) return done(allowed.error());
+  if (is_dry_run) return done(std::move(plan));
+  broker.apply_all(
+      std::move(commands),
+      [plan = std::move(plan), done = std::move(done)](const Result<void>& applied) {
+        applied ? done(plan) : done(applied.error());
+      },
+      actor);
+}
+
+}  // namespace
+
+AlterationPlan plan_alteration(const Broker& broker, const metadata::QueueDef& queue,
+                               const Alteration& request, QueueOccupancy occupancy) {
+  metadata::QueueDef altered = altered_definition(queue, request);
+  altered.uid = 0;  // The broker caches the policies of a queue under its uid.
+  return plan_alteration(queue, request,
+                         {broker.catalogue(), broker.policies_for(queue),
+                          broker.policies_for(altered), broker.wall_ms(), occupancy});
+}
+
+void alter_queue(Broker& broker, metadata::QueueUid uid, const Alteration& request,
+                 const Actor& actor, AlterationDone done) {
+  if (auto serves = check_primary(broker.catalogue()); !serves) return done(serves.error());
+  const metadata::QueueDef* queue = broker.catalogue().find_queue(uid);
+  const auto endpoint = broker.queues().endpoint(uid);
+  if (queue == nullptr || !endpoint) return done(altered_queue_is_gone());
+  AlterationPlan plan = plan_alteration(broker, *queue, request);
+  if (plan.verdict == AlterationPlan::Verdict::refused ||
+      !depends_on_occupancy(*queue, plan.result))
+    return carry_out_alteration(broker, std::move(plan), request.dry_run, actor, std::move(done));
+  // The plan keeps the revision against which the caller has checked the user's rights.
+  endpoint->ask_stats([&broker, before = *queue, request, actor,
+                       done = std::move(done)](const Asked<QueueStats>& stats) {
+    if (stats.error == QueueError::gone) return done(altered_queue_is_gone());
+    if (stats.error != QueueError::none)
+      return done(
+          make_error(Errc::unavailable,
+                     fmt::format("queue '{}' in vhost '{}' has no leader, and was not altered",
+                                 before.name, before.vhost)));
+    const metadata::QueueDef* now = broker.catalogue().find_queue(before.uid);
+    if (now == nullptr) return done(altered_queue_is_gone());
+    const QueueOccupancy occupancy{stats.value.has_priorities, stats.value.consumers != 0,
+                                   !stats.value.exclusive_consumer_tag.empty()};
+    AlterationPlan informed = plan_alteration(broker, *now, request, occupancy);
+    informed.result.revision = before.revision;
+    carry_out_alteration(broker, std::move(informed), request.dry_run, actor, done);
+  });
+}
+
+}  // namespace warren::broker
