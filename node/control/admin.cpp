@@ -11,6 +11,7 @@
 #include "node/control/admin_mqtt_state.h"
 #include "node/control/admin_stream_clients.h"
 #include "node/control/admin_values.h"
+#include "node/control/alteration/admin_alteration.h"
 #include "node/control/audited_call.h"
 #include "node/control/await_leaders.h"
 #include "node/control/backup/admin_backup.h"
@@ -83,6 +84,7 @@ const AdminTable& admin_methods() {
     add_list_methods(all);
     add_exchange_methods(all);
     add_queue_methods(all);
+    add_alteration_methods(all);
     add_queue_problem_methods(all);
     add_recent_event_methods(all);
     add_stream_position_methods(all);

@@ -19,6 +19,7 @@
 #include "node/control/admin_copies.h"
 #include "node/control/admin_damage.h"
 #include "node/control/admin_values.h"
+#include "node/control/alteration/refused_declarations.h"
 #include "node/control/cluster_status.h"
 #include "node/control/copy_lag.h"
 #include "node/control/copy_reasons.h"
@@ -351,6 +352,7 @@ void explain_stop(AdminCall& call) {
 
 void explain(AdminCall& call) {
   const std::string kind = call.text("kind");
+  if (kind == "queue" && !call.flag("asked")) call.sink = with_refused_declaration(call);
   if (kind == "queue") return explain_queue(call);
   if (kind == "connection") return explain_connection(call);
   if (kind == "route") return explain_route(call);

@@ -15,6 +15,7 @@
 #include "node/control/admin_copies.h"
 #include "node/control/admin_damage.h"
 #include "node/control/admin_values.h"
+#include "node/control/alteration/alteration_json.h"
 #include "node/control/rates.h"
 #include "node/control/row_mergers.h"
 #include "node/control/views/queue_account.h"
@@ -73,6 +74,12 @@ json::object definition_row(const Node& node, const metadata::QueueDef& def) {
       {"protected", broker::protecting_policy(def, policies) != nullptr},
       {"confirm_after", confirm_after(node, def, policies)},
       {"effective_policy_definition", parsed_json(broker::effective_policy_definition(policies))}};
+  if (!def.former.empty()) {
+    row["former_arguments"] = former_arguments_json(def);
+    const auto last =
+        std::ranges::max_element(def.former, {}, &metadata::FormerArguments::last_used_ms);
+    if (last->last_used_ms != 0) row["former_arguments_used_at"] = last->last_used_ms;
+  }
   if (!has_level_4) return row;
   row["compat_level"] = compat_level_name(def.level);
   if (def.type != metadata::QueueType::quorum) return row;

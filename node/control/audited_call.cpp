@@ -113,6 +113,7 @@ std::optional<AuditLine> call_line(std::string_view method, const json::object& 
 std::shared_ptr<transport::CallSink> audited(Logger& log, std::string_view method,
                                              const json::object& args,
                                              std::shared_ptr<transport::CallSink> sink) {
+  if (method == "alter_queue") return sink;  // It writes a line for each queue that it alters.
   auto line = call_line(method, args);
   if (!line || !sink->caller().audited()) return sink;
   // The call that turns the audit log off could not be written after it has ended.

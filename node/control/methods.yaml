@@ -176,6 +176,13 @@ actions:
   pause_queue, resume_queue:
     arguments: '`name`'
     result: '- ; {"warnings"} when the pause of a durable queue will not last'
+  alter_queue:
+    arguments: '`name`, or `pattern` `after`; `type` `set` `remove` `end_former` `force` `dry_run`'
+    result: '{name, verdict, changes, ended_former, risks, notes, [reason], [other_way]}; with a pattern {queues, [next]},
+      which holds up to 64 such reports and the `after` of the next call'
+  member_refused_declaration:
+    arguments: '`vhost` `subject`'
+    result: '{node, age_ms, error, command, advice} of the last declaration of that queue that this node refused, or {}'
   delete_queue:
     arguments: '`name` `if_empty` `if_unused` `force`'
     result: '{"messages": n}'
