@@ -1,6 +1,7 @@
 // Listings of queues, exchanges, connections and the commands on them.
 #include "node/ctl/invocation/command.h"
 #include "node/ctl/runners/delayed_messages.h"
+#include "node/ctl/runners/queue_alteration.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/send_back.h"
 
@@ -27,7 +28,7 @@ constexpr std::string_view kQueueColumns =
     "synchronised_mirror_pids=pids vhost confirm_after "
     "confirm_discs=number stale_since=number stored_bytes=number held counts counted_on "
     "oldest_message_age_ms=number stuck stuck_reason parked limited_by message_account=json "
-    "protected=bool";
+    "protected=bool former_arguments=json former_arguments_used_at=time";
 
 const Command kTable[] = {
     {.name = "list_queues",
@@ -237,6 +238,21 @@ const Command kTable[] = {
      .flags = kApp | kVhost,
      .banner = "Releasing delayed messages of exchange '{name}' in vhost '{vhost}' ...",
      .run = run_change_delayed},
+    {.name = "alter_queue",
+     .group = Group::queues,
+     .summary = "Changes the arguments or the type of a queue; its messages and consumers stay",
+     .option_help =
+         "--pattern <regex>\n\talters all matching queues of the virtual host\n"
+         "--type <type>\n\tchanges the type to classic or quorum\n"
+         "--set <key>=<value>\n\tsets an argument to a JSON value or a string; may be repeated\n"
+         "--remove <key>\n\tremoves an argument; may be repeated\n"
+         "--end-former\n\trefuses declarations with former arguments from now on\n"
+         "--dry-run\n\tshows what would change, and changes nothing\n"
+         "--force\n\taccepts a change that could drop messages\n",
+     .arguments = "name?",
+     .options = "pattern=str type=str set=many remove=many end-former! dry-run! force!",
+     .flags = kApp | kVhost,
+     .run = run_alter_queue},
     {.name = "pause_queue",
      .group = Group::queues,
      .summary = "Pauses the deliveries of a queue; its consumers stay",

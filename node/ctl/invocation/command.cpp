@@ -137,6 +137,7 @@ std::vector<OptionSpec> options_of(const Command& command) {
       spec.kind = kind == "int"    ? OptionSpec::Kind::integer
                   : kind == "num"  ? OptionSpec::Kind::number
                   : kind == "list" ? OptionSpec::Kind::list
+                  : kind == "many" ? OptionSpec::Kind::repeated
                                    : OptionSpec::Kind::text;
       word.resize(equals);
     } else {

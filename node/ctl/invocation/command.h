@@ -70,13 +70,15 @@ using Runner = int (*)(Context& context, const Invocation& invocation);
 ///   arguments  "username password?" : `?` may be missing, `*` any number, `+` one or more,
 ///              `:json` parsed, `:int` a number; the JSON key is the name.
 ///   options    "online! priority=int if-unused!,u" : `!` a flag, `=str|int|num|list` with a value,
-///   `,x` short. columns    "name durable=bool arguments=table" : kinds of format.h; no kind means
-///   text. banner     text with {argument}, {vhost}, {node}; {argument|x} is x when it was not given
+///              `=many` with a value and any number of times, `,x` short.
+///   columns    "name durable=bool arguments=table" : kinds of format.h; no kind means text.
+///   banner     text with {argument}, {vhost}, {node}; {argument|x} is x when it was not given
 struct Command {
   std::string_view name;
   unsigned scopes{kCtl};
   Group group{Group::operations};
   std::string_view summary;
+  std::string_view option_help{};  ///< replaces the plain list of options in the help
   std::string_view arguments{};
   std::string_view options{};
   unsigned flags{0};
@@ -127,7 +129,7 @@ struct ArgumentSpec {
 struct OptionSpec {
   std::string name;  ///< without dashes, words joined by '-'
   char letter{0};
-  enum class Kind { flag, text, integer, number, list } kind{Kind::flag};
+  enum class Kind { flag, text, integer, number, list, repeated } kind{Kind::flag};
   std::string key() const;  ///< JSON key
 };
 

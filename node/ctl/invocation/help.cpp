@@ -107,9 +107,11 @@ std::string command_text(const Context& context, unsigned scope, const Command& 
     for (std::size_t i = 0; i < names.size(); ++i) details += (i > 0 ? ", " : "") + names[i];
     details += fmt::format("\n\tby default: {}\n\n", command.default_columns);
   }
+  details += command.option_help;
   for (const OptionSpec& option : options_of(command)) {
-    static constexpr std::array<std::string_view, 5> kKinds{"", " <text>", " <integer>",
-                                                            " <number>", " <a,b,...>"};
+    if (!command.option_help.empty()) break;
+    static constexpr std::array<std::string_view, 6> kKinds{"",          " <text>",    " <integer>",
+                                                            " <number>", " <a,b,...>", " <text>"};
     details += option.letter != 0 ? fmt::format("-{}, ", option.letter) : "";
     details += fmt::format("--{}{}\n", option.name, kKinds[static_cast<std::size_t>(option.kind)]);
   }

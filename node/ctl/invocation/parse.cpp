@@ -198,6 +198,9 @@ bool set_option(const OptionSpec& spec, const RawOption& option, json::object& a
       return value.empty() || value == "true" || value == "false";
     case Kind::text: args[spec.key()] = value; return true;
     case Kind::list: args[spec.key()] = split_list(value); return true;
+    case Kind::repeated:
+      args.emplace(spec.key(), json::array()).first->value().as_array().emplace_back(value);
+      return true;
     case Kind::integer: {
       std::int64_t number = 0;
       if (!to_integer(value, number)) return false;

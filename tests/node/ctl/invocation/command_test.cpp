@@ -667,6 +667,8 @@ TEST(TableTest, EveryRowOfTheCommandTableIsWellFormed) {
       if (command->name == "repair_queue" && option.name == "dry-run") continue;
       // Its dry run shows the queues to which the messages would go.
       if (command->name == "send_back_dead_letters" && option.name == "dry-run") continue;
+      // Its dry run shows the changes and their risks.
+      if (command->name == "alter_queue" && option.name == "dry-run") continue;
       // Without --vhost a backup has all vhosts, not "/", and its dry run shows a plan.
       if (command->name == "backup" && (option.name == "vhost" || option.name == "dry-run")) continue;
       // Without --vhost a migration has all vhosts too.
