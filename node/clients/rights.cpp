@@ -85,6 +85,13 @@ Result<void> may_change_binding(Broker& broker, const Asker& asker, const metada
   return may_read_topics(broker, asker, *source, def);
 }
 
+Result<void> may_dead_letter(Broker& broker, const Asker& asker, const metadata::QueueDef& def) {
+  const auto exchange = text_argument(def.arguments, "x-dead-letter-exchange");
+  if (!exchange) return {};
+  return may_forward(broker, asker, def.vhost, ResourceKind::queue, def.name, *exchange,
+                     text_argument(def.arguments, "x-dead-letter-routing-key"));
+}
+
 }  // namespace
 
 Error unreachable_error(const Broker& broker, const Asker& asker, const metadata::QueueDef& def) {
@@ -172,11 +179,7 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
   if (!def.arguments.empty())
     if (auto fits = check_grouping_with_policies(def, broker.policies_for(def)); !fits)
       return fits.error();
-  if (const auto dlx = text_argument(def.arguments, "x-dead-letter-exchange"))
-    if (auto ok = may_forward(broker, asker, def.vhost, ResourceKind::queue, def.name, *dlx,
-                              text_argument(def.arguments, "x-dead-letter-routing-key"));
-        !ok)
-      return ok.error();
+  if (auto ok = may_dead_letter(broker, asker, def); !ok) return ok.error();
   return std::shared_ptr<QueueEndpoint>();
 }
 
@@ -217,6 +220,14 @@ Result<std::shared_ptr<QueueEndpoint>> may_delete_queue(Broker& broker, const As
                                      : at_hand(broker, asker, *queue);
   if (!usable) return usable.error();
   return queue;
+}
+
+Result<void> may_alter_queue(Broker& broker, const Asker& asker,
+                             const metadata::QueueDef& altered) {
+  if (auto queue = may_delete_queue(broker, asker, altered.vhost, altered.name); !queue)
+    return queue.error();
+  if (altered.name.starts_with("amq.")) return reserved("queue", altered.name);
+  return may_dead_letter(broker, asker, altered);
 }
 
 Result<void> may_publish(Broker& broker, const Asker& asker, std::string_view vhost,

@@ -51,6 +51,8 @@ Result<void> may_delete_exchange(Broker& broker, const Asker& asker, std::string
 Result<std::shared_ptr<QueueEndpoint>> may_delete_queue(Broker& broker, const Asker& asker,
                                                         std::string_view vhost,
                                                         std::string_view name);
+/// Checks the rights to delete the queue, and to declare it again as `altered`.
+Result<void> may_alter_queue(Broker& broker, const Asker& asker, const metadata::QueueDef& altered);
 /// `keys`: the routing key, or those of the CC and BCC headers, which reach as many queues.
 Result<void> may_publish(Broker& broker, const Asker& asker, std::string_view vhost,
                          std::string_view exchange, std::span<const std::string_view> keys);

@@ -10,6 +10,7 @@
 #include "node/http/handlers/handlers.h"
 #include "node/http/handlers/mqtt_state.h"
 #include "node/http/handlers/problems.h"
+#include "node/http/handlers/queue_alteration.h"
 #include "node/http/handlers/stream_clients.h"
 #include "node/http/handlers/stream_offsets.h"
 
@@ -135,6 +136,7 @@ const std::vector<Route>& all_routes() {
       {"DELETE", "/queues/:vhost/:name/messages", kAny, remove_messages},
       {"POST", "/queues/:vhost/:name/move", kAny, move_messages},
       {"POST", "/queues/:vhost/:name/send-back", kAny, send_back_messages},
+      {"POST", "/queues/:vhost/:name/alter", kAny, alter_queue},
       {"PUT", "/queues/:vhost/:name/pause", kAny, pause_queue},
       {"PUT", "/queues/:vhost/:name/resume", kAny, resume_queue},
       {"POST", "/queues/:vhost/:name/actions", kAdmin, queue_actions},

@@ -158,6 +158,11 @@ handlers:
     list_queues: {summary: Lists queues, returns: list of Queue, query: [rates]}
     get_queue: {summary: Shows a queue, returns: Queue, query: [rates, allow_unknown_counts]}
     put_queue: {summary: Declares a queue, body: QueueSettings, returns: created or updated}
+    alter_queue:
+      summary: Changes the arguments or the type of a queue in place
+      body: Alteration
+      returns: AlterationReport
+      statuses: {409: "The change needs force, or the queue was altered meanwhile."}
     pause_queue: {summary: Pauses the deliveries of a queue}
     resume_queue: {summary: Resumes the deliveries of a queue}
     delete_queue: {summary: Deletes a queue, query: [if-empty, if-unused]}
@@ -475,6 +480,22 @@ objects:
   MessagePage:
     messages: required array of Message. The messages, oldest first.
     next: required nullable string. The value of `from` for the next page, or null at the end.
+  Alteration:
+    type: string. The new type, which is classic or quorum.
+    set: object. The arguments to add or replace.
+    remove: array of string. The names of the arguments to remove.
+    end_former: boolean. Whether declarations with former arguments fail from now on.
+    force: boolean. Whether to accept a change that could drop messages.
+    dry_run: boolean. Whether to report the change without making it.
+  AlterationReport:
+    name: required string. The name of the queue.
+    verdict: required string. It is altered or unchanged; a dry run gives would_alter, unchanged, needs_force or refused.
+    changes: required array of object. The name of each argument that changes, with its values before and after.
+    ended_former: required integer. The number of sets of former arguments that end.
+    risks: required array of string. The ways in which messages could be dropped.
+    notes: required array of string. Other consequences of the change.
+    reason: string. The reason for which the change is not allowed.
+    other_way: string. Another way to reach the result.
   Move:
     <<: *choice
     target: required string. A queue in the same virtual host.

@@ -1,0 +1,72 @@
+#include "node/http/handlers/queue_alteration.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include "cluster/transport/calls/call_args.h"
+#include "node/broker/alteration/alter_queue.h"
+#include "node/clients/rights.h"
+#include "node/control/alteration/alteration_json.h"
+#include "node/http/server/call.h"
+
+namespace warren::http {
+
+namespace json = boost::json;
+
+namespace {
+
+/// A misspelt or misplaced `dry_run` must not alter the queue.
+bool has_only_alteration_fields(const CallRef& call, const json::object& body) {
+  constexpr std::array kFields{"type", "set", "remove", "end_former", "force", "dry_run"};
+  const auto is_known = [&](const auto& field) {
+    return std::ranges::any_of(kFields, [&](const char* name) { return field.key() == name; });
+  };
+  if (call->request.query.empty() && std::ranges::all_of(body, is_known)) return true;
+  call->fail(400, "bad_request",
+             fmt::format("the request takes no query parameters, and its body takes only {}",
+                         fmt::join(kFields, ", ")));
+  return false;
+}
+
+void answer_alteration(const CallRef& call, const Call::Outcome& outcome, bool dry_run) {
+  if (outcome.error && outcome.error->code == Errc::conflict)
+    return call->fail(409, "conflict", outcome.error->text);
+  if (outcome.error) return call->fail(*outcome.error);
+  const json::object& report = outcome.result.as_object();
+  const std::string verdict = transport::text_arg(report, "verdict");
+  if (dry_run || verdict == "altered" || verdict == "unchanged") return call->ok(report);
+  std::string reason = transport::text_arg(report, "reason");
+  for (const json::value& risk : report.at("risks").as_array())
+    reason.append(" ").append(std::string_view(risk.as_string()));
+  if (report.contains("other_way")) reason += " " + transport::text_arg(report, "other_way");
+  call->fail(verdict == "needs_force" ? 409 : 400, verdict, reason);
+}
+
+}  // namespace
+
+void alter_queue(const CallRef& call) {
+  json::object args;
+  if (!permitted(call, access::Permission::configure, access::ResourceKind::queue,
+                 call->at("name")) ||
+      !call->read_body(args) || !has_only_alteration_fields(call, args))
+    return;
+  const auto request = server::read_alteration(args);
+  if (!request) return call->fail(request.error());
+  const auto* queue = call->broker().catalogue().find_queue(call->at("vhost"), call->at("name"));
+  if (queue == nullptr) return call->not_found();
+  const auto allowed = broker::may_alter_queue(call->broker(), {call->user},
+                                               broker::altered_definition(*queue, *request));
+  if (!allowed) return call->fail(allowed.error());
+  args["vhost"] = call->at("vhost");
+  args["name"] = call->at("name");
+  call->attempt("alter_queue", args,
+                [call, dry_run = request->dry_run](const Call::Outcome& outcome) {
+                  answer_alteration(call, outcome, dry_run);
+                });
+}
+
+}  // namespace warren::http
