@@ -102,9 +102,17 @@ export interface Setting extends SettingSource {
   unused: SettingSource[];
 }
 
+export interface FormerArguments {
+  type: string;
+  arguments: Record<string, unknown>;
+  replaced_ms: number;
+  last_used_ms: number;
+}
+
 export interface Queue {
   name: string;
   vhost: string;
+  former_arguments?: FormerArguments[];
   type?: string;
   durable?: boolean;
   exclusive?: boolean;
@@ -368,6 +376,7 @@ export interface Message extends AnyMessage {
 
 /** What `rabbitmqctl explain` says. */
 export interface Explanation {
+  refused_declaration?: { node: string; age_ms: number; error: string; command: string; advice: string };
   ok: boolean;
   text: string;
   reasons: string[];

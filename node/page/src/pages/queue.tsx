@@ -23,12 +23,14 @@ import { MessageGroups } from "./message_groups";
 import { MoveForm } from "./move";
 import type { PageProps } from "./props";
 import { QueueAccount } from "./queue_account";
+import { AlterForm, FormerArgumentList } from "./queue_alteration";
 import { QueueSettings } from "./queue_settings";
 import { StreamOffsets } from "./stream_offsets";
 
 function Why(props: { address: string; away: boolean }) {
   const why = useLive<Explanation>(`/explain/queue${props.address}`, 2000).data;
   if (!why) return null;
+  const refused = why.refused_declaration;
   return (
     <section class={`verdict ${props.away ? "bad" : why.ok ? "good" : "warn"}`} aria-label="Why is it slow?">
       <h2>{props.away ? "✖ It serves nobody" : why.ok ? "● Nothing holds it up" : "▲ Why is it slow?"}</h2>
@@ -40,6 +42,13 @@ function Why(props: { address: string; away: boolean }) {
         </ol>
       )}
       {(why.ruled_out?.length ?? 0) > 0 && <p class="faint">Not the reason: {why.ruled_out?.join("; ")}.</p>}
+      {refused && (
+        <p class="warn">
+          ▲ A declaration was refused {duration(refused.age_ms)} ago: {visible(refused.error)}
+          <br />
+          {visible(refused.advice)}
+        </p>
+      )}
     </section>
   );
 }
@@ -202,14 +211,20 @@ function Charts(props: { queue: Queue; at: number }) {
   );
 }
 
+type Tool = "publish" | "move" | "alter";
+
 export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
   const address = path(vhost, name);
   const live = useLive<Queue>(`/queues${address}?allow_unknown_counts=true&${samplesQuery()}`, 1000);
   const bindings = useLive<Binding[]>(`/queues${address}/bindings`, 5000);
-  const [tool, setTool] = useState<"publish" | "move" | null>(null);
+  const [tool, setTool] = useState<Tool | null>(null);
   const queue = live.data;
   if (live.error?.status === 404) return <Missing kind="queue" names={[vhost, name]} list="queues" />;
-  const use = (one: "publish" | "move") => () => setTool(tool === one ? null : one);
+  const use = (one: Tool) => () => setTool(tool === one ? null : one);
+  const altered = () => {
+    setTool(null);
+    live.again();
+  };
   return (
     <>
       <h1>
@@ -231,6 +246,9 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
             </button>
             {queue.type !== "stream" && (
               <>
+                <button type="button" aria-expanded={tool === "alter"} onClick={use("alter")}>
+                  Alter…
+                </button>
                 <button type="button" aria-expanded={tool === "move"} onClick={use("move")}>
                   Move…
                 </button>
@@ -253,6 +271,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
             <PublishForm vhost={vhost} exchange="amq.default" routingKey={name} done={live.again} />
           )}
           {tool === "move" && <MoveForm from={[queue]} done={live.again} />}
+          {tool === "alter" && <AlterForm key={path(queue.vhost, queue.name)} queue={queue} done={altered} />}
           {queue.held && <p class="warn">▲ Publishers are held back: {visible(queue.held)}</p>}
           {queue.counted_on && (
             <p class="warn">▲ The counts are estimated from the copy on {queue.counted_on}.</p>
@@ -296,6 +315,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
         <>
           <h2>What it obeys</h2>
           <QueueSettings settings={queue.effective_settings} />
+          <FormerArgumentList queue={queue} done={live.again} />
         </>
       )}
     </>
