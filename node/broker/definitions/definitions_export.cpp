@@ -9,6 +9,7 @@
 #include "cluster/metadata/balancing_record.h"
 #include "cluster/metadata/group_arguments.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/definitions/former_arguments.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/definitions/migration_record.h"
@@ -269,6 +270,7 @@ std::optional<json::object> DefinitionsExport::queue(const metadata::QueueDef& d
       !arguments.contains("x-queue-type"))
     arguments["x-queue-type"] = metadata::queue_type_name(def.type);
   out["arguments"] = std::move(arguments);
+  export_former_arguments(def, out);
   return out;
 }
 

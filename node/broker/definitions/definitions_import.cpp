@@ -7,6 +7,7 @@
 #include "node/access/patterns.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/definitions/former_arguments.h"
 #include "node/broker/definitions/json_values.h"
 #include "cluster/metadata/inert.h"
 #include "node/broker/definitions/imported_level.h"
@@ -355,6 +356,7 @@ class Importer {
     WARREN_TAKE(def.type, queue_type_of(def, vhost ? vhost->def.default_queue_type : "",
                                         options_.default_queue_type));
     if (auto ok = take_grouping(fields, def); !ok) return ok;
+    if (auto ok = import_former_arguments(fields, def); !ok) return ok;
     if (auto ok = validate_queue_arguments(without_inert_mark(def)); !ok) return named(fields, ok.error());
     if (auto ok = check_type_available(def, work_.cluster()); !ok) return named(fields, ok.error());
     return emit(fields, metadata::DeclareQueue{std::move(def)});
