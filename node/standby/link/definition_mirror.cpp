@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "base/feature_list.h"
 #include "cluster/metadata/inert.h"
 #include "node/broker/definitions/admission.h"
 #include "node/standby/link/definition_feed.h"
@@ -24,6 +25,22 @@ constexpr std::size_t kDefinitionBytesAtOnce = 128 << 10;
 bool is_system_exchange(const Command& command) {
   const auto* declare = std::get_if<metadata::DeclareExchange>(&command);
   return declare != nullptr && (declare->def.name.empty() || declare->def.name.starts_with("amq."));
+}
+
+/// Ignores the differences that AlterQueue cannot remove: the mark of an inert queue, and a later
+/// use of former arguments.
+bool needs_alteration(const metadata::QueueDef& copy, const metadata::QueueDef& original) {
+  // Tables are compared as bytes, because one with a NaN is not equal to itself.
+  const auto encoded = [](FieldTable arguments) {
+    arguments.erase(metadata::kInertArgument);
+    return arguments.encode();
+  };
+  const auto is_current = [&encoded](const auto& own, const auto& other) {
+    return own.type == other.type && encoded(own.arguments) == encoded(other.arguments) &&
+           own.replaced_ms == other.replaced_ms && own.last_used_ms >= other.last_used_ms;
+  };
+  return copy.type != original.type || encoded(copy.arguments) != encoded(original.arguments) ||
+         !std::ranges::equal(*copy.former, *original.former, is_current);
 }
 
 struct DeletingCommand {
@@ -156,6 +173,9 @@ bool DefinitionMirror::compare_queue(const metadata::QueueDef& local, const Want
   if (copy.source != source_of(site_, wanted.queue) || outdated_.contains(copy.uid)) return false;
   const auto command = metadata::decode_command(wanted.command);
   const metadata::QueueDef& original = std::get<metadata::DeclareQueue>(*command).def;
+  if (env_.catalogue().has_flag(Feature::altered_queues) && needs_alteration(copy, original))
+    plan_.emplace_back(metadata::AlterQueue{copy.uid, copy.revision, original.type,
+                                            original.arguments, *original.former});
   if (copy.paused != original.paused)
     plan_.emplace_back(metadata::PauseQueue{copy.uid, original.paused});
   if (metadata::is_inert(copy.arguments) && !metadata::is_inert(original.arguments))

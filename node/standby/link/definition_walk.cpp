@@ -123,6 +123,7 @@ metadata::QueueDef portable_queue(const metadata::QueueDef& def) {
   portable.type = def.type;
   portable.auto_delete = def.auto_delete;
   portable.arguments = def.arguments;
+  portable.former = def.former;
   portable.user = def.user;
   portable.delays = def.delays;
   portable.paused = def.paused;

@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/feature_list.h"
 #include "node/queues/stream/stream_follower.h"
 #include "node/standby/link/queue_puller.h"
 
@@ -115,10 +117,17 @@ void Responder::members(const Hello& peer, const Body& request, const Reply& rep
 void Responder::definitions(const Hello& peer, const Body& request, Reply reply) {
   KnownStandby standby{peer.id, peer.name, addresses_in(request.fields)};
   Commands record = standby == recorded_ ? Commands() : record_standby(env_.catalogue(), standby);
-  const auto send_page = [&env = env_, reply = std::move(reply)](Result<Body> page) {
+  // The flag may have been enabled here after the greeting. A standby without it would keep the
+  // former arguments unnoticed. The error makes it connect again and compare the flags.
+  const bool can_alter = std::ranges::count(peer.flags, feature_name(Feature::altered_queues)) != 0;
+  const auto send_page = [this, can_alter, reply = std::move(reply)](Result<Body> page) {
+    if (feed_.has_altered_queues() && !can_alter)
+      return reply(make_error(Errc::unsupported,
+                              "the primary has altered a queue, which needs the feature flag "
+                              "altered_queues on this cluster"));
     if (page) {
-      page->fields["level"] = compat_level_name(env.catalogue().cluster().level);
-      page->fields["addresses"] = to_json_array(env.own_addresses());
+      page->fields["level"] = compat_level_name(env_.catalogue().cluster().level);
+      page->fields["addresses"] = to_json_array(env_.own_addresses());
     }
     reply(std::move(page));
   };

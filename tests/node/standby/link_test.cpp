@@ -487,6 +487,51 @@ TEST(StandbyLink, AWalkSkipsKnownClientStateAndTakesOneLargeEntryInAStep) {
   EXPECT_THAT(visited, testing::ElementsAre(1U, 3U, 4U));
 }
 
+/// Gives the queue `in` the other type and a new limit, and keeps the former ones.
+void alter_input_queue(ModelSite& site) {
+  using enum metadata::QueueType;
+  const metadata::QueueDef& queue = *site.catalogue().find_queue("/", "in");
+  metadata::AlterQueue alter{queue.uid, queue.revision, queue.type == quorum ? classic : quorum};
+  alter.arguments.set("x-max-length", std::int64_t{queue.revision});
+  alter.former.push_back({queue.type, queue.arguments, queue.revision});
+  site.must(alter);
+}
+
+TEST_P(StandbyLinkSeeds, TheCopyOfAnAlteredQueueIsAlteredInPlace) {
+  Sites sites(GetParam());
+  for (ModelSite* site : {&sites.b, &sites.a})
+    site->must(metadata::PutCluster{{"", "", {"altered_queues"}}});
+  const metadata::QueueUid copy = sites.b.catalogue().find_queue("/", "in")->uid;
+  sites.a.fault_percent = sites.b.fault_percent = 3;
+  sites.run(4000, [&] {
+    sites.work();
+    sites.disturb();
+    if (sites.time.below(10) == 0) alter_input_queue(sites.a);
+  });
+  sites.a.fault_percent = sites.b.fault_percent = 0;
+  sites.run(15'000);
+  const metadata::QueueDef original = *sites.a.catalogue().find_queue("/", "in");
+  sites.a.must(metadata::NoteFormerUse{original.uid, original.revision - 1, 777});
+  sites.run(1500);
+  expect_equal_sites(sites);
+  ASSERT_NE(sites.b.catalogue().find_queue(copy), nullptr);
+  EXPECT_EQ((*sites.b.catalogue().find_queue(copy)->former).at(0).last_used_ms, 777);
+  EXPECT_EQ(text_in(sites.b.driver->progress(), "error"), "");
+}
+
+TEST(StandbyLink, AConnectedStandbyReportsThatItLacksTheFlagForAnAlteration) {
+  Sites sites(1);
+  const metadata::PutCluster flag{{"", "", {"altered_queues"}}};
+  sites.a.must(flag);
+  alter_input_queue(sites.a);
+  sites.run(1500);
+  EXPECT_THAT(text_in(sites.b.driver->progress(), "error"),
+              testing::HasSubstr("flag altered_queues"));
+  sites.b.must(flag);
+  sites.run(15'000);
+  expect_equal_sites(sites);
+}
+
 TEST(StandbyLink, AStandbyNeedsTheFeatureFlagsOfItsPrimary) {
   Sites sites(1);
   sites.a.must(metadata::PutCluster{{"", "", {"newer"}}});
