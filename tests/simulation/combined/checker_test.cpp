@@ -85,6 +85,43 @@ TEST_F(HistoryCheckerTest, AMessageWithoutAConfirmIsLostOnlyWithItsOwnNode) {
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(HistoryCheckerTest, AnAlterationActsWholeOrNotAtAll) {
+  history.alterations = {{0, 1, 10 * kSecond}};
+  history.sightings = {{0, {0, 11 * kSecond}, 0, 0}};
+  EXPECT_EQ(broken(), "");
+  history.alterations = {{0, 1, 10 * kSecond, 11 * kSecond, 1}};
+  EXPECT_EQ(broken(), "alteration-is-kept");
+  history.sightings.push_back({0, {11 * kSecond, 60 * kSecond}, 1, std::nullopt});
+  EXPECT_EQ(broken(), "alteration-is-whole");
+  history.sightings.back().version = 1;
+  EXPECT_EQ(broken(), "");
+  history.alterations.push_back({0, 2, 10 * kSecond, 11 * kSecond, 1});
+  EXPECT_EQ(broken(), "alteration-is-whole");
+}
+
+TEST_F(HistoryCheckerTest, NoFaultExplainsTheRefusalOfFormerArguments) {
+  history.declarations = {{0, 0, {10 * kSecond, 20 * kSecond}}};
+  EXPECT_EQ(broken(), "declaration-succeeds");
+  history.declarations = {{0, 0, {10 * kSecond, 11 * kSecond}, "NOT_FOUND"}};
+  EXPECT_EQ(broken(), "declaration-succeeds");
+  set_fault(Fault::Kind::crash, {1}, 9, 20);
+  EXPECT_EQ(broken(), "");
+  history.declarations.back().refusal = "PRECONDITION_FAILED - inequivalent arg";
+  EXPECT_EQ(broken(), "declaration-succeeds");
+}
+
+TEST_F(HistoryCheckerTest, AQueueThatHasBecomeAQuorumQueueKeepsItsTransientBacklog) {
+  queue().type = Queue::Type::classic;
+  queue().is_altered = true;
+  publish(10).is_persistent = false;
+  history.alterations = {{0, 1, 20 * kSecond}};
+  history.sightings = {{0, {0, 20 * kSecond}, 0, 0}, {0, {20 * kSecond, 60 * kSecond}, 1, 1, true}};
+  set_fault(Fault::Kind::power_loss, {0, 1, 2}, 21, 25);
+  EXPECT_EQ(broken(), "");
+  set_fault(Fault::Kind::power_loss, {0, 1, 2}, 40, 45);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+}
+
 TEST_F(HistoryCheckerTest, ATransientBacklogMustSurviveGrowthAndTheCrashOfOneCopy) {
   queue().type = Queue::Type::classic;
   queue().few_copies = {{0, 20 * kSecond}};

@@ -29,6 +29,9 @@ TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
     totals["all messages"] += outcome.history.messages.size();
     totals["all deliveries"] += outcome.history.deliveries.size();
     totals["all faults"] += outcome.history.faults.size();
+    totals["all declarations of altered queues"] += outcome.history.declarations.size();
+    for (const Alteration& alteration : outcome.history.alterations)
+      if (alteration.succeeded_at != kNever) ++totals["all completed alterations"];
     for (const auto& [reason, count] : outcome.verdict.reasons) totals[reason] += count;
   });
   for (const auto& [name, count] : totals) fmt::print("{:>8} {}\n", count, name);

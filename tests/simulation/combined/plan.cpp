@@ -1,5 +1,6 @@
 #include "tests/simulation/combined/plan.h"
 
+#include <algorithm>
 #include <array>
 
 namespace warren::simulation::combined {
@@ -110,6 +111,20 @@ void add_flow(Prng& prng, Plan& plan) {
   plan.flows.push_back(std::move(flow));
 }
 
+/// Takes a copy of the generator, so that the other draws of a seed do not depend on these.
+void draw_alterations(Prng original, Plan& plan) {
+  Prng prng(original.next());
+  if (!prng.chance(1, 3)) return;
+  plan.alteration_seed = prng.next();
+  for (const Flow& flow : plan.flows)
+    for (const QueuePlan& each : flow.queues) {
+      Queue& queue = plan.queues[each.id];
+      queue.is_altered =
+          (queue.type == Queue::Type::quorum || queue.type == Queue::Type::classic) &&
+          std::ranges::count(each.requests, Request::Kind::delete_queue) == 0 && prng.chance(3, 4);
+    }
+}
+
 std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   constexpr std::array kTypes{"quorum", "classic", "stream", "non-durable", "MQTT session"};
   constexpr std::array kLimits{"", ", time to live", ", length limit"};
@@ -118,6 +133,7 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
       plan.workers.size(), kLimits.at(static_cast<std::size_t>(queue.limit)));
   if (queue.has_message_groups)
     text += fmt::format(", message groups with a window of {}", queue.group_window);
+  if (queue.is_altered) text += ", altered";
   if (queue.has_auto_ack) text += ", auto-ack";
   if (queue.has_single_active_consumer) text += ", single active consumer";
   for (const Request::Kind kind : plan.requests) text += fmt::format(", {}", name_of(kind));
@@ -148,6 +164,7 @@ Plan draw_plan(Prng& prng) {
   plan.empties_a_node = plan.layout.nodes + plan.layout.spares > 3 && prng.chance(2, 3);
   const bool has_moves = plan.layout.spares > 0 || plan.changes_policies || plan.empties_a_node;
   if (has_moves && prng.chance(1, 3)) plan.faults.clear();
+  draw_alterations(prng, plan);
   return plan;
 }
 

@@ -75,6 +75,7 @@ struct Plan {
   bool has_library_defaults{false};  ///< Queues are classic, and messages are transient.
   bool has_multiple_faults{false};   ///< A fault may hit several nodes, or coincide with another.
   bool changes_policies{false}, empties_a_node{false};
+  std::uint64_t alteration_seed{0};
 };
 
 Plan draw_plan(Prng& prng);

@@ -4,6 +4,7 @@
 #include "tests/simulation/combined/clients/roles.h"
 #include "tests/simulation/combined/fault_injector.h"
 #include "tests/simulation/combined/planned_changes.h"
+#include "tests/simulation/combined/queue_alterer.h"
 #include "tests/simulation/whole_nodes/amqp_client.h"
 #include "tests/simulation/whole_nodes/operator.h"
 
@@ -53,6 +54,8 @@ class Run {
           continue;
         }
         clients_.push_back(make_owner(scene_, flow, queue));
+        if (plan_.queues[queue.id].is_altered)
+          clients_.push_back(make_declarer(scene_, flow, queue.id));
         for (const WorkerPlan& worker : queue.workers)
           clients_.push_back(make_worker(scene_, queue.id, worker));
       }
@@ -69,9 +72,11 @@ class Run {
     constexpr Micros kTrafficTime = 45 * kSecond;
     scene_.phase = Phase::traffic;
     changes_.emplace(site_, scene_, plan_);
+    QueueAlterer& alterer = alterer_.emplace(site_, scene_, plan_);
     FaultInjector faults(site_, scene_, plan_, clients_);
     for (const Micros end = world_.now() + kTrafficTime; world_.now() < end;) {
       site_.run_for(world_.prng.between(2'000, 14'000));
+      alterer.anticipate_fault();
       if (!plan_.faults.empty()) faults.play_incident();
     }
     world_.run(world_.now() + kRecovery);
@@ -104,6 +109,7 @@ class Run {
   World& world_;
   const Plan& plan_;
   std::optional<PlannedChanges> changes_;  ///< A node that ends may still answer its commands.
+  std::optional<QueueAlterer> alterer_;
   Site site_;
   whole_nodes::Operator admin_{site_};
   Sockets sockets_{site_};

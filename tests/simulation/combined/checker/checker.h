@@ -20,12 +20,14 @@ void check_losses(const Evidence& evidence, Verdict& verdict);
 void check_repetitions(const Evidence& evidence, Verdict& verdict);
 void check_order(const Evidence& evidence, Verdict& verdict);
 void check_service(const Evidence& evidence, Verdict& verdict);
+void check_alterations(const Evidence& evidence, Verdict& verdict);
 
 /// Requires: the faults have ended, and the workers have emptied all queues.
 inline Verdict check(const History& history) {
   const Evidence evidence(history);
   Verdict verdict;
-  for (const auto rule : {check_losses, check_repetitions, check_order, check_service})
+  for (const auto rule :
+       {check_losses, check_repetitions, check_order, check_service, check_alterations})
     rule(evidence, verdict);
   return verdict;
 }

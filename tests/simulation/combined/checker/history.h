@@ -40,6 +40,7 @@ struct Queue {
   std::optional<QueueId> dead_letter_queue{};
   std::vector<Span> few_copies{};  ///< the times at which it had fewer than three copies
   int group_window{1};
+  bool is_altered{false};  ///< If so, `type` and `limit` are those of its first version.
 };
 
 struct Connection {
@@ -95,6 +96,31 @@ struct Request {
   std::size_t purged{0};  ///< the count in the answer to a purge
 };
 
+/// The operator's request to give a queue the type and the arguments of a version.
+struct Alteration {
+  QueueId queue{0};
+  int version{0};
+  Micros sent_at{0}, succeeded_at{kNever};
+  std::uint32_t revision{0};  ///< of the queue after a success
+};
+
+/// The definition that one node had of an altered queue.
+struct Sighting {
+  QueueId queue{0};
+  Span span{};
+  std::uint32_t revision{0};
+  std::optional<int> version{};  ///< none if the type and the arguments match no version
+  bool is_quorum{false};
+};
+
+/// A declaration of an altered queue, in a version that the queue has or has had.
+struct Declaration {
+  QueueId queue{0};
+  ConnectionId connection{0};
+  Span span{};
+  std::string refusal{};
+};
+
 struct Fault {
   enum class Kind : std::uint8_t {
     stall,
@@ -124,6 +150,9 @@ struct History {
   std::vector<Delivery> deliveries;
   std::vector<Request> requests;
   std::vector<Fault> faults;
+  std::vector<Alteration> alterations;
+  std::vector<Sighting> sightings;
+  std::vector<Declaration> declarations;
 };
 
 }  // namespace warren::simulation::combined

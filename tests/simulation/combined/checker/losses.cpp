@@ -52,12 +52,25 @@ Reason lost_with_topology(const Evidence& evidence, QueueId queue, const Message
   return nullptr;
 }
 
+/// A queue that has become a quorum queue needs a calm moment to store its transient messages.
+bool was_kept_by_quorum_queue(const Evidence& evidence, QueueId queue, const Message& message,
+                              const Fault& fault) {
+  const History& history = evidence.history;
+  if (!history.queues[queue].is_altered) return history.queues[queue].type == Queue::Type::quorum;
+  const Span before{fault.span.begin - kRecovery, fault.span.begin - 1};
+  const Micros from = std::max(message.sent_at(), evidence.is_calm(before) ? before.begin : 0);
+  return std::ranges::none_of(history.sightings, [&](const Sighting& seen) {
+    return seen.queue == queue && !seen.is_quorum &&
+           seen.span.overlaps({from, fault.span.end + kRecovery});
+  });
+}
+
 /// A planned move is no fault, and explains no loss.
 Reason lost_as_transient(const Evidence& evidence, QueueId queue, const Message& message) {
   const Queue::Type type = evidence.history.queues[queue].type;
-  if (message.is_persistent || type == Queue::Type::quorum || type == Queue::Type::stream)
-    return nullptr;
+  if (message.is_persistent || type == Queue::Type::stream) return nullptr;
   for (const Fault* fault : evidence.faults_during({message.sent_at(), kNever})) {
+    if (was_kept_by_quorum_queue(evidence, queue, message, *fault)) continue;
     if (fault->kind != Fault::Kind::drain && evidence.had_few_copies(queue, fault->span))
       return "transient, in a fault of a queue without copies";
     std::set<int> stopped;

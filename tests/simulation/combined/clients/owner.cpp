@@ -3,29 +3,10 @@
 
 #include "tests/simulation/combined/clients/amqp_client.h"
 #include "tests/simulation/combined/clients/roles.h"
+#include "tests/simulation/combined/queue_versions.h"
 
 namespace warren::simulation::combined {
 namespace {
-
-FieldTable queue_arguments(const History& history, const Flow& flow, const Queue& queue) {
-  FieldTable table;
-  const auto set_text = [&table](const char* name, const std::string& value) {
-    table.set(name, FieldValue(value));
-  };
-  if (queue.type == Queue::Type::quorum) set_text("x-queue-type", "quorum");
-  if (queue.type == Queue::Type::stream) set_text("x-queue-type", "stream");
-  if (queue.has_message_groups)
-    set_text("x-group-by", flow.exchange.empty() ? "header:key" : "routing-key");
-  if (queue.group_window != 1) table.set("x-group-window", std::int64_t{queue.group_window});
-  if (queue.has_single_active_consumer) table.set("x-single-active-consumer", FieldValue(true));
-  if (queue.limit == Queue::Limit::time_to_live) table.set("x-message-ttl", std::int64_t{3'000});
-  if (queue.limit == Queue::Limit::length) table.set("x-max-length", std::int64_t{10});
-  if (queue.dead_letter_queue) {
-    set_text("x-dead-letter-exchange", "");
-    set_text("x-dead-letter-routing-key", history.queues[*queue.dead_letter_queue].name);
-  }
-  return table;
-}
 
 struct Binding {
   std::string routing_key, arguments{};
