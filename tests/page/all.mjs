@@ -1,5 +1,6 @@
 // Every test against one node:
 //   node all.mjs URL AMQP_PORT [FOLDER FOR PICTURES]
+import { alteration } from "./alteration.mjs";
 import { end } from "./browser.mjs";
 import { day } from "./day.mjs";
 import { deadLetters } from "./dead_letters.mjs";
@@ -15,6 +16,7 @@ await deadLetters(url, pictures);
 await delayedMessages(url, pictures);
 await why(url, port);
 await messageGroups(url, port, pictures);
+await alteration(url, pictures);
 await everybody(url, pictures);
 await many(url);
 await end();

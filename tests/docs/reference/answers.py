@@ -19,6 +19,7 @@ OPERATIONS = [(method.upper(), path, operation) for path, item in API["paths"].i
 # Every object is called "x". These are the values that the document cannot supply.
 VALUES = {"component": "shovel", "protocol": "amqp", "unit": "days", "within": "1", "view": "overview"}
 BODIES = {
+    "Alteration": {"set": {"x-max-length": 1}, "dry_run": True},
     "BalancingRate": {"rate": "default"},
     "BindingSettings": {"routing_key": "x"},
     "DelayedChoice": {"all": True},
