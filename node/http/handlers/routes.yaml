@@ -531,6 +531,8 @@ objects:
     type: string. The queue's type.
     durable: boolean. The queue survives a restart.
     arguments: object. The arguments of its declaration.
+    former_arguments: array of object. The earlier types and arguments that an altered queue still accepts.
+    former_arguments_used_at: integer. The time of the last declaration with them, in milliseconds since 1970.
     effective_settings: array of object. The value and source of each setting. Lists of queues omit it.
     node: string. The node that serves the queue.
     state: string. The queue's state.
