@@ -50,10 +50,10 @@ bool honours_delay(const metadata::QueueDef& delay, const metadata::Catalogue& c
 }
 
 /// A message keeps the queues that it waits for, even if the bindings lead elsewhere by now.
-void add_awaited_queues(Queue& source, Position position, std::vector<metadata::QueueUid>& uids) {
-  const TargetLines* const lines = target_lines_of(source);
-  if (lines == nullptr || lines->awaited_by(position).empty()) return;
-  for (const TargetLines::Stop& stop : lines->awaited_by(position)) uids.push_back(stop.queue_uid);
+void add_awaited_queues(const TargetLines& lines, Position position,
+                        std::vector<metadata::QueueUid>& uids) {
+  if (lines.awaited_by(position).empty()) return;
+  for (const TargetLines::Stop& stop : lines.awaited_by(position)) uids.push_back(stop.queue_uid);
   std::ranges::sort(uids);
   uids.erase(std::unique(uids.begin(), uids.end()), uids.end());
 }
@@ -151,8 +151,11 @@ Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position 
   vhost->router.route(delay.name, message.routing_key(), extra, routed.headers(), uids,
                       routed.props(), routing::Hold::behind,
                       routing::mqtt_topic_of(message, message.routing_key()));
-  if (const auto source = broker_.queues().queue(delay.uid))
-    add_awaited_queues(*source, position, uids);
+  const auto source = broker_.queues().queue(delay.uid);
+  if (TargetLines* const lines = source ? target_lines_of(*source) : nullptr) {
+    if (broker_.catalogue().has_flag(Feature::stored_keys)) lines->enable_stored_routes();
+    add_awaited_queues(*lines, position, uids);
+  }
   for (const auto uid : uids)
     if (auto target = broker_.queues().endpoint(uid)) out.targets.push_back(std::move(target));
   if (out.targets.empty()) return out;

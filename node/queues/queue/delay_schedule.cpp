@@ -5,16 +5,26 @@
 #include <utility>
 
 #include "node/message/copy_record.h"
+#include "node/queues/queue/delays/stored_route.h"
 
 namespace warren::broker {
 
 namespace {
 
 constexpr std::uint64_t kWindow = Transfers::kKept;  // in flight; a new leader would resend them
-constexpr WorkUnits kDueMessageCost = 3'000, kForgottenKeyCost = 1'500;
+constexpr WorkUnits kDueMessageCost = 3'000, kForgottenKeyCost = 1'500, kStoredStopCost = 30;
 constexpr std::size_t kReadAhead = 64;  // due messages whose bodies are read together
 constexpr Millis kClockCheck = 10'000;  // the wall clock may be set
 constexpr Millis kClockLead = 5'000;    // by which a former leader's clock may have been ahead
+
+void log_route(Ledger& ledger, TargetLines& lines, Position p) {
+  std::string route = lines.route_to_store(p);
+  codec::Returns returns = ledger.failures(p);
+  if (route.empty() && !returns.headers.empty()) route = StoredRoute::kMark;
+  if (route == returns.headers) return;
+  returns.headers = std::move(route);
+  ledger.set_failures(p, std::move(returns));
+}
 
 }  // namespace
 
@@ -46,7 +56,8 @@ std::optional<Position> DelaySchedule::take_next_due() {
   const DelayIndex::Entry* next = index_.first_in(DelayStage::waiting);
   if (next != nullptr && next->place.due_ms() > state_.now_wall) next = nullptr;
   if (const DelayIndex::Entry* released = index_.first_in(DelayStage::released)) {
-    if (!state_.ledger.returned().find(released->place.position()))
+    const auto committed = state_.ledger.returned().find(released->place.position());
+    if (!committed || committed->count == 0)
       state_.waits = true;  // for the commit of the release
     else if (next == nullptr || released->place.in_stage(DelayStage::waiting) < next->place)
       next = released;
@@ -54,12 +65,15 @@ std::optional<Position> DelaySchedule::take_next_due() {
   if (next == nullptr) return std::nullopt;
   const DelayPlace place = next->place;
   move_to(DelayStage::routing, place);
-  lines_.add(place.position(), place.due_ms());
+  lines_.add(place.position(), place.due_ms(), state_.ledger.failures(place.position()).headers);
   return place.position();
 }
 
 void DelaySchedule::on_answer(Position p, bool accepted) {
-  if (!accepted) return lines_.end_attempt(p);
+  if (!accepted) {
+    lines_.end_attempt(p);
+    return log_route(state_.ledger, lines_, p);
+  }
   index_.take({DelayStage::routing, lines_.remove(p), p});
 }
 
@@ -72,6 +86,11 @@ void DelaySchedule::pump() {
       break;
     }
     forget(has_too_many_keys() ? remembered_.oldest() : remembered_.first_to_expire().position);
+  }
+  while (lines_.next_slow_time().value_or(kNeverDue) <= state_.now_steady && state_.has_time()) {
+    const Position p = lines_.take_slow();
+    log_route(state_.ledger, lines_, p);
+    state_.pay(kDueMessageCost + std::ssize(lines_.awaited_by(p)) * kStoredStopCost);
   }
   while (sender_.under_way() + in_doubt < kWindow && state_.has_time() && send_next())
     state_.pay(kDueMessageCost);
@@ -131,6 +150,8 @@ Millis DelaySchedule::next_due(Millis now) const {
     wait = next->place.due_ms() - state_.host.wall_ms();
   if (const auto at = lines_.next_time()) wait = std::min(wait, *at - now);
   if (wait <= 0 && (state_.waits || sender_.under_way() >= kWindow)) wait = kNeverDue;
+  if (const auto at = lines_.next_slow_time(); at && !is_damaged() && !state_.settings->passive)
+    wait = std::min(wait, *at - now);
   if (!remembered_.empty())
     wait = std::min(wait, remembered_.first_to_expire().at - state_.host.wall_ms());
   return wait == kNeverDue ? kNeverDue : now + std::clamp<Millis>(wait, 0, kClockCheck);

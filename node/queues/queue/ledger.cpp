@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "node/message/ranked_priority.h"
+#include "node/queues/queue/delays/stored_route.h"
 
 namespace warren::broker {
 
@@ -334,7 +335,8 @@ codec::Returns Ledger::failures(Position p) const {
 }
 
 void Ledger::set_failures(Position p, codec::Returns returns) {
-  returns.keep_headers_of(failures(p), failures_.size() + (copy_ ? returned().size() : 0));
+  if (!returns.headers.starts_with(StoredRoute::kMark))  // TargetLines has the limit for routes.
+    returns.keep_headers_of(failures(p), failures_.size() + (copy_ ? returned().size() : 0));
   if (log_ != nullptr && logged(p)) counted_.set({p, p + 1}, returns);
   failures_.set({p, p + 1}, returns);
 }

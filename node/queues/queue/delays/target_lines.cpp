@@ -2,11 +2,21 @@
 
 #include <algorithm>
 
+#include "node/message/added_headers.h"
+#include "node/queues/queue/delays/stored_route.h"
+
 namespace warren::broker {
 namespace {
 
 // An attempt costs nothing while a queue is unavailable, but a full queue may dead-letter it.
 constexpr Millis kShortestLinePause = 25, kOutageLinePause = 800, kLongestLinePause = 3'200;
+constexpr Millis kSlowAttempt = 250;
+// The limit bounds the memory of each copy, and the rows of a checkpoint.
+constexpr std::size_t kStoredRoutesBytesMax = std::size_t{16} << 20, kStoredRouteOverhead = 96;
+
+bool has_stop_at(std::span<const TargetLines::Stop> route, TargetLines::Target target) {
+  return std::ranges::binary_search(route, target, {}, &TargetLines::Stop::target);
+}
 
 }  // namespace
 
@@ -42,19 +52,76 @@ void TargetLines::leave(Position p, Target target) {
   }
 }
 
+void TargetLines::count_stored(Message& message, std::string_view stored_route) {
+  stored_bytes_ -= message.stored_bytes;
+  message.stored_bytes = static_cast<std::uint32_t>(
+      stored_route.empty() ? 0 : stored_route.size() + kStoredRouteOverhead);
+  stored_bytes_ += message.stored_bytes;
+}
+
+void TargetLines::add(Position p, Millis due_ms, std::string_view stored_route) {
+  Message& message = messages_[p];
+  message.due_ms = due_ms;
+  auto stored = StoredRoute::decode(stored_route);
+  if (!stored) return;
+  message.route = std::move(stored->stops);
+  message.has_arrived = stored->has_arrived;
+  message.is_inherited = stores_routes_ = true;
+  count_stored(message, stored_route);
+}
+
+bool TargetLines::awaits(const Message& message, const Stop& stop) {
+  return !stop.has_accepted &&
+         (message.takes_new_targets || is_in(message, stop.target) || is_in(message, ~stop.target));
+}
+
+void TargetLines::watch(Position p, Message& message, Millis now) {
+  if (!stores_routes_ || message.slow_at != 0) return;
+  message.slow_at = now + kSlowAttempt;
+  watched_.emplace_hint(watched_.end(), message.slow_at, p);
+}
+
+void TargetLines::unwatch(Position p, Message& message) {
+  watched_.erase({std::exchange(message.slow_at, 0), p});
+}
+
+std::optional<Millis> TargetLines::next_slow_time() const {
+  return watched_.empty() ? std::nullopt : std::optional(watched_.begin()->first);
+}
+
+Position TargetLines::take_slow() {
+  const Position p = watched_.begin()->second;
+  unwatch(p, messages_.at(p));
+  return p;
+}
+
 void TargetLines::end_attempt(Position p) {
   Message& message = messages_.at(p);
   message.is_under_way = message.takes_new_targets = false;
-  std::erase_if(message.route, [&](const Stop& stop) {
-    return !is_in(message, stop.target) && !is_in(message, ~stop.target);
-  });
+  std::erase_if(message.route, [&](const Stop& stop) { return !awaits(message, stop); });
   message.route.shrink_to_fit();
   for (const Target target : message.lines) agenda_.emplace(lines_.at(target).paused_until, target);
+  unwatch(p, message);
+}
+
+std::string TargetLines::route_to_store(Position p) {
+  Message& message = messages_.at(p);
+  if (!stores_routes_ || (message.stored_bytes == 0 && stored_bytes_ >= kStoredRoutesBytesMax))
+    return {};
+  StoredRoute route{message.has_arrived, message.route};
+  std::erase_if(route.stops, [&](const Stop& stop) { return !awaits(message, stop); });
+  std::string stored = route.stops.empty() ? std::string() : route.encode();
+  if (stored.size() > kAddedHeadersBytesMax) stored.clear();
+  count_stored(message, stored);
+  return stored;
 }
 
 Millis TargetLines::remove(Position p) {
   set_route(p, {}, false);
-  return messages_.extract(p).mapped().due_ms;
+  const auto node = messages_.extract(p);
+  count_stored(node.mapped(), {});
+  unwatch(p, node.mapped());
+  return node.mapped().due_ms;
 }
 
 std::vector<Position> TargetLines::next(Millis now, std::size_t most) {
@@ -78,20 +145,24 @@ std::optional<Millis> TargetLines::next_time() const {
 
 void TargetLines::set_route(Position p, std::vector<Stop> route, bool may_start_over) {
   Message& message = messages_.at(p);
+  may_start_over = may_start_over && !message.has_arrived;
+  if (std::exchange(message.is_inherited, false)) {
+    const auto is_new = [&](const Stop& stop) { return !has_stop_at(message.route, stop.target); };
+    if (!may_start_over || !std::ranges::all_of(route, is_new)) std::erase_if(route, is_new);
+  }
   message.route = std::move(route);
   std::ranges::sort(message.route, {}, &Stop::target);
-  const auto leads_to = [&](Target target) {
-    return std::ranges::binary_search(message.route, target, {}, &Stop::target);
-  };
   for (std::size_t i = message.lines.size(); i-- > 0;) {
     const Target line = message.lines[i];
-    if (!leads_to(line) && !leads_to(~line)) leave(p, line);
+    if (!has_stop_at(message.route, line) && !has_stop_at(message.route, ~line)) leave(p, line);
   }
   if (may_start_over && message.lines.empty()) message.takes_new_targets = true;
 }
 
 TargetLines::Verdict TargetLines::offer(Position p, Target target, Millis now) {
-  const Message& message = messages_.at(p);
+  Message& message = messages_.at(p);
+  watch(p, message, now);
+  if (!has_stop_at(message.route, target)) return Verdict::skip;
   if (is_in(message, ~target)) target = ~target;
   if (!message.takes_new_targets && !is_in(message, target)) return Verdict::skip;
   if (!lines_.contains(target)) return Verdict::send;
@@ -105,7 +176,13 @@ TargetLines::Verdict TargetLines::offer(Position p, Target target, Millis now) {
 }
 
 void TargetLines::on_answer(Position p, Target target, Answer answer, Millis now) {
-  const Message& message = messages_.at(p);
+  Message& message = messages_.at(p);
+  if (answer == Answer::accepted) {
+    message.has_arrived = true;
+    for (Stop& stop : std::ranges::equal_range(message.route, target, {}, &Stop::target))
+      stop.has_accepted = true;
+    watch(p, message, now);
+  }
   if (answer == Answer::too_large) leave(p, target);
   if (answer == Answer::too_large || is_in(message, ~target)) target = ~target;
   if (answer == Answer::accepted) {
@@ -139,7 +216,7 @@ std::size_t TargetLines::memory_bytes() const {
   constexpr std::size_t kTreeNode = 5 * sizeof(void*);
   return messages_.size() * (kTreeNode + sizeof(Message)) +
          lines_.size() * (2 * kTreeNode + sizeof(Line)) +
-         places_ * (kTreeNode + sizeof(DueIndex::Entry) + sizeof(Stop));
+         places_ * (kTreeNode + sizeof(DueIndex::Entry) + sizeof(Stop)) + stored_bytes_;
 }
 
 }  // namespace warren::broker

@@ -8,6 +8,8 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,6 +28,7 @@ class TargetLines {
   struct Stop {
     Target target;
     std::uint64_t queue_uid;  ///< a queue that is declared again is the same target
+    bool has_accepted{false};
   };
   enum class Verdict : std::uint8_t {
     send,
@@ -35,10 +38,17 @@ class TargetLines {
   enum class Answer : std::uint8_t { accepted, refused, unavailable, too_large };
 
   // ---- for the schedule
-  void add(Position p, Millis due_ms) { messages_[p].due_ms = due_ms; }
+  /// `stored_route` is what route_to_store() returned to a former leader, or empty.
+  void add(Position p, Millis due_ms, std::string_view stored_route);
   void begin_attempt(Position p) { messages_.at(p).is_under_way = true; }
   /// The message has not reached all its targets.
   void end_attempt(Position p);
+  /// Returns the encoded StoredRoute that the log should have, or no bytes if none can be stored.
+  std::string route_to_store(Position p);
+  /// The time from which take_slow() may be called.
+  std::optional<Millis> next_slow_time() const;
+  /// Returns a message whose attempt takes so long that its route should be stored before the end.
+  Position take_slow();
   /// The message has reached all its targets. Returns its due time.
   Millis remove(Position p);
   /// Up to `most` messages at the front of a line that may go on now.
@@ -49,6 +59,8 @@ class TargetLines {
   void dispose(Remains& remains);
 
   // ---- for the host, during an attempt
+  /// Requires: the feature flag stored_keys.
+  void enable_stored_routes() { stores_routes_ = true; }
   /// The queues that the last attempt has left without the message.
   std::span<const Stop> awaited_by(Position p) const { return messages_.at(p).route; }
   /// Names the queues that lack the message. It leaves the lines of all others. If it is then in no
@@ -61,10 +73,14 @@ class TargetLines {
  private:
   struct Message {
     Millis due_ms{0};
-    std::vector<Target> lines;  ///< ascending
-    std::vector<Stop> route;    ///< by ascending target
+    Millis slow_at{0};              ///< its key in `watched_`, or 0
+    std::vector<Target> lines;      ///< ascending
+    std::vector<Stop> route;        ///< by ascending target
+    std::uint32_t stored_bytes{0};  ///< its share of `stored_bytes_`
     bool is_under_way{false};
     bool takes_new_targets{true};
+    bool has_arrived{false};   ///< in some queue
+    bool is_inherited{false};  ///< `route` is a former leader's, and no attempt has used it yet
   };
   struct Line {
     std::set<DueIndex::Entry> waiting;
@@ -76,11 +92,18 @@ class TargetLines {
   static bool is_in(const Message& message, Target target);
   Line& enter(Position p, Target target);
   void leave(Position p, Target target);
+  static bool awaits(const Message& message, const Stop& stop);
+  void watch(Position p, Message& message, Millis now);
+  void unwatch(Position p, Message& message);
+  void count_stored(Message& message, std::string_view stored_route);
 
   std::map<Position, Message> messages_;
   std::map<Target, Line> lines_;
   std::set<std::pair<Millis, Target>> agenda_;  ///< by `paused_until`; lines that await no answer
-  std::size_t places_{0};                       ///< of all messages in all lines
+  std::set<std::pair<Millis, Position>> watched_;  ///< attempts whose route may have changed
+  std::size_t places_{0};                          ///< of all messages in all lines
+  std::size_t stored_bytes_{0};  ///< the most memory that the stored routes take in a ledger
+  bool stores_routes_{false};
 };
 
 }  // namespace warren::broker

@@ -207,6 +207,63 @@ TEST_F(ExchangeOrderTest, TheLineEndsWithItsQueue) {
   EXPECT_EQ(drain(1, "near"), sent_);
 }
 
+class StoredRouteOrderTest : public ExchangeOrderTest {
+ protected:
+  StoredRouteOrderTest() {
+    everywhere(
+        metadata::PutCluster{{std::string(16, 'c'),
+                              "rabbit@n1",
+                              {"delayed_messages", "message_deduplication", "stored_keys"}}});
+    add_queue(2, "far", "x-max-length", 1);
+    send({"a", "b", "c"});
+  }
+  void restart_exchange() {
+    pass(500);
+    kill(1);
+    // The fixture gives the next process a new clock, by which the messages would not be due yet.
+    node(1).env->clock.advance(node(2).env->clock.steady_ms() - node(1).env->clock.steady_ms());
+    restart(1);
+    join(1, 2);
+  }
+};
+
+TEST_F(StoredRouteOrderTest, ARestartSendsNoKeptMessageToNewQueues) {
+  delete_queue("near");
+  add_queue(1, "near");
+  add_queue(1, "late");
+  restart_exchange();
+  EXPECT_EQ(drain_far_for(5'000), sent_);
+  EXPECT_EQ(drain(1, "near"), Bodies{});
+  EXPECT_EQ(drain(1, "late"), Bodies{});
+  EXPECT_EQ(kept(), 0U);
+}
+
+TEST_F(StoredRouteOrderTest, AMessageWhoseQueueHasNotAnsweredKeepsItsRouteToo) {
+  ASSERT_EQ(drain_far_for(5'000), sent_);
+  part(1, 2);
+  send({"d"});
+  add_queue(1, "late");
+  restart_exchange();
+  EXPECT_EQ(drain_far_for(5'000), Bodies{"d"});
+  EXPECT_EQ(drain(1, "near"), sent_);
+  EXPECT_EQ(drain(1, "late"), Bodies{});
+}
+
+TEST_F(StoredRouteOrderTest, AnUnboundQueueGetsItsMessagesAfterTwoRestarts) {
+  unbind("far");
+  restart_exchange();
+  restart_exchange();
+  EXPECT_EQ(drain_far_for(10'000), sent_);
+  EXPECT_EQ(kept(), 0U);
+}
+
+TEST_F(StoredRouteOrderTest, AQueueThatIsDeclaredAgainInheritsTheLineAcrossARestart) {
+  delete_queue("far");
+  add_queue(2, "far", "x-max-length", 1);
+  restart_exchange();
+  EXPECT_EQ(drain_far_for(5'000), (Bodies{"b", "c"}));
+}
+
 TEST_F(ExchangeOrderTest, TheIndexCountsInTheMemoryBudget) {
   const MemoryAccount& account = broker(1).memory().account(MemoryUse::delayed_messages);
   send_for(10'000);

@@ -41,6 +41,77 @@ TEST_F(DelaysTest, MessagesLeaveInTheOrderInWhichTheyAreDue) {
   EXPECT_EQ(ready() + unacked(), 0u);
 }
 
+class StoredRouteTest : public DelaysTest {
+ protected:
+  using Targets = std::vector<TargetLines::Target>;
+
+  /// Routes the due messages to `bound`, where only `accepting` takes them. Returns the targets of
+  /// the last message.
+  Targets attempt(const Targets& bound, TargetLines::Target accepting = 0) {
+    using enum TargetLines::Answer;
+    TargetLines& lines = *target_lines_of(*queue_);
+    if (has_flag_) lines.enable_stored_routes();
+    std::vector<TargetLines::Stop> route;
+    route.reserve(bound.size());
+    for (const auto target : bound) route.push_back({target, target});
+    Targets targets;
+    for (run(); !host_.kept.empty(); run()) {
+      for (const auto& kept : std::exchange(host_.kept, {})) {
+        targets.clear();
+        lines.set_route(kept.position, route, true);
+        for (const auto target : bound) {
+          const auto verdict = lines.offer(kept.position, target, host_.steady_ms());
+          if (verdict != TargetLines::Verdict::skip) targets.push_back(target);
+          if (verdict == TargetLines::Verdict::send)
+            lines.on_answer(kept.position, target, target == accepting ? accepted : refused,
+                            host_.steady_ms());
+        }
+        queue_->on_dead_letter(kept.position, targets.empty());
+      }
+    }
+    return targets;
+  }
+
+  bool has_flag_{true};
+};
+
+TEST_F(StoredRouteTest, ACheckpointKeepsTheRoutesOfALongLine) {
+  for (std::size_t n = 0; n <= codec::kReturnedWithHeadersMax; n += 500)
+    publish(std::vector<Message>(500, {"m", true, 0, 0}));
+  ASSERT_EQ(attempt({1, 2}, 1), (Targets{1, 2}));
+  checkpoint();
+  restart();
+  EXPECT_EQ(attempt({1, 2, 3}), Targets{2});
+}
+
+TEST_F(StoredRouteTest, NoRouteIsStoredWithoutTheFeatureFlag) {
+  has_flag_ = false;
+  delay("m", 0);
+  attempt({1});
+  restart();
+  EXPECT_EQ(attempt({1, 2}), (Targets{1, 2}));
+}
+
+TEST_F(StoredRouteTest, TheNextLeaderStartsOverOnlyIfNoQueueHasTheMessage) {
+  delay("m", 0);
+  attempt({1});
+  restart();
+  EXPECT_EQ(attempt({2, 3}, 2), (Targets{2, 3}));
+  restart();
+  EXPECT_EQ(attempt({2, 4}), Targets{});
+}
+
+TEST_F(StoredRouteTest, ARouteThatIsTooLongRevokesTheStoredOne) {
+  delay("m", 0);
+  attempt({1});
+  restart();
+  Targets many;
+  while (many.size() < 500) many.push_back(many.size() + 2);
+  ASSERT_EQ(attempt(many), many);
+  restart();
+  EXPECT_EQ(attempt({1, 2}), (Targets{1, 2}));
+}
+
 TEST_F(DelaysTest, AfterARestartWhatIsOverdueLeavesInOrder) {
   for (int i = 0; i < 100; ++i)
     delay(std::to_string(i).c_str(), static_cast<std::uint64_t>(1'000 - i));
