@@ -8,6 +8,7 @@
 #include "cluster/metadata/walk.h"
 #include "cluster/raft/quorum.h"
 #include "cluster/transport/calls/call_args.h"
+#include "node/broker/definitions/former_arguments.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/publish_holds.h"
 #include "node/broker/routing/mqtt_bindings.h"
@@ -15,7 +16,6 @@
 #include "node/control/admin_copies.h"
 #include "node/control/admin_damage.h"
 #include "node/control/admin_values.h"
-#include "node/control/alteration/alteration_json.h"
 #include "node/control/rates.h"
 #include "node/control/row_mergers.h"
 #include "node/control/views/queue_account.h"
@@ -75,7 +75,7 @@ json::object definition_row(const Node& node, const metadata::QueueDef& def) {
       {"confirm_after", confirm_after(node, def, policies)},
       {"effective_policy_definition", parsed_json(broker::effective_policy_definition(policies))}};
   if (!def.former.empty()) {
-    row["former_arguments"] = former_arguments_json(def);
+    row["former_arguments"] = broker::former_arguments_json(def);
     const auto last =
         std::ranges::max_element(def.former, {}, &metadata::FormerArguments::last_used_ms);
     if (last->last_used_ms != 0) row["former_arguments_used_at"] = last->last_used_ms;

@@ -270,7 +270,7 @@ std::optional<json::object> DefinitionsExport::queue(const metadata::QueueDef& d
       !arguments.contains("x-queue-type"))
     arguments["x-queue-type"] = metadata::queue_type_name(def.type);
   out["arguments"] = std::move(arguments);
-  export_former_arguments(def, out);
+  if (!def.former.empty()) out[kFormerArgumentsField] = former_arguments_json(def);
   return out;
 }
 

@@ -8,11 +8,10 @@
 #include "base/table_json.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/definitions/admission.h"
+#include "node/broker/definitions/json_values.h"
 
 namespace warren::broker {
 namespace {
-
-constexpr const char* kFormerArgumentsField = "former_arguments";
 
 Result<std::int64_t> read_former_time(const Fields& fields, const char* key) {
   constexpr std::int64_t kYear2200Ms = 7'258'118'400'000;
@@ -41,14 +40,14 @@ Result<metadata::FormerArguments> read_former_set(const Fields& fields) {
 
 }  // namespace
 
-void export_former_arguments(const metadata::QueueDef& queue, boost::json::object& definition) {
-  if (queue.former.empty()) return;
-  boost::json::array& list = definition[kFormerArgumentsField].emplace_array();
+boost::json::array former_arguments_json(const metadata::QueueDef& queue) {
+  boost::json::array list;
   for (const metadata::FormerArguments& former : queue.former)
     list.push_back(boost::json::object{{"type", metadata::queue_type_name(former.type)},
                                        {"arguments", table_to_json(former.arguments)},
                                        {"replaced_ms", former.replaced_ms},
                                        {"last_used_ms", former.last_used_ms}});
+  return list;
 }
 
 Result<void> import_former_arguments(const Fields& definition, metadata::QueueDef& queue) {

@@ -1,15 +1,18 @@
 #pragma once
-// The former arguments of an altered queue, as a field of its definition. Private to definitions.
+// The former arguments of an altered queue, as a field of its definition. Pure.
 
-#include <boost/json/object.hpp>
+#include <boost/json/array.hpp>
 
+#include "base/result.h"
 #include "cluster/metadata/types.h"
-#include "node/broker/definitions/json_values.h"
 
 namespace warren::broker {
 
-/// A queue without former arguments gets no field.
-void export_former_arguments(const metadata::QueueDef& queue, boost::json::object& definition);
+class Fields;
+
+inline constexpr const char* kFormerArgumentsField = "former_arguments";
+
+boost::json::array former_arguments_json(const metadata::QueueDef& queue);
 
 /// Requires: the queue's type is set. Errors: invalid_argument.
 Result<void> import_former_arguments(const Fields& definition, metadata::QueueDef& queue);

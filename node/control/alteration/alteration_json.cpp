@@ -96,14 +96,4 @@ json::object alteration_json(const broker::AlterationPlan& plan, bool dry_run) {
   return out;
 }
 
-json::array former_arguments_json(const metadata::QueueDef& queue) {
-  json::array out;
-  for (const metadata::FormerArguments& former : queue.former)
-    out.push_back(json::object{{"type", metadata::queue_type_name(former.type)},
-                               {"arguments", warren::table_to_json(former.arguments)},
-                               {"replaced_ms", former.replaced_ms},
-                               {"last_used_ms", former.last_used_ms}});
-  return out;
-}
-
 }  // namespace warren::server

@@ -1,5 +1,5 @@
 #pragma once
-// Requests and plans of `alter_queue`, and the former arguments of a queue, as JSON. Pure.
+// Requests and plans of `alter_queue` as JSON. Pure.
 
 #include <boost/json.hpp>
 
@@ -13,6 +13,5 @@ namespace warren::server {
 Result<broker::Alteration> read_alteration(const boost::json::object& args);
 
 boost::json::object alteration_json(const broker::AlterationPlan& plan, bool dry_run);
-boost::json::array former_arguments_json(const metadata::QueueDef& queue);
 
 }  // namespace warren::server
