@@ -30,6 +30,7 @@ QueueLoader::QueueLoader(Queue& queue, LoadRequest request)
 Result<ContentsStep> QueueLoader::check_queue() {
   if (queue_.over() || queue_.closed_)
     return make_error(Errc::unavailable, "the queue has another leader, or is being deleted");
+  if (state_.awaits_new_term) return make_error(Errc::unavailable, "the queue is being altered");
   if (state_.ledger.log() == nullptr && !request_.allows_transient)
     return make_error(Errc::unsupported, "messages can be loaded only into a durable queue");
   return queue_.take_over_ ? ContentsStep::waits : ContentsStep::done;

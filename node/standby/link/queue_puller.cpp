@@ -20,6 +20,12 @@ bool passes_by_itself(const Error& why) {
 
 }  // namespace
 
+std::string priority_scheme(const metadata::QueueDef& queue) {
+  const FieldValue* highest = queue.arguments.find("x-max-priority");
+  return fmt::format("{} {}", metadata::queue_type_name(queue.type),
+                     highest == nullptr ? 0 : highest->as_int().value_or(0));
+}
+
 // ---- what there is to do ------------------------------------------------------------------------
 
 void QueuePuller::follow(QueueUid original, const metadata::QueueDef& copy) {
@@ -261,6 +267,11 @@ void QueuePuller::load(const JobRef& job, const Result<Body>& answer) {
 Result<std::string> QueuePuller::prepare(Item& item, Mirror& mirror, const json::object& row,
                                          std::string_view bytes, Millis began) {
   if (auto good = failure_in(row); !good) return good.error();
+  if (row.contains("priority_scheme")) {
+    const metadata::QueueDef* copy = env_.catalogue().find_queue(item.copy);
+    if (copy != nullptr && priority_scheme(*copy) != text_in(row, "priority_scheme"))
+      return make_error(Errc::unavailable, "it has been altered, and its copy has yet to follow");
+  }
   auto slice = item.reads ? broker::decode_slice(bytes)
                           : Result<broker::ContentsSlice>(empty_slice(mirror.next));
   if (!slice) return slice.error();

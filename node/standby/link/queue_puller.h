@@ -27,6 +27,10 @@ struct QueueChange {
   std::uint64_t version{0}, end{0}, messages{0};
 };
 
+/// Names the parts of a definition that decide the priority under which a message is stored. The
+/// primary sends it with the messages of an altered queue, which wait until the copy has the same.
+std::string priority_scheme(const metadata::QueueDef& queue);
+
 /// Owner: the follower. Queues are named by the primary's uids, and times are steady times of this
 /// node.
 /// Invariants: 1. a queue is in at most one job; 2. a removal is applied only when all queues have

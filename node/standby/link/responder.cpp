@@ -47,6 +47,18 @@ Body packed_changes(const json::object& listed) {
   return answer;
 }
 
+/// The rows of the answer are in the order of `uids`.
+void add_priority_schemes(const metadata::Catalogue& catalogue,
+                          const std::vector<metadata::QueueUid>& uids, Body& answer) {
+  json::array* rows = answer.fields["queues"].if_array();
+  for (std::size_t i = 0; rows != nullptr && i < std::min(rows->size(), uids.size()); ++i) {
+    const metadata::QueueDef* queue = catalogue.find_queue(uids[i]);
+    json::object* row = (*rows)[i].if_object();
+    if (row != nullptr && queue != nullptr && queue->revision != 0)
+      (*row)["priority_scheme"] = priority_scheme(*queue);
+  }
+}
+
 }  // namespace
 
 void end_hand_over(SiteEnv& env, const char* why) {
@@ -154,20 +166,26 @@ void Responder::changes(const Hello& peer, const Body& request, Reply reply) {
 
 void Responder::read(const Body& request, Reply reply) {
   json::array items;
+  std::vector<metadata::QueueUid> uids;
   for (const json::value& asked : array_in(request.fields, "queues")) {
     if (!asked.is_object() || items.size() == QueuePuller::kQueuesPerJob)
       return reply(make_error(Errc::invalid_argument, "a malformed request for messages"));
     json::object item{{"mirror", true}};
     for (const char* key : {"uid", "from", "live_from", "max_bytes"})
       item[key] = number_in(asked.get_object(), key);
+    uids.push_back(number_in(item, "uid"));
     items.emplace_back(std::move(item));
   }
   Body call{{{"leader", true}, {"max_bytes", kReadBytes}}};
   call.fields["queues"] = std::move(items);
-  env_.call("read_contents", std::move(call), [reply = std::move(reply)](Result<Body> slices) {
-    if (slices) slices->fields["offers_read_ahead"] = true;
-    reply(std::move(slices));
-  });
+  env_.call("read_contents", std::move(call),
+            [&env = env_, uids = std::move(uids), reply = std::move(reply)](Result<Body> slices) {
+              if (slices) {
+                slices->fields["offers_read_ahead"] = true;
+                add_priority_schemes(env.catalogue(), uids, *slices);
+              }
+              reply(std::move(slices));
+            });
 }
 
 void Responder::freeze(const Hello& peer, Reply reply) {

@@ -519,6 +519,25 @@ TEST_P(StandbyLinkSeeds, TheCopyOfAnAlteredQueueIsAlteredInPlace) {
   EXPECT_EQ(text_in(sites.b.driver->progress(), "error"), "");
 }
 
+TEST_P(StandbyLinkSeeds, NoMessageOvertakesTheAlterationThatDecidesItsPriority) {
+  Sites sites(GetParam());
+  for (ModelSite* site : {&sites.b, &sites.a})
+    site->must(metadata::PutCluster{{"", "", {"altered_queues"}}});
+  const auto type_on = [](const ModelSite& site) {
+    return site.catalogue().find_queue("/", "in")->type;
+  };
+  for (std::size_t round = 0; round < 20; ++round) {
+    sites.a.queue("in").publish("before");
+    sites.run(static_cast<Millis>(sites.time.below(200)));
+    alter_input_queue(sites.a);
+    sites.a.queue("in").publish("after");
+    const auto is_copied = [&] { return sites.b.queue("in").messages.size() == 2 * (round + 1); };
+    for (int n = 0; n < 600 && !is_copied(); ++n) sites.run(25);
+    ASSERT_TRUE(is_copied());
+    ASSERT_EQ(type_on(sites.b), type_on(sites.a));
+  }
+}
+
 TEST(StandbyLink, AConnectedStandbyReportsThatItLacksTheFlagForAnAlteration) {
   Sites sites(1);
   const metadata::PutCluster flag{{"", "", {"altered_queues"}}};
