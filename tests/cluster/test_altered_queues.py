@@ -56,6 +56,19 @@ def check_altered(bed: Bed, host: str) -> None:
     eq(definition(bed, host)["arguments"], NEW)
 
 
+@case(2, oracle=False)
+def test_every_node_explains_a_declaration_that_one_has_refused(bed: Bed) -> None:
+    declare(bed, "n1", OLD)
+    with closes(406, "inequivalent arg"):
+        declare(bed, "n2", NEW)
+
+    def explains(host: str) -> bool:
+        text = bed.ctl(host, "explain", "queue", "jobs", code=None).text
+        return text.count("rabbit@n2 refused a declaration") == 1 and "alter_queue -p / jobs" in text
+
+    until(lambda: explains("n1") and explains("n2"), "both nodes name the command")
+
+
 # At level 4.2 the two types differ in their priorities, so the queue also begins a new term.
 @case(3, oracle=False, weight=4, long={"killed_before", "level_4_2"},
       table={"killed_after": ("3.10", False), "killed_before": ("3.10", True), "level_4_2": ("4.2", False)})
