@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/error_cause.h"
+#include "base/feature_list.h"
 #include "cluster/metadata/equivalence.h"
 #include "cluster/metadata/sweep.h"
 #include "node/broker/policies/group_conflicts.h"
@@ -32,6 +33,13 @@ Error default_exchange() {
 Error reserved(const char* kind, std::string_view name) {
   return make_error(Errc::permission_denied,
                     fmt::format("{} name '{}' contains reserved prefix 'amq.*'", kind, name));
+}
+
+/// A node without a lease on its metadata cannot tell whether a declaration's arguments are wrong.
+bool may_have_missed_alteration(Broker& broker, const metadata::QueueDef& queue) {
+  return !queue.exclusive && !queue.own && queue.type != metadata::QueueType::stream &&
+         broker.catalogue().has_flag(Feature::altered_queues) &&
+         !broker.env().freshness().is_current;
 }
 
 /// Checks that the client may use the queue and that the queue's node is reachable. Reachability is
@@ -162,6 +170,10 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
     const bool is_relaxed = !same && broker.options().relaxed_redeclaration;
     if (is_relaxed)
       same = check_equivalence(existing->def(), relaxed_declaration(existing->def(), def), cluster);
+    if (!same && asker.is_application && may_have_missed_alteration(broker, existing->def()))
+      return make_error(
+          Errc::unavailable,
+          "no_majority: this node cannot ask the cluster, and finds " + same.error().text);
     Redeclarations& redeclarations = broker.totals.redeclarations;
     if (!same && same.error().code == Errc::conflict)
       redeclarations.note_refused(broker, existing->def(), def, same.error().text);

@@ -3,6 +3,7 @@
 import json
 import shutil
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import Bed, case, check, closes, eq, shows, until
 from pika.adapters.blocking_connection import BlockingChannel
@@ -125,6 +126,22 @@ def test_an_alteration_outlasts_a_restart_of_all_nodes_with_the_old_definitions(
     for name in ALL:
         check_altered(bed, name)
     eq(bed.drain("n3", "jobs"), JOBS)
+
+
+@case(3, oracle=False, steady=False, long=True, weight=10)
+def test_new_arguments_wait_on_a_node_that_has_missed_the_alteration(bed: Bed) -> None:
+    declare(bed, "n1", OLD)
+    channel = declare(bed, "n3", OLD)
+    bed.await_copies("n3")
+    bed.split(["n1", "n2"], ["n3"])
+    until(lambda: bed.ctl("n1", "alter_queue", "jobs", *TO_NEW), "the majority alters the queue")
+    until(lambda: bed.ctl("n3", "alter_queue", "jobs", "--type", "classic", code=69), "n3 doubts its copy")
+    with ThreadPoolExecutor() as pool:
+        declared = pool.submit(channel.queue_declare, "jobs", durable=True, arguments=NEW)
+        time.sleep(0.5)  # The cut outlasts the arrival of the declaration.
+        bed.heal()
+        declared.result()
+    check_altered(bed, "n3")
 
 
 @case(3, joined=False, start=False, oracle=False, weight=3)

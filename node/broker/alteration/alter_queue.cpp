@@ -16,8 +16,18 @@ using AlterationDone = std::function<void(Result<AlterationPlan>)>;
 
 Error altered_queue_is_gone() { return make_error(Errc::not_found, "the queue has been deleted"); }
 
+/// A lease that has only just ended does not count, because a busy node soon gets the next one.
+bool is_cut_off_from_alterations(Broker& broker) {
+  const auto freshness = broker.env().freshness();
+  return !freshness.is_current && (!freshness.is_worth_waiting || broker.env().lacks_majority());
+}
+
 void carry_out_alteration(Broker& broker, AlterationPlan plan, bool is_dry_run, const Actor& actor,
                           AlterationDone done) {
+  if (plan.verdict == AlterationPlan::Verdict::unchanged && is_cut_off_from_alterations(broker))
+    return done(make_error(
+        Errc::unavailable,
+        "no_majority: this node cannot ask the cluster whether the queue has been altered"));
   if (plan.verdict != AlterationPlan::Verdict::allowed) return done(std::move(plan));
   const metadata::QueueDef& result = plan.result;
   std::vector<metadata::Command> commands{metadata::AlterQueue{
