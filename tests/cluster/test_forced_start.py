@@ -147,6 +147,9 @@ def test_two_nodes_go_on_without_the_one_that_has_their_votes(bed):
     logs(bed, "n2", "waiting for the cluster's metadata")
     bed.ctl("n1", "force_boot")
     bed.start("n1")
+    # The RAM node sees the others before it follows them, and then closes its port for a moment.
+    until(lambda: "started TCP listener" in bed["n4"].tail(200000).partition("starts its broker again")[2],
+          "n4 has started its broker again", 60)
     left = ("n1", "n2", "n4")
     bed.until_running(left, set(left), 60)
     logs(bed, "n2", "the recovery is complete")
