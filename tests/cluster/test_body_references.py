@@ -3,6 +3,7 @@
 import collections
 import os
 import re
+import time
 
 from harness import case, check, eq
 from timers import LATE_BALANCING
@@ -43,15 +44,17 @@ def declare(bed, leaders, kind):
 
 
 class Reader:
-    def __init__(self, bed, name, queues, kind):
+    def __init__(self, bed, name, queues, kind, prefetch=50, work_seconds=0):
         self.channel, self.got = bed.channel(name), {queue: [] for queue in queues}
-        self.channel.basic_qos(prefetch_count=50)
+        self.work_seconds = work_seconds
+        self.channel.basic_qos(prefetch_count=prefetch)
         arguments = {"x-stream-offset": "first"} if kind == "stream" else {}
         for queue in queues:
             self.channel.basic_consume(queue, self.take, consumer_tag=queue, arguments=arguments)
 
     def take(self, channel, method, _properties, body):
         self.got[method.consumer_tag].append(body)
+        time.sleep(self.work_seconds)
         channel.basic_ack(method.delivery_tag)
 
     def expect(self, bodies):
@@ -106,6 +109,8 @@ def test_a_backlog_is_read_from_the_local_copy_after_a_restart_of_all_nodes(bed,
     bed.await_complete(*ALL)
     leader = bed.rows("n1", "list_queues", "name", "leader")[0]["leader"].partition("@")[2]
     before = sent(bed)
-    Reader(bed, next(name for name in ALL if name != leader), queues, kind).expect(bodies)
+    # After one slow read, the leader sends the bodies for 100 ms. The backlog must last much longer.
+    follower = next(name for name in ALL if name != leader)
+    Reader(bed, follower, queues, kind, prefetch=10, work_seconds=0.015).expect(bodies)
     times = transfers_since(bed, before)
     check((times["delivery"] > 0 or kind == "stream") and times["all"] < 0.9, times)
