@@ -148,8 +148,10 @@ def test_client_certificate_with_an_encrypted_key(env):
 @case(**OURS)
 def test_a_replaced_client_certificate_is_used_without_a_restart(env):
     slapd = _slapd(env, "TLSVerifyClient demand\n")
-    subprocess.run("openssl req -x509 -newkey ed25519 -nodes -subj /CN=unsigned -keyout client.key "
-                   "-out client.pem".split(), cwd=slapd.folder, check=True, capture_output=True)
+    # The certificate has expired, so the node warns of it.
+    for words in ("req -newkey ed25519 -nodes -subj /CN=unsigned -keyout client.key -out unsigned.csr",
+                  "x509 -req -in unsigned.csr -key client.key -days 0 -out client.pem"):
+        subprocess.run(["openssl", *words.split()], cwd=slapd.folder, check=True, capture_output=True)
     _start(env, slapd.tls_port, BY_PATTERN + f"""
         auth_ldap.use_ssl = true
         auth_ldap.ssl_options.verify = verify_none
