@@ -179,8 +179,8 @@ void TargetLines::on_answer(Position p, Target target, Answer answer, Millis now
   Message& message = messages_.at(p);
   if (answer == Answer::accepted) {
     message.has_arrived = true;
-    for (Stop& stop : std::ranges::equal_range(message.route, target, {}, &Stop::target))
-      stop.has_accepted = true;
+    auto stop = std::ranges::lower_bound(message.route, target, {}, &Stop::target);
+    for (; stop != message.route.end() && stop->target == target; ++stop) stop->has_accepted = true;
     watch(p, message, now);
   }
   if (answer == Answer::too_large) leave(p, target);
