@@ -11,6 +11,9 @@ namespace warren::broker::pipe {
 
 namespace {
 
+/// The first version whose reports can carry Holding::age_ms.
+constexpr std::uint8_t kVersionWithAges = 8;
+
 /// Its value is the reference of the query, or false.
 constexpr const char* kQueryArgument = "x-stream-query";
 constexpr const char* kFenceArgument = "x-stream-fence";
@@ -66,8 +69,16 @@ HolderId EarlierHome::holder_of_repeated(bool is_rejected) const {
 
 bool EarlierHome::send_report(metadata::QueueUid uid, std::uint64_t term,
                               const Attachment& current) {
-  if (peer().has_current_forms()) return false;
+  if (peer().has_offered(kVersionWithAges)) return false;
   Attachment report = current;
+  if (peer().has_current_forms()) {
+    for (Holding& holding : report.holdings) holding.age_ms = 0;
+    Out out = side_.op(Op::report);
+    out.num(uid);
+    out.num(term);
+    put_report(out, report);
+    return true;
+  }
   for (Holding& holding : report.holdings)
     if (holding.is_settled() && !holding.is_acknowledged())
       holding.holder = holder_of_repeated(holding.claim == Claim::rejected);

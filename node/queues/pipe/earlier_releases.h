@@ -1,7 +1,7 @@
 #pragma once
-// The forms in which peers before version 7 of the pipes exchange grants, reports, requests and
-// notices. The two classes are short-lived views of a side. A side calls them for every peer, and
-// they change nothing for a peer that knows the current forms. Pure.
+// The forms in which peers with earlier versions of the pipes exchange grants, reports, requests
+// and notices. The two classes are short-lived views of a side. A side calls them for every peer,
+// and they change nothing for a peer that knows the current forms. Pure.
 
 #include <functional>
 #include <span>

@@ -128,18 +128,23 @@ std::vector<Holding> take_holdings(In& in) {
   return out;
 }
 
+/// A report without this flag has the form of version 7.
+constexpr std::uint8_t kReportHasAges = 8;
+
 void put_report(Out& out, const Attachment& report) {
+  const bool has_ages = std::ranges::any_of(report.holdings, [](const Holding& holding) { return holding.age_ms != 0; });
   const Subscribers& subscribers = report.subscribers;
   out.num(report.first);
   out.num(subscribers.active);
   out.num(subscribers.count);
   out.num(subscribers.again);
-  out.u8(static_cast<std::uint8_t>((subscribers.ever ? 1 : 0) | (subscribers.is_draining ? 2 : 0) | (report.reports_consumers ? 0 : 4)));
+  out.u8(static_cast<std::uint8_t>((subscribers.ever ? 1 : 0) | (subscribers.is_draining ? 2 : 0) | (report.reports_consumers ? 0 : 4) |
+                                   (has_ages ? kReportHasAges : 0)));
   put_holdings(out, report.holdings);
   for (const Holding& holding : report.holdings) {
     out.num(holding.counts + 1U);  // kUnknownCounts becomes 0, which takes one byte.
     out.num(static_cast<std::uint64_t>(holding.claim));
-    out.num(holding.age_ms);
+    if (has_ages) out.num(holding.age_ms);
   }
 }
 
@@ -158,7 +163,7 @@ Attachment take_report(In& in) {
   for (Holding& holding : report.holdings) {
     holding.counts = static_cast<std::uint32_t>(in.num(UINT32_MAX)) - 1U;
     holding.claim = static_cast<Claim>(in.num(static_cast<std::uint64_t>(Claim::role)));
-    holding.age_ms = static_cast<std::uint32_t>(in.num(UINT32_MAX));
+    if ((flags & kReportHasAges) != 0) holding.age_ms = static_cast<std::uint32_t>(in.num(UINT32_MAX));
     if (holding.is_settled() != (holding.holder == kNodeHolder)) in.fail();
   }
   return report;
