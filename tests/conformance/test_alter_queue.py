@@ -152,14 +152,19 @@ def test_an_alteration_needs_the_rights_of_a_deletion_and_of_the_declaration(env
 def test_explain_names_the_alteration_that_resolves_a_refused_declaration(env):
     jobs = Jobs(env, {"x-max-length": 10})
     wanted = {"x-queue-type": "quorum", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "7"}
+    jobs.ch.purge("jobs")  # Messages without a consumer would be a problem of their own.
     jobs.expect_inequivalence(wanted)
 
     def explanation():
         return env.ctl("explain", "queue", "jobs", "-p", jobs.vhost, check=False).out
 
-    env.ctl(*shlex.split(explanation().split("run: rabbitmqctl ")[1]))
+    until(lambda: "; a declaration was refused\n" in explanation(), "the refusal in the summary")
+    refused = explanation()
+    assert "no problem found" not in refused
+    env.ctl(*shlex.split(refused.split("run: rabbitmqctl ")[1]))
     jobs.declare(wanted)
     assert "alter_queue" not in explanation()
+    until(lambda: "; no problem found" in explanation(), "the summary of a sound queue")
 
 
 @case(node="own", **OURS)

@@ -28,6 +28,14 @@ json::object local_refused_declaration(const AdminCall& call) {
           {"advice", refused->advice}};
 }
 
+/// The queue's leader writes the summary, and does not know the refusals of other nodes.
+std::string with_refusal_in_summary(std::string text) {
+  constexpr std::string_view kSound = "; no problem found";
+  if (const std::size_t at = text.rfind(kSound); at != std::string::npos)
+    text.replace(at, kSound.size(), "; a declaration was refused");
+  return text;
+}
+
 class RefusedDeclarationSink final : public transport::CallSink {
  public:
   explicit RefusedDeclarationSink(const AdminCall& call)
@@ -63,10 +71,10 @@ class RefusedDeclarationSink final : public transport::CallSink {
     if (!has_answers_ || !explanation_) return;
     if (auto* result = explanation_->if_object(); result != nullptr && !refusal_.empty()) {
       using transport::text_arg;
-      (*result)["text"] =
-          fmt::format("{}\n{} refused a declaration {} s ago: {}\n{}", text_arg(*result, "text"),
-                      text_arg(refusal_, "node"), age_ms(refusal_) / 1000,
-                      text_arg(refusal_, "error"), text_arg(refusal_, "advice"));
+      (*result)["text"] = fmt::format("{}\n{} refused a declaration {} s ago: {}\n{}",
+                                      with_refusal_in_summary(text_arg(*result, "text")),
+                                      text_arg(refusal_, "node"), age_ms(refusal_) / 1000,
+                                      text_arg(refusal_, "error"), text_arg(refusal_, "advice"));
       (*result)["refused_declaration"] = refusal_;
     }
     sink_->done(*explanation_);
