@@ -11,6 +11,7 @@
 #include "node/control/resources/memory_report.h"
 #include "node/net/client_ports.h"
 #include "node/net/tls.h"
+#include "node/runtime/certificate_expiry.h"
 #include "node/runtime/cluster_service.h"
 #include "cluster/lifecycle/peer_status.h"
 #include "node/runtime/version.h"
@@ -23,6 +24,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fstream>
 
@@ -280,6 +282,49 @@ void cookie_hash(AdminCall& call) {
   call.sink->done(json::object{{"hash", call.node.cookie().erlang_hash()}});
 }
 
+/// The listeners that fail the check because of one of `files`, with the paths of their certificates.
+std::vector<json::object> listeners_using(const AdminCall& call, const std::set<std::string>& files) {
+  std::vector<json::object> rows;
+  for (const auto& listener : listeners_json(call.node)) {
+    const std::string_view protocol = listener.at("protocol").as_string();
+    auto tls = config::tls_of_protocol(call.node.config(), protocol).value_or(config::TlsSettings{});
+    const bool is_inter_node = protocol == "clustering";
+    if (is_inter_node) {
+      tls.cert_file = transport::tls_in_use().certificate;
+      tls.ca_file = transport::tls_in_use().ca;
+    }
+    if (!files.contains(tls.cert_file) && !(is_inter_node && files.contains(tls.ca_file))) continue;
+    json::object& row = rows.emplace_back(listener.as_object());
+    row["certfile"] = tls.cert_file;
+    row["cacertfile"] = tls.ca_file;
+  }
+  return rows;
+}
+
+/// Adds the times, in UTC, at which the listeners' certificates expire before `limit_ms`. It waits for the disc.
+void add_expiry_times(std::vector<json::object>& listeners, Millis limit_ms) {
+  ExpiryReader reader;
+  for (json::object& listener : listeners)
+    for (const std::string key : {"certfile", "cacertfile"}) {
+      const std::string path(listener.at(key).as_string());
+      json::array times;
+      for (const CertificateExpiry& one : reader.read({net::CertificateFile{path}}, 0))
+        if (one.path == path && one.wall_ms <= limit_ms)
+          times.emplace_back(fmt::format("{:%F %T}", fmt::gmtime(static_cast<std::time_t>(one.wall_ms / 1000))));
+      listener[key + "_expires_on"] = std::move(times);
+    }
+}
+
+void fail_with_listeners(const AdminCall& call, const Error& error, std::vector<json::object> rows, Millis limit_ms) {
+  call.node.loop().background().run([sink = call.sink, error, rows = std::move(rows), limit_ms]() mutable {
+    add_expiry_times(rows, limit_ms);
+    return [sink, error, rows = std::move(rows)] {
+      for (const json::object& row : rows) sink->row(row);
+      sink->fail(error);
+    };
+  });
+}
+
 /// Checks the chains that the TLS listeners show to clients, and the chain and the CA between nodes.
 void certificate_expiration(AdminCall& call) {
   static constexpr std::pair<std::string_view, int> kUnits[] = {
@@ -302,14 +347,20 @@ void certificate_expiration(AdminCall& call) {
     if (const auto tls = config::tls_of_protocol(call.node.config(), listener.at("protocol").as_string()))
       files.insert(tls->cert_file);
   std::string lines;
+  std::set<std::string> expiring;
   for (const std::string& file : files) {
     if (file.empty()) continue;
     auto ending = ending_certificates(file, static_cast<int>(within) * days);
     if (!ending) return call.sink->fail(ending.error());
     for (const auto& line : *ending) lines += "\n" + line;
+    if (!ending->empty()) expiring.insert(file);
   }
   if (lines.empty()) return done(call);
-  call.sink->fail(Errc::unavailable, fmt::format("Certificates that expire within {} {}:{}", within, unit, lines));
+  const Error error =
+      make_error(Errc::unavailable, fmt::format("Certificates that expire within {} {}:{}", within, unit, lines));
+  if (!call.flag("name_listeners")) return call.sink->fail(error);
+  constexpr Millis kDayMs = 86'400'000;
+  fail_with_listeners(call, error, listeners_using(call, expiring), call.node.loop().wall_ms() + within * days * kDayMs);
 }
 
 void suspend_listeners(AdminCall& call) {

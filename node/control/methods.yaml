@@ -298,7 +298,7 @@ actions:
   check_virtual_hosts:
     result: '- ; bad ones: unavailable with their names'
   check_certificate_expiration:
-    arguments: '`within` `unit`'
+    arguments: '`within` `unit` `name_listeners` (a failure is preceded by a row for each affected listener)'
     result: '- or unavailable with the certificates; those of the listeners, and the certificate and CA between
       nodes'
   ? check_if_node_is_quorum_critical, check_if_node_is_mirror_sync_critical, check_if_new_quorum_queue_replicas_have_finished_initial_sync

@@ -480,6 +480,11 @@ def test_CLU_24_may_this_node_go_as_queues_see_it(bed):
     until(lambda: bed.ctl("n1", *leaderless, tool="rabbitmq-diagnostics", code=None).returncode == 69, "it is noticed")
     text = bed.ctl("n1", *leaderless, tool="rabbitmq-diagnostics", code=69).text
     check("two" in text and "three" not in text, text)
+    done = bed.ctl("n1", *leaderless, "two", "--formatter", "json", tool="rabbitmq-diagnostics", code=69)
+    eq((done.stdout, json.loads(done.stderr)["queues"]),
+       ("", [{"name": "two", "readable_name": "queue 'two' in vhost '/'", "virtual_host": "/", "vhost": "/",
+              "type": "rabbit_quorum_queue"}]))
+    eq(json.loads(bed.ctl("n1", *leaderless, "absent", "--formatter", "json", tool="rabbitmq-diagnostics").stdout), [])
 
 
 @case(weight=10, oracle=False)

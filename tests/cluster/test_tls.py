@@ -65,6 +65,8 @@ def test_CLU_27_certificate_checks_include_the_one_between_nodes(bed):
     bed.ctl("n1", "check_certificate_expiration", "--within", "1", "--unit", "days", **tool)
     text = bed.ctl("n1", "check_certificate_expiration", "--within", "1", "--unit", "weeks", code=69, **tool).text
     check("CN=member" in text and "CN=ours" in text, text)
+    text = bed.ctl("n1", "check_certificate_expiration", "--formatter", "json", code=69, **tool).text
+    check('"protocol":"clustering"' in text, text)
     text = bed.ctl("n1", "certificates", **tool).text
     check("clustering" in text and "BEGIN CERTIFICATE" in text and "PRIVATE" not in text, text)
 

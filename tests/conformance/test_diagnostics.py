@@ -52,6 +52,30 @@ def test_OBS_10_certificates(env):
     node.stop()
 
 
+@case(node="own", oracle=False, reason="the fields are those of RabbitMQ 4.2")
+def test_failed_checks_give_their_findings_in_json(env):
+    node, port = tls_node(env, "findings", "ssl_options.fail_if_no_peer_cert = false\n", ("PLAIN",))
+
+    def failure_of(command, code):
+        done = node.ctl(command, "--formatter", "json", check=False)
+        answer = json.loads(done.err)
+        eq((done.rc, done.out, answer["result"]), (code, "", "error"))
+        return answer
+
+    listener, = failure_of("check_certificate_expiration", 69)["expired"]
+    eq((listener["node"], listener["protocol"], listener["port"]), (node.name, "amqp/ssl", port))
+    for key, name in (("certfile", "server.pem"), ("cacertfile", "ca.pem")):
+        eq(listener[key], str(node.folder / name))
+        end = subprocess.check_output(["openssl", "x509", "-noout", "-enddate", "-dateopt", "iso_8601",
+                                       "-in", listener[key]], text=True)
+        eq([f"notAfter={time}Z\n" for time in listener[key + "_expires_on"]], [end])
+    node.ctl("set_disk_free_limit", "100000000GB")
+    until(lambda: node.ctl("node_health_check", check=False).rc == 70, "the alarm")
+    message = failure_of("node_health_check", 70)["message"]
+    eq(node.ctl("node_health_check", check=False).err, f"Error:\n{message}\n")
+    node.stop()
+
+
 @case(node="own")
 def test_OBS_10_address_of_the_inter_node_listener(env):
     node = env.suite.nodes.make("inner", config="distribution.listener.interface = 127.0.0.1\n").start()

@@ -1,5 +1,6 @@
 """The plugins, settings, commands, routes and metrics that came with RabbitMQ 4."""
 
+import json
 import re
 import urllib.request
 
@@ -133,6 +134,10 @@ def test_the_commands_and_routes_of_rabbitmq_4_are_served(env):
     node.ctl("set_policy", "only", "^a", '{"ha-mode": "all"}')
     node.ctl("set_operator_policy", "more", "^b", '{"ha-mode": "all", "max-length": 5}')
     eq(checks(), [69, 69])
+    found = json.loads(node.ctl("check_if_cluster_has_classic_queue_mirroring_policy", "--formatter", "json",
+                                check=False).err)
+    eq([[row["name"] for row in found[kind]] for kind in ("policies", "operator_policies")],
+       [["only"], ["more"]])
     eq([node.ctl(f"list_{kind}_with_classic_queue_mirroring", "--silent").out.split()[:2]
         for kind in ("policies", "operator_policies")], [["/", "only"], ["/", "more"]])
     node.ctl("remove_classic_queue_mirroring_from_policies")

@@ -1,5 +1,6 @@
 // Health checks and questions of rabbitmq-diagnostics.
 #include "node/ctl/invocation/command.h"
+#include "node/ctl/runners/check_findings.h"
 #include "node/ctl/runners/runners.h"
 
 namespace warren::ctl {
@@ -114,7 +115,8 @@ const Command kTable[] = {
      .options = "within=int unit=str",
      .flags = kCheck,
      .banner = "Checking certificate expiration on node {node} ...",
-     .success = "No certificates are expiring within {within|4} {unit|weeks}."},
+     .success = "No certificates are expiring within {within|4} {unit|weeks}.",
+     .run = run_check_of_certificates},
     {.name = "cluster_doctor",
      .scopes = kDiagnostics | kCtl,
      .group = Group::observe,
@@ -138,7 +140,8 @@ const Command kTable[] = {
      .flags = kApp | kVhost | kRows | kFixed | kCheck,
      .banner = "Checking for queues without an elected leader ...",
      .columns = "name vhost",
-     .default_columns = "name vhost"},
+     .default_columns = "name vhost",
+     .run = run_check_of_leaders},
     {.name = "server_version",
      .scopes = kDiagnostics,
      .group = Group::observe,

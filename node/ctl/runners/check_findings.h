@@ -7,5 +7,8 @@ namespace warren::ctl {
 
 int run_check_of_queues(Context& context, const Invocation& invocation);
 int run_check_of_features(Context& context, const Invocation& invocation);
+int run_check_of_leaders(Context& context, const Invocation& invocation);
+int run_check_of_certificates(Context& context, const Invocation& invocation);
+int run_check_of_mirroring(Context& context, const Invocation& invocation);
 
 }  // namespace warren::ctl

@@ -173,7 +173,7 @@ int run_node_health_check(Context& context, const Invocation& invocation) {
   if (const auto* fault = answer.if_contains("fault"); fault != nullptr && fault->is_string())
     lines += "\n" + std::string(fault->get_string());
   if (!lines.empty()) {
-    context.world.err << fmt::format("Error:\nhealth check of node {} failed:{}\n", context.node, lines);
+    (void)refuse(context, invocation, fmt::format("health check of node {} failed:{}", context.node, lines));
     return kExitSoftware;
   }
   if (!print_json_success(context, invocation, {})) context.world.out << "Health check passed\n";
