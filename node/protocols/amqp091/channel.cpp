@@ -48,8 +48,27 @@ bool is_settling_method(MethodId id) {
   return id == amqp::BasicAck::kId || id == amqp::BasicNack::kId || id == amqp::BasicReject::kId;
 }
 
-/// Settlements and publishes must not wait like this, because a client may drop its socket behind
-/// them.
+/// Requires: the method is no settlement.
+bool has_reply(MethodId id, std::string_view arguments) {
+  switch (id) {
+    case amqp::BasicQos::kId:
+    case amqp::BasicRecover::kId:
+    case amqp::TxSelect::kId:
+    case amqp::TxCommit::kId:
+    case amqp::TxRollback::kId:
+    case amqp::ChannelFlow::kId:
+    case amqp::AccessRequest::kId: return true;
+    case amqp::BasicCancel::kId: return asks_for_reply<amqp::BasicCancel>(arguments);
+    case amqp::QueueDeclare::kId: return asks_for_reply<amqp::QueueDeclare>(arguments);
+    case amqp::QueueBind::kId: return asks_for_reply<amqp::QueueBind>(arguments);
+    case amqp::ExchangeDeclare::kId: return asks_for_reply<amqp::ExchangeDeclare>(arguments);
+    case amqp::ExchangeBind::kId: return asks_for_reply<amqp::ExchangeBind>(arguments);
+    case amqp::ConfirmSelect::kId: return asks_for_reply<amqp::ConfirmSelect>(arguments);
+    default: return is_awaited_request(id, arguments);
+  }
+}
+
+/// Only a method with a reply may wait like this. A client may drop its socket behind the others.
 void wait_for_settlement(ChannelCalls& calls, const ChannelDeliveries& deliveries,
                          std::function<void()> then) {
   calls.broker().work().add(
@@ -78,7 +97,10 @@ Channel::~Channel() { on_closed(); }
 void Channel::on_method(MethodId id, std::string_view arguments) {
   calls_.begin(id, arguments);
   publisher_.flush_before_method();
-  if (deliveries_.is_settling() && !is_settling_method(id))
+  const bool follows_settlement = deliveries_.is_settling() && !is_settling_method(id);
+  const bool waits = follows_settlement && has_reply(id, arguments);
+  if (follows_settlement && !waits) deliveries_.subscriptions().long_settlement().finish();
+  if (waits)
     wait_for_settlement(calls_, deliveries_,
                         [this, call = calls_.keep_call()] { on_method(call.id, call.arguments); });
   else if (must_follow_releases(calls_.session(), id, arguments))

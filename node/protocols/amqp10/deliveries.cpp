@@ -151,9 +151,10 @@ void Deliveries::set_window(std::uint32_t next_incoming_id, std::uint32_t incomi
   subscriptions_.hold_back(blocked());
 }
 
-bool Deliveries::on_disposition(const Disposition& disposition, const std::function<void()>& done) {
+void Deliveries::on_disposition(const Disposition& disposition) {
   if (!disposition.receiver || (!disposition.settled && disposition.outcome == Outcome::none))
-    return true;
+    return;
+  finish_settlement();
   const auto tag_of = [this](std::uint32_t id) {
     const auto age = static_cast<std::int32_t>(next_delivery_id() - id);
     return static_cast<std::int64_t>(last_tag_) + 1 - age;
@@ -165,19 +166,21 @@ bool Deliveries::on_disposition(const Disposition& disposition, const std::funct
     const auto from = static_cast<std::uint64_t>(first), to = static_cast<std::uint64_t>(last);
     const broker::Settle how = settlement_of(disposition);
     broker::LongSettlement& slices = subscriptions_.long_settlement();
-    if (!slices.is_running() && slices.is_long(from, to)) {
-      slices.start({from, to, how, 0, added_headers(disposition)},
-                   [this, done, answer = answer_frame(channel_, disposition)] {
-                     if (!answer.empty()) connection_.output().append(answer);
-                     done();
-                   });
-      return false;
+    if (slices.is_long(from, to)) {
+      late_answer_ = answer_frame(channel_, disposition);
+      return slices.start({from, to, how, 0, added_headers(disposition)},
+                          [this] { finish_settlement(); });
     }
-    slices.finish();
     subscriptions_.settle_between(from, to, how, added_headers(disposition));
   }
   if (!disposition.settled) connection_.send(channel_, settled_by_sender(disposition));
-  return true;
+}
+
+void Deliveries::finish_settlement() {
+  if (subscriptions_.is_settling()) subscriptions_.long_settlement().finish();
+  if (late_answer_.empty()) return;
+  connection_.output().append(std::exchange(late_answer_, {}));
+  connection_.touch();
 }
 
 /// Returns the annotations of a modified outcome as encoded headers.

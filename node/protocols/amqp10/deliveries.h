@@ -45,8 +45,11 @@ class Deliveries final {
 
   /// Takes the fields of the client's begin or flow.
   void set_window(std::uint32_t next_incoming_id, std::uint32_t incoming_window);
-  /// Returns false if the deliveries are so many that it takes several turns. `done` then follows.
-  bool on_disposition(const Disposition& disposition, const std::function<void()>& done);
+  /// Very many deliveries take several turns. Later frames must not wait for that, because the
+  /// client may close its socket behind them. Those that depend on it call finish_settlement().
+  void on_disposition(const Disposition& disposition);
+  /// Does the rest of such a disposition at once and answers it, if there is one.
+  void finish_settlement();
   void acknowledge_sent();
   /// Tells the client that the server has released these deliveries. The client has to settle them.
   void tell_released(std::span<const std::uint64_t> tags);
@@ -95,7 +98,8 @@ class Deliveries final {
   std::uint32_t next_outgoing_id_{0};
   std::uint64_t last_tag_{0};
   std::set<std::uint32_t> waiting_links_;
-  bool warned_{false};  // about the annotations of a modified outcome
+  bool warned_{false};       // about the annotations of a modified outcome
+  std::string late_answer_;  // to the disposition that is being settled in slices
   std::deque<Unsent> backlog_;
   std::vector<std::pair<std::uint64_t, std::uint64_t>> to_acknowledge_;  // ranges of tags
 };

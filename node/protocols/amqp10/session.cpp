@@ -64,6 +64,7 @@ Link* Session::link_of(std::uint32_t handle) {
 void Session::on_attach(std::string_view body) {
   if (!active()) return;
   writer_.flush();
+  deliveries_.finish_settlement();
   auto link = make_link(*this, body);
   const std::uint32_t handle = link->handle();
   if (handle > handle_max_)
@@ -77,6 +78,7 @@ void Session::on_attach(std::string_view body) {
 
 void Session::on_transfer(const Transfer& transfer) {
   if (!active()) return;
+  deliveries_.finish_settlement();
   ++next_incoming_id_;
   incoming_window_ -= incoming_window_ == 0 ? 0 : 1;
   has_sent_ = true;
@@ -88,12 +90,14 @@ void Session::on_transfer(const Transfer& transfer) {
 void Session::on_frame(const Performative& performative) {
   if (!active()) return;
   if (const auto* disposition = std::get_if<Disposition>(&performative))
-    return deliveries_.on_disposition(*disposition, [this] { go_on(); }) ? void() : hold();
+    return deliveries_.on_disposition(*disposition);
   if (const auto* flow = std::get_if<Flow>(&performative)) return on_flow(*flow);
+  deliveries_.finish_settlement();
   on_detach(std::get<Detach>(performative));
 }
 
 void Session::on_flow(const Flow& flow) {
+  if (flow.drain || flow.echo) deliveries_.finish_settlement();
   remote_outgoing_window_ = flow.outgoing_window;
   deliveries_.set_window(flow.next_incoming_id.value_or(0), flow.incoming_window);
   if (deliveries_.has_waiting_links()) connection_.touch();
@@ -209,6 +213,7 @@ void Session::stop() {
   outcomes_.abandon();
   writer_.abandon();
   deliveries_.acknowledge_sent();
+  deliveries_.finish_settlement();
   caller_.close();
   subscriptions_.release();
   for (const auto& [handle, link] : links_) link->abandon();

@@ -235,16 +235,24 @@ void Consumers::settle(broker::Settle how) {
       refusal_of(make_error(Errc::invalid_argument, fmt::format("unknown delivery tag {}", *tag))));
 }
 
-/// Returns false if the deliveries are few. Otherwise the frame is completed in a later turn.
+/// Returns false if the deliveries are few. Later frames must not wait for the slices, because
+/// the client may close its socket behind them.
 bool Consumers::settle_in_slices(Consumer& consumer, std::uint64_t tag, broker::Settle how) {
   constexpr std::size_t kFew = broker::LongSettlement::kSettledAtOnce;
   auto& waiting = consumer.unacknowledged;
   if (waiting.size() <= kFew || tag < waiting[kFew] || !std::ranges::binary_search(waiting, tag))
     return false;
   subscriptions_.long_settlement().start({waiting.front(), tag, how, consumer.holder()},
-                                         [this] { connection_.complete(); });
+                                         [this] { finish_settlement(); });
   waiting.erase(waiting.begin(), std::ranges::upper_bound(waiting, tag));
+  owes_receipt_ = connection_.frame().find("receipt") != nullptr;
+  if (!owes_receipt_) connection_.complete();
   return true;
+}
+
+void Consumers::finish_settlement() {
+  subscriptions_.long_settlement().finish();
+  if (std::exchange(owes_receipt_, false)) connection_.complete();
 }
 
 /// Settles the earlier deliveries of this subscription too, but none of another subscription.

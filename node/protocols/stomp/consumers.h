@@ -25,6 +25,10 @@ class Consumers {
   void on_unsubscribe();
   void on_ack() { settle(broker::Settle::ack); }
   void on_nack();
+  /// Whether the current frame is a long ACK or NACK whose receipt waits for its slices.
+  bool owes_receipt() const { return owes_receipt_; }
+  /// Does the rest of a long ACK or NACK at once, if there is one.
+  void finish_settlement();
   /// Calls `then` with the queue behind a /temp-queue/ destination. The first call for a
   /// destination declares the queue and subscribes to it.
   void reply_queue(const std::string& destination, const DestinationQueues::Named& then);
@@ -77,6 +81,7 @@ class Consumers {
   broker::Subscriptions subscriptions_;
   std::map<std::string, Consumer*, std::less<>> by_tag_;  // owned by subscriptions_
   std::string head_;                                      // of the MESSAGE frame being written
+  bool owes_receipt_{false};
 };
 
 }  // namespace warren::stomp

@@ -82,7 +82,8 @@ Session::~Session() { disconnected("the node closed the connection"); }
 
 bool Session::paused() const {
   if (state_ >= State::draining) return state_ != State::closed;
-  return busy_ || held_ || gate_ != PublishGate::open || !committed_.empty() ||
+  const bool frame_waits = busy_ && !(channel_ && channel_->consumers.owes_receipt());
+  return frame_waits || held_ || gate_ != PublishGate::open || !committed_.empty() ||
          (channel_ && channel_->receipts.full());
 }
 
@@ -105,6 +106,11 @@ std::size_t Session::on_bytes(std::string_view bytes, Millis now) {
 
 /// Returns true when frame_ is complete. The body of a SEND is not read while the gate is closed.
 bool Session::read_frame(std::string_view& bytes) {
+  if (channel_ && channel_->consumers.owes_receipt()) [[unlikely]] {
+    bytes.remove_prefix(std::min(bytes.find_first_not_of("\r\n"), bytes.size()));  // heart-beats
+    if (bytes.empty()) return false;
+    channel_->consumers.finish_settlement();
+  }
   Result<bool> read = reader_.in_body() ? Result<bool>(true) : reader_.read_head(bytes, frame_);
   if (read && *read) {
     if (channel_ && frame_.command == "SEND" && !admits_send()) return false;
@@ -158,6 +164,10 @@ void Session::dispatch(bool committed) {
   // The messages that have been gathered must reach their queues before this frame does.
   if (!is_send && !is_ack && command != "BEGIN" && command != "COMMIT")
     channel_->sender.writer().flush();
+  // A receipt covers the earlier frames, so only a SEND without one passes a long ACK or NACK.
+  if (channel_->consumers.subscriptions().is_settling() &&
+      (!is_send || frame_.find("receipt") != nullptr))
+    channel_->consumers.finish_settlement();
   if (is_send || is_ack || command == "NACK") {
     if (committed || frame_.find("transaction") == nullptr) {
       if (is_send)

@@ -103,6 +103,10 @@ class ClosingSessionTest : public BrokerTest {
           stomp_frame("SUBSCRIBE\ndestination:/amq/queue/q\nack:client\nid:" + std::to_string(n));
     send_raw(frames);
   }
+  std::string last_stomp_id() const {
+    const std::size_t at = raw.written.rfind("\nack:") + 5;
+    return raw.written.substr(at, raw.written.find('\n', at) - at);
+  }
   template <class Body>
   static std::string amqp10_frame(const Body& body) {
     std::string frame;
@@ -255,10 +259,83 @@ TEST_F(ClosingSessionTest, ALongDispositionIsAnsweredAfterItsSlices) {
 TEST_F(ClosingSessionTest, ALongStompAckSparesTheOtherSubscription) {
   subscribe_in_stomp(2);
   fill(2 * kDeliveries);
-  const std::size_t at = raw.written.rfind("\nack:") + 5;
-  const std::string id = raw.written.substr(at, raw.written.find('\n', at) - at);
-  EXPECT_GT(ask_raw(stomp_frame("ACK\nreceipt:r\nid:" + id)), 2);
+  EXPECT_GT(ask_raw(stomp_frame("ACK\nreceipt:r\nid:" + last_stomp_id()) + "\n"), 2);
   EXPECT_EQ(unacked("q"), kDeliveries);
+}
+
+/// The socket fails before the next turn, so a frame that waits for the slices is lost.
+class BehindLongSettlementTest : public ClosingSessionTest {
+ protected:
+  BehindLongSettlementTest() { declare(other, "results"); }
+
+  void send_and_vanish(const std::vector<std::string>& reads) {
+    raw.written.clear();
+    for (const std::string& bytes : reads) {
+      raw.unread += bytes;
+      if (!raw.session->paused()) raw.offer();
+    }
+    raw.want_write();
+    raw.session.reset();
+    sync();
+  }
+  std::string hold_in_stomp() {
+    subscribe_in_stomp(1);
+    fill(kDeliveries);
+    return last_stomp_id();
+  }
+
+  const std::string result = stomp_frame("SEND\ndestination:/amq/queue/results");
+};
+
+TEST_F(BehindLongSettlementTest, AStompMessageArrives) {
+  send_and_vanish({stomp_frame("ACK\nid:" + hold_in_stomp()) + result + stomp_frame("DISCONNECT")});
+  EXPECT_EQ(ready("results"), 1U);
+  EXPECT_EQ(ready("q"), 0U);
+}
+
+TEST_F(BehindLongSettlementTest, AStompMessageArrivesWhileAReceiptIsDue) {
+  send_and_vanish({stomp_frame("NACK\nreceipt:r\nid:" + hold_in_stomp()), "\n", result});
+  EXPECT_TRUE(raw.written.starts_with("RECEIPT\nreceipt-id:r\n"));
+  EXPECT_EQ(ready("results"), 1U);
+  EXPECT_EQ(ready("q"), kDeliveries);
+}
+
+TEST_F(BehindLongSettlementTest, AStompMessageArrivesAfterACommit) {
+  send_and_vanish({stomp_frame("BEGIN\ntransaction:t"),
+                   stomp_frame("ACK\ntransaction:t\nid:" + hold_in_stomp()),
+                   stomp_frame("COMMIT\ntransaction:t"), result});
+  EXPECT_EQ(ready("results"), 1U);
+  EXPECT_EQ(ready("q"), 0U);
+}
+
+TEST_F(BehindLongSettlementTest, AnAmqp10DispositionCountsAndIsAnsweredInOrder) {
+  subscribe_in_amqp10(1);
+  fill(kDeliveries);
+  const auto accept_all = [](bool by_client) {
+    amqp10::Disposition most;
+    most.receiver = by_client;
+    most.settled = !by_client;
+    most.outcome = amqp10::Outcome::accepted;
+    amqp10::Disposition rest = most;
+    most.last = kDeliveries - 2;
+    rest.first = rest.last = kDeliveries - 1;
+    return amqp10_frame(most) + amqp10_frame(rest);
+  };
+  send_and_vanish({accept_all(true)});
+  EXPECT_EQ(ready("q"), 0U);
+  EXPECT_EQ(raw.written, accept_all(false));
+}
+
+TEST_F(BehindLongSettlementTest, AMessageArrivesAfterAMethodWithoutReply) {
+  consume(worker, "q", "c");
+  fill(kDeliveries);
+  ack(worker, 0, true);
+  worker.send(1, amqp::BasicCancel{"c", true});
+  publish(worker, "results", "done");
+  clients_.clear();
+  sync();
+  EXPECT_EQ(ready("results"), 1U);
+  EXPECT_EQ(ready("q"), 0U);
 }
 
 class LongCommitTest : public ClosingSessionTest {
