@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/queues/contents/copy_contents.h"
+#include "node/queues/queue/disposal/last_letters.h"
 #include "node/queues/queue/queue.h"
 
 namespace warren::broker {
@@ -24,6 +25,10 @@ bool ServedContents::has_unlogged(const Queue& queue) {
 
 bool ServedContents::has_refused_dead_letters(Queue& queue) {
   return queue.dispatcher_.dead_letters().next_retry() != kNeverDue;
+}
+
+std::uint64_t ServedContents::send_last_dead_letters(Queue& queue) {
+  return can_read(queue) && !queue.ledger_.failed() ? send_last_letters(queue.dispatcher_) : 0;
 }
 
 std::uint64_t ServedContents::journal_version(const Queue& queue) {

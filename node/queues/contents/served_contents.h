@@ -29,6 +29,8 @@ class ServedContents final : public ContentsSource {
   static bool has_unlogged(const Queue& queue);
   /// Whether the queue keeps dead letters that have failed to arrive and wait for another attempt.
   static bool has_refused_dead_letters(Queue& queue);
+  /// As send_last_letters().
+  static std::uint64_t send_last_dead_letters(Queue& queue);
   /// A number that changes with the durable state of a queue in the journal.
   static std::uint64_t journal_version(const Queue& queue);
   /// Returns the message at the first position, which is valid until the queue is called again. If

@@ -7,11 +7,12 @@ namespace {
 class LongPassTest : public BrokerTest {
  protected:
   LongPassTest() : client_(connect()) {}
-  Bodies fill(const std::string& queue, std::size_t count) {
+  Bodies fill(const std::string& queue, std::size_t count, std::size_t padding = 0) {
     Bodies all;
     std::string frames;
     while (all.size() < count) {
-      frames += publish_frame(1, {"", queue, all.emplace_back(std::to_string(all.size()))});
+      all.push_back(std::to_string(all.size()) + std::string(padding, ' '));
+      frames += publish_frame(1, {"", queue, all.back()});
       if (all.size() % 500 != 0 && all.size() != count) continue;
       client_.send(std::exchange(frames, {}));
       sync();
@@ -131,6 +132,69 @@ TEST_F(WideRunsTest, ARunOutlastsItsSourceAndOneOfItsTargets) {
   sync();
   EXPECT_EQ(ready(last_), 1U);
   EXPECT_EQ(broker_->queues().dead_letters().under_way(), 0U);
+}
+
+/// A queue is deleted before it has had the turns for its rejections.
+class LastLettersTest : public LongPassTest {
+ protected:
+  void hold(std::size_t count, std::size_t padding = 0) {
+    declare(client_, "dead");
+    bind(client_, "dead", "amq.fanout", "");
+    source_.queue = "q";
+    FieldTable arguments;
+    arguments.set("x-dead-letter-exchange", FieldValue("amq.fanout"));
+    const std::string pairs = arguments.encode();
+    amqp::QueueDeclare method = source_;
+    method.arguments.pairs = pairs;
+    call(worker_, 1, method);
+    sent_ = fill("q", count, padding);
+    consume(worker_, "q", "c");
+    for (sync(); !worker_.receive().empty();) sync();
+    ASSERT_EQ(unacked("q"), count);
+  }
+  void reject_in_steps(std::size_t step) {
+    for (std::size_t tag = step; tag <= sent_.size(); tag += step)
+      worker_.send(1, amqp::BasicNack{tag, true, false});
+  }
+  void expect_all_letters() {
+    env_.sync_metadata();
+    sync();
+    ASSERT_FALSE(broker_->queue("/", "q"));
+    ASSERT_EQ(ready("dead"), sent_.size());
+    consume(client_, "dead", "d");
+    EXPECT_TRUE(receive_all() == sent_);
+  }
+
+  TestClient& worker_{connect()};
+  amqp::QueueDeclare source_;
+  Bodies sent_;
+};
+
+TEST_F(LastLettersTest, TheyOutlastTheConnectionOfAnExclusiveQueue) {
+  source_.exclusive = true;
+  hold(15'000);
+  reject_in_steps(15'000);
+  worker_.send(0, amqp::ConnectionClose{});
+  expect_all_letters();
+}
+
+TEST_F(LastLettersTest, SeveralRejectionsOutlastAnAutoDeleteQueue) {
+  source_.durable = source_.auto_delete = true;
+  hold(12'000, 400);  // A queue without consumers would move these bodies out of memory.
+  reject_in_steps(3'000);
+  worker_.send(1, amqp::ChannelClose{});
+  broker_->end_turn();
+  expect_all_letters();
+}
+
+TEST_F(LastLettersTest, TheyOutlastAnExplicitDeletion) {
+  source_.durable = true;
+  hold(20'000);
+  reject_in_steps(100);
+  amqp::QueueDelete method;
+  method.queue = "q";
+  worker_.send(1, method);
+  expect_all_letters();
 }
 
 class LongSettlementTest : public LongPassTest {
