@@ -2,6 +2,9 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
+#include <set>
+
+#include "node/broker/routing/exchange_types.h"
 #include "tests/simulation/combined/run.h"
 #include "tests/simulation/standby/seeds.h"
 
@@ -35,6 +38,17 @@ TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
     for (const auto& [reason, count] : outcome.verdict.reasons) totals[reason] += count;
   });
   for (const auto& [name, count] : totals) fmt::print("{:>8} {}\n", count, name);
+}
+
+TEST(CombinedSimulation, AHundredSeedsDrawEachTypeOfExchange) {
+  std::set<std::string, std::less<>> drawn;
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    World world(seed);
+    for (const Flow& flow : draw_plan(world.prng).flows) drawn.insert(flow.exchange_type);
+  }
+  for (const auto& type : broker::routing::exchange_types())
+    EXPECT_TRUE(drawn.contains(type.name)) << type.name;
+  EXPECT_TRUE(drawn.contains("x-federation-upstream"));
 }
 
 TEST(CombinedSimulation, ASeedRepeatsExactly) {

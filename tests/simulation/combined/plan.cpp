@@ -125,6 +125,21 @@ void draw_alterations(Prng original, Plan& plan) {
     }
 }
 
+/// Replaces some exchanges with rarer types that give their messages to the same queues.
+void draw_exchange_variants(Prng prng, Plan& plan) {
+  const auto stays_classic = [&plan](const QueuePlan& each) {
+    const Queue& queue = plan.queues[each.id];
+    return each.keys.empty() || queue.type == Queue::Type::non_durable ||
+           (queue.type == Queue::Type::classic && !queue.is_altered);
+  };
+  for (Flow& flow : plan.flows) {
+    if (!prng.chance(1, 2)) continue;
+    if (flow.exchange_type == "fanout") flow.exchange_type = "x-federation-upstream";
+    if (flow.chooses_one_queue() && std::ranges::all_of(flow.queues, stays_classic))
+      flow.exchange_type = "x-local-random";
+  }
+}
+
 std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   constexpr std::array kTypes{"quorum", "classic", "stream", "non-durable", "MQTT session"};
   constexpr std::array kLimits{"", ", time to live", ", length limit"};
@@ -165,6 +180,7 @@ Plan draw_plan(Prng& prng) {
   const bool has_moves = plan.layout.spares > 0 || plan.changes_policies || plan.empties_a_node;
   if (has_moves && prng.chance(1, 3)) plan.faults.clear();
   draw_alterations(prng, plan);
+  draw_exchange_variants(prng, plan);
   return plan;
 }
 

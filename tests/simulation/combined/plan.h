@@ -57,8 +57,9 @@ struct Flow {
   std::vector<PublisherPlan> publishers;
 
   bool chooses_one_queue() const {
-    return exchange_type.ends_with("-hash") || exchange_type == "x-random";
+    return exchange_type.ends_with("-hash") || exchange_type.ends_with("-random");
   }
+  bool prefers_local_queues() const { return exchange_type == "x-local-random"; }
   bool is_delayed() const { return exchange_type == "x-delayed-message"; }
   bool deduplicates() const { return exchange_type == "x-message-deduplication"; }
   std::string entry_exchange() const {

@@ -10,10 +10,12 @@ namespace {
 
 struct Binding {
   std::string routing_key, arguments{};
+  bool is_for_fallback{false};
 };
 
 std::vector<Binding> bindings_of(const Flow& flow, const QueuePlan& queue) {
   if (flow.exchange.empty() || queue.keys.empty()) return {};
+  if (flow.prefers_local_queues()) return {{""}, {"", "", true}};
   if (flow.chooses_one_queue()) return {{"1"}};
   if (flow.exchange_type == "topic" && &queue == &flow.queues.front()) return {{flow.name + ".*"}};
   std::vector<Binding> bindings;
@@ -113,7 +115,7 @@ class Owner final : public AmqpClient {
   void add_binding(const Binding& binding) {
     Method method;
     method.queue = queue_.name;
-    method.exchange = flow_.exchange;
+    method.exchange = binding.is_for_fallback ? fallback_exchange_ : flow_.exchange;
     method.routing_key = binding.routing_key;
     add_call<Ok>(method, binding.arguments);
   }
@@ -130,6 +132,12 @@ class Owner final : public AmqpClient {
     FieldTable arguments, entry_arguments;
     if (flow_.is_delayed()) arguments.set("x-delayed-type", FieldValue(std::string("direct")));
     if (flow_.deduplicates()) arguments.set("x-cache-size", std::int64_t{1'000});
+    if (flow_.exchange_type == "x-federation-upstream")
+      arguments.set("x-max-hops", std::int64_t{1});
+    if (flow_.prefers_local_queues()) {
+      add_exchange(fallback_exchange_, "x-random", {});
+      arguments.set("alternate-exchange", FieldValue(fallback_exchange_));
+    }
     add_exchange(flow_.exchange, flow_.exchange_type, arguments);
     if (flow_.entry == Flow::Entry::same_exchange) return;
     if (flow_.entry == Flow::Entry::alternate_exchange)
@@ -154,6 +162,8 @@ class Owner final : public AmqpClient {
   const QueuePlan& plan_;
   const Queue& queue_;
   const std::string entry_exchange_{flow_.entry_exchange()};
+  /// Takes the messages of a publisher whose node has none of the queues.
+  const std::string fallback_exchange_{flow_.name + "-fallback"};
   const std::vector<Binding> bindings_{bindings_of(flow_, plan_)};
   std::deque<std::function<void()>> steps_;  ///< the rest of the current request
   std::size_t request_{0};
