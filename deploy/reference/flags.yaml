@@ -45,6 +45,7 @@ notes:
   requeue_to: See [returned messages](../develop/consuming.md#the-order-of-returned-messages).
   shared_bodies: See [a message in many queues](bodies-on-disc.md#a-message-in-many-queues).
   standby: See [standby clusters](../operate/standby.md).
+  stored_keys: With this flag, a [message that an exchange keeps](../develop/exchanges.md#messages-that-wait-for-a-queue) also stores the queues that it waits for.
   stream_compaction: See [stored offsets](../develop/stream-protocol.md#publishing-ids-and-stored-offsets).
   stream_protocol: See [the stream protocol](../develop/stream-protocol.md), whose port stays closed without this flag.
   witness: See [the witness](../operate/witness.md).
