@@ -210,6 +210,25 @@ def test_the_headers_count_in_the_size_of_a_get(env):
     eq(len(got), 65)
 
 
+@case("own", **OURS)
+def test_a_get_whose_answer_outlasts_the_timeout_loses_no_message(env):
+    node = env.suite.nodes.make(env.name("n"), config="warren.status_timeout = 50\n",
+                                plugins=("rabbitmq_management",))
+    env.undo(node.stop)
+    node.start()
+    ch = env.ch(port=node.port)
+    ch.declare("q", durable=True)
+    ch.confirm()
+    for _ in range(60):
+        ch.publish("", "q", props={"headers": {"a": "\x01" * 130_000}})
+    ch.wait_confirms()
+    status, got = node.http("POST", "/api/queues/%2f/q/get",
+                            {"count": 60, "ackmode": "ack_requeue_false", "encoding": "auto"})
+    # A slow host may reach the timeout while the messages are taken, and must then keep them all.
+    assert status in (200, 503), (status, got)
+    until_count(ch, "q", 60 - len(got) if status == 200 else 60)
+
+
 @case(**OURS)
 def test_a_get_that_is_refused_for_its_query_removes_no_message(env):
     ch, queue = env.ch(), env.name()

@@ -265,6 +265,7 @@ struct Taking : std::enable_shared_from_this<Taking> {
         AuditLine("get_messages").add("vhost", call->at("vhost")).add("name", call->at("name"))
             .add_number("removed", static_cast<std::int64_t>(messages.size())).write(call->node.log(), actor_of(*call));
     }
+    call->heard_ms.reset();  // The messages may be removed, so no timeout may replace the answer.
     call->work("http list", [self = shared_from_this(), at = std::size_t{0}]() mutable { return self->list_message(at++); });
   }
 
@@ -331,8 +332,8 @@ void get_messages(const CallRef& call) {
   taking->charge.emplace(call->node.listings().account);
   taking->uid = queue->def().uid;
   taking->left = *count < 0 ? kGetMax : std::min(*count, kGetMax);  // scripts ask for all with -1
-  taking->next();
   expect_home(call, *queue);
+  taking->next();
 }
 
 }  // namespace warren::http

@@ -270,13 +270,13 @@ void Call::give_up_in_time(std::string text) {
 }
 
 void Call::watch(std::string text) {
-  const Millis end = heard_ms + node.settings().cluster.status_timeout_ms * 9 / 10;
+  const Millis end = *heard_ms + node.settings().cluster.status_timeout_ms * 9 / 10;
   const std::chrono::milliseconds wait(end - node.loop().steady_ms());
   auto timer = std::make_shared<boost::asio::steady_timer>(node.loop().io(), wait);
   timer->async_wait([timer, before = heard_ms, call = weak_from_this(),
                      text = std::move(text)](boost::system::error_code ec) {
     const auto self = call.lock();
-    if (!self || ec || self->answered()) return;
+    if (!self || ec || self->answered() || !self->heard_ms) return;
     self->node.loop().refresh();
     if (self->heard_ms != before) return self->watch(text);
     self->fail(503, "unavailable", text);

@@ -90,8 +90,8 @@ class Call : public std::enable_shared_from_this<Call> {
   /// Answers 503 with this text unless something else was answered in time. For what another node has to do:
   /// it may hang.
   void give_up_in_time(std::string text);
-  /// Set when a part of the answer came: the time of give_up_in_time() begins anew.
-  Millis heard_ms{0};
+  /// Set when a part of the answer came: the time of give_up_in_time() begins anew. Resetting it ends that limit.
+  std::optional<Millis> heard_ms;
   bool answered() const { return answer_ == nullptr; }
   /// What came of a control method, errors too.
   struct Outcome {
