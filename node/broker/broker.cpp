@@ -9,6 +9,7 @@
 #include "node/message/properties.h"
 #include "node/broker/attribution.h"
 #include "node/broker/object_limits.h"
+#include "node/broker/deletion/plain_deletion.h"
 #include "node/broker/fairness/fair_admission.h"
 #include "node/broker/memory/client_rooms.h"
 #include "node/broker/owners/local_owners.h"
@@ -233,24 +234,7 @@ void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf 
     };
     if (pipes_.end_queue(home, def.uid, condition, answered)) return;
   }
-  // Without a condition, or it lives on a node of an earlier release, which can only be asked how things stand.
-  queue->ask_depth([this, queue, condition, done = std::move(done)](const Asked<QueueDepth>& depth) {
-    const auto& def = queue->def();
-    if (condition.requester.has_gone()) return done({QueueError::expired, {}, 0});
-    QueueDeletion end{depth.error, {}, depth.value.ready};
-    // The queue's node has decided to delete it, but may lack the majority that this node has.
-    if (end.refused == QueueError::gone && !condition.any() && catalogue_.find_queue(def.uid)) end.refused = QueueError::none;
-    // A queue that may never have a leader again must not stay for ever; what it holds nobody can say.
-    if (end.refused == QueueError::home_down && queue->def().moves() && !condition.any()) end.refused = QueueError::none;
-    if (end.refused == QueueError::none && condition.unused && depth.value.consumers > 0) end.refused = QueueError::in_use;
-    if (end.refused == QueueError::none && condition.empty && depth.value.ready > 0) end.refused = QueueError::not_empty;
-    if (end.refused != QueueError::none) return done(end);
-    apply(metadata::DeleteQueue{def.vhost, def.name, def.uid}, [end, done](const Result<void>& result) {
-      // Somebody else was quicker: gone is what was asked for.
-      const bool gone = !result && result.error().code == Errc::not_found;
-      done({end.refused, gone ? Result<void>{} : result, end.messages});
-    }, condition.requester);
-  });
+  propose_deletion(*this, queue, condition, std::move(done));
 }
 
 void Broker::alarms_changed() {
@@ -273,6 +257,7 @@ void Broker::end_turn() {
   alarms_.holds().reconcile();
   queues_.go_on();
   turn_.work.run_turn();
+  queue_deleter_.letters().review();
   turn_.pipes_due |= clients_.rooms().deliveries().end_turn();
   if (std::exchange(turn_.pipes_due, false)) pipes_.flush();
   check_flow();
@@ -300,6 +285,7 @@ void Broker::tick() {
 
 void Broker::on_time(Millis now) {
   if (queue_deleter_.due() != 0 && queue_deleter_.due() <= now) queue_deleter_.on_timer(now);
+  if (const Millis due = queue_deleter_.letters().due(); due != 0 && due <= now) queue_deleter_.letters().review();
   if (Quotas& quotas = clients_.quotas(); quotas.due() != 0 && quotas.due() <= now) quotas.on_time();
   if (const Millis due = flow_.fairness().next_timer(); due != 0 && due <= now) flow_.fairness().end_turn();
   queues_.on_time(now);
@@ -308,7 +294,7 @@ void Broker::on_time(Millis now) {
 Millis Broker::next_timer() const {
   Millis next = 0;
   for (const Millis due : {queues_.next_timer(), queue_deleter_.due(), clients_.quotas().due(), flow_.fairness().next_timer(),
-                           clients_.rooms().next_timer()})
+                           clients_.rooms().next_timer(), queue_deleter_.letters().due()})
     if (due != 0 && (next == 0 || due < next)) next = due;
   return next;
 }

@@ -296,6 +296,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) override;
 
   void when_judged(metadata::QueueUid uid, std::function<void()> done) override { queue_deleter_.when_gone(uid, std::move(done)); }
+  void await_letters(metadata::QueueUid uid, LetterWaits::Done done) override { queue_deleter_.letters().wait(uid, std::move(done)); }
   void end_queue(metadata::QueueUid uid, DeleteIf condition,
                  std::function<void(const QueueDeletion&)> done) override {
     queue_deleter_.end_if(uid, condition, std::move(done));

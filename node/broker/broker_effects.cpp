@@ -2,11 +2,11 @@
 
 #include "base/feature_list.h"
 #include "node/broker/broker.h"
-#include "node/broker/dead_letter_route.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/owners/local_owners.h"
 #include "node/broker/quotas/quotas.h"
 #include "node/broker/routing/mqtt_bindings.h"
+
 #include "cluster/metadata/inert.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/policies/policy.h"
@@ -139,7 +139,7 @@ void Broker::on(const metadata::QueueDeleted& effect) {
   clients_.queue_deleted(def.uid);
   if (ClientStateKeeper* keeper = clients_.state_keeper(); keeper != nullptr && def.durable && !def.exclusive)
     keeper->on_queue_deleted(def);
-  send_letters_of_deleted(*this, def);
+  queue_deleter_.letters().report_unsent(def);
   queues_.drop(def);
 }
 

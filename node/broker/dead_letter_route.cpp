@@ -7,7 +7,6 @@
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/message/conversion.h"
 #include "node/message/copy_record.h"
-#include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 
 namespace warren::broker {
@@ -69,15 +68,6 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
                                     .set_flags = kHasHeaders | kDeadLettered,
                                     .clear_flags = kAllCopies});
   return out;
-}
-
-void send_letters_of_deleted(Broker& broker, const metadata::QueueDef& def) {
-  const auto queue = broker.queues().queue(def.uid);
-  if (!queue || broker.catalogue().find_vhost(def.vhost) == nullptr) return;
-  if (const std::uint64_t unsent = ServedContents::send_last_dead_letters(*queue); unsent != 0)
-    broker.log().warning(LogArea::queue,
-                         "queue '{}' in vhost '{}' was deleted with {} unsent dead letters",
-                         def.name, def.vhost, unsent);
 }
 
 }  // namespace warren::broker

@@ -12,7 +12,4 @@ class Broker;
 Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, MessageView message,
                             DeathReason reason, bool tell);
 
-/// Sends the dead letters that a deleted queue still owes. Requires: Queues::drop() follows.
-void send_letters_of_deleted(Broker& broker, const metadata::QueueDef& def);
-
 }  // namespace warren::broker

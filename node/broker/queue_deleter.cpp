@@ -43,13 +43,19 @@ std::vector<AuditLine> lines_of_unused(Broker& broker,
   return lines;
 }
 
+void audit_unused(Logger& log, const std::vector<AuditLine>& lines, const Result<void>& result) {
+  const Actor actor{kInternalUser, {}, "broker"};
+  for (const AuditLine& line : lines)
+    result ? line.write(log, actor) : line.write_failed(log, actor, result.error().code);
+}
+
 }  // namespace
 
 // ---- deleting ----------------------------------------------------------------
 
 void QueueDeleter::end(std::vector<metadata::QueueUid> uids, std::function<void()> done) {
   for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
-  propose(std::move(uids), [done = std::move(done)](const Result<void>&) {
+  propose_after_letters(std::move(uids), [done = std::move(done)](const Result<void>&) {
     if (done) done();
   });
 }
@@ -80,7 +86,7 @@ void QueueDeleter::end_portion(std::uint64_t connection) {
     return end(std::move(uids), std::move(connections_.extract(connection).mapped().done));
   if (uids.empty()) return end_portion_soon(connection);
   for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
-  propose(std::move(uids), [this, connection](const Result<void>& result) {
+  propose_after_letters(std::move(uids), [this, connection](const Result<void>& result) {
     if (result) return end_portion_soon(connection);
     ClosedConnection& closed = connections_.at(connection);
     closed.state = State::stuck;
@@ -104,8 +110,12 @@ void QueueDeleter::end_if(metadata::QueueUid uid, const DeleteIf& condition, Don
         if (condition.requester.has_gone()) return done({QueueError::expired, {}, 0});
         const auto uid = queue->def().uid;
         if (!broker_.queues().served(uid)) return broker_.delete_queue(queue, condition, done);
-        asked_.push_back({uid, condition, done});
-        ask_majority();
+        letters_.wait(uid, [this, uid, condition, done](bool is_served) {
+          if (!is_served && broker_.catalogue().find_queue(uid) == nullptr)
+            return done({QueueError::gone, {}, 0});
+          asked_.push_back({uid, condition, done});
+          ask_majority();
+        });
       });
 }
 
@@ -166,7 +176,7 @@ void QueueDeleter::judge(bool agreed) {
     // Queues become passive in slices, some time after a switchover has closed their consumers.
     if (queue && queue->life_is_over() && !broker_.catalogue().cluster().site.passive() &&
         !broker_.alarms().holds().postpones_deletion(uid))
-      over.push_back(uid);
+      letters_.owes_letters(uid) ? end_unused_after_letters(uid) : over.push_back(uid);
     else
       used.push_back(uid);
   }
@@ -199,9 +209,7 @@ void QueueDeleter::judge(bool agreed) {
   if (!over.empty())
     propose(std::move(over), [&log = broker_.log(), lines = std::move(lines),
                               ended = std::move(ended)](const Result<void>& result) {
-      const Actor actor{kInternalUser, {}, "broker"};
-      for (const AuditLine& line : lines)
-        result ? line.write(log, actor) : line.write_failed(log, actor, result.error().code);
+      audit_unused(log, lines, result);
       for (const auto& [done, end] : ended) done({end.refused, result, end.messages});
     });
   for (const auto& [done, end] : refused) done(end);
@@ -218,19 +226,48 @@ void QueueDeleter::close(metadata::QueueUid uid) {
     vhost->router.drop_queue(queue->def().name);
 }
 
-void QueueDeleter::propose(std::vector<metadata::QueueUid> uids,
-                           std::function<void(const Result<void>&)> done) {
+/// The queue gets a proposal of its own, so that its letters do not delay other deletions.
+void QueueDeleter::end_unused_after_letters(metadata::QueueUid uid) {
+  close(uid);
+  letters_.wait(uid, [this, uid](bool is_served) {
+    if (!is_served) return tell(uid);
+    if (may_be_deposed(broker_, uid)) return propose_later({uid});
+    propose({uid}, [&log = broker_.log(), lines = lines_of_unused(broker_, {uid})](
+                       const Result<void>& result) { audit_unused(log, lines, result); });
+  });
+}
+
+void QueueDeleter::propose_after_letters(std::vector<metadata::QueueUid> uids, Proposed done) {
+  std::vector<metadata::QueueUid> owing;
+  for (const auto uid : uids)
+    if (letters_.owes_letters(uid)) owing.push_back(uid);
+  if (owing.empty()) return propose(std::move(uids), std::move(done));
+  struct Portion {
+    std::vector<metadata::QueueUid> uids;
+    Proposed done;
+    std::size_t awaited;
+  };
+  const auto portion =
+      std::make_shared<Portion>(Portion{std::move(uids), std::move(done), owing.size()});
+  for (const auto uid : owing)
+    letters_.wait(uid, [this, portion](bool) {
+      if (--portion->awaited == 0) propose(std::move(portion->uids), std::move(portion->done));
+    });
+}
+
+void QueueDeleter::propose_later(const std::vector<metadata::QueueUid>& uids) {
+  for (const auto uid : uids)
+    if (const auto found = ending_.find(uid); found != ending_.end()) found->second = State::stuck;
+  if (again_at_ == 0) again_at_ = broker_.steady_ms() + kAgainMs;
+  arm();
+}
+
+void QueueDeleter::propose(std::vector<metadata::QueueUid> uids, Proposed done) {
   const metadata::DeleteQueues command{uids};
   broker_.work().budget().pay(kQueueEndCost * std::ssize(uids));
   broker_.apply(command,
                 [this, uids = std::move(uids), done = std::move(done)](const Result<void>& result) {
-                  if (!result) {
-                    for (const auto uid : uids)
-                      if (const auto found = ending_.find(uid); found != ending_.end())
-                        found->second = State::stuck;
-                    if (again_at_ == 0) again_at_ = broker_.steady_ms() + kAgainMs;
-                    arm();
-                  }
+                  if (!result) propose_later(uids);
                   for (const auto uid : uids) tell(uid);
                   done(result);
                 });

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "cluster/metadata/types.h"
+#include "node/broker/deletion/letter_waits.h"
 #include "node/queues/pipe/host.h"
 
 namespace warren::broker {
@@ -19,13 +20,16 @@ class Broker;
 /// while the queue is used again. A command without effect is committed first, to prove that there
 /// is a majority. The condition is then rechecked. A queue that still meets it is closed (it
 /// accepts no message, consumer or get) until the deletion is applied, so the condition also holds
-/// at that moment.
+/// at that moment. A deletion is proposed only after the queue has sent its dead letters.
 /// Owner: the broker's thread.
 /// Invariants: 1. the deletion of a closed queue is proposed until the queue is gone or another
 /// member leads it; 2. every `done` is called once, possibly at once.
 class QueueDeleter {
  public:
-  explicit QueueDeleter(Broker& broker) : broker_(broker) {}
+  explicit QueueDeleter(Broker& broker) : broker_(broker), letters_(broker) {}
+
+  LetterWaits& letters() { return letters_; }
+  const LetterWaits& letters() const { return letters_; }
 
   /// Deletes a few queues unconditionally. Calls `done` when they are gone or cannot be deleted
   /// now.
@@ -84,12 +88,17 @@ class QueueDeleter {
   void ask_majority();
   void judge(bool agreed);
   void close(metadata::QueueUid uid);
-  void propose(std::vector<metadata::QueueUid> uids, std::function<void(const Result<void>&)> done);
+  using Proposed = std::function<void(const Result<void>&)>;
+  void propose(std::vector<metadata::QueueUid> uids, Proposed done);
+  void propose_after_letters(std::vector<metadata::QueueUid> uids, Proposed done);
+  void propose_later(const std::vector<metadata::QueueUid>& uids);
+  void end_unused_after_letters(metadata::QueueUid uid);
   void tell(metadata::QueueUid uid);
   Millis syncs_ms(metadata::QueueUid uid) const;
   void arm();
 
   Broker& broker_;
+  LetterWaits letters_;
   std::set<metadata::QueueUid> unused_;  ///< possibly unused; to be checked
   std::vector<Asked> asked_;             ///< clients' deletions; to be checked
   bool asking_{false};                   ///< the majority check is in flight

@@ -169,7 +169,6 @@ bool DeadLetters::awaits_metadata(const metadata::QueueDef& source, const std::s
   const metadata::Freshness freshness = cluster_.freshness();
   // An exclusive queue may end at any moment, and would take its waiting dead letters along.
   if (freshness.is_current || source.exclusive) return false;
-  if (owner_.listed(source.uid) == nullptr) return false;  // It sends its last letters.
   if (!outlives_its_node(source) && (source.auto_delete || !freshness.is_worth_waiting))
     return false;
   if (exchange == nullptr ? !freshness.knows_newer : exchange->empty() && cluster_.lacks_majority())

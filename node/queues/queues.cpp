@@ -265,18 +265,16 @@ bool Queues::holds_publishers(metadata::QueueUid uid, std::uint64_t limit) const
 }
 
 /// Applies back-pressure to dead letters. A backlog that expires at once is read faster than a disc
-/// or the network can take it, or than a leader is elected. A deleted queue cannot wait.
+/// or the network can take it, or than a leader is elected.
 bool Queues::takes_dead_letters(QueueEndpoint& queue) {
   if (holds_back(queue)) return false;
   if (waiting_bytes() <= links_.options.flow_bytes && unsent_.bytes <= share_bytes()) return true;
-  if (links_.owner.listed(queue.def().uid) == nullptr) return true;
   dead_letters_.wait(queue.def().uid);
   return false;
 }
 
 bool Queues::holds_back(QueueEndpoint& queue) {
   if (!dead_letters_.holds_back(queue.def())) return false;
-  if (links_.owner.listed(queue.def().uid) == nullptr) return false;
   dead_letters_.wait(queue.def().uid);
   return true;
 }

@@ -1,4 +1,6 @@
-"""Dead letters that are on their way when their queue's node stops or is killed."""
+"""Dead letters that are on their way when their queue is deleted, or its node stops or is killed."""
+
+import itertools
 
 from harness import case, eq, until
 from traffic import PERSISTENT
@@ -8,18 +10,27 @@ AT_LEAST_ONCE = {"x-queue-type": "quorum", "x-dead-letter-strategy": "at-least-o
                  "x-overflow": "reject-publish"}
 
 
-def expires_now(bed, target_node, arguments):
-    """A backlog in a queue of n1 begins to expire."""
-    bed.channel(target_node).queue_declare("dead", durable=True)
+def declare_source(channel, arguments=None, durable=True, **flags):
+    return channel.queue_declare("q", durable=durable, **flags, arguments={
+        "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead", **(arguments or {})})
+
+
+def fill_source(bed):
+    """Most of these bodies do not stay in memory."""
     channel = bed.channel("n1")
-    channel.queue_declare("q", durable=True, arguments={
-        "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead", **arguments})
     channel.tx_select()
     for n in range(COUNT):
         channel.basic_publish("", "q", f"{n:<4000}", PERSISTENT)
         if n % 100 == 99:
             channel.tx_commit()
     channel.connection.close()
+
+
+def expires_now(bed, target_node, arguments):
+    """A backlog in a queue of n1 begins to expire."""
+    bed.channel(target_node).queue_declare("dead", durable=True)
+    declare_source(bed.channel("n1"), arguments)
+    fill_source(bed)
     bed.ctl("n1", "set_policy", "ttl", "^q$", '{"message-ttl": 1}')
 
 
@@ -100,3 +111,41 @@ def test_a_new_leader_sends_the_dead_letters_that_the_killed_one_still_had(bed):
     bed.await_leaders("n2", "n3")
     await_sources("messages", 0)
     eq(set(bed.drain("n3", "dead")), set(sent))
+
+
+def reject_all(bed, worker):
+    bed.channel("n3").queue_declare("dead", durable=True)
+    fill_source(bed)
+    bed.await_copies("n1")
+    worker.basic_qos(prefetch_count=COUNT)
+    for method, _, _ in itertools.islice(worker.consume("q", inactivity_timeout=30), COUNT):
+        last = method.delivery_tag
+    worker.basic_nack(last, multiple=True, requeue=False)
+
+
+def await_all_letters(bed):
+    def lengths():
+        return {row["name"]: row["messages"] for row in bed.rows("n3", "list_queues", "name", "messages")}
+    until(lambda: lengths() == {"dead": COUNT}, "only the dead letters are left", last=lengths)
+
+
+@case(weight=8, oracle=False, long={"if_empty", "transient"}, table={
+    "classic": ({}, False), "at_least_once": ({"arguments": AT_LEAST_ONCE}, False),
+    "if_empty": ({}, True), "transient": ({"durable": False}, False)})
+def test_a_deletion_through_another_node_waits_for_dead_letters(bed, row):
+    declaration, if_empty = row
+    declare_source(bed.channel("n1"), **declaration)
+    worker = bed.channel("n2")
+    reject_all(bed, worker)
+    worker.queue_delete("q", if_empty=if_empty)
+    await_all_letters(bed)
+
+
+@case(weight=8, oracle=False, long={"exclusive"},
+      table={"auto_delete": {"auto_delete": True}, "exclusive": {"exclusive": True}})
+def test_a_temporary_queue_sends_its_dead_letters_before_it_ends(bed, flags):
+    worker = bed.channel("n1")
+    declare_source(worker, **flags)
+    reject_all(bed, worker)
+    worker.connection.close()
+    await_all_letters(bed)

@@ -51,6 +51,7 @@ class World final : public StandaloneHost, public pipe::PipeHost, public pipe::L
   OwnTaken on_own(pipe::MemberId, std::string_view) override { return OwnTaken::refused; }
   void own_lost(pipe::MemberId) override {}
   bool on_usage(pipe::MemberId, std::string_view) override { return true; }
+  void await_letters(metadata::QueueUid, std::function<void(bool)> done) override { done(true); }
   void when_judged(metadata::QueueUid, std::function<void()> done) override { done(); }
   void end_queue(metadata::QueueUid, DeleteIf, std::function<void(const QueueDeletion&)> done) override {
     done({QueueError::unsupported, {}, 0});

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "node/queues/contents/copy_contents.h"
-#include "node/queues/queue/disposal/last_letters.h"
 #include "node/queues/queue/queue.h"
 
 namespace warren::broker {
@@ -14,6 +13,8 @@ ServedContents::ServedContents(Queue& queue, FetchEntry fetch, bool only_durable
     : queue_(queue), fetch_(std::move(fetch)), only_durable_(only_durable) {}
 
 bool ServedContents::can_read(const Queue& queue) { return !queue.over() && !queue.take_over_; }
+
+bool ServedContents::has_ended(const Queue& queue) { return queue.over(); }
 
 bool ServedContents::is_current(const Queue& queue) {
   return !queue.over() && queue.ledger_.may_leave();
@@ -27,8 +28,21 @@ bool ServedContents::has_refused_dead_letters(Queue& queue) {
   return queue.dispatcher_.dead_letters().next_retry() != kNeverDue;
 }
 
-std::uint64_t ServedContents::send_last_dead_letters(Queue& queue) {
-  return can_read(queue) && !queue.ledger_.failed() ? send_last_letters(queue.dispatcher_) : 0;
+OwedLetters ServedContents::owed_letters(Queue& queue) {
+  QueueState& state = queue.dispatcher_.state();
+  const QueueSettings& settings = *state.settings;
+  if (queue.over() || !settings.dead_letter_exchange || settings.delays || settings.passive)
+    return {};
+  const DeadLetterSender& letters = queue.dispatcher_.dead_letters();
+  const ReturnBacklog& returns = queue.dispatcher_.returns();
+  OwedLetters owed;
+  owed.unsent = returns.rejected() + letters.count();
+  if (!letters.at_least_once()) owed.unsent -= letters.under_way();
+  if (queue.ledger_.failed()) return owed;
+  owed.is_incomplete = queue.take_over_ || !returns.empty();
+  owed.span = letters.pending_span();
+  if (owed.span) owed.sent = state.history().account.dead_lettered.sum();
+  return owed;
 }
 
 std::uint64_t ServedContents::journal_version(const Queue& queue) {

@@ -3,6 +3,7 @@
 // the journal of the first release, and of transient messages that a lone node does not log.
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -12,6 +13,14 @@
 namespace warren::broker {
 
 class Queue;
+
+/// The dead letters that a deletion of the queue would take along.
+struct OwedLetters {
+  bool is_incomplete{false};    ///< a takeover or waiting settlements may add letters
+  std::optional<Range> span{};  ///< as DeadLetterSender::pending_span()
+  std::uint64_t unsent{0};      ///< those that do not go on without their queue
+  std::uint64_t sent{0};        ///< since this node serves the queue
+};
 
 /// Owner: the queue's thread.
 class ServedContents final : public ContentsSource {
@@ -23,14 +32,15 @@ class ServedContents final : public ContentsSource {
 
   /// False while the queue is being taken over, and after its end.
   static bool can_read(const Queue& queue);
+  /// Whether the queue is deleted, or another member leads it.
+  static bool has_ended(const Queue& queue);
   /// False while another member may lead the queue, and have other messages and consumers.
   static bool is_current(const Queue& queue);
   /// Whether a replicated queue may hold messages that are not in its log.
   static bool has_unlogged(const Queue& queue);
   /// Whether the queue keeps dead letters that have failed to arrive and wait for another attempt.
   static bool has_refused_dead_letters(Queue& queue);
-  /// As send_last_letters().
-  static std::uint64_t send_last_dead_letters(Queue& queue);
+  static OwedLetters owed_letters(Queue& queue);
   /// A number that changes with the durable state of a queue in the journal.
   static std::uint64_t journal_version(const Queue& queue);
   /// Returns the message at the first position, which is valid until the queue is called again. If

@@ -38,6 +38,7 @@ class PeerRelease {
       case Question::end_unused:
       case Question::end_empty:
       case Question::end_unused_empty: return has_agreed(2);
+      case Question::letters_sent: return has_agreed(8);
       default: return true;
     }
   }

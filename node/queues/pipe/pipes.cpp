@@ -50,6 +50,11 @@ void RemoteQueue::ask_settled(std::function<void(Asked<bool>)> done) {
   ask<bool>(Question::settled, std::move(done), [](In&) { return true; });
 }
 
+void RemoteQueue::await_letters(std::function<void(bool)> done) {
+  if (!side_.link().peer_release().takes(Question::letters_sent)) return done(true);
+  tell(Question::letters_sent, [done = std::move(done)](QueueError error) { done(error != QueueError::home_down); });
+}
+
 void RemoteQueue::ask_depth(std::function<void(Asked<QueueDepth>)> done) {
   ask<QueueDepth>(Question::depth, std::move(done), [](In& in) {
     const std::uint64_t ready = in.num();

@@ -170,6 +170,7 @@ enum class Question : std::uint8_t {
   depth = 1, stats = 2, consumers = 3, purge = 4, touched = 5, pause = 6, resume = 7,
   settled = 8,  ///< version 2: answered when what was settled before is durable
   end_unused = 9, end_empty = 10, end_unused_empty = 11,  ///< version 2: delete the queue if it is so
+  letters_sent = 12,  ///< version 8: answered when a deletion no longer has to wait for dead letters
 };
 
 /// The bytes that a delivery counts for in a consumer's window, beside its record.

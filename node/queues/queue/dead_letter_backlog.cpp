@@ -44,6 +44,16 @@ std::optional<DeadLetterBacklog::Entry> DeadLetterBacklog::next() const {
   return oldest;
 }
 
+Range DeadLetterBacklog::unsent_span() const {
+  Range span{~Position{0}, 0};
+  for (const IntervalSet& set : unsent_) {
+    if (set.empty()) continue;
+    span.first = std::min(span.first, set.front().first);
+    span.end = std::max(span.end, set.last_below(~Position{0}) + 1);
+  }
+  return span;
+}
+
 void DeadLetterBacklog::take(const Entry& entry, const Held& held) {
   ByReason& sets = entry.failed_times == 0 ? unsent_ : retrying_;
   sets[static_cast<std::size_t>(entry.reason)].pop_front(1);

@@ -46,6 +46,8 @@ class DeadLetterBacklog {
   /// The steady time at which advance() begins a round; 0 = no round waits for its time.
   Millis retry_at() const { return is_empty(retrying_) ? retry_at_ : 0; }
   bool has_unsent() const { return !is_empty(unsent_); }
+  /// The smallest range around the unsent dead letters. Requires: has_unsent().
+  Range unsent_span() const;
   const Tally& all() const { return all_; }
   const Tally& logged() const { return logged_; }
   const Tally& persistent() const { return persistent_; }

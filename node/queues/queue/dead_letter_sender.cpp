@@ -314,6 +314,18 @@ void DeadLetterSender::send_refusals(LogIndex durable) {
 
 // ---- the dying messages -------------------------------------------------------------------------
 
+std::optional<Range> DeadLetterSender::pending_span() const {
+  if (!letters_) return std::nullopt;
+  Range span{~Position{0}, 0};
+  if (letters_->backlog && letters_->backlog->has_unsent()) span = letters_->backlog->unsent_span();
+  // At most kDyingListed refused letters are skipped.
+  for (const auto& [position, dying] : letters_->dying)
+    if (dying.failed_times == 0)
+      return Range{std::min(span.first, position),
+                   std::max(span.end, letters_->dying.rbegin()->first + 1)};
+  return span.end == 0 ? std::nullopt : std::optional(span);
+}
+
 void DeadLetterSender::positions_in(Position first, Position end, std::vector<Range>& out) const {
   if (!letters_) return;
   const auto& dying = letters_->dying;

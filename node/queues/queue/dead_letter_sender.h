@@ -86,6 +86,9 @@ class DeadLetterSender {
   }
   /// The number of dead letters that the host has not answered yet.
   std::size_t under_way() const { return letters_ ? letters_->asked : 0; }
+  /// A range that begins at the first dead letter that has never been refused, and holds all such
+  /// letters. Nothing if there is none.
+  std::optional<Range> pending_span() const;
   /// Does not look into the backlog.
   bool lists(Position p) const { return letters_ && letters_->dying.contains(p); }
   /// Appends the positions in [first, end), in no order.

@@ -8,17 +8,6 @@
 #include "node/queues/queue/keys/keyed_delivery.h"
 
 namespace warren::broker {
-namespace {
-
-/// Such a queue keeps its bodies in memory even without consumers, because it may be deleted next
-/// and could not read them again.
-bool may_owe_letters(Dispatcher& queue) {
-  const DeadLetterSender& letters = queue.dead_letters();
-  return queue.state().settings->dead_letter_exchange && !letters.at_least_once() &&
-         (!queue.returns().empty() || letters.count() > letters.under_way());
-}
-
-}  // namespace
 
 Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settings, QueueHost& host,
                        Ledger& ledger, QueueEndpoint& queue)
@@ -131,7 +120,7 @@ void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
   if (state_.leads && consumers_.empty())
     consumers_.note_former({
         consumer.spec.tag, consumer.spec.channel_name, cancelled, state_.host.wall_ms()});
-  if (consumers_.empty() && !may_owe_letters(*this)) state_.ledger.pager().set_active(false);
+  if (consumers_.empty()) state_.ledger.pager().set_active(false);
   state_.wants_pump = true;  // for the next single active consumer and the expiry timer
   end_if_unused();
 }
@@ -311,7 +300,6 @@ bool Dispatcher::pump() {
     state_.had_its_turn = true;
   bool bound = false;
   if (dead_letters_.count() != 0) dead_letters_.pump();
-  if (consumers_.empty() && !may_owe_letters(*this)) state_.ledger.pager().set_active(false);
   if (departures_.ttl_active()) bound |= departures_.expire_heads() == Step::bound;
   if (!gets_.empty()) gets_.serve();  // consumers had their turn before these began to wait
   const bool awaited = !bound && (deliver_ready() || !gets_.empty());

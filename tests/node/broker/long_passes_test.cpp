@@ -141,9 +141,8 @@ class LastLettersTest : public LongPassTest {
     declare(client_, "dead");
     bind(client_, "dead", "amq.fanout", "");
     source_.queue = "q";
-    FieldTable arguments;
-    arguments.set("x-dead-letter-exchange", FieldValue("amq.fanout"));
-    const std::string pairs = arguments.encode();
+    arguments_.set("x-dead-letter-exchange", FieldValue("amq.fanout"));
+    const std::string pairs = arguments_.encode();
     amqp::QueueDeclare method = source_;
     method.arguments.pairs = pairs;
     call(worker_, 1, method);
@@ -156,8 +155,23 @@ class LastLettersTest : public LongPassTest {
     for (std::size_t tag = step; tag <= sent_.size(); tag += step)
       worker_.send(1, amqp::BasicNack{tag, true, false});
   }
+  void delete_source(bool if_empty = false) {
+    amqp::QueueDelete method;
+    method.queue = "q";
+    method.if_empty = if_empty;
+    worker_.send(1, method);
+  }
+  bool has_source() const { return broker_->catalogue().find_queue("/", "q") != nullptr; }
+  /// Lets time pass in which the target stores nothing.
+  void stall_target(Millis by) {
+    env_.clock.advance(by);
+    broker_->on_time(env_.clock.steady_ms());
+    turn();
+  }
+  void keep_letters() { arguments_.set("x-dead-letter-strategy", FieldValue("at-least-once")); }
   void expect_all_letters() {
     env_.sync_metadata();
+    for (std::size_t n = 0; n < sent_.size() && has_source(); ++n) sync();
     sync();
     ASSERT_FALSE(broker_->queue("/", "q"));
     ASSERT_EQ(ready("dead"), sent_.size());
@@ -167,6 +181,7 @@ class LastLettersTest : public LongPassTest {
 
   TestClient& worker_{connect()};
   amqp::QueueDeclare source_;
+  FieldTable arguments_;
   Bodies sent_;
 };
 
@@ -180,7 +195,7 @@ TEST_F(LastLettersTest, TheyOutlastTheConnectionOfAnExclusiveQueue) {
 
 TEST_F(LastLettersTest, SeveralRejectionsOutlastAnAutoDeleteQueue) {
   source_.durable = source_.auto_delete = true;
-  hold(12'000, 400);  // A queue without consumers would move these bodies out of memory.
+  hold(12'000, 400);  // A queue without consumers moves these bodies out of memory.
   reject_in_steps(3'000);
   worker_.send(1, amqp::ChannelClose{});
   broker_->end_turn();
@@ -191,10 +206,65 @@ TEST_F(LastLettersTest, TheyOutlastAnExplicitDeletion) {
   source_.durable = true;
   hold(20'000);
   reject_in_steps(100);
-  amqp::QueueDelete method;
-  method.queue = "q";
-  worker_.send(1, method);
+  delete_source();
   expect_all_letters();
+}
+
+TEST_F(LastLettersTest, AConditionalDeletionWaitsForBodiesOnDisc) {
+  source_.durable = true;
+  hold(10'000, 3'000);
+  reject_in_steps(10'000);
+  delete_source(/*if_empty=*/true);
+  expect_all_letters();
+}
+
+TEST_F(LastLettersTest, ADeletionWaitsForAtLeastOnceLettersWhileTheyMove) {
+  source_.durable = true;
+  keep_letters();
+  hold(3'000);
+  reject_in_steps(3'000);
+  delete_source();
+  for (int second = 0; second < 30; ++second) {
+    stall_target(1'000);
+    sync_queue("dead");
+  }
+  EXPECT_TRUE(has_source());
+  expect_all_letters();
+}
+
+TEST_F(LastLettersTest, ATargetThatNeverAnswersDelaysADeletionByTenSeconds) {
+  source_.durable = true;
+  keep_letters();
+  hold(100);
+  reject_in_steps(100);
+  delete_source();
+  turn();
+  for (int second = 0; second < 9; ++second) stall_target(1'000);
+  EXPECT_TRUE(has_source());
+  stall_target(1'000);
+  EXPECT_FALSE(has_source());
+}
+
+TEST_F(LastLettersTest, AStallOfTheNodeDoesNotEndTheWait) {
+  source_.durable = true;
+  keep_letters();
+  hold(100);
+  reject_in_steps(100);
+  delete_source();
+  turn();
+  stall_target(30'000);
+  expect_all_letters();
+}
+
+TEST_F(LastLettersTest, LettersWithoutARouteDoNotDelayADeletion) {
+  source_.durable = true;
+  keep_letters();
+  hold(100);
+  apply(metadata::DeleteQueue{"/", "dead"});
+  reject_in_steps(100);
+  delete_source();
+  sync();
+  EXPECT_FALSE(has_source());
 }
 
 class LongSettlementTest : public LongPassTest {

@@ -14,13 +14,8 @@ constexpr std::size_t kReturnsAtOnce = 16;       // of each call, whatever the b
 
 }  // namespace
 
-/// A temporary queue may end with its consumer's next frame, and would take waiting rejections
-/// along.
-bool ReturnBacklog::may_go_on(std::size_t done_in_call, Settle how) {
-  constexpr std::size_t kTemporaryRejectionsAtOnce = 2048;
-  const bool is_urgent = is_rejection(how) && (state_.auto_delete || state_.queue.def().exclusive);
-  return done_in_call < (is_urgent ? kTemporaryRejectionsAtOnce : kReturnsAtOnce) ||
-         state_.has_time();
+bool ReturnBacklog::may_go_on(std::size_t done_in_call) {
+  return done_in_call < kReturnsAtOnce || state_.has_time();
 }
 
 void ReturnBacklog::settle(HeldRing& from, std::span<const Position> positions, Settle how,
@@ -29,7 +24,7 @@ void ReturnBacklog::settle(HeldRing& from, std::span<const Position> positions, 
   Departures::Returning together = departures_.returning(consumers_);
   together.to_back = to_back;
   std::size_t now = 0;
-  for (; now < positions.size() && empty() && may_go_on(now, how); ++now)
+  for (; now < positions.size() && empty() && may_go_on(now); ++now)
     if (const auto held = from.take(positions[now])) carry_out(together, *held, how, headers);
   departures_.drop_beyond_length(together);
   if (now == positions.size()) return;
@@ -61,11 +56,11 @@ void ReturnBacklog::finish() {
 }
 
 void ReturnBacklog::go_on() {
-  for (std::size_t done = 0; !empty() && may_go_on(done, waiting_.front().how);) {
+  for (std::size_t done = 0; !empty() && may_go_on(done);) {
     Settlement& next = waiting_.front();
     Departures::Returning together = departures_.returning(consumers_);
     together.to_back = next.to_back;
-    for (; !next.held.empty() && may_go_on(done, next.how); ++done) {
+    for (; !next.held.empty() && may_go_on(done); ++done) {
       const Position p = next.order.empty() ? next.held.lowest() : next.order.back();
       if (!next.order.empty()) next.order.pop_back();
       if (const auto held = next.held.take(p)) carry_out(together, *held, next.how, next.headers);
@@ -110,6 +105,13 @@ std::uint64_t ReturnBacklog::returning() const {
   std::uint64_t count = 0;
   for (const Settlement& settlement : waiting_)
     if (!is_rejection(settlement.how)) count += settlement.held.size();
+  return count;
+}
+
+std::uint64_t ReturnBacklog::rejected() const {
+  std::uint64_t count = 0;
+  for (const Settlement& settlement : waiting_)
+    if (is_rejection(settlement.how)) count += settlement.held.size();
   return count;
 }
 

@@ -65,6 +65,7 @@ class ReturnBacklog {
   bool empty() const { return waiting_.empty(); }
   /// The waiting messages that are not rejected.
   std::uint64_t returning() const;
+  std::uint64_t rejected() const;
   /// Calls `f(Held)` for the waiting messages in [first, end), in any order.
   template <class F>
   void each_in(Position first, Position end, const F& f) const {
@@ -94,7 +95,7 @@ class ReturnBacklog {
   void carry_out(Departures::Returning& together, const Held& held, Settle how,
                  std::string_view headers);
   void note_return(Position p);
-  bool may_go_on(std::size_t done_in_call, Settle how);
+  bool may_go_on(std::size_t done_in_call);
 
   QueueState& state_;
   Departures& departures_;

@@ -1,0 +1,78 @@
+#include "node/broker/deletion/letter_waits.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/broker/broker.h"
+#include "node/queues/contents/served_contents.h"
+#include "node/queues/queue/queue.h"
+
+namespace warren::broker {
+namespace {
+
+constexpr Millis kLetterPatienceMs = 10'000;  // outlasts an election in the target's Raft group
+constexpr int kLetterSyncs = 4;
+constexpr Millis kLetterReviewMs = 20;
+constexpr Millis kLongestLetterTurnMs = 1'000;
+constexpr std::size_t kWaitsPerTurn = 64;
+
+}  // namespace
+
+bool LetterWaits::owes_letters(metadata::QueueUid uid) const {
+  const auto queue = broker_.queues().queue(uid);
+  if (!queue) return false;
+  const OwedLetters owed = ServedContents::owed_letters(*queue);
+  return owed.is_incomplete || owed.span;
+}
+
+void LetterWaits::wait(metadata::QueueUid uid, Done done) {
+  if (!owes_letters(uid)) return done(broker_.queues().served(uid) != nullptr);
+  if (waits_.empty()) due_ = reviewed_at_ = broker_.steady_ms();
+  waits_.push_back({broker_.queues().queue(uid), std::move(done)});
+  broker_.env().want_turn();
+}
+
+void LetterWaits::review_some() {
+  const Millis now = broker_.steady_ms();
+  running_ms_ += std::min(now - std::exchange(reviewed_at_, now), kLongestLetterTurnMs);
+  due_ = now + kLetterReviewMs;
+  for (std::size_t left = std::min(waits_.size(), kWaitsPerTurn); left > 0; --left) {
+    Wait wait = std::move(waits_.front());
+    waits_.pop_front();
+    const auto queue = wait.queue.lock();
+    const bool is_served = queue && !ServedContents::has_ended(*queue);
+    if (is_served && !is_over(wait, *queue)) {
+      waits_.push_back(std::move(wait));
+      continue;
+    }
+    wait.done(is_served);
+    broker_.env().want_turn();
+  }
+}
+
+/// Progress needs both signs. Refusals alone advance the first position, and the letters for other
+/// targets raise the count while the first one is stuck.
+bool LetterWaits::is_over(Wait& wait, Queue& queue) const {
+  const OwedLetters owed = ServedContents::owed_letters(queue);
+  if (!wait.end && owed.is_incomplete) return false;
+  if (!owed.span) return true;
+  if (!wait.end || (owed.span->first != wait.first && owed.sent != wait.sent)) {
+    wait.first = owed.span->first;
+    wait.sent = owed.sent;
+    wait.progressed_at = running_ms_;
+  }
+  if (!wait.end) wait.end = owed.span->end;
+  const Millis patience = kLetterPatienceMs + broker_.env().stores().syncs_ms(kLetterSyncs);
+  return owed.span->first >= *wait.end || running_ms_ - wait.progressed_at >= patience;
+}
+
+void LetterWaits::report_unsent(const metadata::QueueDef& def) const {
+  const auto queue = broker_.queues().queue(def.uid);
+  if (!queue || broker_.catalogue().find_vhost(def.vhost) == nullptr) return;
+  if (const std::uint64_t unsent = ServedContents::owed_letters(*queue).unsent; unsent != 0)
+    broker_.log().warning(LogArea::queue,
+                          "queue '{}' in vhost '{}' was deleted with {} unsent dead letters",
+                          def.name, def.vhost, unsent);
+}
+
+}  // namespace warren::broker

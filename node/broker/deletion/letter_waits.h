@@ -1,0 +1,63 @@
+#pragma once
+// Lets the deletion of a queue wait until the queue has sent the dead letters that it owes.
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "base/clock.h"
+#include "cluster/metadata/types.h"
+
+namespace warren::broker {
+
+class Broker;
+class Queue;
+
+/// A wait has two phases. The queue first carries out its waiting settlements, and then sends the
+/// dead letters that it has at that moment. Later deaths of newer messages do not prolong the wait.
+/// A letter that has been refused is not awaited, and neither are letters that have stopped moving,
+/// because a target that never returns must not make its source undeletable.
+/// Owner: the broker's thread.
+class LetterWaits {
+ public:
+  explicit LetterWaits(Broker& broker) : broker_(broker) {}
+
+  /// Whether this node serves the queue, and its deletion would have to wait.
+  bool owes_letters(metadata::QueueUid uid) const;
+  /// The argument is false if this node has stopped serving the queue.
+  using Done = std::function<void(bool is_served)>;
+  /// Calls `done` once, and at once unless the queue owes letters.
+  void wait(metadata::QueueUid uid, Done done);
+  /// Logs how many dead letters end with a deleted queue. Requires: Queues::drop() follows.
+  void report_unsent(const metadata::QueueDef& def) const;
+
+  /// Ends the waits that are over. Order: after the queues' pumps in each turn, and at due().
+  void review() {
+    if (!waits_.empty()) review_some();
+  }
+  /// A steady time; 0 = nothing waits.
+  Millis due() const { return waits_.empty() ? 0 : due_; }
+
+ private:
+  struct Wait {
+    std::weak_ptr<Queue> queue;
+    Done done;
+    std::optional<std::uint64_t> end{};  ///< of the awaited positions; set in the second phase
+    // The state at the last progress.
+    std::uint64_t first{0};
+    std::uint64_t sent{0};
+    Millis progressed_at{0};  ///< by `running_ms_`
+  };
+
+  void review_some();
+  bool is_over(Wait& wait, Queue& queue) const;
+
+  Broker& broker_;
+  std::deque<Wait> waits_;
+  Millis running_ms_{0};  ///< a clock that stands still while the node is stalled
+  Millis reviewed_at_{0}, due_{0};
+};
+
+}  // namespace warren::broker

@@ -1,0 +1,81 @@
+#include "node/broker/deletion/plain_deletion.h"
+
+#include <utility>
+
+#include "node/broker/broker.h"
+#include "node/broker/obeyed_settings.h"
+
+namespace warren::broker {
+namespace {
+
+/// Each step passes a copy to the next one.
+struct PlainDeletion {
+  Broker& broker;
+  std::shared_ptr<QueueEndpoint> queue;
+  DeleteIf condition;
+  QueueDeleter::Done done;
+  int leaders_left{3};  ///< the further leaders whose dead letters are awaited
+
+  void start() const {
+    queue->ask_depth([self = *this](const Asked<QueueDepth>& depth) { self.on_depth(depth); });
+  }
+
+  QueueError refusal(const Asked<QueueDepth>& depth) const {
+    if (condition.requester.has_gone()) return QueueError::expired;
+    if (!condition.any()) {
+      // The queue's node has decided to delete it, but may lack the majority that this node has.
+      if (depth.error == QueueError::gone && is_listed()) return QueueError::none;
+      // A queue that may never have a leader again must not stay for ever.
+      if (depth.error == QueueError::home_down && queue->def().moves()) return QueueError::none;
+    }
+    if (depth.error != QueueError::none) return depth.error;
+    if (condition.unused && depth.value.consumers > 0) return QueueError::in_use;
+    if (condition.empty && depth.value.ready > 0) return QueueError::not_empty;
+    return QueueError::none;
+  }
+
+  bool is_listed() const { return broker.catalogue().find_queue(queue->def().uid) != nullptr; }
+
+  bool has_dead_letter_exchange() const {
+    const metadata::QueueDef* const def = broker.catalogue().find_queue(queue->def().uid);
+    return def != nullptr &&
+           obeyed_settings(broker, *def, broker.policies_for(*def)).dead_letter_exchange;
+  }
+
+  /// The answer proves that the queue has got the earlier rejections of this node's clients.
+  void on_depth(const Asked<QueueDepth>& depth) const {
+    const std::uint64_t messages = depth.value.ready;
+    if (const QueueError refused = refusal(depth); refused != QueueError::none)
+      return done({refused, {}, messages});
+    const metadata::QueueDef& def = queue->def();
+    if (depth.error == QueueError::home_down || !has_dead_letter_exchange())
+      return propose(messages);
+    auto go_on = [self = *this, messages](bool is_served) mutable {
+      if (self.condition.requester.has_gone()) return self.done({QueueError::expired, {}, 0});
+      if (is_served || !self.is_listed() || self.leaders_left-- == 0) return self.propose(messages);
+      self.start();
+    };
+    const pipe::MemberId home = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
+    if (home == 0 || home == broker.options().self)
+      return broker.queue_deleter().letters().wait(def.uid, std::move(go_on));
+    broker.pipes().remote(def, home)->await_letters(std::move(go_on));
+  }
+
+  void propose(std::uint64_t messages) const {
+    const metadata::QueueDef& def = queue->def();
+    const auto answer = [done = done, messages](const Result<void>& result) {
+      const bool was_gone = !result && result.error().code == Errc::not_found;
+      done({QueueError::none, was_gone ? Result<void>{} : result, messages});
+    };
+    broker.apply(metadata::DeleteQueue{def.vhost, def.name, def.uid}, answer, condition.requester);
+  }
+};
+
+}  // namespace
+
+void propose_deletion(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,
+                      const DeleteIf& condition, QueueDeleter::Done done) {
+  PlainDeletion{broker, queue, condition, std::move(done)}.start();
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,16 @@
+#pragma once
+// A deletion that the client's own node proposes, wherever the queue is served.
+
+#include <memory>
+
+#include "node/broker/queue_deleter.h"
+
+namespace warren::broker {
+
+/// Asks for the queue's depth, waits for its dead letters, and proposes the deletion. The condition
+/// is not checked at the moment of the deletion, so a caller passes one only if the queue's node
+/// has a release that cannot check it.
+void propose_deletion(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,
+                      const DeleteIf& condition, QueueDeleter::Done done);
+
+}  // namespace warren::broker
