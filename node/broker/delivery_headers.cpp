@@ -117,13 +117,4 @@ std::string after_delay(std::string_view properties) {
   return rebuild(parts, {kBcc, routing::kDelayHeader}, pair);
 }
 
-std::optional<std::string> delivery_properties(std::string_view properties, bool has_bcc,
-                                               std::uint32_t delivery_count) {
-  if (delivery_count == 0) return has_bcc ? without_bcc(properties) : std::nullopt;
-  Parts parts;
-  if (!cut(properties, parts)) return std::nullopt;
-  const std::string count = number_pair(kCount, delivery_count);
-  return has_bcc ? rebuild(parts, {kBcc, kCount}, count) : rebuild(parts, {kCount}, count);
-}
-
 }  // namespace warren::broker

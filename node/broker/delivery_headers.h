@@ -29,10 +29,4 @@ std::optional<std::string> without_bcc(std::string_view properties);
 /// The property bytes of a message that was held back and is due: x-delay is negative (DLY-5), and there is no BCC header.
 std::string after_delay(std::string_view properties);
 
-/// What to deliver: nothing = the property bytes as they stand.
-/// Shape: `has_bcc` = MessageFlags kHasBcc; `delivery_count` = failed deliveries so far, 0 = none
-///        and no header.
-std::optional<std::string> delivery_properties(std::string_view properties, bool has_bcc,
-                                               std::uint32_t delivery_count);
-
 }  // namespace warren::broker

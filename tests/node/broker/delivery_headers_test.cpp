@@ -55,15 +55,6 @@ TEST(DeliveryHeadersTest, Pub14BccIsTakenOut) {
   EXPECT_EQ(without_bcc(amqp::encode_properties(some(false))), std::nullopt);
 }
 
-TEST(DeliveryHeadersTest, NothingToDoMeansTheBytesAsTheyStand) {
-  const std::string wire = amqp::encode_properties(some(true));
-  EXPECT_EQ(delivery_properties(wire, false, 0), std::nullopt);
-  EXPECT_EQ(delivery_properties(wire, true, 0), without_bcc(wire));
-  const auto both = delivery_properties(wire, true, 7);
-  ASSERT_TRUE(both.has_value());
-  EXPECT_EQ(*both, with_delivery_count(*without_bcc(wire), 7));
-}
-
 TEST(DeliveryHeadersTest, EmptySecondFlagWordIsKept) {
   std::string wire;
   ByteWriter out(wire);
@@ -80,7 +71,6 @@ TEST(DeliveryHeadersTest, MalformedBytesComeBackUnchanged) {
   for (const std::string& bad : {std::string(), std::string("\x20\0\0", 3), std::string("\x80")}) {
     EXPECT_EQ(with_delivery_count(bad, 1), bad);
     EXPECT_EQ(without_bcc(bad), std::nullopt);
-    EXPECT_EQ(delivery_properties(bad, true, 1), std::nullopt);
   }
 }
 
