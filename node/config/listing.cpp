@@ -152,11 +152,11 @@ a bare number counts in the unit of the table. True is `true`, `on` or `yes`.
 
 std::vector<ListedSetting> list_settings(const Config& config) {
   std::vector<ListedSetting> out;
-  for (const auto& variable : config.env().variables) {
-    out.push_back({variable.name, variable.value, variable.origin.text()});
-  }
   for (const auto& entry : config.entries()) {
     out.push_back({entry.key, entry.shown(), entry.origin.text()});
+  }
+  for (const auto& variable : config.env().variables) {
+    out.push_back({variable.name, variable.value, variable.origin.text()});
   }
   return out;
 }

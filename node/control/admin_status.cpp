@@ -6,6 +6,7 @@
 #include "node/app/maintenance.h"
 #include "node/config/formats/values.h"
 #include "node/config/listener_tls.h"
+#include "node/config/listing.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/resources/memory_report.h"
@@ -97,12 +98,8 @@ void status(AdminCall& call) {
 
 void environment(AdminCall& call) {
   json::array settings;
-  for (const auto& entry : call.node.config().entries())
-    settings.push_back(json::object{{"key", entry.key}, {"value", entry.shown()},
-                                    {"source", entry.origin.text()}});
-  for (const auto& variable : call.node.config().env().variables)
-    settings.push_back(json::object{{"key", variable.name}, {"value", variable.value},
-                                    {"source", variable.origin.text()}});
+  for (const auto& [key, value, source] : config::list_settings(call.node.config()))
+    settings.push_back(json::object{{"key", key}, {"value", value}, {"source", source}});
   call.sink->done(json::object{{"settings", settings}});
 }
 
