@@ -15,7 +15,7 @@
 #include "node/broker/catalogue_sweeper.h"
 #include "node/broker/client_table.h"
 #include "node/broker/oversight/removal_watches.h"
-#include "node/broker/queue_deleter.h"
+#include "node/broker/deletion/queue_deleter.h"
 #include "node/broker/events.h"
 #include "node/broker/failovers.h"
 #include "node/broker/flow_control.h"

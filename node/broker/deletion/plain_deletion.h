@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "node/broker/queue_deleter.h"
+#include "node/broker/deletion/queue_deleter.h"
 
 namespace warren::broker {
 

@@ -1,4 +1,4 @@
-#include "node/broker/queue_deleter.h"
+#include "node/broker/deletion/queue_deleter.h"
 
 #include <algorithm>
 #include <iterator>
