@@ -10,7 +10,7 @@
 
 namespace warren::broker {
 
-/// One unsettled delivery. Positions fit in 48 bits (see README, Decisions).
+/// One unsettled delivery. Positions fit in 48 bits (see README.md).
 struct Held {
   std::uint64_t position : 48;
   std::uint64_t level : 8;  ///< on the client's node, a DeliveryAges::Period

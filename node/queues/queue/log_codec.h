@@ -1,5 +1,5 @@
 #pragma once
-// The bytes of a queue's log records and checkpoint rows, version 1. Described in README.md.
+// The bytes of a queue's log records and checkpoint rows, version 1. Described in formats.md.
 // Numbers are LEB128 varints. Decoders take bytes from disc or peers: they validate, never assert.
 
 #include "base/result.h"
