@@ -290,6 +290,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void size_changed(metadata::QueueUid uid) override;
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
+  bool awaits_letters_of(metadata::QueueUid uid) const override { return queue_deleter_.letters().is_awaited(uid); }
   void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }
   std::vector<std::uint64_t> member_ids() const override;
   bool is_ending(metadata::QueueUid uid) const override { return queue_deleter_.state(uid) != QueueDeleter::State::open; }

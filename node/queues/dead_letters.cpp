@@ -179,6 +179,12 @@ bool DeadLetters::awaits_metadata(const metadata::QueueDef& source, const std::s
   return true;
 }
 
+/// A queue that is about to be deleted cannot leave its letters to a later leader.
+bool DeadLetters::holds_back(const metadata::QueueDef& def) const {
+  const bool is_leaving = holds_all_ || (is_movable(def) && holds_back());
+  return (is_leaving && !owner_.awaits_letters_of(def.uid)) || wide_runs_.has_run_of(def.uid);
+}
+
 void DeadLetters::follow_freshness() {
   if (!awaiting_metadata_.empty() &&
       awaited_in_ != std::pair(cluster_.freshness(), cluster_.lacks_majority()))

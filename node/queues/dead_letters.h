@@ -62,9 +62,7 @@ class DeadLetters {
   void hold_back_all() { holds_all_ = true; }
   void hold_back_movable(Millis until) { held_until_ = until; }
   bool holds_back() const { return holds_all_ || clock_.steady_ms() < held_until_; }
-  bool holds_back(const metadata::QueueDef& def) const {
-    return holds_all_ || (is_movable(def) && holds_back()) || wide_runs_.has_run_of(def.uid);
-  }
+  bool holds_back(const metadata::QueueDef& def) const;
   /// The dead letters that some target has not answered. They would be lost or duplicated if this
   /// node stopped now.
   std::size_t under_way() const { return under_way_ + answered_.size(); }

@@ -46,6 +46,8 @@ class QueuesOwner {
   virtual void size_changed(metadata::QueueUid) = 0;
   /// Nobody needs the queue any more: it may be deleted.
   virtual void unused(metadata::QueueUid uid) = 0;
+  /// Whether the deletion of the queue waits for its dead letters.
+  virtual bool awaits_letters_of(metadata::QueueUid uid) const = 0;
   /// Another member leads the queue from now on, and decides whether it is unused.
   virtual void left(metadata::QueueUid uid) = 0;
   virtual std::vector<std::uint64_t> member_ids() const = 0;

@@ -1,8 +1,11 @@
 """Dead letters that are on their way when their queue is deleted, or its node stops or is killed."""
 
+import concurrent.futures
 import itertools
 
-from harness import case, eq, until
+from harness import case, check, eq, until
+from test_hiccups import stalled
+from test_http import ask
 from traffic import PERSISTENT
 
 COUNT = 8_000
@@ -113,14 +116,20 @@ def test_a_new_leader_sends_the_dead_letters_that_the_killed_one_still_had(bed):
     eq(set(bed.drain("n3", "dead")), set(sent))
 
 
-def reject_all(bed, worker):
-    bed.channel("n3").queue_declare("dead", durable=True)
+def receive_all(bed, worker):
+    """Returns the last delivery tag. The only copy of the target is on n3."""
+    bed.channel("n3").queue_declare("dead", durable=True, arguments={
+        "x-queue-type": "quorum", "x-quorum-initial-group-size": 1})
     fill_source(bed)
     bed.await_copies("n1")
     worker.basic_qos(prefetch_count=COUNT)
     for method, _, _ in itertools.islice(worker.consume("q", inactivity_timeout=30), COUNT):
         last = method.delivery_tag
-    worker.basic_nack(last, multiple=True, requeue=False)
+    return last
+
+
+def reject_all(bed, worker):
+    worker.basic_nack(receive_all(bed, worker), multiple=True, requeue=False)
 
 
 def await_all_letters(bed):
@@ -149,3 +158,33 @@ def test_a_temporary_queue_sends_its_dead_letters_before_it_ends(bed, flags):
     reject_all(bed, worker)
     worker.connection.close()
     await_all_letters(bed)
+
+
+@case(weight=10, oracle=False)
+def test_a_deletion_over_http_waits_through_a_stall_of_the_target(bed):
+    bed.ctl("n2", "enable", "rabbitmq_management", tool="rabbitmq-plugins")
+    declare_source(bed.channel("n1"), AT_LEAST_ONCE)
+    worker = bed.channel("n2")
+    last = receive_all(bed, worker)
+    with stalled(bed, "n3"):
+        worker.basic_nack(last, multiple=True, requeue=False)
+        worker.queue_declare("q", passive=True)
+        answer = concurrent.futures.ThreadPoolExecutor(1).submit(
+            ask, bed, "n2", "DELETE", "queues/%2F/q", code=None)
+        check(not concurrent.futures.wait([answer], 2).done, "the deletion has not waited")
+    eq(answer.result(60).status, 204)
+    await_all_letters(bed)
+
+
+@case(weight=12, oracle=False)
+def test_a_deletion_waits_for_the_dead_letters_of_the_next_leader(bed):
+    declare_source(bed.channel("n1"), AT_LEAST_ONCE)
+    worker = bed.channel("n2")
+    last = receive_all(bed, worker)
+    with stalled(bed, "n3"):
+        worker.basic_nack(last, multiple=True, requeue=False)
+        answer = concurrent.futures.ThreadPoolExecutor(1).submit(worker.queue_delete, "q")
+        check(not concurrent.futures.wait([answer], 1).done, "the deletion has not waited")
+        bed["n1"].kill()
+    answer.result(60)
+    eq({int(body) for body in bed.drain("n3", "dead")}, set(range(COUNT)))

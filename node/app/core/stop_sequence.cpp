@@ -43,6 +43,7 @@ bool StopSequence::may_finish() const {
   const bool all_arrived = unconfirmed.unanswered == unconfirmed.waiting &&
                            core_.broker().flow().fan_outs().bytes() == 0 &&
                            core_.queue_groups().bytes_in_flight() == 0 &&
+                           core_.broker().queue_deleter().letters().empty() &&
                            core_.broker().queues().dead_letters().under_way() == 0;
   return all_arrived || ticks_ >= kLetterTicks;
 }
@@ -56,6 +57,10 @@ void StopSequence::warn_of_losses() const {
         "their queues; "
         "dead letters that are sent at most once may be lost",
         letters);
+  if (!core_.broker().queue_deleter().letters().empty())
+    links.log.warning(LogArea::queue,
+                      "this node stops while queues that are being deleted have unsent dead "
+                      "letters; they may be lost");
   if (const auto left = core_.broker().alarms().holds().unconfirmed().counts().unanswered;
       left != 0)
     links.log.warning(LogArea::queue,

@@ -22,29 +22,36 @@ bool LetterWaits::owes_letters(metadata::QueueUid uid) const {
   const auto queue = broker_.queues().queue(uid);
   if (!queue) return false;
   const OwedLetters owed = ServedContents::owed_letters(*queue);
-  return owed.is_incomplete || owed.span;
+  if (owed.is_incomplete || !owed.span) return owed.is_incomplete;
+  const auto stuck = stuck_at_.find(uid);
+  return stuck == stuck_at_.end() || stuck->second != owed.span->first;
 }
 
 void LetterWaits::wait(metadata::QueueUid uid, Done done) {
   if (!owes_letters(uid)) return done(broker_.queues().served(uid) != nullptr);
   if (waits_.empty()) due_ = reviewed_at_ = broker_.steady_ms();
-  waits_.push_back({broker_.queues().queue(uid), std::move(done)});
+  awaited_.insert(uid);
+  waits_.push_back({uid, broker_.queues().queue(uid), std::move(done)});
   broker_.env().want_turn();
 }
 
 void LetterWaits::review_some() {
   const Millis now = broker_.steady_ms();
   running_ms_ += std::min(now - std::exchange(reviewed_at_, now), kLongestLetterTurnMs);
-  due_ = now + kLetterReviewMs;
+  const bool is_due = now >= due_;
+  if (is_due) due_ = now + kLetterReviewMs;
   for (std::size_t left = std::min(waits_.size(), kWaitsPerTurn); left > 0; --left) {
     Wait wait = std::move(waits_.front());
     waits_.pop_front();
     const auto queue = wait.queue.lock();
     const bool is_served = queue && !ServedContents::has_ended(*queue);
     if (is_served && !is_over(wait, *queue)) {
+      // A node that stops or drains wakes no queue whose dead letters have had to wait.
+      if (is_due && broker_.queues().dead_letters().holds_back()) ServedContents::wake(*queue);
       waits_.push_back(std::move(wait));
       continue;
     }
+    awaited_.erase(awaited_.find(wait.uid));
     wait.done(is_served);
     broker_.env().want_turn();
   }
@@ -52,7 +59,7 @@ void LetterWaits::review_some() {
 
 /// Progress needs both signs. Refusals alone advance the first position, and the letters for other
 /// targets raise the count while the first one is stuck.
-bool LetterWaits::is_over(Wait& wait, Queue& queue) const {
+bool LetterWaits::is_over(Wait& wait, Queue& queue) {
   const OwedLetters owed = ServedContents::owed_letters(queue);
   if (!wait.end && owed.is_incomplete) return false;
   if (!owed.span) return true;
@@ -63,10 +70,14 @@ bool LetterWaits::is_over(Wait& wait, Queue& queue) const {
   }
   if (!wait.end) wait.end = owed.span->end;
   const Millis patience = kLetterPatienceMs + broker_.env().stores().syncs_ms(kLetterSyncs);
-  return owed.span->first >= *wait.end || running_ms_ - wait.progressed_at >= patience;
+  if (owed.span->first >= *wait.end) return true;
+  if (running_ms_ - wait.progressed_at < patience) return false;
+  stuck_at_[wait.uid] = owed.span->first;
+  return true;
 }
 
-void LetterWaits::report_unsent(const metadata::QueueDef& def) const {
+void LetterWaits::on_deleted(const metadata::QueueDef& def) {
+  stuck_at_.erase(def.uid);
   const auto queue = broker_.queues().queue(def.uid);
   if (!queue || broker_.catalogue().find_vhost(def.vhost) == nullptr) return;
   if (const std::uint64_t unsent = ServedContents::owed_letters(*queue).unsent; unsent != 0)

@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "base/clock.h"
 #include "cluster/metadata/types.h"
@@ -30,8 +32,10 @@ class LetterWaits {
   using Done = std::function<void(bool is_served)>;
   /// Calls `done` once, and at once unless the queue owes letters.
   void wait(metadata::QueueUid uid, Done done);
+  bool is_awaited(metadata::QueueUid uid) const { return awaited_.contains(uid); }
+  bool empty() const { return waits_.empty(); }
   /// Logs how many dead letters end with a deleted queue. Requires: Queues::drop() follows.
-  void report_unsent(const metadata::QueueDef& def) const;
+  void on_deleted(const metadata::QueueDef& def);
 
   /// Ends the waits that are over. Order: after the queues' pumps in each turn, and at due().
   void review() {
@@ -42,6 +46,7 @@ class LetterWaits {
 
  private:
   struct Wait {
+    metadata::QueueUid uid;
     std::weak_ptr<Queue> queue;
     Done done;
     std::optional<std::uint64_t> end{};  ///< of the awaited positions; set in the second phase
@@ -52,10 +57,13 @@ class LetterWaits {
   };
 
   void review_some();
-  bool is_over(Wait& wait, Queue& queue) const;
+  bool is_over(Wait& wait, Queue& queue);
 
   Broker& broker_;
   std::deque<Wait> waits_;
+  std::multiset<metadata::QueueUid> awaited_;  ///< the queues of `waits_`
+  /// The position of a letter that was awaited in vain. A repeated request does not wait for it.
+  std::map<metadata::QueueUid, std::uint64_t> stuck_at_;
   Millis running_ms_{0};  ///< a clock that stands still while the node is stalled
   Millis reviewed_at_{0}, due_{0};
 };

@@ -28,19 +28,10 @@ struct PlainDeletion {
       // A queue that may never have a leader again must not stay for ever.
       if (depth.error == QueueError::home_down && queue->def().moves()) return QueueError::none;
     }
-    if (depth.error != QueueError::none) return depth.error;
-    if (condition.unused && depth.value.consumers > 0) return QueueError::in_use;
-    if (condition.empty && depth.value.ready > 0) return QueueError::not_empty;
-    return QueueError::none;
+    return depth.error != QueueError::none ? depth.error : check_condition(condition, depth.value);
   }
 
   bool is_listed() const { return broker.catalogue().find_queue(queue->def().uid) != nullptr; }
-
-  bool has_dead_letter_exchange() const {
-    const metadata::QueueDef* const def = broker.catalogue().find_queue(queue->def().uid);
-    return def != nullptr &&
-           obeyed_settings(broker, *def, broker.policies_for(*def)).dead_letter_exchange;
-  }
 
   /// The answer proves that the queue has got the earlier rejections of this node's clients.
   void on_depth(const Asked<QueueDepth>& depth) const {
@@ -48,7 +39,7 @@ struct PlainDeletion {
     if (const QueueError refused = refusal(depth); refused != QueueError::none)
       return done({refused, {}, messages});
     const metadata::QueueDef& def = queue->def();
-    if (depth.error == QueueError::home_down || !has_dead_letter_exchange())
+    if (depth.error == QueueError::home_down || !may_await_letters(broker, def.uid))
       return propose(messages);
     auto go_on = [self = *this, messages](bool is_served) mutable {
       if (self.condition.requester.has_gone()) return self.done({QueueError::expired, {}, 0});
@@ -72,6 +63,12 @@ struct PlainDeletion {
 };
 
 }  // namespace
+
+bool may_await_letters(const Broker& broker, metadata::QueueUid uid) {
+  const metadata::QueueDef* const def = broker.catalogue().find_queue(uid);
+  return def != nullptr &&
+         obeyed_settings(broker, *def, broker.policies_for(*def)).dead_letter_exchange;
+}
 
 void propose_deletion(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,
                       const DeleteIf& condition, QueueDeleter::Done done) {

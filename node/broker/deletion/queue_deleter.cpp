@@ -43,26 +43,30 @@ std::vector<AuditLine> lines_of_unused(Broker& broker,
   return lines;
 }
 
-void audit_unused(Logger& log, const std::vector<AuditLine>& lines, const Result<void>& result) {
-  const Actor actor{kInternalUser, {}, "broker"};
-  for (const AuditLine& line : lines)
-    result ? line.write(log, actor) : line.write_failed(log, actor, result.error().code);
+auto ignoring_result(std::function<void()> done) {
+  return [done = std::move(done)](const Result<void>&) {
+    if (done) done();
+  };
 }
 
 }  // namespace
 
+QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth) {
+  if (condition.unused && depth.consumers > 0) return QueueError::in_use;
+  return condition.empty && depth.ready > 0 ? QueueError::not_empty : QueueError::none;
+}
+
 // ---- deleting ----------------------------------------------------------------
 
-void QueueDeleter::end(std::vector<metadata::QueueUid> uids, std::function<void()> done) {
+void QueueDeleter::end(std::vector<metadata::QueueUid> uids) {
   for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
-  propose_after_letters(std::move(uids), [done = std::move(done)](const Result<void>&) {
-    if (done) done();
-  });
+  propose(std::move(uids), ignoring_result({}));
 }
 
 void QueueDeleter::end_exclusive(std::uint64_t connection, std::set<metadata::QueueUid> uids,
                                  std::function<void()> done) {
-  if (uids.size() <= kQueuesPerDeletion) return end({uids.begin(), uids.end()}, std::move(done));
+  if (uids.size() <= kQueuesPerDeletion)
+    return end_after_letters({uids.begin(), uids.end()}, ignoring_result(std::move(done)));
   connections_[connection] = {std::move(uids), std::move(done)};
   end_portion_soon(connection);
 }
@@ -83,10 +87,11 @@ void QueueDeleter::end_portion(std::uint64_t connection) {
     if (broker_.catalogue().find_queue(uid) != nullptr) uids.push_back(uid);
   }
   if (rest.empty())
-    return end(std::move(uids), std::move(connections_.extract(connection).mapped().done));
+    return end_after_letters(
+        std::move(uids),
+        ignoring_result(std::move(connections_.extract(connection).mapped().done)));
   if (uids.empty()) return end_portion_soon(connection);
-  for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
-  propose_after_letters(std::move(uids), [this, connection](const Result<void>& result) {
+  end_after_letters(std::move(uids), [this, connection](const Result<void>& result) {
     if (result) return end_portion_soon(connection);
     ClosedConnection& closed = connections_.at(connection);
     closed.state = State::stuck;
@@ -95,6 +100,14 @@ void QueueDeleter::end_portion(std::uint64_t connection) {
 }
 
 void QueueDeleter::end_unused(metadata::QueueUid uid) {
+  const auto* def = sending_.empty() ? nullptr : broker_.catalogue().find_queue(uid);
+  if (const auto wait = sending_.find(uid);
+      def != nullptr && def->auto_delete && wait != sending_.end()) {
+    if (wait->second == Sending::done)
+      sending_.erase(wait);
+    else
+      wait->second = Sending::outdated;
+  }
   if (ending_.contains(uid) || !unused_.insert(uid).second) return;
   ask_majority();
 }
@@ -110,12 +123,12 @@ void QueueDeleter::end_if(metadata::QueueUid uid, const DeleteIf& condition, Don
         if (condition.requester.has_gone()) return done({QueueError::expired, {}, 0});
         const auto uid = queue->def().uid;
         if (!broker_.queues().served(uid)) return broker_.delete_queue(queue, condition, done);
-        letters_.wait(uid, [this, uid, condition, done](bool is_served) {
-          if (!is_served && broker_.catalogue().find_queue(uid) == nullptr)
-            return done({QueueError::gone, {}, 0});
+        const auto check = [this, uid, condition, done](bool /*is_served*/) {
           asked_.push_back({uid, condition, done});
           ask_majority();
-        });
+        };
+        if (check_condition(condition, depth.value) != QueueError::none) return check(true);
+        letters_.wait(uid, check);
       });
 }
 
@@ -175,10 +188,12 @@ void QueueDeleter::judge(bool agreed) {
     const auto queue = broker_.queues().served(uid);
     // Queues become passive in slices, some time after a switchover has closed their consumers.
     if (queue && queue->life_is_over() && !broker_.catalogue().cluster().site.passive() &&
-        !broker_.alarms().holds().postpones_deletion(uid))
-      letters_.owes_letters(uid) ? end_unused_after_letters(uid) : over.push_back(uid);
-    else
-      used.push_back(uid);
+        !broker_.alarms().holds().postpones_deletion(uid)) {
+      if (has_sent_letters(uid)) over.push_back(uid);
+      continue;
+    }
+    if (!is_sending(uid)) sending_.erase(uid);
+    used.push_back(uid);
   }
   auto lines = lines_of_unused(broker_, over);
   for (Asked& asked : std::exchange(asked_, {})) {
@@ -192,15 +207,9 @@ void QueueDeleter::judge(bool agreed) {
       continue;
     }
     const QueueDepth depth = queue->depth();
-    QueueDeletion end{QueueError::none, {}, depth.ready};
-    if (asked.condition.requester.has_gone())
-      end.refused = QueueError::expired;
-    else if (asked.condition.unused && depth.consumers > 0)
-      end.refused = QueueError::in_use;
-    else if (asked.condition.empty && depth.ready > 0)
-      end.refused = QueueError::not_empty;
-    else
-      over.push_back(asked.uid);
+    QueueDeletion end{check_condition(asked.condition, depth), {}, depth.ready};
+    if (asked.condition.requester.has_gone()) end.refused = QueueError::expired;
+    if (end.refused == QueueError::none) over.push_back(asked.uid);
     (end.refused == QueueError::none ? ended : refused)
         .emplace_back(std::move(asked.done), std::move(end));
   }
@@ -209,7 +218,9 @@ void QueueDeleter::judge(bool agreed) {
   if (!over.empty())
     propose(std::move(over), [&log = broker_.log(), lines = std::move(lines),
                               ended = std::move(ended)](const Result<void>& result) {
-      audit_unused(log, lines, result);
+      const Actor actor{kInternalUser, {}, "broker"};
+      for (const AuditLine& line : lines)
+        result ? line.write(log, actor) : line.write_failed(log, actor, result.error().code);
       for (const auto& [done, end] : ended) done({end.refused, result, end.messages});
     });
   for (const auto& [done, end] : refused) done(end);
@@ -226,18 +237,30 @@ void QueueDeleter::close(metadata::QueueUid uid) {
     vhost->router.drop_queue(queue->def().name);
 }
 
-/// The queue gets a proposal of its own, so that its letters do not delay other deletions.
-void QueueDeleter::end_unused_after_letters(metadata::QueueUid uid) {
-  close(uid);
-  letters_.wait(uid, [this, uid](bool is_served) {
-    if (!is_served) return tell(uid);
-    if (may_be_deposed(broker_, uid)) return propose_later({uid});
-    propose({uid}, [&log = broker_.log(), lines = lines_of_unused(broker_, {uid})](
-                       const Result<void>& result) { audit_unused(log, lines, result); });
-  });
+bool QueueDeleter::is_sending(metadata::QueueUid uid) const {
+  const auto wait = sending_.find(uid);
+  return wait != sending_.end() && wait->second != Sending::done;
 }
 
-void QueueDeleter::propose_after_letters(std::vector<metadata::QueueUid> uids, Proposed done) {
+/// If the result is false, the unused queue is checked again after its dead letters have left. It
+/// stays open meanwhile, because a closed queue refuses the publishers of other nodes.
+bool QueueDeleter::has_sent_letters(metadata::QueueUid uid) {
+  if (is_sending(uid)) return false;
+  if (sending_.erase(uid) != 0 || !letters_.owes_letters(uid)) return true;
+  sending_.emplace(uid, Sending::running);
+  letters_.wait(uid, [this, uid](bool is_served) {
+    const auto wait = sending_.extract(uid);
+    if (is_served && wait && wait.mapped() == Sending::running)
+      sending_.emplace(uid, Sending::done);
+    if (!broker_.queues().served(uid)) return tell(uid);
+    unused_.insert(uid);
+    ask_majority();
+  });
+  return false;
+}
+
+void QueueDeleter::end_after_letters(std::vector<metadata::QueueUid> uids, Proposed done) {
+  for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
   std::vector<metadata::QueueUid> owing;
   for (const auto uid : uids)
     if (letters_.owes_letters(uid)) owing.push_back(uid);
@@ -255,19 +278,18 @@ void QueueDeleter::propose_after_letters(std::vector<metadata::QueueUid> uids, P
     });
 }
 
-void QueueDeleter::propose_later(const std::vector<metadata::QueueUid>& uids) {
-  for (const auto uid : uids)
-    if (const auto found = ending_.find(uid); found != ending_.end()) found->second = State::stuck;
-  if (again_at_ == 0) again_at_ = broker_.steady_ms() + kAgainMs;
-  arm();
-}
-
 void QueueDeleter::propose(std::vector<metadata::QueueUid> uids, Proposed done) {
   const metadata::DeleteQueues command{uids};
   broker_.work().budget().pay(kQueueEndCost * std::ssize(uids));
   broker_.apply(command,
                 [this, uids = std::move(uids), done = std::move(done)](const Result<void>& result) {
-                  if (!result) propose_later(uids);
+                  if (!result) {
+                    for (const auto uid : uids)
+                      if (const auto found = ending_.find(uid); found != ending_.end())
+                        found->second = State::stuck;
+                    if (again_at_ == 0) again_at_ = broker_.steady_ms() + kAgainMs;
+                    arm();
+                  }
                   for (const auto uid : uids) tell(uid);
                   done(result);
                 });
@@ -295,7 +317,8 @@ void QueueDeleter::when_gone(metadata::QueueUid uid, std::function<void()> done)
   waiters_.emplace(uid, Waiter{until, std::move(done)});
   if (due_ == 0 || until < due_) due_ = until;  // thousands may wait after a node failure
   broker_.env().want_turn();
-  if (state(uid) == State::closed && !ending_.contains(uid)) end({uid});  // ahead of its portion
+  if (state(uid) == State::closed && !ending_.contains(uid))
+    end_after_letters({uid}, ignoring_result({}));  // ahead of its portion
 }
 
 void QueueDeleter::tell(metadata::QueueUid uid) {
@@ -308,6 +331,7 @@ void QueueDeleter::tell(metadata::QueueUid uid) {
 
 void QueueDeleter::gone(metadata::QueueUid uid) {
   ending_.erase(uid);
+  sending_.erase(uid);
   unused_.erase(uid);
   if (!waiters_.contains(uid)) return;
   gone_.push_back(uid);
@@ -317,6 +341,7 @@ void QueueDeleter::gone(metadata::QueueUid uid) {
 
 void QueueDeleter::left(metadata::QueueUid uid) {
   unused_.erase(uid);
+  if (!is_sending(uid)) sending_.erase(uid);
   if (ending_.erase(uid) == 0) return;
   const auto* def = broker_.catalogue().find_queue(uid);
   VhostRuntime* vhost = def == nullptr ? nullptr : broker_.vhost(def->vhost);

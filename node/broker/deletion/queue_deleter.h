@@ -16,11 +16,14 @@ namespace warren::broker {
 
 class Broker;
 
+/// Returns in_use, not_empty or none.
+QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth);
+
 /// The condition of a deletion is checked twice, because the cluster may lack a majority for hours
 /// while the queue is used again. A command without effect is committed first, to prove that there
 /// is a majority. The condition is then rechecked. A queue that still meets it is closed (it
 /// accepts no message, consumer or get) until the deletion is applied, so the condition also holds
-/// at that moment. A deletion is proposed only after the queue has sent its dead letters.
+/// at that moment. The wait for its dead letters comes before that.
 /// Owner: the broker's thread.
 /// Invariants: 1. the deletion of a closed queue is proposed until the queue is gone or another
 /// member leads it; 2. every `done` is called once, possibly at once.
@@ -31,11 +34,11 @@ class QueueDeleter {
   LetterWaits& letters() { return letters_; }
   const LetterWaits& letters() const { return letters_; }
 
-  /// Deletes a few queues unconditionally. Calls `done` when they are gone or cannot be deleted
+  /// Deletes a few queues unconditionally, and without a wait for their dead letters.
+  void end(std::vector<metadata::QueueUid> uids);
+  /// Deletes all exclusive queues of a closed connection. They count as closed at once, and are
+  /// deleted in portions, one after the other. Calls `done` when they are gone or cannot be deleted
   /// now.
-  void end(std::vector<metadata::QueueUid> uids, std::function<void()> done = {});
-  /// The same for all exclusive queues of a closed connection. They count as closed at once, and
-  /// are deleted in portions, one after the other.
   void end_exclusive(std::uint64_t connection, std::set<metadata::QueueUid> uids,
                      std::function<void()> done);
   /// Deletes an auto-delete or expired queue, unless a client uses it again first.
@@ -51,7 +54,7 @@ class QueueDeleter {
   State state(metadata::QueueUid uid) const;
   /// Whether a decision about the queue's deletion is imminent.
   bool judges(metadata::QueueUid uid) const {
-    return (unused_.contains(uid) && again_at_ == 0) || is_orphan(uid);
+    return (unused_.contains(uid) && again_at_ == 0) || is_sending(uid) || is_orphan(uid);
   }
   /// Calls `done` when a pending deletion of the queue completes, or at once if none is pending.
   /// The wait is bounded.
@@ -90,9 +93,9 @@ class QueueDeleter {
   void close(metadata::QueueUid uid);
   using Proposed = std::function<void(const Result<void>&)>;
   void propose(std::vector<metadata::QueueUid> uids, Proposed done);
-  void propose_after_letters(std::vector<metadata::QueueUid> uids, Proposed done);
-  void propose_later(const std::vector<metadata::QueueUid>& uids);
-  void end_unused_after_letters(metadata::QueueUid uid);
+  void end_after_letters(std::vector<metadata::QueueUid> uids, Proposed done);
+  bool has_sent_letters(metadata::QueueUid uid);
+  bool is_sending(metadata::QueueUid uid) const;
   void tell(metadata::QueueUid uid);
   Millis syncs_ms(metadata::QueueUid uid) const;
   void arm();
@@ -104,6 +107,10 @@ class QueueDeleter {
   bool asking_{false};                   ///< the majority check is in flight
   std::map<metadata::QueueUid, State>
       ending_;  ///< deletion proposed, or to be proposed again; none is open
+  /// The wait of an unused queue for its dead letters. It is outdated once another consumer has
+  /// left.
+  enum class Sending : std::uint8_t { running, outdated, done };
+  std::map<metadata::QueueUid, Sending> sending_;
   std::map<std::uint64_t, ClosedConnection> connections_;
   struct Waiter {
     Millis until;

@@ -1,6 +1,7 @@
 // Queues and exchanges: listed, declared, deleted, purged.
 
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/deletion/plain_deletion.h"
 #include "node/http/handlers/api_caller.h"
 #include "node/control/admin.h"
 #include "node/http/handlers/handlers.h"
@@ -87,6 +88,11 @@ void delete_queue(const CallRef& call) {
       call, [&](auto& topology, const auto& done) { topology.delete_queue(call->at("name"), condition, done); },
       [call](const auto&) { call->no_content(); });
   expect_home(call, **queue);
+  if (call->answered() || !broker::may_await_letters(call->broker(), (*queue)->def().uid)) return;
+  // A queue that answers gets the time to send its dead letters.
+  (*queue)->ask_depth([waiting = call->weak_from_this()](const broker::Asked<broker::QueueDepth>& depth) {
+    if (const auto self = waiting.lock(); self && depth.error == broker::QueueError::none) self->heard_ms.reset();
+  });
 }
 
 void purge_queue(const CallRef& call) {

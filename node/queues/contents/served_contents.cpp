@@ -45,6 +45,11 @@ OwedLetters ServedContents::owed_letters(Queue& queue) {
   return owed;
 }
 
+void ServedContents::wake(Queue& queue) {
+  queue.dispatcher_.ask_pump();
+  queue.after();
+}
+
 std::uint64_t ServedContents::journal_version(const Queue& queue) {
   return queue.ledger_.last_index_ + queue.ledger_.durable_;
 }

@@ -41,6 +41,8 @@ class ServedContents final : public ContentsSource {
   /// Whether the queue keeps dead letters that have failed to arrive and wait for another attempt.
   static bool has_refused_dead_letters(Queue& queue);
   static OwedLetters owed_letters(Queue& queue);
+  /// Has the queue pumped in the next turn.
+  static void wake(Queue& queue);
   /// A number that changes with the durable state of a queue in the journal.
   static std::uint64_t journal_version(const Queue& queue);
   /// Returns the message at the first position, which is valid until the queue is called again. If

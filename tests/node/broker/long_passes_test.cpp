@@ -167,6 +167,7 @@ class LastLettersTest : public LongPassTest {
     env_.clock.advance(by);
     broker_->on_time(env_.clock.steady_ms());
     turn();
+    env_.sync_metadata();
   }
   void keep_letters() { arguments_.set("x-dead-letter-strategy", FieldValue("at-least-once")); }
   void expect_all_letters() {
@@ -191,6 +192,29 @@ TEST_F(LastLettersTest, TheyOutlastTheConnectionOfAnExclusiveQueue) {
   reject_in_steps(15'000);
   worker_.send(0, amqp::ConnectionClose{});
   expect_all_letters();
+}
+
+TEST_F(LastLettersTest, ANodeThatStopsDoesNotHoldThemBack) {
+  source_.exclusive = true;
+  keep_letters();
+  hold(3'000);
+  broker_->queues().dead_letters().hold_back_all();
+  reject_in_steps(3'000);
+  worker_.send(0, amqp::ConnectionClose{});
+  expect_all_letters();
+}
+
+TEST_F(LastLettersTest, AnAutoDeleteQueueThatGainsAConsumerMeanwhileStays) {
+  source_.durable = source_.auto_delete = true;
+  keep_letters();
+  hold(100);
+  reject_in_steps(100);
+  worker_.send(1, amqp::ChannelClose{});
+  turn();
+  consume(client_, "q", "next");
+  sync();
+  EXPECT_EQ(ready("dead"), 100U);
+  EXPECT_TRUE(has_source());
 }
 
 TEST_F(LastLettersTest, SeveralRejectionsOutlastAnAutoDeleteQueue) {
