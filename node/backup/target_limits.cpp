@@ -80,9 +80,10 @@ void QueueTurnover::observe(const Volume& held, std::uint64_t published, std::ui
   loaded_ = loaded;
 }
 
-std::uint64_t QueueTurnover::departed() const {
+std::uint64_t QueueTurnover::departed(std::uint64_t unacknowledged) const {
   const std::uint64_t entered = first_held_ + (loaded_ - first_loaded_) + published_;
-  return entered - std::min(entered, held_.messages);
+  const std::uint64_t ready = held_.messages - std::min(held_.messages, unacknowledged);
+  return entered - std::min(entered, ready);
 }
 
 std::string later_removal_reason(const TargetLimits& limits, const QueueTurnover& queue,

@@ -64,7 +64,8 @@ class QueueTurnover {
   const Volume& held() const { return held_; }
   /// These two count from the first observation.
   std::uint64_t published() const { return published_; }
-  std::uint64_t departed() const;
+  /// An upper bound. A dead letter stays `unacknowledged` for a while after its target has it.
+  std::uint64_t departed(std::uint64_t unacknowledged) const;
 
  private:
   Volume held_;

@@ -120,7 +120,8 @@ Result<RestoreForecast::Readings> RestoreForecast::read_queues(
           backup::text_field(row, "state") != "down" && backup::text_field(row, "counts").empty())
         readings[{vhost, backup::text_field(row, "name")}] = {
             {backup::number_field(row, "messages"), backup::number_field(row, "message_bytes")},
-            backup::number_field(backup::field(row, "message_stats"), "publish")};
+            backup::number_field(backup::field(row, "message_stats"), "publish"),
+            backup::number_field(row, "messages_unacknowledged")};
   }
   return readings;
 }
@@ -180,7 +181,7 @@ Result<> RestoreForecast::check_again(const std::vector<Load>& loads) {
     if (load.missing.messages != 0) exposed.insert(targets->second.begin(), targets->second.end());
   }
   if (exposed.empty()) return {};
-  // The sources are read last, so they have lost all the messages that the others have counted.
+  // The sources are read last, so they have sent all the messages that the others have counted.
   const auto receivers = read_queues({exposed.begin(), exposed.end()});
   if (!receivers) return receivers.error();
   const auto senders = read_queues({sources.begin(), sources.end()});
@@ -189,9 +190,10 @@ Result<> RestoreForecast::check_again(const std::vector<Load>& loads) {
     sources_[name].observe(reading.held, reading.published, loaded[name].messages);
   for (const auto& [source, targets] : limited_targets_) {
     const backup::Volume &own = loaded[source], &leaving = outcome(source).counts.forwarded;
-    const std::uint64_t departed = sources.contains(source) && senders->contains(source)
-                                       ? std::min(own.messages, sources_[source].departed())
-                                       : own.messages;
+    const std::uint64_t departed =
+        sources.contains(source) && senders->contains(source)
+            ? std::min(own.messages, sources_[source].departed(senders->at(source).unacknowledged))
+            : own.messages;
     for (const backup::QueueName& name : targets) {
       backup::RestoredShare& share = shares[name];
       share.all += leaving;

@@ -59,6 +59,7 @@ class RestoreForecast {
   struct Reading {
     backup::Volume held;
     std::uint64_t published{0};
+    std::uint64_t unacknowledged{0};
   };
   using Readings = std::map<backup::QueueName, Reading>;
 

@@ -86,14 +86,24 @@ TEST(TargetLimits, AClientsMessageIsNoticedInAQueueThatRestoredOnesHaveFilled) {
   source.observe({0, 0}, 0, 0);
   full.observe({0, 0}, 70, 0);
   source.observe({5, 0}, 0, 30);
-  ASSERT_EQ(source.departed(), 25U);
-  const RestoredShare restored{{500, 0}, {30, 0}, source.departed()};
+  ASSERT_EQ(source.departed(0), 25U);
+  const RestoredShare restored{{500, 0}, {30, 0}, source.departed(0)};
   full.observe({10, 0}, 95, 0);
   EXPECT_EQ(later_removal_reason(limits, full, restored), "");
   full.observe({10, 0}, 1, 0);  // from a new leader
   EXPECT_THAT(later_removal_reason(limits, full, restored), testing::HasSubstr("1 live message,"));
   full.observe({0, 0}, 1, 0);
   EXPECT_EQ(later_removal_reason(limits, full, restored), "") << "it has been consumed";
+}
+
+TEST(TargetLimits, DeadLettersThatAwaitTheirAnswerAreNotTakenForLiveMessages) {
+  QueueTurnover source, full;
+  source.observe({0, 0}, 0, 0);
+  full.observe({0, 0}, 0, 0);
+  full.observe({10, 0}, 25, 0);
+  source.observe({30, 0}, 0, 30);
+  const RestoredShare restored{{500, 0}, {30, 0}, source.departed(25)};
+  EXPECT_EQ(later_removal_reason({.max_length = 10}, full, restored), "");
 }
 
 TEST(TargetLimits, OnlyLiveMessagesThatWouldBeRemovedAreAReasonToRefuse) {
