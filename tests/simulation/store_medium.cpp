@@ -294,7 +294,11 @@ bool StoreMedium::tidy() {
   if (!store_ || files_->dead()) return true;
   if (dies) files_->die_in(steps);
   Result<void> done = what == 0 ? shipped().flush_log() : shipped().flush_all();
-  if (done && what == 2) done = shipped().compact_log();
+  if (done && what == 2) {
+    done = shipped().compact_log();
+    // A forced compaction may meet the flipped bit. The store must go on, which later writes and verify() check.
+    if (!done && has_rotten_table_ && !refuses() && done.error().text.starts_with("Corruption")) done = {};
+  }
   if (files_->dead()) return false;
   // Threads of the store may still be at work on files: the machine dies now rather than at some moment.
   if (dies) return false;
