@@ -548,7 +548,9 @@ void Queues::demand(Millis within) {
   while (confirms_ == before) wait_for("nothing is confirmed any more", end);
   quiet_ = true;
   if (protocol_) protocol_->wind_down();
-  drain(end);
+  // The consumers of a lost host keep a queue in use for a minute after the host is given up. Its expiry counts from then.
+  constexpr Millis kGivenUpWithinMs = 5'000;
+  drain(end + (expires(passing_) ? (kGivenUpWithinMs + expires_) * 1000 : 0));
   check_confirmed();
   if (digests_ && digests_->spoil_a_follower()) {
     leave_backlogs();
