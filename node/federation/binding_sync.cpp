@@ -33,15 +33,6 @@ void BindingSync::remove(const Binding& binding) {
   if (entry != entries_.end() && entry->second.uses > 0) set_uses(entry, entry->second.uses - 1);
 }
 
-void BindingSync::replace(const std::vector<Binding>& bindings) {
-  for (auto& [key, entry] : entries_) entry.uses = 0;
-  for (const Binding& binding : bindings) ++entries_[key_of(binding)].uses;
-  for (auto next = entries_.begin(); next != entries_.end();) {
-    const auto entry = next++;
-    set_uses(entry, entry->second.uses);
-  }
-}
-
 void BindingSync::restart() {
   ++round_;
   walking_ = true;

@@ -25,7 +25,6 @@ class BindingSync {
 
   void add(const Binding& binding);
   void remove(const Binding& binding);
-  void replace(const std::vector<Binding>& bindings);
 
   /// Starts again with an upstream exchange that has no bindings. It takes constant time.
   void restart();

@@ -257,11 +257,6 @@ void ExchangeLink::remove_binding(const Binding& binding) {
   go_on();
 }
 
-void ExchangeLink::set_bindings(const std::vector<Binding>& bindings) {
-  bindings_.replace(bindings);
-  go_on();
-}
-
 void ExchangeLink::send_all_bindings(const Next& done) {
   if (bindings_.done()) return done();
   send_bindings([this, done] { send_all_bindings(done); });

@@ -18,7 +18,6 @@ class ExchangeLink final : public BasicLink {
 
   void add_binding(const Binding& binding) override;
   void remove_binding(const Binding& binding) override;
-  void set_bindings(const std::vector<Binding>& bindings) override;
   void set_demand(bool /*has_demand*/) override {}
 
  private:

@@ -71,8 +71,6 @@ class Link : public shovel::Engine {
   /// An exchange link must know all bindings before start(). Equal bindings are counted.
   virtual void add_binding(const Binding& binding) = 0;
   virtual void remove_binding(const Binding& binding) = 0;
-  /// Replaces all bindings. Only the differences are sent upstream.
-  virtual void set_bindings(const std::vector<Binding>& bindings) = 0;
   /// Tells a queue link whether its queue has a consumer, other than a link, that needs messages.
   /// For an exclusive queue, the host repeats this whenever it finds the queue empty.
   virtual void set_demand(bool has_demand) = 0;

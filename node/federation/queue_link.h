@@ -33,7 +33,6 @@ class QueueLink final : public BasicLink {
 
   void add_binding(const Binding& /*binding*/) override {}
   void remove_binding(const Binding& /*binding*/) override {}
-  void set_bindings(const std::vector<Binding>& /*bindings*/) override {}
   void set_demand(bool has_demand) override;
 
  private:

@@ -116,7 +116,8 @@ TEST_F(ExchangeLinkTest, BindingsFollowAndAreCounted) {
   link->remove_binding({"k", table_of({{"p", "1"}, {"q", "2"}})});
   pump();
   EXPECT_THAT(exchanges[kB].bindings, ElementsAre(Key("k")));
-  link->set_bindings({{"l", {}}});
+  link->add_binding({"l", {}});
+  link->remove_binding({"k", table_of({{"p", "1"}, {"q", "2"}})});
   pump();
   EXPECT_THAT(exchanges[kB].bindings, ElementsAre(Key("l")));
   link->remove_binding({"l", {}});
@@ -130,10 +131,10 @@ TEST_F(ExchangeLinkTest, BindingsStopAtTheirLastHopAndInCycles) {
   const auto from = [](const FieldTable& hop) {
     return table_of({{"x-bound-from", FieldArray{FieldValue(hop)}}});
   };
-  link->set_bindings({{"last", from(visit("c", "v", 1))},
-                      {"cycle", from(visit("there", "a"))},
-                      {"nonsense", from({})},
-                      {"on", from(visit("there", "v", 3))}});
+  link->add_binding({"last", from(visit("c", "v", 1))});
+  link->add_binding({"cycle", from(visit("there", "a"))});
+  link->add_binding({"nonsense", from({})});
+  link->add_binding({"on", from(visit("there", "v", 3))});
   pump();
   ASSERT_THAT(exchanges[kB].bindings, ElementsAre(Key("on")));
   EXPECT_EQ(first_of(exchanges[kB].bindings.begin()->second, "x-bound-from").find("hops")->as_int(),
@@ -158,7 +159,7 @@ TEST(ExchangeLinkSwitchTest, NoInterruptionLeavesABindingOut) {
     for (int second = 8; second < kMoreThanAllSteps; second += 2) {
       LinkRig rig;
       rig.make();
-      rig.link->set_bindings(kept);
+      for (const Binding& binding : kept) rig.link->add_binding(binding);
       rig.link->add_binding({"stale", {}});
       rig.start();
       rig.after_change = [&] {
