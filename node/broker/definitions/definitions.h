@@ -28,12 +28,10 @@ struct ProductInfo {
   std::string version{release().version};
 };
 
-/// All of the catalogue but exclusive queues and what RabbitMQ predeclares.
-std::string export_definitions(const metadata::Catalogue& catalogue, const ProductInfo& product);
-/// One vhost's part: without users and permissions, objects without their vhost.
-/// Errors: not_found.
-Result<std::string> export_vhost_definitions(const metadata::Catalogue& catalogue,
-                                             std::string_view vhost, const ProductInfo& product);
+/// All of the catalogue but exclusive queues and what RabbitMQ predeclares. The document of one
+/// `vhost` has no users and permissions, and its objects do not name it. Requires: it exists.
+std::string export_definitions(const metadata::Catalogue& catalogue, const ProductInfo& product,
+                               const std::optional<std::string>& vhost = {});
 
 /// The same documents in pieces. The catalogue may change between two of them: the document is then of no single
 /// moment, but each binding in it has both its ends.

@@ -333,19 +333,10 @@ bool DefinitionsExport::next(std::string& out) {
   return true;
 }
 
-std::string export_definitions(const metadata::Catalogue& catalogue, const ProductInfo& product) {
+std::string export_definitions(const metadata::Catalogue& catalogue, const ProductInfo& product,
+                               const std::optional<std::string>& vhost) {
   std::string out;
-  for (DefinitionsExport document(catalogue, product); document.next(out);) continue;
-  return out;
-}
-
-Result<std::string> export_vhost_definitions(const metadata::Catalogue& catalogue,
-                                             std::string_view vhost, const ProductInfo& product) {
-  if (catalogue.find_vhost(vhost) == nullptr)
-    return make_error(Errc::not_found, fmt::format("no vhost '{}'", vhost));
-  std::string out;
-  for (DefinitionsExport document(catalogue, product, std::string(vhost)); document.next(out);)
-    continue;
+  for (DefinitionsExport document(catalogue, product, vhost); document.next(out);) continue;
   return out;
 }
 

@@ -271,8 +271,7 @@ TEST(Definitions, POL07_each_binding_has_both_its_ends) {
 
 TEST(Definitions, POL07_one_vhost_alone) {
   const metadata::Catalogue whole = imported(real_export());
-  EXPECT_EQ(export_vhost_definitions(whole, "nope", {}).error().code, Errc::not_found);
-  const std::string text = *export_vhost_definitions(whole, "pp", {});
+  const std::string text = export_definitions(whole, {}, "pp");
   const auto document = boost::json::parse(text).as_object();
   EXPECT_FALSE(document.contains("users"));
   EXPECT_FALSE(document.at("queues").as_array().at(0).as_object().contains("vhost"));

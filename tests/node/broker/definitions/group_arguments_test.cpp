@@ -67,7 +67,7 @@ TEST_F(GroupArguments, of_an_earlier_release_yield_to_a_policy) {
 TEST_F(GroupArguments, keep_their_meaning_in_the_export_of_one_virtual_host) {
   ASSERT_EQ(import_anew(export_of("0.10.0", by_key_)), "");
   options_.vhost = "/";
-  ASSERT_EQ(import_anew(*export_vhost_definitions(catalogue_, "/", {})), "");
+  ASSERT_EQ(import_anew(export_definitions(catalogue_, {}, "/")), "");
   EXPECT_TRUE(has_groups());
   ASSERT_EQ(import_anew(R"({"rabbit_version": "3.10.8", "queues": [{"name": "q", "arguments": {)" +
                         by_key_ + "}}]}"),
