@@ -123,12 +123,8 @@ void QueueDeleter::end_if(metadata::QueueUid uid, const DeleteIf& condition, Don
         if (condition.requester.has_gone()) return done({QueueError::expired, {}, 0});
         const auto uid = queue->def().uid;
         if (!broker_.queues().served(uid)) return broker_.delete_queue(queue, condition, done);
-        const auto check = [this, uid, condition, done](bool /*is_served*/) {
-          asked_.push_back({uid, condition, done});
-          ask_majority();
-        };
-        if (check_condition(condition, depth.value) != QueueError::none) return check(true);
-        letters_.wait(uid, check);
+        asked_.push_back({uid, condition, done});
+        ask_majority();
       });
 }
 
@@ -183,7 +179,7 @@ void QueueDeleter::judge(bool agreed) {
   };
   std::vector<metadata::QueueUid> over, used;
   std::vector<std::pair<Done, QueueDeletion>> refused, ended;
-  std::vector<Asked> moved;
+  std::vector<Asked> moved, owing;
   for (const auto uid : take_unused(agreed, waits)) {
     const auto queue = broker_.queues().served(uid);
     // Queues become passive in slices, some time after a switchover has closed their consumers.
@@ -209,6 +205,11 @@ void QueueDeleter::judge(bool agreed) {
     const QueueDepth depth = queue->depth();
     QueueDeletion end{check_condition(asked.condition, depth), {}, depth.ready};
     if (asked.condition.requester.has_gone()) end.refused = QueueError::expired;
+    if (end.refused == QueueError::none && !asked.has_awaited_letters &&
+        letters_.owes_letters(asked.uid)) {
+      owing.push_back(std::move(asked));
+      continue;
+    }
     if (end.refused == QueueError::none) over.push_back(asked.uid);
     (end.refused == QueueError::none ? ended : refused)
         .emplace_back(std::move(asked.done), std::move(end));
@@ -225,6 +226,18 @@ void QueueDeleter::judge(bool agreed) {
     });
   for (const auto& [done, end] : refused) done(end);
   for (Asked& asked : moved) end_if(asked.uid, asked.condition, std::move(asked.done));
+  for (Asked& asked : owing) judge_after_letters(std::move(asked));
+}
+
+/// The next check does not wait for newer dead letters, or a steady flow of them would postpone the
+/// deletion for ever.
+void QueueDeleter::judge_after_letters(Asked asked) {
+  const metadata::QueueUid uid = asked.uid;
+  letters_.wait(uid, [this, asked = std::move(asked)](bool is_served) mutable {
+    asked.has_awaited_letters = is_served;
+    asked_.push_back(std::move(asked));
+    ask_majority();
+  });
 }
 
 /// From now on, this node's clients see the queue as deleted, and the queue refuses clients of

@@ -73,6 +73,7 @@ class QueueDeleter {
     metadata::QueueUid uid;
     DeleteIf condition;
     Done done;
+    bool has_awaited_letters{false};
   };
 
   struct ClosedConnection {
@@ -90,6 +91,7 @@ class QueueDeleter {
   bool is_orphan(metadata::QueueUid uid) const;
   void ask_majority();
   void judge(bool agreed);
+  void judge_after_letters(Asked asked);
   void close(metadata::QueueUid uid);
   using Proposed = std::function<void(const Result<void>&)>;
   void propose(std::vector<metadata::QueueUid> uids, Proposed done);

@@ -306,6 +306,17 @@ class BrokerTest : public ::testing::Test {
     apply(metadata::PutPermission{{name, "/", configure, write, read}});
   }
 
+  /// Makes this node one of three members. FakeEnv::majority says whether the others answer.
+  void add_peers() {
+    for (const char id : {'a', 'b', 'c'}) {
+      metadata::PutMember member;
+      member.def.id = id == 'a' ? LoneNodeEnv::kSelf : static_cast<std::uint64_t>(id);
+      member.def.node_id = std::string(16, id);
+      member.def.name = std::string("rabbit@") + id;
+      apply(member);
+    }
+  }
+
   TestClient& connect(std::initializer_list<std::uint16_t> channels = {1},
                       std::string_view user = "guest", const FieldTable& properties = {}) {
     auto& client = *clients_.emplace_back(std::make_unique<TestClient>(*broker_, user, properties));

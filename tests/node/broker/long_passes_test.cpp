@@ -155,6 +155,9 @@ class LastLettersTest : public LongPassTest {
     for (std::size_t tag = step; tag <= sent_.size(); tag += step)
       worker_.send(1, amqp::BasicNack{tag, true, false});
   }
+  void delete_source_if_unused() {
+    client_.send(1, amqp::QueueDelete{.queue = "q", .if_unused = true});
+  }
   void delete_source(bool if_empty = false) {
     amqp::QueueDelete method;
     method.queue = "q";
@@ -240,6 +243,58 @@ TEST_F(LastLettersTest, AConditionalDeletionWaitsForBodiesOnDisc) {
   reject_in_steps(10'000);
   delete_source(/*if_empty=*/true);
   expect_all_letters();
+}
+
+TEST_F(LastLettersTest, ADeletionWhoseConditionIsMetOnlyAtItsSecondCheckWaitsToo) {
+  add_peers();
+  source_.durable = true;
+  keep_letters();
+  hold(3'000);
+  delete_source_if_unused();
+  turn();  // The queue still has its consumer, and the node asks for a majority.
+  reject_in_steps(3'000);
+  worker_.send(1, amqp::ChannelClose{});
+  turn();
+  expect_all_letters();
+}
+
+TEST_F(LastLettersTest, AConsumerThatComesDuringTheWaitRefusesAConditionalDeletion) {
+  add_peers();
+  source_.durable = true;
+  keep_letters();
+  hold(100);
+  reject_in_steps(100);
+  worker_.send(1, amqp::ChannelClose{});
+  delete_source_if_unused();
+  stall_target(100);
+  stall_target(100);
+  ASSERT_TRUE(broker_->queue_deleter().letters().is_awaited(uid("q")));
+  consume(connect(), "q", "next");
+  sync();
+  EXPECT_EQ(closed_with(client_.receive()), 406);
+  EXPECT_TRUE(has_source());
+}
+
+TEST_F(LastLettersTest, ASteadyFlowOfThemDoesNotPostponeAConditionalDeletion) {
+  add_peers();
+  source_.durable = true;
+  keep_letters();
+  arguments_.set("x-max-length", FieldValue(std::int32_t{1}));
+  hold(1);
+  worker_.send(1, amqp::ChannelClose{});
+  sync();
+  TestClient& publisher = connect();
+  delete_source_if_unused();
+  int steps = 0;
+  for (; steps < 50 && has_source(); ++steps) {
+    for (int n = 0; n < 40; ++n) publish(publisher, "q", "pushes another one out");
+    turn();
+    sync_queue("q");
+    sync_queue("dead");
+    env_.sync_metadata();
+  }
+  EXPECT_GT(steps, 2) << "the deletion has not waited";
+  EXPECT_FALSE(has_source());
 }
 
 TEST_F(LastLettersTest, ADeletionWaitsForAtLeastOnceLettersWhileTheyMove) {

@@ -9,15 +9,7 @@ namespace {
 /// One node of three, whose peers can be made absent.
 class QueueDeleterTest : public BrokerTest {
  protected:
-  QueueDeleterTest() : client(connect()) {
-    for (const char id : {'a', 'b', 'c'}) {
-      metadata::PutMember member;
-      member.def.id = id == 'a' ? LoneNodeEnv::kSelf : static_cast<std::uint64_t>(id);
-      member.def.node_id = std::string(16, id);
-      member.def.name = std::string("rabbit@") + id;
-      apply(member);
-    }
-  }
+  QueueDeleterTest() : client(connect()) { add_peers(); }
   /// An auto-delete queue that had a consumer.
   void declare_passing(const char* name) {
     client.send(declare_frame(1, name, true, {}, false, false, true));
