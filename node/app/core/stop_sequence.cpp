@@ -43,8 +43,8 @@ bool StopSequence::may_finish() const {
   const bool all_arrived = unconfirmed.unanswered == unconfirmed.waiting &&
                            core_.broker().flow().fan_outs().bytes() == 0 &&
                            core_.queue_groups().bytes_in_flight() == 0 &&
-                           core_.broker().queue_deleter().letters().empty() &&
-                           core_.broker().queues().dead_letters().under_way() == 0;
+                           core_.broker().queues().dead_letters().under_way() == 0 &&
+                           !core_.broker().queue_deleter().awaits_letters();
   return all_arrived || ticks_ >= kLetterTicks;
 }
 
@@ -57,7 +57,7 @@ void StopSequence::warn_of_losses() const {
         "their queues; "
         "dead letters that are sent at most once may be lost",
         letters);
-  if (!core_.broker().queue_deleter().letters().empty())
+  if (core_.broker().queue_deleter().awaits_letters())
     links.log.warning(LogArea::queue,
                       "this node stops while queues that are being deleted have unsent dead "
                       "letters; they may be lost");

@@ -250,6 +250,12 @@ void QueueDeleter::close(metadata::QueueUid uid) {
     vhost->router.drop_queue(queue->def().name);
 }
 
+bool QueueDeleter::awaits_letters() const {
+  const auto owes = [this](metadata::QueueUid uid) { return letters_.owes_letters(uid); };
+  return !letters_.empty() || std::ranges::any_of(asked_, owes, &Asked::uid) ||
+         std::ranges::any_of(unused_, owes);
+}
+
 bool QueueDeleter::is_sending(metadata::QueueUid uid) const {
   const auto wait = sending_.find(uid);
   return wait != sending_.end() && wait->second != Sending::done;

@@ -33,6 +33,8 @@ class QueueDeleter {
 
   LetterWaits& letters() { return letters_; }
   const LetterWaits& letters() const { return letters_; }
+  /// Whether a deletion waits for dead letters, or will do so when its condition has been checked.
+  bool awaits_letters() const;
 
   /// Deletes a few queues unconditionally, and without a wait for their dead letters.
   void end(std::vector<metadata::QueueUid> uids);

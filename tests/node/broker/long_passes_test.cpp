@@ -297,6 +297,32 @@ TEST_F(LastLettersTest, ASteadyFlowOfThemDoesNotPostponeAConditionalDeletion) {
   EXPECT_FALSE(has_source());
 }
 
+TEST_F(LastLettersTest, AStopCanSeeThemWhileAConditionIsBeingChecked) {
+  add_peers();
+  keep_letters();
+  hold(100);
+  reject_in_steps(100);
+  turn();
+  EXPECT_FALSE(broker_->queue_deleter().awaits_letters());
+  delete_source(/*if_empty=*/true);
+  turn();
+  EXPECT_TRUE(broker_->queue_deleter().awaits_letters());
+  expect_all_letters();
+  EXPECT_FALSE(broker_->queue_deleter().awaits_letters());
+}
+
+TEST_F(LastLettersTest, AStopCanSeeThemWhileAnUnusedQueueIsBeingChecked) {
+  add_peers();
+  source_.auto_delete = true;
+  keep_letters();
+  hold(100);
+  reject_in_steps(100);
+  worker_.send(1, amqp::ChannelClose{});
+  turn();
+  EXPECT_TRUE(broker_->queue_deleter().awaits_letters());
+  expect_all_letters();
+}
+
 TEST_F(LastLettersTest, ADeletionWaitsForAtLeastOnceLettersWhileTheyMove) {
   source_.durable = true;
   keep_letters();
