@@ -23,8 +23,9 @@ bool LetterWaits::owes_letters(metadata::QueueUid uid) const {
   if (!queue) return false;
   const OwedLetters owed = ServedContents::owed_letters(*queue);
   if (owed.is_incomplete || !owed.span) return owed.is_incomplete;
-  const auto stuck = stuck_at_.find(uid);
-  return stuck == stuck_at_.end() || stuck->second != owed.span->first;
+  const auto stuck = stuck_.find(uid);
+  return stuck == stuck_.end() || stuck->second.first != owed.span->first ||
+         stuck->second.end < owed.span->end;
 }
 
 void LetterWaits::wait(metadata::QueueUid uid, Done done) {
@@ -72,12 +73,12 @@ bool LetterWaits::is_over(Wait& wait, Queue& queue) {
   const Millis patience = kLetterPatienceMs + broker_.env().stores().syncs_ms(kLetterSyncs);
   if (owed.span->first >= *wait.end) return true;
   if (running_ms_ - wait.progressed_at < patience) return false;
-  stuck_at_[wait.uid] = owed.span->first;
+  stuck_[wait.uid] = {owed.span->first, owed.span->end};
   return true;
 }
 
 void LetterWaits::on_deleted(const metadata::QueueDef& def) {
-  stuck_at_.erase(def.uid);
+  stuck_.erase(def.uid);
   const auto queue = broker_.queues().queue(def.uid);
   if (!queue || broker_.catalogue().find_vhost(def.vhost) == nullptr) return;
   if (const std::uint64_t unsent = ServedContents::owed_letters(*queue).unsent; unsent != 0)

@@ -62,8 +62,12 @@ class LetterWaits {
   Broker& broker_;
   std::deque<Wait> waits_;
   std::multiset<metadata::QueueUid> awaited_;  ///< the queues of `waits_`
-  /// The position of a letter that was awaited in vain. A repeated request does not wait for it.
-  std::map<metadata::QueueUid, std::uint64_t> stuck_at_;
+  /// Letters that were awaited in vain. A repeated request waits again only if the first of them
+  /// has left, or if there are newer ones.
+  struct Stuck {
+    std::uint64_t first, end;
+  };
+  std::map<metadata::QueueUid, Stuck> stuck_;
   Millis running_ms_{0};  ///< a clock that stands still while the node is stalled
   Millis reviewed_at_{0}, due_{0};
 };

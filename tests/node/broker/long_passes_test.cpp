@@ -323,6 +323,24 @@ TEST_F(LastLettersTest, AStopCanSeeThemWhileAnUnusedQueueIsBeingChecked) {
   expect_all_letters();
 }
 
+TEST_F(LastLettersTest, NewerOnesAreAwaitedAfterAWaitInVain) {
+  source_.durable = true;
+  keep_letters();
+  hold(3'000);
+  worker_.send(1, amqp::BasicNack{1, false, false});
+  turn();
+  LetterWaits& waits = broker_->queue_deleter().letters();
+  waits.wait(uid("q"), [](bool) {});
+  for (int second = 0; second < 11; ++second) stall_target(1'000);
+  ASSERT_TRUE(waits.empty());
+  EXPECT_FALSE(waits.owes_letters(uid("q")));
+  reject_in_steps(3'000);
+  turn();
+  delete_source();
+  turn();
+  expect_all_letters();
+}
+
 TEST_F(LastLettersTest, ADeletionWaitsForAtLeastOnceLettersWhileTheyMove) {
   source_.durable = true;
   keep_letters();
