@@ -15,6 +15,7 @@ constexpr int kLetterSyncs = 4;
 constexpr Millis kLetterReviewMs = 20;
 constexpr Millis kLongestLetterTurnMs = 1'000;
 constexpr std::size_t kWaitsPerTurn = 64;
+constexpr std::uint64_t kLetterWaitBytes = 512;  // an estimate, with the request that `done` holds
 
 }  // namespace
 
@@ -32,7 +33,9 @@ void LetterWaits::wait(metadata::QueueUid uid, Done done) {
   if (!owes_letters(uid)) return done(broker_.queues().served(uid) != nullptr);
   if (waits_.empty()) due_ = reviewed_at_ = broker_.steady_ms();
   awaited_.insert(uid);
-  waits_.push_back({uid, broker_.queues().queue(uid), std::move(done)});
+  MemoryAccount& account = broker_.memory().account(MemoryUse::connections);
+  waits_.push_back(
+      {uid, broker_.queues().queue(uid), std::move(done), MemoryCharge(account, kLetterWaitBytes)});
   broker_.env().want_turn();
 }
 

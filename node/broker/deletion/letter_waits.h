@@ -10,6 +10,7 @@
 #include <set>
 
 #include "base/clock.h"
+#include "base/memory/memory_account.h"
 #include "cluster/metadata/types.h"
 
 namespace warren::broker {
@@ -49,6 +50,7 @@ class LetterWaits {
     metadata::QueueUid uid;
     std::weak_ptr<Queue> queue;
     Done done;
+    MemoryCharge charge;
     std::optional<std::uint64_t> end{};  ///< of the awaited positions; set in the second phase
     // The state at the last progress.
     std::uint64_t first{0};

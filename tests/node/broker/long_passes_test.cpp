@@ -341,6 +341,20 @@ TEST_F(LastLettersTest, NewerOnesAreAwaitedAfterAWaitInVain) {
   expect_all_letters();
 }
 
+TEST_F(LastLettersTest, AWaitCountsInTheMemoryBudgetUntilItEnds) {
+  source_.durable = true;
+  keep_letters();
+  hold(100);
+  reject_in_steps(100);
+  turn();
+  const MemoryAccount& account = broker_->memory().account(MemoryUse::connections);
+  const std::uint64_t before = account.used();
+  broker_->queue_deleter().letters().wait(uid("q"), [](bool) {});
+  EXPECT_GT(account.used(), before);
+  sync();
+  EXPECT_EQ(account.used(), before);
+}
+
 TEST_F(LastLettersTest, ADeletionWaitsForAtLeastOnceLettersWhileTheyMove) {
   source_.durable = true;
   keep_letters();
