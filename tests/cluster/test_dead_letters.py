@@ -188,3 +188,15 @@ def test_a_deletion_waits_for_the_dead_letters_of_the_next_leader(bed):
         bed["n1"].kill()
     answer.result(60)
     eq({int(body) for body in bed.drain("n3", "dead")}, set(range(COUNT)))
+
+
+@case(1, weight=2, oracle=False)
+def test_the_log_counts_the_dead_letters_that_end_with_their_queue(bed):
+    """The target does not exist, so each dead letter is kept for another attempt."""
+    channel = bed.channel("n1", confirm=True)
+    declare_source(channel, AT_LEAST_ONCE)
+    for n in range(3):
+        channel.basic_publish("", "q", str(n), PERSISTENT)
+        channel.basic_reject(channel.basic_get("q")[0].delivery_tag, requeue=False)
+    channel.queue_delete("q")
+    bed.await_log("n1", "queue 'q' in vhost '/' was deleted with 3 unsent dead letters")

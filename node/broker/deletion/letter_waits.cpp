@@ -84,7 +84,7 @@ void LetterWaits::on_deleted(const metadata::QueueDef& def) {
   stuck_.erase(def.uid);
   const auto queue = broker_.queues().queue(def.uid);
   if (!queue || broker_.catalogue().find_vhost(def.vhost) == nullptr) return;
-  if (const std::uint64_t unsent = ServedContents::owed_letters(*queue).unsent; unsent != 0)
+  if (const std::uint64_t unsent = ServedContents::unsent_letters(*queue); unsent != 0)
     broker_.log().warning(LogArea::queue,
                           "queue '{}' in vhost '{}' was deleted with {} unsent dead letters",
                           def.name, def.vhost, unsent);

@@ -8,6 +8,13 @@
 #include "node/queues/queue/queue.h"
 
 namespace warren::broker {
+namespace {
+
+bool makes_dead_letters(const QueueSettings& settings) {
+  return settings.dead_letter_exchange && !settings.delays && !settings.passive;
+}
+
+}  // namespace
 
 ServedContents::ServedContents(Queue& queue, FetchEntry fetch, bool only_durable)
     : queue_(queue), fetch_(std::move(fetch)), only_durable_(only_durable) {}
@@ -30,19 +37,19 @@ bool ServedContents::has_refused_dead_letters(Queue& queue) {
 
 OwedLetters ServedContents::owed_letters(Queue& queue) {
   QueueState& state = queue.dispatcher_.state();
-  const QueueSettings& settings = *state.settings;
-  if (queue.over() || !settings.dead_letter_exchange || settings.delays || settings.passive)
-    return {};
-  const DeadLetterSender& letters = queue.dispatcher_.dead_letters();
-  const ReturnBacklog& returns = queue.dispatcher_.returns();
+  if (queue.over() || !makes_dead_letters(*state.settings) || queue.ledger_.failed()) return {};
   OwedLetters owed;
-  owed.unsent = returns.rejected() + letters.count();
-  if (!letters.at_least_once()) owed.unsent -= letters.under_way();
-  if (queue.ledger_.failed()) return owed;
-  owed.is_incomplete = queue.take_over_ || !returns.empty();
-  owed.span = letters.pending_span();
+  owed.is_incomplete = queue.take_over_ || !queue.dispatcher_.returns().empty();
+  owed.span = queue.dispatcher_.dead_letters().pending_span();
   if (owed.span) owed.sent = state.history().account.dead_lettered.sum();
   return owed;
+}
+
+std::uint64_t ServedContents::unsent_letters(Queue& queue) {
+  if (queue.over() || !makes_dead_letters(*queue.dispatcher_.state().settings)) return 0;
+  const DeadLetterSender& letters = queue.dispatcher_.dead_letters();
+  const std::uint64_t all = queue.dispatcher_.returns().rejected() + letters.count();
+  return letters.at_least_once() ? all : all - letters.under_way();
 }
 
 void ServedContents::wake(Queue& queue) {

@@ -18,7 +18,6 @@ class Queue;
 struct OwedLetters {
   bool is_incomplete{false};    ///< a takeover or waiting settlements may add letters
   std::optional<Range> span{};  ///< as DeadLetterSender::pending_span()
-  std::uint64_t unsent{0};      ///< those that do not go on without their queue
   std::uint64_t sent{0};        ///< since this node serves the queue
 };
 
@@ -41,6 +40,8 @@ class ServedContents final : public ContentsSource {
   /// Whether the queue keeps dead letters that have failed to arrive and wait for another attempt.
   static bool has_refused_dead_letters(Queue& queue);
   static OwedLetters owed_letters(Queue& queue);
+  /// The number of dead letters that would not go on without their queue.
+  static std::uint64_t unsent_letters(Queue& queue);
   /// Has the queue pumped in the next turn.
   static void wake(Queue& queue);
   /// A number that changes with the durable state of a queue in the journal.
