@@ -145,6 +145,22 @@ def signal_restore(bed, number):
                 os.kill(pid, number)
 
 
+def publish_into_a_restore(bed, channel, pace):
+    """Publishes one message to `dead` when a restore of `retry` has filled it. The restore must stop."""
+    def length():
+        return channel.queue_declare("dead", passive=True).method.message_count
+    tool = start_tool(bed, "n1", "restore", f"{HOME}/retry.bak", "--queue", "retry", "--pace", str(pace))
+    until(lambda: length() == 100, "restored messages fill the queue", 120, pause=0.005)
+    signal_restore(bed, signal.SIGSTOP)
+    send(channel, "dead", "live")
+    signal_restore(bed, signal.SIGCONT)
+    # nsenter stops itself when its child stops.
+    until(lambda: tool.send_signal(signal.SIGCONT) or tool.poll() is not None, "the restore ends", 60)
+    _, errors = tool.communicate()
+    eq(tool.returncode, 70)
+    shows(errors.decode(), "'dead' .* holds 1 live message,")
+
+
 @case(1, oracle=False, weight=6)
 def test_a_restore_stops_when_a_client_publishes_to_the_full_queue_of_its_dead_letters(bed):
     channel = bed.channel("n1", confirm=True)
@@ -157,16 +173,17 @@ def test_a_restore_stops_when_a_client_publishes_to_the_full_queue_of_its_dead_l
     shows(backup(bed, "n1", "restore retry.bak --queue retry"), "^Restored 3000 messages")
     until(lambda: counts(bed, "n1") == {"retry": 0, "dead": 100}, "all have expired", 60)
     bed.ctl("n1", "purge_queue", "dead")
+    publish_into_a_restore(bed, channel, pace=3)
 
-    def length(queue):
-        return channel.queue_declare(queue, passive=True).method.message_count
-    tool = start_tool(bed, "n1", "restore", f"{HOME}/retry.bak", "--queue", "retry", "--pace", "3")
-    until(lambda: length("dead") == 100, "restored messages fill the queue", 120, pause=0.005)
-    signal_restore(bed, signal.SIGSTOP)
-    send(channel, "dead", "live")
-    signal_restore(bed, signal.SIGCONT)
-    # nsenter stops itself when its child stops.
-    until(lambda: tool.send_signal(signal.SIGCONT) or tool.poll() is not None, "the restore ends", 60)
-    _, errors = tool.communicate()
-    eq(tool.returncode, 70)
-    shows(errors.decode(), "'dead' .* holds 1 live message,")
+
+@case(1, oracle=False, weight=8)
+def test_a_backlog_of_dead_letters_does_not_hide_a_live_message_from_a_restore(bed):
+    """With at-least-once, a portion is loaded much faster than its dead letters leave."""
+    channel = bed.channel("n1", confirm=True)
+    fill(channel, "dead", 0, {"x-max-length": 100})
+    load(bed, "n1", "retry", 100_000, 200)
+    backup(bed, "n1", "create retry.bak --pace 100")
+    bed.ctl("n1", "purge_queue", "retry")
+    policy(bed, "old", "^retry$", {"message-ttl": 1, "dead-letter-strategy": "at-least-once",
+                                   "dead-letter-exchange": "", "dead-letter-routing-key": "dead"})
+    publish_into_a_restore(bed, channel, pace=100)

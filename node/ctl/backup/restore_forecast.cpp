@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/text.h"
@@ -16,6 +17,7 @@ namespace {
 constexpr std::size_t kQueuesAskedAtOnce = 500;
 /// The result of a restore names so many queues. A dry run names all.
 constexpr std::size_t kMostOutcomesShown = 10;
+constexpr Millis kLetterPatienceMs = 10'000;  // outlasts an election in the target's Raft group
 
 std::string departures_text(const backup::DepartureCounts& counts) {
   if (counts.released != 0) return fmt::format("{} due and routed", counts.released);
@@ -121,9 +123,31 @@ Result<RestoreForecast::Readings> RestoreForecast::read_queues(
         readings[{vhost, backup::text_field(row, "name")}] = {
             {backup::number_field(row, "messages"), backup::number_field(row, "message_bytes")},
             backup::number_field(backup::field(row, "message_stats"), "publish"),
-            backup::number_field(row, "messages_unacknowledged")};
+            backup::number_field(row, "messages_unacknowledged"),
+            backup::number_field(row, "consumers")};
   }
   return readings;
+}
+
+/// A dead letter on its way may or may not count in its target, so each one can hide a live message
+/// there. The unacknowledged messages of a queue without consumers are such letters.
+Result<> RestoreForecast::await_dead_letters(const std::vector<backup::QueueName>& sources) {
+  std::uint64_t fewest = std::numeric_limits<std::uint64_t>::max();
+  for (Patience waiting = link_.patience(are_letters_stuck_ ? 0 : kLetterPatienceMs);;) {
+    const auto readings = read_queues(sources);
+    if (!readings) return readings.error();
+    std::uint64_t letters = 0, messages = 0;
+    for (const auto& [name, reading] : *readings) {
+      if (reading.consumers != 0) continue;
+      letters += reading.unacknowledged;
+      messages += reading.held.messages;
+    }
+    if (messages < fewest) waiting.renew();
+    fewest = std::min(fewest, messages);
+    are_letters_stuck_ = letters != 0;
+    const std::string cause = count_text(letters, "dead letter") + " on the way";
+    if (letters == 0 || !waiting.retry(make_error(Errc::unavailable, cause))) return {};
+  }
 }
 
 Result<std::map<backup::QueueName, std::string>> RestoreForecast::endangered(
@@ -181,6 +205,7 @@ Result<> RestoreForecast::check_again(const std::vector<Load>& loads) {
     if (load.missing.messages != 0) exposed.insert(targets->second.begin(), targets->second.end());
   }
   if (exposed.empty()) return {};
+  if (auto awaited = await_dead_letters({sources.begin(), sources.end()}); !awaited) return awaited;
   // The sources are read last, so they have sent all the messages that the others have counted.
   const auto receivers = read_queues({exposed.begin(), exposed.end()});
   if (!receivers) return receivers.error();

@@ -60,10 +60,12 @@ class RestoreForecast {
     backup::Volume held;
     std::uint64_t published{0};
     std::uint64_t unacknowledged{0};
+    std::uint64_t consumers{0};
   };
   using Readings = std::map<backup::QueueName, Reading>;
 
   Result<Readings> read_queues(const std::vector<backup::QueueName>& queues);
+  Result<> await_dead_letters(const std::vector<backup::QueueName>& sources);
 
   ClusterLink& link_;
   Progress& progress_;
@@ -74,6 +76,7 @@ class RestoreForecast {
   /// For the target of a load, the queues with a length limit that its messages move on to.
   std::map<backup::QueueName, std::vector<backup::QueueName>> limited_targets_;
   std::map<backup::QueueName, backup::QueueTurnover> sources_, receivers_;
+  bool are_letters_stuck_{false};  ///< the last wait for dead letters was in vain
 };
 
 /// Adds the counts to a row of a dry run, or to the result of a restore.
