@@ -1,5 +1,7 @@
-// A queue changes its leader while its dead letters are under way.
+// A queue changes its leader, or is deleted, while its dead letters are under way.
 #include <gtest/gtest.h>
+
+#include <optional>
 
 #include "tests/simulation/whole_nodes/amqp_client.h"
 #include "tests/simulation/whole_nodes/operator.h"
@@ -8,55 +10,135 @@
 namespace warren::simulation::whole_nodes {
 namespace {
 
-/// Fills the queue "source" with messages that expire into the queue "dead".
-class ExpiringPublisher final : public AmqpClient {
+/// Fills the queue "source" with persistent or transient messages.
+class SourcePublisher final : public AmqpClient {
  public:
-  static constexpr unsigned kMessages = 50;
-  using AmqpClient::AmqpClient;
+  SourcePublisher(Machine& machine, unsigned messages, bool is_persistent)
+      : AmqpClient(machine), messages_(messages), is_persistent_(is_persistent) {}
 
  private:
   void on_open() override {
+    using namespace std::string_view_literals;
+    const std::string_view properties = is_persistent_ ? "\x10\0\2"sv : "\0\0"sv;
     amqp::BasicPublish to;
     to.routing_key = "source";
-    for (unsigned n = 0; n < kMessages; ++n) connection_.publish(to, {"\0\0", 2}, "body", {});
+    for (unsigned n = 0; n < messages_; ++n) connection_.publish(to, properties, "body", {});
   }
+
+  const unsigned messages_;
+  const bool is_persistent_;
 };
 
-/// Placement and repair call the replica node in the same way.
-TEST(LetterTransferTest, ATransferWaitsForTheDeadLettersUnderWay) {
-  World world{1};
-  Site site{world, 3};
-  Operator admin(site);
-  admin.install();
-  add_guest_user(site);
-  site.is_idle = true;
-  admin.apply("liveness", site.machine(0),
-              metadata::PutPolicy{{"/", "expiry", "^source$", "queues",
-                                   R"({"message-ttl":1000,"dead-letter-exchange":"",)"
-                                   R"("dead-letter-routing-key":"dead"})"}});
-  const auto declare = [&](const char* name, Machine& machine) {
+/// The first machine leads the queue "source", and the third one leads its target "dead".
+class LetterTransferTest : public ::testing::Test {
+ protected:
+  LetterTransferTest() {
+    admin_.install();
+    add_guest_user(site_);
+    site_.is_idle = true;
+    source_ = declare("source", site_.machine(0));
+    dead_ = declare("dead", site_.machine(2));
+  }
+
+  broker::Broker& broker_of(int slot) const { return site_.machine(slot).app()->broker(); }
+  replica::ReplicaNode& first_replica() const { return site_.machine(0).app()->group().replica(); }
+  void let_messages_expire(const std::string& strategy) {
+    const std::string definition =
+        R"({"message-ttl":1000,"dead-letter-exchange":"","dead-letter-routing-key":"dead",)"
+        R"("dead-letter-strategy":")" +
+        strategy + R"("})";
+    admin_.apply("liveness", site_.machine(0),
+                 metadata::PutPolicy{{"/", "expiry", "^source$", "queues", definition}});
+  }
+  bool await_letters_under_way() {
+    const auto& letters = broker_of(0).queues().dead_letters();
+    for (int ms = 0; ms < 5'000 && letters.under_way() == 0; ++ms) site_.run_for(1);
+    return letters.under_way() != 0;
+  }
+  std::uint64_t arrived_letters() const {
+    const auto target = broker_of(2).queues().served(dead_);
+    return target ? target->stats().ready : 0;
+  }
+
+  World world_{1};
+  Site site_{world_, 3};
+  Operator admin_{site_};
+  metadata::QueueUid source_{0}, dead_{0};
+
+ private:
+  metadata::QueueUid declare(const char* name, Machine& machine) {
     metadata::QueueDef def;
     def.vhost = "/";
     def.name = name;
     def.durable = true;
-    admin.apply("liveness", machine, metadata::DeclareQueue{std::move(def)});
-    site.run_for(1'000);
+    admin_.apply("liveness", machine, metadata::DeclareQueue{std::move(def)});
+    site_.run_for(1'000);
     return machine.app()->broker().endpoint("/", name)->def().uid;
-  };
-  const auto source = declare("source", site.machine(0)), dead = declare("dead", site.machine(2));
-  ExpiringPublisher publisher(site.machine(0));
-  broker::Queues& queues = site.machine(0).app()->broker().queues();
-  for (int ms = 0; ms < 5'000 && queues.dead_letters().under_way() == 0; ++ms) site.run_for(1);
-  ASSERT_NE(queues.dead_letters().under_way(), 0U);
+  }
+};
 
-  replica::ReplicaNode& replica = site.machine(0).app()->group().replica();
-  ASSERT_TRUE(replica.transfer(source, site.machine(1).id()));
-  EXPECT_TRUE(replica.core(source)->transferee() == raft::kNoNode);
-  site.run_for(1'000);
-  EXPECT_EQ(queues.leader_of(source), site.machine(1).id().value);
-  const auto target = site.machine(2).app()->broker().queues().served(dead);
-  ASSERT_TRUE(target);
-  EXPECT_EQ(target->stats().ready, ExpiringPublisher::kMessages);
+/// Placement and repair call the replica node in the same way.
+TEST_F(LetterTransferTest, ATransferWaitsForTheDeadLettersUnderWay) {
+  let_messages_expire("at-most-once");
+  const SourcePublisher publisher(site_.machine(0), 50, /*is_persistent=*/false);
+  ASSERT_TRUE(await_letters_under_way());
+
+  ASSERT_TRUE(first_replica().transfer(source_, site_.machine(1).id()));
+  EXPECT_TRUE(first_replica().core(source_)->transferee() == raft::kNoNode);
+  site_.run_for(1'000);
+  EXPECT_EQ(broker_of(0).queues().leader_of(source_), site_.machine(1).id().value);
+  EXPECT_EQ(arrived_letters(), 50U);
+}
+
+/// The second machine deletes the source while it has more dead letters than it may send at once.
+class DeletedSourceTest : public LetterTransferTest {
+ protected:
+  static constexpr unsigned kMessages = 5'000;
+
+  void SetUp() override {
+    {
+      const SourcePublisher publisher(site_.machine(0), kMessages, /*is_persistent=*/true);
+      site_.run_for(3'000);
+    }
+    const auto source = broker_of(0).queues().served(source_);
+    ASSERT_EQ(source->stats().ready, kMessages);
+    let_messages_expire("at-least-once");
+    ASSERT_TRUE(site_.run_until(5'000, [&] { return source->stats().ready == 0; }));
+    site_.machine(1).app()->want_turn();
+    broker_of(1).delete_queue(broker_of(1).endpoint("/", "source"), {},
+                              [this](const broker::QueueDeletion& end) { deletion_ = end; });
+    const auto& waits = broker_of(0).queue_deleter().letters();
+    for (int ms = 0; ms < 1'000 && !waits.is_awaited(source_); ++ms) site_.run_for(1);
+    ASSERT_TRUE(waits.is_awaited(source_));
+    ASSERT_LT(arrived_letters(), kMessages / 2);
+  }
+
+  void await_deletion() {
+    ASSERT_TRUE(site_.run_until(30'000, [this] { return deletion_.has_value(); }));
+    EXPECT_TRUE(deletion_->refused == broker::QueueError::none && deletion_->result);
+    EXPECT_EQ(broker_of(1).catalogue().find_queue(source_), nullptr);
+    site_.run_for(1'000);
+  }
+
+  std::optional<broker::QueueDeletion> deletion_;
+};
+
+TEST_F(DeletedSourceTest, EachDeadLetterArrivesOnce) {
+  await_deletion();
+  EXPECT_EQ(arrived_letters(), kMessages);
+}
+
+TEST_F(DeletedSourceTest, EachDeadLetterArrivesOnceAlthoughTheLeadershipMoves) {
+  ASSERT_TRUE(first_replica().transfer(source_, site_.machine(2).id()));
+  await_deletion();
+  EXPECT_EQ(arrived_letters(), kMessages);
+}
+
+/// The next leader repeats the dead letters that were under way.
+TEST_F(DeletedSourceTest, NoDeadLetterIsLostWithTheLeader) {
+  site_.machine(0).kill(/*silent=*/true);
+  await_deletion();
+  EXPECT_GE(arrived_letters(), kMessages);
 }
 
 }  // namespace
