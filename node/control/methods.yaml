@@ -214,10 +214,12 @@ actions:
   backup_finished:
     arguments: the same, and `message_count` `file_bytes` `began_ms` `complete`
     result: '- ; a complete backup is recorded, or {"unrecorded"} says why not'
-  restore_started, restore_finished:
+  restore_started:
     arguments: '`restore` `run` `start_over`'
-    result: '{"run"}: that of an unfinished restore with this key, else the given one; `restore_finished` removes
-      the record'
+    result: '{"run"}: that of an unfinished restore with this key, else the given one'
+  restore_finished:
+    arguments: '`restore`'
+    result: '- ; it removes the record of the restore with this key'
   activate_queue:
     arguments: '`name` `exchange` (it is a delayed exchange)'
     result: '- ; {"message"} if it is not inert'
