@@ -62,7 +62,7 @@ def routes_page(routes: list[Route], texts: Json) -> str:
               "## Path parameters",
               table(["name", "meaning"], ([f"`{name}`", text] for name, text in texts["path"].items())),
               "## Query parameters",
-              *(f"The group *{group}* stands for `{'`, `'.join(names)}`." for group, names in groups.items()),
+              *(f"The name *{group}* stands for `{'`, `'.join(names)}`." for group, names in groups.items()),
               field_table(texts["query"]),
               "## Objects", "Answers may have more fields than are listed here."]
     for name, members in texts["objects"].items():
