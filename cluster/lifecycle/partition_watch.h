@@ -20,8 +20,8 @@ class PartitionWatch {
 
   /// Call several times a second.
   void tick();
-  /// Whether another node can reach a member that this node cannot. Leader balancing is suspended
-  /// meanwhile.
+  /// Whether another node has reached a member for a second that this node cannot reach. This node
+  /// gets no new queues and no leaderships meanwhile.
   bool is_cut() const { return cut_; }
   /// Whether other nodes may hand leaderships to this one. It must not be stopping, short of disc
   /// space or recently stalled, or it would hand them back.
@@ -29,13 +29,14 @@ class PartitionWatch {
 
  private:
   void judge(const Host::Answers& briefs);
-  void set_cut(bool cut);
+  void set_missed(std::set<std::string> missed);
 
   Host& host_;
   membership::OperationsEnv& env_;
   PeerStatus& status_;
   Millis look_at_{0};
   Millis unfit_until_{0};
+  std::set<std::string> missed_;  ///< the members that only others heard at the last comparison
   bool asking_{false};
   bool cut_{false};
 };
