@@ -20,8 +20,8 @@ class PartitionWatch {
 
   /// Call several times a second.
   void tick();
-  /// Whether another node has reached a member for a second that this node cannot reach. This node
-  /// gets no new queues and no leaderships meanwhile.
+  /// Whether this node has missed, in two comparisons in a row, a member that another node reaches.
+  /// Balancing and the locators that spread new queues avoid this node meanwhile.
   bool is_cut() const { return cut_; }
   /// Whether other nodes may hand leaderships to this one. It must not be stopping, short of disc
   /// space or recently stalled, or it would hand them back.

@@ -14,17 +14,21 @@ membership::Standing standing_of(const Machine& machine, const Machine& observer
   return observer.app()->member().standings().of(machine.id());
 }
 
-/// Runs the world, and fails if one of the other machines doubts that one of them may lead.
+/// Runs the world, and fails if one of the other machines doubts that one of them may lead, or
+/// takes the affected one for cut.
 void expect_others_stay_fit(const Machine& affected, Millis length) {
   Site& site = affected.site;
   const Machines others = site.machines([&](const Machine& one) { return &one != &affected; });
   std::string doubt;
   site.run_until(length, [&] {
-    for (const Machine* observer : others)
+    for (const Machine* observer : others) {
+      if (standing_of(affected, *observer).has(membership::Reason::cut))
+        doubt = fmt::format("{} says that {} is cut", observer->name, affected.name);
       for (const Machine* machine : others)
         if (const auto reason = standing_of(*machine, *observer).why_not(membership::Ability::lead))
           doubt = fmt::format("{} says that {} {}", observer->name, machine->name,
                               membership::reason_text(*reason));
+    }
     return !doubt.empty();
   });
   EXPECT_EQ(doubt, "");
@@ -36,18 +40,26 @@ TEST(PartitionWatchTest, ANodeThatReachesAReturningPeerLateMayStillLead) {
     Operator admin(site);
     admin.install();
     Machine& returning = site.machine(2);
+    const auto is_heard_by = [&](int slot) {
+      return site.machine(slot).app()->member().answers(returning.id());
+    };
+    int judged_rounds = 0;
     for (int round = 0; round < 8; ++round) {
       returning.kill();
       expect_others_stay_fit(returning, world.prng.between(2'000, 3'000));
       site.network.cut_both(returning.slot, 0);
       returning.start();
-      ASSERT_TRUE(site.run_until(
-          10'000, [&] { return site.machine(1).app()->member().answers(returning.id()); }));
+      ASSERT_TRUE(site.run_until(10'000, [&] { return is_heard_by(1); }));
       expect_others_stay_fit(returning, 400);
       site.heal();
-      expect_others_stay_fit(returning, 3'000);
+      // The link comes up after a random time, and a node is rightly cut after a whole second.
+      if (site.run_until(450, [&] { return is_heard_by(0); })) {
+        expect_others_stay_fit(returning, 3'000);
+        ++judged_rounds;
+      }
       admin.await_whole(site.machines());
     }
+    EXPECT_GT(judged_rounds, 0);
   });
 }
 
