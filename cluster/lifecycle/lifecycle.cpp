@@ -222,6 +222,7 @@ void Lifecycle::app_stopped() {
   ram_node_expiry_.app_stopped();
   roster_.app_stopped();
   peer_status_.app_stopped();
+  partition_watch_.app_stopped();
   vote_hand_over_.set_app_started(false);
   ++starts_;
   started_ = false;

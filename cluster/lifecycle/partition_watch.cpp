@@ -40,6 +40,11 @@ void PartitionWatch::tick() {
                     });
 }
 
+void PartitionWatch::app_stopped() {
+  missed_.clear();
+  cut_ = false;
+}
+
 bool PartitionWatch::is_fit_to_lead() const {
   Member* const app = host_.serving_member();
   if (app == nullptr) return false;

@@ -20,6 +20,8 @@ class PartitionWatch {
 
   /// Call several times a second.
   void tick();
+  /// A comparison from before the stop says nothing about the links after the next start.
+  void app_stopped();
   /// Whether this node has missed, in two comparisons in a row, a member that another node reaches.
   /// Balancing and the locators that spread new queues avoid this node meanwhile.
   bool is_cut() const { return cut_; }

@@ -6,6 +6,7 @@
 #include "tests/simulation/standby/seeds.h"
 #include "tests/simulation/whole_nodes/app.h"
 #include "tests/simulation/whole_nodes/operator.h"
+#include "tests/simulation/whole_nodes/process.h"
 
 namespace warren::simulation::whole_nodes {
 namespace {
@@ -95,6 +96,19 @@ TEST(PartitionWatchTest, BothEndsOfABrokenLinkAreCutUntilItWorksAgain) {
     site.heal();
     EXPECT_TRUE(site.run_until(3'000, [&] { return !is_cut(0) && !is_cut(2); }));
   });
+}
+
+TEST(PartitionWatchTest, ANodeForgetsItsBrokenLinkWhenItsAppStops) {
+  World world(1);
+  Site site(world, 3);
+  Operator(site).install();
+  Process& process = *site.machine(0).process;
+  site.network.cut_both(0, 2);
+  ASSERT_TRUE(site.run_until(4'000, [&] { return process.lifecycle().brief().is_cut; }));
+  bool has_stopped = false;
+  process.stop_app([&] { has_stopped = true; });
+  ASSERT_TRUE(site.run_until(30'000, [&] { return has_stopped; }));
+  EXPECT_FALSE(process.lifecycle().brief().is_cut);
 }
 
 }  // namespace
