@@ -271,6 +271,13 @@ class Bed:
         until(lambda: voters() == wanted, f"{wanted} nodes vote", last=voters)
         self.until_running(names, names)
 
+    def await_counted(self, name):
+        """Waits until this node has heard all members, and none abstains. Until then they get no leaders."""
+        def tolerance():
+            return self.status(name)["can_lose"]["text"]
+
+        until(lambda: "counts as down" not in tolerance(), f"{name} counts all members", last=tolerance)
+
     def await_copies(self, name):
         """Waits until the other copies of every queue could go on without this node."""
         self.ctl(name, "await_online_quorum_plus_one", "-t", PATIENCE_S, tool="rabbitmq-upgrade",

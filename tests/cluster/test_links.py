@@ -149,6 +149,7 @@ def test_CLU_23_new_queues_are_spread_and_not_to_drained_nodes(bed, how):
             bed[name].wait_gone()
             bed.start(name)
         bed.until_running(ALL, set(ALL))
+    bed.await_counted("n2")
     channel = bed.channel("n2")
     for number in range(9):
         channel.queue_declare(f"min.{number}", durable=number % 2 == 0, arguments=arguments)
@@ -164,6 +165,7 @@ def test_CLU_23_new_queues_are_spread_and_not_to_drained_nodes(bed, how):
 
 @case(oracle=False)
 def test_CLU_19_random_reaches_every_node(bed):
+    bed.await_counted("n1")
     channel = bed.channel("n1")
     for number in range(30):
         channel.queue_declare(f"r.{number}", durable=True, arguments={"x-queue-master-locator": "random"})

@@ -32,6 +32,8 @@ def tell(bed, asked, *words):
 @case(weight=10, table={"quorum": "quorum", "stream": "stream"})
 def test_leaders_of_new_queues_are_spread(bed, kind):
     """By each of the three words for it."""
+    if not bed.oracle:
+        bed.await_counted("n1")
     channel = bed.channel("n1")
     for word in ("client-local", "balanced", "least-leaders", "random"):
         for number in range(12):
