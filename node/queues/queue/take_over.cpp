@@ -101,6 +101,7 @@ Held check_out(QueueState& state, const Holding& holding, bool is_last) {
   held.body_bytes = static_cast<std::uint32_t>(
       is_last ? state.ready_bytes : std::min<std::uint64_t>(holding.body_bytes, state.ready_bytes));
   held.persistent = held.logged = true;
+  held.is_claimed_return = holding.claim == Claim::returned;
   state.ready_bytes -= held.body_bytes;
   return held;
 }
@@ -180,7 +181,7 @@ bool is_known_return(const QueueState& state, const Holding& holding) {
 }
 
 void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
-                        const TakeOver::Holders& holders) {
+                        const TakeOver::Holders& holders, const TakeClaimedReturn& take_return) {
   const bool is_transient = state.ledger.log() == nullptr;
   if (!is_transient && !state.ledger.is_copy()) return;
   IntervalSet taken;
@@ -190,18 +191,23 @@ void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
     if (taken.contains(p) || (!is_transient && !state.ledger.recorded().live.contains(p))) continue;
     // Before such a gap, a lost copy may have had another message at this position.
     if (state.ledger.next() - p >= kLostLead) continue;
+    std::optional<Held> held;
     if (state.withheld.contains(p)) {
       restore_counts(state, holding);
       if (is_known_return(state, holding)) continue;
       state.withheld.erase(p, p + 1);
-    } else if (holding.claim != Claim::returned && waits_for_redelivery(state, p)) {
+    } else if (holding.claim == Claim::returned) {
+      continue;
+    } else if (waits_for_redelivery(state, p)) {
       taken.insert(p, p + 1);
     } else {
-      continue;
+      held = take_return(p);
+      if (!held) continue;
+      restore_counts(state, holding);
     }
-    Held held = check_out(state, holding, taken.count() == state.waiting_count());
-    held.persistent = held.logged = !is_transient;
-    holders.hold(holding.holder, held);
+    if (!held) held = check_out(state, holding, taken.count() == state.waiting_count());
+    held->persistent = held->logged = !is_transient;
+    holders.hold(holding.holder, *held);
     if (holding.is_acknowledged()) settled.push_back(p);
   }
   state.ready.take_returned(taken);

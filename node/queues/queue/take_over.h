@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -67,8 +68,11 @@ void withhold_returned(QueueState& state, std::span<const Position> positions);
 /// Whether the holding is a return that the queue has already carried out.
 bool is_known_return(const QueueState& state, const Holding& holding);
 
+/// Takes a message from the node that has claimed it as a return; nothing if there is no such node.
+using TakeClaimedReturn = std::function<std::optional<Held>(Position)>;
+
 /// Gives withheld and returned messages back to their holders. See ServedQueue::reclaim.
 void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
-                        const TakeOver::Holders& holders);
+                        const TakeOver::Holders& holders, const TakeClaimedReturn& take_return);
 
 }  // namespace warren::broker

@@ -109,8 +109,9 @@ bool AwaitedNodes::move_holding(const Node& node, const Holding& holding) {
     const HolderId end = first + (is_settled ? kHoldersPerSession : 1);
     for (auto at = queue_.holders_.lower_bound(first);
          at != queue_.holders_.end() && at->first < end; ++at) {
-      const auto held = at->second.held.take(holding.position);
+      auto held = at->second.held.take(holding.position);
       if (!held) continue;
+      held->is_claimed_return = held->is_claimed_return && holding.claim == Claim::returned;
       queue_.drop_holder_if_idle(at->first);
       queue_.unacked_.let_go(*held);
       queue_.hold(holding.holder, *held);
@@ -118,6 +119,26 @@ bool AwaitedNodes::move_holding(const Node& node, const Holding& holding) {
     }
   }
   return false;
+}
+
+/// Only a node holder can have such a message, and it is the first holder of its session.
+std::optional<Held> AwaitedNodes::take_claimed_return(Position p) {
+  auto& holders = queue_.holders_;
+  const auto next_session = [&holders](auto at) {
+    const HolderId last = at->first | (kHoldersPerSession - 1);
+    return at->first == last ? std::next(at) : holders.lower_bound(last);
+  };
+  for (auto at = holders.begin(); at != holders.end(); at = next_session(at)) {
+    std::optional<Held> held;
+    at->second.held.each_in(p, p + 1, [&held](const Held& one) { held = one; });
+    if (!held || !held->is_claimed_return) continue;
+    at->second.held.take(p);
+    queue_.drop_holder_if_idle(at->first);
+    queue_.unacked_.let_go(*held);
+    held->is_claimed_return = false;
+    return held;
+  }
+  return std::nullopt;
 }
 
 void AwaitedNodes::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
@@ -132,7 +153,8 @@ void AwaitedNodes::reclaim(std::uint64_t member, std::span<const Holding> holdin
       acknowledged.push_back(holding.position);
   }
   queue_.settle(kNodeHolder, acknowledged, Settle::ack);
-  reclaim_deliveries(state_, others, queue_.holder_calls());
+  reclaim_deliveries(state_, others, queue_.holder_calls(),
+                     [this](Position p) { return take_claimed_return(p); });
   purges_.note_claims(others);
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -78,6 +79,7 @@ class AwaitedNodes {
   void set_place(Node& node, HolderId holder);
   void release_messages(Node& node, Settle how);
   bool move_holding(const Node& node, const Holding& holding);
+  std::optional<Held> take_claimed_return(Position p);
 
   Dispatcher& queue_;
   QueueState& state_;
