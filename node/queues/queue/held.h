@@ -19,7 +19,7 @@ struct Held {
   std::uint64_t settled : 1;  ///< a tombstone inside the ring
   std::uint64_t auto_ack : 1;  ///< the client's node acknowledges it, and not the client
   std::uint64_t by_get : 1;
-  std::uint64_t is_claimed_return : 1;  ///< a node has reported Claim::returned, and has yet to repeat the return
+  std::uint64_t is_claimed_return : 1;  ///< it is held only because of a Claim::returned
   std::uint32_t body_bytes;
   std::uint32_t counts;  ///< only on the client's node: see Holding::counts
 };

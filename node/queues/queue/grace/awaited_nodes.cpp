@@ -121,7 +121,7 @@ bool AwaitedNodes::move_holding(const Node& node, const Holding& holding) {
   return false;
 }
 
-/// Only a node holder can have such a message, and it is the first holder of its session.
+/// Claimed returns are kept by node holders, so only the first holder of each session is searched.
 std::optional<Held> AwaitedNodes::take_claimed_return(Position p) {
   auto& holders = queue_.holders_;
   const auto next_session = [&holders](auto at) {
