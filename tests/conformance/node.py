@@ -39,23 +39,21 @@ ORACLE_BIN = pathlib.Path("/usr/lib/rabbitmq/bin")
 Done = collections.namedtuple("Done", "rc out err")
 
 
-_given = set()
+# The range lies between the default ports of the plugins and the ephemeral ones.
+_unused_ports = random.sample(range(16000, 31000), 15000)
 _all_nodes = []
 
 
 def free_port():
     """A port that was free a moment ago, below the ephemeral range, never given twice."""
     while True:
-        port = random.randrange(15000, 31000)
-        if port in _given:
-            continue
+        port = _unused_ports.pop()  # This is one step, so two threads cannot get the same port.
         with socket.socket() as s:
             s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
                 s.bind(("127.0.0.1", port))
             except OSError:
                 continue
-        _given.add(port)
         return port
 
 
