@@ -12,6 +12,7 @@ released:
   0.5.0: [body_references, delivery_marks, metadata_leases, migration_gradual, migration_vhosts, node_health,
           queue_safeguards, requeue_to]
   0.6.0: [consumer_grace, delayed_release, message_groups, stream_compaction]
+  0.7.0: [altered_queues, delivery_pace, logged_backlogs, offset_times, partial_snapshots, purge_ids, stored_keys]
 
 # Optional sentences that follow a flag's own description.
 notes:
