@@ -6,84 +6,15 @@
 
 #include "cluster/metadata/catalogue.h"
 #include "node/queues/pipe/backlog.h"
+#include "node/queues/pipe/client_side.h"
 #include "node/queues/pipe/deadline_question.h"
+#include "node/queues/pipe/home_side.h"
 
 namespace warren::broker::pipe {
 
 namespace {
 constexpr Millis kAskOwnEvery = 1'000;
-
-template <class T, class Read>
-ClientSide::Answer reading_answer(std::function<void(Asked<T>)> done, Read read) {
-  return [done = std::move(done), read](QueueError error, In& in, const BlockRef&) {
-    Asked<T> answer{T{}, error};
-    if (error == QueueError::none) answer.value = read(in);
-    if (error == QueueError::none && !in.ok()) answer = {T{}, QueueError::gone};
-    done(std::move(answer));
-  };
-}
 }  // namespace
-
-// ---- RemoteQueue --------------------------------------------------------------------------------------
-
-void RemoteQueue::get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) {
-  if (!deleted_) return side_.get(def_->uid, holder, no_ack, std::move(done));
-  GetResult gone;
-  gone.error = QueueError::gone;
-  done(gone);
-}
-
-template <class T, class Read>
-void RemoteQueue::ask(Question question, std::function<void(Asked<T>)> done, Read read) {
-  if (deleted_) return done({T{}, QueueError::gone});
-  side_.ask(def_->uid, question, reading_answer(std::move(done), read));
-}
-
-void RemoteQueue::purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t>)> done) {
-  if (deleted_) return done({0, QueueError::gone});
-  DeadlineQuestion(side_, def_->uid, Question::purge, request)
-      .send(reading_answer(std::move(done), [](In& in) { return in.num(); }));
-}
-
-void RemoteQueue::ask_settled(std::function<void(Asked<bool>)> done) {
-  if (!deleted_ && !side_.link().peer_release().takes(Question::settled)) return done({false});
-  ask<bool>(Question::settled, std::move(done), [](In&) { return true; });
-}
-
-void RemoteQueue::await_letters(std::function<void(bool)> done) {
-  if (!side_.link().peer_release().takes(Question::letters_sent)) return done(true);
-  tell(Question::letters_sent, [done = std::move(done)](QueueError error) { done(error != QueueError::home_down); });
-}
-
-void RemoteQueue::ask_depth(std::function<void(Asked<QueueDepth>)> done) {
-  ask<QueueDepth>(Question::depth, std::move(done), [](In& in) {
-    const std::uint64_t ready = in.num();
-    return QueueDepth{ready, in.num()};
-  });
-}
-
-void RemoteQueue::ask_stats(std::function<void(Asked<QueueStats>)> done) {
-  ask<QueueStats>(Question::stats, std::move(done), [](In& in) { return take_stats(in); });
-}
-
-void RemoteQueue::ask_consumers(std::function<void(Asked<std::vector<ConsumerInfo>>)> done) {
-  ask<std::vector<ConsumerInfo>>(Question::consumers, std::move(done),
-                                 [](In& in) { return take_infos(in); });
-}
-
-void RemoteQueue::tell(Question question, std::function<void(QueueError)> done) {
-  if (deleted_) return;
-  side_.ask(def_->uid, question, [done = std::move(done)](QueueError error, In&, const BlockRef&) {
-    done(error);
-  });
-}
-
-void RemoteQueue::on_deleted() {
-  if (std::exchange(deleted_, true)) return;
-  side_.on_deleted(*def_);
-}
-
-// ---- a peer -------------------------------------------------------------------------------------------
 
 struct Pipes::Peer final : LinkUser {
   Peer(Pipes& pipes, MemberId id)

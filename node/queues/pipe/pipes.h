@@ -3,11 +3,11 @@
 // other. Pure: the owner brings frames, news about peers and time. Owner: the broker.
 
 #include "cluster/metadata/shared_queue_def.h"
-#include "node/queues/pipe/client_side.h"
-#include "node/queues/pipe/home_side.h"
+#include "node/queues/pipe/ended_queues.h"
 #include "node/queues/pipe/host.h"
 #include "node/queues/pipe/link.h"
 #include "node/queues/pipe/pending_announcements.h"
+#include "node/queues/pipe/remote_queue.h"
 
 #include <map>
 #include <memory>
@@ -17,74 +17,6 @@
 #include <vector>
 
 namespace warren::broker::pipe {
-
-class Pipes;
-
-/// The way to a queue on another node. A QueueProxy stands between it and the channels.
-class RemoteQueue final : public QueueEndpoint {
- public:
-  RemoteQueue(metadata::SharedQueueDef def, ClientSide& side, const Backlog& absent)
-      : def_(std::move(def)), side_(side), absent_(absent) {}
-
-  const metadata::QueueDef& def() const override { return *def_; }
-  bool reachable() const override { return side_.reachable(); }
-  /// Some publishes are confirmed although the queue's node has been given up.
-  bool takes_publishes() const override { return reachable() || absent_.confirms(lifespan_of(*def_)); }
-  void publish(PublishBatch& batch, std::span<const RecordRef> records) override {
-    if (!deleted_) side_.publish(*def_, batch, records);
-  }
-  void subscribe(ConsumerSpec spec, ConsumerSink& sink, std::function<void(QueueError)> done) override {
-    if (deleted_) return done(QueueError::gone);
-    side_.subscribe(*def_, std::move(spec), sink, std::move(done));
-  }
-  void unsubscribe(HolderId holder, std::function<void()> done) override {
-    side_.unsubscribe(def_->uid, holder, std::move(done));
-  }
-  void resume(HolderId holder) override { side_.resume(holder); }
-  void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
-  void request(HolderId holder, const LeaderRequest& request, const OnReply& done) override {
-    if (!deleted_) return side_.send_request(def_->uid, holder, request, done);
-    if (done) done({QueueError::gone});
-  }
-  void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {}) override {
-    if (!deleted_) side_.settle(def_->uid, holder, positions, how, headers);
-  }
-  void release(HolderId holder) override {
-    if (!deleted_) side_.release(def_->uid, holder);
-  }
-  void purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t>)> done) override;
-  void ask_settled(std::function<void(Asked<bool>)> done) override;
-  void ask_depth(std::function<void(Asked<QueueDepth>)> done) override;
-  void ask_stats(std::function<void(Asked<QueueStats>)> done) override;
-  void ask_consumers(std::function<void(Asked<std::vector<ConsumerInfo>>)> done) override;
-  /// As PipeHost::await_letters(). An earlier release is not awaited. `done` may outlive this object.
-  void await_letters(std::function<void(bool is_served)> done);
-  void touched() override { tell(Question::touched); }
-  /// The same; `done` hears whether the queue did.
-  void touch(std::function<void(QueueError)> done) { tell(Question::touched, std::move(done)); }
-  void set_paused(bool paused) override { tell(paused ? Question::pause : Question::resume); }
-
-  /// The queue is deleted: what waits is answered; every later call is a no-op that answers at once.
-  void on_deleted();
-  /// The queue has another way from now on. Consumers are cancelled, what waits is refused.
-  void on_replaced() {
-    if (!deleted_) side_.refuse(def_->uid);
-    on_deleted();
-  }
-  /// Of a queue with several copies: see ClientSide.
-  void leave(bool drains = false) { side_.leave(def_->uid, drains); }
-  const Link& link() const { return side_.link(); }
-
- private:
-  template <class T, class Read>
-  void ask(Question question, std::function<void(Asked<T>)> done, Read read);
-  void tell(Question question, std::function<void(QueueError)> done = [](QueueError) {});
-
-  const metadata::SharedQueueDef def_;
-  ClientSide& side_;
-  const Backlog& absent_;
-  bool deleted_{false};
-};
 
 /// Invariant: a peer, once named, stays in the table; what refers to it need not ask.
 class Pipes {
