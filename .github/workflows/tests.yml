@@ -46,7 +46,7 @@ jobs:
       - name: Build and test
         # A job that reaches its own limit of six hours is cancelled, and would upload no logs.
         timeout-minutes: ${{ inputs.stage && 345 || 120 }}
-        run: .ci/run ${STAGE:+--stage "$STAGE"}
+        run: .ci/run ${STAGE:+--stage "$STAGE"} ${{ github.ref_type == 'tag' && '--no-abridged' || '' }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

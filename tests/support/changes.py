@@ -24,14 +24,14 @@ def nearest_jobs(name, folders_of_jobs):
 
 
 def jobs_for(changed, folders_of_jobs):
-    """{job: arguments}. A job has the arguments of the short run, or runs whole if that leaves it out."""
+    """{job: arguments}. A slow job runs only its sample."""
     jobs = {"tests/tidy": []}
     if linted := sources.linted(changed):
         jobs["tests/lint"] = linted
     for name in changed:
         if name.startswith("docs/") or not name.endswith(".md"):
             for job in nearest_jobs(name, folders_of_jobs):
-                jobs[job] = plan.arguments(job, full=False) or []
+                jobs[job] = plan.sample(job)
     if files := [found[1] for found in map(CLUSTER_TEST.fullmatch, changed) if found]:
         jobs["tests/cluster"] = ["--files", "|".join(files)]
     return jobs

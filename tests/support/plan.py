@@ -1,8 +1,26 @@
-"""Which tests the short run takes, what each job needs built, and which jobs may run in the background."""
+"""Which tests each kind of run takes, what each job needs built, and which jobs may run in the background."""
 
 import re
 
+import guarantee_tests
 import sources
+
+# The short run builds and runs only these programs. They hold the unit tests below SHORT_RUN_FOLDERS.
+SHORT_RUN_PROGRAMS = (
+    "storage_tests", "storage_recovery_test",
+    "raft_test", "replica_test",
+    "broker_queue_test", "broker_group_test", "pipe_test", "queue_contents_test", "queue_logs_test",
+    "references_test", "stream_test",
+    "combined_simulation_test")
+SHORT_RUN_FOLDERS = ("tests/storage", "tests/cluster/raft", "tests/cluster/replica", "tests/node/queues",
+                     "tests/simulation/combined")
+# All jobs of the short run, with their arguments. It also gives the changed files to clang-tidy.
+SHORT_RUN = {"tests/cluster": ["--guarantees"], "tests/conformance": [], "tests/clients": [],
+             "tests/lint": [], "tests/tidy": [], "tests/support": [],
+             **{name: [] for name in SHORT_RUN_PROGRAMS}}
+
+# `--abridged`, which CI gives, adds these arguments to the full run.
+ABRIDGED = {"tests/cluster": ["--abridged"], "tests/lint/clang_tidy": ["--abridged"]}
 
 
 def without(*patterns):
@@ -10,18 +28,13 @@ def without(*patterns):
     return ["--gtest_filter=-" + ":".join(patterns)]
 
 
-# The short run gives these jobs the following arguments, and leaves out those with None. It also leaves
-# out the replays of the fuzzers' inputs, which take minutes to compile. Every other job runs whole.
-SHORT_RUN = {
+# With these arguments, a slow job runs only a sample. `--changed` and the stage `packaged` use them.
+SAMPLES = {
     "tests/cluster": ["--sample"],
-    "tests/conformance/three_nodes": None,
-    "tests/conformance/without_io_threads": None,
     "tests/deploy": ["archive", "shallow", "linters", "servers", "short_run", "package", "same_size"],
     "tests/docs/recipes": ["-k", "replace_a_dead_node$|backup_and_restore|newcomer|every_recipe"],
     "tests/install": ["tree", "main_job", "other_systems", "manifests", "unit", "timer", "cache", "service"],
     "tests/migration": ["-j", "1", "-k", "commands_of_the_manual|messages_arrive_as"],
-    "mutant_gate_test": None,
-    "queue_gate_test": None,
     # These are the largest searches over seeds, queues and bytes. Each program keeps its other tests.
     "crowd_test": without("CrowdTest.*"),
     "migration_simulation_test": without("MigrationSimulation.*"),
@@ -31,6 +44,9 @@ SHORT_RUN = {
     "standby_simulation_test": without("*.Switchovers*"),
     "storage_tests": without("Disc*.Cuts*", "*.SurvivesFlushes*", "SmallNeighboursTest.*"),
 }
+
+# These suites check files and run no code of the product, so their results are not counted as tests.
+LINTERS = ("tests/lint", "tests/lint/clang_tidy", "tests/tidy")
 
 # Every other suite needs the target `warren`.
 SUITE_TARGETS = {"tests/cluster": ["warren", "other_releases"],
@@ -43,15 +59,26 @@ BACKGROUND = re.compile(r"tests/(deploy|lint|lint/clang_tidy|tidy|docs/site)|"
                         r"(bit_flips|crowd|raft|replica|cluster_\w+|broker_group|broker_queue|pipe)_test")
 
 
-def arguments(name, full):
+def arguments(name, full, abridged=False):
     """The further arguments of a program or suite, or None if this run leaves it out."""
-    if name == "tests/lint/clang_tidy" and not full:
+    if full:
+        return ABRIDGED.get(name, []) if abridged else []
+    if name == "tests/lint/clang_tidy":
         return sources.changed_cpp_files() or None
-    return [] if full else SHORT_RUN.get(name, None if name.startswith("fuzz_") else [])
+    return SHORT_RUN.get(name)
 
 
-def targets(name):
-    """The targets of ninja that a program or suite needs."""
+def sample(name):
+    """The arguments with which a program or suite ends within a few minutes."""
+    if name == "tests/lint/clang_tidy":
+        return sources.changed_cpp_files()
+    return SAMPLES.get(name, [])
+
+
+def targets(name, more=()):
+    """The targets of ninja that a program or suite needs with these arguments."""
+    if "--guarantees" in more and "test_upgrade" not in dict(guarantee_tests.named()):
+        return ["warren"]
     if name.startswith("tests/"):
         return SUITE_TARGETS.get(name, ["warren"])
     return ["fuzz_replay" if name.startswith("fuzz_") else name]

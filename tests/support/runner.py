@@ -7,7 +7,7 @@ one after the other, since they start brokers. `--long` reaches them as an argum
 --help mentions it, and as WARREN_LONG=1 in any case.
 Jobs that only compute run in the background beside them. plan.py names those, and the short run's tests.
 Stages: the parts of a long run; all but `suites` are described in stages.py.
-The last line is the sum. Owner: tests/run.
+The last line is the sum of the tests; the checks of the linters have the line before it. Owner: tests/run.
 """
 
 import argparse
@@ -206,7 +206,7 @@ def suites():
 
 
 def run_suite(path, logs, timeout, long, arguments=()):
-    """One of suites(). Only the short run gives arguments."""
+    """One of suites(). With arguments, it runs only a part of its tests."""
     name = str(path.parent.relative_to(ROOT))
     if reason := requirements.why_not(path.parent, full=not arguments):
         return Outcome(name, 0, 0, [], 0, pathlib.Path(os.devnull), 1, [f"all tests: {reason}"])
@@ -312,7 +312,12 @@ class Report:
                 print(f"      {note[:300]}", flush=True)
 
     def end(self):
-        passed = sum(outcome.passed for outcome in self.outcomes)
+        """A check that has failed or was skipped counts in the last line too, so that it is not overlooked."""
+        checks = [outcome for outcome in self.outcomes if outcome.name in plan.LINTERS]
+        if checks:
+            clean, with_findings = sum(check.passed for check in checks), sum(check.failed for check in checks)
+            print(f"== checks of the linters: {clean} clean, {with_findings} with findings")
+        passed = sum(outcome.passed for outcome in self.outcomes if outcome.name not in plan.LINTERS)
         failed = sum(outcome.failed for outcome in self.outcomes)
         skipped = sum(outcome.skipped for outcome in self.outcomes)
         if not self.outcomes:
@@ -329,7 +334,8 @@ def selection(options, long):
     if options.changed:
         chosen = changes.jobs_for(sources.changed_files(), folders)
     else:
-        chosen = {name: plan.arguments(name, long or options.full or bool(options.only)) for name in folders}
+        full = long or options.full or bool(options.only)
+        chosen = {name: plan.arguments(name, full, options.abridged and not long) for name in folders}
     return {name: more for name, more in chosen.items() if more is not None and re.search(options.only, name)}
 
 
@@ -338,7 +344,7 @@ def build_targets(options):
     long = bool(options.stage)
     if (long or options.full) and not options.only:
         return ["all"]
-    return sorted({target for name in selection(options, long) for target in plan.targets(name)})
+    return sorted({target for job in selection(options, long).items() for target in plan.targets(*job)})
 
 
 def chosen_jobs(options, logs, long):
@@ -414,6 +420,8 @@ def main():
     parser.add_argument("--build", type=lambda name: pathlib.Path(name).absolute(), default=BUILD)
     parser.add_argument("--stage", action="append", default=[], choices=("suites", *stages.JOBS))
     parser.add_argument("--full", action="store_true", help="also what the short run leaves out")
+    parser.add_argument("--abridged", action=argparse.BooleanOptionalAction, default=False,
+                        help="with --full: leave out some slow checks of unchanged code, and name them")
     parser.add_argument("--changed", action="store_true", help="only the tests of the changed folders")
     parser.add_argument("--targets", action="store_true", help="print what must be built, and run nothing")
     parser.add_argument("--no-skips", action="store_true", help="a skipped test fails")
@@ -430,6 +438,8 @@ def main():
         parser.error("--repeat needs a number of at least 1")
     if options.changed and (options.full or options.stage):
         parser.error("--changed cannot be combined with --full, --long or --stage")
+    if options.abridged and not options.full:
+        parser.error("--abridged needs --full")
     if options.targets:
         print(*build_targets(options))
         return 0

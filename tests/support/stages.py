@@ -122,7 +122,7 @@ def stalls(_build):
 def packaged(build):
     programs = build / "packaged/bin"
     for name in NODE_SUITES:
-        yield Job(f"packaged/{name}", [TESTS / name / "run", *plan.arguments(f"tests/{name}", full=False)],
+        yield Job(f"packaged/{name}", [TESTS / name / "run", *plan.sample(f"tests/{name}")],
                   {"WARREN_TEST_BIN": str(programs)})
     yield Job("packaged/applications", [TESTS / "applications/run", "--bin", programs])
 
