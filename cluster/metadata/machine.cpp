@@ -64,7 +64,7 @@ void Machine::apply(const replica::Command& entry) {
   out.u64(head.incarnation);
   out.u64(head.sequence);
   changed_.insert_or_assign(origin_key(head.origin), std::move(value));
-  if (ours) hooks_.decided(head.sequence, std::move(results));
+  if (ours) hooks_.decided(head, std::move(results));
 }
 
 bool Machine::passes(const raft::Slice& entry) const {

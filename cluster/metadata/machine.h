@@ -26,7 +26,7 @@ struct PartResults {
 /// must not call into the group.
 struct MachineHooks {
   /// A batch of this incarnation of this member was carried out.
-  std::function<void(std::uint64_t sequence, std::vector<PartResults>)> decided;
+  std::function<void(const BatchHead&, std::vector<PartResults>)> decided;
   /// A snapshot took the place of entries: own batches up to here were carried out unseen.
   std::function<void(std::uint64_t sequence)> skipped_to;
   std::function<void(const replica::Leadership&)> leadership;

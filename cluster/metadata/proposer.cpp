@@ -15,6 +15,8 @@ namespace {
 
 constexpr std::uint8_t kFrameVersion = 1;
 constexpr Millis kExpireEvery = 250;
+/// The time in which a change that this node's clock has made look late is repeated without a caller.
+constexpr Millis kClockRepetitionMs = 1'000;
 
 /// The other commands remove or replace something. A change of a client's state names the revision that it expects,
 /// which also guards the DeleteQueues behind it.
@@ -42,7 +44,8 @@ void Proposer::submit(const std::vector<Command>& commands, ProposeDone done, De
   part.declares = encoded.declares;
   if (deadline == Deadline::normal) part.deadline = link_.steady_ms() + options_.timeout_ms;
   part.requester = requester;
-  part.valid_until = link_.steady_ms() + part.validity.ms();
+  part.submitted_at = link_.steady_ms();
+  part.valid_until = part.submitted_at + part.validity.ms();
   part.harms_if_late = requester.may_go() && !std::ranges::all_of(commands, is_harmless_if_late);
   waiting_bytes_ += part.bytes.size();
   waiting_.push_back(std::move(part));
@@ -53,7 +56,7 @@ void Proposer::flush() {
   if (std::exchange(send_again_, false) && can_send())
     for (SentBatch& batch : sent_) send(batch);
   while (can_send() && !waiting_.empty() && sent_.size() < options_.in_flight) {
-    SentBatch batch{next_sequence_++, {}};
+    SentBatch batch{next_sequence_++, {}, term_};
     std::size_t bytes = 0;
     while (!waiting_.empty() && batch.parts.size() < options_.batch_parts) {
       Part& part = waiting_.front();
@@ -82,8 +85,8 @@ void Proposer::send(SentBatch& batch) {
     included.push_back(&part);
     head.declares += part.declares;
     if (!part.harms_if_late) continue;
-    part.valid_until = last_sent_ms_;
-    const Millis deadline = link_.wall_ms() + valid_for;
+    part.prompt_until = std::exchange(part.valid_until, last_sent_ms_);
+    const Millis deadline = leader_wall_ms() + valid_for;
     if (head.stamp_ms == 0 || deadline < head.stamp_ms) head.stamp_ms = deadline;
   }
   std::string bytes;
@@ -99,7 +102,20 @@ void Proposer::send(SentBatch& batch) {
     link_.send(leader_, std::move(bytes));
 }
 
-void Proposer::on_decided(std::uint64_t sequence, std::vector<PartResults> results) {
+/// This node's own clock counts unless the leader's is known to be ahead of it.
+Millis Proposer::leader_wall_ms() const {
+  const Millis own = link_.wall_ms();
+  return leader_clock_ && !leading_ ? std::max(own, link_.steady_ms() + *leader_clock_) : own;
+}
+
+/// Whether the part reached the leader in time, and was refused because this node's clock is behind.
+bool Proposer::was_refused_for_clock(const Part& part) const {
+  return part.was_refused_promptly && leader_wall_ms() > link_.wall_ms() &&
+         link_.steady_ms() - part.submitted_at < kClockRepetitionMs;
+}
+
+void Proposer::on_decided(const BatchHead& head, std::vector<PartResults> results) {
+  const std::uint64_t sequence = head.sequence;
   if (sequence == 0) return;
   on_skipped_to(sequence - 1);
   if (sent_.empty() || sent_.front().sequence != sequence) return;
@@ -107,6 +123,7 @@ void Proposer::on_decided(std::uint64_t sequence, std::vector<PartResults> resul
   sent_.pop_front();
   last_sent_ms_ = link_.steady_ms();  // the way works
   patience_ms_ = options_.resend_ms;
+  if (batch.term == term_) leader_clock_ = head.stamp_ms - last_sent_ms_;
   // The time that a change spends behind others of this node does not count while those succeed.
   const auto renew = [deadline = last_sent_ms_ + options_.timeout_ms](Part& part) {
     if (part.deadline != 0) part.deadline = deadline;
@@ -125,7 +142,7 @@ void Proposer::on_decided(std::uint64_t sequence, std::vector<PartResults> resul
       std::exchange(part.done, nullptr)(std::move(found->results));
     else if (!part.requester.may_go())
       answer(part, timed_out(true));
-    else if (part.requester.has_gone())
+    else if (part.requester.has_gone() && !was_refused_for_clock(part))
       answer(part, make_error(Errc::cancelled, "the change was delayed and its caller has gone; nothing was changed"));
     else
       again.push_back(std::move(part));
@@ -138,6 +155,8 @@ void Proposer::submit_again(std::vector<Part> parts) {
   for (Part& part : parts) {
     waiting_bytes_ += part.bytes.size();
     part.validity.extend();
+    part.prompt_until = 0;
+    part.was_refused_promptly = false;
     part.valid_until = link_.steady_ms() + part.validity.ms();
   }
   waiting_.insert(waiting_.begin(), std::make_move_iterator(parts.begin()), std::make_move_iterator(parts.end()));
@@ -166,6 +185,7 @@ void Proposer::on_leadership(const replica::Leadership& now) {
   if (now.term != term_ || leading_ != led) {
     accepted_.clear();
     next_uid_ = 0;
+    leader_clock_.reset();
   }
   term_ = now.term;
   leader_ = now.leader;
@@ -182,6 +202,8 @@ void Proposer::on_peer_up(raft::NodeId peer) {
 }
 
 void Proposer::on_refused() {
+  for (SentBatch& batch : sent_)
+    for (Part& part : batch.parts) part.was_refused_promptly |= link_.steady_ms() < part.prompt_until;
   if (send_again_at_ == 0) send_again_at_ = link_.steady_ms() + options_.retry_ms;
 }
 

@@ -10,6 +10,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -78,7 +79,7 @@ class Proposer {
   void fail_all(const Error& error);
 
   // ---- from the machine (MachineHooks)
-  void on_decided(std::uint64_t sequence, std::vector<PartResults> results);
+  void on_decided(const BatchHead& head, std::vector<PartResults> results);
   void on_skipped_to(std::uint64_t sequence);
   void on_leadership(const replica::Leadership& now);
 
@@ -100,10 +101,14 @@ class Proposer {
     Validity validity{};
     Millis valid_until{0};     // steady time
     bool harms_if_late{false};  // it goes out once in each batch, and only while it is valid
+    Millis submitted_at{0};
+    Millis prompt_until{0};     // the steady time of the deadline with which it last went out
+    bool was_refused_promptly{false};
   };
   struct SentBatch {
     std::uint64_t sequence;
     std::vector<Part> parts;
+    raft::Term term{0};  // in which it was first sent
   };
   struct Accepted {
     std::uint64_t incarnation;
@@ -113,6 +118,8 @@ class Proposer {
 
   bool can_send() const { return leading_ || (leader_ != raft::kNoNode && leader_ != options_.self); }
   void send(SentBatch& batch);
+  Millis leader_wall_ms() const;
+  bool was_refused_for_clock(const Part& part) const;
   void submit_again(std::vector<Part> parts);
   void answer(Part& part, const Error& error);
   Error timed_out(bool sent, bool waited = true) const;
@@ -138,6 +145,7 @@ class Proposer {
   Millis expire_at_{0};
   raft::Term term_{0};
   raft::NodeId leader_{};
+  std::optional<Millis> leader_clock_;  // the leader's wall time is at least this node's steady time plus this
 
   // as the leader
   bool leading_{false};

@@ -166,8 +166,8 @@ std::unique_ptr<metadata::Leases> MetadataGroup::make_leases() {
 
 std::unique_ptr<metadata::Machine> MetadataGroup::make_machine() {
   metadata::MachineHooks hooks;
-  hooks.decided = [this](std::uint64_t sequence, std::vector<metadata::PartResults> results) {
-    proposer_.on_decided(sequence, std::move(results));
+  hooks.decided = [this](const metadata::BatchHead& head, std::vector<metadata::PartResults> results) {
+    proposer_.on_decided(head, std::move(results));
   };
   hooks.skipped_to = [this](std::uint64_t sequence) { proposer_.on_skipped_to(sequence); };
   hooks.leadership = [this](const replica::Leadership& now) {

@@ -131,7 +131,7 @@ Result<StoredMetadata> read_stored_metadata(const storage::Store& store, bool la
   if (!*record) return make_error(Errc::not_found, "the store has no metadata");
   OfflineOwner owner;
   metadata::MachineHooks hooks;
-  hooks.decided = [](std::uint64_t, const std::vector<metadata::PartResults>&) {};
+  hooks.decided = [](const metadata::BatchHead&, const std::vector<metadata::PartResults>&) {};
   hooks.skipped_to = [](std::uint64_t) {};
   hooks.unreadable = [&owner](const Error& error) { owner.failure = error; };
   metadata::Machine machine(owner, raft::kNoNode, 0, std::move(hooks));

@@ -110,8 +110,8 @@ MetadataNode::MetadataNode(MetadataGroup& group, NodeId self, std::uint64_t inca
 
 std::unique_ptr<replica::StateMachine> MetadataNode::make_machine() {
   metadata::MachineHooks hooks;
-  hooks.decided = [this](std::uint64_t sequence, std::vector<metadata::PartResults> results) {
-    proposer_.on_decided(sequence, std::move(results));
+  hooks.decided = [this](const metadata::BatchHead& head, std::vector<metadata::PartResults> results) {
+    proposer_.on_decided(head, std::move(results));
   };
   hooks.skipped_to = [this](std::uint64_t sequence) { proposer_.on_skipped_to(sequence); };
   hooks.leadership = [this](const replica::Leadership& now) { proposer_.on_leadership(now); };

@@ -4,10 +4,13 @@ namespace warren::broker::pipe {
 
 void DeadlineQuestion::send(ClientSide::Answer done) const {
   if (!side_.reachable()) return side_.ask(uid_, question_, std::move(done));
-  auto answered = [next = *this, done = std::move(done)](QueueError error, In& in,
-                                                         const BlockRef& block) mutable {
+  auto answered = [next = *this, sent_at = side_.host_.pipe_now(), done = std::move(done)](
+                      QueueError error, In& in, const BlockRef& block) mutable {
     if (error == QueueError::home_down) next.request_.note_unknown_outcome();
-    if (error != QueueError::expired || next.request_.is_abandoned()) return done(error, in, block);
+    if (error != QueueError::expired) return done(error, in, block);
+    // A prompt return proves that the request was not late, and that this node's clock is behind.
+    if (has_gone_after_delay(next.request_.requester(), next.side_.host_.pipe_now() - sent_at))
+      return done(error, in, block);
     next.validity_.extend();
     next.send(done);
   };

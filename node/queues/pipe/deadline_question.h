@@ -1,6 +1,7 @@
 #pragma once
 // A purge or a conditional deletion on its way to a peer. The peer returns it if it comes late, and
-// it is then repeated while its caller waits. Pure. Owner: the ClientSide's table of requests.
+// it is then repeated while its caller waits, or if only a wrong clock has made it look late.
+// Pure. Owner: the ClientSide's table of requests.
 
 #include <utility>
 

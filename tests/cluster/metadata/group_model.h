@@ -52,7 +52,7 @@ class Member final : public CatalogueOwner, public ProposerLink {
   }
   std::string missing() const override { return "b"; }
   Millis steady_ms() const override;
-  Millis wall_ms() const override { return steady_ms(); }
+  Millis wall_ms() const override { return steady_ms() + clock_lead_ms; }
 
   Group& group;
   const std::uint64_t id;
@@ -62,6 +62,7 @@ class Member final : public CatalogueOwner, public ProposerLink {
   std::size_t applied{0};
   std::size_t rows_at{0};
   bool flush_wanted{false};
+  Millis clock_lead_ms{0};  ///< of its wall clock
   /// Queues that came into being here, by name: more than once is once too often.
   std::map<std::string, int> made;
 
@@ -207,8 +208,8 @@ inline Member::Member(Group& in, std::uint64_t number, std::uint64_t incarnation
         return options;
       }(), *this) {
   MachineHooks hooks;
-  hooks.decided = [this](std::uint64_t sequence, std::vector<PartResults> results) {
-    proposer.on_decided(sequence, std::move(results));
+  hooks.decided = [this](const BatchHead& head, std::vector<PartResults> results) {
+    proposer.on_decided(head, std::move(results));
   };
   hooks.skipped_to = [this](std::uint64_t sequence) { proposer.on_skipped_to(sequence); };
   hooks.leadership = [](const replica::Leadership&) {};

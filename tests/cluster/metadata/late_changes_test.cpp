@@ -64,6 +64,41 @@ TEST_F(LateChangeTest, AChangeWithoutDelayActsAlthoughItsCallerLeavesAtOnce) {
   EXPECT_FALSE(has_user());
 }
 
+TEST_F(LateChangeTest, AClockThatHasFallenBehindDropsNoDeletionOfACallerThatLeavesAtOnce) {
+  is_waiting_ = false;
+  for (const Millis lead : {5'000, 3'600'000}) {
+    submit(put_user("u"));
+    run();
+    ASSERT_TRUE(has_user());
+    group_.at(1).clock_lead_ms = lead;
+    submit(DeleteUser{"u"});
+    run();
+    EXPECT_FALSE(has_user());
+  }
+}
+
+TEST_F(LateChangeTest, AClockThatIsBehindDoesNotKeepADelayedDeletionValid) {
+  group_.at(1).clock_lead_ms = 5'000;
+  for (const char* stage : {"before the node knows the leader's clock", "afterwards"}) {
+    is_waiting_ = true;
+    submit(DeleteUser{"u"});
+    group_.now += 400;
+    is_waiting_ = false;
+    run();
+    EXPECT_TRUE(has_user()) << stage;
+  }
+}
+
+TEST_F(LateChangeTest, AFaultAfterARefusalForTheClockStillDropsTheDeletion) {
+  group_.at(1).clock_lead_ms = 5'000;
+  submit(DeleteUser{"u"});
+  is_waiting_ = false;
+  ASSERT_TRUE(group_.deliver(2, 1) && group_.deliver(1, 2));
+  group_.now += 2'000;
+  run();
+  EXPECT_TRUE(has_user());
+}
+
 TEST_F(LateChangeTest, ALostDeclarationIsNotSentAgainForACallerThatHasGone) {
   submit(DeclareQueue{queue("q")});
   group_.now += 900;

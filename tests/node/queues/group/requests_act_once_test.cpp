@@ -42,6 +42,16 @@ class RequestsActOnceTest : public GraceFixture {
   TestClient& caller_{client_on(1)};
 };
 
+TEST_F(RequestsActOnceTest, AClockThatIsBehindDropsNoPurgeOfACallerThatLeavesAtOnce) {
+  begin_with_ids(GracePlot::leader_stays);
+  submit({"a", "b"});
+  node(1).env->clock.jump_wall(-5'000);
+  broker(1).endpoint("/", "q")->purge({RequestKind::purge, Requester([] { return false; })},
+                                      [](Asked<std::uint64_t>) {});
+  run();
+  EXPECT_EQ(stats().ready, 0U);
+}
+
 TEST_F(RequestsActOnceTest, ARepeatedPurgeSparesLaterAndReturnedMessagesAtTheNextLeader) {
   begin_with_ids(GracePlot::leader_stays);
   TestClient& worker = worker_on(3, {1});
