@@ -282,6 +282,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   // ---- QueuesOwner ----
   void want_turn() override { env_.want_turn(); }
   QueueSettings settings_for(const metadata::QueueDef& def) const override;
+  void apply_changed_settings(metadata::QueueUid uid) override;
   Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell) override;
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.due_ms(queue, message); }
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.key_of(queue, message); }
@@ -320,6 +321,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
     metadata::VhostWalk<> queues, exchanges;
   };
   bool apply_policies(PolicyChange& change, std::size_t most);
+  bool apply_policies_to(metadata::QueueUid uid);
   std::optional<std::string> alternate_for(const metadata::ExchangeDef& def) const;
 
   NodeMemory memory_;

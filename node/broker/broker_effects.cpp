@@ -78,6 +78,7 @@ void Broker::on(const metadata::VhostPut& effect) {
   if (!runtime) {
     routing::RouterHooks hooks;
     hooks.random = [this](std::uint64_t bound) { return env_.random_below(bound); };
+    hooks.alternate_of = [this](const metadata::ExchangeDef& def) { return alternate_for(def); };
     runtime = std::make_shared<VhostRuntime>(std::move(hooks));
     runtime->name = effect.name;
     runtime->knows_delays = catalogue_.has_flag(Feature::delayed_messages);
@@ -160,9 +161,10 @@ void Broker::on(const metadata::PoliciesChanged& effect) {
       for (std::size_t i = 0; i < kPoliciesAtOnce && !old->empty(); ++i) old->erase(old->begin());
       return !old->empty();
     });
-  // Few objects have the new settings when the command is answered; of many the rest follows between turns.
+  // A pass brings the new settings to all objects between turns. An object that is used earlier fetches them itself.
   VhostRuntime* runtime = vhost(effect.vhost);
   if (runtime == nullptr) return;
+  runtime->router.outdate_alternates();
   // Changes that come during a pass share the next one. Starting anew each time might never reach the last queue.
   if (const auto under_way = runtime->policy_pass.lock()) {
     *under_way = true;
@@ -170,28 +172,45 @@ void Broker::on(const metadata::PoliciesChanged& effect) {
   }
   const PolicyChange whole{metadata::VhostWalk<>({effect.vhost}), metadata::VhostWalk<>({effect.vhost})};
   PolicyChange change = whole;
-  if (!apply_policies(change, kPoliciesAtOnce)) return;
   auto again = std::make_shared<bool>(false);
   runtime->policy_pass = again;
-  env_.in_slices("policies", [this, whole, change, again]() mutable {
+  ++queues_.policy_passes;
+  const auto end_pass = [this] { --queues_.policy_passes; };
+  if (!apply_policies(change, kPoliciesAtOnce)) return end_pass();
+  env_.in_slices("policies", [this, whole, change, again, end_pass]() mutable {
     if (apply_policies(change, 1)) return true;
     change = whole;
     if (std::exchange(*again, false)) return true;
     again.reset();
+    end_pass();
     return false;
   });
+}
+
+/// Returns false if the queue is not served here, or has its current settings.
+bool Broker::apply_policies_to(metadata::QueueUid uid) {
+  const auto queue = queues_.served(uid);
+  if (!queue || std::exchange(queue->policy_epoch, policy_epoch_) == policy_epoch_) return false;
+  const VhostRuntime* runtime = vhost(queue->def().vhost);
+  if (runtime == nullptr || runtime->policy_pass.expired()) return false;
+  queue->apply_settings(settings_for(queue->def()));
+  return true;
+}
+
+void Broker::apply_changed_settings(metadata::QueueUid uid) {
+  constexpr WorkUnits kSettingsCost = 10 * kMicrosecondOfWork;
+  if (apply_policies_to(uid)) work().budget().pay(kSettingsCost);
 }
 
 /// False when all objects of the vhost have their settings.
 bool Broker::apply_policies(PolicyChange& change, std::size_t most) {
   const bool more = change.queues.some(catalogue_, &metadata::Vhost::queues, most, [this](const auto&, const auto& def) {
-    if (auto queue = queues_.served(def.uid)) queue->apply_settings(settings_for(def));
+    apply_policies_to(def.uid);
   });
   if (more) return true;
   return change.exchanges.some(catalogue_, &metadata::Vhost::exchanges, most, [this](const auto& name, const auto& def) {
     if (VhostRuntime* runtime = vhost(def.vhost)) runtime->router.set_alternate(name, alternate_for(def));
-    if (const auto* delay = catalogue_.find_delay(def.vhost, name))
-      if (auto queue = queues_.served(delay->uid)) queue->apply_settings(settings_for(*delay));
+    if (const auto* delay = catalogue_.find_delay(def.vhost, name)) apply_policies_to(delay->uid);
   });
 }
 

@@ -145,6 +145,9 @@ class Queues final : public QueueHost,
   Millis wall_ms() const override { return links_.clock.wall_ms(); }
   Millis steady_ms() const override { return links_.clock.steady_ms(); }
   TurnBudget& turn_budget() override { return links_.work.budget(); }
+  void apply_changed_settings(metadata::QueueUid uid) override {
+    links_.owner.apply_changed_settings(uid);
+  }
   void want_pump(QueueEndpoint& queue) override;
   void want_timer(QueueEndpoint& queue, Millis at) override;
   void dead_letter(QueueEndpoint& queue, const Delivery& message, DeathReason reason) override {

@@ -32,6 +32,8 @@ class QueuesOwner {
   virtual const metadata::QueueDef* listed(metadata::QueueUid uid) const = 0;
   virtual metadata::SiteRole site_role() const = 0;
   virtual QueueSettings settings_for(const metadata::QueueDef& def) const = 0;
+  /// As QueueHost::update_settings.
+  virtual void apply_changed_settings(metadata::QueueUid uid) = 0;
   /// Routes a dead letter or a due delayed message. With `tell`, any obstacle is logged.
   virtual Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason,
                            bool tell) = 0;

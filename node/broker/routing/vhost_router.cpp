@@ -35,6 +35,7 @@ class DefaultMatcher final : public Matcher {
 struct Exchange {
   metadata::ExchangeDef def;
   std::optional<std::string> alternate;
+  std::uint64_t alternate_epoch{0};  // `alternate` is current if this equals that of the Tables
   std::unique_ptr<Matcher> matcher;
   QueueUid delay{0};  // holds messages back; 0 = nothing does
   Holding holding;    // which messages that queue takes
@@ -145,6 +146,14 @@ struct VhostRouter::Tables {
     x.to_exchanges.clear();
   }
 
+  const DestId* find_alternate(Exchange& x) {
+    if (x.alternate_epoch != alternate_epoch) [[unlikely]] {
+      x.alternate_epoch = alternate_epoch;
+      if (!x.def.name.empty()) x.alternate = unless_default(hooks.alternate_of(x.def));
+    }
+    return x.alternate ? exchange_names.find(*x.alternate) : nullptr;
+  }
+
   bool beyond_key(Exchange& start) {
     if (start.beyond_key_at == version) return start.beyond_key;
     ++stamp;
@@ -158,8 +167,7 @@ struct VhostRouter::Tables {
     for (std::size_t i = 0; i < work.size() && !found; ++i) {
       found = work[i]->delay != 0 || work[i]->matcher->beyond_key();
       for (const auto& [dest, count] : work[i]->to_exchanges) reach(dest);
-      if (work[i]->alternate)
-        if (const DestId* id = exchange_names.find(*work[i]->alternate)) reach(*id);
+      if (const DestId* id = find_alternate(*work[i])) reach(*id);
     }
     start.beyond_key_at = version;
     return start.beyond_key = found;
@@ -167,6 +175,7 @@ struct VhostRouter::Tables {
 
   RouterHooks hooks;
   std::uint64_t version{1};
+  std::uint64_t alternate_epoch{0};
   std::uint64_t stamp{0};  // of the walk in progress, against Destination::mark
   NameTable queue_names, exchange_names;
   std::vector<Matches::Destination> destinations;
@@ -202,6 +211,7 @@ void VhostRouter::put_exchange(const metadata::ExchangeDef& def,
   x->def = def;
   x->holding = holding_of(def);
   x->alternate = unless_default(std::move(alternate));
+  x->alternate_epoch = t_->alternate_epoch;
 }
 
 void VhostRouter::drop_exchange(std::string_view name) {
@@ -219,9 +229,16 @@ void VhostRouter::drop_exchange(std::string_view name) {
 void VhostRouter::set_alternate(std::string_view exchange, std::optional<std::string> alternate) {
   Exchange* x = t_->find_exchange(exchange);
   alternate = unless_default(std::move(alternate));
-  if (x == nullptr || exchange.empty() || x->alternate == alternate) return;
+  if (x == nullptr || exchange.empty()) return;
+  x->alternate_epoch = t_->alternate_epoch;
+  if (x->alternate == alternate) return;
   ++t_->version;
   x->alternate = std::move(alternate);
+}
+
+void VhostRouter::outdate_alternates() {
+  ++t_->version;
+  ++t_->alternate_epoch;
 }
 
 void VhostRouter::set_delay(std::string_view exchange, QueueUid uid, const FieldTable& arguments) {
@@ -311,15 +328,15 @@ Routed VhostRouter::route(std::string_view exchange, std::string_view routing_ke
   };
   bool held = false;
   for (std::size_t i = 0; i < t.work.size(); ++i) {
-    const Exchange& x = *t.exchanges[t.work[i] - 1];
+    Exchange& x = *t.exchanges[t.work[i] - 1];
     if (x.delay != 0 && may_hold && (i != 0 || hold != Hold::behind) && holds(x)) {
       out.push_back(x.delay);
       held = true;
       continue;
     }
     x.matcher->route(input, matches);
-    if (matches.take_hit() || !x.alternate) continue;
-    if (const DestId* id = t.exchange_names.find(*x.alternate)) matches.add(*id);
+    if (matches.take_hit()) continue;
+    if (const DestId* id = t.find_alternate(x)) matches.add(*id);
     matches.take_hit();
   }
   if (cost != nullptr) *cost = matches.cost;

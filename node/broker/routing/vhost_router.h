@@ -47,6 +47,8 @@ struct RouterHooks {
   /// True when the queue lives on this node. Without it every queue does.
   std::function<bool(QueueUid)> is_local;
   std::function<bool(QueueUid)> is_hidden{};  ///< see VhostRouter::hide_queues
+  /// Finds the alternate exchange anew; see VhostRouter::outdate_alternates.
+  std::function<std::optional<std::string>(const metadata::ExchangeDef&)> alternate_of{};
 };
 
 /// The routing tables of one virtual host.
@@ -70,6 +72,8 @@ class VhostRouter {
   void drop_exchange(std::string_view name);
   /// The exchange that takes what this one cannot route (argument or policy); nothing = none.
   void set_alternate(std::string_view exchange, std::optional<std::string> alternate);
+  /// Each exchange asks RouterHooks::alternate_of before it next uses its alternate, unless set_alternate() comes first.
+  void outdate_alternates();
   /// Adds a queue, reachable through the default exchange at once.
   void put_queue(std::string_view name, QueueUid uid);
   /// Removes a queue; its bindings go by their own unbind().

@@ -48,6 +48,11 @@ Queue::~Queue() {
   if (kept && !over() && ledger_.led()) ledger_.follow();
 }
 
+/// A queue that is over may have outlived its host.
+void Queue::update_settings() const {
+  if (!over()) host_.update_settings(def_->uid);
+}
+
 void Queue::note_change() {
   if (std::exchange(changed_, true)) return;
   host_.figures_changed(def_->uid);
@@ -62,6 +67,7 @@ void Queue::after() {
 }
 
 void Queue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
+  update_settings();
   batch.expect();
   if (over() || records.empty()) {
     batch.lost |= deposed();
@@ -122,6 +128,7 @@ void Queue::publish_held_up() {
 }
 
 QueueError Queue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
+  update_settings();
   if (over() || closed_) return why_gone();
   const QueueError error = dispatcher_.subscribe(std::move(spec), sink);
   after();
@@ -129,18 +136,21 @@ QueueError Queue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
 }
 
 void Queue::unsubscribe(HolderId holder) {
+  update_settings();
   if (over()) return dispatcher_.consumers().forget(holder, holder + 1);
   dispatcher_.unsubscribe(holder);
   after();
 }
 
 void Queue::resume(HolderId holder) {
+  update_settings();
   if (over()) return;
   dispatcher_.resume(holder);
   after();
 }
 
 void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) {
+  update_settings();
   if (over() || closed_) {
     GetResult gone;
     gone.error = why_gone();
@@ -152,6 +162,7 @@ void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult
 }
 
 void Queue::settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers) {
+  update_settings();
   if (over()) return;
   dispatcher_.settle(holder, positions, how, headers);
   if (holder % kHoldersPerSession == kNodeHolder && dispatcher_.awaits_nodes())
@@ -161,6 +172,7 @@ void Queue::settle(HolderId holder, std::span<const Position> positions, Settle 
 
 /// Answers that a queue's end gives may close channels, before their consumers hear of it.
 void Queue::release_range(HolderId first, HolderId end) {
+  update_settings();
   if (over()) return dispatcher_.consumers().forget(first, end);
   if (take_over_) take_over_->forget(first, end);
   dispatcher_.release_range(first, end);
@@ -168,6 +180,7 @@ void Queue::release_range(HolderId first, HolderId end) {
 }
 
 void Queue::purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) {
+  update_settings();
   if (over()) return done({0, why_deposed()});
   if (settings_->passive) return done({0, QueueError::unsupported});
   if (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty())
@@ -218,6 +231,7 @@ void Queue::when_durable(std::function<void(QueueError)> done) {
 }
 
 QueueDepth Queue::depth() const {
+  update_settings();
   if (over()) return {};
   dispatcher_.catch_up();
   dispatcher_.dead_letters().flush();
@@ -225,6 +239,7 @@ QueueDepth Queue::depth() const {
 }
 
 Browser Queue::browser() {
+  update_settings();
   if (over()) return {};
   return {dispatcher_, !closed_ && !take_over_ && !settings_->passive, [this] { after(); }};
 }
@@ -248,6 +263,7 @@ std::vector<ConsumerInfo> Queue::consumers_after(std::uint64_t& cursor, std::siz
 void Queue::touched() { dispatcher_.touched(); }
 
 void Queue::pump() {
+  update_settings();
   use_ = Use::pumped;
   if (over() || take_over_) return;
   idle_since_ = host_.wall_ms();
@@ -272,6 +288,7 @@ void Queue::pump() {
 }
 
 void Queue::on_timer() {
+  update_settings();
   timer_at_ = 0;
   if (over()) return;
   dispatcher_.on_timer();
@@ -280,6 +297,7 @@ void Queue::on_timer() {
 }
 
 void Queue::on_durable(LogIndex up_to) {
+  update_settings();
   if (deposed()) return;
   ledger_.on_durable(up_to);
   if (over()) return;
@@ -291,12 +309,14 @@ void Queue::on_durable(LogIndex up_to) {
 }
 
 void Queue::on_read(LogIndex index, SplitBytes record, Result<void> result) {
+  update_settings();
   if (over()) return;
   ledger_.on_read(index, std::move(record), result);
   after_read();
 }
 
 void Queue::on_page_read(PageId page, BlockRef block, Result<void> result) {
+  update_settings();
   if (over()) return;
   ledger_.on_page_read(page, std::move(block), result);
   if (const auto& logger = dispatcher_.state().backlog_logger) logger->on_page_read();
@@ -367,6 +387,7 @@ void Queue::log_backlog(BacklogAllowance& allowance) {
 }
 
 void Queue::on_dead_letter(Position position, bool accepted) {
+  update_settings();
   if (over()) return;
   dispatcher_.on_dead_letter(position, accepted);
   after();
@@ -390,6 +411,7 @@ void Queue::retry_dead_letters() {
 }
 
 void Queue::set_paused(bool paused) {
+  update_settings();
   if (over()) return;
   dispatcher_.set_paused(paused);
   after();

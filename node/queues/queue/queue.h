@@ -82,7 +82,10 @@ class Queue final : public ServedQueue {
   void on_dead_letter(Position position, bool accepted);
   /// max_priority and single_active are fixed with the queue.
   void apply_settings(QueueSettings settings) override;
-  bool life_is_over() const override { return dispatcher_.life_is_over(); }
+  bool life_is_over() const override {
+    update_settings();
+    return dispatcher_.life_is_over();
+  }
   void close() override { closed_ = true; }
   void on_deleted() override;
   void on_deposed() override;
@@ -124,6 +127,7 @@ class Queue final : public ServedQueue {
   bool has_unlogged_backlog() const override;
   void log_backlog(BacklogAllowance& allowance) override;
   bool remembers_consumer() const override { return ledger_.marks().latest().had_consumer; }
+  void update_settings() const;
   void after();
   void after_read();
   void note_change();

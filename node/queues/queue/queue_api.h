@@ -447,6 +447,14 @@ class QueueHost : public PeerView {
   virtual Millis steady_ms() const = 0;
   /// Each pump and each timer begins with a new slice. All other calls share one allowance. Outlives the queue.
   virtual TurnBudget& turn_budget() = 0;
+  /// A queue calls this before it acts on its settings. If a changed policy has not reached the queue yet, the host calls
+  /// its apply_settings().
+  void update_settings(metadata::QueueUid uid) {
+    if (policy_passes != 0) [[unlikely]]
+      apply_changed_settings(uid);
+  }
+  virtual void apply_changed_settings(metadata::QueueUid) {}
+  std::size_t policy_passes{0};  ///< that are under way; their queues may have outdated settings
   /// Calls Queue::pump() once, however often asked: at the end of this turn, or of a later one if the node is busy.
   virtual void want_pump(QueueEndpoint& queue) = 0;
   /// Calls Queue::on_timer() at or after `at` (steady); the latest call counts; 0 = never.

@@ -155,7 +155,8 @@ class ServedQueue : public QueueEndpoint, public AbsenceListener, public Backlog
   virtual void expect_from(std::uint64_t member, std::uint64_t incarnation,
                            std::uint64_t first) = 0;
 
-  bool awaits_pump{false};  ///< kept by QueuePumps
+  bool awaits_pump{false};        ///< kept by QueuePumps
+  std::uint64_t policy_epoch{0};  ///< kept by the broker: when its settings were last found current
 
  protected:
   /// The error that marks an answer as stale because another member leads; `none` otherwise.

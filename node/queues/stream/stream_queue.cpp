@@ -148,6 +148,7 @@ Millis StreamQueue::ms_until_too_old(const StreamIndex::Segment& segment) const 
 
 /// Applies retention. Only whole segments are dropped, and never the last one.
 void StreamQueue::drop_old() {
+  host_.update_settings(def().uid);
   last_ = removals_.release.append_if_due(*index_, log_, durable_).value_or(last_);
   if (follower_ && follower_->suspends_retention()) return;
   const auto& segments = index_->segments();
