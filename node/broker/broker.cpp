@@ -256,6 +256,7 @@ void Broker::end_turn() {
   if (turn_.pipes_due) pipes_.pump();
   alarms_.holds().reconcile();
   queues_.go_on();
+  new_term_waits.review();
   turn_.work.run_turn();
   queue_deleter_.letters().review();
   turn_.pipes_due |= clients_.rooms().deliveries().end_turn();
@@ -273,6 +274,7 @@ std::vector<std::uint64_t> Broker::member_ids() const {
 
 void Broker::tick() {
   queues_.tick();
+  new_term_waits.review();
   flow_.fairness().tick();
   flow_.release_publishers();
   clients_.rooms().tick();

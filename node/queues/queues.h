@@ -76,6 +76,8 @@ class Queues final : public QueueHost,
   }
   /// The member that leads a replicated queue, as far as this node knows; 0 = none.
   std::uint64_t leader_of(metadata::QueueUid uid) const;
+  /// As QueueProxy::term; 0 for any other queue.
+  std::uint64_t term_of(metadata::QueueUid uid) const;
   /// The replicated queues without a known leader.
   const std::set<metadata::QueueUid>& leaderless() const { return leaderless_.all(); }
   std::size_t replicated_count() const { return groups_.size(); }

@@ -335,6 +335,11 @@ std::uint64_t Queues::leader_of(metadata::QueueUid uid) const {
   return found == groups_.end() ? 0 : found->second->leader();
 }
 
+std::uint64_t Queues::term_of(metadata::QueueUid uid) const {
+  const auto found = groups_.find(uid);
+  return found == groups_.end() ? 0 : found->second->term();
+}
+
 void Queues::attach(std::uint64_t leader, metadata::QueueUid uid, std::uint64_t term,
                     Attachment attachment) {
   if (leader == links_.self)

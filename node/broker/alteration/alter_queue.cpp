@@ -7,6 +7,7 @@
 #include "node/broker/broker.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/object_limits.h"
+#include "node/queues/queue/alteration/redefinition.h"
 
 namespace warren::broker {
 
@@ -22,6 +23,26 @@ bool is_cut_off_from_alterations(Broker& broker) {
   return !freshness.is_current && (!freshness.is_worth_waiting || broker.env().lacks_majority());
 }
 
+/// The term that must end before the altered queue behaves as planned; 0 = none.
+std::uint64_t term_outdated_by(const Broker& broker, const metadata::QueueDef& altered) {
+  const metadata::QueueDef* present = broker.catalogue().find_queue(altered.uid);
+  const bool is_served = present != nullptr && broker.queues().leader_of(altered.uid) != 0;
+  return is_served && needs_new_term(*present, altered) ? broker.queues().term_of(altered.uid) : 0;
+}
+
+void answer_after_term(Broker& broker, std::uint64_t term, AlterationPlan plan,
+                       const AlterationDone& done) {
+  if (term == 0) return done(std::move(plan));
+  const metadata::QueueUid uid = plan.result.uid;
+  broker.new_term_waits.add(uid, term, [plan = std::move(plan), done](bool is_in_effect) mutable {
+    if (!is_in_effect)
+      plan.notes.emplace_back(
+          "The new priorities, single active consumer or deduplication header are not in effect "
+          "yet. The queue must first store its transient messages and send its dead letters.");
+    done(std::move(plan));
+  });
+}
+
 void carry_out_alteration(Broker& broker, AlterationPlan plan, bool is_dry_run, const Actor& actor,
                           AlterationDone done) {
   if (plan.verdict == AlterationPlan::Verdict::unchanged && is_cut_off_from_alterations(broker))
@@ -34,10 +55,11 @@ void carry_out_alteration(Broker& broker, AlterationPlan plan, bool is_dry_run, 
       result.uid, result.revision, result.type, result.arguments, *result.former}};
   if (auto allowed = check_limits(broker, commands); !allowed) return done(allowed.error());
   if (is_dry_run) return done(std::move(plan));
+  const std::uint64_t term = term_outdated_by(broker, result);
   broker.apply_all(
       std::move(commands),
-      [plan = std::move(plan), done = std::move(done)](const Result<void>& applied) {
-        applied ? done(plan) : done(applied.error());
+      [&broker, term, plan = std::move(plan), done = std::move(done)](const Result<void>& applied) {
+        applied ? answer_after_term(broker, term, plan, done) : done(applied.error());
       },
       actor);
 }

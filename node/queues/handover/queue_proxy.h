@@ -59,6 +59,9 @@ class QueueProxy : public QueueEndpoint {
   virtual bool tick() = 0;
   void pump();
 
+  /// The newest term of a replicated queue that this node has heard of; 0 = none.
+  std::uint64_t term() const { return term_; }
+
  protected:
   /// The leader's node, its session or its term has ended.
   virtual void lose_leader() = 0;

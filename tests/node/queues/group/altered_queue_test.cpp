@@ -14,21 +14,21 @@ class AlteredQueueTest : public GraceFixture {
         {std::string(16, 'c'), "rabbit@a", {"altered_queues", "logged_backlogs"}}});
   }
   const metadata::QueueDef& listed() { return *broker(3).catalogue().find_queue("/", "q"); }
-  AlterationPlan::Verdict alter(const Alteration& request) {
-    auto verdict = std::make_shared<AlterationPlan::Verdict>();
-    alter_queue(broker(3), listed().uid, request, {},
-                [verdict](const Result<AlterationPlan>& plan) {
-                  ASSERT_TRUE(plan) << plan.error().text;
-                  *verdict = plan->verdict;
-                });
+  void alter(const Alteration& request) {
+    answer.reset();
+    alter_queue(broker(3), listed().uid, request, {}, [this](const Result<AlterationPlan>& plan) {
+      ASSERT_TRUE(plan) << plan.error().text;
+      answer = *plan;
+    });
     run();
     run();  // Node 3 commits after the last turn of the other nodes.
-    return *verdict;
   }
+  bool is_altered() const { return answer && answer->verdict == AlterationPlan::Verdict::allowed; }
   bool set(const char* name, const FieldValue& value) {
     Alteration request{.force = true};
     request.set.set(name, value);
-    return alter(request) == AlterationPlan::Verdict::allowed;
+    alter(request);
+    return is_altered();
   }
   bool accepts_plain_declaration() {
     amqp::QueueDeclare method;
@@ -45,6 +45,8 @@ class AlteredQueueTest : public GraceFixture {
   bool awaits_new_term() {
     return Redefinition::awaits_new_term(*broker(queue_.leader).queues().served(uid_));
   }
+
+  std::optional<AlterationPlan> answer;
 };
 
 TEST_F(AlteredQueueTest, ANewTypeKeepsMessagesAndConsumers) {
@@ -87,13 +89,16 @@ TEST_F(AlteredQueueTest, ATransientQueueObeysItsNewLimit) {
 TEST_F(AlteredQueueTest, PrioritiesBeginWithTheNextTermAndThenPreventAChange) {
   begin(GracePlot::leader_stays);
   submit({"a", "b"});
-  ASSERT_TRUE(set("x-max-priority", FieldValue(std::int64_t{5})));
+  set("x-max-priority", FieldValue(std::int64_t{5}));
+  EXPECT_FALSE(answer.has_value());
   EXPECT_TRUE(awaits_new_term());
   submit_urgent("urgent");
   elect(1);
   run();
   EXPECT_FALSE(awaits_new_term());
+  EXPECT_TRUE(is_altered());
   EXPECT_FALSE(set("x-max-priority", FieldValue(std::int64_t{2})));
+  EXPECT_TRUE(answer.has_value());
   EXPECT_EQ(bodies(worker_on(3, {}).receive()), (Texts{"urgent", "a", "b"}));
 }
 
@@ -101,11 +106,21 @@ TEST_F(AlteredQueueTest, APriorityKeepsItsRankWhileTheNewTermIsPending) {
   level_ = metadata::CompatLevel::v4_3;
   begin(GracePlot::leader_stays);
   submit({"a"});
-  ASSERT_TRUE(set("x-queue-type", FieldValue("quorum")));
+  set("x-queue-type", FieldValue("quorum"));
   submit_urgent("urgent");
   elect(1);
   run();
+  ASSERT_TRUE(is_altered());
   EXPECT_EQ(bodies(worker_on(3, {}).receive()), (Texts{"urgent", "a"}));
+}
+
+TEST_F(AlteredQueueTest, TheAnswerSaysSoIfTheNewTermDoesNotComeInTime) {
+  begin(GracePlot::leader_stays);
+  set("x-max-priority", FieldValue(std::int64_t{5}));
+  elapse(NewTermWaits::kLimitMs + 1'000);
+  ASSERT_TRUE(is_altered());
+  EXPECT_NE(answer.value_or(AlterationPlan()).notes.back().find("not in effect"),
+            std::string::npos);
 }
 
 TEST_F(AlteredQueueTest, TheFormerDeclarationIsRecordedAndWorksUntilItEnds) {
