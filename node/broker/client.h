@@ -15,6 +15,7 @@
 #include "node/broker/memory/client_memory.h"
 #include "node/broker/message_counts.h"
 #include "node/broker/turn/pending_releases.h"
+#include "node/broker/turn/session_debts.h"
 #include "node/broker/wait_reason.h"
 
 namespace warren::broker {
@@ -149,7 +150,7 @@ class Client {
   virtual void close(CloseReason reason, std::string text) = 0;
   /// Closes the socket at once, and discards the unsent output.
   virtual void abort(const std::string& /*why*/) {}
-  /// The consumers and gets that have waited for memory may ask again.
+  /// The consumers and gets that have waited for memory or for a review may ask again.
   virtual void resume_deliveries() {}
   /// The output that has not reached the kernel.
   virtual std::size_t unsent_bytes() const { return 0; }
@@ -187,10 +188,13 @@ class Client {
 
   bool touched{false};     ///< ClientTable will flush it soon
   bool is_leaving{false};  ///< it waits for its end in ClientTurns, and gets no deliveries
+  /// A change of its user has yet to be checked. It gets no deliveries meanwhile.
+  bool awaits_review{false};
   FlowState flow;
   HoldState hold;
   ClientMemory memory;
-  PendingReleases releases;      ///< a driver keeps a closed client until these are complete
+  PendingReleases releases;
+  SessionDebts debts{*this};     ///< a driver keeps the client until these are paid
   std::uint64_t owner_stamp{0};  ///< from the OwnerClock; 0 = the connection has no client id
 
  protected:
@@ -203,6 +207,12 @@ class Client {
   bool over_{false};
 
  private:
+  friend class SessionDebts;
+  /// Estimates the bytes that the protocol has taken from its driver, and has yet to handle.
+  virtual std::size_t waiting_input() const { return 0; }
+  /// Whether the remaining input must not be handled if the peer leaves now.
+  virtual bool is_input_void() const { return false; }
+
   Broker& broker_;
   const ProtocolNames* protocol_;
   const PeerInfo peer_;

@@ -158,8 +158,10 @@ void ClientTable::user_changed(const std::string& user) {
   const bool deleted = broker_.catalogue().find_user(user) == nullptr;
   const bool has_task = !reviews_.empty();
   for (const auto& [id, client] : clients_)
-    if (client->user() == user && !client->who().token && !client->who().remote)
+    if (client->user() == user && !client->who().token && !client->who().remote) {
       reviews_[id] |= deleted;
+      client->awaits_review = true;
+    }
   if (!has_task && !reviews_.empty()) broker_.work().add([this] { return review_users(); });
 }
 
@@ -172,10 +174,13 @@ bool ClientTable::review_users() {
     reviews_.erase(reviews_.begin());
     Client* client = find(id);
     if (client == nullptr) continue;
-    if (deleted)
+    if (deleted) {
       client->close(CloseReason::user_deleted, "user '" + client->user() + "' was deleted");
-    else
-      client->recheck();
+      continue;
+    }
+    client->recheck();
+    client->awaits_review = false;
+    if (!client->over()) client->resume_deliveries();
   }
   return !reviews_.empty();
 }

@@ -235,14 +235,12 @@ bool ClientSession::end(LogLevel level, const std::string& why, std::function<vo
   admission_.close();
   bool waits = false;
   if (entered_) {
-    waits = broker().clients().delete_exclusive_queues(id(),
-                                                       [this, alive = std::weak_ptr(alive_), gone] {
-                                                         if (!alive.expired()) releases.then(gone);
-                                                       });
-    if (!waits && !releases.empty()) {
-      waits = true;
-      releases.then(std::move(gone));
-    }
+    const auto deleted = [this, alive = std::weak_ptr(alive_)] {
+      if (!alive.expired()) debts.set_awaits_deletion(false);
+    };
+    if (broker().clients().delete_exclusive_queues(id(), deleted)) debts.set_awaits_deletion(true);
+    waits = !debts.is_clear();
+    if (waits) debts.when_paid(std::move(gone));
     broker().clients().quotas().users().remove_connection(id());
     --entered_->connections;
     broker().events().connection(*this, false);

@@ -29,7 +29,10 @@ class ClientSession : public Client, public Protocol {
   void touch() { broker().clients().touch(*this); }
   std::size_t output_bytes() const { return output_->size(); }
   /// Whether the output buffer has room for more deliveries.
-  bool output_open() const { return output_bytes() < output_window() && !is_leaving; }
+  bool output_open() const {
+    return output_bytes() < output_window() && !is_leaving && !awaits_review &&
+           !debts.has_peer_left();
+  }
   /// Whether the node has memory for a delivery to this client. If not, resume_deliveries()
   /// follows.
   bool has_memory_for(std::size_t bytes, const Block* block);
@@ -46,7 +49,9 @@ class ClientSession : public Client, public Protocol {
   bool has_hung_up() const { return driver_.has_hung_up(); }
   /// Whether the client has hung up while a stall or an outage kept its input waiting. It may have
   /// gone on through another node, so the protocol skips the requests whose answers it awaited.
-  bool has_given_up() const { return has_given_up_ || driver_.has_hung_up_in_stall(); }
+  bool has_given_up() const {
+    return has_given_up_ || debts.is_input_late() || driver_.has_hung_up_in_stall();
+  }
   /// To be called when input goes on that an outage has kept waiting.
   void note_long_wait() { has_given_up_ = has_given_up_ || has_hung_up(); }
 
@@ -74,7 +79,10 @@ class ClientSession : public Client, public Protocol {
   /// Asks the driver to read and to write, as far as the connection's state allows.
   void notify_driver();
   /// To be called once with each tick.
-  Due check_timers() { return timers_.tick(broker().steady_ms(), timer_state(paused()), driver_); }
+  Due check_timers() {
+    const bool is_held = paused() || debts.has_peer_left();
+    return timers_.tick(broker().steady_ms(), timer_state(is_held), driver_);
+  }
 
   /// To be called by the constructor of the derived class.
   void set_output(OutputBuffer& output);
@@ -104,8 +112,8 @@ class ClientSession : public Client, public Protocol {
     return reason == WaitReason::none;
   }
 
-  /// Ends the connection, whose channels must be closed already. Returns false if its consumers or
-  /// exclusive queues are not gone yet; `gone` is then called when they are. Repeat: does nothing.
+  /// Ends the connection, whose channels must be closed already. Returns false if it still has
+  /// debts; `gone` is then called when they are paid. Repeat: does nothing.
   bool end(LogLevel level, const std::string& why, std::function<void()> gone);
 
   SessionDriver& driver_;

@@ -33,7 +33,9 @@ void LongSettlement::start(Request request, Done done) {
   }
   run_ = std::make_unique<Run>(Run{std::move(request), std::move(done)});
   WorkLine& work = channel_.caller_.broker().work();
-  work.add([this, &work, alive = channel_.caller_.alive()] {
+  ClientSession* const connection = channel_.caller_.connection();
+  work.add([this, &work, alive = channel_.caller_.alive(),
+            debt = connection == nullptr ? nullptr : connection->debts.begin_work()] {
     if (alive.expired()) return false;
     if (settle_some(work.budget())) return true;
     const auto ended = std::move(run_);

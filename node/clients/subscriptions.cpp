@@ -22,8 +22,9 @@ std::uint64_t Subscription::room() const {
 bool Subscription::can_take() const {
   if (*is_abandoned_) return false;
   ClientSession& connection = *owner_->caller_.connection();
-  if (connection.output_open() && !owner_->holds_back_ && !owner_->is_settling() &&
-      !awaits_memory_ && room() != 0 && (no_ack_ || owner_->has_unacked_room()))
+  if (connection.output_open() && !owner_->pauses_.by_protocol && !owner_->is_settling() &&
+      owner_->pauses_.rechecks == 0 && !awaits_memory_ && room() != 0 &&
+      (no_ack_ || owner_->has_unacked_room()))
     return true;
   starved_ = true;
   connection.starve();
@@ -99,7 +100,7 @@ void Subscriptions::set_shared_prefetch(std::uint32_t count) {
 }
 
 void Subscriptions::hold_back(bool hold) {
-  if (std::exchange(holds_back_, hold) && !hold) resume_consumers();
+  if (std::exchange(pauses_.by_protocol, hold) && !hold) resume_consumers();
 }
 
 void Subscriptions::resume(Subscription& consumer) {
@@ -284,8 +285,12 @@ void Subscriptions::recheck_permissions() {
     recheck_some(next_tag, unlimited);
     return;
   }
+  ++pauses_.rechecks;
   caller_.broker().work().add([this, alive = caller_.alive(), next_tag]() mutable {
-    return !alive.expired() && recheck_some(next_tag, caller_.broker().work().budget());
+    if (alive.expired()) return false;
+    if (recheck_some(next_tag, caller_.broker().work().budget())) return true;
+    if (--pauses_.rechecks == 0) resume_consumers();
+    return false;
   });
 }
 

@@ -289,7 +289,12 @@ class Subscriptions final {
   std::size_t got_from_look_{64};  // look through got_from_ at this size
   const bool fails_at_every_level_;
   bool transactional_{false};
-  bool holds_back_{false};
+  /// The consumers get nothing while one of these is set.
+  struct Pauses {
+    bool by_protocol{false};
+    std::uint32_t rechecks{0};  // of permissions, which are under way
+  };
+  Pauses pauses_;
   std::vector<Kept> kept_;
   std::size_t kept_count_{0};    // deliveries that they name
   std::uint64_t kept_below_{0};  // delivery tags: nothing below it is left to settle

@@ -39,6 +39,8 @@ class WaitingFrames {
   bool is_full() const;
 
   bool empty() const { return frames_.empty(); }
+  /// The memory of the wait, which falls with each frame that is removed; 0 if empty().
+  std::size_t bytes() const { return empty() ? 0 : charge_.bytes(); }
   std::vector<ChannelId> channels() const;
   void push(ChannelId channel, std::string_view bytes, Millis arrived_ms = 0);
   /// Null if the channel has no frame.

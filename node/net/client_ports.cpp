@@ -18,6 +18,13 @@ void close_connection(SocketSession& socket, const std::string& reason) {
     socket.drop(reason);
 }
 
+/// Such a connection ends by itself, and a close would discard the rest of its input.
+bool is_handling_last_input(SocketSession& socket) {
+  const broker::Client& client = *socket.client();
+  if (client.debts.has_peer_left()) return true;
+  return broker::wait_reason_of(client) == broker::WaitReason::turn && socket.has_hung_up();
+}
+
 }  // namespace
 
 Result<void> ClientPorts::open() {
@@ -76,7 +83,7 @@ void ClientPorts::send_away(const std::string& reason, std::size_t may_stay) {
   std::vector<std::shared_ptr<SocketSession>> open;
   for (auto& [key, socket] : sockets_.sessions)
     if (socket->client() == nullptr ||
-        (!socket->client()->is_leaving &&
+        (!socket->client()->is_leaving && !is_handling_last_input(*socket) &&
          socket->client()->info().state < broker::ClientState::closing))
       open.push_back(socket);
   for (std::size_t i = 0; i + may_stay < open.size(); ++i) close_connection(*open[i], reason);

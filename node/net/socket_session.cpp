@@ -205,14 +205,48 @@ void SocketSession::end_input(ssize_t result) {
 }
 
 void SocketSession::end_connection(const std::string& why) {
+  reading_ = input_ended_ = true;  // Nothing more is read.
+  end_after_debts(why);
+}
+
+/// Every end that the peer causes comes here, whether a read or a write has shown it.
+void SocketSession::end_after_debts(const std::string& why) {
   const auto end = [this, why] {
     // A client that has closed only its own direction still gets the answers to its input.
-    if (broker::Client* known = client(); known != nullptr && known->touched) known->flush();
+    if (broker::Client* known = client(); known != nullptr && known->touched && !output_lost_) known->flush();
     if (session_ && !session_->finished()) session_->disconnected(why);
     close();
   };
-  reading_ = true;  // Nothing more is read.
-  client() == nullptr ? end() : shared_.broker.clients().turns().end_soon(*client(), end);
+  if (client() == nullptr) return end();
+  if (std::exchange(awaits_debts_, true)) return client()->debts.review();
+  client()->debts.end_input([this] { return unhandled_bytes(); },
+                            [this, end] {
+                              if (!closed_) shared_.broker.clients().turns().end_soon(*client(), end);
+                            });
+}
+
+/// The end of the input is read only when kept_ holds no complete frame.
+std::size_t SocketSession::unhandled_bytes() const {
+  if (input_ended_) return session_->paused() ? 1 : 0;
+  return std::max<std::size_t>(1, kept_.size() + unread_bytes());
+}
+
+/// A peer that has closed its socket answers the next write with a reset. The kernel still has the input that came before.
+void SocketSession::lose_output(const std::string& why) {
+  if (client() == nullptr || session_->finished() || !session_->trusted()) return drop(why);
+  if (std::exchange(output_lost_, true)) return;
+  end_after_debts(why);
+  if (!closed_) discard_output();
+}
+
+void SocketSession::discard_output() {
+  if (tls_) tls_->note_sent(tls_->outgoing().size());
+  while (!closed_ && !session_->output().empty()) {
+    session_->output().clear();
+    session_->on_sent(shared_.loop.steady_ms());
+  }
+  if (session_->finished()) return close();
+  if (std::exchange(output_pause_, false)) want_read();
 }
 
 void SocketSession::count_read(std::size_t bytes) {
@@ -350,6 +384,11 @@ bool SocketSession::take_plain(const Result<void>& result, const std::string& pl
   if (tls_->established() && !session_) begin_session();
   if (!result) {
     if (session_ && !plain.empty()) feed(plain);  // what came before the end still counts
+    if (session_ && result.error().code == Errc::cancelled) {  // the peer has closed TLS in order
+      write_some();
+      if (!closed_) end_connection(result.error().text);
+      return false;
+    }
     if (session_) session_->disconnected(result.error().text);
     else
       shared_.broker.log().warning(LogArea::connection, "TLS connection refused: {}", result.error().text);
@@ -427,6 +466,7 @@ void SocketSession::want_write() {
 
 void SocketSession::write_some() {
   if (closed_) return;
+  if (output_lost_) return discard_output();
   if (threaded_) return write_to_thread();
   auto* output = session_ ? &session_->output() : nullptr;
   for (;;) {
@@ -453,8 +493,7 @@ void SocketSession::write_some() {
     if (n < 0) {
       if (errno == EINTR) continue;
       if (errno == EAGAIN || errno == EWOULDBLOCK) return wait_writable();
-      if (session_) session_->disconnected(std::string("socket error: ") + std::strerror(errno));
-      return close();
+      return lose_output(std::string("socket error: ") + std::strerror(errno));
     }
     const auto sent = static_cast<std::size_t>(n);
     if (tls_)
@@ -499,8 +538,9 @@ void SocketSession::on_writable() {
 /// Nobody reads the socket of a client that an alarm blocks, so nobody else would notice that it went; and half a message
 /// of its could keep the alarm up.
 void SocketSession::look_for_peer() {
+  if (awaits_debts_) return;
   if (threaded_ && !reading_)
-    if (const auto written = threaded_->check_output(); !written) return drop(written.error().text);
+    if (const auto written = threaded_->check_output(); !written) return lose_output(written.error().text);
   const bool is_held = session_->held_in_message();
   const broker::Client* known = client();
   // A client that has given up a waiting request would keep its deliveries until the outage ends.
@@ -509,9 +549,10 @@ void SocketSession::look_for_peer() {
   if (!ends_at_close && (known == nullptr || known->flow.waits_since == 0 ||
                          known->flow.last_reason != broker::WaitReason::body_memory))
     return;
-  // A body that waits for memory may be complete in the socket, so only a reset ends its wait.
+  // A body that waits for memory may be complete in the socket, so only a reset limits its wait.
   pollfd socket{descriptor(), ends_at_close ? short{POLLRDHUP} : short{0}, 0};
-  if (::poll(&socket, 1, 0) == 1 && !(is_held && session_->peer_gone())) drop(kClosedByClient);
+  if (::poll(&socket, 1, 0) != 1 || (is_held && session_->peer_gone())) return;
+  ends_at_close ? drop(kClosedByClient) : lose_output(kClosedByClient);
 }
 
 void SocketSession::tick() {
@@ -520,6 +561,7 @@ void SocketSession::tick() {
     move_behind_peers();  // a client may send nothing after its login
     session_->tick();
     if (!closed_) look_for_peer();
+    if (!closed_ && client() != nullptr) client()->debts.tick();
     if (closed_ || !session_->finished()) return;
     const Millis now = shared_.loop.running_ms();
     if (finished_ == 0) finished_ = now;
@@ -531,6 +573,9 @@ void SocketSession::tick() {
 }
 
 void SocketSession::drop(const std::string& why) {
+  if (const broker::Client* known = client(); awaits_debts_ && !known->over() && !known->debts.is_clear())
+    shared_.broker.log().warning(LogArea::connection, "connection {} ends, and gives up the rest of its input: {}",
+                                 known->name(), why);
   if (session_) session_->disconnected(why);
   close();
 }
@@ -553,7 +598,9 @@ void SocketSession::close() {
       self->shared_.sessions.erase(self.get());
     });
   };
-  client() == nullptr ? remove() : client()->releases.then(remove);
+  if (client() == nullptr) return remove();
+  client()->debts.set_awaits_deletion(false);  // no answer can follow
+  client()->debts.when_paid(remove);
 }
 
 }  // namespace warren::server

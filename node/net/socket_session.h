@@ -105,6 +105,10 @@ class SocketSession final : public broker::SessionDriver,
   void read_body(broker::Protocol::BodyWindow window);
   void end_input(ssize_t result);
   void end_connection(const std::string& why);
+  void end_after_debts(const std::string& why);
+  std::size_t unhandled_bytes() const;
+  void lose_output(const std::string& why);
+  void discard_output();
   void count_read(std::size_t bytes);
   std::size_t read_max();
   void count_kept();
@@ -150,6 +154,9 @@ class SocketSession final : public broker::SessionDriver,
   bool closed_{false};
   bool feeding_{false};
   bool tls_ended_{false};     // the peer has closed TLS behind input that the session has yet to take
+  bool input_ended_{false};   // the end of the input has been read
+  bool output_lost_{false};   // the peer takes no output, but its input is still read
+  bool awaits_debts_{false};  // the connection ends when its session has paid them
   bool opened_counted_{false};
   bool output_pause_{false};  // not read until the output has drained
   std::unique_ptr<net::CrowdSocket> in_crowd_;     // replaces socket_

@@ -61,7 +61,7 @@ bool SocketSession::feed_chunk(const InputChunk& chunk) {
 void SocketSession::write_to_thread() {
   while (!closed_ && !session_->output().empty()) {
     const auto taken = threaded_->write(session_->output(), shared_.broker.options().output_bytes);
-    if (!taken) return drop(taken.error().text);
+    if (!taken) return lose_output(taken.error().text);
     if (*taken == 0) return wait_writable();
     note_sent(*taken);
   }

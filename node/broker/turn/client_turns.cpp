@@ -35,11 +35,14 @@ void ClientTurns::flush_soon(Client& client) {
 }
 
 bool ClientTurns::flush_first(std::deque<std::uint64_t>& waiting) {
-  const auto found = clients_.find(waiting.front());
+  const std::uint64_t id = waiting.front();
   waiting.pop_front();
-  if (found != clients_.end()) {
-    found->second->touched = false;
-    found->second->flush();
+  if (const auto found = clients_.find(id); found != clients_.end()) {
+    Client& client = *found->second;
+    const bool is_ending = client.debts.is_waiting();
+    client.touched = false;
+    client.flush();
+    if (is_ending && clients_.contains(id)) client.debts.review();
     work_.budget().pay(kClientFlushCost);
   }
   return !waiting.empty();

@@ -36,12 +36,19 @@ bool must_follow_releases(const Session& session, MethodId id, std::string_view 
 }
 
 void repeat_after_releases(Channel& channel, ChannelCalls& calls) {
-  calls.session().releases.then(
-      [&channel, alive = calls.alive(), call = calls.keep_call(), resume = calls.suspend()] {
-        if (alive.expired()) return;
-        channel.on_method(call.id, call.arguments);
-        resume();
-      });
+  Session& session = calls.session();
+  session.releases.then([&channel, alive = calls.alive(), call = calls.keep_call(),
+                         resume = calls.suspend(), debt = session.debts.begin_work()] {
+    if (alive.expired()) return;
+    channel.on_method(call.id, call.arguments);
+    resume();
+  });
+}
+
+/// A get without acknowledgement would take a message that cannot reach its client.
+bool is_skipped_request(const Session& session, MethodId id, std::string_view arguments) {
+  if (id == amqp::BasicGet::kId && session.debts.has_peer_left()) return true;
+  return is_awaited_request(id, arguments) && session.has_given_up();
 }
 
 bool is_settling_method(MethodId id) {
@@ -68,17 +75,16 @@ bool has_reply(MethodId id, std::string_view arguments) {
   }
 }
 
-/// Only a method with a reply may wait like this. A client may drop its socket behind the others.
 void wait_for_settlement(ChannelCalls& calls, const ChannelDeliveries& deliveries,
                          std::function<void()> then) {
-  calls.broker().work().add(
-      [&deliveries, alive = calls.alive(), then = std::move(then), resume = calls.suspend()] {
-        if (alive.expired()) return false;
-        if (deliveries.is_settling()) return true;
-        then();
-        resume();
-        return false;
-      });
+  calls.broker().work().add([&deliveries, alive = calls.alive(), then = std::move(then),
+                             resume = calls.suspend(), debt = calls.session().debts.begin_work()] {
+    if (alive.expired()) return false;
+    if (deliveries.is_settling()) return true;
+    then();
+    resume();
+    return false;
+  });
 }
 
 }  // namespace
@@ -105,7 +111,7 @@ void Channel::on_method(MethodId id, std::string_view arguments) {
                         [this, call = calls_.keep_call()] { on_method(call.id, call.arguments); });
   else if (must_follow_releases(calls_.session(), id, arguments))
     repeat_after_releases(*this, calls_);
-  else if (!is_awaited_request(id, arguments) || !calls_.session().has_given_up())
+  else if (!is_skipped_request(calls_.session(), id, arguments))
     make(id, arguments);
   calls_.end();
 }

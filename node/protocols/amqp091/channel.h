@@ -28,7 +28,7 @@ class Channel final : public amqp::ChannelHandler {
   void on_content_body(std::string_view bytes) override { publisher_.on_content_body(bytes); }
   bool busy() const override { return calls_.closed() ? awaits_release_ : calls_.waits(); }
   bool delays_close() const override {
-    return topology_.has_unawaited() || deliveries_.is_settling();
+    return topology_.has_unawaited() || calls_.session().debts.has_work();
   }
   bool refuses_commands() const override { return publisher_.transaction().publishing(); }
   void on_turn_end() override;

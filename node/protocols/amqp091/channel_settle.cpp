@@ -55,7 +55,6 @@ bool ChannelDeliveries::settle_in_slices(std::uint64_t tag, Settle how, bool con
   if (!last) return false;
   subscriptions_.long_settlement().start({0, *last, how}, [this, confirms_recovery] {
     if (confirms_recovery) channel_.reply(amqp::BasicRecoverOk{});
-    channel_.session().touch();  // A connection.close may wait.
   });
   return true;
 }

@@ -7,6 +7,7 @@
 #include "node/broker/memory/client_rooms.h"
 #include "node/clients/waiting_frames.h"
 #include "node/protocols/amqp091/channel.h"
+#include "node/wire/amqp091/waiting_close.h"
 
 namespace warren::broker {
 
@@ -189,6 +190,8 @@ void Session::note_partial_messages() {
   half.messages == 0 ? admission().end_body() : admission().note_partial(half.bytes);
 }
 
+std::size_t Session::waiting_input() const { return amqp::WaitingClose(connection_).bytes_ahead(); }
+
 bool Session::paused() const {
   return connection_.paused(waiting_bytes_max(*this)) ||
          (hold.stops_reading && connection_.state() == amqp::ConnectionState::running);
@@ -229,8 +232,10 @@ amqp::PublishGate Session::body_gate() {
   if (peer_gone_) return amqp::PublishGate::open;
   const amqp::HalfReceived half = connection_.half_received();
   admission().note_partial(half.bytes);
-  return tell_of(admission().body(
-      {.received = half.bytes, .missing = half.left, .in_alarm = BodyInAlarm::stops, .least_missing = half.least_left}));
+  return tell_of(admission().body({.received = half.bytes,
+                                   .missing = half.left,
+                                   .in_alarm = BodyInAlarm::stops,
+                                   .least_missing = half.least_left}));
 }
 
 amqp::PublishGate Session::last_bytes_gate() {

@@ -31,6 +31,7 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
   void recheck() override;
   void close(CloseReason reason, std::string text) override;
   ClientInfo info() const override;
+  std::size_t waiting_input() const override;
   const FieldTable& properties() const override { return connection_.client_properties(); }
   void each_channel(const std::function<void(const ChannelInfo&)>& visit) const override;
   std::optional<ChannelInfo> channel(std::uint16_t number) const override;

@@ -56,6 +56,7 @@ class Connection final : public broker::ClientSession {
   void alarm_changed() override;
   std::size_t unsent_bytes() const override;
   void recheck() override;
+  std::size_t waiting_input() const override { return waiting_.bytes(); }
   void close(broker::CloseReason reason, std::string text) override;
   broker::ClientInfo info() const override;
   const FieldTable& properties() const override { return properties_; }

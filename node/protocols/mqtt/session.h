@@ -35,6 +35,7 @@ class MqttSession final : public ClientSession {
   // ---- Client
   void flush() override;
   void recheck() override;
+  std::size_t waiting_input() const override { return waiting_ ? waiting_->bytes().size() : 0; }
   void close(CloseReason reason, std::string text) override;
   ClientInfo info() const override;
   const FieldTable& properties() const override { return properties_; }

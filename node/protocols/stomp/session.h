@@ -24,6 +24,8 @@ class Session final : public broker::ClientSession, private Connection {
   // ---- Client ----
   void flush() override;
   void recheck() override;
+  /// Each frame of a commit counts as one byte.
+  std::size_t waiting_input() const override { return committed_.size(); }
   void close(broker::CloseReason reason, std::string text) override;
   broker::ClientInfo info() const override;
   const FieldTable& properties() const override { return properties_; }

@@ -27,6 +27,7 @@ class HeldFrames {
   std::optional<Frame> take();
   /// Whether the connection must not be read until frames have been taken.
   bool stops_reading() const;
+  std::size_t bytes() const { return frames_.bytes(); }
   bool has_update_answer() const { return update_answers_ != 0; }
   void tick();
 

@@ -104,6 +104,7 @@ std::size_t Session::on_bytes(std::string_view bytes, Millis now) {
     note_first_byte();
     state_ = State::starting;
   }
+  if (awaits_review) recheck();  // A Publish frame does not check its permission.
   while (!paused() && !finished() && output_.size() <= output_max() && read_frame(bytes)) continue;
   left_bytes_ = !bytes.empty();
   if (left_bytes_ || paused()) input_age_.stop_reading(broker().steady_ms());
@@ -457,6 +458,11 @@ void Session::tick() {
 void Session::recheck() {
   if (state_ == State::running) parts_->drop_lost(true);
 }
+
+std::size_t Session::waiting_input() const { return parts_ ? parts_->held.bytes() : 0; }
+
+/// The next connection may use the ids of held messages for others.
+bool Session::is_input_void() const { return parts_ && parts_->context.held_bytes() != 0; }
 
 broker::ClientInfo Session::info() const {
   broker::ClientInfo info;

@@ -23,6 +23,8 @@ class Session final : public broker::ClientSession {
   // ---- Client ----
   void flush() override;
   void recheck() override;
+  std::size_t waiting_input() const override;
+  bool is_input_void() const override;
   void close(broker::CloseReason reason, std::string text) override;
   broker::ClientInfo info() const override;
   const FieldTable& properties() const override { return properties_; }

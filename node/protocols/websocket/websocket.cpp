@@ -86,6 +86,7 @@ class WebSocket final : public FramedProtocol, private SessionDriver {
   void frame_output();
   void end_output(std::uint16_t code, std::string_view why);
   void close(std::uint16_t code, const std::string& why);
+  void close_after_debts();
 
   Broker& broker_;
   const std::shared_ptr<ServedEndpoint> endpoint_;
@@ -99,6 +100,7 @@ class WebSocket final : public FramedProtocol, private SessionDriver {
   std::optional<websocket::Closure> closure_;  // follows plain_
   ConnectionTimers timers_;                    // for the upgrade, and then for the idle time
   bool closed_{false};                         // nothing more is added to the output
+  bool awaits_debts_{false};                   // the client's close frame is answered after them
   std::unique_ptr<Protocol> inner_;
 };
 
@@ -115,9 +117,12 @@ std::size_t WebSocket::on_bytes(std::string_view bytes, Millis now) {
     plain_.erase(0, offer(plain_, now));
     if (plain_.empty() && plain_.capacity() > 4096) std::string().swap(plain_);
   }
-  if (closure_ && (!closure_->violation.empty() || !(paused() || is_backed_up())) &&
-      !inner_->finished())
-    close(closure_->code, closure_->violation);
+  if (closure_ && !inner_->finished()) {
+    if (!closure_->violation.empty())
+      close(closure_->code, closure_->violation);
+    else if (!paused() && !is_backed_up())
+      close_after_debts();
+  }
   if (!inner_->output().empty()) broker_.clients().touch(inner_->client());
   if (unsent_frames() != unsent || closed_) driver_.want_write();
   return bytes.size();
@@ -213,6 +218,16 @@ void WebSocket::close(std::uint16_t code, const std::string& why) {
   frame_output();
   if (!closed_) end_output(code, why);
   disconnected(why.empty() ? "client closed the WebSocket" : why);
+}
+
+void WebSocket::close_after_debts() {
+  if (std::exchange(awaits_debts_, true)) return;
+  const auto count_input = [this] { return std::size_t{paused() ? 1U : 0U}; };
+  inner_->client().debts.end_input(count_input, [this] {
+    if (finished()) return;
+    close(closure_->code, {});
+    driver_.want_write();
+  });
 }
 
 void WebSocket::tick() {

@@ -17,6 +17,8 @@ class WaitingClose {
     ByteReader in(std::string_view(slot->inbox).substr(slot->inbox_done));
     return in.u8() == kFrameMethod && ByteReader(in.str32()).u32() == ChannelClose::kId;
   }
+  /// The size of the frames of busy channels, which the end of the connection waits for.
+  std::size_t bytes_ahead() const { return connection_.inbox_bytes_; }
 
  private:
   const Connection& connection_;

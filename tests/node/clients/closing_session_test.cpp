@@ -338,6 +338,138 @@ TEST_F(BehindLongSettlementTest, AMessageArrivesAfterAMethodWithoutReply) {
   EXPECT_EQ(ready("q"), 0U);
 }
 
+/// The driver has read the end of the input, and closes the socket when the debts are paid.
+class DepartedClientTest : public ClosingSessionTest {
+ protected:
+  DepartedClientTest() { declare(other, "results"); }
+
+  void leave() {
+    const auto count_input = [this] { return worker.kept.size(); };
+    worker.session().debts.end_input(count_input, [this] {
+      has_ended = true;
+      worker.session().disconnected("the client has left");
+    });
+  }
+  void tick(int times) {
+    for (int n = 0; n < times; ++n) {
+      env_.clock.advance(500);
+      worker.session().debts.tick();
+    }
+  }
+  void declare_without_waiting() { worker.send(declare_frame(1, "new", true, {}, false, true)); }
+  static std::string deletion_of(std::string_view queue) {
+    amqp::QueueDelete method;
+    method.queue = queue;
+    return amqp::encode_frame(1, method);
+  }
+
+  bool has_ended{false};
+};
+
+TEST_F(DepartedClientTest, ASessionWithoutDebtsEndsAtOnce) {
+  publish(worker, "results", "done");
+  leave();
+  EXPECT_TRUE(has_ended);
+}
+
+TEST_F(DepartedClientTest, AMessageArrivesBehindARequestThatWaitsForALongSettlement) {
+  consume(worker, "q", "c");
+  fill(kDeliveries);
+  ack(worker, 0, true);
+  worker.send(1, amqp::BasicCancel{"c", false});
+  publish(worker, "results", "done");
+  EXPECT_GT(run([this] { leave(); }, [this] { return has_ended; }), 1);
+  sync();
+  EXPECT_EQ(ready("results"), 1U);
+  EXPECT_EQ(ready("q"), 0U);
+}
+
+TEST_F(DepartedClientTest, ALastRequestActsBehindTheReleaseOfManyConsumers) {
+  subscribe(worker);
+  worker.send(2, amqp::ChannelOpen{});
+  worker.send(1, amqp::ChannelClose{});
+  worker.send(2, amqp::QueuePurge{0, "q", false});
+  leave();
+  sync();
+  EXPECT_TRUE(has_ended);
+  EXPECT_EQ(ready("q"), 0U);
+}
+
+TEST_F(DepartedClientTest, AMessageArrivesBehindItsDeclaration) {
+  declare_without_waiting();
+  publish(worker, "new", "first");
+  leave();
+  sync();
+  EXPECT_TRUE(has_ended);
+  EXPECT_EQ(ready("new"), 1U);
+}
+
+TEST_F(DepartedClientTest, ItTakesNoMessagesWhileItsInputIsHandled) {
+  consume(worker, "results", "c", true);
+  sync();
+  declare_without_waiting();
+  worker.send(1, amqp::BasicGet{0, "results", true});
+  leave();
+  publish(other, "results", "for somebody else");
+  turn();
+  ASSERT_FALSE(has_ended);
+  sync();
+  EXPECT_TRUE(has_ended);
+  EXPECT_EQ(ready("results"), 1U);
+}
+
+TEST_F(DepartedClientTest, ADeletionBehindASlowRequestIsSkippedAsLate) {
+  declare_without_waiting();
+  worker.send(deletion_of("q"));
+  publish(worker, "results", "done");
+  tick(3);
+  leave();
+  sync();
+  EXPECT_TRUE(has_ended);
+  EXPECT_TRUE(broker_->queue("/", "q"));
+  EXPECT_EQ(ready("results"), 1U);
+}
+
+TEST_F(DepartedClientTest, ADeletionBehindAPromptRequestActs) {
+  declare_without_waiting();
+  worker.send(deletion_of("q"));
+  leave();
+  sync();
+  EXPECT_FALSE(broker_->queue("/", "q"));
+}
+
+TEST_F(DepartedClientTest, InputBehindARequestThatNeverEndsIsGivenUp) {
+  declare_without_waiting();
+  publish(worker, "results", "done");
+  leave();
+  tick(9);
+  EXPECT_FALSE(has_ended);
+  tick(1);
+  EXPECT_TRUE(has_ended);
+}
+
+TEST_F(ClosingSessionTest, AConsumerGetsNothingBetweenALostPermissionAndItsCancellation) {
+  consume(worker, "q", "c");
+  sync();
+  worker.receive();
+  publish(other, "q", "secret");
+  ASSERT_TRUE(broker_->commit(metadata::PutPermission{{"guest", "/", ".*", ".*", ""}}, false));
+  broker_->queue("/", "q")->pump();  // A busy node may serve the queue before the review.
+  sync();
+  EXPECT_EQ(bodies(worker.receive()), Bodies{});
+  EXPECT_EQ(consumers(), 0U);
+}
+
+TEST_F(ClosingSessionTest, AConsumerThatKeepsItsPermissionContinuesAfterTheReview) {
+  consume(worker, "q", "c");
+  sync();
+  publish(other, "q", "job");
+  ASSERT_TRUE(broker_->commit(metadata::PutPermission{{"guest", "/", "", ".*", "q"}}, false));
+  broker_->queue("/", "q")->pump();
+  sync();
+  EXPECT_EQ(unacked("q"), 1U);
+}
+
 class LongCommitTest : public ClosingSessionTest {
  protected:
   LongCommitTest() {
@@ -372,6 +504,14 @@ TEST_F(ClosingSessionTest, ALostPermissionCancelsAllConsumersInSlices) {
   subscribe(worker);
   const metadata::PutPermission none{{"guest", "/", ".*", ".*", ""}};
   run([&] { EXPECT_TRUE(broker_->commit(none, false)); }, [&] { return consumers() == 0; });
+}
+
+TEST_F(ClosingSessionTest, ManyConsumersGetNothingWhileTheirPermissionIsChecked) {
+  subscribe(worker);
+  for (int n = 0; n < 500; ++n) publish(other, "q", "secret");
+  ASSERT_TRUE(broker_->commit(metadata::PutPermission{{"guest", "/", ".*", ".*", ""}}, false));
+  sync();
+  EXPECT_EQ(bodies(worker.receive()), Bodies{});
 }
 
 TEST_F(ClosingSessionTest, ADeletedQueueCancelsItsConsumersInSlicesWhileSomeClose) {

@@ -1,0 +1,180 @@
+#include "node/broker/turn/session_debts.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/turn/debts.h"
+#include "node/broker/broker.h"
+#include "node/broker/memory/client_rooms.h"
+
+namespace warren::broker {
+
+namespace {
+
+/// The node's own work always ends, so this limit only guards against a defect.
+constexpr Millis kOwnWorkPatienceMs = 600'000;
+
+constexpr Debts::Kind kSessionWorkDebt{"unfinished settlements or requests", kOwnWorkPatienceMs};
+constexpr Debts::Kind kConsumerReleaseDebt{"releases of consumers", kOwnWorkPatienceMs};
+constexpr Debts::Kind kExclusiveDeletionDebt{"deletions of exclusive queues", 30'000};
+constexpr Debts::Kind kInputBehindTurnDebt{"bytes of input", kOwnWorkPatienceMs};
+constexpr Debts::Kind kInputBehindStorageDebt{"bytes of input that waited for flow control",
+                                              15'000};
+constexpr Debts::Kind kInputBehindRequestDebt{
+    "bytes of input that waited for a request, a queue or memory", 5'000};
+constexpr Debts::Kind kBlockedInputDebt{
+    "bytes of input that an alarm, a held queue, a rate quota or an outage had blocked", 0};
+
+/// Input that is stuck at this many ticks in a row has waited for 0.5 to 1 s.
+constexpr std::uint8_t kLateInputTicks = 2;
+
+}  // namespace
+
+enum class SessionDebts::Obstacle : std::uint8_t { turn, storage, request, blocked };
+
+struct SessionDebts::State {
+  Debts debts;
+  std::vector<CountInput> drivers;
+  std::vector<Done> waiters;
+  std::uint32_t work{0};
+  bool is_listed{false};  ///< `debts` has its entries
+  bool awaits_deletion{false};
+  bool watches_releases{false};
+};
+
+SessionDebts::SessionDebts(Client& client) : client_(client) {}
+
+SessionDebts::~SessionDebts() = default;
+
+SessionDebts::State& SessionDebts::state() {
+  if (!state_) state_ = std::make_shared<State>();
+  return *state_;
+}
+
+SessionDebts::Token SessionDebts::begin_work() {
+  ++state().work;
+  return {&client_, [&client = client_, weak = std::weak_ptr(state_)](const void*) {
+            const auto alive = weak.lock();
+            if (alive && --alive->work == 0) client.broker().clients().touch(client);
+          }};
+}
+
+bool SessionDebts::has_work() const { return state_ && state_->work != 0; }
+
+void SessionDebts::set_awaits_deletion(bool awaits) {
+  if (awaits || state_) state().awaits_deletion = awaits;
+  if (!awaits) review();
+}
+
+/// Order: over() comes first, because it holds while the protocol is being destroyed.
+bool SessionDebts::is_running() const {
+  return !client_.over() && client_.info().state == ClientState::running;
+}
+
+SessionDebts::Obstacle SessionDebts::obstacle() const {
+  if (client_.is_input_void() ||
+      client_.broker().clients().rooms().requests().has_request_of(client_.id()))
+    return Obstacle::blocked;
+  switch (wait_reason_of(client_)) {
+    case WaitReason::alarm:
+    case WaitReason::held_queue:
+    case WaitReason::rate_quota: return Obstacle::blocked;
+    case WaitReason::turn: return Obstacle::turn;
+    case WaitReason::in_flight:
+    case WaitReason::fair_share: return Obstacle::storage;
+    case WaitReason::none:
+      return has_work() || !client_.releases.empty() ? Obstacle::turn : Obstacle::request;
+    case WaitReason::queue_behind:
+    case WaitReason::node_behind:
+    case WaitReason::body_memory: break;
+  }
+  return Obstacle::request;
+}
+
+std::uint64_t SessionDebts::input_bytes() const {
+  if (!has_peer_left_ || !is_running()) return 0;
+  std::uint64_t bytes = client_.waiting_input();
+  for (const CountInput& count : state_->drivers) bytes += count();
+  return bytes;
+}
+
+void SessionDebts::end_input(CountInput count, Done done) {
+  state().drivers.push_back(std::move(count));
+  has_peer_left_ = true;
+  is_running() ? when_paid(std::move(done)) : done();
+}
+
+bool SessionDebts::is_input_late() const {
+  return has_peer_left_ && stuck_ticks_ == kLateInputTicks;
+}
+
+bool SessionDebts::is_clear() const {
+  return client_.releases.empty() &&
+         (!state_ ||
+          (!state_->awaits_deletion && !(has_work() && is_running()) && input_bytes() == 0));
+}
+
+void SessionDebts::list_debts() {
+  Debts& debts = state_->debts;
+  debts.add(kSessionWorkDebt, [this] { return has_work() && is_running() ? state_->work : 0U; });
+  debts.add(kConsumerReleaseDebt, [this] { return client_.releases.empty() ? 0U : 1U; });
+  debts.add(kExclusiveDeletionDebt, [this] { return state_->awaits_deletion ? 1U : 0U; });
+  const auto add_input = [&](const Debts::Kind& kind, Obstacle behind) {
+    debts.add(kind, [this, behind] {
+      return has_peer_left_ && is_running() && obstacle() == behind ? input_bytes() : 0;
+    });
+  };
+  add_input(kInputBehindTurnDebt, Obstacle::turn);
+  add_input(kInputBehindStorageDebt, Obstacle::storage);
+  add_input(kInputBehindRequestDebt, Obstacle::request);
+  add_input(kBlockedInputDebt, Obstacle::blocked);
+}
+
+void SessionDebts::when_paid(Done done) {
+  if (!is_waiting() && is_clear()) return done();
+  state().waiters.push_back(std::move(done));
+  if (is_waiting()) return review();
+  if (!std::exchange(state_->is_listed, true)) list_debts();
+  state_->debts.wait(client_.broker().steady_ms(), 0, [this](const Debts::List& given_up) {
+    if (!given_up.empty())
+      client_.broker().log().warning(LogArea::connection, "connection {} ends, and gives up {}",
+                                     client_.name(), Debts::describe(given_up));
+    for (const Done& waiter : std::exchange(state_->waiters, {})) waiter();
+  });
+  watch_releases();
+}
+
+bool SessionDebts::is_waiting() const { return state_ && state_->debts.is_waiting(); }
+
+void SessionDebts::review() {
+  if (!is_waiting()) return;
+  state_->debts.review(client_.broker().steady_ms());
+  watch_releases();
+}
+
+void SessionDebts::watch_releases() {
+  if (!is_waiting() || client_.releases.empty() || std::exchange(state_->watches_releases, true))
+    return;
+  client_.releases.then([this] {
+    state_->watches_releases = false;
+    review();
+  });
+}
+
+void SessionDebts::tick() {
+  const auto waiting =
+      static_cast<std::uint32_t>(std::min<std::size_t>(client_.waiting_input(), UINT32_MAX));
+  const bool has_advanced = waiting < std::exchange(waiting_at_tick_, waiting);
+  if (!is_input_late()) {
+    const bool is_stuck = waiting != 0 && !has_advanced && !has_work() &&
+                          client_.releases.empty() && wait_reason_of(client_) == WaitReason::none;
+    if (!is_stuck)
+      stuck_ticks_ = 0;
+    else if (stuck_ticks_ < kLateInputTicks)
+      ++stuck_ticks_;
+  }
+  review();
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,71 @@
+#pragma once
+// What a client's session must finish before it ends, and the one wait for it. See README.md.
+// Pure. Owner: the Client.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+namespace warren::broker {
+
+class Client;
+
+/// Input and unfinished work are owed only while the session runs. An idle session allocates
+/// nothing here.
+class SessionDebts {
+ public:
+  using Done = std::function<void()>;
+  using Token = std::shared_ptr<const void>;
+  /// Returns the bytes that a driver has yet to give to the protocol. The result must be at least 1
+  /// while the protocol is paused, or while the end of the input has not been read.
+  using CountInput = std::function<std::size_t()>;
+
+  explicit SessionDebts(Client& client);
+  ~SessionDebts();
+  SessionDebts(const SessionDebts&) = delete;
+  SessionDebts& operator=(const SessionDebts&) = delete;
+
+  /// Registers work that continues in later turns and needs nothing but the node's time. The client
+  /// is touched when the last copy of the token is destroyed. The token may outlive the client.
+  [[nodiscard]] Token begin_work();
+  bool has_work() const;
+  /// Says whether an answer to the client must wait for the deletion of its exclusive queues.
+  void set_awaits_deletion(bool awaits);
+
+  /// The peer has left, and gets no more deliveries. Calls `done` when the input that has arrived
+  /// has been handled or given up, which may be at once.
+  void end_input(CountInput count, Done done);
+  bool has_peer_left() const { return has_peer_left_; }
+  /// Whether the peer has left input that a slow request has delayed for about a second.
+  bool is_input_late() const;
+
+  bool is_clear() const;
+  /// Calls `done` at once if is_clear(), and otherwise when the debts are paid or given up. `done`
+  /// must not destroy the client.
+  void when_paid(Done done);
+  bool is_waiting() const;
+  /// Ends the wait if it is over. Order: not while the protocol handles input.
+  void review();
+  /// Call twice a second.
+  void tick();
+
+ private:
+  enum class Obstacle : std::uint8_t;
+  struct State;
+
+  State& state();
+  bool is_running() const;
+  Obstacle obstacle() const;
+  std::uint64_t input_bytes() const;
+  void list_debts();
+  void watch_releases();
+
+  Client& client_;
+  std::shared_ptr<State> state_;
+  std::uint32_t waiting_at_tick_{0};  // Client::waiting_input() at the last tick
+  std::uint8_t stuck_ticks_{0};       // in a row, at which that input waited for a request
+  bool has_peer_left_{false};
+};
+
+}  // namespace warren::broker
