@@ -14,12 +14,12 @@
 namespace warren::storage {
 namespace {
 
-constexpr std::uint64_t kMiB = 1u << 20;
+constexpr std::uint64_t kMebibyte = 1u << 20;
 /// Space left for the rest of the node: its log, its state file and the files written at startup.
-constexpr std::uint64_t kAlwaysFree = 8 * kMiB;
+constexpr std::uint64_t kAlwaysFree = 8 * kMebibyte;
 /// The reserve is released in steps of this size: enough for thousands of acknowledgements, but
 /// little for other programs to take.
-constexpr std::uint64_t kPiece = 16 * kMiB;
+constexpr std::uint64_t kPiece = 16 * kMebibyte;
 constexpr std::chrono::milliseconds kLook{100};
 
 std::uint64_t free_on(const std::string& directory) {
@@ -40,7 +40,7 @@ std::string reserve_of(const std::string& directory) { return directory + "/RESE
 std::uint64_t give_up(const std::string& file, std::uint64_t bytes) {
   const std::uint64_t before = held_by(file);
   if (before == 0) return 0;
-  if (before > bytes + kMiB) {
+  if (before > bytes + kMebibyte) {
     if (::truncate(file.c_str(), static_cast<off_t>(before - bytes)) != 0) return 0;
   } else if (::unlink(file.c_str()) != 0) {
     return 0;
@@ -51,14 +51,14 @@ std::uint64_t give_up(const std::string& file, std::uint64_t bytes) {
 void say_full(Logger& log, const std::string& directory, std::uint64_t reserve) {
   log.error(LogArea::storage,
             "the disc that holds {} is full: {} MiB kept for that case are given up piece by piece",
-            directory, reserve / kMiB);
+            directory, reserve / kMebibyte);
 }
 
 }  // namespace
 
 std::uint64_t default_reserve(const std::string& directory) {
-  constexpr std::uint64_t kMost = 256 * kMiB;
-  constexpr std::uint64_t kMostInMemory = 64 * kMiB;  // a reserve on tmpfs takes memory
+  constexpr std::uint64_t kMost = 256 * kMebibyte;
+  constexpr std::uint64_t kMostInMemory = 64 * kMebibyte;  // a reserve on tmpfs takes memory
   constexpr std::uint64_t kShare = 20;
   struct statfs disc {};
   if (::statfs(directory.c_str(), &disc) != 0) return 0;
@@ -92,7 +92,7 @@ bool Room::await(std::uint64_t bytes) {
     if (free >= bytes + kAlwaysFree) {
       // Other programs write to this disc too, so only part of the free space is used before it is
       // checked again.
-      const std::uint64_t part = std::min((free - bytes - kAlwaysFree) / 8, 8 * kMiB);
+      const std::uint64_t part = std::min((free - bytes - kAlwaysFree) / 8, 8 * kMebibyte);
       allowed_.store(static_cast<std::int64_t>(part), std::memory_order_relaxed);
       return true;
     }
@@ -140,7 +140,7 @@ void Room::refill() {
     grow = missing;
   else if (held == 0)
     grow = (free - keep) / 4;
-  if (grow >= kMiB) {
+  if (grow >= kMebibyte) {
     const int fd = ::open(file_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
     // A file system without fallocate has no reserve. Writes to a full disc still wait.
     if (fd >= 0) {
@@ -152,7 +152,7 @@ void Room::refill() {
   if (short_.exchange(false, std::memory_order_relaxed))
     log_.warning(LogArea::storage,
                  "the disc that holds {} has room again: {} MiB free, {} MiB kept in reserve",
-                 directory_, free_on(directory_) / kMiB, held_by(file_) / kMiB);
+                 directory_, free_on(directory_) / kMebibyte, held_by(file_) / kMebibyte);
 }
 
 void Room::wait(bool whether) {

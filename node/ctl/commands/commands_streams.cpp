@@ -12,7 +12,7 @@ constexpr std::string_view kStatusColumns =
 
 constexpr unsigned kAllTools = kCtl | kDiagnostics | kStreams;
 
-const Command kTable[] = {
+const Command kStreamCommands[] = {
     {.name = "stream_status",
      .scopes = kStreams | kDiagnostics,
      .group = Group::replication,
@@ -147,6 +147,6 @@ const Command kTable[] = {
 
 }  // namespace
 
-std::span<const Command> stream_commands() { return kTable; }
+std::span<const Command> stream_commands() { return kStreamCommands; }
 
 }  // namespace warren::ctl

@@ -13,23 +13,25 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::size_t kHead = 2;  // version and kind
+constexpr std::size_t kLargeHead = 2;  // version and kind
 constexpr std::uint8_t kRowVersion = 1;
 // The head of an enqueue record and the header of its first message lie within these bytes.
 constexpr std::size_t kRecordFrontBytes = 4096;
 // Room for the largest message. Pages that are reserved but never written take no memory.
 constexpr std::size_t kLargestRecordBytes = (std::size_t{512} << 20) + kPieceBytes;
 
-std::string head_of(codec::Kind kind) {
+std::string large_head_of(codec::Kind kind) {
   return {static_cast<char>(codec::kVersion), static_cast<char>(kind)};
 }
 
 bool is(const raft::Slice& entry, codec::Kind kind) {
   const std::string_view bytes = entry.bytes;
-  return bytes.size() >= kHead && bytes.substr(0, kHead) == head_of(kind);
+  return bytes.size() >= kLargeHead && bytes.substr(0, kLargeHead) == large_head_of(kind);
 }
 
-Error damaged() { return make_error(Errc::corruption, "queue log: a large record is not whole"); }
+Error damaged_large_record() {
+  return make_error(Errc::corruption, "queue log: a large record is not whole");
+}
 
 /// The block is shared only if `bytes` fills most of it. Otherwise the entry would pin much more
 /// memory than it uses.
@@ -72,7 +74,7 @@ std::vector<raft::Slice> entries_of(std::string head, std::string_view tail,
   }
   for (std::size_t at = 0; at < size; at += kPieceBytes) {
     const std::size_t end = std::min(size, at + kPieceBytes);
-    std::string piece = head_of(end == size ? codec::Kind::last_piece : codec::Kind::piece);
+    std::string piece = large_head_of(end == size ? codec::Kind::last_piece : codec::Kind::piece);
     if (end == size) put_varint(piece, entries.size());
     if (at < head.size()) piece.append(head, at, end - at);
     const std::size_t from = std::max(at, head.size());
@@ -87,21 +89,21 @@ std::vector<raft::Slice> entries_of(std::string head, std::string_view tail,
 
 Result<raft::Slice> whole_record(raft::Index index, raft::Slice last, const FetchEntry& fetch) {
   if (!is(last, codec::Kind::last_piece)) return last;
-  ByteReader in(last.bytes.substr(kHead));
+  ByteReader in(last.bytes.substr(kLargeHead));
   const std::uint64_t pieces = take_varint(in);
-  if (!in.ok() || pieces == 0 || pieces >= index) return damaged();
+  if (!in.ok() || pieces == 0 || pieces >= index) return damaged_large_record();
   // Nothing is copied until all pieces are there, because the caller may have to ask several times.
   std::vector<raft::Slice> parts;
   for (raft::Index at = index - pieces; at < index; ++at) {
     auto piece = fetch(at);
     if (!piece) return piece.error();
-    if (!is(*piece, codec::Kind::piece)) return damaged();
+    if (!is(*piece, codec::Kind::piece)) return damaged_large_record();
     parts.push_back(std::move(*piece));
   }
   std::string record;
   record.reserve(std::min<std::uint64_t>((pieces + 1) * kPieceBytes, kLargestRecordBytes));
   for (raft::Slice& part : parts) {
-    record.append(part.bytes.substr(kHead)).append(part.tail);
+    record.append(part.bytes.substr(kLargeHead)).append(part.tail);
     part = {};
   }
   record.append(in.bytes(in.remaining())).append(last.tail);
@@ -114,7 +116,7 @@ bool is_piece(const raft::Slice& entry) {
 
 std::uint64_t pieces_before(const raft::Slice& entry) {
   if (!is(entry, codec::Kind::last_piece)) return 0;
-  ByteReader in(entry.bytes.substr(kHead));
+  ByteReader in(entry.bytes.substr(kLargeHead));
   return take_varint(in);
 }
 
@@ -171,18 +173,18 @@ Result<std::optional<AbridgedRecord>> LargeRecords::take(raft::Index index,
     // before it belong to a record that was never finished.
     if (!open_ || open_->indexes.back() + 1 != index) open_ = std::make_shared<Unfinished>();
     open_->indexes.push_back(index);
-    open_->add(entry.bytes.substr(kHead));
+    open_->add(entry.bytes.substr(kLargeHead));
     open_->add(entry.tail);
     return std::optional<AbridgedRecord>();
   }
   const auto open = std::exchange(open_, {});
   // A leader failed mid-record.
   if (!is(entry, codec::Kind::last_piece)) return std::optional(AbridgedRecord{entry, 0});
-  ByteReader in(entry.bytes.substr(kHead));
+  ByteReader in(entry.bytes.substr(kLargeHead));
   const std::uint64_t pieces = take_varint(in);
   if (!in.ok() || !open || pieces != open->indexes.size() ||
       open->indexes.front() != index - pieces)
-    return damaged();
+    return damaged_large_record();
   open->add(in.bytes(in.remaining()));
   open->add(entry.tail);
   pieces_[index] = pieces;
@@ -223,7 +225,7 @@ std::string LargeRecords::encode() const {
 
 Result<void> LargeRecords::restore(std::string_view row, const FetchEntry& fetch) {
   ByteReader in(row);
-  if (in.u8() != kRowVersion) return damaged();
+  if (in.u8() != kRowVersion) return damaged_large_record();
   for (std::uint64_t n = take_varint(in); n > 0 && in.ok(); --n) {
     const raft::Index index = take_varint(in);
     pieces_[index] = take_varint(in);
@@ -232,10 +234,10 @@ Result<void> LargeRecords::restore(std::string_view row, const FetchEntry& fetch
     const raft::Index index = take_varint(in);
     const auto piece = fetch(index);
     if (!piece) return piece.error();
-    if (!is(*piece, codec::Kind::piece)) return damaged();
+    if (!is(*piece, codec::Kind::piece)) return damaged_large_record();
     if (const auto taken = take(index, *piece); !taken) return taken.error();
   }
-  return in.ok() && in.at_end() ? Result<void>() : damaged();
+  return in.ok() && in.at_end() ? Result<void>() : damaged_large_record();
 }
 
 }  // namespace warren::broker

@@ -9,7 +9,7 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kTransfersVersion = 1;
 
 }  // namespace
 
@@ -53,7 +53,7 @@ std::size_t Transfers::memory_bytes() const {
 }
 
 std::string Transfers::encode() const {
-  std::string out(1, static_cast<char>(kVersion));
+  std::string out(1, static_cast<char>(kTransfersVersion));
   put_varint(out, queues_.size());
   for (const Queue& queue : queues_) {
     put_varint(out, queue.uid);
@@ -72,7 +72,7 @@ std::string Transfers::encode() const {
 
 Result<void> Transfers::restore(std::string_view row) {
   ByteReader in(row);
-  if (in.u8() != kVersion)
+  if (in.u8() != kTransfersVersion)
     return make_error(Errc::unsupported, "queue checkpoint: transfers' row of an unknown version");
   const std::uint64_t n = take_varint(in);
   for (std::uint64_t i = 0; i < n && in.ok(); ++i) {

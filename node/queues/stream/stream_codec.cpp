@@ -21,7 +21,7 @@ std::string head_of(codec::Kind kind) {
   return {static_cast<char>(codec::kVersion), static_cast<char>(kind)};
 }
 
-Error damaged(const char* what) {
+Error damaged_stream_record(const char* what) {
   return make_error(Errc::corruption, std::string("stream log: damaged ") + what);
 }
 
@@ -55,7 +55,7 @@ std::string encode_chunk(const Chunk& chunk) {
 }
 
 Result<Chunk> decode_chunk(std::string_view record) {
-  if (stream_record(record) != StreamRecord::chunk) return damaged("chunk");
+  if (stream_record(record) != StreamRecord::chunk) return damaged_stream_record("chunk");
   ByteReader in(record.substr(kHead));
   const std::uint8_t format = in.u8();
   const std::uint8_t flags = in.u8();
@@ -74,7 +74,7 @@ Result<Chunk> decode_chunk(std::string_view record) {
   if ((flags & kHasStep) != 0) chunk.step = in.str32();
   if (!in.ok() || chunk.first == 0 || chunk.first >= kPositionLimit || count == 0 ||
       count > UINT32_MAX || ms >> 48 != 0)
-    return damaged("chunk");
+    return damaged_stream_record("chunk");
   chunk.count = static_cast<std::uint32_t>(count);
   chunk.ms = static_cast<Millis>(ms);
   chunk.head_bytes = record.size() - in.remaining();
@@ -93,10 +93,11 @@ std::string encode_cut(Position first) {
 }
 
 Result<Position> decode_cut(std::string_view record) {
-  if (stream_record(record) != StreamRecord::cut) return damaged("cut");
+  if (stream_record(record) != StreamRecord::cut) return damaged_stream_record("cut");
   ByteReader in(record.substr(kHead));
   const Position first = take_varint(in);
-  if (!in.ok() || !in.at_end() || first == 0 || first >= kPositionLimit) return damaged("cut");
+  if (!in.ok() || !in.at_end() || first == 0 || first >= kPositionLimit)
+    return damaged_stream_record("cut");
   return first;
 }
 
@@ -107,10 +108,10 @@ std::string encode_release(LogIndex through) {
 }
 
 Result<LogIndex> decode_release(std::string_view record) {
-  if (stream_record(record) != StreamRecord::release) return damaged("release");
+  if (stream_record(record) != StreamRecord::release) return damaged_stream_record("release");
   ByteReader in(record.substr(kHead));
   const LogIndex through = take_varint(in);
-  if (!in.ok() || !in.at_end()) return damaged("release");
+  if (!in.ok() || !in.at_end()) return damaged_stream_record("release");
   return through;
 }
 
@@ -128,9 +129,9 @@ std::string encode_tracking(const StoredOffset& stored, Tracked what) {
 Result<StoredOffset> decode_tracking(std::string_view record) {
   const StreamRecord kind = stream_record(record);
   if (kind != StreamRecord::offset && kind != StreamRecord::sequence && kind != StreamRecord::fence)
-    return damaged("offset");
+    return damaged_stream_record("offset");
   const auto stored = decode_offset(record.substr(kHead));
-  if (!stored) return damaged("offset");
+  if (!stored) return damaged_stream_record("offset");
   return *stored;
 }
 

@@ -13,8 +13,8 @@ namespace warren::broker {
 namespace {
 
 constexpr unsigned kRowBits = 8;  // blocks of a row: 256
-constexpr std::uint8_t kVersion = 1, kReleasedVersion = 2;
-constexpr char kBlocks = 'b', kChunks = 'e', kProducers = 'p', kHead = 's', kTransfers = 't';
+constexpr std::uint8_t kIndexVersion = 1, kReleasedVersion = 2;
+constexpr char kBlocks = 'b', kChunks = 'e', kProducers = 'p', kIndexHead = 's', kTransfers = 't';
 /// A merge aims at this many blocks, and leaves at most twice as many of similar chunks.
 constexpr std::size_t kMergedBlocks = 256;
 /// A merge visits only this many of the newest blocks, which bounds its time.
@@ -34,7 +34,7 @@ std::uint64_t take_number(ByteReader& in) {
   return 0;
 }
 
-Error damaged() { return make_error(Errc::corruption, "stream checkpoint: damaged row"); }
+Error damaged_index() { return make_error(Errc::corruption, "stream checkpoint: damaged row"); }
 
 }  // namespace
 
@@ -191,7 +191,7 @@ std::size_t StreamIndex::memory_bytes() const {
 std::string StreamIndex::row_of(std::uint64_t row) const {
   const std::uint64_t from = std::max(front_, row << kRowBits);
   const std::uint64_t to = std::min(front_ + blocks_.size(), (row + 1) << kRowBits);
-  std::string out(1, static_cast<char>(released_ ? kReleasedVersion : kVersion));
+  std::string out(1, static_cast<char>(released_ ? kReleasedVersion : kIndexVersion));
   put_varint(out, from);
   put_varint(out, to - from);
   Block before;
@@ -210,10 +210,10 @@ std::string StreamIndex::row_of(std::uint64_t row) const {
 
 StreamIndex::Rows StreamIndex::changed_rows() {
   Rows rows;
-  std::string head(1, static_cast<char>(released_ ? kReleasedVersion : kVersion));
+  std::string head(1, static_cast<char>(released_ ? kReleasedVersion : kIndexVersion));
   put_varint(head, next_);
   if (released_) put_varint(head, *released_);
-  rows.emplace_back(std::string(1, kHead), std::move(head));
+  rows.emplace_back(std::string(1, kIndexHead), std::move(head));
   if (!producers_.empty()) rows.emplace_back(std::string(1, kProducers), producers_.encode());
   if (transfers_.take_changed()) rows.emplace_back(std::string(1, kTransfers), transfers_.encode());
   offsets_.add_changed_rows(rows);
@@ -242,20 +242,21 @@ Result<void> StreamIndex::restore(std::string_view key, std::string_view value) 
   if (offsets_.erasures.owns(key)) return offsets_.erasures.restore(key, value);
   if (FollowIndex::owns(key)) return follow().restore(key, value);
   if (key.size() == 9 && key.front() == kChunks)
-    return chunks_.restore(load_be<std::uint64_t>(&key[1]), value) ? Result<void>{} : damaged();
+    return chunks_.restore(load_be<std::uint64_t>(&key[1]), value) ? Result<void>{}
+                                                                   : damaged_index();
   ByteReader in(value);
   const std::uint8_t version = in.u8();
-  if (version != kVersion && version != kReleasedVersion)
+  if (version != kIndexVersion && version != kReleasedVersion)
     return make_error(Errc::unsupported, "stream checkpoint: a row of an unknown version");
   if (version == kReleasedVersion && (blocks_.empty() || !is_stream_head_key(key)))
     released_ = released_.value_or(0);
   if (is_stream_head_key(key)) {
-    if (released_.has_value() != (version == kReleasedVersion)) return damaged();
+    if (released_.has_value() != (version == kReleasedVersion)) return damaged_index();
     next_ = take_number(in);
     if (released_) released_ = take_number(in);
-    return in.ok() && in.at_end() && next_ != 0 ? Result<void>{} : damaged();
+    return in.ok() && in.at_end() && next_ != 0 ? Result<void>{} : damaged_index();
   }
-  if (key.size() != 9 || key.front() != kBlocks) return damaged();
+  if (key.size() != 9 || key.front() != kBlocks) return damaged_index();
   return restore_blocks(value);
 }
 
@@ -266,7 +267,7 @@ Result<void> StreamIndex::restore_blocks(std::string_view value) {
   const std::uint64_t count = take_number(in);
   if (!in.ok() || count == 0 || count > (1U << kRowBits) ||
       (!blocks_.empty() && from != front_ + blocks_.size()))
-    return damaged();
+    return damaged_index();
   if (blocks_.empty()) front_ = from;
   if (blocks_.empty() || released_) chunks_ = {};  // Its rows come after those of the blocks.
   Block block;
@@ -284,12 +285,12 @@ Result<void> StreamIndex::restore_blocks(std::string_view value) {
                             blocks_.back().first < block.first);
     if (!in.ok() || !behind || block.entry == 0 || block.entries == 0 ||
         (!may_be_merged && block.entries > kBlockEntries))
-      return damaged();
+      return damaged_index();
     blocks_.push_back(block);
     count_in(block);
     if (!released_) chunks_.add(block.entry, block.entries);
   }
-  return in.at_end() ? Result<void>{} : damaged();
+  return in.at_end() ? Result<void>{} : damaged_index();
 }
 
 void StreamIndex::count_in(const Block& block) {
@@ -299,13 +300,14 @@ void StreamIndex::count_in(const Block& block) {
   bytes_ += block.bytes;
 }
 
-bool is_stream_head_key(std::string_view key) { return key == std::string_view(&kHead, 1); }
+bool is_stream_head_key(std::string_view key) { return key == std::string_view(&kIndexHead, 1); }
 
 Result<void> StreamIndex::restored() {
   std::uint64_t entries = 0;
   for (const Block& block : blocks_) entries += block.entries;
-  if (following(0) != first_entry() || chunks_.count(0, last_entry()) != entries) return damaged();
-  return blocks_.empty() || blocks_.back().first < next_ ? Result<void>{} : damaged();
+  if (following(0) != first_entry() || chunks_.count(0, last_entry()) != entries)
+    return damaged_index();
+  return blocks_.empty() || blocks_.back().first < next_ ? Result<void>{} : damaged_index();
 }
 
 void StreamIndex::check_invariants() const {

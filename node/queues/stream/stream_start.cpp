@@ -13,19 +13,19 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::string_view kOffset = "x-stream-offset", kFilter = "x-stream-filter",
+constexpr std::string_view kOffsetArgument = "x-stream-offset", kFilter = "x-stream-filter",
                            kMatchUnfiltered = "x-stream-match-unfiltered",
                            kFilterValue = "x-stream-filter-value";
 
-Error refused(std::string_view name, std::string_view stream, std::string_view why) {
+Error refused_start(std::string_view name, std::string_view stream, std::string_view why) {
   return make_error(Errc::invalid_argument,
                     fmt::format("invalid arg '{}' for {}: {}", name, stream, why));
 }
 
 Error unreadable(const FieldValue& value, std::string_view stream) {
   const auto text = value.as_string();
-  return refused(
-      kOffset, stream,
+  return refused_start(
+      kOffsetArgument, stream,
       fmt::format("{} is no offset; expected first, last, next, a number, a timestamp or "
                   "a time such as 1h",
                   text ? fmt::format("'{}'", text->substr(0, 64)) : value.type_name()));
@@ -55,7 +55,7 @@ std::optional<std::int64_t> parse_max_age_ms(std::string_view text) {
 
 Result<StreamStart> parse_stream_start(const FieldTable& arguments, std::string_view stream) {
   using At = StreamStart::At;
-  const FieldValue* value = arguments.find(kOffset);
+  const FieldValue* value = arguments.find(kOffsetArgument);
   if (value == nullptr) return StreamStart{};
   if (const auto* time = std::get_if<FieldTimestamp>(&value->v)) {
     constexpr std::uint64_t kMost = std::uint64_t{1} << 40;  // seconds; later is as good as never
@@ -75,7 +75,7 @@ Result<StreamStart> parse_chunk_start(const FieldTable& arguments, std::uint64_t
   using At = StreamStart::At;
   // After a change of leader, the reader's node adds the offset at which it continues.
   const FieldValue* since = arguments.find(kSinceMsArgument);
-  if (since != nullptr && arguments.find(kOffset) == nullptr)
+  if (since != nullptr && arguments.find(kOffsetArgument) == nullptr)
     return StreamStart{At::time, since->as_int().value_or(0)};
   auto start = parse_stream_start(arguments);
   if (start && start->at == At::offset && start->value > static_cast<std::int64_t>(next_offset))
@@ -86,7 +86,7 @@ Result<StreamStart> parse_chunk_start(const FieldTable& arguments, std::uint64_t
 Result<StreamFilter> parse_stream_filter(const FieldTable& arguments, std::string_view stream) {
   StreamFilter out;
   if (const FieldValue* match = arguments.find(kMatchUnfiltered)) {
-    if (!match->as_bool()) return refused(kMatchUnfiltered, stream, "expected a boolean");
+    if (!match->as_bool()) return refused_start(kMatchUnfiltered, stream, "expected a boolean");
     out.match_unfiltered = *match->as_bool();
   }
   const FieldValue* value = arguments.find(kFilter);
@@ -96,8 +96,9 @@ Result<StreamFilter> parse_stream_filter(const FieldTable& arguments, std::strin
   for (const FieldValue& each : all) {
     const auto* text = std::get_if<std::string>(&each.v);
     if (text == nullptr)
-      return refused(kFilter, stream,
-                     fmt::format("expected text or a list of texts, got {}", each.type_name()));
+      return refused_start(
+          kFilter, stream,
+          fmt::format("expected text or a list of texts, got {}", each.type_name()));
     out.values.push_back(*text);
     out.match_unfiltered |= text->empty();  // The empty value stands for none, as in RabbitMQ.
   }
