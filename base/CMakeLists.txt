@@ -2,8 +2,11 @@
 add_library(warren_uri STATIC uri.cpp)
 target_link_libraries(warren_uri PRIVATE warren_flags Boost::url)
 
-# release.cpp stays an object of its own, since the upgrade tests link another one in its place.
-warren_room(warren_base DEPS fmt::fmt Boost::headers Boost::json warren_uri EXCEPT uri.cpp FOLDERS memory turn
-            TOGETHER ALONE release.cpp)
+# A library of its own, since the upgrade tests link another release.cpp in its place.
+add_library(warren_release STATIC release.cpp)
+target_link_libraries(warren_release PRIVATE warren_flags)
+
+warren_room(warren_base DEPS fmt::fmt Boost::headers Boost::json warren_uri warren_release EXCEPT uri.cpp release.cpp
+            FOLDERS memory turn)
 
 add_subdirectory(net)

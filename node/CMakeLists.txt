@@ -11,3 +11,7 @@ foreach(room config message wire/amqp091 wire/mqtt shovel access backup broker/r
     add_subdirectory(${room})
   endif()
 endforeach()
+
+# The tools link only the first library, because loading the node's shared libraries would take most of their run time.
+warren_merge(warren_common warren_backup warren_calls warren_config warren_membership)
+warren_merge(warren_server warren_http warren_offline warren_perf)

@@ -1,1 +1,1 @@
-warren_room(warren_balancing DEPS warren_placement warren_membership TOGETHER)
+warren_room(warren_balancing DEPS warren_placement warren_membership)

@@ -1,1 +1,1 @@
-warren_room(warren_lifecycle DEPS warren_membership warren_replica TOGETHER)
+warren_room(warren_lifecycle DEPS warren_membership warren_replica)

@@ -1,1 +1,1 @@
-warren_room(warren_placement DEPS warren_metadata warren_raft fmt::fmt TOGETHER)
+warren_room(warren_placement DEPS warren_metadata warren_raft fmt::fmt)

@@ -1,1 +1,1 @@
-warren_room(warren_raft DEPS warren_base TOGETHER)
+warren_room(warren_raft DEPS warren_base)

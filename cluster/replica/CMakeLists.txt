@@ -1,2 +1,1 @@
-warren_room(warren_replica DEPS warren_raft warren_storage_api FOLDERS health pacing reads snapshots stamps TOGETHER ALONE copy_repair_exchange.cpp
-            APART copy_repair_exchange.cpp)
+warren_room(warren_replica DEPS warren_raft warren_storage_api FOLDERS health pacing reads snapshots stamps)

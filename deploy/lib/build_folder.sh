@@ -97,7 +97,6 @@ reset_build_folder() {
   if compiler=$(command -v "$(configured_compiler)"); then options+=$'\n'CMAKE_CXX_COMPILER:FILEPATH=$compiler; fi
   echo "$options" >"$cache"
   rm -rf "$build_dir"/{CMakeFiles,build.ninja,.ninja_log,.ninja_deps}
-  [ ! -d "$build_dir/tests" ] || find "$build_dir/tests" -name '*.gch' -delete
 }
 
 # with_build_folder command...: runs the command under a lock, so that a running build is not taken for an interrupted one.

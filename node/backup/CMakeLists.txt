@@ -1,1 +1,1 @@
-warren_room(warren_backup DEPS warren_base warren_access warren_message warren_routing Boost::json PkgConfig::ZSTD TOGETHER)
+warren_room(warren_backup DEPS warren_base warren_access warren_message warren_routing Boost::json PkgConfig::ZSTD)

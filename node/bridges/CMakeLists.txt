@@ -1,1 +1,1 @@
-warren_room(warren_bridges DEPS warren_net warren_shovel warren_federation TOGETHER)
+warren_room(warren_bridges DEPS warren_net warren_shovel warren_federation)

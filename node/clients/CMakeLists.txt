@@ -1,1 +1,1 @@
-warren_room(warren_clients DEPS warren_broker TOGETHER)
+warren_room(warren_clients DEPS warren_broker)

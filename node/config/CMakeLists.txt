@@ -1,1 +1,1 @@
-warren_room(warren_config DEPS warren_base spdlog::spdlog OpenSSL::Crypto FOLDERS formats logging options TOGETHER)
+warren_room(warren_config DEPS warren_base spdlog::spdlog OpenSSL::Crypto FOLDERS formats logging options)

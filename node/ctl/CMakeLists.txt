@@ -1,4 +1,5 @@
 warren_room(warren_ctl DEPS warren_backup warren_base warren_config warren_membership warren_calls Boost::headers Boost::json OpenSSL::Crypto ZLIB::ZLIB
-            FOLDERS backup balancing commands invocation migrate output runners
-            TOGETHER ALONE commands_cluster.cpp commands_diagnostics.cpp commands_nodes.cpp commands_objects.cpp
-            commands_policies.cpp commands_streams.cpp commands_users.cpp help.cpp)
+            FOLDERS backup balancing commands invocation migrate output runners SEPARATE)
+if(NOT WARREN_QUICK_BUILD AND CMAKE_BUILD_TYPE STREQUAL RelWithDebInfo)
+  target_compile_options(warren_ctl PRIVATE -Os)
+endif()

@@ -1,1 +1,1 @@
-warren_room(warren_federation DEPS warren_base warren_amqp warren_shovel Boost::json fmt::fmt TOGETHER)
+warren_room(warren_federation DEPS warren_base warren_amqp warren_shovel Boost::json fmt::fmt)

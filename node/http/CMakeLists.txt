@@ -7,5 +7,4 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/node/http/server/rabbitmqadm
      CONTENT "inline constexpr char kRabbitmqadmin[] = R\"~~(@tool@)~~\";\n")
 
 warren_room(warren_http DEPS warren_control warren_outbound warren_page ZLIB::ZLIB
-            FOLDERS handlers lists metrics protocol server sso
-            TOGETHER)
+            FOLDERS handlers lists metrics protocol server sso)

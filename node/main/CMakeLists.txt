@@ -1,4 +1,4 @@
-add_executable(warren main.cpp allocator.cpp)
+add_executable(warren allocator.cpp)
 target_link_libraries(warren PRIVATE warren_http warren_offline $<TARGET_NAME_IF_EXISTS:warren_perf>)
 if(TARGET warren_perf)
   target_compile_definitions(warren PRIVATE WARREN_WITH_PERF)
@@ -12,6 +12,14 @@ if(MOLD AND NOT WARREN_SANITIZE)  # mold 1.10 crashes when it folds instrumented
 endif()
 add_custom_command(TARGET warren POST_BUILD
   COMMAND ${CMAKE_COMMAND} -E create_symlink warren ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/rabbitmq-server)
+
+warren_sources(warren product main.cpp)
+# Optimised units inline most members of std::string, and so have no copy. RocksDB and the other shared libraries
+# would call the program's unoptimised one instead of that of libstdc++.
+if(WARREN_QUICK_BUILD AND NOT WARREN_SANITIZE)
+  file(CONFIGURE OUTPUT optimised_strings.cpp CONTENT "#include <string>\ntemplate class std::basic_string<char>;\n")
+  target_sources(warren PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/optimised_strings.cpp)
+endif()
 
 add_executable(warren-ctl tools.cpp)
 target_link_libraries(warren-ctl PRIVATE warren_ctl)

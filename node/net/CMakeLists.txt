@@ -1,1 +1,1 @@
-warren_room(warren_net DEPS warren_clients warren_config warren_sockets warren_io_threads TOGETHER)
+warren_room(warren_net DEPS warren_clients warren_config warren_sockets warren_io_threads)

@@ -1,1 +1,1 @@
-warren_room(warren_offline DEPS warren_control warren_backup TOGETHER)
+warren_room(warren_offline DEPS warren_control warren_backup)

@@ -1,1 +1,1 @@
-warren_room(warren_queues DEPS warren_base warren_group warren_metadata warren_pipe warren_queue warren_stream TOGETHER)
+warren_room(warren_queues DEPS warren_base warren_group warren_metadata warren_pipe warren_queue warren_stream)

@@ -1,2 +1,1 @@
-warren_room(warren_runtime DEPS warren_app warren_lifecycle TOGETHER
-            ALONE certificate_expiry.cpp cluster_service.cpp shared_settings.cpp warning_watch.cpp)
+warren_room(warren_runtime DEPS warren_app warren_lifecycle)

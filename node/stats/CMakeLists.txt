@@ -1,1 +1,1 @@
-warren_room(warren_stats DEPS warren_runtime TOGETHER)
+warren_room(warren_stats DEPS warren_runtime)

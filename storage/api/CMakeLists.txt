@@ -1,1 +1,1 @@
-warren_room(warren_storage_api DEPS warren_base TOGETHER)
+warren_room(warren_storage_api DEPS warren_base)

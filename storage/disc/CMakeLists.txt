@@ -1,2 +1,2 @@
 warren_room(warren_storage_disc DEPS warren_storage_api RocksDB::rocksdb-shared
-            FOLDERS bodies pacing runs TOGETHER ALONE log_files.cpp room.cpp)
+            FOLDERS bodies pacing runs)

@@ -1,1 +1,1 @@
-warren_room(warren_storage_journal DEPS warren_storage_api Threads::Threads TOGETHER)
+warren_room(warren_storage_journal DEPS warren_storage_api Threads::Threads)

@@ -1,1 +1,1 @@
-warren_room(warren_storage_memory DEPS warren_storage_api TOGETHER)
+warren_room(warren_storage_memory DEPS warren_storage_api)

@@ -1,1 +1,1 @@
-warren_room(warren_storage_scratch DEPS warren_base Threads::Threads TOGETHER)
+warren_room(warren_storage_scratch DEPS warren_base Threads::Threads)

@@ -15,22 +15,18 @@ project(small CXX)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/deploy/cmake)
 include(warren)
-add_library(fmt::fmt INTERFACE IMPORTED)
-add_library(Boost::json INTERFACE IMPORTED)
 target_include_directories(warren_flags SYSTEM INTERFACE $ENV{SYSTEM})
 find_library(LIBRARY NAMES first second PATHS $ENV{SYSTEM} REQUIRED)
-set(WARREN_HEADERS_small precompiled.h)
 add_executable(warren main.cpp other.cpp)
 target_link_libraries(warren warren_flags ${LIBRARY})
-warren_use_headers(small warren)
 """
 MAIN = """\
 #include <ordinary.h>
 #include "own.h"
 extern "C" int library();
 int main() {
-  __builtin_printf("precompiled=%d ordinary=%d own=%d library=%d compiler=%d",
-                   precompiled(), ordinary(), own(), library(), char(-1) < 0 ? 1 : 2);
+  __builtin_printf("ordinary=%d own=%d library=%d compiler=%d",
+                   ordinary(), own(), library(), char(-1) < 0 ? 1 : 2);
 }
 """
 # The driver stays the same when the compiler behind it changes. A link runs the script `after_link` once.
@@ -70,7 +66,7 @@ class SmallProject:
         install(self.top / "CMakeLists.txt", CMAKE_LISTS)
         install(self.top / "main.cpp", MAIN)
         install(self.top / "other.cpp", "int other() { return 0; }\n")
-        for path in (self.system / "precompiled.h", self.system / "ordinary.h", self.top / "own.h"):
+        for path in (self.system / "ordinary.h", self.top / "own.h"):
             install_header(path, 1)
         real = compiler or shutil.which("clang++-19") or "g++"
         self.compiler = self.system / os.path.basename(real)
@@ -81,7 +77,7 @@ class SmallProject:
         self.env = {"PATH": os.environ["PATH"], "HOME": folder, "CCACHE_DIR": folder / "cache",
                     "SYSTEM": self.system, "CXX": self.compiler}
         self.install_library("first", 1)
-        self.expected = dict(precompiled=1, ordinary=1, own=1, library=1, compiler=1)
+        self.expected = dict(ordinary=1, own=1, library=1, compiler=1)
 
     def run(self, *command):
         return subprocess.run(command, cwd=self.top, env=self.env, text=True, start_new_session=True,

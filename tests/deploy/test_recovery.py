@@ -19,16 +19,16 @@ def test_ordinary_edits_and_errors_cause_no_reset(folder):
 
 def test_headers_with_the_same_size_and_date_are_compiled_again(folder):
     project = built(folder)
-    for path in (project.system / "precompiled.h", project.system / "ordinary.h", project.top / "own.h"):
+    for path in (project.system / "ordinary.h", project.top / "own.h"):
         install_header(path, 2)
         assert f"{path.name} has changed" in project.builds(**{path.stem: 2})
     assert "up to date" in project.builds()
 
 
-def test_header_that_gcc_has_precompiled_is_compiled_again(folder):
+def test_changed_system_header_is_compiled_again_with_gcc(folder):
     project = built(folder, "g++")
-    install_header(project.system / "precompiled.h", 22)
-    project.builds(precompiled=22)
+    install_header(project.system / "ordinary.h", 22)
+    project.builds(ordinary=22)
 
 
 def test_changed_and_renamed_libraries_are_linked(folder):
@@ -83,10 +83,10 @@ def test_moved_or_copied_checkout_builds_its_own_sources(folder):
 
 def test_folder_without_a_record_keeps_its_options_and_is_built_from_the_cache(folder):
     project = built(folder)
-    project.run("cmake", "-DWARREN_UNITY=OFF", "build")
+    project.run("cmake", "-DWARREN_LARGE_UNITS=OFF", "build")
     (project.top / "build/inputs.stamp").unlink()
     del project.env["CXX"]
     assert RESET in project.builds()
     assert project.cache_hits() >= 2, project.run("ccache", "--show-stats", "--verbose").stdout
     cache = (project.top / "build/CMakeCache.txt").read_text()
-    assert "WARREN_UNITY:BOOL=OFF" in cache and f"={project.compiler}\n" in cache
+    assert "WARREN_LARGE_UNITS:BOOL=OFF" in cache and f"={project.compiler}\n" in cache

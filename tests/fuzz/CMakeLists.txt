@@ -6,7 +6,6 @@ if(NOT WARREN_FUZZ)
   target_compile_options(fuzz_replay PRIVATE ${WARREN_TEST_OPTIONS})
   target_link_libraries(fuzz_replay PRIVATE warren_migration_mqtt warren_net ${CMAKE_DL_LIBS})
   set_target_properties(fuzz_replay PROPERTIES ENABLE_EXPORTS ON)
-  warren_use_headers(base fuzz_replay)
 endif()
 # warren_fuzz(<name> target... [SOURCE file]): SOURCE is a single file of a room that would bring half the server along.
 function(warren_fuzz name)

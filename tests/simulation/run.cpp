@@ -1,9 +1,7 @@
 // A run from seed to verdict, and shrinking a failing one.
 #include "tests/simulation/cluster.h"
 #include "tests/simulation/members.h"
-#ifndef WARREN_RAFT_MUTANTS  // the broker is linked with the shipped core only
 #include "tests/simulation/queues.h"
-#endif
 
 #include <algorithm>
 
@@ -70,13 +68,11 @@ RunResult run_once(const RunOptions& options) {
       live_through(world, members, options);
       members.demand(4 * options.settle_ms);
       members.add_to(result);
-#ifndef WARREN_RAFT_MUTANTS
     } else if (options.scene >= Scene::queues) {
       Queues queues(world, options.seed, options.store, options.scene, options.setback);
       live_through(world, queues, options);
       queues.demand(4 * options.settle_ms);
       queues.add_to(result);
-#endif
     } else {
       Cluster cluster(world, checker, options.seed, options.store, options.scene == Scene::rough);
       live_through(world, cluster, options);

@@ -1,1 +1,1 @@
-warren_room(warren_io_threads DEPS warren_sockets TOGETHER)
+warren_room(warren_io_threads DEPS warren_sockets)

@@ -1,1 +1,1 @@
-warren_room(warren_definitions DEPS warren_policies warren_routing warren_shovel warren_federation Boost::json TOGETHER)
+warren_room(warren_definitions DEPS warren_policies warren_routing warren_shovel warren_federation Boost::json)

@@ -1,1 +1,1 @@
-warren_room(warren_policies DEPS warren_metadata warren_access warren_message warren_stream Boost::json TOGETHER)
+warren_room(warren_policies DEPS warren_metadata warren_access warren_message warren_stream Boost::json)

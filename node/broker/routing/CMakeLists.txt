@@ -1,1 +1,1 @@
-warren_room(warren_routing DEPS warren_base warren_amqp warren_message TOGETHER)
+warren_room(warren_routing DEPS warren_base warren_amqp warren_message)

@@ -1,1 +1,1 @@
-warren_room(warren_logins_ldap DEPS warren_sockets warren_access warren_config PkgConfig::LDAP Threads::Threads TOGETHER)
+warren_room(warren_logins_ldap DEPS warren_sockets warren_access warren_config PkgConfig::LDAP Threads::Threads)

@@ -1,1 +1,1 @@
-warren_room(warren_migration_core DEPS warren_cluster_access warren_definitions warren_outbound warren_shovel TOGETHER)
+warren_room(warren_migration_core DEPS warren_cluster_access warren_definitions warren_outbound warren_shovel)

@@ -1,1 +1,1 @@
-warren_room(warren_migration_definitions DEPS warren_migration_queues TOGETHER)
+warren_room(warren_migration_definitions DEPS warren_migration_queues)

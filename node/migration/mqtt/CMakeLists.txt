@@ -1,1 +1,1 @@
-warren_room(warren_migration_mqtt DEPS warren_migration_core warren_mqtt TOGETHER)
+warren_room(warren_migration_mqtt DEPS warren_migration_core warren_mqtt)

@@ -1,1 +1,1 @@
-warren_room(warren_migration_queues DEPS warren_migration_core warren_migration_mqtt TOGETHER)
+warren_room(warren_migration_queues DEPS warren_migration_core warren_migration_mqtt)

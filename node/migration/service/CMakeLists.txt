@@ -1,1 +1,1 @@
-warren_room(warren_migration DEPS warren_migration_steps warren_runtime TOGETHER)
+warren_room(warren_migration DEPS warren_migration_steps warren_runtime)

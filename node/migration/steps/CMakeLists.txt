@@ -1,1 +1,1 @@
-warren_room(warren_migration_steps DEPS warren_migration_definitions warren_migration_relay warren_migration_streams warren_config TOGETHER)
+warren_room(warren_migration_steps DEPS warren_migration_definitions warren_migration_relay warren_migration_streams warren_config)

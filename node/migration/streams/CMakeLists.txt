@@ -1,1 +1,1 @@
-warren_room(warren_migration_streams DEPS warren_migration_queues warren_stream_access warren_stream_wire TOGETHER)
+warren_room(warren_migration_streams DEPS warren_migration_queues warren_stream_access warren_stream_wire)

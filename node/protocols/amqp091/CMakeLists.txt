@@ -1,1 +1,1 @@
-warren_room(warren_amqp091 DEPS warren_clients warren_amqp TOGETHER)
+warren_room(warren_amqp091 DEPS warren_clients warren_amqp)

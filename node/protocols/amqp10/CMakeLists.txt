@@ -1,2 +1,2 @@
 warren_room(warren_amqp10 DEPS warren_clients warren_wire_amqp10 warren_wire_amqp10_message
-  warren_wire_amqp10_filter warren_amqp10_management TOGETHER)
+  warren_wire_amqp10_filter warren_amqp10_management)

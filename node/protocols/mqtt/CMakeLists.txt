@@ -1,1 +1,1 @@
-warren_room(warren_mqtt DEPS warren_clients warren_wire_mqtt warren_mqtt_state warren_wire_amqp10_message TOGETHER)
+warren_room(warren_mqtt DEPS warren_clients warren_wire_mqtt warren_mqtt_state warren_wire_amqp10_message)

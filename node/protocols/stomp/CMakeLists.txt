@@ -1,1 +1,1 @@
-warren_room(warren_stomp DEPS warren_clients warren_stomp_wire TOGETHER)
+warren_room(warren_stomp DEPS warren_clients warren_stomp_wire)

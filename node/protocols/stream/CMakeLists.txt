@@ -1,1 +1,1 @@
-warren_room(warren_stream_protocol DEPS warren_clients warren_stream_access warren_stream_wire TOGETHER)
+warren_room(warren_stream_protocol DEPS warren_clients warren_stream_access warren_stream_wire)

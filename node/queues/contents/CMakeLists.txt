@@ -1,1 +1,1 @@
-warren_room(warren_contents DEPS warren_base warren_queue_logs TOGETHER)
+warren_room(warren_contents DEPS warren_base warren_queue_logs)

@@ -1,1 +1,1 @@
-warren_room(warren_group DEPS warren_base warren_handover warren_queue warren_pipe TOGETHER)
+warren_room(warren_group DEPS warren_base warren_handover warren_queue warren_pipe)

@@ -1,1 +1,1 @@
-warren_room(warren_handover DEPS warren_base warren_queue warren_pipe TOGETHER)
+warren_room(warren_handover DEPS warren_base warren_queue warren_pipe)

@@ -1,1 +1,1 @@
-warren_room(warren_references DEPS warren_base warren_queue warren_replica warren_stream TOGETHER)
+warren_room(warren_references DEPS warren_base warren_queue warren_replica warren_stream)

@@ -1,1 +1,1 @@
-warren_room(warren_stream DEPS warren_base warren_amqp warren_metadata warren_queue warren_raft ZLIB::ZLIB TOGETHER ALONE stream_codec.cpp)
+warren_room(warren_stream DEPS warren_base warren_amqp warren_metadata warren_queue warren_raft ZLIB::ZLIB)

@@ -1,1 +1,1 @@
-warren_room(warren_standby_link DEPS warren_cluster_access warren_definitions warren_message warren_mqtt_state warren_stream TOGETHER)
+warren_room(warren_standby_link DEPS warren_cluster_access warren_definitions warren_message warren_mqtt_state warren_stream)

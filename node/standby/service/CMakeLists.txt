@@ -1,1 +1,1 @@
-warren_room(warren_standby DEPS warren_runtime warren_standby_link OpenSSL::SSL TOGETHER)
+warren_room(warren_standby DEPS warren_runtime warren_standby_link OpenSSL::SSL)

@@ -1,1 +1,1 @@
-warren_room(warren_amqp DEPS warren_base warren_message TOGETHER)
+warren_room(warren_amqp DEPS warren_base warren_message)

@@ -1,1 +1,1 @@
-warren_room(warren_stomp_wire DEPS warren_base TOGETHER)
+warren_room(warren_stomp_wire DEPS warren_base)

@@ -1,1 +1,1 @@
-warren_test(app_test WITH_BROKER DEPS warren_app warren_storage_faulty)
+warren_test(app_test DEPS warren_app warren_storage_faulty)

@@ -1,1 +1,1 @@
-warren_test(control_test WITH_BROKER DEPS warren_control)
+warren_test(control_test DEPS warren_control)

@@ -1,1 +1,1 @@
-warren_test(http_test WITH_BROKER DEPS warren_http FOLDERS lists metrics protocol server)
+warren_test(http_test DEPS warren_http FOLDERS lists metrics protocol server)

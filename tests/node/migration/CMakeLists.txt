@@ -1,1 +1,1 @@
-warren_test(migration_test DEPS warren_migration_steps TOGETHER)
+warren_test(migration_test DEPS warren_migration_steps)

@@ -1,1 +1,1 @@
-warren_test(standby_test DEPS warren_standby_link TOGETHER)
+warren_test(standby_test DEPS warren_standby_link)

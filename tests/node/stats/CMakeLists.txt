@@ -1,1 +1,1 @@
-warren_test(stats_test WITH_BROKER DEPS warren_stats)
+warren_test(stats_test DEPS warren_stats)

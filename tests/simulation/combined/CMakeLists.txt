@@ -1,7 +1,1 @@
-warren_test(combined_simulation_test WITH_BROKER DEPS warren_whole_nodes)
-file(GLOB checker_sources CONFIGURE_DEPENDS checker/*.cpp)
-file(GLOB combined_sources CONFIGURE_DEPENDS *.cpp clients/*.cpp)
-list(FILTER combined_sources EXCLUDE REGEX "_test.cpp$")
-large_units(checker_units checker SOURCES ${checker_sources})
-large_units(combined_units combined SOURCES ${combined_sources})
-target_sources(combined_simulation_test PRIVATE ${checker_units} ${combined_units})
+warren_test(combined_simulation_test SOURCES *.cpp checker/*.cpp clients/*.cpp DEPS warren_whole_nodes)

@@ -1,11 +1,4 @@
-together(sources crowd SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/crowd.cpp ${CMAKE_CURRENT_SOURCE_DIR}/crowd_node.cpp
-         ${CMAKE_CURRENT_SOURCE_DIR}/finite_host.cpp)
-add_library(warren_crowd STATIC ${sources})
-target_link_libraries(warren_crowd PUBLIC warren_stack warren_storage_memory)
-warren_use_headers(broker warren_crowd)
+warren_test_library(warren_crowd SOURCES *.cpp DEPS warren_stack warren_storage_memory $<TARGET_NAME_IF_EXISTS:PkgConfig::JEMALLOC>)
 add_executable(warren-simulate-crowd crowd_main.cpp)
 target_link_libraries(warren-simulate-crowd PRIVATE warren_crowd)
-warren_test(crowd_test WITH_BROKER DEPS warren_crowd)
-if(TARGET PkgConfig::JEMALLOC)
-  target_link_libraries(warren_crowd PUBLIC PkgConfig::JEMALLOC)
-endif()
+warren_test(crowd_test DEPS warren_crowd)

@@ -1,5 +1,1 @@
-warren_test(migration_simulation_test WITH_BROKER DEPS warren_simulated_sites warren_migration_steps warren_amqp091)
-file(GLOB migration_sources CONFIGURE_DEPENDS *.cpp)
-list(FILTER migration_sources EXCLUDE REGEX "_test.cpp$")
-together(migration_units migration SOURCES ${migration_sources})
-target_sources(migration_simulation_test PRIVATE ${migration_units})
+warren_test(migration_simulation_test SOURCES *.cpp DEPS warren_simulated_sites warren_migration_steps warren_amqp091)

@@ -1,16 +1,1 @@
-# The files with places for the queues' bugs are compiled again, with the bugs in them. As objects of the program they
-# take the place of the library's. A file that its library compiles together with others brings those along.
-warren_test(queue_gate_test DEPS warren_simulation)
-set(mutated "/(apply_topology|ledger|ledger_copy|queue|copy_machine|copy_audit|confirm_discs|lone_survivor|witness|witness_failover|group_members)\\.cpp")
-foreach(room warren_metadata warren_queue warren_queue_logs)
-  get_target_property(units ${room} SOURCES)
-  foreach(unit ${units})
-    file(STRINGS ${unit} included REGEX "^#include .*${mutated}")
-    if(included OR unit MATCHES "${mutated}$")
-      target_sources(queue_gate_test PRIVATE ${unit})
-    endif()
-  endforeach()
-endforeach()
-target_sources(queue_gate_test PRIVATE ${CMAKE_SOURCE_DIR}/cluster/raft/mutant.cpp)
-target_compile_definitions(queue_gate_test PRIVATE WARREN_RAFT_MUTANTS)
-target_compile_options(queue_gate_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+warren_test(queue_gate_test DEPS warren_simulation warren_mutants)

@@ -1,1 +1,1 @@
-warren_test(storage_recovery_test DEPS warren_storage_disc TOGETHER)
+warren_test(storage_recovery_test DEPS warren_storage_disc)

@@ -1,1 +1,1 @@
-warren_room(warren_amqp10_management DEPS warren_clients warren_wire_amqp10_message TOGETHER)
+warren_room(warren_amqp10_management DEPS warren_clients warren_wire_amqp10_message)

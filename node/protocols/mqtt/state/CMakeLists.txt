@@ -1,1 +1,1 @@
-warren_room(warren_mqtt_state DEPS warren_broker warren_wire_mqtt TOGETHER)
+warren_room(warren_mqtt_state DEPS warren_broker warren_wire_mqtt)

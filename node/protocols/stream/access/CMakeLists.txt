@@ -1,1 +1,1 @@
-warren_room(warren_stream_access DEPS warren_stream warren_wire_amqp10_message TOGETHER)
+warren_room(warren_stream_access DEPS warren_stream warren_wire_amqp10_message)

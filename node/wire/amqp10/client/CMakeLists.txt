@@ -1,1 +1,1 @@
-warren_room(warren_wire_amqp10_client DEPS warren_base warren_wire_amqp10_types TOGETHER)
+warren_room(warren_wire_amqp10_client DEPS warren_base warren_wire_amqp10_types)

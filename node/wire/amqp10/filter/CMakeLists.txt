@@ -1,1 +1,1 @@
-warren_room(warren_wire_amqp10_filter DEPS warren_wire_amqp10_message TOGETHER)
+warren_room(warren_wire_amqp10_filter DEPS warren_wire_amqp10_message)

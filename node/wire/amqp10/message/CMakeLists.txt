@@ -1,1 +1,1 @@
-warren_room(warren_wire_amqp10_message DEPS warren_message warren_wire_amqp10_types warren_wire_mqtt TOGETHER)
+warren_room(warren_wire_amqp10_message DEPS warren_message warren_wire_amqp10_types warren_wire_mqtt)

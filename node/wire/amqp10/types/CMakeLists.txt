@@ -1,1 +1,1 @@
-warren_room(warren_wire_amqp10_types DEPS warren_base TOGETHER)
+warren_room(warren_wire_amqp10_types DEPS warren_base)

@@ -1,1 +1,1 @@
-warren_test(mqtt_state_test WITH_BROKER DEPS warren_mqtt_state warren_amqp091)
+warren_test(mqtt_state_test DEPS warren_mqtt_state warren_amqp091)

@@ -1,1 +1,1 @@
-warren_test(queue_contents_test DEPS warren_contents TOGETHER)
+warren_test(queue_contents_test DEPS warren_contents)

@@ -1,1 +1,1 @@
-warren_test(broker_group_test WITH_BROKER DEPS warren_amqp091)
+warren_test(broker_group_test DEPS warren_amqp091)

@@ -1,1 +1,1 @@
-warren_test(queue_logs_test WITH_BROKER DEPS warren_queue_logs warren_lifecycle warren_amqp091 warren_storage_journal warren_storage_memory)
+warren_test(queue_logs_test DEPS warren_queue_logs warren_lifecycle warren_amqp091 warren_storage_journal warren_storage_memory)

@@ -1,1 +1,1 @@
-warren_test(pipe_test WITH_BROKER DEPS warren_amqp091)
+warren_test(pipe_test DEPS warren_amqp091)

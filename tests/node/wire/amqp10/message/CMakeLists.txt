@@ -1,1 +1,1 @@
-warren_test(amqp10_message_test DEPS warren_wire_amqp10 warren_wire_amqp10_client warren_wire_amqp10_filter TOGETHER)
+warren_test(amqp10_message_test DEPS warren_wire_amqp10 warren_wire_amqp10_client warren_wire_amqp10_filter)
