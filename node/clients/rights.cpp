@@ -8,6 +8,7 @@
 #include "base/feature_list.h"
 #include "cluster/metadata/equivalence.h"
 #include "cluster/metadata/sweep.h"
+#include "node/broker/policies/argument_limit.h"
 #include "node/broker/policies/group_conflicts.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
@@ -126,9 +127,11 @@ Result<bool> may_declare_exchange(Broker& broker, const Asker& asker,
   if (auto known = routing::check_exchange_type(def.type, broker.catalogue().cluster().flags);
       !known)
     return known.error();
+  const auto* existing = broker.catalogue().find_exchange(def.vhost, def.name);
+  const FieldTable* stored = existing == nullptr ? nullptr : &existing->arguments;
+  if (auto few = check_argument_count(def.arguments, stored); !few) return few.error();
   // If the exchange may have lost its last binding, the declaration is decided when it is applied.
-  if (const auto* existing = broker.catalogue().find_exchange(def.vhost, def.name);
-      existing != nullptr && !metadata::may_end_in_sweep(broker.catalogue(), *existing)) {
+  if (existing != nullptr && !metadata::may_end_in_sweep(broker.catalogue(), *existing)) {
     const auto asked = routing::comparable_declare(*existing, def);
     if (!asked) return asked.error();
     if (auto same = check_equivalence(*existing, *asked); !same) return same.error();
@@ -162,8 +165,10 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
   auto configure = broker.access().require(asker.who, def.vhost, Permission::configure,
                                            ResourceKind::queue, def.name);
   if (!configure) return configure.error();
-  if (auto existing = broker.endpoint(def.vhost, def.name);
-      existing && find_stranded_queue(broker, def) == nullptr) {
+  auto existing = broker.endpoint(def.vhost, def.name);
+  const FieldTable* stored = existing ? &existing->def().arguments : nullptr;
+  if (auto few = check_argument_count(def.arguments, stored); !few) return few.error();
+  if (existing && find_stranded_queue(broker, def) == nullptr) {
     if (auto usable = at_hand(broker, asker, *existing, true); !usable) return usable.error();
     const metadata::ClusterDef& cluster = broker.catalogue().cluster();
     auto same = check_equivalence(existing->def(), def, cluster);
@@ -198,6 +203,9 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
 Result<void> may_bind(Broker& broker, const Asker& asker, const metadata::BindingDef& def) {
   const bool repeats = broker.env().lacks_majority() && binding_exists(broker.catalogue(), def);
   if (auto ok = may_change_binding(broker, asker, def, repeats); !ok) return ok;
+  if (auto few = check_argument_count(def.arguments);
+      !few && !binding_exists(broker.catalogue(), def))
+    return few;
   if (!def.to_queue && !binding_exists(broker.catalogue(), def))
     if (auto ok = may_forward_topics(broker, asker, def.vhost, def.destination, std::nullopt); !ok)
       return ok;

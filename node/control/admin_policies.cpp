@@ -206,7 +206,7 @@ void import_packed(const AdminCall& asked, const std::shared_ptr<const json::str
   constexpr std::size_t kMost = 512 << 20;
   json::object options;
   for (const char* key : {"into_vhost", "as_user"}) options[key] = asked.text(key);
-  for (const char* key : {"dry_run", "with_limits", "skip_if_unchanged"}) options[key] = asked.flag(key);
+  for (const char* key : {"dry_run", "with_limits", "skip_if_unchanged", "restore"}) options[key] = asked.flag(key);
   const AdminCall call{asked.node, asked.app, std::move(options), asked.sink};
   asked.node.loop().background().run([call, packed] {
     auto text = std::make_shared<Result<std::string>>(transport::unpack_text(*packed, kMost));
@@ -274,6 +274,7 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
   options.left_out = std::make_shared<std::vector<std::string>>();
   options.password_hashing = call.node.settings().access.password_hashing;
   options.default_queue_type = call.broker().options().default_queue_type;
+  options.is_restore = call.flag("restore");
   if (call.flag("skip_refused")) options.refused = std::make_shared<std::vector<std::string>>();
   if (call.flag("skip_if_unchanged")) options.source = "import_definitions";
   options.random = [](std::span<std::uint8_t> into) {

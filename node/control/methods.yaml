@@ -197,7 +197,8 @@ actions:
     result: '{"closed": n}'
   import_definitions:
     arguments: '`definitions`(object), or the same text in `packed_definitions` (base64 of gzip) `skip_if_unchanged`
-      `into_vhost` `as_user` `dry_run` `skip_refused` (a dry run then also has "refused" and "without_effect")'
+      `into_vhost` `as_user` `dry_run` `restore` (objects may exceed the limit on arguments)
+      `skip_refused` (a dry run then also has "refused" and "without_effect")'
     result: '{"message"?} ; `dry_run`: what would change, {"ok","total","changes":[{"action","kind","vhost","name"}]},
       or {"ok": false, "fault"}. With `packed_definitions` and `with_limits`, the dry run also has "limits" (section
       3.3)'

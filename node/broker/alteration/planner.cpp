@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/feature_list.h"
 #include "cluster/metadata/argument_table.h"
@@ -12,6 +14,7 @@
 #include "cluster/metadata/session_queues.h"
 #include "node/broker/alteration/consequences.h"
 #include "node/broker/oversight/queue_protection.h"
+#include "node/broker/policies/argument_limit.h"
 #include "node/broker/policies/group_conflicts.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/queues/queue/alteration/redefinition.h"
@@ -33,17 +36,37 @@ FieldValue type_as_argument(const metadata::QueueDef& queue) {
   return FieldValue(std::string(metadata::queue_type_name(queue.type)));
 }
 
+/// Finds what FieldTable::find() does in logarithmic time. A stored table may be very large.
+class SortedArguments {
+ public:
+  explicit SortedArguments(const FieldTable& table) {
+    entries_.reserve(table.size());
+    for (const auto& [name, value] : table) entries_.emplace_back(name, &value);
+    std::ranges::stable_sort(entries_, {}, &Entry::first);
+  }
+
+  const FieldValue* find(std::string_view name) const {
+    const auto found = std::ranges::lower_bound(entries_, name, {}, &Entry::first);
+    return found != entries_.end() && found->first == name ? found->second : nullptr;
+  }
+
+ private:
+  using Entry = std::pair<std::string_view, const FieldValue*>;
+  std::vector<Entry> entries_;
+};
+
 std::vector<ArgumentChange> list_argument_changes(const metadata::QueueDef& before,
                                                   const metadata::QueueDef& after) {
   std::vector<ArgumentChange> changes;
   if (before.type != after.type)
     changes.push_back({kQueueTypeArgument, type_as_argument(before), type_as_argument(after)});
+  const SortedArguments sorted_before(before.arguments), sorted_after(after.arguments);
   for (const auto& [name, value] : before.arguments)
-    if (name != kQueueTypeArgument && after.arguments.find(name) == nullptr)
+    if (name != kQueueTypeArgument && sorted_after.find(name) == nullptr)
       changes.push_back({name, value, std::nullopt});
   for (const auto& [name, value] : after.arguments) {
-    const FieldValue* old = before.arguments.find(name);
-    if (name == kQueueTypeArgument || is_same_argument(old, after.arguments.find(name))) continue;
+    const FieldValue* old = sorted_before.find(name);
+    if (name == kQueueTypeArgument || is_same_argument(old, sorted_after.find(name))) continue;
     changes.push_back({name, old == nullptr ? std::nullopt : std::optional(*old), value});
   }
   return changes;
@@ -138,7 +161,8 @@ class AlterationPlanner {
                           : fmt::format("Remove it in the same step, with --remove {}.", name));
     metadata::QueueDef declared = after_;
     declared.arguments.erase(metadata::kInertArgument);
-    Result<void> valid = validate_queue_arguments(declared);
+    Result<void> valid = check_argument_count(declared.arguments, &before_.arguments);
+    if (valid) valid = validate_queue_arguments(declared);
     if (valid) valid = check_type_available(declared, context_.catalogue.cluster());
     if (valid) valid = check_grouping_with_policies(declared, context_.policies_after);
     return valid || refuse(fmt::format("A declaration would fail with: {}.", valid.error().text),

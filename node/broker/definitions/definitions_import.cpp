@@ -14,6 +14,7 @@
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/definitions/standby_record.h"
 #include "node/broker/definitions/parameters.h"
+#include "node/broker/policies/argument_limit.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
@@ -322,6 +323,7 @@ class Importer {
       return fields.wrong(ok.error().text);
     if (auto ok = routing::validate_exchange(def); !ok) return named(fields, ok.error());
     if (auto ok = validate_exchange_arguments(without_inert_mark(def)); !ok) return named(fields, ok.error());
+    if (auto ok = check_count(fields, def.arguments); !ok) return ok;
     return emit(fields, metadata::DeclareExchange{std::move(def)});
   }
 
@@ -332,6 +334,7 @@ class Importer {
     WARREN_TAKE(def.durable, fields.boolean("durable", true));
     WARREN_TAKE(def.auto_delete, fields.boolean("auto_delete", false));
     if (auto ok = arguments(fields, def.arguments); !ok) return ok;
+    if (auto ok = check_count(fields, def.arguments); !ok) return ok;
     std::string type;
     WARREN_TAKE(type, fields.text("type", ""));
     if (const auto argument = text_argument(def.arguments, "x-queue-type")) {
@@ -357,6 +360,8 @@ class Importer {
                                         options_.default_queue_type));
     if (auto ok = take_grouping(fields, def); !ok) return ok;
     if (auto ok = import_former_arguments(fields, def); !ok) return ok;
+    for (const metadata::FormerArguments& former : def.former)
+      if (auto ok = check_count(fields, former.arguments); !ok) return ok;
     if (auto ok = validate_queue_arguments(without_inert_mark(def)); !ok) return named(fields, ok.error());
     if (auto ok = check_type_available(def, work_.cluster()); !ok) return named(fields, ok.error());
     return emit(fields, metadata::DeclareQueue{std::move(def)});
@@ -405,6 +410,7 @@ class Importer {
     if (source != nullptr)
       if (auto ok = routing::validate_binding(*source, def); !ok) return named(fields, ok.error());
     if (exists_with_other_types(def)) return {};
+    if (auto ok = check_count(fields, def.arguments); !ok) return ok;
     return emit(fields, metadata::Bind{std::move(def)});
   }
 
@@ -432,6 +438,16 @@ class Importer {
     const bool named = options_.left_out->size() < kWarnedObjectsMax;
     options_.left_out->push_back(
         named ? fmt::format("{} was left out: there is no such {}", binding, missing) : "more bindings were left out");
+  }
+
+  /// An export may have added the queue's type and the mark of an inert object, so these are not counted.
+  Result<void> check_count(const Fields& fields, const FieldTable& table) const {
+    if (options_.is_restore || check_argument_count(table)) return {};
+    FieldTable declared = table;
+    declared.erase("x-queue-type");
+    declared.erase(metadata::kInertArgument);
+    const auto few = check_argument_count(declared);
+    return few ? few : named(fields, few.error());
   }
 
   Result<void> arguments(const Fields& fields, FieldTable& to) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/metadata/argument_row.h"
+#include "node/broker/policies/argument_limit.h"
 
 namespace warren::broker {
 
@@ -22,6 +23,7 @@ constexpr std::pair<std::string_view, metadata::QueueTypes> kConsumerArguments[]
 
 Result<void> validate_consumer_arguments(const metadata::QueueDef& queue,
                                          const FieldTable& arguments) {
+  if (auto few = check_argument_count(arguments); !few) return few;
   for (const auto& [name, types] : kConsumerArguments)
     if (!metadata::includes(types, queue.type) && arguments.find(name) != nullptr)
       return make_error(

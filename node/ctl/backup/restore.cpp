@@ -253,7 +253,7 @@ Result<> Restore::refusals() const {
 }
 
 Result<json::value> Restore::import(const json::value& definitions, bool dry_run) {
-  json::object args{{"dry_run", dry_run}, {"with_limits", dry_run}};
+  json::object args{{"dry_run", dry_run}, {"with_limits", dry_run}, {"restore", true}};
   const std::string text = json::serialize(definitions);
   args["packed_definitions"] = transport::pack_text(text);
   auto result = link_.call("import_definitions", args, {}, kDefinitionsMs);

@@ -124,9 +124,10 @@ class CensusBuilder {
          std::map<std::string, FieldValue>(arguments.begin(), arguments.end())) {
       const auto number = value.as_int();
       // It also shows a void value, which matches any value of the header, as this text.
-      sorted.set(name, number                             ? FieldValue(*number)
-                       : value.as_string() == "undefined" ? FieldValue()
-                                                          : value);
+      const bool is_void = value.as_string() == "undefined";
+      sorted.entries().emplace_back(name, number    ? FieldValue(*number)
+                                          : is_void ? FieldValue()
+                                                    : value);
     }
     return sorted.encode();
   }

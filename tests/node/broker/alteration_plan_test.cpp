@@ -7,6 +7,7 @@
 #include "base/table_json.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/alteration/planner.h"
+#include "node/broker/policies/argument_limit.h"
 
 namespace warren::broker {
 namespace {
@@ -32,6 +33,24 @@ class AlterationPlanTest : public testing::Test {
   AlterationContext context_{catalogue_};
   metadata::QueueDef queue_{.vhost = "/", .name = "q", .replicas = {1}};
 };
+
+TEST_F(AlterationPlanTest, AnAlterationAddsNoArgumentBeyondTheLimit) {
+  const auto fill = [this](std::size_t count) {
+    for (std::size_t n = queue_.arguments.size(); n < count; ++n)
+      queue_.arguments.entries().emplace_back("a" + std::to_string(n), FieldValue(true));
+  };
+  fill(kArgumentCountMax - 1);
+  EXPECT_EQ(verdict(R"("b":1)"), Verdict::allowed);
+  EXPECT_NE(plan({parsed(R"("b":1,"c":1)")}).reason.find("the limit is 1024"), std::string::npos);
+  fill(2 * kArgumentCountMax);  // as an earlier release may have stored it
+  EXPECT_EQ(verdict(R"("b":1)"), Verdict::refused);
+  const AlterationPlan replaced = plan({parsed(R"("a7":false,"a8":true,"b":1)"), {"a10"}});
+  EXPECT_EQ(replaced.verdict, Verdict::allowed);
+  std::vector<std::string> names;
+  names.reserve(replaced.changes.size());
+  for (const ArgumentChange& change : replaced.changes) names.push_back(change.name);
+  EXPECT_EQ(names, (std::vector<std::string>{"a10", "a7", "b"}));
+}
 
 TEST_F(AlterationPlanTest, OnlyANewOrLowerLimitNeedsForce) {
   queue_.type = metadata::QueueType::quorum;

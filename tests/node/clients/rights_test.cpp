@@ -49,6 +49,27 @@ TEST_F(RightsTest, ExclusiveQueuesAreOpenToTheirConnectionAlone) {
   }
 }
 
+TEST_F(RightsTest, AClientMayRepeatStoredObjectsThatHaveTooManyArguments) {
+  metadata::QueueDef queue{.vhost = "/", .name = "old"};
+  for (int n = 0; n < 2'000; ++n)
+    queue.arguments.entries().emplace_back("a" + std::to_string(n), FieldValue(true));
+  metadata::ExchangeDef exchange{.vhost = "/", .name = "old", .type = "direct"};
+  metadata::BindingDef bound = binding("amq.direct", "shared", "k");
+  exchange.arguments = bound.arguments = queue.arguments;
+  const auto count_allowed = [&] {
+    return int{static_cast<bool>(may_declare_queue(*broker_, over_http, queue))} +
+           int{static_cast<bool>(may_declare_exchange(*broker_, over_http, exchange))} +
+           int{static_cast<bool>(may_bind(*broker_, over_http, bound))};
+  };
+  EXPECT_EQ(count_allowed(), 0);
+  queue.home = broker_->options().self;
+  apply(metadata::DeclareQueue{queue});
+  apply(metadata::DeclareExchange{exchange});
+  apply(metadata::Bind{bound});
+  EXPECT_EQ(count_allowed(), 3);
+  EXPECT_TRUE(may_unbind(*broker_, over_http, bound));
+}
+
 TEST_F(RightsTest, TopicPermissionsCountForBindAndUnbind) {
   apply(metadata::PutTopicPermission{{"bob", "/", "amq.topic", "^pub", "^sub"}});
   for (const auto& may : {may_bind, may_unbind}) {
