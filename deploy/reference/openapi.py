@@ -7,7 +7,7 @@ from route_table import Route
 
 Json = dict[str, Any]
 
-FIELDS = {"summary", "note", "query", "body", "forms", "returns", "statuses"}
+FIELDS = {"summary", "note", "query", "body", "forms", "returns", "statuses", "strict"}
 TEXT_MEDIA = {"text": "text/plain", "events": "text/event-stream"}
 EMPTY_ANSWERS = {
     "nothing": {204: "The request was carried out."},
@@ -88,7 +88,7 @@ def described_routes(routes: list[Route], texts: Json) -> list[tuple[Route, Json
             raise ValueError(f"{route.handler} has unknown fields in routes.yaml: {sorted(unknown)}")
         returns = entry.get("returns", "object" if route.method == "GET" else "nothing")
         query = entry.get("query", []) + (["list"] if returns.startswith("list") else [])
-        pairs.append((route, {"statuses": {}, "forms": {}, "note": "", **entry,
+        pairs.append((route, {"statuses": {}, "forms": {}, "note": "", "strict": False, **entry,
                               "section": section, "returns": returns, "query": query}))
     return pairs
 

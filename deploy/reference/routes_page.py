@@ -44,6 +44,7 @@ def route_row(route: Route, entry: Json, groups: Json) -> list[str]:
     takes += [f"*{name}*" if name in groups else f"`{name}`" for name in entry["query"]]
     answer = " or ".join(map(str, EMPTY_ANSWERS.get(entry["returns"], ())))
     sentences = [entry["summary"] + ".", entry["note"],
+                 "Unknown fields and parameters are refused." * entry["strict"],
                  *(f"{status}: {text}" for status, text in entry["statuses"].items())]
     return [f"`{route.method} {route.path}`", " ".join(filter(None, sentences)), route.tag, ", ".join(takes),
             answer or f"200, {type_text(entry['returns'])}"]

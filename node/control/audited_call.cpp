@@ -18,7 +18,7 @@ namespace {
 bool only_reads(std::string_view method, const json::object& args) {
   const AdminMethod* found = find_admin_method(method);
   if (found == nullptr) return false;
-  // Other methods ignore `dry_run`, which the body of an HTTP request may hold all the same.
+  // Other methods ignore `dry_run`, so it must not keep their changes out of the log.
   return found->effect == Effect::reads ||
          (found->effect == Effect::changes_unless_dry_run && transport::flag_arg(args, "dry_run"));
 }

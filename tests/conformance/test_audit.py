@@ -85,7 +85,7 @@ def test_audit_of_the_tools(env):
 def test_audit_of_the_http_api(env):
     audit = Audit(env)
     message = {"routing_key": "q", "payload": "x", "payload_encoding": "string", "properties": {}}
-    audit.http("PUT", "users/eve", {"password": SECRET, "tags": "administrator", "dry_run": True})
+    audit.http("PUT", "users/eve", {"password": SECRET, "tags": "administrator"})
     audit.http("PUT", "queues/%2F/q", {})
     audit.http("POST", "bindings/%2F/e/amq.direct/q/q", {"routing_key": "k"})
     for _ in range(3):

@@ -492,6 +492,11 @@ Result<std::vector<metadata::Command>> import_definitions(std::string_view text,
   const auto* object = document->if_object();
   if (object == nullptr)
     return make_error(Errc::invalid_argument, "definitions are not a JSON object");
+  for (const char* key : {"dry_run", "dry-run", "dryrun", "dryRun"})
+    if (const auto* asked = object->if_contains(key); asked != nullptr && *asked != false)
+      return make_error(Errc::invalid_argument,
+                        fmt::format("the field '{}' does not belong in definitions; ask for a dry run with "
+                                    "?dry_run=true or --dry-run", key));
   if (!options.vhost.empty() && catalogue.find_vhost(options.vhost) == nullptr)
     return make_error(Errc::not_found, fmt::format("no vhost '{}'", options.vhost));
   json::object imported;

@@ -16,16 +16,6 @@ void send_back_messages(const CallRef& call) {
       !permitted(call, access::Permission::read, access::ResourceKind::queue, call->at("name")) ||
       !call->read_body(args))
     return;
-  // A misspelt dry_run must not move messages.
-  for (const auto& field : args) {
-    const bool is_flag =
-        field.key() == "all" || field.key() == "dry_run" || field.key() == "progress";
-    if (is_flag ? !field.value().is_bool() : field.key() != "ids")
-      return call->fail(400, "bad_request",
-                        "the body takes only ids, and the booleans all, dry_run and progress");
-  }
-  if (!call->request.parameter("dry_run").empty())
-    return call->fail(400, "bad_request", "dry_run belongs in the body");
   args["vhost"] = call->at("vhost");
   args["name"] = call->at("name");
   auto sink = server::audited(call->node.log(), server::kSendBackMethod, args,

@@ -40,17 +40,6 @@ void change_delayed_messages(const CallRef& call, const char* method) {
     return call->fail(may.error());
   json::object args;
   if (!call->read_body(args)) return;
-  // A restriction that this route does not know must not be ignored.
-  bool is_known = call->request.query.empty();
-  for (const auto& field : args) {
-    const bool is_flag =
-        field.key() == "all" || field.key() == "base64" || field.key() == "progress";
-    is_known &= is_flag ? field.value().is_bool() : field.key() == "message_ids";
-  }
-  if (!is_known)
-    return call->fail(400, "bad_request",
-                      "the request takes only a body with message_ids, and the booleans all, "
-                      "base64 and progress");
   args["vhost"] = call->at("vhost");
   args["name"] = call->at("name");
   const auto sink = report_answer(call, transport::flag_arg(args, "progress"));
@@ -82,7 +71,7 @@ void list_delayed_messages(const CallRef& call) {
   if (!may_read_delayed(call)) return;
   json::object args{{"vhost", call->at("vhost")},
                     {"name", call->at("name")},
-                    {"base64", call->request.parameter("base64") == "true"},
+                    {"base64", call->request.flag("base64")},
                     {"from", call->request.parameter("from")}};
   if (const std::string id = call->request.parameter("message_id"); !id.empty())
     args["message_ids"].emplace_array().emplace_back(id);

@@ -1,10 +1,5 @@
 #include "node/http/handlers/queue_alteration.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
-#include <algorithm>
-#include <array>
 #include <string>
 
 #include "cluster/transport/calls/call_args.h"
@@ -18,19 +13,6 @@ namespace warren::http {
 namespace json = boost::json;
 
 namespace {
-
-/// A misspelt or misplaced `dry_run` must not alter the queue.
-bool has_only_alteration_fields(const CallRef& call, const json::object& body) {
-  constexpr std::array kFields{"type", "set", "remove", "end_former", "force", "dry_run"};
-  const auto is_known = [&](const auto& field) {
-    return std::ranges::any_of(kFields, [&](const char* name) { return field.key() == name; });
-  };
-  if (call->request.query.empty() && std::ranges::all_of(body, is_known)) return true;
-  call->fail(400, "bad_request",
-             fmt::format("the request takes no query parameters, and its body takes only {}",
-                         fmt::join(kFields, ", ")));
-  return false;
-}
 
 void answer_alteration(const CallRef& call, const Call::Outcome& outcome, bool dry_run) {
   if (outcome.error && outcome.error->code == Errc::conflict)
@@ -52,7 +34,7 @@ void alter_queue(const CallRef& call) {
   json::object args;
   if (!permitted(call, access::Permission::configure, access::ResourceKind::queue,
                  call->at("name")) ||
-      !call->read_body(args) || !has_only_alteration_fields(call, args))
+      !call->read_body(args))
     return;
   const auto request = server::read_alteration(args);
   if (!request) return call->fail(request.error());

@@ -145,11 +145,13 @@ handlers:
     cancel_delayed_messages:
       summary: Removes delayed messages before they are due
       body: DelayedChoice
+      strict: true
       returns: DelayedReport
       statuses: {501: The exchange's leader runs a release before 0.6.0., 503: The work was interrupted.}
     release_delayed_messages:
       summary: Routes delayed messages before they are due
       body: DelayedChoice
+      strict: true
       returns: DelayedReport
       statuses: {501: The feature flag `delayed_release` is not enabled., 503: The work was interrupted.}
     explain_route: {summary: Explains where an exchange would route a message, returns: Explanation, query: [key]}
@@ -161,6 +163,7 @@ handlers:
     alter_queue:
       summary: Changes the arguments or the type of a queue in place
       body: Alteration
+      strict: true
       returns: AlterationReport
       statuses: {409: "The change needs force, or the queue was altered meanwhile."}
     pause_queue: {summary: Pauses the deliveries of a queue}
@@ -193,15 +196,17 @@ handlers:
       summary: Lists a queue's keys with the most and with the oldest waiting messages, 20 of each by default and at most 100
       returns: MessageGroups
       query: [limit]
-    remove_messages: {summary: Removes chosen messages from a queue, body: MessageChoice, returns: object}
+    remove_messages: {summary: Removes chosen messages from a queue, body: MessageChoice, strict: true, returns: object}
     move_messages:
       summary: Moves messages to another queue
       body: Move
+      strict: true
       returns: object
       statuses: {409: "The target refused a message, which stays in the queue with all later ones."}
     send_back_messages:
       summary: Sends dead letters back to the queues in which they died
       body: SendBack
+      strict: true
       returns: SendBackReport
       statuses: {503: "The queue is unavailable, or the work was interrupted."}
     purge_queue: {summary: Removes all ready messages from a queue}

@@ -39,7 +39,16 @@ std::vector<std::string> Request::all(const std::string& name) const {
   return out;
 }
 
-bool Request::flag(const std::string& name) const { return parameter(name) == "true"; }
+bool Request::flag(const std::string& name) const {
+  return read_query_flag(parameter(name)).value_or(false);
+}
+
+std::optional<bool> read_query_flag(std::string_view text) {
+  const std::string word = lower_case(text);
+  if (word == "true" || word == "1") return true;
+  if (word == "false" || word == "0") return false;
+  return std::nullopt;
+}
 
 std::optional<std::string> decode_text(std::string_view text, Plus plus) {
   auto decoded = percent_decode(text, plus);

@@ -41,7 +41,7 @@ struct Request {
   std::string parameter(const std::string& name) const;
   /// All values of a parameter that may come several times.
   std::vector<std::string> all(const std::string& name) const;
-  /// True for `name=true` and for a bare `name`.
+  /// True for a bare `name`, and for a value that read_query_flag() reads as true.
   bool flag(const std::string& name) const;
 };
 
@@ -67,6 +67,8 @@ struct Response {
 
 /// Undoes %XX. Errors: nothing on a cut or malformed escape, and on a NUL byte.
 std::optional<std::string> decode_text(std::string_view text, Plus plus = Plus::literal);
+/// Reads `true` and `false` in any case, `1` and `0`. Any other text gives nothing.
+std::optional<bool> read_query_flag(std::string_view text);
 std::string lower_case(std::string_view text);
 /// Escapes all but letters, digits and -_. ; a space becomes '+'.
 std::string quote_plus(std::string_view text);

@@ -17,6 +17,7 @@
 #include "node/http/server/login.h"
 #include "node/http/server/page.h"
 #include "node/http/server/refusals.h"
+#include "node/http/server/request_check.h"
 
 namespace warren::http {
 
@@ -35,6 +36,21 @@ std::shared_ptr<Collector> collect(const Call& call, std::string_view method,
 bool may_enter(Call& call, std::string_view vhost) {
   if (call.user.remote) return call.user.remote->allows_vhost(vhost).value_or(false);
   return call.broker().access().can_access_vhost(call.user, vhost);
+}
+
+/// Errors: exhausted if the body has too many values; invalid_argument.
+Result<json::object> parse_request_body(std::string_view body) {
+  if (body.empty()) return json::object();
+  if (has_more_json_values(body, kJsonValuesMax))
+    return make_error(Errc::exhausted,
+                      fmt::format("the body has more than {} JSON values", kJsonValuesMax));
+  boost::system::error_code ec;
+  auto value = json::parse(body, ec, {}, deep_json());
+  if (ec) return make_error(Errc::invalid_argument, "the body is not JSON");
+  if (value.is_array() && value.get_array().empty()) return json::object();  // PHP's empty object
+  if (!value.is_object())
+    return make_error(Errc::invalid_argument, "the body is not a JSON object");
+  return std::move(value.get_object());
 }
 
 void dispatch(const CallRef& call);
@@ -324,21 +340,16 @@ void Call::apply(const metadata::Command& command, std::function<void()> then) {
 }
 
 bool Call::read_body(json::object& out) {
-  if (request.body.empty()) return true;
-  if (has_more_json_values(request.body, kJsonValuesMax)) {
-    fail(413, "payload_too_large",
-         fmt::format("the body has more than {} JSON values", kJsonValuesMax));
-    return false;
-  }
-  boost::system::error_code ec;
-  auto value = json::parse(request.body, ec, {}, deep_json());
-  if (!ec && value.is_array() && value.get_array().empty()) return true;  // PHP's empty object
-  if (!ec && value.is_object()) {
-    out = std::move(value.as_object());
-    return true;
-  }
-  fail(400, "bad_request", ec ? "the body is not JSON" : "the body is not a JSON object");
-  return false;
+  auto body = checked_body ? Result<json::object>(std::move(*checked_body))
+                            : parse_request_body(request.body);
+  checked_body.reset();
+  if (body)
+    out = std::move(*body);
+  else if (body.error().code == Errc::exhausted)
+    fail(413, "payload_too_large", body.error().text);
+  else
+    fail(400, "bad_request", body.error().text);
+  return static_cast<bool>(body);
 }
 
 // ---- letting in ---------------------------------------------------------------------------------
@@ -383,6 +394,17 @@ bool vhost_allowed(Call& call, const Route& route) {
   return allowed;
 }
 
+/// A request that would change something must pass check_request(). False: answered.
+bool inputs_allowed(Call& call, const Route& route) {
+  if (route.method == "GET") return true;
+  if (!takes_form(route))
+    if (auto body = parse_request_body(call.request.body)) call.checked_body = std::move(*body);
+  const auto checked =
+      check_request(route, call.request, call.checked_body ? &*call.checked_body : nullptr);
+  if (!checked) call.fail(400, "bad_request", checked.error().text);
+  return static_cast<bool>(checked);
+}
+
 void dispatch(const CallRef& call) {
   if (!call->serving()) return call->fail(503, "unavailable", "the broker on this node is stopped");
   const std::vector<std::string> path(call->request.path.begin() + 1, call->request.path.end());
@@ -405,7 +427,7 @@ void dispatch(const CallRef& call) {
   const auto run = [call, route = match.route] {
     if (!call->serving())
       return call->fail(503, "unavailable", "the broker on this node is stopped");
-    if (vhost_allowed(*call, *route)) route->run(call);
+    if (vhost_allowed(*call, *route) && inputs_allowed(*call, *route)) route->run(call);
   };
   if (!call->user.remote) return run();
   std::vector<std::string> vhosts;

@@ -27,6 +27,7 @@ class Call : public std::enable_shared_from_this<Call> {
   server::Node& node;
   const Request request;
   PathParameters parameters;
+  std::optional<boost::json::object> checked_body;  ///< parsed for request_check.h; read_body() takes it
   access::Identity user;
   std::vector<std::string> tags;  ///< of the user
 

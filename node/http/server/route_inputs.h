@@ -1,0 +1,53 @@
+#pragma once
+// The flags and other names that the routes which change something take. A route that is not
+// strict, and has neither a flag nor a form, needs no row.
+// Written by deploy/reference/generate from node/http/handlers/routes.cpp and routes.yaml.
+
+#include <string_view>
+
+namespace warren::http {
+
+/// The names in each list are separated by spaces.
+struct RouteInputs {
+  std::string_view method, pattern;
+  std::string_view query_flags, query_others, body_flags, body_others;
+  bool is_strict{false};  ///< any other name is refused
+  bool takes_form{false};
+};
+
+// clang-format off
+inline constexpr RouteInputs kRouteInputs[] = {
+    {"POST", "/definitions", "dry_run", "",
+     "", "", false, true},
+    {"POST", "/all-configuration", "dry_run", "",
+     "", "", false, true},
+    {"POST", "/definitions/:vhost", "dry_run", "",
+     "", "", false, true},
+    {"POST", "/login", "", "",
+     "", "", false, true},
+    {"PUT", "/vhosts/:name", "", "",
+     "tracing", "", false, false},
+    {"PUT", "/exchanges/:vhost/:name", "", "",
+     "durable auto_delete internal", "", false, false},
+    {"DELETE", "/exchanges/:vhost/:name", "if-unused", "",
+     "", "", false, false},
+    {"POST", "/exchanges/:vhost/:name/delayed/cancel", "", "",
+     "base64 all progress", "message_ids", true, false},
+    {"POST", "/exchanges/:vhost/:name/delayed/release", "", "",
+     "base64 all progress", "message_ids", true, false},
+    {"PUT", "/queues/:vhost/:name", "", "",
+     "durable auto_delete", "", false, false},
+    {"POST", "/queues/:vhost/:name/alter", "", "",
+     "end_former force dry_run", "type set remove", true, false},
+    {"DELETE", "/queues/:vhost/:name", "if-empty if-unused", "",
+     "", "", false, false},
+    {"DELETE", "/queues/:vhost/:name/messages", "", "",
+     "all", "ids", true, false},
+    {"POST", "/queues/:vhost/:name/move", "", "",
+     "all", "ids target", true, false},
+    {"POST", "/queues/:vhost/:name/send-back", "", "",
+     "all dry_run progress", "ids", true, false},
+};
+// clang-format on
+
+}  // namespace warren::http
