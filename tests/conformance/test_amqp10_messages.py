@@ -6,7 +6,7 @@ from amqp10_wire import (Array, Char, Described, Int, Long, Message, Raw, Sym, T
                          connect,
                          message)
 from amqp_wire import Typed
-from harness import case, eq, until, untyped
+from harness import case, eq, has, until, untyped
 from mqtt_site import rule
 
 NEW = dict(oracle=False, reason="the rules are those of RabbitMQ 4.2")
@@ -50,11 +50,21 @@ class Queue:
         self.client.detach(attached.handle)
         return set(attached.source.filter) - {OFFSET}, b" ".join(got).decode()
 
+    def refusal(self, terminus, address=None, **fields):
+        """Attaches a receiver that must be refused, and returns the reason."""
+        attached = self.client.attach(True, address or self.address, terminus, **fields)
+        eq(attached.source, None, repr(terminus))
+        error = self.client.expect("detach").error
+        self.client.send("detach", handle=attached.handle, closed=True)
+        eq(error.condition, "amqp:not-implemented")
+        return error.description
+
 
 @case(table={kind: kind for kind in ("classic", "quorum", "stream")}, **NEW)
 def test_sections_arrive_byte_for_byte(env, kind):
     queue = Queue(env, {"x-queue-type": kind})
-    link = queue.client.receiver(queue.address, terminus={"filter": {OFFSET: "first"}})
+    start = {"filter": {OFFSET: "first"}} if kind == "stream" else None
+    link = queue.client.receiver(queue.address, terminus=start)
     for body in ({"data": [b"one", b"", b"two" * 200]}, {"value": {"a": [ID, None]}},
                  {"sequence": [1, Sym("s")]}):
         payload = message(**body, header={"durable": True, "priority": 7, "ttl": 3_600_000},
@@ -188,7 +198,9 @@ def test_offsets_and_filter_values(env):
     values, unfiltered = "rabbitmq:stream-filter", "rabbitmq:stream-match-unfiltered"
     eq(stream.read({"any name": Described(values, "last")}), ({"any name"}, ""))
     eq(stream.read({values: ["b", "last"], unfiltered: True}), ({values, unfiltered}, "b none"))
-    eq(stream.read({values: Described(values, 5), "unknown": Described("other", 1)}), (set(), "a b none"))
+    eq(stream.read({values: [], "selector": Described("other", ""), "unset": None}), (set(), "a b none"))
+    for name, bad in ((values, Described(values, 5)), ("unknown", Described("other", 1))):
+        has(stream.refusal({"filter": {OFFSET: "first", name: bad}}), f"the filter '{name}' is unknown")
 
 
 def _coloured_stream(env):
@@ -219,9 +231,10 @@ def test_property_filters_select_messages_of_a_stream(env):
         named = {f"f{at}": each for at, each in enumerate(filters)}
         eq(stream.read(named), (set(named), bodies), repr(filters))
     eq(stream.read({"f": fields(subject="&&x")}, last=b"2"), ({"f"}, ""))
-    for bad in (fields(), fields(subject=5), fields(colour="red"), fields(subject="&x"),
+    eq(stream.read({"f": fields()}), (set(), "1 2 3 4"))
+    for bad in (fields(subject=5), fields(colour="red"), fields(subject="&x"),
                 Described(0x174, {str(n): n for n in range(17)})):
-        eq(stream.read({"f": bad}), (set(), "1 2 3 4"), repr(bad))
+        has(stream.refusal({"filter": {"f": bad}}), "the filter 'f' is unknown, is not valid")
 
 
 @case(**NEW)
@@ -231,7 +244,9 @@ def test_an_sql_filter_selects_messages_of_a_stream(env):
                         ("h.priority = 4", "1 3 4"), ("col IS NULL OR n + 1 = 4", "2 4"),
                         ("UTC() > 1600000000000 AND p.group_id = 'g'", "3")):
         eq(stream.read({"sql-filter": Described("amqp:sql-filter", sql)}), ({"sql-filter"}, bodies), sql)
-    eq(stream.read({"sql-filter": Described(0x120, "col = ")}), (set(), "1 2 3 4"))
+    has(stream.refusal({"filter": {"sql-filter": Described(0x120, "col = ")}}), "is not valid")
+    both = {"first": Described(0x120, "TRUE"), "second": Described(0x174, {"n": 3})}
+    has(stream.refusal({"filter": both}), "the filter 'second'")
 
 
 @case(**NEW)
@@ -260,10 +275,29 @@ def test_messages_that_do_not_match_use_no_credit(env):
         eq(stream.client.receive(link).data, body)
 
 
-@case(**NEW)
-def test_other_queue_types_ignore_filters(env):
-    queue = Queue(env)
+OURS = dict(oracle=False, reason="RabbitMQ attaches the link, and ignores the request")
+SELECTOR = {"filter": {"jms-selector": Described("apache.org:selector-filter:string", "colour = 'red'")}}
+
+
+@case(table={kind: kind for kind in ("classic", "quorum")}, **OURS)
+def test_a_queue_refuses_browsers_and_filters_and_keeps_its_messages(env, kind):
+    queue = Queue(env, {"x-queue-type": kind})
     queue.send(b"m")
-    attached = queue.client.attach(True, queue.address, {"filter": {"sql-filter": Described(0x120, "FALSE")}})
+    for mode in ("copy", "COPY", "other"):
+        has(queue.refusal({"distribution_mode": mode}, snd_settle_mode=1), f"the distribution mode '{mode}'")
+    for terminus in (SELECTOR, {"filter": {"sql-filter": Described(0x120, "FALSE")}}):
+        has(queue.refusal(terminus), "only a stream can be filtered")
+    attached = queue.client.attach(True, queue.address, {"distribution_mode": "MOVE", "filter": {}})
     queue.client.credit(attached.handle, 1)
     eq([attached.source.filter or {}, queue.client.receive(attached.handle).data], [{}, b"m"])
+
+
+@case(**OURS)
+def test_streams_exchanges_and_the_management_link_refuse_what_they_would_not_obey(env):
+    stream = Queue(env, {"x-queue-type": "stream"})
+    has(stream.refusal({"distribution_mode": "move"}), "a stream keeps the messages")
+    has(stream.refusal(SELECTOR), "the filter 'jms-selector' is unknown")
+    for address in ("/topic/key", "/management"):
+        has(stream.refusal(SELECTOR, address), "only a stream can be filtered")
+    for address, mode in ((stream.address, "copy"), ("/topic/key", "copy"), ("/topic/key", "move")):
+        eq(stream.client.attach(True, address, {"distribution_mode": mode}).source.distribution_mode, mode)

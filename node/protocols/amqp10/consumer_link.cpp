@@ -7,6 +7,7 @@
 #include "node/broker/policies/group_conflicts.h"
 #include "node/broker/turn/fan_outs.h"
 #include "node/protocols/amqp10/faults.h"
+#include "node/protocols/amqp10/source_checks.h"
 
 namespace warren::amqp10 {
 namespace {
@@ -67,16 +68,21 @@ ConsumerLink::~ConsumerLink() {
 // ---- the source ---------------------------------------------------------------------------------
 
 void ConsumerLink::open() {
-  if (terminus().dynamic)
+  if (terminus().dynamic) {
+    if (const auto fault = check_queue_source(terminus())) return fail(*fault);
     return declare_own_queue([this] {
       queue_ = own_queue();
       subscribe();
     });
+  }
   const auto source = parse_address(terminus().address.value_or(""));
   if (!source) return fail(make_fault(condition::kInvalidField, source.error().text));
   if (!source->is_queue && (!source->version_1 || source->exchange.empty()))
     return fail(Fault{condition::kInvalidField, "the address of a source must be /queues/QUEUE"});
-  if (!source->is_queue) return declare_own_queue([this, from = *source] { bind_own_queue(from); });
+  if (!source->is_queue) {
+    if (const auto fault = check_exchange_source(terminus())) return fail(*fault);
+    return declare_own_queue([this, from = *source] { bind_own_queue(from); });
+  }
   queue_ = source->key;
   source->declares ? ensure_queue(queue_, [this] { subscribe(); }) : subscribe();
 }
@@ -99,6 +105,7 @@ broker::ConsumerSpec ConsumerLink::consumer_spec(const metadata::QueueDef& def) 
   spec.tag = tag_;
   spec.outlasts_outage = true;
   const bool stream = def.type == metadata::QueueType::stream;
+  filter_.reset();  // An earlier attempt may have found another queue of this name.
   if (stream) spec.arguments = filter_.emplace(terminus().filter).consumer_arguments();
   if (const auto priority = request().properties.find("rabbitmq:priority").as_integer();
       priority && !stream)
@@ -142,12 +149,17 @@ void ConsumerLink::subscribe(broker::Attempt attempt) {
     if (attached()) return on_credit();
     const bool filters = filter_ && !terminus().filter.is_null();
     terminus().filter = filters ? value_of(filter_->in_effect()) : Value();
-    terminus().distribution_mode = filter_ ? "copy" : "move";
+    if (terminus().distribution_mode.empty())
+      terminus().distribution_mode = filter_ ? kCopyMode : kMoveMode;
     accept({});
     if (cancellation_) return fail(*cancellation_);
     if (is_single_ && follows_4_3(caller().broker())) tell_active(active_);
   };
   broker::ConsumerSpec spec = consumer_spec((*queue)->def());
+  if (own_queue().empty())  // The source of a link's own queue was checked before its declaration.
+    if (const auto fault =
+            filter_ ? check_stream_source(terminus(), *filter_) : check_queue_source(terminus()))
+      return fail(*fault);
   const auto asked = session().subscriptions().subscribe(queue_, std::move(spec),
                                                          std::make_unique<Sink>(*this), done);
   if (!asked) retry_or_fail(asked.error(), attempt, again);

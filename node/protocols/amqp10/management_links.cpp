@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "node/protocols/amqp10/faults.h"
+#include "node/protocols/amqp10/source_checks.h"
 
 namespace warren::amqp10 {
 namespace {
@@ -53,6 +54,7 @@ void ManagementRequestLink::on_response(Result<std::string> response) {
 }
 
 void ManagementResponseLink::open() {
+  if (const auto fault = check_queue_source(terminus())) return fail(*fault);
   Attach answer;
   answer.properties = value_of(kPairedProperties);
   terminus().filter = {};

@@ -1,5 +1,6 @@
 #include "node/protocols/amqp10/reply_link.h"
 
+#include "node/protocols/amqp10/source_checks.h"
 #include "node/wire/amqp10/address.h"
 
 namespace warren::amqp10 {
@@ -10,12 +11,13 @@ void ReplyLink::open() {
     return fail(Fault{condition::kNotImplemented,
                       "a volatile queue needs snd-settle-mode settled, expiry-policy link-detach "
                       "and no timeout"});
+  if (const auto fault = check_queue_source(terminus())) return fail(*fault);
   broker::Broker& broker = caller().broker();
   token_ = broker.random_name(broker::kReplyToPrefix) + broker::reply_suffix(broker.options().self);
   broker.replies().add(token_, *this);
   set_address(queue_address(token_));
   terminus().filter = {};
-  terminus().distribution_mode = "move";
+  terminus().distribution_mode = kMoveMode;
   accept({});
 }
 

@@ -36,7 +36,26 @@ std::optional<FieldValue> filter_values_argument(const Value& filter) {
   return FieldValue(std::move(values));
 }
 
+/// Libraries send such values for an option that is not set, and JMS takes an empty selector as
+/// none.
+bool is_blank_filter(const Value& filter) {
+  const Type type = filter.type();
+  if (type == Type::list || type == Type::array || type == Type::map)
+    return filter.items().at_end();
+  return filter.is_null() || filter.as_text() == "";
+}
+
 }  // namespace
+
+std::optional<std::string> first_filter_name(const Value& filter_set) {
+  if (filter_set.is_null()) return std::nullopt;
+  if (filter_set.type() != Type::map || !filter_set.well_formed()) return "";
+  for (Reader entries = filter_set.items(); !entries.at_end();) {
+    const Value key = entries.next();
+    if (!is_blank_filter(entries.next())) return std::string(key.as_text().value_or(""));
+  }
+  return std::nullopt;
+}
 
 struct StreamFilter::Expressions {
   std::vector<PropertyFilter> properties;
@@ -51,11 +70,16 @@ StreamFilter::StreamFilter(const Value& filter_set) {
     for (Reader entries = filter_set.items(); !entries.at_end();) {
       const Value key = entries.next(), filter = entries.next();
       const std::string_view name = key.as_text().value_or("");
-      if (!take(name, filter)) continue;
+      if (!take(name, filter)) {
+        if (!unusable_ && !is_blank_filter(filter)) unusable_ = name;
+        continue;
+      }
       writer.value(key);
       if (!filter.is_described()) writer.described(name);
       writer.value(filter);
     }
+  } else {
+    unusable_ = first_filter_name(filter_set);
   }
   writer.end_map(map);
 }

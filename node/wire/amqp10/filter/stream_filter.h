@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,11 +13,15 @@
 
 namespace warren::amqp10 {
 
+/// Returns the name of the first filter in the set that asks for something. A filter that is null
+/// or empty does not. A malformed set gives an empty name.
+std::optional<std::string> first_filter_name(const Value& filter_set);
+
 /// Owner: its link.
 class StreamFilter {
  public:
   /// `filter_set` is the filter field of the source, a map or null. A filter that is unknown or
-  /// not valid is left out, as the standard demands.
+  /// not valid is left out, and unusable() names it.
   explicit StreamFilter(const Value& filter_set);
   StreamFilter(StreamFilter&&) noexcept;
   StreamFilter& operator=(StreamFilter&&) noexcept;
@@ -24,6 +29,8 @@ class StreamFilter {
 
   /// The encoded filter set for the answering attach, which names the filters in effect.
   const std::string& in_effect() const { return in_effect_; }
+  /// The name of the first filter that was left out although it asks for something.
+  const std::optional<std::string>& unusable() const { return unusable_; }
   /// The consumer's arguments: x-stream-offset, x-stream-filter and x-stream-match-unfiltered.
   const FieldTable& consumer_arguments() const { return arguments_; }
 
@@ -40,6 +47,7 @@ class StreamFilter {
   bool take_expression(const Value& filter);
 
   std::string in_effect_;
+  std::optional<std::string> unusable_;
   FieldTable arguments_;
   std::unique_ptr<Expressions> expressions_;
 };
