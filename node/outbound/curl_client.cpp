@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <list>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <thread>
 #include <utility>
@@ -26,6 +27,16 @@ Millis steady_now_ms() {
   return duration_cast<milliseconds>(steady_clock::now().time_since_epoch()).count();
 }
 
+/// The open connections that requests may reuse. They close when the last owner lets go of it.
+/// It is null if libcurl has no memory, and requests then use the connections of the multi handle.
+using ConnectionPool = std::shared_ptr<CURLSH>;
+
+ConnectionPool make_connection_pool() {
+  ConnectionPool pool(curl_share_init(), curl_share_cleanup);
+  curl_share_setopt(pool.get(), CURLSHOPT_SHARE, CURL_LOCK_DATA_CONNECT);
+  return pool;
+}
+
 /// The thread that drives libcurl. It knows a request only by its number, so that the owner's
 /// callbacks never leave the owner's thread.
 class TransferThread {
@@ -36,6 +47,7 @@ class TransferThread {
     initialise_curl();
     multi_ = curl_multi_init();
     curl_multi_setopt(multi_, CURLMOPT_MAXCONNECTS, kIdleConnectionsMax);
+    pool_ = make_connection_pool();
     thread_ = std::thread([this] { serve(); });
   }
   ~TransferThread() {
@@ -47,6 +59,7 @@ class TransferThread {
     thread_.join();
     for (const auto& [handle, running] : running_) curl_multi_remove_handle(multi_, handle);
     running_.clear();
+    pool_.reset();
     curl_multi_cleanup(multi_);
   }
   TransferThread(const TransferThread&) = delete;
@@ -69,6 +82,7 @@ class TransferThread {
   };
   struct Running {
     std::uint64_t id;
+    ConnectionPool pool;  // before the transfer, which must be destroyed first
     std::unique_ptr<Transfer> transfer;
   };
 
@@ -102,8 +116,9 @@ class TransferThread {
       next.request.timeout_ms = next.deadline_ms - now;
       auto transfer = std::make_unique<Transfer>(std::move(next.request));
       CURL* handle = transfer->handle();
-      if (handle != nullptr && curl_multi_add_handle(multi_, handle) == CURLM_OK)
-        running_.emplace(handle, Running{next.id, std::move(transfer)});
+      if (handle != nullptr && curl_easy_setopt(handle, CURLOPT_SHARE, pool_.get()) == CURLE_OK &&
+          curl_multi_add_handle(multi_, handle) == CURLM_OK)
+        running_.emplace(handle, Running{next.id, pool_, std::move(transfer)});
       else
         finished_(next.id, transfer->outcome(CURLE_FAILED_INIT));
     }
@@ -117,6 +132,9 @@ class TransferThread {
       if (message->msg != CURLMSG_DONE) continue;
       const auto ended = running_.extract(message->easy_handle);
       auto result = ended.mapped().transfer->outcome(message->data.result);
+      // libcurl keeps a silent HTTP/2 connection, and the idle ones may be as dead as this one.
+      if (message->data.result == CURLE_OPERATION_TIMEDOUT && ended.mapped().pool == pool_)
+        pool_ = make_connection_pool();
       curl_multi_remove_handle(multi_, ended.key());
       finished_(ended.mapped().id, std::move(result));
       any = true;
@@ -126,6 +144,7 @@ class TransferThread {
 
   const Finished finished_;
   CURLM* multi_{nullptr};
+  ConnectionPool pool_;  // for new requests
   std::list<Waiting> waiting_;
   std::map<CURL*, Running> running_;
   std::mutex lock_;  // guards the next two members

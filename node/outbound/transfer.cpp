@@ -17,6 +17,7 @@ namespace warren::outbound {
 namespace {
 
 constexpr long kRedirectsMax = 5;
+constexpr long kTcpProbeAfterSeconds = 30, kTcpProbeIntervalSeconds = 5;
 
 CURLcode limit_chain_depth(CURL*, void* context, void* depth) {
   SSL_CTX_set_verify_depth(static_cast<SSL_CTX*>(context), *static_cast<const int*>(depth));
@@ -67,6 +68,9 @@ Transfer::Transfer(HttpRequest request) : request_(std::move(request)) {
   set(CURLOPT_USERAGENT, "Warren");
   set(CURLOPT_TIMEOUT_MS, static_cast<long>(std::max<Millis>(request_.timeout_ms, 1)));
   set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(request_.connect_timeout_ms));
+  set(CURLOPT_TCP_KEEPALIVE, 1L);  // keeps an idle connection open in firewalls
+  set(CURLOPT_TCP_KEEPIDLE, kTcpProbeAfterSeconds);
+  set(CURLOPT_TCP_KEEPINTVL, kTcpProbeIntervalSeconds);
   set(CURLOPT_WRITEFUNCTION, &Transfer::received);
   set(CURLOPT_WRITEDATA, this);
   set(CURLOPT_MAXFILESIZE_LARGE, static_cast<curl_off_t>(request_.response_max));
