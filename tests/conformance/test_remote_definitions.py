@@ -85,3 +85,19 @@ def test_a_node_stops_while_its_server_hangs(env):
     until(lambda: service.asked, "the request")
     node.process.terminate()
     assert node.process.wait(60) >= 0, "the node ends by itself, before the download's deadline"
+
+
+@case(long=True, **OURS)
+def test_a_server_that_falls_silent_delays_one_start_and_is_asked_again_at_the_next(env):
+    released = threading.Event()
+    env.undo(released.set)
+    node, service, settings = _prepare(env, "silent", lambda _: DOCUMENT)
+    node.config_path.write_text(settings + "definitions.tls.verify = verify_none\n")
+    node.start()
+    changed = DOCUMENT.replace("fetched", "added")
+    for answer, users in ((lambda _: released.wait() and changed, {"fetched"}),
+                          (lambda _: changed, {"fetched", "added"})):
+        node.stop()
+        service.answer = answer
+        node.start(timeout=90)
+        eq(_users(node), users)

@@ -1,7 +1,7 @@
 """The node's outgoing connections fall silent while new ones would work, and each client recovers.
 
 test_ldap.py has this test for LDAP, tests/cluster/test_silent_connections.py for nodes, a standby and
-Kubernetes, and tests/migration/test_faults.py for a migration."""
+Kubernetes, test_remote_definitions.py for definitions, and tests/migration/test_faults.py for a migration."""
 
 import concurrent.futures
 import threading

@@ -5,7 +5,11 @@ import signal
 
 from applications import QUORUM, Publisher, fill, numbers_in
 from bed import long_test
+from brokers import USER
+from firewall import Firewall
 from harness import eq, has, until
+from test_mqtt import await_retained, publish, topic_list
+from test_streams import bodies, create, entries, write
 
 BACKLOG = 15_000
 QUEUES = {"classic": {}, "quorum": QUORUM}
@@ -111,3 +115,37 @@ def test_the_migration_goes_on_through_another_node_of_the_old_cluster(bed):
     has(bed.migrate("finish", code=70), f"the old node {bed.old.name} is down")
     has(bed.migrate("finish", "--force").partition("Left behind")[2], "queue 'classic'")
     assert {*range(100), *publisher.confirmed} <= set(numbers_in(bed.new, "quorum"))
+
+
+@long_test
+def test_each_connection_to_the_old_broker_is_replaced_when_it_falls_silent(bed):
+    """The longest wait is the minute that the old broker's HTTP API has for an answer."""
+    old = bed.old
+    firewalls = {"http": Firewall(old.http_port), "amqp": Firewall(old.port),
+                 "stream": Firewall(old.stream_port), "mqtt": Firewall(old.mqtt_port)}
+    for firewall in firewalls.values():
+        bed.undo.callback(firewall.close)
+    fill_backlog(old, 1, {"orders": {}})
+    create(old, "s")
+    write(old, ["before"])
+    publish(bed, old, "state", "before", retain=True)
+    ports = ",".join(f"{name}={firewalls[name].port}" for name in ("amqp", "stream", "mqtt"))
+    bed.migrate("start", f"http://127.0.0.1:{firewalls['http'].port}", "--username", USER, "--ports", ports,
+                *topic_list(bed, "state"), login=False)
+    bed.await_moved(2)
+    await_retained(bed, bed.new, {"state": "before"})
+    silent = {}
+    for name, firewall in firewalls.items():
+        firewall.lose_connections()
+        silent[name] = set(firewall.open)
+    channel = old.channel()
+    with channel.connection:
+        fill(channel, "orders", [1])
+    write(old, ["after"])
+    publish(bed, old, "state", "after", retain=True)
+    for name, firewall in firewalls.items():
+        until(lambda: not firewall.open & silent[name], f"the end of the silent connections for {name}", 180)
+    bed.await_status(lambda s: s["moved"] >= 5 and not s["obstacles"], "the later messages", 180)
+    await_retained(bed, bed.new, {"state": "after"})
+    eq(set(numbers_in(bed.new, "orders")), {0, 1})
+    eq(bodies(entries(bed.new, "after")), ["before", "after"])
