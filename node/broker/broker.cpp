@@ -258,7 +258,7 @@ void Broker::end_turn() {
   queues_.go_on();
   new_term_waits.review();
   turn_.work.run_turn();
-  queue_deleter_.letters().review();
+  queue_deleter_.debts().review();
   turn_.pipes_due |= clients_.rooms().deliveries().end_turn();
   if (std::exchange(turn_.pipes_due, false)) pipes_.flush();
   check_flow();
@@ -287,7 +287,7 @@ void Broker::tick() {
 
 void Broker::on_time(Millis now) {
   if (queue_deleter_.due() != 0 && queue_deleter_.due() <= now) queue_deleter_.on_timer(now);
-  if (const Millis due = queue_deleter_.letters().due(); due != 0 && due <= now) queue_deleter_.letters().review();
+  if (const Millis due = queue_deleter_.debts().due(); due != 0 && due <= now) queue_deleter_.debts().review();
   if (Quotas& quotas = clients_.quotas(); quotas.due() != 0 && quotas.due() <= now) quotas.on_time();
   if (const Millis due = flow_.fairness().next_timer(); due != 0 && due <= now) flow_.fairness().end_turn();
   queues_.on_time(now);
@@ -296,7 +296,7 @@ void Broker::on_time(Millis now) {
 Millis Broker::next_timer() const {
   Millis next = 0;
   for (const Millis due : {queues_.next_timer(), queue_deleter_.due(), clients_.quotas().due(), flow_.fairness().next_timer(),
-                           clients_.rooms().next_timer(), queue_deleter_.letters().due()})
+                           clients_.rooms().next_timer(), queue_deleter_.debts().due()})
     if (due != 0 && (next == 0 || due < next)) next = due;
   return next;
 }

@@ -293,14 +293,14 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void size_changed(metadata::QueueUid uid) override;
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
-  bool awaits_letters_of(metadata::QueueUid uid) const override { return queue_deleter_.letters().is_awaited(uid); }
+  bool awaits_letters_of(metadata::QueueUid uid) const override { return queue_deleter_.debts().is_awaited(uid); }
   void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }
   std::vector<std::uint64_t> member_ids() const override;
   bool is_ending(metadata::QueueUid uid) const override { return queue_deleter_.state(uid) != QueueDeleter::State::open; }
   void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) override;
 
   void when_judged(metadata::QueueUid uid, std::function<void()> done) override { queue_deleter_.when_gone(uid, std::move(done)); }
-  void await_letters(metadata::QueueUid uid, LetterWaits::Done done) override { queue_deleter_.letters().wait(uid, std::move(done)); }
+  void await_letters(metadata::QueueUid uid, QueueDebts::Done done) override { queue_deleter_.debts().wait(uid, std::move(done)); }
   void end_queue(metadata::QueueUid uid, DeleteIf condition,
                  std::function<void(const QueueDeletion&)> done) override {
     queue_deleter_.end_if(uid, condition, std::move(done));

@@ -140,7 +140,7 @@ void Broker::on(const metadata::QueueDeleted& effect) {
   clients_.queue_deleted(def.uid);
   if (ClientStateKeeper* keeper = clients_.state_keeper(); keeper != nullptr && def.durable && !def.exclusive)
     keeper->on_queue_deleted(def);
-  queue_deleter_.letters().on_deleted(def);
+  queue_deleter_.debts().on_deleted(def);
   queues_.drop(def);
 }
 

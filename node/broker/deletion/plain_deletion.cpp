@@ -48,7 +48,7 @@ struct PlainDeletion {
     };
     const pipe::MemberId home = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
     if (home == 0 || home == broker.options().self)
-      return broker.queue_deleter().letters().wait(def.uid, std::move(go_on));
+      return broker.queue_deleter().debts().wait(def.uid, std::move(go_on));
     broker.pipes().remote(def, home)->await_letters(std::move(go_on));
   }
 

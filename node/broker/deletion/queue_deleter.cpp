@@ -206,7 +206,7 @@ void QueueDeleter::judge(bool agreed) {
     QueueDeletion end{check_condition(asked.condition, depth), {}, depth.ready};
     if (asked.condition.requester.has_gone()) end.refused = QueueError::expired;
     if (end.refused == QueueError::none && !asked.has_awaited_letters &&
-        letters_.owes_letters(asked.uid)) {
+        debts_.owes_letters(asked.uid)) {
       owing.push_back(std::move(asked));
       continue;
     }
@@ -233,7 +233,7 @@ void QueueDeleter::judge(bool agreed) {
 /// deletion for ever.
 void QueueDeleter::judge_after_letters(Asked asked) {
   const metadata::QueueUid uid = asked.uid;
-  letters_.wait(uid, [this, asked = std::move(asked)](bool is_served) mutable {
+  debts_.wait(uid, [this, asked = std::move(asked)](bool is_served) mutable {
     asked.has_awaited_letters = is_served;
     asked_.push_back(std::move(asked));
     ask_majority();
@@ -251,8 +251,8 @@ void QueueDeleter::close(metadata::QueueUid uid) {
 }
 
 bool QueueDeleter::awaits_letters() const {
-  const auto owes = [this](metadata::QueueUid uid) { return letters_.owes_letters(uid); };
-  return !letters_.empty() || std::ranges::any_of(asked_, owes, &Asked::uid) ||
+  const auto owes = [this](metadata::QueueUid uid) { return debts_.owes_letters(uid); };
+  return !debts_.empty() || std::ranges::any_of(asked_, owes, &Asked::uid) ||
          std::ranges::any_of(unused_, owes);
 }
 
@@ -265,9 +265,9 @@ bool QueueDeleter::is_sending(metadata::QueueUid uid) const {
 /// stays open meanwhile, because a closed queue refuses the publishers of other nodes.
 bool QueueDeleter::has_sent_letters(metadata::QueueUid uid) {
   if (is_sending(uid)) return false;
-  if (sending_.erase(uid) != 0 || !letters_.owes_letters(uid)) return true;
+  if (sending_.erase(uid) != 0 || !debts_.owes_letters(uid)) return true;
   sending_.emplace(uid, Sending::running);
-  letters_.wait(uid, [this, uid](bool is_served) {
+  debts_.wait(uid, [this, uid](bool is_served) {
     const auto wait = sending_.extract(uid);
     if (is_served && wait && wait.mapped() == Sending::running)
       sending_.emplace(uid, Sending::done);
@@ -282,7 +282,7 @@ void QueueDeleter::end_after_letters(std::vector<metadata::QueueUid> uids, Propo
   for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
   std::vector<metadata::QueueUid> owing;
   for (const auto uid : uids)
-    if (letters_.owes_letters(uid)) owing.push_back(uid);
+    if (debts_.owes_letters(uid)) owing.push_back(uid);
   if (owing.empty()) return propose(std::move(uids), std::move(done));
   struct Portion {
     std::vector<metadata::QueueUid> uids;
@@ -292,7 +292,7 @@ void QueueDeleter::end_after_letters(std::vector<metadata::QueueUid> uids, Propo
   const auto portion =
       std::make_shared<Portion>(Portion{std::move(uids), std::move(done), owing.size()});
   for (const auto uid : owing)
-    letters_.wait(uid, [this, portion](bool) {
+    debts_.wait(uid, [this, portion](bool) {
       if (--portion->awaited == 0) propose(std::move(portion->uids), std::move(portion->done));
     });
 }

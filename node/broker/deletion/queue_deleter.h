@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "cluster/metadata/types.h"
-#include "node/broker/deletion/letter_waits.h"
+#include "node/broker/deletion/queue_debts.h"
 #include "node/queues/pipe/host.h"
 
 namespace warren::broker {
@@ -29,10 +29,10 @@ QueueError check_condition(const DeleteIf& condition, const QueueDepth& depth);
 /// member leads it; 2. every `done` is called once, possibly at once.
 class QueueDeleter {
  public:
-  explicit QueueDeleter(Broker& broker) : broker_(broker), letters_(broker) {}
+  explicit QueueDeleter(Broker& broker) : broker_(broker), debts_(broker) {}
 
-  LetterWaits& letters() { return letters_; }
-  const LetterWaits& letters() const { return letters_; }
+  QueueDebts& debts() { return debts_; }
+  const QueueDebts& debts() const { return debts_; }
   /// Whether a deletion waits for dead letters, or will do so when its condition has been checked.
   bool awaits_letters() const;
 
@@ -105,7 +105,7 @@ class QueueDeleter {
   void arm();
 
   Broker& broker_;
-  LetterWaits letters_;
+  QueueDebts debts_;
   std::set<metadata::QueueUid> unused_;  ///< possibly unused; to be checked
   std::vector<Asked> asked_;             ///< clients' deletions; to be checked
   bool asking_{false};                   ///< the majority check is in flight

@@ -100,7 +100,7 @@ class PipeHost {
   virtual void window_opened() = 0;
   /// `done` when it is known whether the queue ends that no client uses any more; mostly at once.
   virtual void when_judged(metadata::QueueUid, std::function<void()> done) = 0;
-  /// As LetterWaits::wait().
+  /// As QueueDebts::wait().
   virtual void await_letters(metadata::QueueUid, std::function<void(bool is_served)> done) = 0;
   /// A client of another node wants a queue of this one deleted if the condition holds.
   virtual void end_queue(metadata::QueueUid, DeleteIf, std::function<void(const QueueDeletion&)> done) = 0;

@@ -268,7 +268,7 @@ TEST_F(LastLettersTest, AConsumerThatComesDuringTheWaitRefusesAConditionalDeleti
   delete_source_if_unused();
   stall_target(100);
   stall_target(100);
-  ASSERT_TRUE(broker_->queue_deleter().letters().is_awaited(uid("q")));
+  ASSERT_TRUE(broker_->queue_deleter().debts().is_awaited(uid("q")));
   consume(connect(), "q", "next");
   sync();
   EXPECT_EQ(closed_with(client_.receive()), 406);
@@ -329,7 +329,7 @@ TEST_F(LastLettersTest, NewerOnesAreAwaitedAfterAWaitInVain) {
   hold(3'000);
   worker_.send(1, amqp::BasicNack{1, false, false});
   turn();
-  LetterWaits& waits = broker_->queue_deleter().letters();
+  QueueDebts& waits = broker_->queue_deleter().debts();
   waits.wait(uid("q"), [](bool) {});
   for (int second = 0; second < 11; ++second) stall_target(1'000);
   ASSERT_TRUE(waits.empty());
@@ -349,7 +349,7 @@ TEST_F(LastLettersTest, AWaitCountsInTheMemoryBudgetUntilItEnds) {
   turn();
   const MemoryAccount& account = broker_->memory().account(MemoryUse::connections);
   const std::uint64_t before = account.used();
-  broker_->queue_deleter().letters().wait(uid("q"), [](bool) {});
+  broker_->queue_deleter().debts().wait(uid("q"), [](bool) {});
   EXPECT_GT(account.used(), before);
   sync();
   EXPECT_EQ(account.used(), before);

@@ -107,7 +107,7 @@ class DeletedSourceTest : public LetterTransferTest {
     site_.machine(1).app()->want_turn();
     broker_of(1).delete_queue(broker_of(1).endpoint("/", "source"), {},
                               [this](const broker::QueueDeletion& end) { deletion_ = end; });
-    const auto& waits = broker_of(0).queue_deleter().letters();
+    const auto& waits = broker_of(0).queue_deleter().debts();
     for (int ms = 0; ms < 1'000 && !waits.is_awaited(source_); ++ms) site_.run_for(1);
     ASSERT_TRUE(waits.is_awaited(source_));
     ASSERT_LT(arrived_letters(), kMessages / 2);

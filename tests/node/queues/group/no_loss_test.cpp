@@ -69,7 +69,7 @@ TEST_F(NoLossTest, ARejectedMessageOutlivesItsLeaderAndIsNotDeliveredAgain) {
   EXPECT_EQ(stats().ready + stats().unacked, 0U);
 }
 
-TEST_F(NoLossTest, ADeadLetterWaitsForADurableTargetThatIsDown) {
+TEST_F(NoLossTest, ADeadQueueDebtsForADurableTargetThatIsDown) {
   queue_on(1, "dead");
   begin(with("x-max-length", 1));
   kill(1);

@@ -106,7 +106,7 @@ TEST_F(MessageGroupsTest, ADelayedRetryBlocksOnlyItsKeyAcrossACheckpointAndARest
   EXPECT_EQ(next.bodies(), (Bodies{"b1", "a1", "a2"}));
 }
 
-TEST_F(MessageGroupsTest, AKeyGoesOnWhileItsDeadLetterWaitsForATarget) {
+TEST_F(MessageGroupsTest, AKeyGoesOnWhileItsDeadQueueDebtsForATarget) {
   QueueSettings settings = grouped();
   settings.dead_letter_exchange = "dead";
   settings.dead_letter_at_least_once = settings.marks_dead = true;

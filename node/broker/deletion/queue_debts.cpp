@@ -1,4 +1,4 @@
-#include "node/broker/deletion/letter_waits.h"
+#include "node/broker/deletion/queue_debts.h"
 
 #include <algorithm>
 #include <utility>
@@ -19,7 +19,7 @@ constexpr std::uint64_t kLetterWaitBytes = 512;  // an estimate, with the reques
 
 }  // namespace
 
-bool LetterWaits::owes_letters(metadata::QueueUid uid) const {
+bool QueueDebts::owes_letters(metadata::QueueUid uid) const {
   const auto queue = broker_.queues().queue(uid);
   if (!queue) return false;
   const OwedLetters owed = ServedContents::owed_letters(*queue);
@@ -29,7 +29,7 @@ bool LetterWaits::owes_letters(metadata::QueueUid uid) const {
          stuck->second.end < owed.span->end;
 }
 
-void LetterWaits::wait(metadata::QueueUid uid, Done done) {
+void QueueDebts::wait(metadata::QueueUid uid, Done done) {
   if (!owes_letters(uid)) return done(broker_.queues().served(uid) != nullptr);
   if (waits_.empty()) due_ = reviewed_at_ = broker_.steady_ms();
   awaited_.insert(uid);
@@ -39,7 +39,7 @@ void LetterWaits::wait(metadata::QueueUid uid, Done done) {
   broker_.env().want_turn();
 }
 
-void LetterWaits::review_some() {
+void QueueDebts::review_some() {
   const Millis now = broker_.steady_ms();
   running_ms_ += std::min(now - std::exchange(reviewed_at_, now), kLongestLetterTurnMs);
   const bool is_due = now >= due_;
@@ -63,7 +63,7 @@ void LetterWaits::review_some() {
 
 /// Progress needs both signs. Refusals alone advance the first position, and the letters for other
 /// targets raise the count while the first one is stuck.
-bool LetterWaits::is_over(Wait& wait, Queue& queue) {
+bool QueueDebts::is_over(Wait& wait, Queue& queue) {
   const OwedLetters owed = ServedContents::owed_letters(queue);
   if (!wait.end && owed.is_incomplete) return false;
   if (!owed.span) return true;
@@ -80,7 +80,7 @@ bool LetterWaits::is_over(Wait& wait, Queue& queue) {
   return true;
 }
 
-void LetterWaits::on_deleted(const metadata::QueueDef& def) {
+void QueueDebts::on_deleted(const metadata::QueueDef& def) {
   stuck_.erase(def.uid);
   const auto queue = broker_.queues().queue(def.uid);
   if (!queue || broker_.catalogue().find_vhost(def.vhost) == nullptr) return;

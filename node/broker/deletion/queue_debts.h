@@ -23,9 +23,9 @@ class Queue;
 /// A letter that has been refused is not awaited, and neither are letters that have stopped moving,
 /// because a target that never returns must not make its source undeletable.
 /// Owner: the broker's thread.
-class LetterWaits {
+class QueueDebts {
  public:
-  explicit LetterWaits(Broker& broker) : broker_(broker) {}
+  explicit QueueDebts(Broker& broker) : broker_(broker) {}
 
   /// Whether this node serves the queue, and its deletion would have to wait.
   bool owes_letters(metadata::QueueUid uid) const;
