@@ -65,7 +65,8 @@ void Debts::review(Millis now, Millis grace_ms) {
   for (Entry& entry : entries_) {
     const std::uint64_t amount = entry.amount();
     const std::uint64_t before = std::exchange(entry.last_amount, amount);
-    if (before == 0 || amount < before) entry.progressed_at = waited_ms_;
+    if (!entry.kind->is_recurring && (before == 0 || amount < before))
+      entry.progressed_at = waited_ms_;
     if (amount != 0 && waited_ms_ - entry.progressed_at < entry.kind->patience_ms + grace_ms)
       is_patient = true;
   }

@@ -16,10 +16,14 @@ namespace warren {
 /// A list of named debts, and the one wait for them. An empty list allocates nothing.
 class Debts {
  public:
+  /// The patience for work that ends by itself, or is bounded by the limit of the whole wait.
+  static constexpr Millis kEndless = INT64_MAX / 2;
   /// Constants of this type describe the debts. A list keeps their addresses.
   struct Kind {
     std::string_view name;  ///< a plural that follows a number, such as "unsent dead letters"
     Millis patience_ms;     ///< the debt is awaited for this long after its amount has last fallen
+    /// New work keeps arriving, so the patience counts from the start of the wait.
+    bool is_recurring{false};
   };
   /// Returns the amount that is owed now. It must not change the list.
   using Measure = std::function<std::uint64_t()>;

@@ -64,6 +64,14 @@ TEST_F(DebtsTest, OnlyAFallingAmountRenewsThePatience) {
   EXPECT_EQ(given_up_, "7 letters");
 }
 
+TEST_F(DebtsTest, RecurringWorkDoesNotRenewThePatience) {
+  static constexpr Debts::Kind kRecords{"records", 1'000, /*is_recurring=*/true};
+  debts_.add(kRecords, [this] { return 10'000 - now_; });
+  wait();
+  pass(1'000);
+  EXPECT_EQ(given_up_, "4000 records");
+}
+
 TEST_F(DebtsTest, TheMostPatientOpenDebtDecides) {
   letters_ = 1;
   wait();
