@@ -272,6 +272,8 @@ std::vector<std::uint64_t> Broker::member_ids() const {
   return ids;
 }
 
+bool Broker::keeps_held_letters(metadata::QueueUid uid) const { return alarms_.holds().held_letters(uid) != 0; }
+
 void Broker::tick() {
   queues_.tick();
   new_term_waits.review();

@@ -93,11 +93,8 @@ std::uint64_t PublishHolds::letters_of(metadata::QueueUid source) const {
   return queue ? queue->stats().unacked : 0;
 }
 
-bool PublishHolds::postpones_deletion(metadata::QueueUid queue) {
-  const auto source = sources_.find(queue);
-  if (source == sources_.end() || letters_of(queue) == 0) return false;
-  source->second.unused = true;
-  return true;
+std::uint64_t PublishHolds::held_letters(metadata::QueueUid queue) const {
+  return sources_.contains(queue) ? letters_of(queue) : 0;
 }
 
 /// Visits a few sources in each call, in rotation. Letters that stay long after the hold wait for
@@ -106,7 +103,6 @@ void PublishHolds::review_sources() {
   constexpr int kAtOnce = 128;
   constexpr Millis kPatienceMs = 300'000;  // several times the longest pause between two attempts
   const Millis now = broker_.steady_ms();
-  std::vector<metadata::QueueUid> unused;
   auto at = sources_.upper_bound(reviewed_to_);
   for (int n = 0; n < kAtOnce && at != sources_.end(); ++n) {
     reviewed_to_ = at->first;
@@ -118,12 +114,9 @@ void PublishHolds::review_sources() {
       ++at;
       continue;
     }
-    if (source.unused) unused.push_back(at->first);
     at = sources_.erase(at);
   }
   if (at == sources_.end()) reviewed_to_ = 0;
-  for (const metadata::QueueUid queue : unused)
-    if (broker_.queues().served(queue)) broker_.queue_deleter().end_unused(queue);
 }
 
 std::uint64_t PublishHolds::stored_bytes(std::string_view vhost) const {

@@ -60,9 +60,8 @@ class PublishHolds {
             std::function<void()> go_on);
   /// Fills in the targets for which a dead letter or a due message of `source` must wait.
   void mark_held(const metadata::QueueDef& source, Departure& way);
-  /// Returns true if an unused queue must stay, because it keeps dead letters that have waited for
-  /// a hold. The QueueDeleter is asked again when they have left.
-  bool postpones_deletion(metadata::QueueUid queue);
+  /// The dead letters that a queue keeps, if some of them have had to wait for a hold; else 0.
+  std::uint64_t held_letters(metadata::QueueUid queue) const;
 
   // ---- for operators
   struct Listed {
@@ -88,7 +87,6 @@ class PublishHolds {
     metadata::QueueUid target{0};  ///< the last one that was found held
     std::uint64_t letters{0};
     Millis active_at{0};  ///< the last time at which the target was held or letters left
-    bool unused{false};
   };
 
   std::uint64_t letters_of(metadata::QueueUid source) const;

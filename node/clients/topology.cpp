@@ -6,6 +6,7 @@
 
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
+#include "node/broker/deletion/plain_deletion.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/owners/local_owners.h"
 #include "node/clients/client_session.h"
@@ -226,6 +227,37 @@ bool Topology::wait_for_end(const QueueDeclaration& queue, const Done<bool>& don
   return true;
 }
 
+/// Only the leader knows whether an auto-delete queue lingers for its dead letters. It answers a
+/// question for the depth when that is decided. Returns true if the declaration waits for that.
+bool Topology::wait_for_leaders_verdict(QueueEndpoint& existing, const QueueDeclaration& queue,
+                                        const Done<bool>& done, const Operation& operation) {
+  constexpr int kMostQuestions = 5;
+  Broker& broker = caller_.broker();
+  const metadata::QueueDef& def = existing.def();
+  if (!def.auto_delete || !queue.waits_for_end || operation.attempt.waited >= kMostQuestions ||
+      !may_await_letters(broker, def.uid))
+    return false;
+  const std::uint64_t leader = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
+  if (leader == 0 || leader == broker.options().self || !existing.reachable() ||
+      broker.env().suspects(leader) || broker.env().lacks_majority())
+    return false;
+  Attempt attempt = operation.attempt;
+  ++attempt.waited;
+  const auto alive = caller_.alive();
+  const auto again = [=, this](bool) {
+    if (!alive.expired()) declare_queue(queue, done, operation.with(attempt));
+  };
+  existing.ask_depth([&broker, uid = def.uid, alive, done, again](const Asked<QueueDepth>& depth) {
+    if (alive.expired()) return;
+    if (depth.error != QueueError::none) return broker.env().catch_up(again);
+    // A hold may have ended the wait. The queue then stays only if it hears of the declaration now.
+    if (const auto declared = broker.queues().endpoint(uid)) declared->touched();
+    ++broker.totals.queues_redeclared;
+    done(false);
+  });
+  return true;
+}
+
 void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& done,
                              Operation operation) {
   if (!begin(RequestKind::declaration, operation, done)) return;
@@ -241,6 +273,7 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
   if (!existing) return fail_or_retry(existing.error(), operation, done, again);
   if (*existing) {
     (*existing)->touched();
+    if (wait_for_leaders_verdict(**existing, queue, done, operation)) return;
     ++caller_.broker().totals.queues_redeclared;
     return done(false);
   }

@@ -72,6 +72,8 @@ class Topology final {
   template <class T>
   void nothing_to_delete(const Operation& operation, const Done<T>& done,
                          const Caller::Retry& again);
+  bool wait_for_leaders_verdict(QueueEndpoint& existing, const QueueDeclaration& queue,
+                                const Done<bool>& done, const Operation& operation);
   bool wait_for_end(const QueueDeclaration& queue, const Done<bool>& done,
                     const Operation& operation);
   Actor actor_for(const Operation& operation) const;

@@ -166,6 +166,9 @@ class Queues final : public QueueHost,
     return dead_letters_.awaits_metadata(queue.def(), exchange);
   }
   bool holds_queues() const override { return links_.owner.holds_queues(); }
+  bool keeps_held_letters(metadata::QueueUid uid) const override {
+    return links_.owner.keeps_held_letters(uid);
+  }
   void dead_letter_kept(QueueEndpoint& queue, const Delivery& message,
                         DeathReason reason) override {
     dead_letters_.send_kept(queue, message, reason);

@@ -42,6 +42,8 @@ class QueuesOwner {
   virtual MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const = 0;
   /// As QueueHost::holds_queues.
   virtual bool holds_queues() const = 0;
+  /// As QueueHost::keeps_held_letters.
+  virtual bool keeps_held_letters(metadata::QueueUid uid) const = 0;
   /// `source` has sent a held queue a dead letter that it could not keep.
   virtual void fed_held_queue(metadata::QueueUid source, metadata::QueueUid target) = 0;
   /// The queue may have changed its size, or this node has begun or ceased to serve it.

@@ -1,9 +1,13 @@
 #include "node/broker/deletion/queue_debts.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "base/memory/memory_account.h"
+#include "base/turn/debts.h"
 #include "node/broker/broker.h"
+#include "node/broker/publish_holds.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 
@@ -11,73 +15,169 @@ namespace warren::broker {
 namespace {
 
 constexpr Millis kLetterPatienceMs = 10'000;  // outlasts an election in the target's Raft group
+constexpr Debts::Kind kOwedSettlements{"waiting settlements", Debts::kEndless};
+constexpr Debts::Kind kOwedDepartures{"messages that may be due", kLetterPatienceMs};
+constexpr Debts::Kind kOwedLetters{"unsent dead letters", kLetterPatienceMs};
+constexpr Debts::Kind kOwedHeldLetters{"held dead letters", Debts::kEndless};
+
 constexpr int kLetterSyncs = 4;
 constexpr Millis kLetterReviewMs = 20;
-constexpr Millis kLongestLetterTurnMs = 1'000;
 constexpr std::size_t kWaitsPerTurn = 64;
-constexpr std::uint64_t kLetterWaitBytes = 512;  // an estimate, with the request that `done` holds
+constexpr std::uint64_t kLetterWaitBytes = 1'024;  // an estimate, with the request in `done`
 
 }  // namespace
 
-bool QueueDebts::owes_letters(metadata::QueueUid uid) const {
+/// The debts of one queue, for one caller. The object does not move, because the list refers to it.
+class QueueDebts::Wait {
+ public:
+  Wait(Broker& broker, metadata::QueueUid uid, Cause cause, Done done)
+      : uid(uid),
+        queue(broker.queues().queue(uid)),
+        done(std::move(done)),
+        broker_(broker),
+        cause_(cause),
+        charge_(broker.memory().account(MemoryUse::connections), kLetterWaitBytes) {
+    debts_.add(kOwedSettlements, [this] { return settlements_; });
+    debts_.add(kOwedDepartures, [this] { return departures_; });
+    debts_.add(kOwedLetters, [this] { return letters_; });
+    debts_.add(kOwedHeldLetters, [this] { return held_; });
+    debts_.wait(broker.steady_ms(), 0, [this](const Debts::List& left) { given_up_ = left; });
+    measure(*queue.lock());
+  }
+
+  /// Returns true when the wait is over.
+  bool review(Queue& source, bool is_due) {
+    // A node that stops or drains wakes no queue whose dead letters have had to wait.
+    const bool may_sleep = is_due && held_ == 0 && broker_.queues().dead_letters().holds_back();
+    measure(source);
+    if (std::exchange(needs_wake_, false) || may_sleep) ServedContents::wake(source);
+    debts_.review(broker_.steady_ms(), broker_.env().stores().syncs_ms(kLetterSyncs));
+    return !debts_.is_waiting();
+  }
+
+  /// At least 1, unless a hold delays the end.
+  std::uint64_t messages() const {
+    return held_ != 0 ? 0 : std::max<std::uint64_t>(1, settlements_ + departures_ + dying_);
+  }
+  bool has_given_up(const Debts::Kind& kind) const {
+    return std::ranges::count(given_up_, &kind, &Debts::Owed::kind) != 0;
+  }
+
+  const metadata::QueueUid uid;
+  const std::weak_ptr<Queue> queue;
+  const Done done;
+  std::uint64_t counted{0};  ///< the share of QueueDebts::awaited_messages_
+
+ private:
+  void measure(Queue& source) {
+    const OwedLetters owed = ServedContents::owed_letters(source);
+    if (cause_ == Cause::unused) held_ = broker_.alarms().holds().held_letters(uid);
+    dying_ = owed.span ? owed.dying : 0;
+    if (!end_) measure_first_phase(source, owed);
+    if (settlements_ + departures_ == 0) measure_letters(owed);
+  }
+
+  /// No more messages are awaited than the queue had at the start, since a publisher may keep it
+  /// behind for ever.
+  void measure_first_phase(Queue& source, const OwedLetters& owed) {
+    if (settlements_ != 0) {
+      settlements_ = owed.settlements;
+      if (settlements_ != 0 || owed.may_be_due == 0) return;
+      ServedContents::doubt_departures(source);
+      needs_wake_ = true;
+      departures_ = owed.may_be_due;
+      sent_with_departures_ = owed.sent + owed.dying + departures_;
+      return;
+    }
+    const std::uint64_t died = std::min(owed.sent + owed.dying, sent_with_departures_);
+    departures_ =
+        owed.is_behind ? std::min({departures_, owed.may_be_due, sent_with_departures_ - died}) : 0;
+  }
+
+  /// Progress needs both signs. Refusals alone advance the first position, and the letters for
+  /// other targets raise the count while the first one is stuck.
+  void measure_letters(const OwedLetters& owed) {
+    const bool is_first = !end_;
+    if (is_first) end_ = owed.span ? owed.span->end : 0;
+    if (!owed.span || owed.span->first >= *end_) {
+      letters_ = 0;
+    } else if (is_first || (owed.span->first != first_ && owed.sent != sent_)) {
+      first_ = owed.span->first;
+      sent_ = owed.sent;
+      letters_ = *end_ - first_;
+    }
+  }
+
+  Broker& broker_;
+  const Cause cause_;
+  MemoryCharge charge_;
+  Debts debts_;
+  Debts::List given_up_;
+  std::uint64_t settlements_{1};  ///< They are measured until they are 0, and come first.
+  std::uint64_t departures_{0}, held_{0}, dying_{0};
+  std::uint64_t letters_{0};               ///< in positions
+  std::uint64_t sent_with_departures_{0};  ///< OwedLetters::sent, if all messages were due
+  std::optional<std::uint64_t> end_;       ///< of the awaited positions; set in the second phase
+  std::uint64_t first_{0}, sent_{0};       ///< at the last progress
+  bool needs_wake_{false};  ///< A wait may begin inside a call of the queue, which cannot be woken.
+};
+
+QueueDebts::QueueDebts(Broker& broker) : broker_(broker) {}
+QueueDebts::~QueueDebts() = default;
+
+bool QueueDebts::owes_letters(metadata::QueueUid uid, Cause cause) const {
   const auto queue = broker_.queues().queue(uid);
   if (!queue) return false;
+  if (cause == Cause::unused && broker_.alarms().holds().held_letters(uid) != 0) return true;
   const OwedLetters owed = ServedContents::owed_letters(*queue);
-  if (owed.is_incomplete || !owed.span) return owed.is_incomplete;
+  if (owed.settlements != 0 || owed.may_be_due != 0) return true;
+  if (!owed.span) return false;
   const auto stuck = stuck_.find(uid);
   return stuck == stuck_.end() || stuck->second.first != owed.span->first ||
          stuck->second.end < owed.span->end;
 }
 
-void QueueDebts::wait(metadata::QueueUid uid, Done done) {
-  if (!owes_letters(uid)) return done(broker_.queues().served(uid) != nullptr);
-  if (waits_.empty()) due_ = reviewed_at_ = broker_.steady_ms();
-  awaited_.insert(uid);
-  MemoryAccount& account = broker_.memory().account(MemoryUse::connections);
-  waits_.push_back(
-      {uid, broker_.queues().queue(uid), std::move(done), MemoryCharge(account, kLetterWaitBytes)});
+void QueueDebts::wait(metadata::QueueUid uid, Done done, Cause cause) {
+  if (!owes_letters(uid, cause)) return done(broker_.queues().served(uid) != nullptr);
+  if (waits_.empty()) due_ = broker_.steady_ms();
+  Wait& wait = *waits_.emplace_back(std::make_unique<Wait>(broker_, uid, cause, std::move(done)));
+  count_awaited(wait, wait.messages());
   broker_.env().want_turn();
+}
+
+void QueueDebts::count_awaited(Wait& wait, std::uint64_t messages) {
+  const std::uint64_t before = std::exchange(wait.counted, messages);
+  awaited_messages_ += messages - before;
+  if (before == 0 && messages != 0) awaited_.insert(wait.uid);
+  if (before != 0 && messages == 0) awaited_.erase(awaited_.find(wait.uid));
 }
 
 void QueueDebts::review_some() {
   const Millis now = broker_.steady_ms();
-  running_ms_ += std::min(now - std::exchange(reviewed_at_, now), kLongestLetterTurnMs);
   const bool is_due = now >= due_;
   if (is_due) due_ = now + kLetterReviewMs;
   for (std::size_t left = std::min(waits_.size(), kWaitsPerTurn); left > 0; --left) {
-    Wait wait = std::move(waits_.front());
+    std::unique_ptr<Wait> wait = std::move(waits_.front());
     waits_.pop_front();
-    const auto queue = wait.queue.lock();
+    const auto queue = wait->queue.lock();
     const bool is_served = queue && !ServedContents::has_ended(*queue);
-    if (is_served && !is_over(wait, *queue)) {
-      // A node that stops or drains wakes no queue whose dead letters have had to wait.
-      if (is_due && broker_.queues().dead_letters().holds_back()) ServedContents::wake(*queue);
+    if (is_served && !wait->review(*queue, is_due)) {
+      count_awaited(*wait, wait->messages());
       waits_.push_back(std::move(wait));
       continue;
     }
-    awaited_.erase(awaited_.find(wait.uid));
-    wait.done(is_served);
+    if (is_served && wait->has_given_up(kOwedLetters))
+      if (const auto span = ServedContents::owed_letters(*queue).span)
+        stuck_[wait->uid] = {span->first, span->end};
+    if (is_served && wait->has_given_up(kOwedDepartures))
+      broker_.log().warning(LogArea::queue,
+                            "the deletion of queue '{}' in vhost '{}' no longer waits for messages "
+                            "that are due to become dead letters, because none of them has left",
+                            queue->def().name, queue->def().vhost);
+    count_awaited(*wait, 0);
+    wait->done(is_served);
     broker_.env().want_turn();
   }
-}
-
-/// Progress needs both signs. Refusals alone advance the first position, and the letters for other
-/// targets raise the count while the first one is stuck.
-bool QueueDebts::is_over(Wait& wait, Queue& queue) {
-  const OwedLetters owed = ServedContents::owed_letters(queue);
-  if (!wait.end && owed.is_incomplete) return false;
-  if (!owed.span) return true;
-  if (!wait.end || (owed.span->first != wait.first && owed.sent != wait.sent)) {
-    wait.first = owed.span->first;
-    wait.sent = owed.sent;
-    wait.progressed_at = running_ms_;
-  }
-  if (!wait.end) wait.end = owed.span->end;
-  const Millis patience = kLetterPatienceMs + broker_.env().stores().syncs_ms(kLetterSyncs);
-  if (owed.span->first >= *wait.end) return true;
-  if (running_ms_ - wait.progressed_at < patience) return false;
-  stuck_[wait.uid] = {owed.span->first, owed.span->end};
-  return true;
 }
 
 void QueueDebts::on_deleted(const metadata::QueueDef& def) {

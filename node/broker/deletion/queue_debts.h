@@ -1,40 +1,46 @@
 #pragma once
-// Lets the deletion of a queue wait until the queue has sent the dead letters that it owes.
+// The one place in which the end of a queue waits for the work that the queue still owes.
 
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 
 #include "base/clock.h"
-#include "base/memory/memory_account.h"
 #include "cluster/metadata/types.h"
 
 namespace warren::broker {
 
 class Broker;
-class Queue;
 
-/// A wait has two phases. The queue first carries out its waiting settlements, and then sends the
-/// dead letters that it has at that moment. Later deaths of newer messages do not prolong the wait.
-/// A letter that has been refused is not awaited, and neither are letters that have stopped moving,
+/// A wait has two phases. The queue first carries out its waiting settlements, and removes the
+/// messages that have expired or exceed its length limit. It then sends the dead letters that it
+/// has at that moment. Later deaths of newer messages do not prolong the wait.
+/// A letter that has been refused is not awaited, and neither is work that has stopped moving,
 /// because a target that never returns must not make its source undeletable.
 /// Owner: the broker's thread.
 class QueueDebts {
  public:
-  explicit QueueDebts(Broker& broker) : broker_(broker) {}
+  explicit QueueDebts(Broker& broker);
+  ~QueueDebts();
+
+  /// An unused queue also waits for the dead letters that a hold of their target keeps back,
+  /// because nobody waits for its end.
+  enum class Cause : std::uint8_t { requested, unused };
 
   /// Whether this node serves the queue, and its deletion would have to wait.
-  bool owes_letters(metadata::QueueUid uid) const;
+  bool owes_letters(metadata::QueueUid uid, Cause cause = Cause::requested) const;
   /// The argument is false if this node has stopped serving the queue.
   using Done = std::function<void(bool is_served)>;
   /// Calls `done` once, and at once unless the queue owes letters.
-  void wait(metadata::QueueUid uid, Done done);
+  void wait(metadata::QueueUid uid, Done done, Cause cause = Cause::requested);
+  /// Whether the queue is about to end. A wait for a hold does not count, since it can take hours.
   bool is_awaited(metadata::QueueUid uid) const { return awaited_.contains(uid); }
   bool empty() const { return waits_.empty(); }
+  /// The most messages that the awaited queues may still turn into dead letters.
+  std::uint64_t awaited_messages() const { return awaited_messages_; }
   /// Logs how many dead letters end with a deleted queue. Requires: Queues::drop() follows.
   void on_deleted(const metadata::QueueDef& def);
 
@@ -46,32 +52,22 @@ class QueueDebts {
   Millis due() const { return waits_.empty() ? 0 : due_; }
 
  private:
-  struct Wait {
-    metadata::QueueUid uid;
-    std::weak_ptr<Queue> queue;
-    Done done;
-    MemoryCharge charge;
-    std::optional<std::uint64_t> end{};  ///< of the awaited positions; set in the second phase
-    // The state at the last progress.
-    std::uint64_t first{0};
-    std::uint64_t sent{0};
-    Millis progressed_at{0};  ///< by `running_ms_`
-  };
+  class Wait;
 
   void review_some();
-  bool is_over(Wait& wait, Queue& queue);
+  void count_awaited(Wait& wait, std::uint64_t messages);
 
   Broker& broker_;
-  std::deque<Wait> waits_;
-  std::multiset<metadata::QueueUid> awaited_;  ///< the queues of `waits_`
+  std::list<std::unique_ptr<Wait>> waits_;
+  std::multiset<metadata::QueueUid> awaited_;
+  std::uint64_t awaited_messages_{0};
   /// Letters that were awaited in vain. A repeated request waits again only if the first of them
   /// has left, or if there are newer ones.
   struct Stuck {
     std::uint64_t first, end;
   };
   std::map<metadata::QueueUid, Stuck> stuck_;
-  Millis running_ms_{0};  ///< a clock that stands still while the node is stalled
-  Millis reviewed_at_{0}, due_{0};
+  Millis due_{0};
 };
 
 }  // namespace warren::broker

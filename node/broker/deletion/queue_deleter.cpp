@@ -6,7 +6,6 @@
 
 #include "base/audit.h"
 #include "node/broker/broker.h"
-#include "node/broker/publish_holds.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 
@@ -183,9 +182,11 @@ void QueueDeleter::judge(bool agreed) {
   for (const auto uid : take_unused(agreed, waits)) {
     const auto queue = broker_.queues().served(uid);
     // Queues become passive in slices, some time after a switchover has closed their consumers.
-    if (queue && queue->life_is_over() && !broker_.catalogue().cluster().site.passive() &&
-        !broker_.alarms().holds().postpones_deletion(uid)) {
-      if (has_sent_letters(uid)) over.push_back(uid);
+    if (queue && queue->life_is_over() && !broker_.catalogue().cluster().site.passive()) {
+      if (has_sent_letters(uid))
+        over.push_back(uid);
+      else if (!lingers(uid))  // A hold keeps it.
+        used.push_back(uid);
       continue;
     }
     if (!is_sending(uid)) sending_.erase(uid);
@@ -250,10 +251,16 @@ void QueueDeleter::close(metadata::QueueUid uid) {
     vhost->router.drop_queue(queue->def().name);
 }
 
-bool QueueDeleter::awaits_letters() const {
+std::uint64_t QueueDeleter::awaited_messages() const {
   const auto owes = [this](metadata::QueueUid uid) { return debts_.owes_letters(uid); };
-  return !debts_.empty() || std::ranges::any_of(asked_, owes, &Asked::uid) ||
-         std::ranges::any_of(unused_, owes);
+  if (debts_.awaited_messages() != 0) return debts_.awaited_messages();
+  return std::ranges::count_if(asked_, owes, &Asked::uid) + std::ranges::count_if(unused_, owes);
+}
+
+bool QueueDeleter::lingers(metadata::QueueUid uid) const {
+  if (!is_sending(uid) || !debts_.is_awaited(uid)) return false;
+  const auto queue = broker_.queues().served(uid);
+  return queue && queue->life_is_over();
 }
 
 bool QueueDeleter::is_sending(metadata::QueueUid uid) const {
@@ -265,16 +272,20 @@ bool QueueDeleter::is_sending(metadata::QueueUid uid) const {
 /// stays open meanwhile, because a closed queue refuses the publishers of other nodes.
 bool QueueDeleter::has_sent_letters(metadata::QueueUid uid) {
   if (is_sending(uid)) return false;
-  if (sending_.erase(uid) != 0 || !debts_.owes_letters(uid)) return true;
+  constexpr auto kCause = QueueDebts::Cause::unused;
+  if (sending_.erase(uid) != 0 || !debts_.owes_letters(uid, kCause)) return true;
   sending_.emplace(uid, Sending::running);
-  debts_.wait(uid, [this, uid](bool is_served) {
+  const auto judge_again = [this, uid](bool is_served) {
     const auto wait = sending_.extract(uid);
     if (is_served && wait && wait.mapped() == Sending::running)
       sending_.emplace(uid, Sending::done);
     if (!broker_.queues().served(uid)) return tell(uid);
+    for (auto [at, end] = waiters_.equal_range(uid); at != end; ++at)
+      at->second.until = broker_.steady_ms() + kWaitMs;
     unused_.insert(uid);
     ask_majority();
-  });
+  };
+  debts_.wait(uid, judge_again, kCause);
   return false;
 }
 
@@ -407,6 +418,8 @@ void QueueDeleter::on_timer(Millis now) {
   for (const auto uid : std::exchange(gone_, {})) tell(uid);
   std::vector<std::function<void()>> late;
   for (auto at = waiters_.begin(); at != waiters_.end();) {
+    // A declaration that passed now would get a queue that is about to be deleted.
+    if (now >= at->second.until && lingers(at->first)) at->second.until = now + kWaitMs;
     if (now < at->second.until + syncs_ms(at->first)) {
       ++at;
       continue;

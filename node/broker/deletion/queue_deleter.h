@@ -33,8 +33,9 @@ class QueueDeleter {
 
   QueueDebts& debts() { return debts_; }
   const QueueDebts& debts() const { return debts_; }
-  /// Whether a deletion waits for dead letters, or will do so when its condition has been checked.
-  bool awaits_letters() const;
+  /// The messages for which deletions wait. A queue whose condition has yet to be checked counts as
+  /// one.
+  std::uint64_t awaited_messages() const;
 
   /// Deletes a few queues unconditionally, and without a wait for their dead letters.
   void end(std::vector<metadata::QueueUid> uids);
@@ -56,10 +57,12 @@ class QueueDeleter {
   State state(metadata::QueueUid uid) const;
   /// Whether a decision about the queue's deletion is imminent.
   bool judges(metadata::QueueUid uid) const {
-    return (unused_.contains(uid) && again_at_ == 0) || is_sending(uid) || is_orphan(uid);
+    return (unused_.contains(uid) && again_at_ == 0) || lingers(uid) || is_orphan(uid);
   }
+  /// Whether the queue is unused, and will be deleted as soon as it has paid its debts.
+  bool lingers(metadata::QueueUid uid) const;
   /// Calls `done` when a pending deletion of the queue completes, or at once if none is pending.
-  /// The wait is bounded.
+  /// The wait is bounded, but lasts while the queue lingers.
   void when_gone(metadata::QueueUid uid, std::function<void()> done);
 
   /// Called when the queue has left the catalogue.

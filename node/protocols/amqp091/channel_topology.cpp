@@ -151,6 +151,13 @@ void ChannelTopology::declare_queue(const ChannelCalls::KeptCall& call, int trie
     if (!queue) return channel_.error(queue.error(), id);
     if (channel_.broker().queue_deleter().state((*queue)->def().uid) != QueueDeleter::State::open)
       return channel_.error(channel_.error_of(QueueError::gone, (*queue)->def()), id);
+    if (const auto& def = (*queue)->def(); def.auto_delete && channel_.broker().queue_deleter().lingers(def.uid))
+      return channel_.broker().queue_deleter().when_gone(
+          def.uid, [this, call, alive = channel_.alive(), resume = channel_.suspend()] {
+            if (alive.expired()) return;
+            declare_queue(call, 0);
+            if (!alive.expired()) resume();
+          });
     (*queue)->touched();  // x-expires
     last_queue_ = name;
     return reply_declare(call, name, no_wait);

@@ -39,10 +39,19 @@ OwedLetters ServedContents::owed_letters(Queue& queue) {
   QueueState& state = queue.dispatcher_.state();
   if (queue.over() || !makes_dead_letters(*state.settings) || queue.ledger_.failed()) return {};
   OwedLetters owed;
-  owed.is_incomplete = queue.take_over_ || !queue.dispatcher_.returns().empty();
+  const ReturnBacklog& returns = queue.dispatcher_.returns();
+  if (queue.take_over_ || !returns.empty())
+    owed.settlements = std::max<std::uint64_t>(1, returns.returning() + returns.rejected());
+  if (queue.dispatcher_.departures_.may_have_due_messages()) owed.may_be_due = state.ready.count();
+  owed.is_behind = state.departures_behind;
   owed.span = queue.dispatcher_.dead_letters().pending_span();
-  if (owed.span) owed.sent = state.history().account.dead_lettered.sum();
+  owed.dying = queue.dispatcher_.dead_letters().count();
+  if (state.kept_history) owed.sent = state.kept_history->account.dead_lettered.sum();
   return owed;
+}
+
+void ServedContents::doubt_departures(Queue& queue) {
+  queue.dispatcher_.state().departures_behind = true;
 }
 
 std::uint64_t ServedContents::unsent_letters(Queue& queue) {

@@ -16,9 +16,12 @@ class Queue;
 
 /// The dead letters that a deletion of the queue would take along.
 struct OwedLetters {
-  bool is_incomplete{false};    ///< a takeover or waiting settlements may add letters
-  std::optional<Range> span{};  ///< as DeadLetterSender::pending_span()
-  std::uint64_t sent{0};        ///< since this node serves the queue
+  std::uint64_t settlements{0};  ///< that wait, and may add letters; a takeover counts as one
+  std::uint64_t may_be_due{0};   ///< the ready messages, if some may be expired or beyond the limit
+  bool is_behind{false};         ///< no pump has removed all such messages since they were doubted
+  std::optional<Range> span{};   ///< as DeadLetterSender::pending_span()
+  std::uint64_t dying{0};        ///< as DeadLetterSender::count()
+  std::uint64_t sent{0};         ///< since this node serves the queue
 };
 
 /// Owner: the queue's thread.
@@ -40,6 +43,8 @@ class ServedContents final : public ContentsSource {
   /// Whether the queue keeps dead letters that have failed to arrive and wait for another attempt.
   static bool has_refused_dead_letters(Queue& queue);
   static OwedLetters owed_letters(Queue& queue);
+  /// Sets OwedLetters::is_behind. A pump must follow.
+  static void doubt_departures(Queue& queue);
   /// The number of dead letters that would not go on without their queue.
   static std::uint64_t unsent_letters(Queue& queue);
   /// Has the queue pumped in the next turn.

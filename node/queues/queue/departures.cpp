@@ -22,6 +22,14 @@ void Departures::note_arrivals(std::size_t count) {
   state_.late_arrivals = static_cast<std::uint32_t>(std::min(state_.late_arrivals + count, kMostCounted));
 }
 
+bool Departures::may_have_due_messages() const {
+  if (state_.ready.empty() || state_.settings->passive) return false;
+  if (state_.departures_behind) return true;
+  const bool has_news = state_.wants_pump || state_.waits;
+  if (has_news && state_.settings->overflow == Overflow::drop_head && over_length(0, 0)) return true;
+  return ttl_active() && (has_news || head_expiry_ <= state_.host.wall_ms());
+}
+
 bool Departures::may_depart() {
   if (state_.has_time()) return true;
   if (state_.late_arrivals == 0) return false;

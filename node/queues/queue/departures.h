@@ -34,6 +34,9 @@ class Departures {
   /// that a fast publisher does not outrun the queue's limits.
   void note_arrivals(std::size_t count);
 
+  /// Whether a pump might find messages that have expired or exceed the length limit.
+  bool may_have_due_messages() const;
+
   // ---- time to live
   bool ttl_active() const {
     return state_.settings->message_ttl_ms.has_value() ||

@@ -303,17 +303,20 @@ bool Dispatcher::pump() {
   if (departures_.ttl_active()) bound |= departures_.expire_heads() == Step::bound;
   if (!gets_.empty()) gets_.serve();  // consumers had their turn before these began to wait
   const bool awaited = !bound && (deliver_ready() || !gets_.empty());
+  Step dropping = Step::done, expiring = Step::done;
   if (!expects_consumers()) {
     if (departures_.over_length(0, 0) &&
         (!awaited || (state_.groups && KeyedDelivery(*this).is_head_blocked())))
-      bound |= departures_.enforce_length() == Step::bound;
+      dropping = departures_.enforce_length();
     if (!awaited) departures_.end_grace();
   }
   if (departures_.ttl_active()) {
-    bound |= departures_.expire_heads() == Step::bound;
+    expiring = departures_.expire_heads();
     if (state_.waiting_count() == 0 && unacked_.count == 0 && dead_letters_.count() == 0)
       state_.ledger.no_expiration();
   }
+  bound |= dropping == Step::bound || expiring == Step::bound;
+  state_.departures_behind = dropping != Step::done || expiring != Step::done;
   state_.late_arrivals = 0;
   state_.had_its_turn |= bound;
   state_.wants_pump |= state_.had_its_turn;

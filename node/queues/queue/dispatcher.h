@@ -123,6 +123,7 @@ class Dispatcher final : public LiveSource {
 
  private:
   friend class QueueLoader;  // node/queues/contents
+  friend class ServedContents;
   friend class AwaitedNodes;
   friend class BacklogLogger;
   friend class GetRequests;

@@ -91,6 +91,12 @@ bool Dispatcher::life_is_over() const {
 }
 
 void Dispatcher::touched() {
+  // A hold can keep the dead letters of an auto-delete queue for hours, and a declaration does not
+  // wait for them, even while they leave after the hold. The declared queue must then last as a new
+  // one would.
+  if (state_.auto_delete && dead_letters_.count() != 0 && life_is_over() &&
+      (state_.host.holds_queues() || state_.host.keeps_held_letters(state_.queue.def().uid)))
+    state_.had_consumer = false;
   if (!state_.quorum) last_used_ = state_.host.steady_ms();
 }
 

@@ -472,6 +472,8 @@ class QueueHost : public PeerView {
   virtual bool takes_dead_letters(QueueEndpoint&) = 0;
   /// Whether the publishers of some queue are held back, so that a dead letter may have to wait.
   virtual bool holds_queues() const = 0;
+  /// Whether the queue still keeps dead letters that have had to wait for a hold, which may have ended.
+  virtual bool keeps_held_letters(metadata::QueueUid) const { return false; }
   /// The node is about to hand the queue over or to stop: messages that the queue keeps for others stay. A pump comes when that ends.
   virtual bool holds_back(QueueEndpoint&) = 0;
   /// The node may lack bindings or policies that apply to a message which leaves the queue for `exchange`, so the message

@@ -135,6 +135,7 @@ struct QueueState {
   bool wants_pump : 1 {false};
   bool waits : 1 {false};         ///< for a body or for durability; Dispatcher::on_progress ends it
   bool had_its_turn : 1 {false};  ///< the last pump stopped at a bound
+  bool departures_behind : 1 {false};  ///< the last pump may have left expired or excess messages
   bool has_unflushed_letters : 1 {false};  ///< see QueueHost::flush_dead_letters
   bool awaits_new_term : 1 {false};        ///< see Redefinition
   std::uint8_t top_level;                  ///< the highest priority level

@@ -64,7 +64,9 @@ class FakeEnv : public StandaloneEnv, public QueueStores {
   void catch_up(std::function<void(bool)> done) override {
     ++catch_ups;
     waiting.push_back([this, done = std::move(done)] {
-      for (const auto& command : std::exchange(*behind, {})) EXPECT_TRUE(broker->commit(command, false));
+      if (behind) {
+        for (const auto& command : std::exchange(*behind, {})) EXPECT_TRUE(broker->commit(command, false));
+      }
       done(reaches_majority);
     });
   }

@@ -303,12 +303,12 @@ TEST_F(LastLettersTest, AStopCanSeeThemWhileAConditionIsBeingChecked) {
   hold(100);
   reject_in_steps(100);
   turn();
-  EXPECT_FALSE(broker_->queue_deleter().awaits_letters());
+  EXPECT_EQ(broker_->queue_deleter().awaited_messages(), 0U);
   delete_source(/*if_empty=*/true);
   turn();
-  EXPECT_TRUE(broker_->queue_deleter().awaits_letters());
+  EXPECT_NE(broker_->queue_deleter().awaited_messages(), 0U);
   expect_all_letters();
-  EXPECT_FALSE(broker_->queue_deleter().awaits_letters());
+  EXPECT_EQ(broker_->queue_deleter().awaited_messages(), 0U);
 }
 
 TEST_F(LastLettersTest, AStopCanSeeThemWhileAnUnusedQueueIsBeingChecked) {
@@ -319,7 +319,7 @@ TEST_F(LastLettersTest, AStopCanSeeThemWhileAnUnusedQueueIsBeingChecked) {
   reject_in_steps(100);
   worker_.send(1, amqp::ChannelClose{});
   turn();
-  EXPECT_TRUE(broker_->queue_deleter().awaits_letters());
+  EXPECT_NE(broker_->queue_deleter().awaited_messages(), 0U);
   expect_all_letters();
 }
 
@@ -402,6 +402,61 @@ TEST_F(LastLettersTest, LettersWithoutARouteDoNotDelayADeletion) {
   delete_source();
   sync();
   EXPECT_FALSE(has_source());
+}
+
+/// The queue has 5,000 messages that expire after 2 s.
+class DueLettersTest : public LastLettersTest {
+ protected:
+  void fill_source() {
+    declare(client_, "dead");
+    bind(client_, "dead", "amq.fanout", "");
+    arguments_.set("x-dead-letter-exchange", FieldValue("amq.fanout"));
+    arguments_.set("x-message-ttl", FieldValue(std::int32_t{2'000}));
+    declare(client_, "q", true, arguments_);
+    sent_ = fill("q", 5'000);
+  }
+};
+
+TEST_F(DueLettersTest, AQueueThatExpiresInAStallSendsTheMessagesThatWereDueBeforeIt) {
+  arguments_.set("x-expires", FieldValue(std::int32_t{5'000}));
+  fill_source();
+  stall_target(6'000);
+  expect_all_letters();
+}
+
+TEST_F(DueLettersTest, ADeletionThatComesBeforeTheTimerSendsTheExpiredMessages) {
+  fill_source();
+  env_.clock.advance(2'000);
+  delete_source();
+  expect_all_letters();
+}
+
+TEST_F(DueLettersTest, ADeletionDoesNotWaitForMessagesThatExpireLater) {
+  fill_source();
+  publish(worker_, "q", "is not checked yet");
+  delete_source();
+  sync();
+  EXPECT_FALSE(has_source());
+  EXPECT_EQ(ready("dead"), 0U);
+}
+
+TEST_F(LastLettersTest, NobodyFindsAnAutoDeleteQueueThatOnlyWaitsForThem) {
+  source_.durable = source_.auto_delete = true;
+  keep_letters();
+  hold(100);
+  reject_in_steps(100);
+  worker_.send(1, amqp::ChannelClose{});
+  turn();
+  client_.send(1, amqp::QueueDeclare{.queue = "q", .passive = true});
+  bool is_decided = false;
+  broker_->queue_deleter().when_gone(uid("q"), [&] { is_decided = true; });
+  for (int second = 0; second < 5; ++second) stall_target(1'000);
+  EXPECT_FALSE(is_decided);
+  EXPECT_TRUE(client_.receive().empty());
+  sync();
+  advance(1);
+  EXPECT_TRUE(is_decided);
+  EXPECT_EQ(closed_with(client_.receive()), 404);
 }
 
 class LongSettlementTest : public LongPassTest {

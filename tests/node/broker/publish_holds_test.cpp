@@ -223,6 +223,33 @@ TEST_F(PublishHoldsTest, AnAutoDeleteQueueStaysUntilItsDeadLettersHaveLeft) {
   EXPECT_EQ(broker_->catalogue().find_queue(source), nullptr);
 }
 
+TEST_F(PublishHoldsTest, AnAutoDeleteQueueThatIsDeclaredAgainDuringAHoldStays) {
+  run_away();
+  const std::string pairs = dead_letters_to("full", "x-max-length", FieldValue(9)).encode();
+  amqp::QueueDeclare passing;
+  passing.queue = "passing";
+  passing.auto_delete = true;
+  passing.arguments.pairs = pairs;
+  call(*admin_, 1, passing);
+  const metadata::QueueUid source = uid("passing");
+  consume(*admin_, "passing", "c", false);
+  publish(*admin_, "passing", "dies");
+  sync();
+  admin_->send(1, amqp::BasicReject{1, false});
+  amqp::BasicCancel cancel;
+  cancel.consumer_tag = "c";
+  admin_->send(1, cancel);
+  for (int i = 0; i < 10; ++i) pass();
+  admin_->receive();
+  EXPECT_EQ(call(*admin_, 1, passing).id(), amqp::QueueDeclareOk::kId);
+  publish(*admin_, "passing", "for the successor");
+  make_room();
+  for (int i = 0; i < 10; ++i) pass(1);
+  EXPECT_EQ(ready("full"), kBacklog + 1);
+  ASSERT_NE(broker_->catalogue().find_queue(source), nullptr);
+  EXPECT_EQ(ready("passing"), 1U);
+}
+
 TEST_F(PublishHoldsTest, EachMessageCountsInAQueueWithoutConsumers) {
   declare(*admin_, "transient", false);
   for (std::uint64_t sent = 1; sent <= 3; ++sent) {
