@@ -240,6 +240,10 @@ void App::stop(std::function<void()> done) {
   });
 }
 
+Debts& App::debts() { return core_->stop_sequence().debts(); }
+
+std::string App::given_up() const { return core_ ? core_->stop_sequence().given_up() : std::string(); }
+
 // ---- the machine --------------------------------------------------------------------------------
 
 void App::random(std::span<char> into) {

@@ -22,6 +22,9 @@
 #include <string>
 #include <vector>
 
+namespace warren {
+class Debts;
+}
 namespace warren::lifecycle {
 class Member;
 }
@@ -52,6 +55,10 @@ class App final : private NodeShell {
   void start(std::function<void(Result<void>)> done);
   /// Tells clients (320), writes checkpoints, closes the store. `done` comes when all is closed.
   void stop(std::function<void()> done);
+  /// The work for which stop() waits. Requires: group() is not null.
+  Debts& debts();
+  /// Names the work that stop() has given up, if messages may be lost by that; else empty.
+  std::string given_up() const;
 
   /// Null until the store is open.
   MetadataGroup* group();

@@ -45,7 +45,7 @@ Result<void> Maintenance::revive() {
 }
 
 void Maintenance::rest() {
-  resting_ = true;
+  resting_since_ = links_.clock.steady_ms();
   links_.broker.queues().dead_letters().hold_back_all();
   links_.queue_groups.members_changed();
 }
@@ -55,7 +55,7 @@ membership::Standing Maintenance::reported_standing(raft::NodeId node) const {
   membership::Standing standing;
   if (links_.identity.reported) standing = links_.identity.reported(node);
   if (node == links_.identity.self)
-    standing.set(Reason::stopping, resting_).set(Reason::maintenance, draining());
+    standing.set(Reason::stopping, resting_since_.has_value()).set(Reason::maintenance, draining());
   return standing.set(Reason::alarm, has_node_alarm(node));
 }
 

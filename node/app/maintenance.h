@@ -49,6 +49,8 @@ class Maintenance {
   /// Announces that this node will stop soon. The node serves until then, but its votes move to
   /// other nodes.
   void rest();
+  /// The steady time of that call.
+  std::optional<Millis> resting_since() const { return resting_since_; }
   /// Adds this node's maintenance mode and all nodes' alarms to AppIdentity::reported. It is a
   /// source of MetadataGroup::standings(), which other code should read instead.
   membership::Standing reported_standing(raft::NodeId node) const;
@@ -78,7 +80,7 @@ class Maintenance {
   Links links_;
   std::optional<Drain> drain_;
   std::shared_ptr<const char> stop_waits_{std::make_shared<const char>()};
-  bool resting_{false};
+  std::optional<Millis> resting_since_;
   bool stopping_{false};
   Millis hand_over_at_{0}, hand_over_gap_{0};
 };

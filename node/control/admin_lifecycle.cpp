@@ -16,7 +16,15 @@ void stop(AdminCall& call) {
 }
 
 void stop_app(AdminCall& call) {
-  call.node.stop_app([sink = call.sink] { sink->done(json::object{}); });
+  call.node.stop_app([sink = call.sink](const std::string& given_up) {
+    if (given_up.empty()) return sink->done(json::object{});
+    sink->fail(Errc::timeout, "the broker has stopped, but messages may be lost, because it has given up " + given_up);
+  });
+}
+
+void await_stop(AdminCall& call) {
+  if (!call.node.app_stops()) return done(call);
+  call.node.stop_app([sink = call.sink](const std::string& given_up) { sink->done(json::object{{"given_up", given_up}}); });
 }
 
 void start_app(AdminCall& call) {
@@ -44,6 +52,7 @@ void add_lifecycle_methods(AdminTable& table) {
   table["stop"] = {Needs::nothing, stop};
   table["shutdown"] = {Needs::nothing, stop};
   table["stop_app"] = {Needs::nothing, stop_app};
+  table["await_stop"] = reading(Needs::nothing, await_stop);
   table["start_app"] = {Needs::nothing, start_app};
   table["is_running"] = reading(Needs::nothing, is_running);
   table["is_booting"] = reading(Needs::nothing, is_booting);

@@ -250,8 +250,12 @@ actions:
     result: '- ; reply first, then end the process'
   shutdown:
     result: '{"pid": n} ; same'
-  stop_app, start_app:
-    result: '- ; both do nothing when already so'
+  await_stop:
+    result: '{"given_up": text} when the stop that is under way has ended; the text is empty unless work was given up'
+  stop_app:
+    result: '- ; does nothing when already so; `timeout` (75) when the stop has given up work'
+  start_app:
+    result: '- ; does nothing when already so'
   reset, force_reset: {}
   join_cluster:
     arguments: '`node` `node_type` (`disc`/`ram`/`witness`)'

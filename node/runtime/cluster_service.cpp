@@ -280,7 +280,9 @@ void ClusterService::await_copies(Millis left, std::function<void(Result<void>)>
   after(kTick.count(), [this, left, done = std::move(done)] { await_copies(left - kTick.count(), done); });
 }
 
-void ClusterService::stop_quietly(std::function<void()> done) { node_.stop_app(std::move(done)); }
+void ClusterService::stop_quietly(std::function<void()> done) {
+  node_.stop_app([done = std::move(done)](const std::string&) { done(); });
+}
 
 std::vector<std::string> ClusterService::queues_with_messages() const {
   std::vector<std::string> out;

@@ -115,7 +115,7 @@ int Node::run() {
   });
   loop_.run();
   cluster_->stop();
-  if (exit_code_ != 0) return exit_code_;
+  if (exit_code_ != 0 && exit_code_ != kExitWorkGivenUp) return exit_code_;
   control_.server->stop();
   if (!settings_.keep_pid_file) {
     std::error_code ignored;
@@ -403,7 +403,7 @@ void Node::app_started(const Result<void>& result) {
   // A stop that came before there was an app has waited for this.
   loop_.post([this] {
     if (app_ || !start_waiters_.empty()) return;
-    for (auto& done : std::exchange(stop_waiters_, {})) done();
+    for (auto& done : std::exchange(stop_waiters_, {})) done({});
   });
 }
 
@@ -443,15 +443,15 @@ Result<void> Node::plugins_changed() {
   return plugins_.hook(names);
 }
 
-void Node::stop_app(std::function<void()> done) {
-  if (!app_ && (start_waiters_.empty() || stopping_)) return done();
+void Node::stop_app(std::function<void(const std::string& given_up)> done) {
+  if (!app_ && (start_waiters_.empty() || stopping_)) return done({});
   stop_waiters_.push_back(std::move(done));
   if (!app_) return cluster_->operations().interrupt(true);
   if (stop_waiters_.size() > 1) return;  // on its way
   cluster_->lifecycle().vote_hand_over().start([this, which = app_.get()] {
     // It may have ended meanwhile.
     if (app_.get() == which) return end_app();
-    for (auto& done : std::exchange(stop_waiters_, {})) done();
+    for (auto& done : std::exchange(stop_waiters_, {})) done({});
   });
 }
 
@@ -462,8 +462,9 @@ void Node::end_app() {
   app_->stop([this, which = app_.get()] {
     // The app is on the stack of whoever tells us; it goes with the next turn.
     loop_.post([this, which] {
+      const std::string given_up = app_.get() == which ? which->given_up() : "";
       drop_app(which);
-      for (auto& done : std::exchange(stop_waiters_, {})) done();
+      for (auto& done : std::exchange(stop_waiters_, {})) done(given_up);
     });
   });
 }
@@ -487,9 +488,12 @@ void Node::shut_down(const std::string& why) {
                 "the node has not stopped within {} ms (warren.stop_timeout) and ends at once; the next start takes longer",
                 limit);
     log_->flush();
-    std::_Exit(0);  // whoever asked for the stop does not want it started again
+    std::_Exit(kExitWorkGivenUp);
   });
-  stop_app([this] { loop_.stop(); });
+  stop_app([this](const std::string& given_up) {
+    if (!given_up.empty()) exit_code_ = kExitWorkGivenUp;
+    loop_.stop();
+  });
 }
 
 void Node::call(std::string method, boost::json::object args,

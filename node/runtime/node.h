@@ -112,7 +112,8 @@ class Node final : public transport::Handler {
   std::shared_ptr<MigrationService> migration;   ///< set before run()
   std::shared_ptr<StandbyService> standby;       ///< set before run()
   std::unique_ptr<WarningWatch> warnings;        ///< made by run(), before any call
-  void stop_app(std::function<void()> done);
+  /// `done` gets the result of App::given_up().
+  void stop_app(std::function<void(const std::string& given_up)> done);
   /// Ends the process in good order.
   void shut_down(const std::string& why);
 
@@ -158,7 +159,7 @@ class Node final : public transport::Handler {
   bool app_failed_{false};  ///< could not start and is about to go; others may ask meanwhile, and it may lack anything
   bool started_before_{false};
   std::vector<std::function<void(Result<void>)>> start_waiters_;  ///< of the start under way
-  std::vector<std::function<void()>> stop_waiters_;
+  std::vector<std::function<void(const std::string&)>> stop_waiters_;
   bool booting_{false};
   bool stopping_{false};
   int exit_code_{0};

@@ -56,7 +56,9 @@ class NodeHost final : public lifecycle::Host {
   void start_app(lifecycle::Completion done) override {
     node_.start_app(StartMode::serve, std::move(done));
   }
-  void stop_app(std::function<void()> done) override { node_.stop_app(std::move(done)); }
+  void stop_app(std::function<void()> done) override {
+    node_.stop_app([done = std::move(done)](const std::string&) { done(); });
+  }
   void outrun(std::uint64_t known) override { node_.outrun(known); }
   void form(membership::Done done) override { cluster_.discovery().form(std::move(done)); }
   std::vector<metadata::Command> introduction() const override {

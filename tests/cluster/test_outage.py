@@ -140,7 +140,7 @@ def test_a_node_that_stops_during_an_outage_logs_its_waiting_messages(bed):
     channel.connection.close()
     bed["n1"].signal(signal.SIGTERM)
     bed["n1"].wait_gone(120)
-    shows(bed["n1"].tail(20000), "stops while 3 messages without confirms wait")
+    shows(bed["n1"].tail(20000), "stops and gives up 3 messages without confirms")
 
 
 @case(oracle=False, weight=6, table={"crashes": "kill", "stops": "stop"})

@@ -22,8 +22,11 @@ OUTAGE = (r"majority|leader|unavailable|down or inaccessible|not answer|no answe
           r"min-confirm-discs|\bstop(s|ped|ping)\b|client has gone|backend|this cluster is ")
 STOP = r"node \S+ stops: "
 REQUESTED_STOP = STOP + "(asked by an operator|SIGTERM|SIGINT)"
+# A node that is stopped during a fault cannot finish its work. It logs that, and exits with this status.
+GIVING_UP = r"this node stops and gives up |the node has not stopped within "
+WORK_GIVEN_UP = 75
 
-_NOTABLE = re.compile("|".join((DIVERGED_STORE, DIVERGED_COPY, DEFECT, INTERNAL_ERROR, STOP)))
+_NOTABLE = re.compile("|".join((DIVERGED_STORE, DIVERGED_COPY, DEFECT, INTERNAL_ERROR, STOP, GIVING_UP)))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,17 +54,19 @@ def _notable_lines(logs: Iterable[pathlib.Path]) -> list[str]:
 def _is_alarming(line: str) -> bool:
     if re.search(INTERNAL_ERROR, line):
         return not re.search(OUTAGE, line)
-    return not re.search(REQUESTED_STOP, line)
+    return not re.search(REQUESTED_STOP + "|" + GIVING_UP, line)
 
 
 def find(node: str, exits: Iterable[Exit], logs: Iterable[pathlib.Path]) -> list[str]:
     """The incidents of one node, each of which begins with `node`."""
     lines, found = _notable_lines(logs), []
     logged_stops = sum(bool(re.search(STOP + "(?!SIGTERM)", line)) for line in lines)
+    has_given_up = any(re.search(GIVING_UP, line) for line in lines)
     for end in exits:
-        if -end.status in end.signals or end.status == 0 and signal.SIGTERM in end.signals:
+        is_orderly = end.status == 0 or end.status == WORK_GIVEN_UP and has_given_up
+        if -end.status in end.signals or is_orderly and signal.SIGTERM in end.signals:
             continue
-        if end.status == 0 and logged_stops:  # The line gives the reason, and is judged below.
+        if is_orderly and logged_stops:  # The line gives the reason, and is judged below.
             logged_stops -= 1
             continue
         found.append(f"{node}: {end}")

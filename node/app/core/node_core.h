@@ -73,6 +73,7 @@ class NodeCore {
   Balancing& balancing() const { return *balancing_; }
   lifecycle::Member& member() const { return *member_; }
 
+  StopSequence& stop_sequence() { return stop_; }
   bool is_stopping() const { return stop_.has_begun(); }
   /// Whether the core has ceased to write and to take turns.
   bool is_down() const { return is_down_; }

@@ -1,24 +1,59 @@
 #include "node/app/core/stop_sequence.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/app/core/node_core.h"
 #include "node/broker/publish_holds.h"
 #include "node/broker/turn/fan_outs.h"
+#include "node/queues/logs/backlog_scheduler.h"
+#include "node/queues/logs/group_members.h"
 
 namespace warren::server {
 
 namespace {
 
-constexpr int kLetterTicks = 6;    // ticks (0.5 s) to wait for dead letters to arrive
-constexpr int kStopTicks = 10;     // ticks (0.5 s) to wait for connection.close-ok
+constexpr int kClientTicks = 10;   // ticks (0.5 s) to wait for connection.close-ok
 constexpr int kLastTurns = 1'000;  // enough for a pump of each queue, but not for a long expiry
+
+constexpr Millis kTransitPatienceMs = 3'000;
+constexpr Millis kBacklogPatienceMs = 10'000;  // outlasts an election, and several slow syncs
+
+// These three do not change the exit status. A durable queue sends its dead letters again later.
+constexpr Debts::Kind kOpenConnections{"open connections", Debts::kEndless};
+constexpr Debts::Kind kUncommittedBytes{"bytes of uncommitted records", kTransitPatienceMs,
+                                        /*is_recurring=*/true};
+constexpr Debts::Kind kLettersUnderWay{"dead letters or delayed messages", kTransitPatienceMs,
+                                       /*is_recurring=*/true};
+
+constexpr Debts::Kind kUnansweredPublishes{"messages without confirms on their way to their queues",
+                                           kTransitPatienceMs};
+constexpr Debts::Kind kPublishesInOutage{"messages without confirms that wait for an outage", 0};
+constexpr Debts::Kind kFanOutBytes{"bytes of messages that have not reached all their queues",
+                                   kTransitPatienceMs};
+constexpr Debts::Kind kLettersOfEndingQueues{"dead letters of queues that are being deleted",
+                                             kTransitPatienceMs};
+constexpr Debts::Kind kUnwrittenBacklogs{"transient messages that were being written to disc",
+                                         kBacklogPatienceMs};
+constexpr Debts::Kind kBacklogsUnderAlarm{"transient messages that a disc alarm keeps unwritten",
+                                          0};
+constexpr Debts::Kind kDepartedClients{"connections whose last input has not been handled", 0};
+
+std::uint64_t count_unfinished_sessions(broker::Broker& broker) {
+  return std::ranges::count_if(broker.clients().all(), [](const auto& entry) {
+    const broker::Client& client = *entry.second;
+    return !client.over() && client.debts.has_peer_left() && !client.debts.is_clear();
+  });
+}
 
 }  // namespace
 
 void StopSequence::begin(std::function<void()> done) {
   done_ = std::move(done);
-  has_begun_ = true;
+  if (!std::exchange(has_begun_, true)) {
+    add_client_debts();
+    add_queue_debts();
+  }
   core_.maintenance().app_stops();
   core_.broker().queues().dead_letters().hold_back_all();
   core_.queue_groups().hand_leaders_over();  // so that no peer waits for a timeout
@@ -26,52 +61,83 @@ void StopSequence::begin(std::function<void()> done) {
   core_.links().loop.want_turn();
 }
 
-void StopSequence::after_turn() {
-  if (may_finish()) core_.links().loop.defer(core_.while_up([this] { finish(); }));
-}
-
-void StopSequence::after_tick() {
-  if (++ticks_ >= kStopTicks || may_finish()) finish();
+void StopSequence::add_client_debts() {
+  debts_.add(kOpenConnections,
+             [this] { return ticks_ < kClientTicks ? core_.links().shell.client_count() : 0; });
+  const auto& unconfirmed = core_.broker().alarms().holds().unconfirmed();
+  debts_.add(kUnansweredPublishes, [&unconfirmed] {
+    const auto counts = unconfirmed.counts();
+    return counts.unanswered - counts.waiting;
+  });
+  debts_.add(kPublishesInOutage, [&unconfirmed] { return unconfirmed.counts().waiting; });
+  debts_.add(kFanOutBytes, [this] { return core_.broker().flow().fan_outs().bytes(); });
 }
 
 /// Once a queue has released a message, its dead letter exists only in this process. The dead
-/// letter first waits until the release is logged, and then for the target queue. The stop waits
-/// for both, and for messages without confirms unless their queues are known to be unavailable.
-bool StopSequence::may_finish() const {
-  if (core_.links().shell.client_count() != 0) return false;
-  const auto& unconfirmed = core_.broker().alarms().holds().unconfirmed().counts();
-  const bool all_arrived = unconfirmed.unanswered == unconfirmed.waiting &&
-                           core_.broker().flow().fan_outs().bytes() == 0 &&
-                           core_.queue_groups().bytes_in_flight() == 0 &&
-                           core_.broker().queues().dead_letters().under_way() == 0 &&
-                           !core_.broker().queue_deleter().awaits_letters();
-  return all_arrived || ticks_ >= kLetterTicks;
+/// letter first waits until the release is logged, and then for the target queue.
+void StopSequence::add_queue_debts() {
+  using Obstacle = queue_logs::BacklogScheduler::Obstacle;
+  broker::Broker& broker = core_.broker();
+  debts_.add(kUncommittedBytes, [this] { return core_.queue_groups().bytes_in_flight(); });
+  debts_.add(kLettersUnderWay, [&broker] { return broker.queues().dead_letters().under_way(); });
+  debts_.add(kLettersOfEndingQueues,
+             [&broker] { return broker.queue_deleter().awaited_messages(); });
+  const queue_logs::BacklogScheduler& backlogs = core_.queue_groups().members().backlogs();
+  debts_.add(kUnwrittenBacklogs,
+             [&backlogs] { return backlogs.unwritten_messages(Obstacle::none); });
+  debts_.add(kBacklogsUnderAlarm,
+             [&backlogs] { return backlogs.unwritten_messages(Obstacle::disc_alarm); });
 }
 
-void StopSequence::warn_of_losses() const {
-  const NodeCore::Links& links = core_.links();
-  if (const std::size_t letters = core_.broker().queues().dead_letters().under_way(); letters != 0)
-    links.log.warning(
-        LogArea::queue,
-        "this node stops while {} dead letters or delayed messages have no answer from "
-        "their queues; "
-        "dead letters that are sent at most once may be lost",
-        letters);
-  if (core_.broker().queue_deleter().awaits_letters())
-    links.log.warning(LogArea::queue,
-                      "this node stops while queues that are being deleted have unsent dead "
-                      "letters; they may be lost");
-  if (const auto left = core_.broker().alarms().holds().unconfirmed().counts().unanswered;
-      left != 0)
-    links.log.warning(LogArea::queue,
-                      "this node stops while {} messages without confirms wait for their queues; "
-                      "they may be lost",
-                      left);
+/// The wait starts after a turn, in which the departure of the clients has caused its work.
+void StopSequence::after_turn() {
+  if (!std::exchange(has_started_waiting_, true)) return start_waiting();
+  debts_.review(core_.links().loop.steady_ms());
+}
+
+void StopSequence::after_tick() {
+  if (++ticks_ == kClientTicks) {
+    cut_sessions_ = count_unfinished_sessions(core_.broker());
+    core_.links().shell.drop_clients();
+  }
+  core_.links().loop.want_turn();
+}
+
+/// The last part of `warren.stop_timeout` is left for closing the store.
+void StopSequence::start_waiting() {
+  Scheduler& loop = core_.links().loop;
+  const Millis now = loop.steady_ms(), timeout = core_.links().settings.cluster.stop_timeout_ms;
+  const Millis spent = now - core_.maintenance().resting_since().value_or(now);
+  const Millis limit = std::max(timeout * 4 / 5 - spent, timeout / 10);
+  loop.after(limit, core_.while_up([&loop] { loop.want_turn(); }));
+  debts_.wait(now, limit, [this, &loop](const Debts::List& left) {
+    report(left);
+    loop.defer(core_.while_up([this] { finish(); }));
+  });
+}
+
+void StopSequence::report(const Debts::List& left) {
+  Logger& log = core_.links().log;
+  Debts::List losses;
+  for (const Debts::Owed& debt : left) {
+    if (debt.kind == &kLettersUnderWay)
+      log.warning(LogArea::queue,
+                  "this node stops while {} have no answer from their queues; dead letters that "
+                  "are sent at most once may be lost",
+                  Debts::describe({debt}));
+    else if (debt.kind != &kOpenConnections && debt.kind != &kUncommittedBytes)
+      losses.push_back(debt);
+  }
+  if (const std::uint64_t cut = cut_sessions_ + count_unfinished_sessions(core_.broker()); cut != 0)
+    losses.push_back({&kDepartedClients, cut});
+  given_up_ = Debts::describe(losses);
+  if (!losses.empty())
+    log.warning(LogArea::queue, "messages may be lost, because this node stops and gives up {}",
+                given_up_);
 }
 
 void StopSequence::finish() {
   queue_logs::Journal& journal = core_.stack().journal();
-  warn_of_losses();
   core_.links().shell.drop_clients();
   core_.broker().access().logins().stop();
   // The last pump of a queue logs its acknowledgements.

@@ -1,8 +1,12 @@
 #pragma once
-// The orderly stop of a node's core. It hands the leaderships over, waits a few seconds for clients
-// and for messages in transit, and writes what is pending. Pure. Owner: NodeCore.
+// The orderly stop of a node's core. It hands the leaderships over, waits for the node's debts, and
+// writes what is pending. Pure. Owner: NodeCore.
 
+#include <cstdint>
 #include <functional>
+#include <string>
+
+#include "base/turn/debts.h"
 
 namespace warren::server {
 
@@ -12,6 +16,11 @@ class StopSequence {
  public:
   explicit StopSequence(NodeCore& core) : core_(core) {}
 
+  /// Work that a stop must not cut short is registered here.
+  Debts& debts() { return debts_; }
+  /// Names the debts that the stop has given up, if messages may be lost by that; else empty.
+  const std::string& given_up() const { return given_up_; }
+
   void begin(std::function<void()> done);
   bool has_begun() const { return has_begun_; }
   /// Both require has_begun().
@@ -19,14 +28,20 @@ class StopSequence {
   void after_tick();
 
  private:
-  bool may_finish() const;
-  void warn_of_losses() const;
+  void add_client_debts();
+  void add_queue_debts();
+  void start_waiting();
+  void report(const Debts::List& left);
   void finish();
 
   NodeCore& core_;
+  Debts debts_;
+  std::string given_up_;
   std::function<void()> done_;
   bool has_begun_{false};
+  bool has_started_waiting_{false};
   int ticks_{0};
+  std::uint64_t cut_sessions_{0};  ///< were dropped before their last input had been handled
 };
 
 }  // namespace warren::server

@@ -94,10 +94,18 @@ int run_stop(Context& context, const Invocation& invocation) {
   if (pid == 0 || invocation.flag("no_wait")) return kExitOk;
   if (shutdown) say(context, invocation, fmt::format("Waiting for PID {} to terminate", pid));
   const Millis limit = timeout_of(invocation) > 0 ? timeout_of(invocation) : kStopDefaultMs;
-  if (!wait_until(context, limit, [pid] { return !alive(pid); }) && must_end) {
+  // The call fails if the node has ended already, or runs a release before 0.8.0.
+  const auto end = context.client->call("await_stop", {}, {}, limit);
+  const Millis rest = !end && end.error().code == Errc::timeout ? kStepMs : limit;
+  if (!wait_until(context, rest, [pid] { return !alive(pid); }) && must_end) {
     return timed_out(context,
                      fmt::format("process {} of node {} is still running", pid, context.node));
   }
+  if (const json::value* work = end ? find_at(*end, "given_up") : nullptr;
+      work != nullptr && work->is_string() && !work->get_string().empty())
+    return timed_out(context,
+                     fmt::format("node {} has stopped, but messages may be lost, because it has given up {}",
+                                 context.node, std::string_view(work->get_string())));
   if (shutdown)
     say(context, invocation,
         fmt::format("RabbitMQ node {} running at PID {} successfully shut down", context.node,

@@ -3,6 +3,7 @@
 #include "base/encoding.h"
 #include "base/lenient_values.h"
 #include "base/text.h"
+#include "base/turn/debts.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/clients/message_writer.h"
@@ -29,6 +30,7 @@ namespace {
 constexpr std::int64_t kGetMax = 10'000;           // messages in one answer
 constexpr std::size_t kGetBytesMax = 64UL << 20;  // and their payloads and properties
 constexpr std::size_t kPropertyGrowth = 8;
+constexpr Debts::Kind kUnsentGetAnswers{"HTTP answers with messages that have left their queues", Debts::kEndless};
 
 Result<void> read_properties(const json::object& from, amqp::BasicProperties& out) {
   std::string wrong;
@@ -261,12 +263,15 @@ struct Taking : std::enable_shared_from_this<Taking> {
       // Nobody saw them when the time was over before.
       own->taken.settle(0, true, call->answered() ? broker::Settle::unseen : how);
       own->taken.release();
-      if (!call->answered() && (how == broker::Settle::ack || is_rejection(how)) && !messages.empty())
+      if (!call->answered() && (how == broker::Settle::ack || is_rejection(how)) && !messages.empty()) {
+        if (call->request.owe_answer) call->request.owe_answer(call->app().debts().incur(kUnsentGetAnswers));
         AuditLine("get_messages").add("vhost", call->at("vhost")).add("name", call->at("name"))
             .add_number("removed", static_cast<std::int64_t>(messages.size())).write(call->node.log(), actor_of(*call));
+      }
     }
     call->heard_ms.reset();  // The messages may be removed, so no timeout may replace the answer.
-    call->work("http list", [self = shared_from_this(), at = std::size_t{0}]() mutable { return self->list_message(at++); });
+    // Unlike Call::work(), this goes on while the broker stops.
+    call->node.loop().background_tasks().add("http list", [self = shared_from_this(), at = std::size_t{0}]() mutable { return self->list_message(at++); });
   }
 
   /// Answers and returns false if there is no such message.

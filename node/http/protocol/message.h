@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -36,6 +37,8 @@ struct Request {
   bool loopback{false};                    ///< the peer is on this host
   std::string peer_host;                   ///< its address
   std::function<bool()> has_hung_up{};     ///< whether the client has closed its socket; empty without one
+  /// Keeps a token of the node's Debts until the answer is sent, even if the port closes. Empty without a socket.
+  std::function<void(std::shared_ptr<const void>)> owe_answer{};
 
   /// A query parameter; "" when absent.
   std::string parameter(const std::string& name) const;

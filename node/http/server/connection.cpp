@@ -75,6 +75,11 @@ void Connection::give_way() {
   if (!serving_) close();
 }
 
+void Connection::close_when_paid() {
+  last_ = true;
+  if (!debt_) close();
+}
+
 void Connection::close() {
   const auto self = shared_from_this();  // a streaming answer may hold the last reference
   error_code ignored;
@@ -82,6 +87,7 @@ void Connection::close() {
   socket_.shutdown(Socket::shutdown_both, ignored);
   socket_.close(ignored);
   more_ = nullptr;
+  debt_ = nullptr;
   service_->places.leave(this);
 }
 
@@ -314,6 +320,10 @@ void Connection::run() {
     const auto self = weak.lock();
     return !self || !self->socket_.is_open() || server::has_hung_up(self->socket_.native_handle());
   };
+  request.owe_answer = [weak = weak_from_this()](std::shared_ptr<const void> debt) {
+    if (const auto self = weak.lock(); self && self->socket_.is_open())
+      self->debt_ = std::move(debt);
+  };
   request.is_given_up =
       server::has_hung_up_in_stall(socket_.native_handle(), service_->node.loop().running());
   if (request.is_given_up && !is_served_late(request))
@@ -476,7 +486,7 @@ void Connection::send_some(std::function<void()> then) {
   socket_.async_write_some(
       asio::buffer(sending_.data() + sent_, sending_.size() - sent_),
       [self = shared_from_this(), then = std::move(then)](error_code ec, std::size_t put) {
-        if (ec || !self->service_->open) return self->close();
+        if (ec || (!self->service_->open && !self->debt_)) return self->close();
         self->sent_ += put;
         if (self->sent_ < self->sending_.size()) return self->send_some(then);
         std::string().swap(self->sending_);
@@ -489,6 +499,8 @@ void Connection::send_some(std::function<void()> then) {
 
 void Connection::answered() {
   std::string().swap(piece_);
+  if (std::exchange(debt_, nullptr)) service_->node.loop().want_turn();  // A stop may wait for it.
+  if (!service_->open) return close();
   if (unread_ && !last_) {
     error_code ignored;
     socket_.shutdown(Socket::shutdown_send, ignored);

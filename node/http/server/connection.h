@@ -59,6 +59,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
   void start();
   void close();
+  /// Closes now, or after an answer that the node owes.
+  void close_when_paid();
   /// Frees the connection's slot for another client. It closes now, or after the answer in
   /// progress.
   void give_way();
@@ -105,7 +107,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::string sending_;  ///< what the socket takes now
   std::size_t sent_{0};
   decltype(Response::more) more_;
-  Request asked_;  ///< the parts of the request that the answer depends on
+  std::shared_ptr<const void> debt_;  ///< see Request::owe_answer
+  Request asked_;                     ///< the parts of the request that the answer depends on
   ConnectionMemory memory_{*service_};
   std::string peer_host_;
   bool loopback_{false};

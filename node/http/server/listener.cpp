@@ -34,7 +34,8 @@ Result<void> Listener::open(const Place& place) {
 void Listener::close() {
   service_->open = false;
   port_.close();
-  for (Connection* connection : std::set<Connection*>(service_->connections)) connection->close();
+  for (Connection* connection : std::set<Connection*>(service_->connections))
+    connection->close_when_paid();
   service_->handshakes = nullptr;
 }
 

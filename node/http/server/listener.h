@@ -23,7 +23,7 @@ class Listener {
 
   /// Errors: io (the port is taken), invalid_argument (address, certificate).
   Result<void> open(const Place& place);
-  /// Ends all connections, too.
+  /// Ends all connections too, but lets them finish the answers that the node owes.
   void close();
   std::uint16_t port() const { return port_.port(); }
 

@@ -19,10 +19,25 @@ UnloggedBacklog BacklogScheduler::state_of(metadata::QueueUid uid) const {
 }
 
 void BacklogScheduler::look_at(metadata::QueueUid uid) {
-  if (due_queue(uid) && queues_.insert(uid).second) links_.want_turn();
+  const auto queue = due_queue(uid);
+  if (!queue || queues_.contains(uid)) return;
+  unwritten_ += queues_[uid] = queue->unwritten_messages();
+  links_.want_turn();
+}
+
+bool BacklogScheduler::awaits_commit(metadata::QueueUid uid) const {
+  const auto queue = links_.queue(uid);
+  return queue && !queue->has_unlogged_backlog() && queue->unwritten_messages() != 0;
+}
+
+std::uint64_t BacklogScheduler::unwritten_messages(Obstacle obstacle) const {
+  const auto is_in_flight = [this](metadata::QueueUid uid) { return awaits_commit(uid); };
+  if (unwritten_ != 0 && links_.obstacle() == obstacle) return unwritten_;
+  return obstacle == Obstacle::none && std::ranges::any_of(committing_, is_in_flight) ? 1 : 0;
 }
 
 void BacklogScheduler::tick() {
+  std::erase_if(committing_, [this](metadata::QueueUid uid) { return !awaits_commit(uid); });
   has_ticked_ = !queues_.empty();
   if (has_ticked_)
     links_.want_turn();
@@ -42,12 +57,17 @@ void BacklogScheduler::turn(std::uint64_t bytes_in_flight) {
   if (std::exchange(reported_, now) != now) report(now);
   broker::BacklogAllowance allowance{kSliceBytes};
   for (auto n = std::min(kQueuesPerTurn, queues_.size()); n > 0 && allowance.bytes > 0; --n) {
-    const auto next = queues_.upper_bound(visited_);
-    visited_ = next == queues_.end() ? *queues_.begin() : *next;
+    auto next = queues_.upper_bound(visited_);
+    if (next == queues_.end()) next = queues_.begin();
+    visited_ = next->first;
     const auto queue = due_queue(visited_);
     if (queue && now == Obstacle::none) queue->log_backlog(allowance);
-    if (queue && queue->has_unlogged_backlog()) continue;
-    queues_.erase(visited_);
+    const bool has_more = queue && queue->has_unlogged_backlog();
+    unwritten_ -= next->second;
+    unwritten_ += next->second = has_more ? queue->unwritten_messages() : 0;
+    if (has_more) continue;
+    queues_.erase(next);
+    if (awaits_commit(visited_)) committing_.insert(visited_);
     links_.on_finished(visited_);
   }
   if (allowance.bytes != kSliceBytes) links_.want_turn();

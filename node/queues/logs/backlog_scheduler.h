@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <utility>
@@ -48,14 +49,20 @@ class BacklogScheduler {
 
   UnloggedBacklog state_of(metadata::QueueUid uid) const;
   bool is_logging() const { return !queues_.empty() && links_.obstacle() == Obstacle::none; }
+  /// The messages that are due to be logged and that a stop would lose, if `obstacle` is the
+  /// present one; else 0. The number lags behind by one visit of each queue.
+  std::uint64_t unwritten_messages(Obstacle obstacle) const;
 
  private:
   /// Returns the queue if another copy needs its backlog.
   std::shared_ptr<broker::BacklogSource> due_queue(metadata::QueueUid uid) const;
+  bool awaits_commit(metadata::QueueUid uid) const;
   void report(Obstacle now);
 
   Links links_;
-  std::set<metadata::QueueUid> queues_;
+  std::map<metadata::QueueUid, std::uint64_t> queues_;  ///< with their unwritten messages
+  std::uint64_t unwritten_{0};                          ///< the sum of those
+  std::set<metadata::QueueUid> committing_;  ///< are logged, but their last records are in flight
   metadata::QueueUid visited_{0};
   bool has_ticked_{false};
   Obstacle reported_{Obstacle::none};

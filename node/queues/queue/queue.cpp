@@ -378,6 +378,17 @@ bool Queue::has_unlogged_backlog() const {
   return !over() && ledger_.is_copy() && !ledger_.failed() && ledger_.runs().has_unlogged();
 }
 
+std::uint64_t Queue::unwritten_messages() const {
+  if (over() || ledger_.failed()) return 0;
+  if (!has_unlogged_backlog()) {
+    const auto& logger = dispatcher_.state().backlog_logger;
+    return logger && logger->awaits_commit() ? 1 : 0;
+  }
+  const QueueStats now = stats();
+  const std::uint64_t all = now.ready + now.unacked, logged = ledger_.logged_tally().count;
+  return all > logged ? all - logged : 1;
+}
+
 void Queue::log_backlog(BacklogAllowance& allowance) {
   if (!has_unlogged_backlog() || take_over_) return;
   auto& logger = dispatcher_.state().backlog_logger;

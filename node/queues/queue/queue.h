@@ -125,6 +125,7 @@ class Queue final : public ServedQueue {
   void retry_dead_letters() override;
   void close_delivery_window() override;
   bool has_unlogged_backlog() const override;
+  std::uint64_t unwritten_messages() const override;
   void log_backlog(BacklogAllowance& allowance) override;
   bool remembers_consumer() const override { return ledger_.marks().latest().had_consumer; }
   void update_settings() const;

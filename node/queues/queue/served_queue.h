@@ -38,6 +38,8 @@ class BacklogSource {
   virtual ~BacklogSource() = default;
   /// Whether the queue holds messages that another leader would lack.
   virtual bool has_unlogged_backlog() const { return false; }
+  /// The number of those messages. It is at least 1 until their last record is committed.
+  virtual std::uint64_t unwritten_messages() const { return has_unlogged_backlog() ? 1 : 0; }
   /// Logs the next of those messages. Requires: the feature flag logged_backlogs.
   virtual void log_backlog(BacklogAllowance&) {}
 };

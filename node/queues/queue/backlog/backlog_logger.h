@@ -27,6 +27,7 @@ class BacklogLogger {
   void on_page_read();
   /// Lets the bodies of durable runs leave memory. Returns true if the logger has finished.
   bool on_durable();
+  bool awaits_commit() const { return !uncommitted_.empty(); }
 
  private:
   struct Uncommitted {

@@ -17,7 +17,9 @@ class BacklogSchedulerTest : public ::testing::Test {
       --slices;
       allowance.bytes = 0;
     }
+    std::uint64_t unwritten_messages() const override { return slices * 10 + !is_committed; }
     int slices{3};
+    bool is_committed{false};
   };
 
   std::array<std::shared_ptr<Backlog>, 2> queues{std::make_shared<Backlog>(),
@@ -65,6 +67,23 @@ TEST_F(BacklogSchedulerTest, NothingIsLoggedWithoutTheFlagOrDuringADiscAlarm) {
     EXPECT_EQ(queues[0]->slices, each == Obstacle::none ? 2 : 3);
     EXPECT_EQ(scheduler.is_logging(), each == Obstacle::none);
   }
+}
+
+TEST_F(BacklogSchedulerTest, ABacklogIsOwedUntilItsLastRecordIsCommitted) {
+  scheduler.look_at(0);
+  scheduler.look_at(0);
+  EXPECT_EQ(scheduler.unwritten_messages(Obstacle::none), 31U);
+  obstacle = Obstacle::disc_alarm;
+  EXPECT_EQ(scheduler.unwritten_messages(Obstacle::none), 0U);
+  EXPECT_EQ(scheduler.unwritten_messages(Obstacle::disc_alarm), 31U);
+  obstacle = Obstacle::none;
+  for (const std::uint64_t left : {21, 11, 1}) {
+    scheduler.turn(0);
+    EXPECT_EQ(scheduler.unwritten_messages(Obstacle::none), left);
+  }
+  EXPECT_EQ(finished, 1);
+  queues[0]->is_committed = true;
+  EXPECT_EQ(scheduler.unwritten_messages(Obstacle::none), 0U);
 }
 
 TEST_F(BacklogSchedulerTest, AStopDoesNotWaitForTheEndOfADiscAlarm) {
