@@ -158,6 +158,7 @@ bool ContentsCall::step_next() {
   const std::size_t number = here_[at_];
   Item& item = items_[number];
   const bool held_up = std::ranges::find(held_up_, item.def.uid) != held_up_.end();
+  const bool was_out_of_time = is_out_of_time();  // so that step() has seen the deadline too
   auto stepped = held_up ? Result<ContentsStep>(ContentsStep::waits) : step(number, item);
   const bool waits = stepped && *stepped == ContentsStep::waits;
   if (waits && awaits_disc()) return false;
@@ -165,7 +166,7 @@ bool ContentsCall::step_next() {
   if (!waits || rounds_ == 0) call_.node.loop().want_turn();
   if (stepped && *stepped == ContentsStep::more) return true;
   ++at_;
-  if (waits && call_.node.loop().steady_ms() < until_) {
+  if (waits && !was_out_of_time) {
     waiting_.push_back(number);
     if (!held_up && holds_up_its_queue(number)) held_up_.push_back(item.def.uid);
     return true;
@@ -185,6 +186,8 @@ bool ContentsCall::step_next() {
   return true;
 }
 
+bool ContentsCall::is_out_of_time() const { return call_.node.loop().steady_ms() >= until_; }
+
 broker::ContentsHost ContentsCall::host() {
   broker::ContentsHost parts = contents_host(*call_.app);
   parts.loader = &loader_;
@@ -195,7 +198,7 @@ broker::ContentsHost ContentsCall::host() {
 /// notices a disc that hangs, and an app that stops.
 bool ContentsCall::awaits_disc() {
   constexpr Millis kLookAgainMs = 20;
-  if (call_.node.loop().steady_ms() >= until_ || !loader_.load([this] { resume(); })) return false;
+  if (is_out_of_time() || !loader_.load([this] { resume(); })) return false;
   is_paused_ = true;
   if (!std::exchange(has_timer_, true))
     later(call_.node, call_.sink, kLookAgainMs, [self = shared_from_this()] {

@@ -57,6 +57,8 @@ class ContentsCall : public std::enable_shared_from_this<ContentsCall> {
   virtual void adapt(boost::json::object& /*args*/, std::size_t /*items*/) {}
 
   std::size_t item_count() const { return items_.size(); }
+  /// Whether an item that waits now will fail.
+  bool is_out_of_time() const;
   /// The host for the jobs of this call.
   broker::ContentsHost host();
 

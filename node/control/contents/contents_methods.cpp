@@ -77,6 +77,7 @@ class ReadContents final : public ContentsCall {
     }
     // The first slice here is never empty for want of room, so that every call makes progress.
     auto stepped = job->second.step(std::max<std::uint64_t>(room_, has_read_ ? 0 : 1));
+    if (stepped && is_out_of_time() && job->second.has_messages()) stepped = ContentsStep::done;
     if (!stepped || *stepped != ContentsStep::done) return stepped;
     broker::ReadOutcome read = job->second.finish();
     json::object result{{"uid", item.def.uid},

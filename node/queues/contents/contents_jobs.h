@@ -64,7 +64,9 @@ class ReadJob {
   /// `room` lowers the request's `max_bytes` when the reading begins.
   /// Errors: unavailable, timeout, corruption, io.
   Result<ContentsStep> step(std::size_t room = SIZE_MAX);
-  /// Both require: the job is done.
+  /// Whether the slice may end with the messages that have been read so far.
+  bool has_messages() const { return reader_ && reader_->has_messages(); }
+  /// Both require: the job is done, or has messages.
   ReadOutcome finish() { return reader_->finish(); }
   /// The contents_version() that the slice is at least as new as.
   std::uint64_t version() const { return version_; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/replica/reads/entry_loader.h"
 #include "node/queues/logs/copy_machine.h"
 
 namespace warren::broker {
@@ -35,7 +36,7 @@ class LedgerContents final : public ContentsSource {
     hint_ = runs.find(p, hint_);
     if (!runs.valid(hint_) || !runs.at(hint_).contains(p))
       return make_error(Errc::corruption, "a message has no log entry");
-    auto run = logged_run(runs.at(hint_).index, fetch_);
+    auto run = logged_run(runs, hint_, fetch_);
     if (run && (p < run->first || p >= run->end()))
       return make_error(Errc::corruption, "a log entry holds other messages than it should");
     return run;
@@ -123,6 +124,20 @@ class StreamContents final : public ContentsSource {
   const Returned none_;
 };
 
+/// The entries that follow in the log need not hold the following positions, because a backlog may
+/// have been logged later than the messages between its runs.
+void request_runs_after(const RunTable& runs, std::uint64_t id, const FetchEntry& fetch) {
+  constexpr std::uint64_t kMostRuns = 256;
+  const std::uint64_t end = std::min(id + kMostRuns, runs.end_id());
+  for (std::size_t bytes = runs.at(id).bytes; ++id < end;) {
+    const Run& run = runs.at(id);
+    if (!run.logged() || run.dead()) continue;
+    bytes += run.bytes;
+    if (bytes > replica::EntryLoader::kJobBytes) return;
+    (void)fetch(run.index);
+  }
+}
+
 }  // namespace
 
 std::unique_ptr<ContentsSource> copy_contents(queue_logs::CopyMachine& copy, bool stream,
@@ -136,8 +151,10 @@ std::unique_ptr<ContentsSource> stream_contents(std::shared_ptr<const StreamInde
   return std::make_unique<StreamContents>(std::move(index), std::move(fetch));
 }
 
-Result<StoredRun> logged_run(LogIndex index, const FetchEntry& fetch) {
+Result<StoredRun> logged_run(const RunTable& runs, std::uint64_t id, const FetchEntry& fetch) {
+  const LogIndex index = runs.at(id).index;
   auto record = fetch(index);
+  if (!record && record.error().code == Errc::unavailable) request_runs_after(runs, id, fetch);
   if (record) record = whole_record(index, std::move(*record), fetch);
   if (!record) return record.error();
   const auto head = codec::decode_enqueue(record->bytes);

@@ -17,9 +17,10 @@ namespace warren::broker {
 std::unique_ptr<ContentsSource> copy_contents(queue_logs::CopyMachine& copy, bool stream,
                                               FetchEntry fetch);
 
-/// Reads the enqueue record that ends with the entry `index`.
-/// Errors: corruption, and those of `fetch`.
-Result<StoredRun> logged_run(LogIndex index, const FetchEntry& fetch);
+class RunTable;
+/// Reads the record of the logged run `id`. If that is not in memory, the records of the following
+/// runs are asked for too. Errors: corruption, and those of `fetch`.
+Result<StoredRun> logged_run(const RunTable& runs, std::uint64_t id, const FetchEntry& fetch);
 
 class StreamIndex;
 /// The chunks of one index, which may be that of a stream's outbox.

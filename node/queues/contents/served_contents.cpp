@@ -166,7 +166,7 @@ Result<StoredRun> ServedContents::run_of(Position p, LogIndex) {
   Ledger& ledger = queue_.ledger_;
   const std::uint64_t id = ledger.runs().find(p, ledger.runs().valid(listed_) ? listed_ : 0);
   Run& run = ledger.runs().at(id);
-  if (!run.block && run.logged()) return logged_run(run.index, fetch_);
+  if (!run.block && run.logged()) return logged_run(ledger.runs(), id, fetch_);
   if (ledger.failed()) return make_error(Errc::corruption, "a page of the queue cannot be read");
   ledger.pager().set_spared(!run.block);
   if (!run.block) {

@@ -42,7 +42,8 @@ class SliceReader {
   Result<ContentsStep> step(ContentsSource& source);
   /// Leaves out the message at which a step has failed.
   void skip_unreadable() { ++at_; }
-  /// Requires: the last step was `done`.
+  bool has_messages() const { return !records_.empty(); }
+  /// Requires: the last step was `done`, or the slice has messages.
   ReadOutcome finish();
 
  private:
