@@ -38,8 +38,12 @@ bool may_route(const std::string& type, const std::string& binding_key,
 
 }  // namespace
 
-Forwarding::Forwarding(const json::value& definitions, const json::array& shovel_rows)
-    : patterns_(std::make_unique<access::Patterns>()), queues_(declared_queues(definitions)) {
+Forwarding::Forwarding(const json::value& definitions, const json::array& shovel_rows,
+                       const std::set<QueueName>& stores)
+    : patterns_(std::make_unique<access::Patterns>()), queues_(declared_objects(definitions)) {
+  std::erase_if(queues_, [&stores](const auto& object) {
+    return object.first.delayed && !stores.contains(object.first);
+  });
   for (const json::value& exchange : list_field(definitions, "exchanges"))
     exchanges_[{text_field(exchange, "vhost"), text_field(exchange, "name")}] = &exchange;
   for (const json::value& binding : list_field(definitions, "bindings"))

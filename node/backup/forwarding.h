@@ -24,8 +24,9 @@ namespace warren::backup {
 class Forwarding {
  public:
   /// `shovel_rows` are the rows of list_shovels, which include the static shovels.
-  /// Requires: `definitions` outlives this object.
-  Forwarding(const boost::json::value& definitions, const boost::json::array& shovel_rows);
+  /// `stores` names the exchanges that keep messages. Requires: `definitions` outlives this object.
+  Forwarding(const boost::json::value& definitions, const boost::json::array& shovel_rows,
+             const std::set<QueueName>& stores = {});
   ~Forwarding();
 
   std::set<QueueName> targets_of(const QueueName& source);

@@ -29,7 +29,7 @@ Result<Selection> selection_of(const BackupSummary& backup, const RestoreRequest
 /// The definitions, with the queues that were declared while the backup ran.
 json::value whole_definitions(const BackupSummary& backup) {
   json::value document = backup.definitions;
-  const auto declared = declared_queues(backup.definitions);
+  const auto declared = declared_objects(backup.definitions);
   for (const QueueSummary& saved : backup.queues) {
     if (declared.contains(saved.queue.id) || !saved.queue.definition.is_object()) continue;
     json::value& list = document.as_object()[saved.queue.id.delayed ? "exchanges" : "queues"];
@@ -104,7 +104,7 @@ void drop_settings_of_live_vhosts(json::value& document, const json::value& live
 /// A queue that exists keeps the bindings that it has.
 void keep_what_targets_need(json::value& document, const RestorePlan& plan,
                             const json::value& live) {
-  const auto existing = declared_queues(live);
+  const auto existing = declared_objects(live);
   std::set<QueueName> fresh;
   for (const auto& [number, target] : plan.targets)
     if (!existing.contains(target)) fresh.insert(target);

@@ -12,13 +12,12 @@ std::string describe(const QueueName& queue) {
                      printable(queue.name), printable(queue.vhost));
 }
 
-std::map<QueueName, const json::value*> declared_queues(const json::value& document) {
+std::map<QueueName, const json::value*> declared_objects(const json::value& document) {
   std::map<QueueName, const json::value*> found;
   for (const json::value& queue : list_field(document, "queues"))
     found[{text_field(queue, "vhost"), text_field(queue, "name"), false}] = &queue;
   for (const json::value& exchange : list_field(document, "exchanges"))
-    if (text_field(exchange, "type") == "x-delayed-message")
-      found[{text_field(exchange, "vhost"), text_field(exchange, "name"), true}] = &exchange;
+    found[{text_field(exchange, "vhost"), text_field(exchange, "name"), true}] = &exchange;
   return found;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
-// A queue, a stream or the delayed messages of an exchange, as a backup names them. Pure.
+// A queue, a stream or the store of an exchange that delays or deduplicates, as a backup names
+// them. Pure.
 
 #include <boost/json/value.hpp>
 #include <compare>
@@ -11,11 +12,11 @@
 
 namespace warren::backup {
 
-/// A delayed exchange and a queue may have the same name.
+/// An exchange and a queue may have the same name.
 struct QueueName {
   std::string vhost{};
   std::string name{};
-  bool delayed{false};
+  bool delayed{false};  ///< it names an exchange
   // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 mistakes the generated comparison with 0.
   auto operator<=>(const QueueName&) const = default;
 };
@@ -30,7 +31,8 @@ struct SavedQueue {
   boost::json::value definition{};
 };
 
-/// The queues and the delayed exchanges of a definitions document. The values point into it.
-std::map<QueueName, const boost::json::value*> declared_queues(const boost::json::value& document);
+/// All queues and exchanges of a definitions document. The values point into it. Only a catalogue
+/// or a backup's queue sections say which of the exchanges keep messages.
+std::map<QueueName, const boost::json::value*> declared_objects(const boost::json::value& document);
 
 }  // namespace warren::backup

@@ -58,13 +58,14 @@ void Selection::narrow(json::value& document) const {
   });
 }
 
-Result<> Selection::check_found(const json::value& narrowed) const {
+Result<> Selection::check_found(const json::value& narrowed,
+                                const std::set<QueueName>& stores) const {
   if (vhost_ && list_field(narrowed, "vhosts").empty())
     return make_error(Errc::not_found, "Virtual host '" + *vhost_ + "' does not exist",
                       Cause::no_such_vhost);
   if (!pattern_) return {};
-  for (const auto& [name, definition] : declared_queues(narrowed))
-    if (takes(name)) return {};
+  for (const auto& [name, definition] : declared_objects(narrowed))
+    if (takes(name) && (!name.delayed || stores.contains(name))) return {};
   return make_error(Errc::not_found, "no queue matches '" + *pattern_ + "'");
 }
 

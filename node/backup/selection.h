@@ -4,6 +4,7 @@
 #include <boost/json/value.hpp>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/result.h"
@@ -37,7 +38,8 @@ class Selection {
   void narrow(boost::json::value& document) const;
   /// Errors: not_found, if the narrowed document shows that the vhost or the pattern selects
   /// nothing. An empty backup would hide such a mistake until the day of the restore.
-  Result<> check_found(const boost::json::value& narrowed) const;
+  /// `stores` names the exchanges that keep messages.
+  Result<> check_found(const boost::json::value& narrowed, const std::set<QueueName>& stores) const;
 
  private:
   std::optional<std::string> vhost_, pattern_;

@@ -1,7 +1,9 @@
 #include "node/offline/store_backup.h"
 
 #include <chrono>
+#include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -63,7 +65,16 @@ Result<> write_store_backup(const ClosedStore& closed, const backup::Selection& 
   boost::json::value definitions = backup::parse_object(broker::export_definitions(catalogue, {}));
   if (definitions.is_null()) return make_error(Errc::internal, "the definitions are not JSON");
   selection.narrow(definitions);
-  if (auto found = selection.check_found(definitions); !found) return found;
+  std::map<backup::QueueName, const metadata::QueueDef*> queues;
+  std::set<backup::QueueName> exchange_stores;
+  for (const auto& [name, vhost] : catalogue.vhosts())
+    for (const auto* stores : {&vhost.queues, &vhost.delays})
+      for (const auto& [key, queue] : *stores) {
+        const backup::QueueName id{queue->vhost, queue->name, queue->delays};
+        if (queue->delays) exchange_stores.insert(id);
+        if (queue->outlasts_clients() && selection.takes(id)) queues[id] = &*queue;
+      }
+  if (auto found = selection.check_found(definitions, exchange_stores); !found) return found;
   boost::json::array mqtt_state;
   for (const auto& [name, vhost] : catalogue.vhosts()) {
     if (selection.pattern() || !selection.takes_vhost(name)) continue;
@@ -81,12 +92,14 @@ Result<> write_store_backup(const ClosedStore& closed, const backup::Selection& 
                                     .vhost = selection.vhost(),
                                     .queue_pattern = selection.pattern()};
   if (auto begun = writer.begin(header, definitions); !begun) return begun;
-  for (const auto& [name, definition] : backup::declared_queues(definitions)) {
-    const metadata::QueueDef* queue = name.delayed ? catalogue.find_delay(name.vhost, name.name)
-                                                   : catalogue.find_queue(name.vhost, name.name);
-    if (queue == nullptr || !queue->durable || !selection.takes(name)) continue;
+  const auto declared = backup::declared_objects(definitions);
+  for (const auto& [name, queue] : queues) {
+    const auto definition = declared.find(name);
+    if (definition == declared.end())
+      return make_error(Errc::internal, describe(name) + ": the exported definitions lack it");
     const char* type = name.delayed ? "delayed" : metadata::queue_type_name(queue->type);
-    if (auto written = write_stored_queue(closed, *queue, {name, type, *definition}, writer);
+    if (auto written =
+            write_stored_queue(closed, *queue, {name, type, *definition->second}, writer);
         !written)
       return written;
   }

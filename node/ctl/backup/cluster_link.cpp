@@ -21,6 +21,13 @@ bool may_pass(const Error& error) {
 
 }  // namespace
 
+std::set<backup::QueueName> ClusterCatalogue::exchange_stores() const {
+  std::set<backup::QueueName> stores;
+  for (const auto& [name, queue] : queues)
+    if (name.delayed) stores.insert(name);
+  return stores;
+}
+
 bool Patience::retry(const Error& error) {
   if (!may_pass(error)) return false;
   if (!failing_since_) failing_since_ = SteadyTime::clock::now();

@@ -24,6 +24,9 @@ struct ClusterCatalogue {
   };
   json::value facts;  ///< the result of backup_catalogue without its queues
   std::map<backup::QueueName, Queue> queues;
+
+  /// The exchanges that keep messages.
+  std::set<backup::QueueName> exchange_stores() const;
 };
 
 /// Limits how long one step is repeated.

@@ -26,8 +26,9 @@ constexpr unsigned kPacedVisits = 2;
 
 /// Keeps the definitions alive for as long as their routes are used.
 struct ForwardingOf {
-  ForwardingOf(json::value document, const json::array& shovels)
-      : definitions(std::move(document)), forwarding(definitions, shovels) {}
+  ForwardingOf(json::value document, const json::array& shovels, const ClusterCatalogue& catalogue)
+      : definitions(std::move(document)),
+        forwarding(definitions, shovels, catalogue.exchange_stores()) {}
   json::value definitions;
   backup::Forwarding forwarding;
 };
@@ -60,7 +61,8 @@ Result<> ClusterReader::run(const std::string& id, const ClusterCatalogue& catal
     if (!first) return first.error();
     add_queues(catalogue, *first);
     options_.selection.narrow(*first);
-    if (auto found = options_.selection.check_found(*first); !found) return found;
+    if (auto found = options_.selection.check_found(*first, catalogue.exchange_stores()); !found)
+      return found;
     if (!options_.selection.pattern() && backup::flag_field(catalogue.facts, "mqtt_state")) {
       auto entries = read_mqtt_state(link_, options_.selection.vhost());
       if (!entries) return entries.error();
@@ -78,6 +80,7 @@ Result<> ClusterReader::run(const std::string& id, const ClusterCatalogue& catal
   auto last = definitions();
   if (!last) return last.error();
   add_queues(*later, std::move(*last));
+  if (auto covered = check_covered(catalogue, *later); !covered) return covered;
   if (auto done = read_pending(); !done) return done;
   for (const backup::QueueName& name : order_.unsettled())
     if (const Queue& queue = queues_.at(name); queue.number && !queue.given_up)
@@ -88,18 +91,31 @@ Result<> ClusterReader::run(const std::string& id, const ClusterCatalogue& catal
 
 void ClusterReader::add_queues(const ClusterCatalogue& catalogue, json::value definitions) {
   std::vector<backup::QueueName> names;
-  for (const auto& [name, definition] : backup::declared_queues(definitions)) {
-    const auto live = catalogue.queues.find(name);
-    if (live == catalogue.queues.end() || !options_.selection.takes(name)) continue;
-    queues_.try_emplace(name, Queue{{name, live->second.type, *definition}, live->second.uid});
+  const auto declared = backup::declared_objects(definitions);
+  for (const auto& [name, live] : catalogue.queues) {
+    const auto definition = declared.find(name);
+    if (definition == declared.end() || !options_.selection.takes(name)) continue;
+    queues_.try_emplace(name, Queue{{name, live.type, *definition->second}, live.uid});
     names.push_back(name);
   }
   json::array shovels;
   (void)link_.try_call("list_shovels", {}, &shovels);  // the definitions have the dynamic ones
-  const auto routes = std::make_shared<ForwardingOf>(std::move(definitions), shovels);
+  const auto routes = std::make_shared<ForwardingOf>(std::move(definitions), shovels, catalogue);
   order_.update(names, [routes](const backup::QueueName& queue) {
     return routes->forwarding.targets_of(queue);
   });
+}
+
+/// A queue may lack a definition only because it was deleted meanwhile.
+Result<> ClusterReader::check_covered(const ClusterCatalogue& first,
+                                      const ClusterCatalogue& last) const {
+  for (const auto& [name, queue] : first.queues) {
+    const auto still = last.queues.find(name);
+    if (still == last.queues.end() || still->second.uid != queue.uid) continue;
+    if (options_.selection.takes(name) && !queues_.contains(name))
+      return about_queue(name, make_error(Errc::internal, "the exported definitions lack it"));
+  }
+  return {};
 }
 
 /// The figures only guide the backup, so it goes on without them.

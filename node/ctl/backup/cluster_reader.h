@@ -47,6 +47,7 @@ class ClusterReader {
 
   Result<json::value> definitions();
   void add_queues(const ClusterCatalogue& catalogue, json::value definitions);
+  Result<> check_covered(const ClusterCatalogue& first, const ClusterCatalogue& last) const;
   void look_at_sizes();
   Result<> read_pending();
   Result<> read(std::vector<Visit>& visits);

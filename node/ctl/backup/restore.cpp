@@ -6,6 +6,7 @@
 #include <charconv>
 #include <map>
 #include <ostream>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -73,7 +74,8 @@ class Restore {
 
   Result<> make_plan(const json::value& live);
   Result<> find_targets(const ClusterCatalogue& catalogue);
-  Result<> foresee(const json::value& live, backup::InputFile& file, backup::FrameReader& frames);
+  Result<> foresee(const json::value& live, const ClusterCatalogue& catalogue,
+                   backup::InputFile& file, backup::FrameReader& frames);
   bool is_unused(const Queue& queue) const;
   std::vector<RestoreForecast::Load> forecast_loads() const;
   void judge(Queue& queue, const ClusterCatalogue& catalogue) const;
@@ -123,7 +125,7 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
   if (!live) return live.error();
   if (auto planned = make_plan(*live); !planned) return planned;
   std::string identity = summary_.header.id;
-  const auto declared = backup::declared_queues(*live);
+  const auto declared = backup::declared_objects(*live);
   for (const auto& [number, name] : plan_.targets) {
     identity += fmt::format(" {} {} {}{}", number, name.vhost.size(), name.vhost, name.name);
     queues_.push_back({&summary_.queues[number], number, {name}, declared.contains(name)});
@@ -145,7 +147,7 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
   continues_ = resumed_ && is_recent_run(run_, now_ms_);
   if (!resumed_) run_ = fmt::format("{}-{}", now_ms_, backup::new_backup_id());
   if (auto found = find_targets(*catalogue); !found) return found;
-  if (auto foreseen = foresee(*live, file, frames); !foreseen) return foreseen;
+  if (auto foreseen = foresee(*live, *catalogue, file, frames); !foreseen) return foreseen;
   for (Queue& queue : queues_) judge(queue, *catalogue);
   return {};
 }
@@ -184,8 +186,8 @@ std::vector<RestoreForecast::Load> Restore::forecast_loads() const {
   return loads;
 }
 
-Result<> Restore::foresee(const json::value& live, backup::InputFile& file,
-                          backup::FrameReader& frames) {
+Result<> Restore::foresee(const json::value& live, const ClusterCatalogue& catalogue,
+                          backup::InputFile& file, backup::FrameReader& frames) {
   auto changes = import(plan_.definitions, true);
   if (!changes) return changes.error();
   changes_ = std::move(*changes);
@@ -197,7 +199,11 @@ Result<> Restore::foresee(const json::value& live, backup::InputFile& file,
       return make_error(Errc::conflict, why + "; upgrade it, or choose another node with -n");
     context_.world.err << "Warning: " << why << "\n";
   }
-  forecast_.set_definitions(live, plan_.definitions, backup::list_field(changes_, "limits"));
+  std::set<backup::QueueName> stores = catalogue.exchange_stores();
+  for (const Queue& queue : queues_)
+    if (queue.target.name.delayed) stores.insert(queue.target.name);
+  forecast_.set_definitions(live, plan_.definitions, backup::list_field(changes_, "limits"),
+                            std::move(stores));
   const std::vector<RestoreForecast::Load> loads = forecast_loads();
   if (auto counted = forecast_.count(loads, file, frames, now_ms_); !counted) return counted;
   auto endangered = forecast_.endangered(loads);
@@ -214,7 +220,8 @@ void Restore::judge(Queue& queue, const ClusterCatalogue& catalogue) const {
   const RestoreForecast::Outcome& outcome = forecast_.outcome(queue.target.name);
   const bool needs_inert = option_of(invocation_, "as") && !(appends && queue.exists);
   if (queue.exists && live == catalogue.queues.end())
-    queue.refusal = "is not durable";
+    queue.refusal = queue.target.name.delayed ? "exists, and neither delays nor deduplicates"
+                                              : "is not durable";
   else if (queue.exists && (live->second.type == "stream") != (type == "stream"))
     queue.refusal =
         fmt::format("has the type {}, and the type {} in the backup", live->second.type, type);

@@ -55,9 +55,11 @@ void add_counts(json::object& to, const backup::DepartureCounts& counts) {
 }
 
 void RestoreForecast::set_definitions(const json::value& live, const json::value& imported,
-                                      const json::array& limits) {
+                                      const json::array& limits,
+                                      std::set<backup::QueueName> stores) {
+  stores_ = std::move(stores);
   limits_ = backup::read_limits(limits);
-  for (const auto& [name, definition] : backup::declared_queues(live)) existing_.insert(name);
+  for (const auto& [name, definition] : backup::declared_objects(live)) existing_.insert(name);
   // The live objects come last, because an import leaves them as they are. Shovels and federation
   // links are consumers, and are left out.
   json::object& both = definitions_.emplace_object();
@@ -69,7 +71,7 @@ void RestoreForecast::set_definitions(const json::value& live, const json::value
             component.empty() || component == "operator_policy")
           items.push_back(item);
   }
-  for (const auto& [name, definition] : backup::declared_queues(definitions_))
+  for (const auto& [name, definition] : backup::declared_objects(definitions_))
     if (backup::is_marked_inert(*definition)) limits_[name].inert = true;
 }
 
@@ -152,7 +154,7 @@ Result<> RestoreForecast::await_dead_letters(const std::vector<backup::QueueName
 
 Result<std::map<backup::QueueName, std::string>> RestoreForecast::endangered(
     const std::vector<Load>& loads) {
-  backup::Forwarding forwarding(definitions_, {});
+  backup::Forwarding forwarding(definitions_, {}, stores_);
   std::map<backup::QueueName, backup::Volume> arrivals;
   std::set<backup::QueueName> unused;
   for (const Load& load : loads) {

@@ -35,9 +35,9 @@ class RestoreForecast {
   RestoreForecast(ClusterLink& link, Progress& progress) : link_(link), progress_(progress) {}
 
   /// `live` and `imported` are the definitions of the cluster and of the plan, and `limits` comes
-  /// from the dry run of their import.
+  /// from the dry run of their import. `stores` names the exchanges of both that keep messages.
   void set_definitions(const json::value& live, const json::value& imported,
-                       const json::array& limits);
+                       const json::array& limits, std::set<backup::QueueName> stores);
   /// Reads the messages of the queues that have a limit or a TTL. `now_ms` is the cluster's time.
   Result<> count(const std::vector<Load>& loads, backup::InputFile& file,
                  backup::FrameReader& frames, std::uint64_t now_ms);
@@ -70,7 +70,7 @@ class RestoreForecast {
   ClusterLink& link_;
   Progress& progress_;
   json::value definitions_;  ///< of the cluster and of the plan together
-  std::set<backup::QueueName> existing_;
+  std::set<backup::QueueName> existing_, stores_;
   backup::LimitsByQueue limits_;
   std::map<backup::QueueName, Outcome> outcomes_;
   /// For the target of a load, the queues with a length limit that its messages move on to.

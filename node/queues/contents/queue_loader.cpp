@@ -241,7 +241,10 @@ std::uint64_t QueueLoader::confirm(PublishBatch& batch, std::span<const RecordRe
   ledger.answer_at(ledger.last_index(), batch, records);
   const QueueStats stats = queue_.stats();
   outcome_.published = stats.counters.publish;
-  return stats.ready + stats.unacked;
+  // The keys that an exchange remembers cannot be purged, so they must not prevent a restore.
+  const DelaySchedule* delayed = queue_.dispatcher_.enqueuer_.delayed();
+  return delayed != nullptr && delayed->is_current() ? delayed->index().size()
+                                                     : stats.ready + stats.unacked;
 }
 
 }  // namespace warren::broker

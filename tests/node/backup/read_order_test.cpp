@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <boost/json/parse.hpp>
 #include <random>
 #include <string>
 
@@ -26,7 +27,7 @@ std::vector<std::string> forwarded_to(const QueueName& source) {
     "exchanges": [
       {"vhost": "/", "name": "x", "type": "direct"},
       {"vhost": "/", "name": "dead", "type": "topic", "arguments": {"alternate-exchange": "later"}},
-      {"vhost": "/", "name": "later", "type": "x-delayed-message"}],
+      {"vhost": "/", "name": "later", "type": "fanout", "arguments": {"x-delayed-exchange": true}}],
     "bindings": [
       {"vhost": "/", "source": "x", "destination": "work", "destination_type": "queue", "routing_key": "work"},
       {"vhost": "/", "source": "x", "destination": "retry", "destination_type": "queue", "routing_key": "retry"},
@@ -35,7 +36,8 @@ std::vector<std::string> forwarded_to(const QueueName& source) {
     "parameters": [{"vhost": "/", "component": "shovel", "value": {"src-uri": "amqp://", "src-queue": "out",
       "dest-uri": ["amqp://elsewhere", "amqp:///v"], "dest-queue": "out"}}]})");
   std::vector<std::string> names;
-  for (const QueueName& target : Forwarding(definitions, {}).targets_of(source))
+  for (const QueueName& target :
+       Forwarding(definitions, {}, {{"/", "later", true}}).targets_of(source))
     names.push_back(target.vhost + (target.delayed ? " delayed " : " ") + target.name);
   return names;
 }
