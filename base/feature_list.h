@@ -25,6 +25,8 @@
   FLAG(consumer_grace, stable,                                                                     \
        "a queue logs which nodes have consumers, so that they keep their messages when its "       \
        "leader changes")                                                                           \
+  FLAG(copied_routes, stable,                                                                      \
+       "backups and standby clusters keep the queues that a delayed message waits for")            \
   FLAG(copy_digests, stable,                                                                       \
        "the copies of a queue compare their state, and one that differs is rebuilt")               \
   FLAG(copy_repair, stable, "a damaged copy of a queue is repaired from the other copies")         \

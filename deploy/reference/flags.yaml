@@ -21,6 +21,7 @@ notes:
   compat_level: See [the compatibility level](../operate/compatibility-level.md). This flag also enables the exchange type `x-federation-upstream`, and the annotations of a `modified` outcome.
   compat_level_4_3: See [level 4.3](../operate/compatibility-level.md#level-43).
   consumer_grace: See [consumers on a silent node](../develop/failover.md#consumers-on-a-silent-node).
+  copied_routes: See [what a backup guarantees](../operate/backup.md#what-a-backup-guarantees).
   copy_digests: See [copies that differ](../repair/damaged-data.md#copies-that-differ).
   copy_repair: See [damaged data](../repair/damaged-data.md).
   data_stamps: See [outdated data](../repair/damaged-data.md#a-node-that-lacks-data-it-had-confirmed).

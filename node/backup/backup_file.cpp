@@ -30,13 +30,15 @@ class SummaryBuilder {
  public:
   Result<> take(const Section& section) {
     const std::uint64_t offset = section.place.offset;
-    if (section.type < SectionType::header || section.type > SectionType::end)
+    if (section.type < SectionType::header || section.type > SectionType::routes)
       return take_unknown(section);
     const SectionType expected = !has_header_                    ? SectionType::header
                                  : summary.definitions.is_null() ? SectionType::definitions
                                                                  : SectionType::queue;
-    if (std::min(section.type, SectionType::queue) != expected)
+    if (std::min(section.type, SectionType::queue) != expected ||
+        (routes_ && section.type != SectionType::messages))
       return damaged_at(offset, "the section is out of order");
+    if (section.type == SectionType::routes) return take_routes(section);
     if (section.type == SectionType::messages) return take_messages(section);
     json::value object = parse_object(section.content);
     if (object.is_null()) return damaged_at(offset, "the section is not a JSON object");
@@ -87,6 +89,13 @@ class SummaryBuilder {
     return {};
   }
 
+  Result<> take_routes(const Section& section) {
+    const auto decoded = broker::SliceRoutes::decode(section.content);
+    if (!decoded) return damaged_at(section.place.offset, "the routes are not valid");
+    routes_ = {section.place, decoded->routes.front().position, decoded->routes.back().position};
+    return {};
+  }
+
   Result<> take_messages(const Section& section) {
     const std::uint64_t offset = section.place.offset;
     const auto decoded = decode_messages(section.content, nullptr);
@@ -102,6 +111,11 @@ class SummaryBuilder {
     for (const auto& run : slice.stretches) part.bytes += slice.stream ? run.bytes : 0;
     for (const auto& returned : slice.returned)
       part.may_leave |= returned.state != broker::ContentsSlice::Returned::State::ready;
+    if (const auto routes = std::exchange(routes_, std::nullopt)) {
+      if (!queue.queue.id.delayed || routes->first < slice.from || routes->last >= slice.next)
+        return damaged_at(offset, "the routes before the section belong to other messages");
+      part.routes = routes->place;
+    }
     count_part(summary, queue, part, decoded->body_bytes);
     return {};
   }
@@ -120,7 +134,14 @@ class SummaryBuilder {
     return {};
   }
 
+  /// A routes section, with its lowest and highest position.
+  struct Routes {
+    SectionPlace place;
+    std::uint64_t first, last;
+  };
+
   bool has_header_{false};
+  std::optional<Routes> routes_;  ///< of the next section
   std::set<QueueName> names_;
 };
 
@@ -128,9 +149,9 @@ class SummaryBuilder {
 
 Result<> BackupWriter::await_writing() { return writing_.valid() ? writing_.get() : Result<>(); }
 
-Result<> BackupWriter::write(SectionType type, std::string_view content) {
+Result<> BackupWriter::write(SectionType type, std::string_view content, bool optional) {
   if (auto earlier = await_writing(); !earlier) return earlier;
-  Result<> written = frames_.write(type, content);
+  Result<> written = frames_.write(type, content, optional);
   summary_.file_bytes = frames_.bytes_written();
   return written;
 }
@@ -166,6 +187,9 @@ Result<> BackupWriter::add_messages(std::uint32_t number, const broker::Contents
     return make_error(Errc::internal,
                       fmt::format("the messages of {} go on at position {}, not at {}",
                                   describe(queue.queue.id), slice.from, queue.next()));
+  if (!slice.routes.empty())
+    if (auto written = write(SectionType::routes, slice.routes.encode(), true); !written)
+      return written;
   const std::uint64_t body_bytes = encode_messages(number, slice, section_);
   count_part(summary_, queue, {{}, slice.next, slice.messages()}, body_bytes);
   if (section_.size() < kWriteBesideBytes) return write(SectionType::messages, section_);

@@ -35,6 +35,7 @@ struct QueuePart {
   std::uint64_t messages{0};
   std::uint64_t bytes{0};  ///< as a length limit counts them: bodies, or the records of a stream
   bool may_leave{false};   ///< a message has a TTL of its own, or is a dead letter
+  std::optional<SectionPlace> routes{};  ///< the section with the routes of its messages
 };
 
 struct QueueSummary {
@@ -75,7 +76,7 @@ class BackupWriter {
   const BackupSummary& summary() const { return summary_; }
 
  private:
-  Result<> write(SectionType type, std::string_view content);
+  Result<> write(SectionType type, std::string_view content, bool optional = false);
   Result<> await_writing();
 
   FrameWriter frames_;

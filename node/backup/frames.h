@@ -32,6 +32,7 @@ enum class SectionType : std::uint8_t {
   queue = 3,
   messages = 4,
   end = 5,
+  routes = 6,  ///< optional
 };
 
 /// Takes all of the bytes, or fails.

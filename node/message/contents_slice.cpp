@@ -1,6 +1,7 @@
 #include "node/message/contents_slice.h"
 
 #include <initializer_list>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/varint.h"
@@ -10,8 +11,8 @@ namespace warren::broker {
 
 namespace {
 
-/// Only a slice with `tracking` has version 2.
-constexpr std::uint8_t kSliceVersion = 2;
+/// Only a slice with one of these parts has a version above 1.
+constexpr std::uint8_t kSliceWithTracking = 2, kSliceWithRoutes = 3;
 /// A queue's positions stay far below 2^48, the limit of its log records.
 constexpr std::uint64_t kSlicePositionLimit = std::uint64_t{1} << 47;
 /// A queue's log keeps a retry time in 43 bits.
@@ -81,6 +82,14 @@ void take_mirror_part(ByteReader& in, ContentsSlice& slice) {
   if (slice.window.end > slice.from || slice.anchor >= slice.from) in.fail();
 }
 
+void take_slice_routes(ByteReader& in, ContentsSlice& slice) {
+  auto routes = SliceRoutes::decode(in.str32());
+  if (!routes || slice.stream || routes->routes.back().position >= slice.next)
+    in.fail();
+  else
+    slice.routes = std::move(*routes);
+}
+
 bool has_whole_records(const ContentsSlice& slice) {
   std::string_view rest = slice.records;
   for (const ContentsSlice::Stretch& stretch : slice.stretches) {
@@ -111,8 +120,10 @@ std::uint64_t ContentsSlice::messages() const {
 }
 
 std::string encode_slice(const ContentsSlice& slice) {
-  std::string out{static_cast<char>(slice.tracking.empty() ? 1 : kSliceVersion),
-                  static_cast<char>(slice.stream)};
+  const int version = !slice.tracking.empty() ? kSliceWithTracking
+                      : !slice.routes.empty() ? kSliceWithRoutes
+                                              : 1;
+  std::string out{static_cast<char>(version), static_cast<char>(slice.stream)};
   put_slice_numbers(out, {slice.from, slice.source_first, slice.source_end, slice.delivered_below,
                           slice.stretches.size()});
   std::uint64_t end = slice.from;
@@ -139,7 +150,8 @@ std::string encode_slice(const ContentsSlice& slice) {
   }
   put_slice_numbers(out, {slice.anchor});
   ByteWriter(out).u64(slice.anchor_fingerprint);
-  if (!slice.tracking.empty()) ByteWriter(out).str32(slice.tracking);
+  if (version == kSliceWithTracking) ByteWriter(out).str32(slice.tracking);
+  if (version == kSliceWithRoutes) ByteWriter(out).str32(slice.routes.encode());
   out.reserve(out.size() + slice.records.size());
   out.append(slice.records);
   return out;
@@ -148,7 +160,7 @@ std::string encode_slice(const ContentsSlice& slice) {
 Result<ContentsSlice> decode_slice(std::string_view bytes) {
   ByteReader in(bytes);
   const std::uint8_t version = in.u8();
-  if (in.ok() && version > kSliceVersion)
+  if (in.ok() && version > kSliceWithRoutes)
     return make_error(Errc::unsupported, "the messages are in the format of a later release");
   if (bytes.empty() || bytes.front() == 0) in.fail();
   ContentsSlice slice;
@@ -160,8 +172,9 @@ Result<ContentsSlice> decode_slice(std::string_view bytes) {
   take_stretches(in, slice);
   take_returned(in, slice);
   take_mirror_part(in, slice);
-  if (version == kSliceVersion) slice.tracking = in.str32();
-  if (version == kSliceVersion && (slice.tracking.empty() || !slice.stream)) in.fail();
+  if (version == kSliceWithTracking) slice.tracking = in.str32();
+  if (version == kSliceWithTracking && (slice.tracking.empty() || !slice.stream)) in.fail();
+  if (version == kSliceWithRoutes) take_slice_routes(in, slice);
   slice.records = in.bytes(in.remaining());
   if (!in.ok() || slice.from == 0 || slice.source_first == 0 || !has_whole_records(slice))
     return make_error(Errc::corruption, "a slice of a queue's messages is damaged");

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "node/message/slice_routes.h"
 
 namespace warren::broker {
 
@@ -54,6 +55,9 @@ struct ContentsSlice {
   /// The stream protocol's stored offsets and publishing ids, if the stream has any. Only the slice
   /// that ends a read has them (node/queues/stream/stream_requests.h).
   std::string tracking;
+  /// Of the stretches and of `window`, if they belong to an exchange. Each of these messages is
+  /// also in `returned`. A slice with routes needs the feature flag copied_routes.
+  SliceRoutes routes;
 
   // ---- only for a mirror, which also follows what happens to the messages below `from`
   Positions window;             ///< `live` has every live position in here

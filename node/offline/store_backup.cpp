@@ -40,13 +40,15 @@ Result<> write_stored_queue(const ClosedStore& closed, const metadata::QueueDef&
   const auto number = writer.add_queue(std::move(saved));
   if (!number) return number.error();
   Result<> written;
-  auto read =
-      each_stored_slice(store, queue, kStoreSliceBytes, [&](const std::string& bytes) -> Result<> {
+  auto read = each_stored_slice(
+      store, queue, kStoreSliceBytes,
+      [&](const std::string& bytes) -> Result<> {
         const auto slice = broker::decode_slice(bytes);
         if (!slice) return slice.error();
         written = writer.add_messages(*number, *slice);
         return written;
-      });
+      },
+      broker::targets_by_uid(closed.catalogue(), queue));
   if (!written) return written;
   if (read) read = closed.check_writes(queue);
   if (!read)

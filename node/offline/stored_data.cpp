@@ -103,8 +103,10 @@ struct StoredCopy {
 
 /// Damage loses the messages of one entry, which `gaps` counts. The other messages are still valid.
 Result<void> visit_slices(broker::ContentsSource& source, std::size_t max_bytes,
-                          const StoredSlice& visit, ReplayGaps& gaps) {
+                          const broker::QueueByUid& find_target, const StoredSlice& visit,
+                          ReplayGaps& gaps) {
   broker::ReadRequest request;
+  request.find_target = find_target;
   request.max_bytes = std::max<std::size_t>(1, max_bytes);
   for (bool more = true; more;) {
     broker::SliceReader reader(request);
@@ -172,7 +174,8 @@ std::vector<UndeclaredCopy> undeclared_copies(const storage::Store& store,
 }
 
 Result<void> each_stored_slice(const storage::Store& store, const metadata::QueueDef& queue,
-                               std::size_t max_bytes, const StoredSlice& visit) {
+                               std::size_t max_bytes, const StoredSlice& visit,
+                               const broker::QueueByUid& find_target) {
   auto record = stored_group(store, queue.uid);
   if (record && !*record && !queue.moves()) record = stored_journal(store, queue.uid);
   if (!record) return record.error();
@@ -190,7 +193,8 @@ Result<void> each_stored_slice(const storage::Store& store, const metadata::Queu
     if (unreadable.insert(index).second) copy.gaps.add_entries(index, 1);
     return Result<raft::Slice>(raft::Slice::of(queue_logs::empty_record(true)));
   });
-  if (auto visited = visit_slices(*source, max_bytes, visit, copy.gaps); !visited) return visited;
+  if (auto visited = visit_slices(*source, max_bytes, find_target, visit, copy.gaps); !visited)
+    return visited;
   if (auto whole = replayed ? copy.gaps.outcome() : replayed; !whole) return whole;
   const broker::FollowIndex* follow = stream ? copy.machine.stream()->find_follow() : nullptr;
   if (follow == nullptr || follow->waiting() == 0) return {};

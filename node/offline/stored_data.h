@@ -11,6 +11,7 @@
 #include "cluster/membership/rules.h"
 #include "cluster/metadata/catalogue.h"
 #include "node/message/message.h"
+#include "node/queues/contents/copied_routes.h"
 #include "storage/api/store.h"
 
 namespace warren::server {
@@ -40,8 +41,9 @@ Result<void> each_stored_message(const storage::Store& store, const metadata::Qu
 
 using StoredSlice = std::function<Result<void>(std::string slice)>;
 /// The same as a chain of encoded slices (node/message/contents_slice.h) of about `max_bytes`. An
-/// error of `visit` ends it at once.
+/// error of `visit` ends it at once. `find_target` is that of a ReadRequest.
 Result<void> each_stored_slice(const storage::Store& store, const metadata::QueueDef& queue,
-                               std::size_t max_bytes, const StoredSlice& visit);
+                               std::size_t max_bytes, const StoredSlice& visit,
+                               const broker::QueueByUid& find_target = {});
 
 }  // namespace warren::server

@@ -60,7 +60,8 @@ def test_CLU_25_flags_of_one_release(bed):
     eq({row["state"] for row in rows}, {"enabled"})
     eq([row["name"] for row in rows if row["stability"] != "required"],
        ["altered_queues", "body_references", "body_tables", "compared_replicas", "compat_level", "compat_level_4_3",
-        "connection_queues", "consumer_grace", "copy_digests", "copy_repair", "data_stamps", "delayed_messages",
+        "connection_queues", "consumer_grace", "copied_routes", "copy_digests", "copy_repair",
+        "data_stamps", "delayed_messages",
         "delayed_release", "delivery_marks", "delivery_pace",
         "encrypted_links", "extended_arguments", "inert_queues", "local_owners", "log_terms", "logged_backlogs",
         "message_deduplication", "message_groups", "message_restore", "metadata_leases",

@@ -47,6 +47,8 @@ json::object backup_facts(const AdminCall& call) {
                      {"nodes", std::move(nodes)}};
   facts["mqtt_state"] = catalogue.has_flag(Feature::mqtt);
   facts["inert_queues"] = catalogue.has_flag(Feature::inert_queues);
+  facts["copied_routes"] =
+      catalogue.has_flag(Feature::copied_routes) && catalogue.has_flag(Feature::stored_keys);
   if (const auto restorable = check_restorable(catalogue); !restorable)
     facts["restore_refusal"] = restorable.error().text;
   if (const auto run = broker::unfinished_restore(catalogue, call.text("restore")))

@@ -71,6 +71,8 @@ class ReadContents final : public ContentsCall {
       request.max_bytes = unsigned_arg(item.args, "max_bytes", request.max_bytes);
       request.mirror = transport::flag_arg(item.args, "mirror");
       request.live_from = std::max<std::uint64_t>(1, unsigned_arg(item.args, "live_from", 1));
+      if (call_.flag("routes"))
+        request.find_target = broker::targets_by_uid(call_.broker().catalogue(), item.def);
       if (request.from == 0 || request.from > kPositionMax)
         return make_error(Errc::invalid_argument, "'from' is not a position");
       job = jobs_.try_emplace(number, host(), item.def, request).first;
@@ -144,6 +146,7 @@ class LoadContents final : public ContentsCall {
     if (request.source == 0) return make_error(Errc::invalid_argument, "'source' is missing");
     request.protects = !request.mirror && transport::flag_arg(item.args, "protects");
     request.allows_transient = !request.mirror && transport::flag_arg(item.args, "transient");
+    request.find_target = broker::targets_by_name(call_.broker().catalogue(), item.def);
     if (item.args.contains("unused_at"))
       request.unused_at = unsigned_arg(item.args, "unused_at", 0);
     std::string_view bytes = item.input;

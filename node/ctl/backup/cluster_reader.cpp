@@ -174,7 +174,8 @@ Result<json::value> ClusterReader::ask_for(const std::vector<Visit>& visits) {
                                    {"until", catch_up ? 0 : visit.until},
                                    {"max_bytes", kReadBytes}});
     auto answer =
-        link_.call("read_contents", {{"queues", std::move(items)}, {"max_bytes", kReadBytes}},
+        link_.call("read_contents",
+                   {{"queues", std::move(items)}, {"max_bytes", kReadBytes}, {"routes", true}},
                    visits.front().queue->follower);
     if (!answer || catch_up) return answer;
     const json::array& results = backup::list_field(*answer, "queues");
@@ -230,6 +231,7 @@ Result<> ClusterReader::take(Visit& visit, const json::value& item, std::string_
     const auto slice = broker::decode_slice(bytes);
     if (!slice) return about_queue(queue.saved.id, slice.error());
     if (auto added = writer_.add_messages(queue.number.value_or(0), *slice); !added) return added;
+    visit.has_routes |= !slice->routes.empty();
     if (visit.until == 0 && slice->stretches.empty() && more) return {};  // it has not had its turn
     if (visit.until == 0) visit.until = backup::number_field(item, "end");
     for (const auto& run : slice->stretches) {
@@ -242,7 +244,8 @@ Result<> ClusterReader::take(Visit& visit, const json::value& item, std::string_
   }
   if (more && (visit.until == 0 || next_of(queue) < visit.until)) return {};
   visit.done = true;
-  order_.visited(queue.saved.id, queue.visited_end + visit.messages < visit.until);
+  order_.visited(queue.saved.id,
+                 visit.has_routes || queue.visited_end + visit.messages < visit.until);
   queue.visited_end = std::max(queue.visited_end, visit.until);
   queue.large = false;
   queue.follower.clear();

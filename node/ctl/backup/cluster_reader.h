@@ -42,6 +42,8 @@ class ClusterReader {
     Queue* queue;
     std::uint64_t until{0};  ///< 0 until the first answer
     std::uint64_t messages{0};
+    /// The queues that a route leaves out have the message, so they must be read after this visit.
+    bool has_routes{false};
     bool done{false};
   };
 

@@ -76,6 +76,7 @@ class Restore {
   Result<> find_targets(const ClusterCatalogue& catalogue);
   Result<> foresee(const json::value& live, const ClusterCatalogue& catalogue,
                    backup::InputFile& file, backup::FrameReader& frames);
+  void warn_of_missing_flags() const;
   bool is_unused(const Queue& queue) const;
   std::vector<RestoreForecast::Load> forecast_loads() const;
   void judge(Queue& queue, const ClusterCatalogue& catalogue) const;
@@ -97,8 +98,9 @@ class Restore {
   json::value changes_;                                  ///< the dry run of the import
   std::map<backup::QueueName, std::string> endangered_;  ///< queues that would lose live messages
   std::vector<Queue> queues_;                            ///< in the order of loading
-  std::string key_;  ///< names this file and these targets in the cluster
-  std::string run_;  ///< names this attempt and those that it continues
+  std::string key_;           ///< names this file and these targets in the cluster
+  std::string run_;           ///< names this attempt and those that it continues
+  bool takes_routes_{false};  ///< the cluster can store the routes of delayed messages
   bool resumed_{false};
   bool continues_{false};    ///< it resumes so soon that the targets may hold messages
   std::uint64_t now_ms_{0};  ///< the cluster's time
@@ -149,7 +151,19 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
   if (auto found = find_targets(*catalogue); !found) return found;
   if (auto foreseen = foresee(*live, *catalogue, file, frames); !foreseen) return foreseen;
   for (Queue& queue : queues_) judge(queue, *catalogue);
+  takes_routes_ = backup::flag_field(catalogue->facts, "copied_routes");
+  warn_of_missing_flags();
   return {};
+}
+
+void Restore::warn_of_missing_flags() const {
+  const auto has_routes = [](const backup::QueuePart& part) { return part.routes.has_value(); };
+  for (const Queue& queue : queues_)
+    if (!takes_routes_ && std::ranges::any_of(queue.saved->parts, has_routes))
+      context_.world.err << fmt::format(
+          "Warning: without the feature flags copied_routes and stored_keys, the due messages of "
+          "{} are routed anew by its bindings\n",
+          describe(queue.target.name));
 }
 
 Result<> Restore::find_targets(const ClusterCatalogue& catalogue) {
@@ -387,7 +401,7 @@ Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& fr
     loaded_before_ += queue.saved->messages - missing_volume(queue).messages;
     for (const backup::QueuePart& part : queue.saved->parts) {
       if (part.next <= queue.target.next) continue;
-      wanted.push_back({part.place, queue.target.next});
+      wanted.push_back({part.place, queue.target.next, takes_routes_ ? part.routes : std::nullopt});
       parts.emplace_back(&queue.target, part.messages);
     }
   }

@@ -29,16 +29,27 @@ Result<std::vector<SlicePrefetch::Slice>> SlicePrefetch::next() {
   return slices;
 }
 
+Result<backup::Section> SlicePrefetch::read_section(backup::SectionPlace place) {
+  if (auto moved = file_.seek(place.offset); !moved) return moved.error();
+  frames_.continue_at(place);
+  return frames_.next();
+}
+
 Result<std::vector<SlicePrefetch::Slice>> SlicePrefetch::read_some() {
   std::vector<Slice> slices;
   for (std::size_t bytes = 0; at_ < wanted_.size() && bytes < kPrefetchBytes; ++at_) {
     const Wanted& wanted = wanted_[at_];
-    if (auto moved = file_.seek(wanted.place.offset); !moved) return moved.error();
-    frames_.continue_at(wanted.place);
-    const auto section = frames_.next();
+    const auto section = read_section(wanted.place);
     if (!section) return section.error();
-    const auto decoded = backup::decode_messages(section->content, &records_);
+    auto decoded = backup::decode_messages(section->content, &records_);
     if (!decoded) return backup::damaged_at(wanted.place.offset, decoded.error().text);
+    if (wanted.routes) {
+      const auto listed = read_section(*wanted.routes);
+      if (!listed) return listed.error();
+      auto routes = broker::SliceRoutes::decode(listed->content);
+      if (!routes) return backup::damaged_at(wanted.routes->offset, "the routes are not valid");
+      decoded->slice.routes = std::move(*routes);
+    }
     Slice slice{broker::encode_slice(decoded->slice), 0, decoded->body_bytes};
     for (const auto& run : decoded->slice.stretches) {
       const std::uint64_t end = run.first + run.count;

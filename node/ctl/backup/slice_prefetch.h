@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <future>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@ class SlicePrefetch {
   struct Wanted {
     backup::SectionPlace place;
     std::uint64_t loaded_below{0};  ///< the queue already has the messages below this position
+    std::optional<backup::SectionPlace> routes{};
   };
   struct Slice {
     std::string bytes;  ///< as load_contents takes them
@@ -32,6 +34,7 @@ class SlicePrefetch {
 
  private:
   void read_ahead();
+  Result<backup::Section> read_section(backup::SectionPlace place);
   Result<std::vector<Slice>> read_some();
 
   backup::InputFile& file_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/delays/stored_route.h"
 #include "node/queues/queue/keys/stored_keys.h"
 
 namespace warren::broker {
@@ -33,7 +34,29 @@ Result<ContentsStep> QueueLoader::check_queue() {
   if (state_.awaits_new_term) return make_error(Errc::unavailable, "the queue is being altered");
   if (state_.ledger.log() == nullptr && !request_.allows_transient)
     return make_error(Errc::unsupported, "messages can be loaded only into a durable queue");
+  if (const auto found = find_targets(); !found) return found.error();
   return queue_.take_over_ ? ContentsStep::waits : ContentsStep::done;
+}
+
+/// A target without a uid gets the message only if a binding leads to it.
+Result<void> QueueLoader::find_targets() {
+  if (!request_.slice || !request_.find_target) return {};
+  const auto& targets = slice().routes.targets;
+  while (target_uids_.size() < targets.size()) {
+    const SliceRoutes::Target& target = targets[target_uids_.size()];
+    const bool is_named = target.kind != SliceRoutes::Target::Kind::unnamed;
+    const metadata::QueueDef* queue = is_named ? request_.find_target(target) : nullptr;
+    if (queue == nullptr && is_named && request_.mirror)
+      return make_error(Errc::unavailable,
+                        "a queue that its messages wait for has not been declared here yet");
+    target_uids_.push_back(queue == nullptr ? 0 : queue->uid);
+  }
+  return {};
+}
+
+std::string QueueLoader::route_here(Position source_position) const {
+  if (!request_.find_target) return {};
+  return stored_route_of(slice().routes, source_position, target_uids_);
 }
 
 Position QueueLoader::loaded() {
@@ -117,11 +140,13 @@ Result<void> QueueLoader::remove_some(ContentsSource& own) {
 void QueueLoader::follow_failures() {
   for (const ContentsSlice::Returned& returned : slice().returned) {
     const Position p = returned.position;
-    const std::uint32_t before = state_.ledger.failures(p).count;
-    if (returned.failures <= before) continue;
+    const codec::Returns before = state_.ledger.failures(p);
+    std::string route = route_here(p);
+    if (route.empty() && before.headers.starts_with(StoredRoute::kMark)) route = StoredRoute::kMark;
+    if (returned.failures <= before.count && (route.empty() || route == before.headers)) continue;
     if (const auto ready = state_.ready.next_from(p); !ready || ready->first != p) continue;
-    state_.ledger.set_failures(p, {returned.failures, 0});
-    if (before == 0) put_ahead(state_, p);
+    state_.ledger.set_failures(p, {std::max(returned.failures, before.count), 0, std::move(route)});
+    if (before.count == 0) put_ahead(state_, p);
   }
 }
 
@@ -132,7 +157,8 @@ codec::Returns QueueLoader::returns_here(const ContentsSlice::Returned& returned
                                          const MessageView& m) const {
   using State = ContentsSlice::Returned::State;
   const QueueSettings& settings = *state_.settings;
-  if (request_.mirror || settings.delays) return {returned.failures, 0};
+  if (request_.mirror || settings.delays)
+    return {returned.failures, 0, route_here(returned.position)};
   if (returned.state != State::ready && settings.marks_dead && state_.ledger.is_copy())
     return codec::Returns::of_dead(returned.failures, returned.state == State::beyond_limit,
                                    static_cast<std::uint32_t>(m.body_size()));

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "node/queues/contents/slice_loader.h"
@@ -35,6 +36,8 @@ class QueueLoader final : public SliceLoader {
   QueueLog* log() override { return state_.ledger.log(); }
   std::uint64_t confirm(PublishBatch& batch, std::span<const RecordRef> records) override;
 
+  Result<void> find_targets();
+  std::string route_here(Position source_position) const;
   void list_gone();
   Result<void> remove_some(ContentsSource& own);
   void follow_failures();
@@ -46,6 +49,7 @@ class QueueLoader final : public SliceLoader {
 
   Queue& queue_;
   QueueState& state_;
+  std::vector<metadata::QueueUid> target_uids_;  ///< for the targets of the slice's routes
   bool listed_{false};
   std::vector<Range> gone_;  ///< still to be removed, in descending order
   RunWalk removing_;         ///< gives the sizes of the messages that are removed

@@ -12,6 +12,7 @@
 
 #include "node/message/contents_slice.h"
 #include "node/queues/contents/contents_source.h"
+#include "node/queues/contents/copied_routes.h"
 #include "node/queues/queue/served_queue.h"
 
 namespace warren::broker {
@@ -29,6 +30,7 @@ struct LoadRequest {
   /// a client publishes again, the limit removes only those, so the load may exceed it.
   std::optional<std::uint64_t> unused_at{};
   bool allows_transient{false};  ///< the queue need not be durable
+  QueueByTarget find_target{};   ///< if set, the routes of the slice are stored
 };
 
 struct LoadOutcome {

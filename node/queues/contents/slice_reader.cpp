@@ -77,8 +77,10 @@ void SliceReader::describe_window(ContentsSource& source) {
 
 void SliceReader::add_returned(ContentsSource& source, Range range) {
   for (const codec::ReturnedRun& run : source.returned().runs_in(range))
-    for (Position p = run.first; p < run.end(); ++p)
+    for (Position p = run.first; p < run.end(); ++p) {
       slice_.returned.push_back(returned_for_slice(p, run.returns));
+      if (request_.find_target) routes_.add(p, run.returns.headers, request_.find_target);
+    }
 }
 
 Result<ContentsStep> SliceReader::step(ContentsSource& source) {
@@ -154,6 +156,7 @@ Result<bool> SliceReader::copy_run(ContentsSource& source, StoredRun run) {
 
 ReadOutcome SliceReader::finish() {
   slice_.records = records_;
+  slice_.routes = routes_.finish();
   outcome_.slice = encode_slice(slice_);
   outcome_.next = slice_.next;
   outcome_.count = slice_.messages();

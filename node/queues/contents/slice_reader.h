@@ -8,6 +8,7 @@
 
 #include "node/message/contents_slice.h"
 #include "node/queues/contents/contents_source.h"
+#include "node/queues/contents/copied_routes.h"
 
 namespace warren::broker {
 
@@ -17,8 +18,9 @@ struct ReadRequest {
   /// Of the records. The first message, or a stream's first chunk, is read whatever its size,
   /// unless this is 0.
   std::size_t max_bytes{std::size_t{1} << 20};
-  bool mirror{false};     ///< also describe the messages below `from`
-  Position live_from{1};  ///< where that description begins
+  bool mirror{false};        ///< also describe the messages below `from`
+  Position live_from{1};     ///< where that description begins
+  QueueByUid find_target{};  ///< if set, the slice has the stored routes of its messages
 };
 
 struct ReadOutcome {
@@ -56,6 +58,7 @@ class SliceReader {
   const ReadRequest request_;
   ContentsSlice slice_;
   std::string records_;
+  RouteCollector routes_;
   ReadOutcome outcome_;
   bool begun_{false};
   Position at_;           ///< the messages below it have been looked at

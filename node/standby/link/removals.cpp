@@ -14,6 +14,7 @@ Removals take_removals(broker::ContentsSlice& slice) {
       slice.returned, [&](const auto& one) { return one.position >= slice.from; });
   removals.returned.assign(slice.returned.begin(), of_new_messages);
   slice.returned.erase(slice.returned.begin(), of_new_messages);
+  removals.routes = slice.routes.take_below(slice.from);
   // The messages of this slice and of later ones are not affected by these removals.
   if (!slice.stream) removals.source_first = std::min(removals.source_first, slice.from);
   return removals;
@@ -24,6 +25,7 @@ void put_removals(const Removals& removals, broker::ContentsSlice& slice) {
   slice.live = removals.live;
   slice.source_first = removals.source_first;
   slice.returned.insert(slice.returned.begin(), removals.returned.begin(), removals.returned.end());
+  slice.routes.prepend(removals.routes);
 }
 
 broker::ContentsSlice empty_slice(std::uint64_t next) {

@@ -14,6 +14,9 @@ struct Removals {
   broker::ContentsSlice::Positions window;
   std::vector<broker::ContentsSlice::Positions> live;
   std::vector<broker::ContentsSlice::Returned> returned;  ///< of the window
+  /// Of the window. A route leaves out the queues that have the message, and so acts like a
+  /// removal.
+  broker::SliceRoutes routes;
   std::uint64_t source_first{1};
 
   /// A queue with many gaps needs several windows, which together are a cycle.

@@ -176,7 +176,7 @@ void Responder::read(const Body& request, Reply reply) {
     uids.push_back(number_in(item, "uid"));
     items.emplace_back(std::move(item));
   }
-  Body call{{{"leader", true}, {"max_bytes", kReadBytes}}};
+  Body call{{{"leader", true}, {"routes", true}, {"max_bytes", kReadBytes}}};
   call.fields["queues"] = std::move(items);
   env_.call("read_contents", std::move(call),
             [&env = env_, uids = std::move(uids), reply = std::move(reply)](Result<Body> slices) {
