@@ -95,6 +95,8 @@
   FLAG(replicated_streams, stable,                                                                 \
        "streams keep what was read, with a copy on several disc nodes")                            \
   FLAG(requeue_to, stable, "policies may have the key requeue-to")                                 \
+  FLAG(restore_marks, stable,                                                                      \
+       "a full queue refuses the messages of a restore that would push live ones out")             \
   FLAG(shared_bodies, stable,                                                                      \
        "a message body that many durable queues get is sent and stored once")                      \
   FLAG(standby, stable, "another cluster may copy this one, or this one another")                  \

@@ -19,7 +19,7 @@ std::string parameter_name(std::string_view key) {
 std::string emptying_key(MemberId member) { return "emptying_" + std::to_string(member); }
 
 boost::json::value stored_value(const metadata::Catalogue& catalogue, std::string_view key) {
-  const auto* parameter = catalogue.find_global_parameter(parameter_name(key));
+  const auto* parameter = find_global_parameter(catalogue, parameter_name(key));
   return parameter == nullptr ? boost::json::value() : parsed_json(parameter->value);
 }
 
@@ -79,7 +79,7 @@ std::optional<std::uint64_t> read_rate(const metadata::Catalogue& catalogue) {
 }
 
 bool is_being_emptied(const metadata::Catalogue& catalogue, MemberId member) {
-  return catalogue.find_global_parameter(parameter_name(emptying_key(member))) != nullptr;
+  return find_global_parameter(catalogue, parameter_name(emptying_key(member))) != nullptr;
 }
 
 metadata::Command record_pause(bool is_paused) { return store_value("paused", is_paused); }

@@ -167,11 +167,15 @@ std::vector<TopicPermissionDef> Catalogue::topic_permissions() const {
   return out;
 }
 
-const ParameterDef* Catalogue::find_global_parameter(const std::string& name) const {
+const ParameterDef* find_global_parameter(const Catalogue& catalogue, const std::string& name) {
+  const auto found = catalogue.global_parameters().find(name);
+  return found == catalogue.global_parameters().end() ? nullptr : &found->second;
+}
+
+const std::map<std::string, ParameterDef>& Catalogue::global_parameters() const {
+  static const std::map<std::string, ParameterDef> none;
   const auto group = parameters_.find({});
-  if (group == parameters_.end()) return nullptr;
-  const auto found = group->second.find(name);
-  return found == group->second.end() ? nullptr : &found->second;
+  return group == parameters_.end() ? none : group->second;
 }
 
 std::vector<ParameterDef> Catalogue::parameters() const {

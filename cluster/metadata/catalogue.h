@@ -268,7 +268,7 @@ class Catalogue {
   std::vector<PermissionDef> permissions() const;
   std::vector<TopicPermissionDef> topic_permissions() const;
   std::vector<ParameterDef> parameters() const;        ///< also the global ones
-  const ParameterDef* find_global_parameter(const std::string& name) const;
+  const std::map<std::string, ParameterDef>& global_parameters() const;  ///< by name
   const ClusterDef& cluster() const { return cluster_; }
   const std::map<std::uint64_t, MemberDef>& members() const { return members_; }
   const MemberDef* find_member(std::uint64_t id) const;
@@ -346,5 +346,7 @@ std::size_t count_queues(const Catalogue& catalogue);
 std::string encode_command(const Command& command);
 /// Errors: corruption (not a command), unsupported (a newer version). Safe on any bytes.
 Result<Command> decode_command(std::string_view bytes);
+
+const ParameterDef* find_global_parameter(const Catalogue& catalogue, const std::string& name);
 
 }  // namespace warren::metadata

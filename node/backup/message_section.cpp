@@ -23,7 +23,9 @@ static_assert(static_cast<int>(ContentsSlice::Returned::State::rejected) == 1 &&
 void encode_saved_message(const broker::MessageView& message, ByteWriter& out) {
   // One append for the fixed fields: small messages spend most of their time here.
   char fixed[28];
-  store_be(fixed, message.timestamp_ms());
+  // The field is written whole, as it is read. A SliceReader has already removed the marks.
+  const std::uint64_t mark = message.restore_mark();
+  store_be(fixed, message.timestamp_ms() | mark << 8 * broker::kArrivalBytes);
   store_be(fixed + 8, message.expiration_ms());
   store_be(fixed + 16, message.priority());
   store_be(fixed + 17, message.flags());

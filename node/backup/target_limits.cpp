@@ -68,38 +68,4 @@ std::string removal_reason(const TargetLimits& limits, const Volume& live, const
                      by_count ? "messages" : "bytes");
 }
 
-void QueueTurnover::observe(const Volume& held, std::uint64_t published, std::uint64_t loaded) {
-  if (!counter_) {
-    first_held_ = held.messages;
-    first_loaded_ = loaded;
-  } else {  // A new leader counts from 0.
-    published_ += published >= *counter_ ? published - *counter_ : published;
-  }
-  counter_ = published;
-  held_ = held;
-  loaded_ = loaded;
-}
-
-std::uint64_t QueueTurnover::departed(std::uint64_t unacknowledged) const {
-  const std::uint64_t entered = first_held_ + (loaded_ - first_loaded_) + published_;
-  const std::uint64_t ready = held_.messages - std::min(held_.messages, unacknowledged);
-  return entered - std::min(entered, ready);
-}
-
-std::string later_removal_reason(const TargetLimits& limits, const QueueTurnover& queue,
-                                 const RestoredShare& restored) {
-  const auto excess = [](std::uint64_t of, std::uint64_t over) { return of - std::min(of, over); };
-  const Volume& held = queue.held();
-  Volume live{excess(held.messages, restored.arrived.messages),
-              excess(held.bytes, restored.arrived.bytes)};
-  // The length of a full queue says nothing, but its count of publishes does.
-  const std::uint64_t others =
-      std::min(held.messages, excess(queue.published(), restored.forwarded));
-  if (others > live.messages)
-    live = {others, std::max(live.bytes, held.bytes / held.messages * others)};
-  TargetLimits in_force = limits;
-  in_force.tightened.clear();  // the policies of the backup have been imported
-  return removal_reason(in_force, live, restored.all);
-}
-
 }  // namespace warren::backup

@@ -54,35 +54,4 @@ void add_forwarded(const QueueName& source, const Volume& volume, const LimitsBy
 /// follows the queue's name, and is empty if the queue would lose none.
 std::string removal_reason(const TargetLimits& limits, const Volume& live, const Volume& arriving);
 
-/// Follows the length of a queue and its count of publishes while a restore runs. That count
-/// includes dead letters, but no messages that are loaded into the queue.
-class QueueTurnover {
- public:
-  /// `loaded` is the number of messages that have been loaded into this queue so far.
-  void observe(const Volume& held, std::uint64_t published, std::uint64_t loaded);
-
-  const Volume& held() const { return held_; }
-  /// These two count from the first observation.
-  std::uint64_t published() const { return published_; }
-  /// An upper bound. A dead letter stays `unacknowledged` for a while after its target has it.
-  std::uint64_t departed(std::uint64_t unacknowledged) const;
-
- private:
-  Volume held_;
-  std::optional<std::uint64_t> counter_;
-  std::uint64_t first_held_{0}, first_loaded_{0}, loaded_{0}, published_{0};
-};
-
-/// The messages that a restore brings into a queue.
-struct RestoredShare {
-  Volume all;                  ///< from the beginning of the restore to its end
-  Volume arrived;              ///< an upper bound of those that have come so far
-  std::uint64_t forwarded{0};  ///< an upper bound of the restore's part in published()
-};
-
-/// As removal_reason(), while a restore runs. Messages that the restore cannot account for are
-/// taken for live ones.
-std::string later_removal_reason(const TargetLimits& limits, const QueueTurnover& queue,
-                                 const RestoredShare& restored);
-
 }  // namespace warren::backup

@@ -4,6 +4,7 @@
 #include "base/encoding.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/dead_letter_route.h"
+#include "node/broker/definitions/last_backup.h"
 #include "node/broker/memory/definition_room.h"
 #include "node/broker/turn/fan_outs.h"
 #include "node/message/properties.h"
@@ -163,6 +164,7 @@ Departure Broker::depart(QueueEndpoint& queue, const Delivery& message, DeathRea
   const auto& def = queue.def();
   Departure way = def.delays ? holding_.route_due(def, message.position, message.message)
                              : route_dead_letter(*this, def, message.message, reason, tell);
+  if (way.block) pass_restore_mark(catalogue_, message.message, way.block->data());
   if (alarms_.has_holds()) alarms_.holds().mark_held(def, way);
   return way;
 }

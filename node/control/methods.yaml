@@ -592,11 +592,11 @@ contents:
       have "vhost","name","delays","type","bytes","followers"'
   read_contents:
     arguments: '`queues`[{`from` (1), `until`, `max_bytes` (1 MiB), `mirror`, `live_from` (1)}], `max_bytes` (4
-      MiB, for all items), `leader`'
+      MiB, for all items), `leader`, `routes`'
     result: '{"queues":[{"uid","size","next","more","end","count","messages","version","live_next"}],"raw_bytes"}'
   load_contents:
-    arguments: '`queues`[{`source`, `mirror`, `protects`, `unused_at`, `transient` (the queue need not be durable),
-      `size`}], `raw_bytes`'
+    arguments: '`queues`[{`source`, `mirror`, `protects`, `unused_at`, `restore`, `leaving_below`, `retry`,
+      `transient` (the queue need not be durable), `size`}], `raw_bytes`'
     result: '{"queues":[{"next","added","removed","messages","published","gap"}]}'
   follow_stream:
     arguments: '`queues`[{`size`}], `raw_bytes` (a migration''s request, see `node/queues/stream/follow_exchange.h`)'

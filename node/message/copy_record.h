@@ -15,6 +15,7 @@ struct RecordChanges {
   /// Requires of both: at most kMaxNameBytes.
   std::optional<std::string_view> exchange{}, routing_key{};
   std::optional<std::string_view> props{};
+  /// A new time of arrival also removes the RestoreMark.
   std::optional<std::uint64_t> timestamp_ms{}, expiration_ms{};
   /// MessageFlags. kHasNative and kHasSource follow from the copy's sections, whatever these say.
   std::uint8_t set_flags{0}, clear_flags{0};

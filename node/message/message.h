@@ -60,6 +60,11 @@ struct MessageSource {
   auto operator<=>(const MessageSource&) const = default;
 };
 
+/// Names the restore that has loaded a message, or the message that it stems from; 0 = none. A record
+/// has it in the bytes above its time of arrival. Only the feature flag restore_marks allows one.
+using RestoreMark = std::uint16_t;
+inline constexpr std::size_t kArrivalBytes = 6;
+
 /// Fixed front of a record; exchange, routing key, properties and body follow without gaps.
 struct RecordHeader {
   std::uint32_t record_size;     ///< bytes, this header included
@@ -69,7 +74,7 @@ struct RecordHeader {
   std::uint8_t routing_key_size;
   std::uint8_t priority;         ///< the property, 0 when absent
   std::uint8_t flags;            ///< MessageFlags
-  std::uint64_t timestamp_ms;    ///< wall time of arrival, by the clock of the queue's node
+  std::uint64_t timestamp_ms;    ///< wall time of arrival, by the clock of the queue's node; and a RestoreMark
   std::uint64_t expiration_ms;   ///< the property, relative to arrival; kNoExpiration
 };
 static_assert(sizeof(RecordHeader) == 32);
@@ -92,7 +97,8 @@ class MessageView {
   std::uint8_t priority() const { return static_cast<std::uint8_t>(at_[14]); }
   std::uint8_t flags() const { return static_cast<std::uint8_t>(at_[15]); }
   bool persistent() const { return (flags() & kPersistent) != 0; }
-  std::uint64_t timestamp_ms() const { return u64(16); }
+  std::uint64_t timestamp_ms() const { return u64(16) & ((std::uint64_t{1} << 8 * kArrivalBytes) - 1); }
+  RestoreMark restore_mark() const { return static_cast<RestoreMark>(u64(16) >> 8 * kArrivalBytes); }
   std::uint64_t expiration_ms() const { return u64(24); }
   std::string_view exchange() const {
     return {at_ + sizeof(RecordHeader), static_cast<std::uint8_t>(at_[12])};
@@ -204,7 +210,10 @@ inline char* append_record(Block& block, const RecordHeader& h, std::string_view
 }
 /// The record that begins at `record` arrives at this time.
 inline void set_arrival(char* record, std::uint64_t wall_ms) {
-  std::memcpy(record + offsetof(RecordHeader, timestamp_ms), &wall_ms, sizeof wall_ms);
+  std::memcpy(record + offsetof(RecordHeader, timestamp_ms), &wall_ms, kArrivalBytes);
+}
+inline void set_restore_mark(char* record, RestoreMark mark) {
+  std::memcpy(record + offsetof(RecordHeader, timestamp_ms) + kArrivalBytes, &mark, sizeof mark);
 }
 /// Adds the native section to the last record of the block, which begins at `record`.
 /// Requires: the record has room for its whole body and no section yet; the block has room for

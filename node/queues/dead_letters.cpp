@@ -19,15 +19,20 @@ bool outlives_its_node(const metadata::QueueDef& def) {
   return def.moves() || def.outlasts_clients();
 }
 
+RestoreMark restore_mark_in(const Departure& way) {
+  return way.block ? MessageView(way.block->data()).restore_mark() : 0;
+}
+
 }  // namespace
 
 void DeadLetters::collect(const metadata::QueueDef& source, LetterStrategy strategy,
                           Position position, const Departure& way, bool has_failed) {
   while (open_ && (open_->source() != source.uid || open_->strategy() != strategy ||
-                   !open_->has_room_for(way)))
+                   open_->restore_mark() != restore_mark_in(way) || !open_->has_room_for(way)))
     flush();
   if (!open_) {
-    open_ = std::make_shared<LetterRun>(source.uid, strategy, is_movable(source));
+    open_ =
+        std::make_shared<LetterRun>(source.uid, strategy, is_movable(source), restore_mark_in(way));
     owner_.want_turn();
   }
   const auto parts_before = std::ssize(open_->parts());
@@ -72,7 +77,7 @@ bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, De
     return outlives_its_node(target->def()) &&
            !(queues_.is_home(queue.def()) && queues_.is_home(target->def()));
   };
-  if (way.held.empty() && std::ranges::none_of(way.targets, awaited)) {
+  if (way.held.empty() && restore_mark_in(way) == 0 && std::ranges::none_of(way.targets, awaited)) {
     forget_reached(key);
     collect(queue.def(), LetterStrategy::unawaited, message.position, way);
     return false;
@@ -196,6 +201,24 @@ bool DeadLetters::is_down(metadata::QueueUid target) const {
   return queue && outlives_its_node(queue->def()) && !queue->reachable();
 }
 
+bool DeadLetters::drops_oldest(metadata::QueueUid target) const {
+  const auto queue = queues_.endpoint(target);
+  if (!queue || !queue->reachable()) return false;
+  const QueueSettings settings = owner_.settings_for(queue->def());
+  if (queue->def().type == metadata::QueueType::stream)
+    return settings.retention.max_length_bytes >= 0;
+  return settings.overflow == Overflow::drop_head &&
+         (settings.max_length || settings.max_length_bytes);
+}
+
+metadata::QueueUid DeadLetters::refuser_of_restored(metadata::QueueUid source) const {
+  constexpr Millis kLatelyMs = 5'000;  // outlasts the pause of a target's line
+  const auto found = restore_refusals_.find(source);
+  if (found == restore_refusals_.end() || clock_.steady_ms() - found->second.second > kLatelyMs)
+    return 0;
+  return found->second.first;
+}
+
 bool DeadLetters::leave_out_reached(const Key& key, Departure& way) const {
   std::vector<std::uint64_t> reached;  // ascending
   for (auto at = reached_.lower_bound({key.first, 0});
@@ -223,8 +246,11 @@ void DeadLetters::on_settled(const RunKey& key, metadata::QueueUid target) {
   LetterRun& run = *found->second;
   if (run.strategy() == LetterStrategy::kept) tell_lines(key, target);
   if (!run.parts().at(target).batch->rejected.empty()) {
-    const bool is_sent_again = run.strategy() == LetterStrategy::kept ||
-                               (run.strategy() == LetterStrategy::awaited && is_down(target));
+    const bool spares_live = run.restore_mark() != 0 && drops_oldest(target);
+    if (spares_live) restore_refusals_[run.source()] = {target, clock_.steady_ms()};
+    const bool is_sent_again =
+        run.strategy() == LetterStrategy::kept ||
+        (run.strategy() == LetterStrategy::awaited && (spares_live || is_down(target)));
     is_sent_again ? run.fail_refused(target) : tell_dropped(run.source());
   }
   end_wait(key);
@@ -302,6 +328,7 @@ void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   std::erase_if(answered_, [queue](const RunRef& run) { return run->source() == queue; });
   reached_.erase(reached_.lower_bound({queue, 0}), reached_.lower_bound({queue + 1, 0}));
   told_.erase(queue);
+  restore_refusals_.erase(queue);
 }
 
 /// Limits logging to once a minute for each queue.

@@ -52,6 +52,8 @@ class DeadLetters {
   void answer();
   /// Has the dead letters sent again that wait for a queue which is not held any more.
   void retry_held(const std::function<bool(metadata::QueueUid)>& is_held);
+  /// The full queue that has just refused messages of a restore which `source` keeps; 0 = none.
+  metadata::QueueUid refuser_of_restored(metadata::QueueUid source) const;
   /// The queue was deleted, or another node leads it.
   enum class Why : std::uint8_t { deleted, deposed };
   void forget(metadata::QueueUid queue, Why why);
@@ -96,6 +98,8 @@ class DeadLetters {
   TargetLines* lines_of(metadata::QueueUid source) const;
   void tell_lines(const RunKey& key, metadata::QueueUid target);
   bool is_down(metadata::QueueUid target) const;
+  /// Whether the queue is available, and has a limit that removes its oldest messages.
+  bool drops_oldest(metadata::QueueUid target) const;
   /// Removes the targets that an earlier attempt has reached. Returns true if there was such an
   /// attempt.
   bool leave_out_reached(const Key& key, Departure& way) const;
@@ -131,6 +135,8 @@ class DeadLetters {
   bool holds_all_{false};
   Millis held_until_{0};
   std::map<metadata::QueueUid, Millis> told_;
+  /// By source queue: the target and the steady time of the last refusal.
+  std::map<metadata::QueueUid, std::pair<metadata::QueueUid, Millis>> restore_refusals_;
   std::set<metadata::QueueUid> waiting_;
   std::set<metadata::QueueUid> awaiting_metadata_;
   std::pair<metadata::Freshness, bool> awaited_in_;  // with lacks_majority(), when the first began

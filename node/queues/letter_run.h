@@ -36,12 +36,15 @@ class LetterRun {
   };
   using Settled = std::function<void(metadata::QueueUid target, std::size_t letters)>;
 
-  LetterRun(metadata::QueueUid source, LetterStrategy strategy, bool is_movable)
-      : source_(source), strategy_(strategy), is_movable_(is_movable) {}
+  LetterRun(metadata::QueueUid source, LetterStrategy strategy, bool is_movable,
+            RestoreMark mark = 0)
+      : source_(source), strategy_(strategy), is_movable_(is_movable), restore_mark_(mark) {}
 
   metadata::QueueUid source() const { return source_; }
   LetterStrategy strategy() const { return strategy_; }
   bool is_movable() const { return is_movable_; }
+  /// That of all its letters.
+  RestoreMark restore_mark() const { return restore_mark_; }
   const std::vector<Letter>& letters() const { return letters_; }
   const std::map<metadata::QueueUid, Part>& parts() const { return parts_; }
 
@@ -64,6 +67,7 @@ class LetterRun {
   metadata::QueueUid source_;
   LetterStrategy strategy_;
   bool is_movable_;
+  RestoreMark restore_mark_;
   std::vector<Letter> letters_;
   std::vector<BlockRef> records_;
   std::size_t bytes_{0};

@@ -145,20 +145,21 @@ def signal_restore(bed, number):
                 os.kill(pid, number)
 
 
-def publish_into_a_restore(bed, channel, pace):
-    """Publishes one message to `dead` when a restore of `retry` has filled it. The restore must stop."""
+def publish_into_a_restore(bed, channel, pace, source="retry"):
+    """Publishes one message to `dead` when a restore of `source` has filled it. The restore must stop."""
     def length():
         return channel.queue_declare("dead", passive=True).method.message_count
-    tool = start_tool(bed, "n1", "restore", f"{HOME}/retry.bak", "--queue", "retry", "--pace", str(pace))
+    tool = start_tool(bed, "n1", "restore", f"{HOME}/retry.bak", "--queue", source, "--pace", str(pace))
     until(lambda: length() == 100, "restored messages fill the queue", 120, pause=0.005)
     signal_restore(bed, signal.SIGSTOP)
     send(channel, "dead", "live")
     signal_restore(bed, signal.SIGCONT)
     # nsenter stops itself when its child stops.
-    until(lambda: tool.send_signal(signal.SIGCONT) or tool.poll() is not None, "the restore ends", 60)
+    until(lambda: tool.send_signal(signal.SIGCONT) or tool.poll() is not None, "the restore ends", 180)
     _, errors = tool.communicate()
-    eq(tool.returncode, 70)
-    shows(errors.decode(), "'dead' .* holds 1 live message,")
+    eq(tool.returncode, 70, errors)
+    shows(errors.decode(), "'dead' .* has reached its limit")
+    eq(bodies(bed, "n1", "dead").count(b"live"), 1)
 
 
 @case(1, oracle=False, weight=6)
@@ -187,3 +188,58 @@ def test_a_backlog_of_dead_letters_does_not_hide_a_live_message_from_a_restore(b
     policy(bed, "old", "^retry$", {"message-ttl": 1, "dead-letter-strategy": "at-least-once",
                                    "dead-letter-exchange": "", "dead-letter-routing-key": "dead"})
     publish_into_a_restore(bed, channel, pace=100)
+
+
+@case(3, oracle=False, weight=25)
+def test_refused_letters_of_a_restore_wait_across_a_restart_and_arrive_later(bed):
+    """Due messages of an exchange expire in one queue, and go on to a full queue on another node."""
+    channel = bed.channel("n1", confirm=True)
+    fill(bed.channel("n2"), "dead", 0, {"x-max-length": 100})
+    fill(bed.channel("n3"), "middle", 0, forwarding_to("dead", ttl=1))
+    fill(channel, "closed", 0, {"x-max-length": 0, "x-overflow": "reject-publish"})
+    channel.exchange_declare("later", "fanout", durable=True, arguments={"x-delayed-exchange": True})
+    channel.queue_bind("closed", "later")
+    for _ in range(1000):
+        send(channel, "", os.urandom(20_000), exchange="later", headers={"x-delay": 1})
+    backup(bed, "n1", "create retry.bak --queue later --pace 100")
+    channel.exchange_delete("later")
+    channel.queue_delete("closed")
+    channel.exchange_declare("later", "fanout", durable=True, arguments={"x-delayed-exchange": True})
+    channel.queue_bind("middle", "later")
+    publish_into_a_restore(bed, channel, pace=3, source="later")
+    waiting = counts(bed, "n1")["middle"]
+    check(waiting > 0, "the refused letters are gone")
+
+    for name in ALL:
+        bed[name].stop()
+    bed.start(*ALL)
+    line = "restore retry.bak --queue later"
+    shows(backup(bed, "n1", line, code=70), "'dead' .* has reached its limit.* wait in queue 'middle'")
+    eq(counts(bed, "n1")["middle"], waiting)
+    channel = bed.channel("n1")
+    eq([channel.basic_get("dead", auto_ack=True)[2] for _ in range(100)].count(b"live"), 1)
+    shows(backup(bed, "n1", line), "^Restored 1000 messages")
+    until(lambda: counts(bed, "n1") == {"middle": 0, "dead": 100}, "all letters have arrived", 60)
+
+
+@case(3, oracle=False, weight=20)
+def test_a_restore_does_not_end_while_its_dead_letters_wait_for_a_full_queue_that_is_down(bed):
+    channel = bed.channel("n1", confirm=True)
+    fill(bed.channel("n3"), "dead", 0, {"x-max-length": 100, "x-replicas": 1})
+    load(bed, "n1", "retry", 1000, 8000)
+    backup(bed, "n1", "create retry.bak --pace 100")
+    bed.ctl("n1", "purge_queue", "retry")
+    policy(bed, "old", "^retry$",
+           {"message-ttl": 1, "dead-letter-exchange": "", "dead-letter-routing-key": "dead"})
+    tool = start_tool(bed, "n1", "restore", f"{HOME}/retry.bak", "--queue", "retry", "--pace", "3")
+    until(lambda: channel.queue_declare("dead", passive=True).method.message_count == 100,
+          "restored messages fill the queue", 120, pause=0.005)
+    signal_restore(bed, signal.SIGSTOP)
+    send(channel, "dead", "live")
+    bed["n3"].kill()
+    signal_restore(bed, signal.SIGCONT)
+    until(lambda: tool.send_signal(signal.SIGCONT) or tool.poll() is not None, "the restore ends", 180)
+    shows(tool.communicate()[1].decode(), "'dead' .*(is unavailable|has reached its limit)")
+    bed.start("n3")
+    shows(backup(bed, "n1", "restore retry.bak --queue retry", code=70), "'dead' .* has reached its limit")
+    eq(bodies(bed, "n1", "dead").count(b"live"), 1)

@@ -43,13 +43,12 @@ metadata::Command record_backup(const LastBackup& backup) {
 
 std::optional<std::string> unfinished_restore(const metadata::Catalogue& catalogue,
                                               std::string_view key) {
-  const std::string name = restore_parameter(key);
-  for (const metadata::ParameterDef& parameter : catalogue.parameters()) {
-    if (!parameter.vhost.empty() || parameter.name != name) continue;
-    if (const auto run = parse_json(parameter.value); run && run->is_string())
-      return std::string(run->get_string());
-  }
-  return std::nullopt;
+  const metadata::ParameterDef* parameter =
+      find_global_parameter(catalogue, restore_parameter(key));
+  if (parameter == nullptr) return std::nullopt;
+  const auto run = parse_json(parameter->value);
+  if (!run || !run->is_string()) return std::nullopt;
+  return std::string(run->get_string());
 }
 
 metadata::Command record_restore(std::string_view key, std::string_view run) {
@@ -59,6 +58,24 @@ metadata::Command record_restore(std::string_view key, std::string_view run) {
 
 metadata::Command forget_restore(std::string_view key) {
   return metadata::DeleteParameter{"", "", restore_parameter(key)};
+}
+
+/// FNV-1a. Marks are stored, so every release must compute the same value.
+RestoreMark restore_mark_of(std::string_view key) {
+  std::uint32_t hash = 0x811c9dc5;
+  for (const char byte : key) hash = (hash ^ static_cast<std::uint8_t>(byte)) * 0x1000193;
+  return static_cast<RestoreMark>(hash % UINT16_MAX + 1);
+}
+
+void pass_restore_mark(const metadata::Catalogue& catalogue, const MessageView& original,
+                       char* copy) {
+  const RestoreMark mark = original.restore_mark();
+  if (mark == 0) return;
+  const auto& parameters = catalogue.global_parameters();
+  for (auto at = parameters.lower_bound(restore_parameter({}));
+       at != parameters.end() && at->first.starts_with(kRestoreParameterPrefix); ++at)
+    if (restore_mark_of(std::string_view(at->first).substr(kRestoreParameterPrefix.size())) == mark)
+      return set_restore_mark(copy, mark);
 }
 
 bool is_backup_record(std::string_view name) {

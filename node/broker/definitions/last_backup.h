@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "cluster/metadata/catalogue.h"
+#include "node/message/message.h"
 
 namespace warren::broker {
 
@@ -32,6 +33,12 @@ std::optional<std::string> unfinished_restore(const metadata::Catalogue& catalog
                                               std::string_view key);
 metadata::Command record_restore(std::string_view key, std::string_view run);
 metadata::Command forget_restore(std::string_view key);
+
+/// The mark of the messages that this restore loads. It is never 0.
+RestoreMark restore_mark_of(std::string_view key);
+/// Gives the record at `copy` the mark of `original`, unless that restore has finished.
+void pass_restore_mark(const metadata::Catalogue& catalogue, const MessageView& original,
+                       char* copy);
 
 /// True for the names of these global parameters.
 bool is_backup_record(std::string_view name);

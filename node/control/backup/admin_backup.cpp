@@ -47,6 +47,7 @@ json::object backup_facts(const AdminCall& call) {
                      {"nodes", std::move(nodes)}};
   facts["mqtt_state"] = catalogue.has_flag(Feature::mqtt);
   facts["inert_queues"] = catalogue.has_flag(Feature::inert_queues);
+  facts["restore_marks"] = catalogue.has_flag(Feature::restore_marks);
   facts["copied_routes"] =
       catalogue.has_flag(Feature::copied_routes) && catalogue.has_flag(Feature::stored_keys);
   if (const auto restorable = check_restorable(catalogue); !restorable)

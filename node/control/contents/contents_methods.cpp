@@ -11,7 +11,9 @@
 
 #include "base/error_cause.h"
 #include "base/feature_list.h"
+#include "base/text.h"
 #include "cluster/transport/calls/call_args.h"
+#include "node/broker/definitions/last_backup.h"
 #include "node/cluster_access/slice_loads.h"
 #include "node/control/contents/contents_call.h"
 #include "node/control/contents/contents_listing.h"
@@ -139,6 +141,30 @@ class LoadContents final : public ContentsCall {
     return make_error(Errc::unavailable, "this cluster is not a standby");
   }
 
+  /// A node passes a mark on to dead letters only if it knows that the restore is unfinished.
+  Result<broker::RestoreMark> restore_mark(const Item& item) const {
+    const metadata::Catalogue& catalogue = call_.broker().catalogue();
+    const std::string key = transport::text_arg(item.args, "restore");
+    if (key.empty() || item.input.empty()) return broker::RestoreMark{0};
+    if (!catalogue.has_flag(Feature::restore_marks) || !broker::unfinished_restore(catalogue, key))
+      return make_error(Errc::unavailable, "its node has no record of the restore");
+    return broker::restore_mark_of(key);
+  }
+
+  /// Names the full queue that holds up the messages, and lets those that wait be sent again.
+  void report_leaving(Item& item, const broker::LoadOutcome& loaded) const {
+    broker::Queues& queues = call_.broker().queues();
+    (*item.result)["end"] = loaded.end;
+    (*item.result)["leaving"] = loaded.leaving;
+    if (loaded.leaving == 0) return;
+    if (const metadata::QueueDef* full = call_.broker().catalogue().find_queue(
+            queues.dead_letters().refuser_of_restored(item.def.uid)))
+      (*item.result)["refused_by"] = printable(full->name);
+    if (const auto queue = queues.served(item.def.uid);
+        queue && transport::flag_arg(item.args, "retry"))
+      queue->retry_dead_letters();
+  }
+
   /// Leaves the load without a job when more parts of its slice are to come.
   Result<void> begin(const Item& item, Load& load) {
     broker::LoadRequest request{unsigned_arg(item.args, "source", 0),
@@ -149,6 +175,10 @@ class LoadContents final : public ContentsCall {
     request.find_target = broker::targets_by_name(call_.broker().catalogue(), item.def);
     if (item.args.contains("unused_at"))
       request.unused_at = unsigned_arg(item.args, "unused_at", 0);
+    request.leaving_below = unsigned_arg(item.args, "leaving_below", 0);
+    const auto mark = restore_mark(item);
+    if (!mark) return mark.error();
+    request.restore_mark = *mark;
     std::string_view bytes = item.input;
     if (item.args.contains("upload")) {
       auto whole = uploads_->add(call_.node, upload_part(item.args), bytes);
@@ -187,6 +217,7 @@ class LoadContents final : public ContentsCall {
     item.result = json::object{{"next", loaded.next},           {"added", loaded.added},
                                {"removed", loaded.removed},     {"messages", loaded.messages},
                                {"published", loaded.published}, {"gap", loaded.gap}};
+    if (item.args.contains("leaving_below")) report_leaving(item, loaded);
     return stepped;
   }
 

@@ -19,6 +19,7 @@ json::object load_item(const LoadTarget& target, std::size_t size) {
   json::object item{
       {"uid", target.uid}, {"source", target.source}, {"size", size}, {"protects", true}};
   if (target.unused_at) item["unused_at"] = *target.unused_at;
+  if (!target.restore.empty()) item["restore"] = target.restore;
   return item;
 }
 

@@ -22,6 +22,7 @@ struct LoadTarget {
   std::uint64_t published{0};  ///< its count of publishes at that time
   /// Set if the queue held no live messages. A limit may then drop restored ones.
   std::optional<std::uint64_t> unused_at{};
+  std::string restore{};  ///< the key of the restore, if the cluster can mark its messages
 };
 
 class MessageLoader {

@@ -15,6 +15,7 @@
 #include "node/backup/json_fields.h"
 #include "node/backup/restore_plan.h"
 #include "node/ctl/backup/backup_command.h"
+#include "node/ctl/backup/departure_wait.h"
 #include "node/ctl/backup/message_loader.h"
 #include "node/ctl/backup/mqtt_state.h"
 #include "node/ctl/backup/restore_forecast.h"
@@ -98,9 +99,10 @@ class Restore {
   json::value changes_;                                  ///< the dry run of the import
   std::map<backup::QueueName, std::string> endangered_;  ///< queues that would lose live messages
   std::vector<Queue> queues_;                            ///< in the order of loading
-  std::string key_;           ///< names this file and these targets in the cluster
-  std::string run_;           ///< names this attempt and those that it continues
-  bool takes_routes_{false};  ///< the cluster can store the routes of delayed messages
+  std::string key_;             ///< names this file and these targets in the cluster
+  std::string run_;             ///< names this attempt and those that it continues
+  bool takes_routes_{false};    ///< the cluster can store the routes of delayed messages
+  bool marks_messages_{false};  ///< full queues refuse the messages of this restore
   bool resumed_{false};
   bool continues_{false};    ///< it resumes so soon that the targets may hold messages
   std::uint64_t now_ms_{0};  ///< the cluster's time
@@ -147,6 +149,7 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
   resumed_ = !run_.empty() && !invocation_.flag("start_over");
   now_ms_ = backup::number_field(catalogue->facts, "now_ms");
   continues_ = resumed_ && is_recent_run(run_, now_ms_);
+  marks_messages_ = backup::flag_field(catalogue->facts, "restore_marks");
   if (!resumed_) run_ = fmt::format("{}-{}", now_ms_, backup::new_backup_id());
   if (auto found = find_targets(*catalogue); !found) return found;
   if (auto foreseen = foresee(*live, *catalogue, file, frames); !foreseen) return foreseen;
@@ -157,6 +160,10 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
 }
 
 void Restore::warn_of_missing_flags() const {
+  if (!marks_messages_ && forecast_.reaches_limits())
+    context_.world.err << "Warning: restored messages move on to queues with a length limit. "
+                          "Without the feature flag restore_marks, they can push out messages that "
+                          "clients publish to those queues during the restore\n";
   const auto has_routes = [](const backup::QueuePart& part) { return part.routes.has_value(); };
   for (const Queue& queue : queues_)
     if (!takes_routes_ && std::ranges::any_of(queue.saved->parts, has_routes))
@@ -173,6 +180,7 @@ Result<> Restore::find_targets(const ClusterCatalogue& catalogue) {
     const auto found = catalogue.queues.find(queue.target.name);
     queue.target.uid = found != catalogue.queues.end() ? found->second.uid : 0;
     queue.target.source = restore_hash(fmt::format("{} {}", run_, queue.number)) >> 1 | 1;
+    if (marks_messages_) queue.target.restore = key_;
     targets.push_back(&queue.target);
   }
   if (auto asked = loader_.ask(targets); !asked) return asked;
@@ -220,7 +228,8 @@ Result<> Restore::foresee(const json::value& live, const ClusterCatalogue& catal
                             std::move(stores));
   const std::vector<RestoreForecast::Load> loads = forecast_loads();
   if (auto counted = forecast_.count(loads, file, frames, now_ms_); !counted) return counted;
-  auto endangered = forecast_.endangered(loads);
+  // Only a queue itself can tell its live messages from the dead letters of an earlier attempt.
+  auto endangered = forecast_.endangered(loads, !(continues_ && marks_messages_));
   if (!endangered) return endangered.error();
   endangered_ = std::move(*endangered);
   return {};
@@ -382,11 +391,21 @@ Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& fram
   if (auto found = find_targets(*catalogue); !found) return found;
   if (auto loaded = load_messages(file, frames); !loaded) return loaded;
   if (auto loaded = load_mqtt_state(link_, plan_.mqtt_state); !loaded) return loaded;
-  if (plan_.shovels.empty()) return {};
-  json::object shovels;
-  shovels["parameters"] = plan_.shovels;
-  const auto imported = import(shovels, false);
-  return imported ? Result<>() : imported.error();
+  if (!plan_.shovels.empty()) {
+    json::object shovels;
+    shovels["parameters"] = plan_.shovels;
+    if (const auto imported = import(shovels, false); !imported) return imported.error();
+  }
+  if (!marks_messages_) return {};
+  const auto stuck = await_departures(link_, *catalogue, forecast_.senders());
+  if (!stuck) return stuck.error();
+  if (!stuck->empty())
+    if (auto available = forecast_.check_limits_available(); !available) return available;
+  for (const backup::QueueName& name : *stuck)
+    context_.world.err << fmt::format(
+        "Warning: {} keeps messages that its target queues have not accepted yet\n",
+        describe(name));
+  return {};
 }
 
 Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& frames) {
@@ -411,8 +430,6 @@ Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& fr
   for (auto part = parts.begin(); part != parts.end();) {
     const auto slices = prefetch.next();
     if (!slices) return slices.error();
-    if (forecast_.reaches_limits())
-      if (auto safe = forecast_.check_again(forecast_loads()); !safe) return safe;
     for (const SlicePrefetch::Slice& slice : *slices) {
       const auto [target, messages] = *part++;
       if (auto added = loader_.add(*target, slice.bytes); !added) return added;

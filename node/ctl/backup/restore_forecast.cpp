@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/text.h"
@@ -17,7 +16,6 @@ namespace {
 constexpr std::size_t kQueuesAskedAtOnce = 500;
 /// The result of a restore names so many queues. A dry run names all.
 constexpr std::size_t kMostOutcomesShown = 10;
-constexpr Millis kLetterPatienceMs = 10'000;  // outlasts an election in the target's Raft group
 
 std::string departures_text(const backup::DepartureCounts& counts) {
   if (counts.released != 0) return fmt::format("{} due and routed", counts.released);
@@ -123,53 +121,37 @@ Result<RestoreForecast::Readings> RestoreForecast::read_queues(
       if (backup::field(row, "messages").is_number() &&
           backup::text_field(row, "state") != "down" && backup::text_field(row, "counts").empty())
         readings[{vhost, backup::text_field(row, "name")}] = {
-            {backup::number_field(row, "messages"), backup::number_field(row, "message_bytes")},
-            backup::number_field(backup::field(row, "message_stats"), "publish"),
-            backup::number_field(row, "messages_unacknowledged"),
-            backup::number_field(row, "consumers")};
+            backup::number_field(row, "messages"), backup::number_field(row, "message_bytes")};
   }
   return readings;
 }
 
-/// A dead letter on its way may or may not count in its target, so each one can hide a live message
-/// there. The unacknowledged messages of a queue without consumers are such letters.
-Result<> RestoreForecast::await_dead_letters(const std::vector<backup::QueueName>& sources) {
-  std::uint64_t fewest = std::numeric_limits<std::uint64_t>::max();
-  for (Patience waiting = link_.patience(are_letters_stuck_ ? 0 : kLetterPatienceMs);;) {
-    const auto readings = read_queues(sources);
-    if (!readings) return readings.error();
-    std::uint64_t letters = 0, messages = 0;
-    for (const auto& [name, reading] : *readings) {
-      if (reading.consumers != 0) continue;
-      letters += reading.unacknowledged;
-      messages += reading.held.messages;
-    }
-    if (messages < fewest) waiting.renew();
-    fewest = std::min(fewest, messages);
-    are_letters_stuck_ = letters != 0;
-    const std::string cause = count_text(letters, "dead letter") + " on the way";
-    if (letters == 0 || !waiting.retry(make_error(Errc::unavailable, cause))) return {};
-  }
+bool RestoreForecast::may_send(const backup::QueueName& queue) const {
+  const auto limits = limits_.find(queue);
+  if (limits == limits_.end()) return queue.delayed;
+  return !limits->second.inert && limits->second.dead_letters;
 }
 
 Result<std::map<backup::QueueName, std::string>> RestoreForecast::endangered(
-    const std::vector<Load>& loads) {
+    const std::vector<Load>& loads, bool with_forwarded) {
   backup::Forwarding forwarding(definitions_, {}, stores_);
   std::map<backup::QueueName, backup::Volume> arrivals;
   std::set<backup::QueueName> unused;
   for (const Load& load : loads) {
     if (load.unused) unused.insert(load.target);
-    if (load.missing.messages == 0) continue;
-    arrivals[load.target] += load.missing;
+    if (load.missing.messages != 0) arrivals[load.target] += load.missing;
     const Outcome& own = outcome(load.target);
-    if (own.inert || own.counts.forwarded.messages == 0) continue;
+    if (own.inert) continue;
+    if (own.counts.forwarded.messages != 0 || (load.target.delayed && load.saved->messages != 0))
+      senders_.insert(load.target);
+    if (own.counts.forwarded.messages == 0) continue;
     std::map<backup::QueueName, backup::Volume> reached;
     backup::add_forwarded(load.target, own.counts.forwarded, limits_, forwarding, reached);
     for (const auto& [name, volume] : reached) {
-      arrivals[name] += volume;
-      if (const auto limits = limits_.find(name);
-          limits != limits_.end() && limits->second.limits_length())
-        limited_targets_[load.target].push_back(name);
+      if (with_forwarded && load.missing.messages != 0) arrivals[name] += volume;
+      if (may_send(name)) senders_.insert(name);
+      const auto limits = limits_.find(name);
+      if (limits != limits_.end() && limits->second.limits_length()) limited_.insert(name);
     }
   }
   std::vector<backup::QueueName> exposed;
@@ -185,57 +167,23 @@ Result<std::map<backup::QueueName, std::string>> RestoreForecast::endangered(
     std::string reason =
         live == volumes->end()
             ? "has a limit that may remove messages, and its length is not known"
-            : backup::removal_reason(limits_.at(name), live->second.held, arrivals[name]);
+            : backup::removal_reason(limits_.at(name), live->second, arrivals[name]);
     if (!reason.empty()) reasons[name] = std::move(reason);
   }
   return reasons;
 }
 
-Result<> RestoreForecast::check_again(const std::vector<Load>& loads) {
-  std::set<backup::QueueName> exposed, sources;
-  std::map<backup::QueueName, backup::Volume> loaded;
-  std::map<backup::QueueName, backup::RestoredShare> shares;
-  for (const Load& load : loads) {
-    backup::Volume total;
-    for (const backup::QueuePart& part : load.saved->parts) total += {part.messages, part.bytes};
-    loaded[load.target] = {total.messages - load.missing.messages,
-                           total.bytes - load.missing.bytes};
-    shares[load.target] = {total, loaded[load.target]};
-    const auto targets = limited_targets_.find(load.target);
-    if (targets == limited_targets_.end()) continue;
-    if (!load.target.delayed) sources.insert(load.target);
-    if (load.missing.messages != 0) exposed.insert(targets->second.begin(), targets->second.end());
-  }
-  if (exposed.empty()) return {};
-  if (auto awaited = await_dead_letters({sources.begin(), sources.end()}); !awaited) return awaited;
-  // The sources are read last, so they have sent all the messages that the others have counted.
-  const auto receivers = read_queues({exposed.begin(), exposed.end()});
-  if (!receivers) return receivers.error();
-  const auto senders = read_queues({sources.begin(), sources.end()});
-  if (!senders) return senders.error();
-  for (const auto& [name, reading] : *senders)
-    sources_[name].observe(reading.held, reading.published, loaded[name].messages);
-  for (const auto& [source, targets] : limited_targets_) {
-    const backup::Volume &own = loaded[source], &leaving = outcome(source).counts.forwarded;
-    const std::uint64_t departed =
-        sources.contains(source) && senders->contains(source)
-            ? std::min(own.messages, sources_[source].departed(senders->at(source).unacknowledged))
-            : own.messages;
-    for (const backup::QueueName& name : targets) {
-      backup::RestoredShare& share = shares[name];
-      share.all += leaving;
-      share.arrived +=
-          {std::min(own.messages, leaving.messages), std::min(own.bytes, leaving.bytes)};
-      share.forwarded += departed;
-    }
-  }
-  for (const auto& [name, reading] : *receivers) {
-    if (!exposed.contains(name)) continue;
-    backup::QueueTurnover& queue = receivers_[name];
-    queue.observe(reading.held, reading.published, loaded[name].messages);
-    const std::string why = backup::later_removal_reason(limits_.at(name), queue, shares[name]);
-    if (!why.empty()) return make_error(Errc::conflict, describe(name) + " " + why);
-  }
+Result<> RestoreForecast::check_limits_available() {
+  const auto volumes = read_queues({limited_.begin(), limited_.end()});
+  if (!volumes) return volumes.error();
+  for (const backup::QueueName& name : limited_)
+    if (existing_.contains(name) && is_utf8(name.vhost) && is_utf8(name.name) &&
+        !volumes->contains(name))
+      return about_queue(
+          name,
+          make_error(
+              Errc::unavailable,
+              "it has a length limit and is unavailable, so restored messages may wait for it"));
   return {};
 }
 

@@ -41,13 +41,16 @@ class RestoreForecast {
   /// Reads the messages of the queues that have a limit or a TTL. `now_ms` is the cluster's time.
   Result<> count(const std::vector<Load>& loads, backup::InputFile& file,
                  backup::FrameReader& frames, std::uint64_t now_ms);
-  /// Returns the queues that would lose live messages, each with the reason. Order: after count().
-  Result<std::map<backup::QueueName, std::string>> endangered(const std::vector<Load>& loads);
+  /// Returns the queues that would lose live messages, each with the reason. Dead letters and due
+  /// messages count only `with_forwarded`. Order: after count().
+  Result<std::map<backup::QueueName, std::string>> endangered(const std::vector<Load>& loads,
+                                                              bool with_forwarded);
   /// Whether restored messages move on to queues with a length limit. Order: after endangered().
-  bool reaches_limits() const { return !limited_targets_.empty(); }
-  /// Fails if clients have published to such a queue, and the missing messages could push theirs
-  /// out. The leader of a load's own target checks that for itself.
-  Result<> check_again(const std::vector<Load>& loads);
+  bool reaches_limits() const { return !limited_.empty(); }
+  /// Fails if such a queue is down, because it cannot refuse the messages that wait for it.
+  Result<> check_limits_available();
+  /// The queues that may send restored messages on to others. Order: after endangered().
+  const std::set<backup::QueueName>& senders() const { return senders_; }
 
   const Outcome& outcome(const backup::QueueName& target) const { return outcomes_.at(target); }
   /// The sums over the targets that are not inert.
@@ -56,16 +59,10 @@ class RestoreForecast {
   void print(std::ostream& out, bool dry_run) const;
 
  private:
-  struct Reading {
-    backup::Volume held;
-    std::uint64_t published{0};
-    std::uint64_t unacknowledged{0};
-    std::uint64_t consumers{0};
-  };
-  using Readings = std::map<backup::QueueName, Reading>;
+  using Readings = std::map<backup::QueueName, backup::Volume>;
 
   Result<Readings> read_queues(const std::vector<backup::QueueName>& queues);
-  Result<> await_dead_letters(const std::vector<backup::QueueName>& sources);
+  bool may_send(const backup::QueueName& queue) const;
 
   ClusterLink& link_;
   Progress& progress_;
@@ -73,10 +70,8 @@ class RestoreForecast {
   std::set<backup::QueueName> existing_, stores_;
   backup::LimitsByQueue limits_;
   std::map<backup::QueueName, Outcome> outcomes_;
-  /// For the target of a load, the queues with a length limit that its messages move on to.
-  std::map<backup::QueueName, std::vector<backup::QueueName>> limited_targets_;
-  std::map<backup::QueueName, backup::QueueTurnover> sources_, receivers_;
-  bool are_letters_stuck_{false};  ///< the last wait for dead letters was in vain
+  std::set<backup::QueueName> senders_;
+  std::set<backup::QueueName> limited_;  ///< the queues with a length limit that they send to
 };
 
 /// Adds the counts to a row of a dry run, or to the result of a restore.

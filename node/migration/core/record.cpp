@@ -77,7 +77,7 @@ metadata::Command put_record(const Record& record) {
 }
 
 json::object stored_note(const metadata::Catalogue& catalogue, std::string_view name) {
-  if (const auto* parameter = catalogue.find_global_parameter(parameter_name(name)))
+  if (const auto* parameter = find_global_parameter(catalogue, parameter_name(name)))
     if (const auto value = broker::parse_json(parameter->value)) return object_of(*value);
   return {};
 }

@@ -11,7 +11,7 @@ namespace {
 /// Looks a key up in a global parameter that maps texts to virtual hosts.
 std::optional<std::string> mapped_vhost(const metadata::Catalogue& catalogue,
                                         const std::string& parameter, const std::string& key) {
-  const metadata::ParameterDef* found = catalogue.find_global_parameter(parameter);
+  const metadata::ParameterDef* found = find_global_parameter(catalogue, parameter);
   if (found == nullptr) return std::nullopt;
   const auto value = parse_json(found->value);
   const auto* vhost = value && value->is_object() ? value->get_object().if_contains(key) : nullptr;

@@ -193,6 +193,9 @@ QueueLoader::Batch QueueLoader::gather(SliceWalk& walk, Position first) {
     loaded.source_next = walk.position() + 1;
   }
   loaded.batch->block = Block::copy_of({begin, bytes}, kEntryFront);
+  if (!request_.mirror)
+    for (const RecordRef& record : loaded.records)
+      set_restore_mark(loaded.batch->block->data() + record.offset, request_.restore_mark);
   return loaded;
 }
 
@@ -226,6 +229,20 @@ void QueueLoader::set_aside(Position p, const codec::Returns& returns, const Mes
       returns.beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected);
 }
 
+Result<void> QueueLoader::check_room(std::uint64_t count, std::uint64_t bytes) {
+  Departures& departures = queue_.dispatcher_.departures_;
+  if (!request_.protects || state_.settings->overflow != Overflow::drop_head ||
+      !departures.over_length(count, bytes))
+    return {};
+  if (request_.restore_mark == 0)
+    return protects_messages(state_.counters().publish) ? would_remove_messages() : Result<void>();
+  const RestoredMessages::Live live = departures.restored(request_.restore_mark).find_live();
+  if (live == RestoredMessages::Live::none) return {};
+  if (live == RestoredMessages::Live::some) return would_remove_messages();
+  changed();
+  return make_error(Errc::unavailable, "it is full, and is being searched for live messages");
+}
+
 Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
   Ledger& ledger = state_.ledger;
   if (request_.mirror) ledger.next_ = walk.position();
@@ -233,10 +250,8 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
   const Batch loaded = gather(walk, first);
   const Block& block = *loaded.batch->block;
   const Scan scan = scan_records(block, loaded.records, state_.ranked);
-  if (state_.settings->overflow == Overflow::drop_head &&
-      protects_messages(state_.counters().publish) &&
-      queue_.dispatcher_.departures_.over_length(loaded.records.size(), scan.bodies.bytes))
-    return would_remove_messages();
+  if (const auto room = check_room(loaded.records.size(), scan.bodies.bytes); !room)
+    return room.error();
   const Origin origin = Producers::of_load(request_.source, loaded.source_next);
   if (log() == nullptr) (void)ledger.repeats().producers().logged(origin);
   ledger.append(*loaded.batch, loaded.records, scan, make_ready(loaded, first),
@@ -255,10 +270,36 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
   }
   Enqueuer& enqueuer = queue_.dispatcher_.enqueuer_;
   if (enqueuer.indexes_) enqueuer.note_run(*loaded.batch, loaded.records, first);
+  if (request_.restore_mark != 0 &&
+      (state_.settings->max_length || state_.settings->max_length_bytes))
+    queue_.dispatcher_.departures_.restored(request_.restore_mark).note({first, ledger.next()});
   outcome_.added += loaded.records.size();
   state_.history().account.received += loaded.records.size();
   changed();
   return block.size();
+}
+
+std::uint64_t QueueLoader::count_leaving(Position end) {
+  if (state_.settings->passive) return 0;
+  if (const DelaySchedule* delayed = queue_.dispatcher_.enqueuer_.delayed()) {
+    if (!delayed->is_current()) return state_.ready.count() + 1;
+    for (const DelayStage stage : {DelayStage::routing, DelayStage::released, DelayStage::waiting})
+      if (const DelayIndex::Entry* first = delayed->index().first_in(stage);
+          first != nullptr && first->place.position() < end &&
+          (stage != DelayStage::waiting || first->place.due_ms() <= state_.host.wall_ms()))
+        return delayed->index().size();
+    return 0;
+  }
+  if (!state_.settings->dead_letter_exchange) return 0;
+  std::vector<Range> dying;
+  queue_.dispatcher_.dead_letters().positions_in(0, end, dying);
+  std::uint64_t count = 0;
+  for (const Range& range : dying) count += range.end - range.first;
+  const auto lowest = state_.ready.next_from(0);
+  if (lowest && lowest->first < end &&
+      (state_.wants_pump || queue_.dispatcher_.departures_.is_behind()))
+    count += std::min(state_.ready.count(), end - lowest->first);
+  return count;
 }
 
 std::uint64_t QueueLoader::confirm(PublishBatch& batch, std::span<const RecordRef> records) {
@@ -267,6 +308,8 @@ std::uint64_t QueueLoader::confirm(PublishBatch& batch, std::span<const RecordRe
   ledger.answer_at(ledger.last_index(), batch, records);
   const QueueStats stats = queue_.stats();
   outcome_.published = stats.counters.publish;
+  outcome_.end = ledger.next();
+  if (request_.leaving_below != 0) outcome_.leaving = count_leaving(request_.leaving_below);
   // The keys that an exchange remembers cannot be purged, so they must not prevent a restore.
   const DelaySchedule* delayed = queue_.dispatcher_.enqueuer_.delayed();
   return delayed != nullptr && delayed->is_current() ? delayed->index().size()

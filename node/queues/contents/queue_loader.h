@@ -45,6 +45,8 @@ class QueueLoader final : public SliceLoader {
   codec::Returns returns_here(const ContentsSlice::Returned& returned, const MessageView& m) const;
   std::vector<std::uint8_t> make_ready(const Batch& loaded, Position first);
   void set_aside(Position p, const codec::Returns& returns, const MessageView& m);
+  Result<void> check_room(std::uint64_t count, std::uint64_t bytes);
+  std::uint64_t count_leaving(Position end);
   void changed();
 
   Queue& queue_;

@@ -31,6 +31,9 @@ struct LoadRequest {
   std::optional<std::uint64_t> unused_at{};
   bool allows_transient{false};  ///< the queue need not be durable
   QueueByTarget find_target{};   ///< if set, the routes of the slice are stored
+  /// A queue gives its new messages this mark, and then needs no `unused_at` to recognise them.
+  RestoreMark restore_mark{0};
+  Position leaving_below{0};  ///< see LoadOutcome::leaving
 };
 
 struct LoadOutcome {
@@ -39,6 +42,10 @@ struct LoadOutcome {
   std::uint64_t added{0}, removed{0};
   std::uint64_t messages{0};   ///< in the queue
   std::uint64_t published{0};  ///< by clients, since this leader took the queue over
+  Position end{1};             ///< of a queue
+  /// An estimate of the messages below LoadRequest::leaving_below that are due to go to other
+  /// queues, and have not arrived. It is 0 only if there are none.
+  std::uint64_t leaving{0};
 };
 
 /// Walks over the messages of a slice.

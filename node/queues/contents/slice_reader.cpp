@@ -155,6 +155,11 @@ Result<bool> SliceReader::copy_run(ContentsSource& source, StoredRun run) {
 }
 
 ReadOutcome SliceReader::finish() {
+  // A mirror compares its records with these, and every other reader takes them as they were
+  // published.
+  for (std::size_t at = 0; !request_.mirror && at < records_.size();
+       at += MessageView(records_.data() + at).record_size())
+    set_restore_mark(records_.data() + at, 0);
   slice_.records = records_;
   slice_.routes = routes_.finish();
   outcome_.slice = encode_slice(slice_);

@@ -75,7 +75,9 @@ Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
   Chunk chunk{stream_.next_ == loaded() ? walk.position() : stream_.next_,
               static_cast<std::uint32_t>(source_next - walk.position()),
               std::max(stream_.newest_.chunk_ms, stretch.wall_ms)};
-  const bool protects = protects_messages(stream_.counters_.publish);
+  // The offsets also show the publishes that a former leader has taken.
+  const bool protects = protects_messages(stream_.counters_.publish) ||
+                        (request_.protects && stream_.next_ != loaded());
   chunk.segment =
       (!protects && stretch.begins_segment && walk.position() == stretch.first) ||
       (!request_.mirror && stream_.newest_.segment_bytes >=

@@ -60,6 +60,7 @@ bool Departures::expired(const MessageView& m, Position p) const {
 Departures::Step Departures::expire_heads() {
   Step result = Step::done;
   head_expiry_ = kNeverDue;
+  state_.is_expiring = true;
   for (unsigned level = state_.ready.levels(); level-- > 0;) {
     while (!state_.ready.level_empty(level)) {
       const ReadyIndex::Head head = state_.ready.head_of(level);
@@ -88,7 +89,13 @@ Departures::Step Departures::expire_heads() {
       bury_ready(head, *run, cursor, DeathReason::expired);
     }
   }
+  state_.is_expiring = result != Step::done;
   return result;
+}
+
+bool Departures::is_behind() const {
+  return (ttl_active() && (state_.is_expiring || head_expiry_ <= state_.host.wall_ms())) ||
+         (state_.settings->overflow == Overflow::drop_head && over_length(0, 0));
 }
 
 Millis Departures::next_expiry(Millis now) const {
@@ -205,6 +212,29 @@ std::vector<RecordRef> Departures::admit(PublishBatch& batch, std::span<const Re
       dead_letters_.bury_refused(m, batch.block);
   }
   return admitted;
+}
+
+std::vector<RecordRef> Departures::admit_restored(PublishBatch& batch, std::span<const RecordRef> records,
+                                                  RestoreMark mark) {
+  std::size_t fitting = 0;
+  for (std::uint64_t bytes = 0; fitting < records.size(); ++fitting) {
+    bytes += MessageView(batch.block->data() + records[fitting].offset).body_size();
+    if (over_length(fitting + 1, bytes)) break;
+  }
+  if (fitting == records.size() || restored(mark).find_live() == RestoredMessages::Live::none)
+    return {records.begin(), records.end()};
+  batch.reject(records.subspan(fitting), state_.queue.def().uid, RefusalReason::maxlen);
+  return {records.begin(), records.begin() + static_cast<std::ptrdiff_t>(fitting)};
+}
+
+RestoredMessages& Departures::restored(RestoreMark mark) {
+  if (!restored_ || restored_->mark() != mark) restored_ = std::make_unique<RestoredMessages>(state_, mark);
+  return *restored_;
+}
+
+void Departures::pump_restored() {
+  if (!restored_) [[likely]] return;
+  state_.ready.empty() ? restored_.reset() : restored_->pump();
 }
 
 }  // namespace warren::broker

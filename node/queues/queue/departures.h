@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include "base/lazy_container.h"
+#include "node/queues/queue/accounting/restored_messages.h"
 #include "node/queues/queue/consumers.h"
 #include "node/queues/queue/dead_letter_sender.h"
 #include "node/queues/queue/queue_state.h"
@@ -50,6 +52,8 @@ class Departures {
   void forget_expiries() { known_expiries_.clear(); }
   /// The steady time at which the next head expires, or kNeverDue.
   Millis next_expiry(Millis now) const;
+  /// Whether ready messages may have expired, or exceed the length limit, and have not left yet.
+  bool is_behind() const;
 
   // ---- length limits
   bool over_length(std::uint64_t extra_count, std::uint64_t extra_bytes) const;
@@ -57,6 +61,13 @@ class Departures {
   /// Returns the records that the limits admit, and rejects the others in the batch.
   std::vector<RecordRef> admit(PublishBatch& batch, std::span<const RecordRef> records,
                                const Consumers& consumers);
+  /// The same for the messages of a restore, in a queue that drops its oldest messages. They may
+  /// push out each other, but no live ones.
+  std::vector<RecordRef> admit_restored(PublishBatch& batch, std::span<const RecordRef> records,
+                                        RestoreMark mark);
+  /// The reference lasts until the next call, or the next pump.
+  RestoredMessages& restored(RestoreMark mark);
+  void pump_restored();
   /// The log index that the answer to the rejected records has to wait for; 0 = none.
   LogIndex log_refusals() { return dead_letters_.log_refusals(); }
   /// Messages that come back together. A classic queue drops those beyond its limit at once.
@@ -81,6 +92,7 @@ class Departures {
   /// By level, the last head and its expiry. The bodies of all heads need not fit in memory at
   /// once.
   LazyContainer<std::map<unsigned, std::pair<Position, Millis>>> known_expiries_;
+  std::unique_ptr<RestoredMessages> restored_;  ///< null unless a restore fills the queue
 };
 
 }  // namespace warren::broker

@@ -300,6 +300,7 @@ bool Dispatcher::pump() {
     state_.had_its_turn = true;
   bool bound = false;
   if (dead_letters_.count() != 0) dead_letters_.pump();
+  departures_.pump_restored();
   if (departures_.ttl_active()) bound |= departures_.expire_heads() == Step::bound;
   if (!gets_.empty()) gets_.serve();  // consumers had their turn before these began to wait
   const bool awaited = !bound && (deliver_ready() || !gets_.empty());

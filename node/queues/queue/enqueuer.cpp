@@ -34,9 +34,16 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
     records = fresh = indexes_->deduplicator.without_duplicates(batch, records);
   const bool duplicates = records.size() != came;
   if (duplicates) state_.history().account.duplicates += came - records.size();
-  if (state_.settings->overflow != Overflow::drop_head &&
-      (state_.settings->max_length || state_.settings->max_length_bytes)) {
-    admitted = departures_.admit(batch, records, consumers);
+  const bool is_limited = state_.settings->max_length || state_.settings->max_length_bytes;
+  const bool drops = state_.settings->overflow == Overflow::drop_head;
+  // All records of a batch have the same mark.
+  const RestoreMark mark =
+      is_limited && drops && !records.empty()
+          ? MessageView(batch.block->data() + records.front().offset).restore_mark()
+          : 0;
+  if (is_limited && (!drops || mark != 0)) {
+    admitted = drops ? departures_.admit_restored(batch, records, mark)
+                     : departures_.admit(batch, records, consumers);
     if (batch.origin.sequence != 0 && admitted.size() != records.size())
       state_.ledger.repeats().producers().refused(batch.origin);
     state_.history().account.refused += records.size() - admitted.size();
@@ -54,6 +61,7 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
     const LogIndex at = state_.add_run(batch, records.first(n), deliverable, last);
     if (at != 0) index = at;
     if (indexes_) note_run(batch, records.first(n), first);
+    if (mark != 0) departures_.restored(mark).note({first, first + n});
     records = records.subspan(n);
   }
   if (awaited || departures_.ttl_active() || departures_.over_length(0, 0) ||

@@ -138,6 +138,7 @@ struct QueueState {
   bool departures_behind : 1 {false};  ///< the last pump may have left expired or excess messages
   bool has_unflushed_letters : 1 {false};  ///< see QueueHost::flush_dead_letters
   bool awaits_new_term : 1 {false};        ///< see Redefinition
+  bool is_expiring : 1 {false};            ///< Departures::expire_heads has not finished
   std::uint8_t top_level;                  ///< the highest priority level
   std::uint32_t late_arrivals{0};          ///< see Departures::note_arrivals
   Millis now_wall{0};                      ///< of this turn

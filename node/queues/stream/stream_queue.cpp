@@ -51,7 +51,8 @@ void StreamQueue::publish(PublishBatch& batch, std::span<const RecordRef> record
   if (verdict == Verdict::known || (verdict == Verdict::fresh && came_again(batch, records)))
     return answer_at(last_, batch, records);
   const bool fresh = !over() && !records.empty() && !closed_ && verdict == Verdict::fresh;
-  if (fresh && !host_.refuses_client(batch, records) && log_.takes(batch, records))
+  if (fresh && !host_.refuses_client(batch, records) && !would_drop_live(batch, records) &&
+      log_.takes(batch, records))
     return append(batch, records);
   if (fresh && sequenced) taken_.producers.refused(batch.origin);
   if (fresh || verdict == Verdict::doubtful || (closed_ && !over()))
@@ -64,6 +65,21 @@ void StreamQueue::publish(PublishBatch& batch, std::span<const RecordRef> record
 bool StreamQueue::came_again(const PublishBatch& batch, std::span<const RecordRef> records) const {
   return !over() && records.size() == 1 &&
          taken_.transfers.contains(MessageView(batch.block->data() + records.front().offset));
+}
+
+/// Whether the records come from a restore, and retention would drop live messages to make room for
+/// them. All records of a batch have the same mark.
+bool StreamQueue::would_drop_live(const PublishBatch& batch,
+                                  std::span<const RecordRef> records) const {
+  if (retention_.max_length_bytes < 0 || index_->first() >= newest_.live_end ||
+      MessageView(batch.block->data() + records.front().offset).restore_mark() == 0)
+    return false;
+  const auto bytes =
+      static_cast<std::int64_t>(index_->bytes() + newest_.uncommitted_restored(durable_) +
+                                scan_records(*batch.block, records).record_bytes);
+  // Retention never drops the only segment.
+  return bytes > retention_.max_length_bytes &&
+         (index_->segments().size() > 1 || bytes > retention_.segment_bytes);
 }
 
 void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records) {
@@ -100,6 +116,12 @@ void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records
     follower_->add_to_outbox(chunk, std::move(kept), scan.record_bytes);
   else
     log_chunk(chunk, std::move(kept), scan.record_bytes);
+  if (head.restore_mark() == 0) {
+    newest_.live_end = next_;
+  } else {
+    newest_.restored_bytes = newest_.uncommitted_restored(durable_) + scan.record_bytes;
+    newest_.restored_entry = last_;
+  }
   answer_at(last_, batch, records);
 }
 

@@ -96,6 +96,12 @@ class StreamQueue final : public ServedQueue {
   struct Newest {
     Millis chunk_ms{0};
     std::uint64_t segment_bytes{0};
+    Position live_end{0};        ///< from here on, all published messages have come from a restore
+    LogIndex restored_entry{0};  ///< the last one with such messages
+    std::uint64_t restored_bytes{0};  ///< of those that the index lacks until that is durable
+    std::uint64_t uncommitted_restored(LogIndex durable) const {
+      return durable < restored_entry ? restored_bytes : 0;
+    }
   };
   /// The stream as it was when this node began to lead it.
   struct Opening {
@@ -127,6 +133,7 @@ class StreamQueue final : public ServedQueue {
   void log_chunk(Chunk chunk, CachedChunk kept, std::size_t bytes);
   bool follows() { return follower_ && follower_->follows(); }
   bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;
+  bool would_drop_live(const PublishBatch& batch, std::span<const RecordRef> records) const;
   void answer_at(LogIndex entry, PublishBatch& batch, std::span<const RecordRef> records);
   void place(Reader& reader, const StreamStart& start);
   void ask_log(LogIndex entry) {
@@ -163,7 +170,7 @@ class StreamQueue final : public ServedQueue {
   Requests requests_;
 
   Position next_;  ///< the position of the next published message
-  Newest newest_;
+  Newest newest_{.live_end = opening_.next};
   Removals removals_;
   Look look_;
   LogIndex last_{0}, durable_{0};

@@ -112,6 +112,15 @@ TEST(BackupFile, EverythingThatIsWrittenIsReadAgain) {
   }
 }
 
+TEST(BackupFile, AllBytesOfTheTimeOfArrivalAreReadAgain) {
+  std::string written, section, read;
+  const ContentsSlice slice = slice_in(written);
+  broker::set_restore_mark(written.data(), UINT16_MAX);
+  encode_messages(0, slice, section);
+  ASSERT_TRUE(decode_messages(section, &read));
+  EXPECT_EQ(read, written);
+}
+
 TEST(BackupFile, EveryCutIsRefusedWithItsPlace) {
   const std::string file = small_backup();
   EXPECT_THAT(summary_of("").error().text, HasSubstr("empty"));

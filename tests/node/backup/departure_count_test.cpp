@@ -70,42 +70,6 @@ TEST(TargetLimits, DeadLettersAreFollowedThroughQueuesThatPassThemOn) {
   }
 }
 
-TEST(TargetLimits, MessagesThatClientsAddDuringARestoreAreAReasonToStop) {
-  const TargetLimits limits{.max_length = 10, .tightened = {"message-ttl"}};
-  QueueTurnover queue;
-  queue.observe({6, 0}, 0, 0);
-  EXPECT_EQ(later_removal_reason(limits, queue, {{8, 0}, {4, 0}, 0}), "");
-  queue.observe({7, 0}, 1, 0);
-  EXPECT_THAT(later_removal_reason(limits, queue, {{8, 0}, {4, 0}, 0}),
-              testing::HasSubstr("3 live messages"));
-}
-
-TEST(TargetLimits, AClientsMessageIsNoticedInAQueueThatRestoredOnesHaveFilled) {
-  const TargetLimits limits{.max_length = 10};
-  QueueTurnover source, full;
-  source.observe({0, 0}, 0, 0);
-  full.observe({0, 0}, 70, 0);
-  source.observe({5, 0}, 0, 30);
-  ASSERT_EQ(source.departed(0), 25U);
-  const RestoredShare restored{{500, 0}, {30, 0}, source.departed(0)};
-  full.observe({10, 0}, 95, 0);
-  EXPECT_EQ(later_removal_reason(limits, full, restored), "");
-  full.observe({10, 0}, 1, 0);  // from a new leader
-  EXPECT_THAT(later_removal_reason(limits, full, restored), testing::HasSubstr("1 live message,"));
-  full.observe({0, 0}, 1, 0);
-  EXPECT_EQ(later_removal_reason(limits, full, restored), "") << "it has been consumed";
-}
-
-TEST(TargetLimits, DeadLettersThatAwaitTheirAnswerAreNotTakenForLiveMessages) {
-  QueueTurnover source, full;
-  source.observe({0, 0}, 0, 0);
-  full.observe({0, 0}, 0, 0);
-  full.observe({10, 0}, 25, 0);
-  source.observe({30, 0}, 0, 30);
-  const RestoredShare restored{{500, 0}, {30, 0}, source.departed(25)};
-  EXPECT_EQ(later_removal_reason({.max_length = 10}, full, restored), "");
-}
-
 TEST(TargetLimits, OnlyLiveMessagesThatWouldBeRemovedAreAReasonToRefuse) {
   using testing::HasSubstr;
   EXPECT_EQ(removal_reason({.max_length = 5}, {2, 0}, {3, 0}), "");
