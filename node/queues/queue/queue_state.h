@@ -77,7 +77,12 @@ struct QueueState {
     if (weighted) return kept > kHighestNormal ? 1 : 0;
     return kept < top_level ? kept : top_level;
   }
-  /// Returns the priority that the ledger stores.
+  /// The level at which a message of the run waits. The record's own priority cannot tell it,
+  /// because the queue may have had another type when the message arrived.
+  unsigned level_at(const Run& run, Position p) const {
+    return level_of(run.level_of(static_cast<std::uint32_t>(p - run.first)));
+  }
+  /// Returns the priority that the ledger stores for an arriving message.
   std::uint8_t kept_priority(const MessageView& m) const {
     if (ranked) return ranked_priority(m);
     return weighted ? m.priority() : static_cast<std::uint8_t>(level_of(m.priority()));

@@ -12,8 +12,7 @@ namespace {
 
 unsigned logged_level_of(const QueueState& state, Position p) {
   const RunTable& runs = state.ledger.runs();
-  const Run& run = runs.at(runs.find(p, runs.end_id()));
-  return state.level_of(run.level_of(static_cast<std::uint32_t>(p - run.first)));
+  return state.level_at(runs.at(runs.find(p, runs.end_id())), p);
 }
 
 void restore_sums(QueueState& state) {
@@ -50,8 +49,7 @@ void make_ready(QueueState& state, Range range, Delivered delivered = Delivered:
     const Run& run = runs.at(runs.find(p, runs.end_id()));
     const Position end = std::min(range.end, run.end());
     if (!run.extra || run.extra->levels.empty()) add(state.level_of(0), std::exchange(p, end), end);
-    for (; p < end; ++p)
-      add(state.level_of(run.level_of(static_cast<std::uint32_t>(p - run.first))), p, p + 1);
+    for (; p < end; ++p) add(state.level_at(run, p), p, p + 1);
   }
 }
 

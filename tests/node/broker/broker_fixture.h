@@ -268,6 +268,7 @@ struct Pub {
   std::string reply_to, expiration;
   FieldTable headers;
   std::uint8_t priority{0};
+  bool sends_priority{false};  ///< also if it is 0
 };
 
 class BrokerTest : public ::testing::Test {
@@ -439,7 +440,7 @@ class BrokerTest : public ::testing::Test {
     if (!pub.reply_to.empty()) properties.reply_to = pub.reply_to;
     if (!pub.expiration.empty()) properties.expiration = pub.expiration;
     if (!pub.headers.empty()) properties.headers = pub.headers;
-    if (pub.priority != 0) properties.priority = pub.priority;
+    if (pub.priority != 0 || pub.sends_priority) properties.priority = pub.priority;
     std::string payload;
     ByteWriter out(payload);
     out.u16(60);

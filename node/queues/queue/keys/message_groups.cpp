@@ -240,8 +240,7 @@ std::optional<KeySchedule::Message> MessageGroups::read_key(Position p) {
   if (bodies_.open(cursor_, p, ScatteredReads::Neighbours::many) == nullptr) return std::nullopt;
   const MessageView m(run.block->data() + run.base + cursor_.offset);
   take_steps((m.record_size() - m.body_size()) / kPropertyBytesPerStep);
-  return KeySchedule::Message{p, group_key(m, grouping_.by, key_bytes_),
-                              state_.level_of(state_.kept_priority(m)),
+  return KeySchedule::Message{p, group_key(m, grouping_.by, key_bytes_), state_.level_at(run, p),
                               static_cast<Millis>(m.timestamp_ms())};
 }
 

@@ -29,7 +29,7 @@ std::optional<KeySchedule::Message> StoredKeys::find(const Run& run, Position p)
   if (list_.empty()) return std::nullopt;
   const auto ordinal = static_cast<std::uint32_t>(p - run.first);
   const auto [key, arrived_ms] = list_.at(ordinal);
-  return KeySchedule::Message{p, key, state_.level_of(run.level_of(ordinal)), arrived_ms};
+  return KeySchedule::Message{p, key, state_.level_at(run, p), arrived_ms};
 }
 
 void StoredKeys::update_charge() {

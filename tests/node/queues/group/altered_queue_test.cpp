@@ -10,8 +10,9 @@ namespace {
 class AlteredQueueTest : public GraceFixture {
  protected:
   AlteredQueueTest() {
-    everywhere(metadata::PutCluster{
-        {std::string(16, 'c'), "rabbit@a", {"altered_queues", "logged_backlogs"}}});
+    everywhere(metadata::PutCluster{{std::string(16, 'c'),
+                                     "rabbit@a",
+                                     {"altered_queues", "logged_backlogs", "message_groups"}}});
   }
   const metadata::QueueDef& listed() { return *broker(3).catalogue().find_queue("/", "q"); }
   void alter(const Alteration& request) {
@@ -121,6 +122,28 @@ TEST_F(AlteredQueueTest, TheAnswerSaysSoIfTheNewTermDoesNotComeInTime) {
   ASSERT_TRUE(is_altered());
   EXPECT_NE(answer.value_or(AlterationPlan()).notes.back().find("not in effect"),
             std::string::npos);
+}
+
+TEST_F(AlteredQueueTest, MessageGroupsDeliverPriorityZeroInOrderAfterAChangeOfType) {
+  level_ = metadata::CompatLevel::v4_3;
+  FieldTable arguments;
+  arguments.set("x-group-by", FieldValue("routing-key"));
+  begin(GracePlot::leader_stays, arguments);
+  for (const char* body : {"a", "b", "c"}) {
+    Pub message{"", "q", body};
+    message.sends_priority = true;
+    submitter_.send(publish_frame(1, message));
+  }
+  run();
+  ASSERT_TRUE(set("x-queue-type", FieldValue("quorum")));
+  elect(1);
+  run();
+  TestClient& worker = worker_on(3, {1});
+  for (const std::uint64_t tag : {1, 2}) {
+    worker.send(1, amqp::BasicAck{tag, false});
+    run();
+  }
+  EXPECT_EQ(bodies(worker.receive()), (Texts{"a", "b", "c"}));
 }
 
 TEST_F(AlteredQueueTest, TheFormerDeclarationIsRecordedAndWorksUntilItEnds) {
