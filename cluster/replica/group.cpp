@@ -5,6 +5,7 @@
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
+#include "cluster/replica/machine_replay.h"
 #include "cluster/replica/reads/row_sweeper.h"
 #include "cluster/replica/snapshots/snapshot_receiver.h"
 #include "storage/api/named_bodies.h"
@@ -123,6 +124,7 @@ Result<void> Group::restore_machine(const RowSource& rows) {
   if (auto restored = machine_->restore(rows, record_.base.index); !restored) return restored;
   durable_live_ = live_entries(*machine_, record_.base.index);
   bytes_since_checkpoint_ = 0;
+  if (is_replaying()) loads_->replay->next = record_.base.index + 1;
   set_floor(record_.base.index);
   if (!record_.base.config->voters.empty()) machine_->on_members(record_.base.config);
   return {};
@@ -215,7 +217,10 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   for (const raft::ChunkOrder& order : out.chunks) receiver.stage(order, turn);
   for (const raft::SnapshotOrder& order : out.snapshots) begin_transfer(order.to, now);
   for (const raft::ReadAnswer& answer : out.reads) on_read_answer(answer, now);
-  const auto waits_for_entry = apply_ready();
+  using Replayed = MachineReplay::Progress;
+  const auto replayed = is_replaying() && !install_ ? MachineReplay::step(*this) : Replayed::done;
+  if (!replayed) return replayed.error();
+  const auto waits_for_entry = is_replaying() ? true : apply_ready();
   if (!waits_for_entry) return waits_for_entry.error();
   announce();
   release_reads();
@@ -238,7 +243,7 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
     cache_.evict(std::min(evictable, slowest_match(*core_, context_.peers)), 0);
   const bool completes_snapshot = receiver.run_checks(turn);
   if (loads_) load_entries();
-  if (completes_snapshot || *prepares_checkpoint) return true;
+  if (completes_snapshot || *prepares_checkpoint || *replayed == Replayed::more) return true;
   bool more = !install_ && !*waits_for_entry && core_->applied_index() < last_to_apply(*core_, *machine_, cache_, context_);
   if (more && context_.repair != nullptr) more = !context_.repair->is_unreadable(uid_, core_->applied_index() + 1);
   return more || !released_.empty() || (reads_ && !reads_->fresh.empty());
@@ -326,10 +331,10 @@ void Group::load_entries() {
   if (std::optional<EntryLoader>& entries = loads_->entries) {
     entries->release_used();
     const bool is_wanted = (core_->role() == raft::Role::leader && (pacing.is_admitted || !pacing.is_paced)) ||
-                           core_->applied_index() < core_->commit_index();
+                           core_->applied_index() < core_->commit_index() || is_replaying();
     if (!entries->load(waker()) && (entries->empty() || !is_wanted)) entries.reset();
   }
-  if (!loads_->entries && !loads_->staged && !loads_->check) loads_.reset();
+  if (!loads_->entries && !loads_->staged && !loads_->check && !loads_->replay) loads_.reset();
 }
 
 void Group::on_durable(raft::WriteSeq seq) {

@@ -104,7 +104,8 @@ struct Turn {
 void discard_log(GroupContext& context, storage::GroupUid log_uid, Turn& turn);
 
 /// Invariants: the record last submitted equals record_; the rows on disc stand at record_.base
-/// unless a checkpoint is in flight; the machine stands at core().applied_index(), also while an install is under way.
+/// unless a checkpoint is in flight; the machine stands at core().applied_index(), also while an install is under way,
+/// unless it has failed or is being replayed.
 class Group final : public raft::LogSizes {
  public:
   /// `from`: where its rows are read; null when nothing of it can be in the store. After an error the caller keeps the machine.
@@ -157,6 +158,7 @@ class Group final : public raft::LogSizes {
   friend class CommittedEntries;
   friend class CopyRepair;
   friend class LogBudget;
+  friend class MachineReplay;
   friend class Rebuilds;
   friend class SnapshotReceiver;
 
@@ -179,13 +181,17 @@ class Group final : public raft::LogSizes {
     bool empty() const { return fresh.empty() && asked.empty() && granted.empty(); }
   };
   using Transfer = SnapshotTransfer;
+  struct Replay {
+    raft::Index next{0};  ///< the entry that the machine needs next; 0 = it needs the checkpoint
+  };
   /// What the group holds so that it need not wait for the disc.
   struct Loads {
     std::optional<EntryLoader> entries{};
     std::optional<StagedRows> staged{};
     std::shared_ptr<PartialSnapshotCheck> check{};
+    std::optional<Replay> replay{};  ///< see MachineReplay
 
-    bool is_needed(bool stages) const { return check || (staged && stages) || (entries && (entries->is_loading() || entries->has_news())); }
+    bool is_needed(bool stages) const { return check || replay || (staged && stages) || (entries && (entries->is_loading() || entries->has_news())); }
   };
   struct Install {
     raft::WriteSeq seq;
@@ -201,6 +207,7 @@ class Group final : public raft::LogSizes {
   Result<void> make_core(raft::Restored restored, raft::LogEnd promised, Millis now);
   Result<void> restore_machine(const RowSource& rows);
   Loads& loads() const { return loads_ ? *loads_ : *(loads_ = std::make_unique<Loads>()); }
+  bool is_replaying() const { return loads_ && loads_->replay; }
   bool is_read_on(raft::NodeId node) const override { return machine_->is_read_on(node); }
   bool has_loaded() const override { return loads_ && loads_->entries && loads_->entries->has_news(); }
   /// The rows from memory, if they are there.

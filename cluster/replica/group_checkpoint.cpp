@@ -43,6 +43,7 @@ Result<bool> Group::maybe_checkpoint(Turn& turn) {
   Index applied = core_->applied_index();
   // Half of the next command would give this checkpoint another digest than the other copies have at its index.
   if (applied <= record_.base.index || machine_->unfinished()) return false;
+  if (machine_->has_failed() || is_replaying()) return false;
   if (!checkpoint_wanted_ && applied - record_.base.index < options.checkpoint_entries &&
       bytes_since_checkpoint_ < options.checkpoint_bytes) {
     return false;
@@ -60,6 +61,7 @@ Result<bool> Group::maybe_checkpoint(Turn& turn) {
   kept_.set_trailing(checkpoint_wanted_ ? std::min(options.trailing_entries, few) : options.trailing_entries);
   checkpoint_wanted_ = false;
   machine_->checkpoint(rows);
+  if (machine_->has_failed()) return false;
   auto live = live_entries(*machine_, applied);
   record_.base = raft::describe(*core_, WARREN_MUTANT(13) ? core_->commit_index() : applied);
   const Index first_live = live ? live->next(1) : 0;
@@ -207,6 +209,7 @@ Result<void> Group::read_pieces(raft::NodeId to, Transfer& transfer, Millis now)
 /// The next checkpoint waits for that, too, so that no snapshot waits for a moment without one.
 void Group::pin(Transfer& transfer) {
   if (checkpoint_inflight_) return;
+  if (machine_->has_failed()) return;  // It may not have said which entries its checkpoint needs.
   for (const auto& [to, other] : transfers_)
     if (other.from && other.from->base().index == record_.base.index) transfer.from = other.from;
   if (!transfer.from) transfer.from = std::make_shared<Pinned>(context_.store, record_, durable_live_);

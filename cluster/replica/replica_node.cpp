@@ -237,7 +237,8 @@ void ReplicaNode::drop(GroupUid uid, storage::WriteBatch batch) {
   submit(turn);
 }
 
-Result<raft::Slice> ReplicaNode::entry(GroupUid uid, raft::Index index, EntryLoader& loader) const {
+/// An exception ends the node, although the caller may confine those of its own code.
+Result<raft::Slice> ReplicaNode::entry(GroupUid uid, raft::Index index, EntryLoader& loader) const noexcept {
   const Group* group = find(uid);
   if (group == nullptr) return make_error(Errc::not_found, "group: not on this node");
   auto entry = group->entry_at(index, loader);
@@ -294,7 +295,7 @@ void ReplicaNode::propose(GroupUid uid, raft::Term term, std::vector<raft::Slice
   touch(*group);
 }
 
-void ReplicaNode::read(GroupUid uid, ReadDone done) {
+void ReplicaNode::read(GroupUid uid, ReadDone done) noexcept {
   Group* group = find(uid);
   if (!group || failed_) return done(make_error(Errc::not_found, "no such group on this node"));
   group->read(std::move(done), clock_.steady_ms() + options_.read_timeout_ms);

@@ -101,7 +101,7 @@ class ReplicaNode {
   void propose(storage::GroupUid uid, raft::Term term, std::vector<raft::Slice> bodies,
                ProposeDone done);
   /// `done` with an index when a linearizable read may be answered from the local machine.
-  void read(storage::GroupUid uid, ReadDone done);
+  void read(storage::GroupUid uid, ReadDone done) noexcept;
   Result<void> transfer(storage::GroupUid uid, raft::NodeId to);
   /// This member stands at once, and for a second again and again until the group has a leader: for one of those who
   /// found it, so that nobody waits for a time-out. A leader begins another term.
@@ -140,7 +140,7 @@ class ReplicaNode {
   /// The body of an entry that the group's machine counts as live. Errors: not_found (no such group), corruption, io;
   /// unavailable while the loader has not read it, or while it is unreadable and a repair may bring it back.
   /// It has a tail only for a loader of runs.
-  Result<raft::Slice> entry(storage::GroupUid uid, raft::Index index, EntryLoader& loader) const;
+  Result<raft::Slice> entry(storage::GroupUid uid, raft::Index index, EntryLoader& loader) const noexcept;
   /// The same, but it waits for the disc. Only the mending of a damaged copy may use it in a serving node.
   Result<raft::Slice> entry(storage::GroupUid uid, raft::Index index) const;
   const raft::Core* core(storage::GroupUid uid) const;
@@ -161,6 +161,7 @@ class ReplicaNode {
   friend class CopyRepair;
   friend class LogBudget;
   friend class LogComparison;
+  friend class MachineReplay;
   friend class Rebuilds;
   friend class ReplicaMemory;
   friend class RollbackGuard;

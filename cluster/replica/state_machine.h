@@ -79,6 +79,10 @@ class StateMachine {
   /// The last command is more than one turn's work: it comes again, in the next turn, before any other. Meanwhile the
   /// state is that of the command before it, or one from which applying this one gives the same. No checkpoint is written.
   virtual bool unfinished() const { return false; }
+  /// Whether the machine has lost its state by a fault of its own. It ignores commands until restore() succeeds. The
+  /// member still votes and stores entries, but writes no checkpoint, so its log keeps all that a replay needs. A machine
+  /// that fails in checkpoint() must have written no row, and one that fails in restore() must call every entry live.
+  virtual bool has_failed() const { return false; }
   /// Called before checkpoint(), and again until it returns true. Commands may be applied in between. It may fill a
   /// stage of the sink, but must write nothing to the sink itself.
   virtual bool prepare_checkpoint(RowSink&) { return true; }

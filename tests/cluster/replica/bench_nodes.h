@@ -24,6 +24,8 @@ using raft::NodeId;
 class ListMachine final : public StateMachine {
  public:
   void apply(const Command& command) override {
+    failed = failed || (!poison.empty() && command.body.bytes == poison);
+    if (failed) return items.clear();
     items.emplace_back(command.body.bytes);
     last = command.index;
   }
@@ -44,6 +46,7 @@ class ListMachine final : public StateMachine {
   Result<void> restore(const RowSource& rows, Index) override {
     if (auto good = check(rows, 0); !good) return good;
     items.clear();
+    failed = false;
     auto read = rows.each([&](std::string_view key, std::string_view value) -> Result<void> {
       if (key != "size") return items.emplace_back(value), Result<void>{};
       if (value != std::to_string(items.size())) return make_error(Errc::corruption, "rows of different moments");
@@ -53,11 +56,14 @@ class ListMachine final : public StateMachine {
     return read;
   }
   bool passes(const raft::Slice& entry) const override { return entry.bytes.starts_with("passing"); }
+  bool has_failed() const override { return failed; }
   bool followers_wait() const override { return waits; }
   void on_leadership(const Leadership& now) override { leadership = now; }
   void on_members(const raft::Config& now) override { members = now; }
 
   std::string unreadable{"?"};
+  std::string poison;  ///< this command fails the machine
+  bool failed{false};
   bool waits{true};  ///< as the catalogue's; false: as a queue's
   std::vector<std::string> items;
   std::size_t written{0};
