@@ -6,8 +6,12 @@
 
 namespace warren {
 
-/// Prints the failed condition with its place and ends the process.
+/// Code that can recover from a failed assertion sets this while it runs. The function may throw.
+inline thread_local void (*on_failed_assertion)(const char* condition, const char* file, int line) = nullptr;
+
+/// Prints the failed condition with its place and ends the process, unless on_failed_assertion throws.
 [[noreturn]] inline void assertion_failed(const char* condition, const char* file, int line) {
+  if (on_failed_assertion != nullptr) on_failed_assertion(condition, file, line);
   std::fprintf(stderr, "assertion failed: %s at %s:%d\n", condition, file, line);
   std::abort();
 }

@@ -25,6 +25,9 @@ std::string no_leader_text(const metadata::QueueDef& def, const BrokerEnv& env, 
 }  // namespace
 
 std::string Broker::home_down_text(const metadata::QueueDef& def) const {
+  if (queues_.faults().is_out_of_service(def.uid))
+    return "queue '" + def.name + "' in vhost '" + def.vhost +
+           "' is out of service after an internal fault; see 'rabbitmqctl explain queue'";
   const auto* known = catalogue().find_queue(def.uid);  // its copies change while it lives
   if (def.moves()) return no_leader_text(known == nullptr ? def : *known, env_, options_.self);
   std::string node = env_.member_name(def.home);

@@ -33,6 +33,9 @@ class GroupsOwner final : public queue_logs::GroupsOwner {
   }
   void won(metadata::QueueUid uid, std::uint64_t term) override { broker_.queues().won(uid, term); }
   void deposed(metadata::QueueUid uid) override { broker_.queues().deposed(uid); }
+  void on_fault(metadata::QueueUid uid, const std::string& cause) override {
+    broker_.queues().faults().report(uid, cause);
+  }
   bool is_contested() const override { return broker_.flow().fairness().is_contested(); }
   bool has_disc_alarm(std::uint64_t member) const override {
     const metadata::MemberDef* def = catalogue().find_member(member);

@@ -105,7 +105,9 @@ Result<void> may_dead_letter(Broker& broker, const Asker& asker, const metadata:
 
 Error unreachable_error(const Broker& broker, const Asker& asker, const metadata::QueueDef& def) {
   const bool exists = broker.catalogue().find_queue(def.uid) != nullptr;
-  return make_error(exists && asker.is_application ? Errc::unavailable : Errc::not_found,
+  // Only an operator can end a fault, so waiting for it is of no use.
+  const bool may_return = exists && !broker.queues().faults().is_out_of_service(def.uid);
+  return make_error(may_return && asker.is_application ? Errc::unavailable : Errc::not_found,
                     broker.home_down_text(def), Cause::queue_unreachable);
 }
 
@@ -236,8 +238,9 @@ Result<std::shared_ptr<QueueEndpoint>> may_delete_queue(Broker& broker, const As
   auto queue = broker.endpoint(vhost, name);
   if (!queue) return queue;
   // A replicated queue can be deleted without a leader, because it may never have one again.
-  auto usable = queue->def().moves() ? may_use_queue(broker, asker, queue->def())
-                                     : at_hand(broker, asker, *queue);
+  auto usable = queue->def().moves() || broker.queues().faults().is_out_of_service(queue->def().uid)
+                    ? may_use_queue(broker, asker, queue->def())
+                    : at_hand(broker, asker, *queue);
   if (!usable) return usable.error();
   return queue;
 }

@@ -7,6 +7,7 @@
 #include "node/config/logging/log_outputs.h"
 #include "node/control/admin.h"
 #include "node/offline/store_tool.h"
+#include "node/queues/queue/faults/fault_boundary.h"
 #include "node/runtime/data_owner.h"
 #include "node/runtime/node.h"
 #include "node/migration/service/migration_service.h"
@@ -121,6 +122,7 @@ int main(int argc, char** argv) {
   std::string_view name = argc > 0 ? argv[0] : "warren";
   if (const auto slash = name.rfind('/'); slash != std::string_view::npos) name.remove_prefix(slash + 1);
   std::vector<std::string> args(argv + std::min(argc, 1), argv + argc);
+  const warren::broker::FaultConfinement confinement;
   if (name == "rabbitmq-server") return server_main(args);
   if (name == "warren") {
     const std::string word = args.empty() ? "" : args.front();

@@ -87,11 +87,25 @@ void fill_missing_batches(const raft::Entry& entry, metadata::Machine& machine) 
 struct StoredCopy {
   explicit StoredCopy(metadata::QueueUid uid) : machine(uid, options, budget, owner) {}
 
+  /// A fault leaves no usable state, so the replay starts again without the entry that caused it.
   Result<void> replay(const storage::Store& store, const replica::GroupRecord& record) {
-    const auto apply = [this](const raft::Entry& entry) {
-      return apply_stored(entry, machine, owner);
+    constexpr std::size_t kSkippedMax = 64;
+    std::set<raft::Index> skipped;
+    const auto apply = [&](const raft::Entry& entry) {
+      if (machine.has_failed() || skipped.contains(entry.index)) return false;
+      const bool is_applied = apply_stored(entry, machine, owner);
+      if (machine.has_failed()) skipped.insert(entry.index);
+      return is_applied;
     };
-    return replay_readable(store, record, machine, apply, gaps);
+    for (;;) {
+      const std::size_t before = skipped.size();
+      gaps = {};
+      auto replayed = replay_readable(store, record, machine, apply, gaps);
+      if (!machine.has_failed()) return replayed;
+      machine.discard();
+      if (skipped.size() == before || skipped.size() > kSkippedMax)
+        return make_error(Errc::internal, "its state cannot be rebuilt: " + machine.fault());
+    }
   }
 
   OfflineOwner owner;

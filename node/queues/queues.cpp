@@ -31,7 +31,11 @@ Queues::Queues(const Links& links)
               [this](const ServedQueue& queue) {
                 keep_bodies_within_budget();
                 links_.owner.size_changed(queue.def().uid);
-              }}) {
+              }}),
+      faults_({*this, links.owner, links.stores, links.pipes, links.clock, links.log, links.work,
+               links.self, std::bind_front(&Queues::proxy, this),
+               std::bind_front(&Queues::renew_local, this)}) {
+  budget_.on_fault = std::bind_front(&QueueFaults::report, &faults_);
   links.work.serve(WorkLane::proxies, [this] { return pump_next_proxy(); });
   links.work.serve(WorkLane::stream_copies, [this] {
     stream_routes_.pump_next();
@@ -80,7 +84,9 @@ void Queues::put(const metadata::SharedQueueDef& kept) {
   };
   if (const auto known = proxy(def.uid); known && is_outdated(*known)) known->redefine(kept);
   if (const auto known = queue(def.uid); known && is_outdated(*known))
-    Redefinition::apply(*known, kept, links_.owner.settings_for(def));
+    faults_.guard(def.uid, [&, settings = links_.owner.settings_for(def)] {
+      Redefinition::apply(*known, kept, settings);
+    });
   if (groups_.contains(def.uid)) {
     if (const auto queue = served(def.uid)) {
       if (def.type == metadata::QueueType::stream)
@@ -102,20 +108,38 @@ void Queues::put(const metadata::SharedQueueDef& kept) {
   if (is_home(def)) return make_local(kept);
   ProxyHost& host = *this;
   remotes_.emplace(def.uid, std::make_shared<HomedQueue>(kept, host, links_.pipes.remote(kept)));
+  faults_.update_endpoint(def.uid);
 }
 
 void Queues::make_local(const metadata::SharedQueueDef& def) {
   QueueLog* log = is_logged(*def) ? links_.stores.open_log(def->uid) : nullptr;
-  const auto queue = std::make_shared<Queue>(def, links_.owner.settings_for(*def), *this, log,
-                                             budget_, links_.options);
+  const auto make = [&](QueueSettings settings) {
+    return std::make_shared<Queue>(def, std::move(settings), *this, log, budget_, links_.options);
+  };
+  std::shared_ptr<Queue> queue;
+  QueueSettings settings = links_.owner.settings_for(*def);
+  const auto fault = confine_faults([&] { queue = make(std::move(settings)); });
+  if (fault) queue = make({});  // This object only refuses the clients.
   served_.emplace(def->uid, queue);
+  if (fault) queue->halt(*fault);
   figures_changed(def->uid);
   if (log != nullptr) links_.stores.attach_queue(def->uid, queue);
   want_pump(*queue);  // the constructor's request came before the queue was registered
   links_.pipes.queue_appeared(def->uid);
 }
 
+/// Channels may keep the failed object, which ignores their settlements.
+void Queues::renew_local(metadata::QueueUid uid) {
+  const auto failed = queue(uid);
+  served_.erase(uid);
+  failed->on_deposed();
+  make_local(metadata::SharedQueueDef(*links_.owner.listed(uid)));
+  Redefinition::continue_positions(*queue(uid), *failed);
+  links_.owner.reachable_changed();
+}
+
 void Queues::drop(const metadata::QueueDef& def) {
+  faults_.forget(def.uid);
   proxies_.consumed.erase({def.home, def.uid});
   if (const auto remote = remotes_.extract(def.uid); !remote.empty()) remote.mapped()->on_deleted();
   leaderships_.lost(def.uid);
@@ -144,6 +168,13 @@ void Queues::free_in_steps(const std::function<bool()>& step) {
     return has_more;
   };
   if (!turn_budget().has_room() || paid_step()) links_.work.add(paid_step);
+}
+
+void Queues::post(const std::function<void()>& task) {
+  links_.work.add([task] {
+    task();
+    return false;
+  });
 }
 
 /// Keeps the counters of a departing queue in the node's totals.

@@ -29,6 +29,7 @@
 #include "node/queues/queue/options.h"
 #include "node/queues/queue/queue_stores.h"
 #include "node/queues/queue/served_queue.h"
+#include "node/queues/queue_faults.h"
 #include "node/queues/queue_pumps.h"
 #include "node/queues/queue_review.h"
 #include "node/queues/queues_owner.h"
@@ -84,6 +85,10 @@ class Queues final : public QueueHost,
   /// The queues that have been leaderless for less than `ms`. Empty if thousands of queues are
   /// leaderless.
   std::vector<metadata::QueueUid> awaiting_leader(Millis ms) const;
+
+  /// The queues and copies that are out of service.
+  QueueFaults& faults() { return faults_; }
+  const QueueFaults& faults() const { return faults_; }
 
   // ---- catalogue changes
   /// Adds the queue, or updates it when its replicas have changed.
@@ -194,6 +199,10 @@ class Queues final : public QueueHost,
     return &links_.node_memory.account(MemoryUse::message_groups);
   }
   void free_in_steps(const std::function<bool()>& step) override;
+  void post(const std::function<void()>& task) override;
+  void on_fault(metadata::QueueUid uid, const std::string& cause) override {
+    faults_.report(uid, cause);
+  }
   QueuePages* pages() override { return links_.stores.pages(); }
   void figures_changed(metadata::QueueUid uid) override {
     if (watched_) changed_.push_back(uid);
@@ -215,6 +224,10 @@ class Queues final : public QueueHost,
   void on_attach(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term,
                  Attachment attachment) override;
   void on_who_leads(pipe::MemberId member, metadata::QueueUid uid) override;
+  void on_fault_notice(pipe::MemberId member, metadata::QueueUid uid,
+                       const FaultNotice& notice) override {
+    faults_.on_notice(member, uid, notice);
+  }
   void on_session_lost(pipe::MemberId member) override;
   void on_session_opened(pipe::MemberId member, std::uint64_t incarnation, HolderId first) override;
   void note_running() override { contacts_.note_running(steady_ms()); }
@@ -266,6 +279,9 @@ class Queues final : public QueueHost,
   void drop_group(const metadata::QueueDef& def);
   void keep_or_drop_copy(const metadata::QueueDef& def);
   void make_local(const metadata::SharedQueueDef& def);
+  void renew_local(metadata::QueueUid uid);
+  std::shared_ptr<ServedQueue> make_led_queue(metadata::QueueUid uid, std::uint64_t term,
+                                              std::vector<Holding>& holdings);
   void remember(const ServedQueue& former);
   void tell_lead_news();
   void shrink_idle();
@@ -324,6 +340,7 @@ class Queues final : public QueueHost,
   Timers timers_;
   SlicedWalk<Served> trim_walk_;
   QueuePumps pumps_;
+  QueueFaults faults_;
 };
 
 }  // namespace warren::broker

@@ -44,6 +44,7 @@ void Queues::add_group(const metadata::SharedQueueDef& def) {
   // The leader may have announced itself before this node knew of the queue.
   if (const auto early = early_leaders_.extract(def->uid); !early.empty())
     on_leads(early.mapped().first, def->uid, early.mapped().second);
+  faults_.update_endpoint(def->uid);
 }
 
 std::vector<metadata::QueueUid> Queues::awaiting_leader(Millis ms) const {
@@ -58,7 +59,9 @@ std::vector<metadata::QueueUid> Queues::awaiting_leader(Millis ms) const {
 
 /// An unwanted replica is dropped only after its group has removed it.
 void Queues::keep_or_drop_copy(const metadata::QueueDef& def) {
-  def.still_has_copy(links_.self) ? links_.stores.keep_copy(def) : links_.stores.drop_copy(def.uid);
+  if (def.still_has_copy(links_.self)) return links_.stores.keep_copy(def);
+  links_.stores.drop_copy(def.uid);
+  faults_.forget(def.uid);
 }
 
 void Queues::drop_group(const metadata::QueueDef& def) {
@@ -75,8 +78,10 @@ void Queues::drop_group(const metadata::QueueDef& def) {
 // ---- this node leads ----------------------------------------------------------------------------
 
 void Queues::won(metadata::QueueUid uid, std::uint64_t term) {
-  if (!groups_.contains(uid) || leaderships_.term(uid) >= term) return;
+  const bool has_failed = faults_.own().contains(uid);
+  if (!groups_.contains(uid) || (!has_failed && leaderships_.term(uid) >= term)) return;
   deposed(uid);
+  if (faults_.own().contains(uid)) return faults_.on_leadership(uid, term);
   leaderships_.won(uid, term);
   ++leads_taken_;
   on_leads(links_.self, uid, term);
@@ -87,6 +92,7 @@ void Queues::deposed(metadata::QueueUid uid) {
   links_.owner.want_turn();
   leaderships_.lost(uid);
   links_.owner.left(uid);
+  faults_.on_leadership(uid, 0);
   const auto found = served_.extract(uid);
   if (found.empty()) return;
   if (++lead_news_.lost == 1 && lead_news_.served == 0)
@@ -94,6 +100,8 @@ void Queues::deposed(metadata::QueueUid uid) {
   timers_.set(uid, 0);
   remember(*found.mapped());
   found.mapped()->on_deposed();
+  if (found.mapped()->has_failed())
+    free_in_steps([queue = found.mapped()] { return queue->forget_some(); });
   if (const auto group = groups_.find(uid); group != groups_.end())
     group->second->on_deposed(links_.self);
   dead_letters_.forget(uid, DeadLetters::Why::deposed);
@@ -101,8 +109,15 @@ void Queues::deposed(metadata::QueueUid uid) {
 
 std::shared_ptr<ServedQueue> Queues::make_queue(metadata::QueueUid uid, std::uint64_t term,
                                                 std::vector<Holding>& holdings) {
+  std::shared_ptr<ServedQueue> queue;
+  faults_.guard(uid, [&] { queue = make_led_queue(uid, term, holdings); });
+  return queue;
+}
+
+std::shared_ptr<ServedQueue> Queues::make_led_queue(metadata::QueueUid uid, std::uint64_t term,
+                                                    std::vector<Holding>& holdings) {
   const auto group = groups_.find(uid);
-  if (group == groups_.end()) return nullptr;
+  if (group == groups_.end() || faults_.own().contains(uid)) return nullptr;
   const auto led = links_.stores.lead_log(uid, term);
   if (!led) return nullptr;
   if (led->ledger)
@@ -172,6 +187,7 @@ void Queues::on_attach(pipe::MemberId member, metadata::QueueUid uid, std::uint6
 void Queues::on_session_lost(pipe::MemberId member) {
   contacts_.note_session_lost(member);
   leaderships_.on_session_lost(member);
+  faults_.on_session_lost(member);
   lost_sessions_.emplace_back(member, 0);
 }
 
@@ -227,6 +243,7 @@ void Queues::on_session_opened(pipe::MemberId member, std::uint64_t incarnation,
 }
 
 void Queues::on_session_changed(pipe::MemberId member) {
+  faults_.on_session_changed(member);
   for (const auto& queue : consumed_at(member)) queue->on_session_changed();
 }
 
@@ -357,6 +374,7 @@ void Queues::waiting_for_leader(std::int64_t bytes) {
 
 void Queues::tick() {
   tell_lead_news();
+  faults_.tick();
   leaderless_.log_progress(links_.log, groups_.size(), steady_ms());
   waiting_.tick(steady_ms());
   shrink_idle();

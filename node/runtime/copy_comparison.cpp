@@ -41,9 +41,9 @@ std::uint64_t unsigned_in(const json::value& value) {
   return wrong ? 0 : number;
 }
 
-/// Null without a copy here. Requires: `uid` is that of a queue.
+/// Null without a sound copy here. Requires: `uid` is that of a queue.
 queue_logs::CopyMachine* copy_machine_of(App& app, metadata::QueueUid uid) {
-  return static_cast<queue_logs::CopyMachine*>(app.group()->replica().machine(uid));
+  return queue_logs::sound_copy(app.group()->replica(), uid);
 }
 
 /// Adds a file to the folder, and deletes all but the newest files. The names sort by age. Returns
@@ -117,6 +117,7 @@ json::object answer_set_copy_aside(App& app, const json::object& request) {
       queue == nullptr ? nullptr : app.broker().catalogue().find_queue(unsigned_in(*queue));
   const bool aside =
       def != nullptr && member != nullptr && def->has_copy(unsigned_in(*member)) &&
+      copy_machine_of(app, def->uid) != nullptr &&
       app.queue_groups().members().set_aside(def->uid, raft::NodeId(unsigned_in(*member)));
   json::object answer;
   answer["aside"] = aside;

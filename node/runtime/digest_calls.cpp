@@ -82,7 +82,7 @@ class NodeComparisonHost final : public queue_logs::ComparisonHost,
   }
   queue_logs::CopyMachine* copy(metadata::QueueUid uid) override {
     if (uid == kMetadataGroup) return nullptr;
-    return static_cast<queue_logs::CopyMachine*>(replica_.machine(uid));
+    return queue_logs::sound_copy(replica_, uid);
   }
   metadata::QueueUid next_copy(metadata::QueueUid after) override {
     return app_.queue_groups().members().next_to_look_at({}, after);

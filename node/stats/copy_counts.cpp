@@ -9,7 +9,7 @@ namespace warren::server {
 std::optional<CopyCounts> copy_counts(App& app, metadata::QueueUid uid) {
   auto& replica = app.group()->replica();
   const raft::Core* core = replica.core(uid);
-  const auto* copy = dynamic_cast<const queue_logs::CopyMachine*>(replica.machine(uid));
+  const auto* copy = queue_logs::sound_copy(replica, uid);
   if (core == nullptr || copy == nullptr) return std::nullopt;
   CopyCounts counts{core->applied_index(), copy->messages()};
   if (copy->is_stream()) {

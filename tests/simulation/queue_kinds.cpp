@@ -122,12 +122,14 @@ class QueueKinds::Channel final : public broker::Publisher, public broker::Consu
     return fmt::format("{}: message {}.{} has no answer", kind_.name, name_, *open_.begin());
   }
 
-  void on_settled(broker::PublishBatch& batch) override {
+  void on_settled(broker::PublishBatch& batch) override try {
     const MessageId id{name_, static_cast<std::uint32_t>(batch.first_seq)};
     if (open_.erase(id.number) == 0)
       throw Violation{"one-answer", fmt::format("{}: message {}.{} is answered again", kind_.name,
                                                 name_, id.number)};
     if (batch.rejected.empty()) kind_.contents.confirmed(id);
+  } catch (const Violation& violation) {
+    world_.throw_later(violation);
   }
   bool can_take() const override { return true; }
   void deliver(const broker::Delivery& delivery) override {

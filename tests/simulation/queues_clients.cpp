@@ -134,7 +134,7 @@ void Queues::Client::publish(std::uint64_t count) {
   batch->answered();
 }
 
-void Queues::Client::on_settled(broker::PublishBatch& batch) {
+void Queues::Client::on_settled(broker::PublishBatch& batch) try {
   if (open_.erase(batch.first_seq) == 0)
     throw Violation{"one-answer", fmt::format("client {} is told again of {}", name_, batch.first_seq)};
   std::vector<QueueUid> queues{uid_};
@@ -154,6 +154,8 @@ void Queues::Client::on_settled(broker::PublishBatch& batch) {
     }
     ++all_.confirms_;
   }
+} catch (const Violation& violation) {
+  all_.world_.throw_later(violation);
 }
 
 void Queues::Client::subscribe() {

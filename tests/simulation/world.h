@@ -85,6 +85,10 @@ class World {
     events_.push({std::max(when, now_), next_++, place});
   }
   void after(Micros delay, Task what) { at(now_ + delay, std::move(what)); }
+  /// Ends the run from an event of its own. A publisher's answer is called in `noexcept` code.
+  void throw_later(const Violation& violation) {
+    after(0, [copy = Violation(violation)] { throw copy; });
+  }
 
   /// Runs events up to `until`.
   void run(Micros until) {

@@ -13,7 +13,8 @@ from collections.abc import Collection, Iterable
 REFUSED_START = r"exited with status (1|77|78)\b"
 DIVERGED_STORE = r"data has diverged|has committed entries that the other nodes lack"
 DIVERGED_COPY = r"on this node differs from"
-DEFECT = r"assertion failed: |terminate called|sent an invalid message|the store failed"
+QUEUE_FAULT = r"after an internal fault"
+DEFECT = rf"assertion failed: |terminate called|sent an invalid message|the store failed|{QUEUE_FAULT}"
 # AMQP 0-9-1 and STOMP have no code for an outage, so only the text tells an outage from a defect.
 INTERNAL_ERROR = r"INTERNAL_ERROR|internal[-_]error"
 OUTAGE = (r"majority|leader|unavailable|down or inaccessible|not answer|no answer|outcome is unknown|"

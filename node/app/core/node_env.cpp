@@ -46,9 +46,10 @@ Millis NodeEnv::running_ms() const { return core_.links().shell.running_ms(); }
 
 void NodeEnv::random(std::span<char> into) { core_.links().shell.random(into); }
 
+/// A queue can cause this call, and must not take a fault of the metadata for its own.
 void NodeEnv::propose(std::vector<metadata::Command> commands,
                       std::function<void(std::vector<Result<void>>)> done,
-                      const Requester& requester) {
+                      const Requester& requester) noexcept {
   core_.placement().propose(std::move(commands), std::move(done), requester);
 }
 

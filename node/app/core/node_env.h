@@ -35,7 +35,7 @@ class NodeEnv final : public broker::BrokerEnv {
   void random(std::span<char> into) override;
   void propose(std::vector<metadata::Command> commands,
                std::function<void(std::vector<Result<void>>)> done,
-               const Requester& requester) override;
+               const Requester& requester) noexcept override;
   broker::QueueStores& stores() override;
   void want_turn() override { loop_.want_turn(); }
   void in_slices(std::string_view cause, std::function<bool()> step) override;

@@ -26,7 +26,9 @@ struct PlainDeletion {
       // The queue's node has decided to delete it, but may lack the majority that this node has.
       if (depth.error == QueueError::gone && is_listed()) return QueueError::none;
       // A queue that may never have a leader again must not stay for ever.
-      if (depth.error == QueueError::home_down && queue->def().moves()) return QueueError::none;
+      if (depth.error == QueueError::home_down &&
+          (queue->def().moves() || broker.queues().faults().is_out_of_service(queue->def().uid)))
+        return QueueError::none;
     }
     return depth.error != QueueError::none ? depth.error : check_condition(condition, depth.value);
   }

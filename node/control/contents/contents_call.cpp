@@ -33,9 +33,7 @@ broker::ContentsHost contents_host(App& app) {
   replica::ReplicaNode& replica = app.group()->replica();
   return {replica, app.store(),
           [&app](metadata::QueueUid uid) { return app.broker().queues().served(uid); },
-          [&replica](metadata::QueueUid uid) {
-            return dynamic_cast<queue_logs::CopyMachine*>(replica.machine(uid));
-          }};
+          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); }};
 }
 
 std::uint64_t unsigned_arg(const json::object& args, std::string_view key,
@@ -111,8 +109,10 @@ void ContentsCall::await_elections(bool up_to_date) {
 /// Null when this node leads the queue, when no leader is known, or when another node has asked.
 const metadata::MemberDef* ContentsCall::other_leader(const metadata::QueueDef& def) const {
   if (call_.flag("forwarded")) return nullptr;
-  const auto* leader = call_.broker().catalogue().find_member(
-      def.moves() ? call_.broker().queues().leader_of(def.uid) : def.home);
+  broker::Queues& queues = call_.broker().queues();
+  std::uint64_t member = def.moves() ? queues.leader_of(def.uid) : def.home;
+  if (member == 0) member = queues.faults().halted_at(def.uid).value_or(0);
+  const auto* leader = call_.broker().catalogue().find_member(member);
   return leader != nullptr && leader->name != call_.node.settings().node_name ? leader : nullptr;
 }
 
@@ -159,7 +159,10 @@ bool ContentsCall::step_next() {
   Item& item = items_[number];
   const bool held_up = std::ranges::find(held_up_, item.def.uid) != held_up_.end();
   const bool was_out_of_time = is_out_of_time();  // so that step() has seen the deadline too
-  auto stepped = held_up ? Result<ContentsStep>(ContentsStep::waits) : step(number, item);
+  Result<ContentsStep> stepped = ContentsStep::waits;
+  const auto run_step = [&] { stepped = step(number, item); };
+  if (!held_up && !call_.broker().queues().faults().guard(item.def.uid, run_step))
+    stepped = make_error(Errc::unavailable, "a fault has taken it out of service");
   const bool waits = stepped && *stepped == ContentsStep::waits;
   if (waits && awaits_disc()) return false;
   loader_.release_used();

@@ -52,9 +52,16 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
       if (self->call_.sink->closed() || !self->call_.goes_on()) return false;
       self->call_.node.loop().want_turn();
       const auto queue = self->call_.broker().queues().served(self->uid_);
-      if (queue) return self->step(*queue);
+      bool goes_on = false;
+      const auto step = [&] { goes_on = self->step(*queue); };
+      if (queue && !queue->has_failed() &&
+          self->call_.broker().queues().faults().guard(self->uid_, step))
+        return goes_on;
       self->on_queue_lost();
-      self->call_.sink->fail(Errc::not_found, "the queue has been deleted or moved");
+      if (queue)
+        self->call_.sink->fail(Errc::unavailable, "a fault has taken the queue out of service");
+      else
+        self->call_.sink->fail(Errc::not_found, "the queue has been deleted or moved");
       return false;
     });
   }

@@ -68,7 +68,8 @@ std::shared_ptr<broker::QueueEndpoint> open_queue(const CallRef& call, bool with
   if (!queue) return call->not_found(), nullptr;
   if (auto own = broker::may_use_queue(call->broker(), {call->user}, queue->def()); !own)
     return call->fail(400, "bad_request", "RESOURCE_LOCKED - " + own.error().text), nullptr;
-  if (!queue->reachable() && !(without_leader && queue->def().moves()))
+  const bool needs_no_home = queue->def().moves() || call->broker().queues().faults().is_out_of_service(queue->def().uid);
+  if (!queue->reachable() && !(without_leader && needs_no_home))
     return call->fail(404, "Object Not Found", call->broker().home_down_text(queue->def())), nullptr;
   return queue;
 }

@@ -45,6 +45,7 @@ std::optional<Attachment> GroupQueue::on_leads(std::uint64_t member, std::uint64
     leave_way(consumers_ && consumers_->begin_drain(way));
     leader_ = member;
     out_of_touch_ = false;
+    on_back_in_service();
     term_ = term;
     way_ = std::move(way);
     if (way_.remote) session_ = way_.remote->link().session();
@@ -146,14 +147,36 @@ bool GroupQueue::tick() {
     asked_who_leads_ = now;
     host_.ask_who_leads(def_->uid);
   }
-  if (given_up_ || !host_.is_overdue(def_->uid, since_)) return true;
+  if (!given_up_ && host_.is_overdue(def_->uid, since_)) give_up();
+  return true;
+}
+
+void GroupQueue::give_up() {
   leave_line();
   given_up_ = true;
   host_.reachable_changed();
   fail_publishes();
   if (consumers_) consumers_->answer_subscriptions(true);
   for (const Waiting& each : std::exchange(waiting_, {})) each.give_up();  // who asks from now on hears it at once, too
-  return true;
+}
+
+/// Unlike an outage, this does not end by itself, so the consumers are cancelled. The messages that
+/// their clients hold are still reported to the next leader.
+void GroupQueue::on_out_of_service(std::uint64_t term) {
+  if (deleted_ || term < term_ || std::exchange(is_out_of_service_, true)) return;
+  leave_way();
+  leader_ = 0;  // The end of the former leader's session must not make it count as the leader again.
+  out_of_touch_ = false;
+  term_ = term;
+  given_up_ = true;  // A client that hears of it may ask again at once.
+  if (consumers_) consumers_->cancel_all();
+  give_up();
+}
+
+void GroupQueue::on_back_in_service() {
+  if (!std::exchange(is_out_of_service_, false)) return;
+  since_ = host_.steady_ms();  // Clients wait for the next leader as after any other loss.
+  host_.reachable_changed();
 }
 
 void GroupQueue::wait(std::function<void()> again, std::function<void()> give_up, HolderId holder) {
@@ -173,7 +196,7 @@ bool GroupQueue::refuses() {
 void GroupQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink, std::function<void(QueueError)> done) {
   if (check_session()) (void)is_ready_for_requests();
   if (deleted_) return done(QueueError::gone);
-  if (refuses() && !spec.outlasts_outage) return done(QueueError::home_down);
+  if (refuses() && (is_out_of_service_ || !spec.outlasts_outage)) return done(QueueError::home_down);
   ClientConsumer& consumer = consumers().add(std::move(spec), sink, std::move(done));
   if (given_up_) return consumer.answer_in_outage(true);
   if (!serving_) return enter_line(QueueTurn::single);  // it is attached with the others, when there is a leader

@@ -65,6 +65,8 @@ class GroupQueue final : public QueueProxy, private Publisher {
   void on_deposed(std::uint64_t self) {
     if (leader_ == self) lose_leader();
   }
+  void on_out_of_service(std::uint64_t term) override;
+  void on_back_in_service() override;
   bool tick() override;
   /// Returns true if the queue has so many consumers that they are left to cancel_some().
   bool on_deleted();
@@ -84,7 +86,7 @@ class GroupQueue final : public QueueProxy, private Publisher {
   Millis leaderless_ms() const { return serving_ ? 0 : host_.steady_ms() - since_; }
 
   // ---- QueueEndpoint
-  bool reachable() const override { return !given_up_ || !host_.is_overdue(def_->uid, since_); }
+  bool reachable() const override { return !given_up_ || (!is_out_of_service_ && !host_.is_overdue(def_->uid, since_)); }
   void publish(PublishBatch& batch, std::span<const RecordRef> records) override;
   void subscribe(ConsumerSpec spec, ConsumerSink& sink, std::function<void(QueueError)> done) override;
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
@@ -125,6 +127,7 @@ class GroupQueue final : public QueueProxy, private Publisher {
   /// Whether requests can go to a leader. If so, the publishes before them have gone.
   bool is_ready_for_requests();
   bool refuses();
+  void give_up();
   void enter_line(QueueTurn line);
   void leave_line();
   void wait_for_turn();

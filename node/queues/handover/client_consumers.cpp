@@ -312,6 +312,7 @@ void ClientConsumers::answer_subscriptions(bool may_wait) {
 }
 
 void ClientConsumers::cancel_all() {
+  end_drain();
   each([](ClientConsumer& consumer) { consumer.end(QueueError::home_down); });
 }
 

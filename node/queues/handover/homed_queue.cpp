@@ -26,7 +26,7 @@ void HomedQueue::on_session_changed() {
   if (deleted_ || check_session()) return;
   const bool resumes = way_.remote->link().peer_release().resumes_consumers();
   if (!resumes) consumers().abandon(QueueError::home_down);
-  if (!reachable()) return consumers().answer_subscriptions(false);
+  if (!way_.remote->reachable()) return consumers().answer_subscriptions(false);
   session_ = way_.remote->link().session();
   attached_ = serving_ = true;
   Attachment report{0, 0, {}};

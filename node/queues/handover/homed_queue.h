@@ -24,8 +24,10 @@ class HomedQueue final : public QueueProxy {
   void subscribe(ConsumerSpec spec, ConsumerSink& sink,
                  std::function<void(QueueError)> done) override;
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
-  bool reachable() const override { return way_.remote->reachable(); }
-  bool takes_publishes() const override { return way_.remote->takes_publishes(); }
+  bool reachable() const override { return !is_out_of_service_ && way_.remote->reachable(); }
+  bool takes_publishes() const override {
+    return !is_out_of_service_ && way_.remote->takes_publishes();
+  }
   void publish(PublishBatch& batch, std::span<const RecordRef> records) override {
     way_.remote->publish(batch, records);
   }

@@ -58,6 +58,10 @@ class QueueProxy : public QueueEndpoint {
   /// Returns false if there is nothing to wait for.
   virtual bool tick() = 0;
   void pump();
+  /// The leader of `term` has failed, and no other copy can take over. Clients get errors at once.
+  virtual void on_out_of_service(std::uint64_t /*term*/) { is_out_of_service_ = true; }
+  /// A leader may serve the queue again.
+  virtual void on_back_in_service() { is_out_of_service_ = false; }
 
   /// The newest term of a replicated queue that this node has heard of; 0 = none.
   std::uint64_t term() const { return term_; }
@@ -78,6 +82,7 @@ class QueueProxy : public QueueEndpoint {
   bool attached_{false};  ///< the leader has heard, or will hear, of this node's clients
   bool serving_{false};   ///< it also takes what this node sends
   bool deleted_{false};
+  bool is_out_of_service_{false};
 
  private:
   friend class ClientConsumer;

@@ -15,7 +15,8 @@ StateDigest current_digest(const raft::Core& core, CopyMachine& machine) {
   const raft::Index applied = core.applied_index();
   const auto term = core.log().term(applied);
   if (!term || applied == 0 || machine.unfinished()) return {};
-  return {applied, *term, machine.digest()};
+  const StateDigest digest{applied, *term, machine.digest()};
+  return machine.has_failed() ? StateDigest() : digest;
 }
 
 std::vector<StateDigest> digests_of(const raft::Core& core, CopyMachine& machine) {

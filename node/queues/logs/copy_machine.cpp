@@ -1,10 +1,13 @@
 #include "node/queues/logs/copy_machine.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/machine_replay.h"
+#include "cluster/replica/replica_node.h"
 #include "node/queues/queue/log_codec.h"
 
 namespace warren::queue_logs {
@@ -59,7 +62,36 @@ class RememberedRows final : public replica::RowSource {
   mutable bool has_all_{false};
 };
 
+/// Holds the rows of a checkpoint back until all of them are known.
+class CollectedRows final : public replica::RowSink {
+ public:
+  void put(std::string_view key, std::string value) override {
+    rows_.emplace_back(key, std::move(value));
+  }
+  void erase(std::string_view key) override { rows_.emplace_back(key, std::nullopt); }
+  void move_to(replica::RowSink& sink) {
+    for (auto& [key, value] : rows_) value ? sink.put(key, std::move(*value)) : sink.erase(key);
+  }
+
+ private:
+  std::vector<std::pair<std::string, std::optional<std::string>>> rows_;
+};
+
 }  // namespace
+
+CopyMachine* sound_copy(replica::ReplicaNode& replica, metadata::QueueUid uid) {
+  auto* const copy = dynamic_cast<CopyMachine*>(replica.machine(uid));
+  const bool is_sound =
+      copy != nullptr && !copy->has_failed() && !replica::MachineReplay::is_running(replica, uid);
+  return is_sound ? copy : nullptr;
+}
+
+std::shared_ptr<broker::Ledger> CopyMachine::discard() {
+  if (!has_failed()) set_fault("its state was discarded after a fault");
+  checkpointed_live_.reset();
+  if (stream_) (void)stream_->restore(replica::NoRows(), 0);
+  return queue_.discard();
+}
 
 void CopyMachine::become_stream() {
   if (stream_) return;
@@ -80,6 +112,11 @@ std::shared_ptr<const broker::StreamIndex> CopyMachine::stream() {
 }
 
 void CopyMachine::apply(const replica::Command& command) {
+  checkpointed_live_.reset();
+  guard([&] { apply_record(command); });
+}
+
+void CopyMachine::apply_record(const replica::Command& command) {
   if (!stream_ && broker::stream_record(command.body.bytes) != broker::StreamRecord::none)
     become_stream();
   machine().apply(command);
@@ -115,12 +152,43 @@ broker::QueueSize CopyMachine::size() const {
 }
 
 void CopyMachine::checkpoint(replica::RowSink& rows) {
-  if (stream_ && has_queue_head_ && !WARREN_MUTANT(64)) rows.erase(broker::codec::head_key());
-  has_queue_head_ = !stream_;
-  machine().checkpoint(rows);
+  CollectedRows collected;
+  guard([&] {
+    if (stream_ && has_queue_head_ && !WARREN_MUTANT(64))
+      collected.erase(broker::codec::head_key());
+    has_queue_head_ = !stream_;
+    machine().checkpoint(collected);
+    checkpointed_live_ = std::make_unique<std::vector<raft::Index>>(machine().live());
+  });
+  if (!has_failed()) collected.move_to(rows);
 }
 
+std::vector<raft::Index> CopyMachine::live() const {
+  if (const auto known = std::exchange(checkpointed_live_, nullptr)) return std::move(*known);
+  std::vector<raft::Index> indexes;
+  guard([&] { indexes = machine().live(); });
+  return indexes;
+}
+
+bool CopyMachine::cool_down() {
+  bool has_more = false;
+  if (!stream_) guard([&] { has_more = queue_.cool_down(); });
+  return has_more;
+}
+
+/// A fault is no error, because the Raft group must open and keep its log.
 Result<void> CopyMachine::restore(const replica::RowSource& stored, raft::Index index) {
+  const bool had_failed = has_failed();
+  if (had_failed) discard();
+  clear_fault();
+  checkpointed_live_.reset();
+  Result<void> restored;
+  guard([&] { restored = restore_state(stored, index); });
+  if (had_failed && !restored) fail("its checkpoint cannot be read: " + restored.error().text);
+  return restored;
+}
+
+Result<void> CopyMachine::restore_state(const replica::RowSource& stored, raft::Index index) {
   const RememberedRows rows(stored);
   has_queue_head_ = false;
   marks_.reset();

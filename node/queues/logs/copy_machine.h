@@ -13,8 +13,13 @@
 #include "cluster/metadata/types.h"
 #include "cluster/replica/state_machine.h"
 #include "node/queues/logs/state_digest.h"
+#include "node/queues/queue/faults/fallible_machine.h"
 #include "node/queues/queue/queue_machine.h"
 #include "node/queues/stream/stream_machine.h"
+
+namespace warren::replica {
+class ReplicaNode;
+}
 
 namespace warren::queue_logs {
 
@@ -28,7 +33,7 @@ struct CopyChanges {
 /// Invariant: a log holds records of one kind, from the first to the last.
 /// A copy that knew no kind at a checkpoint has written the head row of an empty queue. A stream
 /// ignores that row, and erases it with its next checkpoint.
-class CopyMachine final : public replica::StateMachine {
+class CopyMachine final : public broker::FallibleMachine {
  public:
   /// The arguments are those of broker::QueueMachine. `changes` lives as long as the owner.
   CopyMachine(metadata::QueueUid uid, const broker::QueueOptions& options,
@@ -40,14 +45,21 @@ class CopyMachine final : public replica::StateMachine {
   bool is_read_on(raft::NodeId node) const override { return stream_ && stream_->is_read_on(node); }
   void apply(const replica::Command& command) override;
   bool takes_tails() const override { return true; }
-  bool unfinished() const override { return machine().unfinished(); }
+  bool unfinished() const override { return !has_failed() && machine().unfinished(); }
   void checkpoint(replica::RowSink& rows) override;
-  std::vector<raft::Index> live() const override { return machine().live(); }
-  raft::Index live_from() const override { return machine().live_from(); }
-  std::shared_ptr<const IndexSet> live_set() const override { return machine().live_set(); }
+  std::vector<raft::Index> live() const override;
+  raft::Index live_from() const override { return has_failed() ? 1 : machine().live_from(); }
+  std::shared_ptr<const IndexSet> live_set() const override {
+    return has_failed() ? nullptr : machine().live_set();
+  }
   Result<void> restore(const replica::RowSource& stored, raft::Index index) override;
   void on_leadership(const replica::Leadership& now) override { queue_.on_leadership(now); }
-  void on_rest() override { machine().on_rest(); }
+  void on_rest() override {
+    guard([this] { machine().on_rest(); });
+  }
+
+  /// Forgets the state, and counts as failed from now on. Returns the ledger, which may be null.
+  std::shared_ptr<broker::Ledger> discard();
 
   /// Sets the type from the catalogue. A stream never changes back to a queue.
   void declare(metadata::QueueType type);
@@ -71,9 +83,10 @@ class CopyMachine final : public replica::StateMachine {
   std::shared_ptr<broker::Ledger> ledger() const { return queue_.ledger(); }
   /// Frees a bounded number of the message bodies that were cached while this replica led. Returns
   /// false if there are none.
-  bool cool_down() { return !stream_ && queue_.cool_down(); }
+  bool cool_down();
 
-  /// The digest of what is applied. Requires: not unfinished().
+  /// The digest of what is applied. Requires: not unfinished(). It means nothing if the machine has
+  /// failed by the end of the call.
   std::uint64_t digest();
   /// The digests at the last indexes that were multiples of kMarkEvery, the newer one first.
   static constexpr std::array<raft::Index, 2> kMarkEvery{256, 16'384};
@@ -91,7 +104,11 @@ class CopyMachine final : public replica::StateMachine {
   void mark_all_compared();
 
  private:
+  void on_failed() const override { owner_.on_fault(queue_.uid()); }
   void become_stream();
+  void apply_record(const replica::Command& command);
+  Result<void> restore_state(const replica::RowSource& stored, raft::Index index);
+  std::uint64_t compute_digest();
   void note_change();
   void mark(const replica::Command& applied);
   replica::StateMachine& machine() {
@@ -109,9 +126,15 @@ class CopyMachine final : public replica::StateMachine {
   CopyChanges* const changes_;
   std::uint64_t rested_digest_{0};  ///< spares an idle replica from loading its ledger; 0 = unknown
   Comparison comparison_;
+  /// The answer to the live() that follows a checkpoint, which must not fail once rows are written.
+  mutable std::unique_ptr<std::vector<raft::Index>> checkpointed_live_;
   bool is_uncompared_{false};  ///< the uid is in CopyChanges::uncompared
   bool held_back_{false};
   bool has_queue_head_{false};  ///< among the stored rows
 };
+
+/// The machine of a queue's copy on this node, if it stands at the applied index. The result is
+/// null without a copy, after a fault, and during a replay.
+CopyMachine* sound_copy(replica::ReplicaNode& replica, metadata::QueueUid uid);
 
 }  // namespace warren::queue_logs

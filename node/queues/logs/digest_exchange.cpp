@@ -152,7 +152,7 @@ std::uint64_t state_hash(ComparisonHost& host, metadata::QueueUid uid) {
   CopyMachine* copy = host.copy(uid);
   // The digest that a resting copy remembers would hide a later change in its memory.
   const bool is_resting = copy != nullptr && !copy->is_stream() && !copy->ledger();
-  if (is_resting) (void)copy->queue().next_position();  // This call loads the ledger.
+  if (is_resting) copy->guard([copy] { copy->queue().next_position(); });  // This loads the ledger.
   const std::uint64_t hash = hash_of_copy(host, uid, copy);
   if (is_resting) copy->on_rest();
   return hash;

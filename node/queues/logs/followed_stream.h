@@ -21,6 +21,7 @@ class FollowedStream final : public broker::StreamCopy {
     const membership::Standings& standings;
     raft::NodeId self;
     std::function<void()> want_reads;  ///< asks for a call of add_reads()
+    std::function<void(const std::string&)> on_fault{};
   };
   FollowedStream(Links links, metadata::QueueUid uid, std::uint64_t term)
       : links_(std::move(links)), uid_(uid), term_(term), index_(links_.machine.index()) {}
@@ -34,6 +35,7 @@ class FollowedStream final : public broker::StreamCopy {
   bool is_healthy() const override;
   void read(broker::LogIndex entry) override;
   void refresh() override;
+  void on_fault(const std::string& cause) override { links_.on_fault(cause); }
 
  private:
   const Links links_;

@@ -34,6 +34,8 @@ class GroupsOwner {
   /// Whether clients compete for the node, so that backlogs should move in small steps.
   virtual bool is_contested() const { return false; }
   virtual bool has_disc_alarm(std::uint64_t member) const = 0;
+  /// A fault has stopped this member's copy of the queue.
+  virtual void on_fault(metadata::QueueUid, const std::string& /*cause*/) {}
   /// The contents of this member's copy of the queue have changed.
   virtual void copy_changed(metadata::QueueUid) {}
 };

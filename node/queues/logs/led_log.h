@@ -1,6 +1,6 @@
 #pragma once
 // The log of a queue that this node leads, which connects the queue to its Raft group. Private to
-// queue_groups.cpp.
+// QueueGroups and its friends.
 
 #include <algorithm>
 #include <memory>
@@ -66,7 +66,7 @@ class QueueGroups::Log final : public broker::QueueLog {
     reads.wanted.push_back(index);
     want();
   }
-  bool surely_leads() override {
+  bool surely_leads() noexcept override {
     const raft::Core* core = all_.replica_->core(uid_);
     if (core != nullptr && core->term() == term && core->vouched_for(all_.links_.clock.steady_ms()))
       return true;
@@ -86,7 +86,7 @@ class QueueGroups::Log final : public broker::QueueLog {
       takes_roster_ = takes_marks() && all_.owner_->catalogue().has_flag(Feature::consumer_grace);
     return shared_ && takes_roster_;
   }
-  std::optional<broker::LogIndex> releasable() const override {
+  std::optional<broker::LogIndex> releasable() const noexcept override {
     if (is_handing_over() || !all_.owner_->catalogue().has_flag(Feature::stream_compaction))
       return std::nullopt;
     const raft::Core& core = *all_.replica_->core(uid_);
@@ -150,6 +150,7 @@ class QueueGroups::Log final : public broker::QueueLog {
   broker::LogIndex durable{0};  ///< reported to the queue in the next turn
   AllCopies all_copies;
   bool out_of_step{false};
+  bool is_sealed{false};  ///< its queue has failed, so its pending records are never proposed
 
  private:
   broker::LogIndex add(std::string head, std::string_view tail = {}, const BlockRef& block = {}) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/membership/votes.h"
+#include "cluster/replica/machine_replay.h"
 #include "cluster/replica/pacer.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/followed_stream.h"
@@ -37,6 +38,23 @@ void QueueGroups::on_leadership(metadata::QueueUid uid, const replica::Leadershi
   copies_[uid].now = now;
   changed_.insert(uid);
   links_.turns.want();
+}
+
+/// The store has verified the record's bytes, so a record that does not fit is a fault of its queue.
+void QueueGroups::on_unreadable(const Error& error) {
+  if (error.code == Errc::corruption && broker::FaultBoundary::is_active())
+    throw broker::QueueFault("a record of its log cannot be applied: " + error.text);
+  links_.on_failure(error);
+}
+
+bool QueueGroups::is_sound(metadata::QueueUid uid) const {
+  return !copies_.at(uid).machine->has_failed() && (replica_ == nullptr || !replica::MachineReplay::is_running(*replica_, uid));
+}
+
+/// start() reports the faults that precede it.
+void QueueGroups::on_fault(metadata::QueueUid uid) {
+  const auto found = copies_.find(uid);
+  if (owner_ && found != copies_.end()) owner_->on_fault(uid, std::string(found->second.machine->fault()));
 }
 
 void QueueGroups::on_overruled(metadata::QueueUid uid) {
@@ -88,8 +106,10 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
       },
       [this](metadata::QueueUid uid) {
         const auto* def = owner_->catalogue().find_queue(uid);
-        if (def != nullptr && def->type != metadata::QueueType::stream)
-          disputed_[uid] = copies_.at(uid).machine->queue().next_position();
+        if (def == nullptr || def->type == metadata::QueueType::stream) return;
+        CopyMachine& machine = *copies_.at(uid).machine;
+        broker::Position& disputed = disputed_[uid] = 1;  // A failed copy cannot vouch for any position.
+        machine.guard([&] { disputed = machine.queue().next_position(); });
       },
       next_copy, permits,
       [this](metadata::QueueUid uid) { return size_of_copy(uid).stored; }, expect_replica,
@@ -104,6 +124,8 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
       dropped_.insert(uid);
   hand_overs_ = std::make_unique<HandOvers>(HandOvers::Links{replica, *members_, std::bind_front(&QueueGroups::served, this), proposed,
                                                              std::bind_front(&QueueGroups::on_overruled, this)});
+  for (const auto& [uid, copy] : copies_)
+    if (copy.machine->has_failed()) on_fault(uid);
   replica.pacer().allow_elections();
 }
 
@@ -159,7 +181,7 @@ std::optional<broker::QueueStores::LedLog> QueueGroups::lead_log(metadata::Queue
                                                                  std::uint64_t term) {
   const auto found = copies_.find(uid);
   const raft::Core* core = replica_->core(uid);
-  if (found == copies_.end() || core == nullptr || !core->effective() || core->term() != term)
+  if (found == copies_.end() || core == nullptr || !core->effective() || core->term() != term || !is_sound(uid))
     return std::nullopt;
   const raft::Index last = core->log().last_index();
   found->second.log = std::make_unique<Log>(*this, uid, term, last);
@@ -281,7 +303,7 @@ bool QueueGroups::more_to_come(metadata::QueueUid uid) const {
 }
 
 void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
-  if (log.pending.empty()) return;
+  if (log.pending.empty() || log.is_sealed) return;
   const raft::Core* core = replica_->core(uid);
   // A leadership change follows.
   if (core == nullptr || !core->effective() || core->term() != log.term) return;
@@ -466,7 +488,7 @@ std::vector<QueueGroups::OnlyCopy> QueueGroups::only_here() const {
     if (def == nullptr || def->replicas != std::vector{links_.self.value}) continue;
     const raft::Core* core = replica_->core(uid);
     const bool known =
-        core != nullptr && core->effective() && core->applied_index() == core->log().last_index();
+        core != nullptr && core->effective() && core->applied_index() == core->log().last_index() && is_sound(uid);
     out.push_back({def, known ? std::optional(copy.machine->messages() > 0) : std::nullopt});
   }
   return out;

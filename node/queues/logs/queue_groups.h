@@ -122,9 +122,11 @@ class QueueGroups : private broker::CopyOwner {
   const CopyChanges& changes() const { return changes_; }
 
  private:
+  friend class SuspendedCopies;
   class Log;
   void on_leadership(metadata::QueueUid uid, const replica::Leadership& now) override;
-  void on_unreadable(const Error& error) override { links_.on_failure(error); }
+  void on_unreadable(const Error& error) override;
+  void on_fault(metadata::QueueUid uid) override;
   void on_overruled(metadata::QueueUid uid) override;
   TurnBudget* turn_budget() override { return owner_ ? &owner_->work().budget() : nullptr; }
   void on_applied(metadata::QueueUid uid) override {
@@ -144,6 +146,8 @@ class QueueGroups : private broker::CopyOwner {
   std::shared_ptr<broker::ServedQueue> served(metadata::QueueUid uid) const;
   std::shared_ptr<BacklogScheduler> make_backlog_scheduler();
   void follow_leadership(metadata::QueueUid uid);
+  /// Whether the copy's machine stands at the applied index. Requires: the copy has a machine.
+  bool is_sound(metadata::QueueUid uid) const;
   bool all_proposed(metadata::QueueUid uid);
   bool more_to_come(metadata::QueueUid uid) const;
   void tell_durable(metadata::QueueUid uid);

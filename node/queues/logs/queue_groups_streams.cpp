@@ -9,7 +9,7 @@ namespace warren::queue_logs {
 
 std::shared_ptr<const broker::StreamIndex> QueueGroups::stream(metadata::QueueUid uid) const {
   const auto found = copies_.find(uid);
-  if (found == copies_.end() || found->second.machine == nullptr) return nullptr;
+  if (found == copies_.end() || found->second.machine == nullptr || !is_sound(uid)) return nullptr;
   CopyMachine& copy = *found->second.machine;
   const auto* def = owner_ ? owner_->catalogue().find_queue(uid) : nullptr;
   const bool declared = def != nullptr && def->type == metadata::QueueType::stream;
@@ -38,10 +38,11 @@ std::shared_ptr<broker::StreamCopy> QueueGroups::open_stream_copy(metadata::Queu
     busy_.insert(uid);
     links_.turns.want();
   };
+  const auto on_fault = [this, uid](const std::string& cause) { owner_->on_fault(uid, cause); };
   Copy& copy = copies_.at(uid);
   copy.followed = std::make_shared<FollowedStream>(
       FollowedStream::Links{*replica_, copy.machine->stream_machine(), links_.standings,
-                            links_.self, want_reads},
+                            links_.self, want_reads, on_fault},
       uid, term);
   return copy.followed;
 }

@@ -181,6 +181,8 @@ Result<bool> QueueRepair::advance(QueueUid uid, Job& job) {
   if (core == nullptr && job.stage == Stage::reopening && links_.copies.closed(uid) != nullptr)
     return false;
   if (core == nullptr) return make_error(Errc::not_found, "this node's copy of the queue is gone");
+  if (machine(uid) != sound_copy(links_.replica, uid))
+    return make_error(Errc::unavailable, "this node's copy is out of service: see 'explain queue'");
   if (job.stage == Stage::removed) {
     job.stage = Stage::finishing;
     links_.copies.review_soon(uid);

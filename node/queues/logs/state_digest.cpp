@@ -40,6 +40,12 @@ std::uint64_t digest_of(const broker::StreamIndex& stream) {
 }
 
 std::uint64_t CopyMachine::digest() {
+  std::uint64_t value = 0;
+  guard([&] { value = compute_digest(); });
+  return value;
+}
+
+std::uint64_t CopyMachine::compute_digest() {
   if (stream_) return digest_of(*stream_->index());
   if (const auto ledger = queue_.ledger()) {
     rested_digest_ = digest_of(ledger->recorded());
@@ -53,7 +59,7 @@ std::uint64_t CopyMachine::digest() {
 
 void CopyMachine::mark(const replica::Command& applied) {
   if (!marks_) marks_ = std::make_unique<std::array<StateDigest, 2>>();
-  const StateDigest now{applied.index, applied.term, digest()};
+  const StateDigest now{applied.index, applied.term, compute_digest()};
   for (std::size_t n = 0; n < kMarkEvery.size(); ++n)
     if (applied.index % kMarkEvery[n] == 0) (*marks_)[n] = now;
 }

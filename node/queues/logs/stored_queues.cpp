@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "node/queues/logs/suspended_copies.h"
+
 namespace warren::queue_logs {
 
 Result<void> StoredQueues::restore(const std::function<void()>& bring_up) {
@@ -44,6 +46,19 @@ std::optional<broker::QueueStores::LedLog> StoredQueues::lead_log(metadata::Queu
 void StoredQueues::attach_stream(metadata::QueueUid uid,
                                  std::shared_ptr<broker::ServedQueue> stream) {
   groups_->attach(uid, stream);
+}
+
+void StoredQueues::suspend_copy(metadata::QueueUid uid) {
+  if (groups_ != nullptr) SuspendedCopies(*groups_).suspend(uid);
+}
+
+bool StoredQueues::resume_copy(metadata::QueueUid uid) {
+  return groups_ == nullptr || SuspendedCopies(*groups_).resume(uid);
+}
+
+bool StoredQueues::pass_leadership(metadata::QueueUid uid,
+                                   const std::function<bool(std::uint64_t)>& may_lead) {
+  return groups_ != nullptr && SuspendedCopies(*groups_).pass_leadership(uid, may_lead);
 }
 
 std::uint64_t StoredQueues::log_bytes_in_flight() const {

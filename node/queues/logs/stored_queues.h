@@ -40,6 +40,10 @@ class StoredQueues final : public broker::QueueStores {
                                                        std::uint64_t term) override {
     return groups_ == nullptr ? nullptr : groups_->open_stream_copy(uid, term);
   }
+  void suspend_copy(metadata::QueueUid uid) override;
+  bool resume_copy(metadata::QueueUid uid) override;
+  bool pass_leadership(metadata::QueueUid uid,
+                       const std::function<bool(std::uint64_t)>& may_lead) override;
   void when_durable(std::function<void()> done) override { journal_.when_durable(std::move(done)); }
   Millis syncs_ms(int count) const override {
     return groups_ == nullptr ? 0 : groups_->syncs_ms(count);

@@ -395,6 +395,14 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
       op == Op::leads ? host_.local_queues().on_leads(peer_, uid, term) : host_.local_queues().on_serves(peer_, uid, term);
       return true;
     }
+    case Op::fault: {
+      const metadata::QueueUid uid = in.num();
+      const FaultNotice notice{static_cast<FaultState>(in.num(static_cast<std::uint64_t>(FaultState::halted))), in.num(),
+                               static_cast<Millis>(in.num(INT64_MAX)),
+                               std::string(in.text().substr(0, FaultNotice::kCauseBytesMax))};
+      if (in.ok()) host_.local_queues().on_fault_notice(peer_, uid, notice);
+      return in.ok();
+    }
     case Op::deliver: case Op::deliver_kept: case Op::deliver_again: return on_deliver(op, in, block);
     case Op::forget_kept: kept_records_ = {}; return true;
     case Op::wants: return on_wants(in);

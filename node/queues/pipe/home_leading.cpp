@@ -29,6 +29,15 @@ void HomeSide::tell_serves(metadata::QueueUid uid, std::uint64_t term) {
   out.num(term);
 }
 
+void HomeSide::tell_fault(metadata::QueueUid uid, const FaultNotice& notice) {
+  Out out = op(Op::fault);
+  out.num(uid);
+  out.num(static_cast<std::uint64_t>(notice.state));
+  out.num(notice.term);
+  out.num(static_cast<std::uint64_t>(notice.wall_ms));
+  out.text(notice.cause);
+}
+
 bool HomeSide::on_attach(In& in, Op op) {
   const metadata::QueueUid uid = in.num();
   const std::uint64_t term = in.num();

@@ -112,6 +112,7 @@ class HomeSide {
   void tell_leads(metadata::QueueUid uid, std::uint64_t term);
   /// The peer's publishes and consumers may come.
   void tell_serves(metadata::QueueUid uid, std::uint64_t term);
+  void tell_fault(metadata::QueueUid uid, const FaultNotice& notice);
 
   /// The answer of Op::reply_known.
   void answer_known(std::uint64_t request, bool known) {

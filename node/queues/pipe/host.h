@@ -23,6 +23,24 @@ struct DeleteIf {
   bool any() const { return unused || empty; }
 };
 
+/// The numbers go over the pipe.
+enum class FaultState : std::uint8_t {
+  cleared = 0,      ///< the copy is back in service, or gone
+  copy_failed = 1,  ///< another copy may serve the queue
+  halted = 2,       ///< the copy leads the queue or is its only one, and no other can take over
+};
+
+/// A fault that has taken one node's copy of a queue out of service.
+struct FaultNotice {
+  static constexpr std::size_t kCauseBytesMax = 400;
+
+  FaultState state{FaultState::cleared};
+  std::uint64_t term{0};  ///< in which a halted copy leads; 0 for a queue without replicas
+  Millis wall_ms{0};
+  std::string cause{};
+  bool operator==(const FaultNotice&) const = default;
+};
+
 /// What became of a deletion that a client asked for.
 struct QueueDeletion {
   QueueError refused{QueueError::none};  ///< in_use, not_empty, gone, home_down: the queue stays as it is
@@ -52,6 +70,8 @@ class LocalQueues {
   }
   virtual void on_leads(MemberId, metadata::QueueUid, std::uint64_t /*term*/) {}
   virtual void on_serves(MemberId, metadata::QueueUid, std::uint64_t /*term*/) {}
+  /// The notice holds until the next one, or until the session ends.
+  virtual void on_fault_notice(MemberId, metadata::QueueUid, const FaultNotice&) {}
   /// Holders as they will come from that member.
   virtual void on_attach(MemberId, metadata::QueueUid, std::uint64_t /*term*/, Attachment) {}
   virtual void on_who_leads(MemberId, metadata::QueueUid) {}

@@ -9,7 +9,7 @@
 namespace warren::broker::pipe {
 
 /// The version that this release offers in its hello.
-inline constexpr std::uint8_t kLatestVersion = 8;
+inline constexpr std::uint8_t kLatestVersion = 9;
 
 /// Answers for the features that have no earlier form, and which the sender therefore leaves out.
 class PeerRelease {
@@ -29,6 +29,7 @@ class PeerRelease {
       case Op::refused: return has_agreed(5);
       case Op::delivery_limits: return has_agreed(6);
       case Op::ask_until: return has_agreed(8);
+      case Op::fault: return has_agreed(9);
       default: return true;
     }
   }

@@ -73,6 +73,7 @@ struct Pipes::Peer final : LinkUser {
       case Op::lost:
       case Op::leads:
       case Op::serves:
+      case Op::fault:
       case Op::active:
       case Op::inactive:
       case Op::cancelled: return client.on_op(op, in, block);
@@ -304,6 +305,16 @@ void Pipes::attach(MemberId leader, metadata::QueueUid uid, std::uint64_t term, 
 
 void Pipes::tell_serves(MemberId member, metadata::QueueUid uid, std::uint64_t term) {
   if (Peer& p = peer(member); p.link.open()) p.home.tell_serves(uid, term);
+}
+
+void FaultNotices::tell(metadata::QueueUid uid, const FaultNotice& notice, std::optional<MemberId> member) {
+  for (auto& [id, p] : pipes_.peers_)
+    if (member.value_or(id) == id && reach(id)) p->home.tell_fault(uid, notice);
+}
+
+bool FaultNotices::reach(MemberId member) const {
+  const auto found = pipes_.peers_.find(member);
+  return found != pipes_.peers_.end() && found->second->link.peer_release().takes(Op::fault);
 }
 
 void Pipes::ask_who_leads(metadata::QueueUid uid) {

@@ -95,6 +95,7 @@ class Pipes {
   std::size_t remote_consumers() const;
 
  private:
+  friend class FaultNotices;
   struct Peer;
   Peer& peer(MemberId id);
 
@@ -110,6 +111,19 @@ class Pipes {
   std::vector<std::string> alarms_;
   static constexpr std::uint64_t kPlentyOfRoom = std::uint64_t{1} << 60;
   std::uint64_t memory_room_{kPlentyOfRoom};  ///< rounded, so that it seldom changes
+};
+
+/// Tells the other members of the faults that have stopped this node's copies. A view of Pipes.
+class FaultNotices {
+ public:
+  explicit FaultNotices(Pipes& pipes) : pipes_(pipes) {}
+  /// Whether a session is open, and the member's release confines the faults of queues.
+  bool reach(MemberId member) const;
+  /// Tells `member`, or else all members, as far as notices reach them.
+  void tell(metadata::QueueUid uid, const FaultNotice& notice, std::optional<MemberId> member = std::nullopt);
+
+ private:
+  Pipes& pipes_;
 };
 
 }  // namespace warren::broker::pipe

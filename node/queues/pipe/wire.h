@@ -148,6 +148,7 @@ enum class Op : std::uint8_t {
   forget_kept = 43,
   notice = 44,  ///< version 7: holder, bytes for ConsumerSink::on_notice
   role = 46,    ///< version 7: holder, RoleNotice
+  fault = 60,   ///< version 9: uid, FaultState, term, wall time, cause: the sender's copy of the queue
 };
 
 enum class GetMode : std::uint8_t {

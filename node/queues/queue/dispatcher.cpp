@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/faults/fault_boundary.h"
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
 #include "node/queues/queue/keys/keyed_delivery.h"
@@ -486,6 +487,18 @@ std::uint64_t Dispatcher::purge(const Origin& id) {
 void Dispatcher::close(QueueError why) {
   Remains remains;
   const auto sinks = consumers_.dispose(remains);  // No waiting consumer may hear that it is active.
+  const auto gets = gets_.take_all();
+  const auto fault = confine_faults([&] { dispose(remains); });
+  for (ConsumerSink* sink : sinks) sink->cancelled();
+  for (const auto& get : gets) {
+    GetResult gone;
+    gone.error = why;
+    get.done(gone);
+  }
+  if (fault) throw QueueFault(*fault);  // The clients had to hear of the end first.
+}
+
+void Dispatcher::dispose(Remains& remains) {
   if (unacked_.count != 0)
     for (auto& [id, holder] : holders_) holder.held.dispose(remains);
   if (!holders_.empty()) remains.take(holders_.own());
@@ -499,15 +512,8 @@ void Dispatcher::close(QueueError why) {
   remains.free_in_steps(state_.host);
   if (state_.groups) state_.groups->restart();
   purged_.reset();
-  const auto gets = gets_.take_all();
   if (awaited_) awaited_->purges().answer_all();
   returns_.notify();
-  for (ConsumerSink* sink : sinks) sink->cancelled();
-  for (const auto& get : gets) {
-    GetResult gone;
-    gone.error = why;
-    get.done(gone);
-  }
 }
 
 }  // namespace warren::broker

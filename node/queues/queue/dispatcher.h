@@ -155,6 +155,7 @@ class Dispatcher final : public LiveSource {
   bool shuts_out(const ConsumerSpec& spec) const;
   QueueError why_shut_out() const;
   void end_if_unused();
+  void dispose(Remains& remains);
 
   QueueState state_;
   DeadLetterSender dead_letters_;

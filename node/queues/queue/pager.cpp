@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/free_memory.h"
+#include "node/queues/queue/faults/fault_boundary.h"
 #include "node/queues/queue/log_codec.h"
 
 #include <algorithm>
@@ -117,7 +118,13 @@ void Pager::end_turn() {
   budget_->start_reads();
 }
 
+/// The budget calls this from outside the queue's fault boundary.
 void Pager::give_up_bodies() {
+  if (!budget_->on_fault) return evict_idle();
+  if (const auto fault = confine_faults([this] { evict_idle(); })) budget_->on_fault(queue_, *fault);
+}
+
+void Pager::evict_idle() {
   if (sweep_.unused_bytes != 0) return;
   const std::size_t before = resident_bytes_;
   for (const Position first : std::exchange(sweep_.loaded, {}))

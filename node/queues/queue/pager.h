@@ -108,6 +108,7 @@ class Pager final : public BodyHolder {
            (resident_bytes_ > options_->resident_bytes_min && (!active_ || budget_->over()));
   }
   void give_up_bodies() override;
+  void evict_idle();
   std::size_t waiting_read_bytes() override;
   void start_waiting_read() override;
   void count_in(const Run& run);

@@ -5,6 +5,7 @@
 #include "cluster/raft/mutant.h"
 #include "node/queues/queue/accounting/queue_watch.h"
 #include "node/queues/queue/backlog/backlog_logger.h"
+#include "node/queues/queue/faults/assured_answer.h"
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
 #include "node/queues/queue/keys/message_groups.h"
@@ -69,26 +70,41 @@ void Queue::after() {
 void Queue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
   update_settings();
   batch.expect();
-  if (over() || records.empty()) {
-    batch.lost |= deposed();
-    return batch.answered();
-  }
-  if (dispatcher_.enqueuer().holds_up(batch, records)) return after();
-  if (batch.origin.sequence != 0 && came_before(batch, records)) return;
+  Intake intake = Intake::interrupted;
+  if (!records.empty()) run([&] { intake = take(batch, records); });
+  if (intake == Intake::interrupted) return refuse(batch, records);
+  if (intake == Intake::taken) run([&] { after(); });
+}
+
+/// The last step of each path passes the batch's answer on, so a fault leaves it with the caller.
+Queue::Intake Queue::take(PublishBatch& batch, std::span<const RecordRef> records) {
+  if (dispatcher_.enqueuer().holds_up(batch, records)) return Intake::taken;
+  if (batch.origin.sequence != 0 && came_before(batch, records)) return Intake::answered;
   if (closed_ || host_.refuses_client(batch, records) || dispatcher_.enqueuer().would_overtake(batch, records) ||
       (ledger_.log() != nullptr && !ledger_.log()->takes(batch, records))) [[unlikely]] {
     if (batch.origin.sequence != 0) ledger_.repeats().producers().refused(batch.origin);
     dispatcher_.enqueuer().note_refusal(batch, records);
     batch.reject(records, def_->uid, closed_ ? RefusalReason::unavailable : RefusalReason::outage);
-    return batch.answered();
+    batch.answered();
+    return Intake::answered;
   }
   const LogIndex index = dispatcher_.publish(batch, records);
+  if (has_failed()) return Intake::interrupted;  // The queue has been its own dead-letter target.
   if (index == 0) {
     batch.answered();
   } else {
     ledger_.answer_at(index, batch, records);
   }
-  after();
+  return Intake::taken;
+}
+
+/// A batch with an origin is sent again to the next leader.
+void Queue::refuse(PublishBatch& batch, std::span<const RecordRef> records) {
+  if (has_failed() && batch.origin.sequence == 0)
+    batch.reject(records, def_->uid, RefusalReason::outage);
+  else
+    batch.lost |= deposed();
+  batch.answered();
 }
 
 /// Answers what a former leader has taken or refused, and what comes out of turn.
@@ -109,12 +125,13 @@ bool Queue::came_before(PublishBatch& batch, std::span<const RecordRef> records)
 /// The new number must not apply to the earlier publishes that are held up, so it waits behind them
 /// as a batch without records.
 void Queue::expect_from(std::uint64_t member, std::uint64_t incarnation, std::uint64_t first) {
-  if (over()) return;
-  const PublishBatchRef mark(new PublishBatch(nullptr));
-  mark->origin = {member, incarnation, first};
-  mark->expect();
-  if (dispatcher_.enqueuer().holds_up(*mark, {})) return after();
-  ledger_.repeats().producers().expect(member, incarnation, first);
+  run([&] {
+    const PublishBatchRef mark(new PublishBatch(nullptr));
+    mark->origin = {member, incarnation, first};
+    mark->expect();
+    if (dispatcher_.enqueuer().holds_up(*mark, {})) return after();
+    ledger_.repeats().producers().expect(member, incarnation, first);
+  });
 }
 
 /// Each was counted as an answer to come when it came first.
@@ -130,23 +147,23 @@ void Queue::publish_held_up() {
 QueueError Queue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   update_settings();
   if (over() || closed_) return why_gone();
-  const QueueError error = dispatcher_.subscribe(std::move(spec), sink);
-  after();
-  return error;
+  const HolderId holder = spec.holder;
+  QueueError error = QueueError::none;
+  change([&] { error = dispatcher_.subscribe(std::move(spec), sink); });
+  if (!has_failed()) return error;
+  unsubscribe(holder);  // The sink does not outlive the error.
+  return QueueError::home_down;
 }
 
 void Queue::unsubscribe(HolderId holder) {
   update_settings();
-  if (over()) return dispatcher_.consumers().forget(holder, holder + 1);
-  dispatcher_.unsubscribe(holder);
-  after();
+  change([&] { dispatcher_.unsubscribe(holder); });
+  if (over()) guard([&] { dispatcher_.consumers().forget(holder, holder + 1); });
 }
 
 void Queue::resume(HolderId holder) {
   update_settings();
-  if (over()) return;
-  dispatcher_.resume(holder);
-  after();
+  change([&] { dispatcher_.resume(holder); });
 }
 
 void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) {
@@ -156,36 +173,42 @@ void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult
     gone.error = why_gone();
     return done(gone);
   }
-  dispatcher_.gets().add({holder, no_ack, std::move(done)});
-  if (ledger_.has_pending()) dispatcher_.ask_pump();
-  after();
+  change([&] {
+    dispatcher_.gets().add({holder, no_ack, assure_answer<GetResult>(host_, std::move(done))});
+    if (ledger_.has_pending()) dispatcher_.ask_pump();
+  });
 }
 
 void Queue::settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers) {
   update_settings();
-  if (over()) return;
-  dispatcher_.settle(holder, positions, how, headers);
-  if (holder % kHoldersPerSession == kNodeHolder && dispatcher_.awaits_nodes())
-    dispatcher_.awaited().note_repeated_returns(positions);
-  after();
+  change([&] {
+    dispatcher_.settle(holder, positions, how, headers);
+    if (holder % kHoldersPerSession == kNodeHolder && dispatcher_.awaits_nodes())
+      dispatcher_.awaited().note_repeated_returns(positions);
+  });
 }
 
 /// Answers that a queue's end gives may close channels, before their consumers hear of it.
 void Queue::release_range(HolderId first, HolderId end) {
   update_settings();
-  if (over()) return dispatcher_.consumers().forget(first, end);
-  if (take_over_) take_over_->forget(first, end);
-  dispatcher_.release_range(first, end);
-  after();
+  change([&] {
+    if (take_over_) take_over_->forget(first, end);
+    dispatcher_.release_range(first, end);
+  });
+  if (over()) guard([&] { dispatcher_.consumers().forget(first, end); });
 }
 
 void Queue::purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) {
   update_settings();
+  guard([&] { purge_when_ready(request, assure_answer<Asked<std::uint64_t>>(host_, std::move(done))); });
+}
+
+void Queue::purge_when_ready(const PendingRequest& request, std::function<void(Asked<std::uint64_t>)> done) {
   if (over()) return done({0, why_deposed()});
   if (settings_->passive) return done({0, QueueError::unsupported});
   if (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty())
     return returns.when_empty([this, request, done = std::move(done)] {
-      !over() && request.is_abandoned() ? done({0, QueueError::expired}) : purge(request, done);
+      !over() && request.is_abandoned() ? done({0, QueueError::expired}) : purge_when_ready(request, done);
     });
   const auto answer = [this, request, done = std::move(done)](std::optional<std::uint64_t> count) {
     if (!count) return done({0, QueueError::expired});
@@ -202,9 +225,13 @@ void Queue::purge(const PendingRequest& request, std::function<void(Asked<std::u
 }
 
 void Queue::ask_settled(std::function<void(Asked<bool>)> done) {
+  guard([&] { answer_when_settled(assure_answer<Asked<bool>>(host_, std::move(done))); });
+}
+
+void Queue::answer_when_settled(std::function<void(Asked<bool>)> done) {
   if (over()) return done({true, why_deposed()});
   if (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty())
-    return returns.when_empty([this, done = std::move(done)] { ask_settled(done); });
+    return returns.when_empty([this, done = std::move(done)] { answer_when_settled(done); });
   when_durable([done = std::move(done)](QueueError error) { done({true, error}); });
 }
 
@@ -232,10 +259,19 @@ void Queue::when_durable(std::function<void(QueueError)> done) {
 
 QueueDepth Queue::depth() const {
   update_settings();
-  if (over()) return {};
-  dispatcher_.catch_up();
-  dispatcher_.dead_letters().flush();
-  return dispatcher_.depth();
+  QueueDepth depth;
+  run([&] {
+    dispatcher_.catch_up();
+    dispatcher_.dead_letters().flush();
+    depth = dispatcher_.depth();
+  });
+  return depth;
+}
+
+Peeked Queue::look(Position from, const std::function<void(const Delivery&)>& show) {
+  Peeked result = Peeked::none;
+  run([&] { result = browser().look(from, show); });
+  return result;
 }
 
 Browser Queue::browser() {
@@ -246,26 +282,34 @@ Browser Queue::browser() {
 
 QueueStats Queue::stats() const {
   QueueStats stats;
-  if (over()) return stats;
-  dispatcher_.fill(stats);
-  if (!take_over_) QueueWatch(dispatcher_).report(stats);
-  stats.memory_bytes += sizeof *this - sizeof dispatcher_;
-  stats.stored_bytes = ledger_.runs().bytes();
-  stats.idle_since = idle_since_;
-  if (ledger_.failed()) stats.state = "crashed";
+  run([&] {
+    dispatcher_.fill(stats);
+    if (!take_over_) QueueWatch(dispatcher_).report(stats);
+    stats.memory_bytes += sizeof *this - sizeof dispatcher_;
+    stats.stored_bytes = ledger_.runs().bytes();
+    stats.idle_since = idle_since_;
+  });
+  if (has_failed() || (!over() && ledger_.failed())) stats.state = "crashed";
   return stats;
 }
 
 std::vector<ConsumerInfo> Queue::consumers_after(std::uint64_t& cursor, std::size_t most) const {
-  return dispatcher_.consumers().infos_after(cursor, most);
+  std::vector<ConsumerInfo> infos;
+  if (!has_failed()) guard([&] { infos = dispatcher_.consumers().infos_after(cursor, most); });
+  return infos;
 }
 
-void Queue::touched() { dispatcher_.touched(); }
+void Queue::touched() {
+  run([&] { dispatcher_.touched(); });
+}
 
 void Queue::pump() {
   update_settings();
   use_ = Use::pumped;
-  if (over() || take_over_) return;
+  if (!take_over_) run([&] { pump_running(); });
+}
+
+void Queue::pump_running() {
   idle_since_ = host_.wall_ms();
   dispatcher_.pump();
   dispatcher_.dead_letters().flush();
@@ -290,37 +334,41 @@ void Queue::pump() {
 void Queue::on_timer() {
   update_settings();
   timer_at_ = 0;
-  if (over()) return;
-  dispatcher_.on_timer();
-  dispatcher_.ask_pump();
-  pump();
+  run([&] {
+    dispatcher_.on_timer();
+    dispatcher_.ask_pump();
+    pump();
+  });
 }
 
 void Queue::on_durable(LogIndex up_to) {
   update_settings();
-  if (deposed()) return;
-  ledger_.on_durable(up_to);
-  if (over()) return;
-  if (auto& logger = dispatcher_.state().backlog_logger; logger && logger->on_durable()) logger.reset();
-  ledger_.trim(dispatcher_.reader_run());
-  dispatcher_.dead_letters().send_refusals(up_to);
-  dispatcher_.on_progress();
-  after();
+  // The journal stores what a queue has appended before its fault, so those confirms are true.
+  if (deposed() && ledger_.is_copy()) return;
+  guard([&] { ledger_.on_durable(up_to); });
+  change([&] {
+    if (auto& logger = dispatcher_.state().backlog_logger; logger && logger->on_durable()) logger.reset();
+    ledger_.trim(dispatcher_.reader_run());
+    dispatcher_.dead_letters().send_refusals(up_to);
+    dispatcher_.on_progress();
+  });
 }
 
 void Queue::on_read(LogIndex index, SplitBytes record, Result<void> result) {
   update_settings();
-  if (over()) return;
-  ledger_.on_read(index, std::move(record), result);
-  after_read();
+  run([&] {
+    ledger_.on_read(index, std::move(record), result);
+    after_read();
+  });
 }
 
 void Queue::on_page_read(PageId page, BlockRef block, Result<void> result) {
   update_settings();
-  if (over()) return;
-  ledger_.on_page_read(page, std::move(block), result);
-  if (const auto& logger = dispatcher_.state().backlog_logger) logger->on_page_read();
-  after_read();
+  run([&] {
+    ledger_.on_page_read(page, std::move(block), result);
+    if (const auto& logger = dispatcher_.state().backlog_logger) logger->on_page_read();
+    after_read();
+  });
 }
 
 void Queue::after_read() {
@@ -331,46 +379,53 @@ void Queue::after_read() {
 }
 
 void Queue::on_page_written(PageId page, bool success) {
-  ledger_.pager().page_written(page, success);
+  guard([&] { ledger_.pager().page_written(page, success); });
   note_change();
 }
 
 void Queue::trim() {
-  if (over()) return;
-  // The floor is for queues in use: the floors of a thousand idle ones are more than the budget.
-  if (use_ == Use::shrunk && ledger_.pager().resident_bytes() != 0) {
-    use_ = Use::cold;
-    ledger_.pager().start_cold();
-  }
-  ledger_.trim(dispatcher_.reader_run(), use_ == Use::cold ? Pager::Keep::nothing : Pager::Keep::floor);
-  note_change();
+  run([&] {
+    // The floor is for queues in use: the floors of a thousand idle ones are more than the budget.
+    if (use_ == Use::shrunk && ledger_.pager().resident_bytes() != 0) {
+      use_ = Use::cold;
+      ledger_.pager().start_cold();
+    }
+    ledger_.trim(dispatcher_.reader_run(), use_ == Use::cold ? Pager::Keep::nothing : Pager::Keep::floor);
+    note_change();
+  });
 }
 
 void Queue::shrink_if_idle() {
   if (use_ == Use::pumped) return void(use_ = Use::idle);
   if (use_ != Use::idle || over()) return;
   use_ = Use::shrunk;
-  dispatcher_.shrink();
-  (void)ledger_.rest();
+  run([&] {
+    dispatcher_.shrink();
+    (void)ledger_.rest();
+  });
   note_change();
 }
 
 void Queue::review(ReviewReads& reads) {
   if (over() || take_over_) return;
-  if (ledger_.marks().is_durable()) RosterKeeper(dispatcher_).remove_departed();
-  if (const auto& groups = dispatcher_.state().groups; groups && groups->review()) {
-    dispatcher_.ask_pump();
-    after();
-  }
-  if (QueueWatch(dispatcher_).review(reads)) note_change();
+  run([&] {
+    if (ledger_.marks().is_durable()) RosterKeeper(dispatcher_).remove_departed();
+    if (const auto& groups = dispatcher_.state().groups; groups && groups->review()) {
+      dispatcher_.ask_pump();
+      after();
+    }
+    if (QueueWatch(dispatcher_).review(reads)) note_change();
+  });
 }
 
 void Queue::close_delivery_window() {
-  QueueState& state = dispatcher_.state();
   if (over() || take_over_) return;
-  RosterKeeper(dispatcher_).enter_all();
-  RosterKeeper(dispatcher_).remove_departed();
-  state.window.close(state);
+  run([&] {
+    QueueState& state = dispatcher_.state();
+    RosterKeeper(dispatcher_).enter_all();
+    RosterKeeper(dispatcher_).remove_departed();
+    state.window.close(state);
+  });
 }
 
 /// A queue that has crashed cannot read its backlog, and another leader would make it usable again.
@@ -391,17 +446,17 @@ std::uint64_t Queue::unwritten_messages() const {
 
 void Queue::log_backlog(BacklogAllowance& allowance) {
   if (!has_unlogged_backlog() || take_over_) return;
-  auto& logger = dispatcher_.state().backlog_logger;
-  if (!logger) logger = std::make_unique<BacklogLogger>(dispatcher_);
-  logger->log_some(allowance);
-  note_change();
+  run([&] {
+    auto& logger = dispatcher_.state().backlog_logger;
+    if (!logger) logger = std::make_unique<BacklogLogger>(dispatcher_);
+    logger->log_some(allowance);
+    note_change();
+  });
 }
 
 void Queue::on_dead_letter(Position position, bool accepted) {
   update_settings();
-  if (over()) return;
-  dispatcher_.on_dead_letter(position, accepted);
-  after();
+  change([&] { dispatcher_.on_dead_letter(position, accepted); });
 }
 
 bool awaits_dead_letters(ServedQueue& served) {
@@ -415,17 +470,15 @@ TargetLines* target_lines_of(Queue& queue) {
 }
 
 void Queue::retry_dead_letters() {
-  if (over()) return;
-  dispatcher_.dead_letters().retry_now();
-  dispatcher_.ask_pump();
-  after();
+  change([&] {
+    dispatcher_.dead_letters().retry_now();
+    dispatcher_.ask_pump();
+  });
 }
 
 void Queue::set_paused(bool paused) {
   update_settings();
-  if (over()) return;
-  dispatcher_.set_paused(paused);
-  after();
+  change([&] { dispatcher_.set_paused(paused); });
 }
 
 void Queue::apply_settings(QueueSettings settings) {
@@ -433,16 +486,21 @@ void Queue::apply_settings(QueueSettings settings) {
   settings.single_active = settings_->single_active;
   const bool new_lease = settings.expires_ms != settings_->expires_ms;
   settings_ = KeptSettings(std::move(settings));
-  if (!over()) dispatcher_.enqueuer().settings_changed(dispatcher_.dead_letters());
-  dispatcher_.settings_changed(new_lease);
-  after();
+  change([&] {
+    dispatcher_.enqueuer().settings_changed(dispatcher_.dead_letters());
+    dispatcher_.settings_changed(new_lease);
+  });
+}
+
+void Queue::on_deleted() {
+  run([&] { end_deleted(); });
+  if (deposed()) on_deposed();
+  if (has_failed() && !ledger_.is_copy()) ledger_.answer_all();
 }
 
 /// The pending publishes are confirmed, because their messages end with the queue. That is untrue
 /// if another node may lead: the queue may have been deleted as empty, or copied to another cluster.
-void Queue::on_deleted() {
-  if (deposed()) return on_deposed();
-  if (over()) return;
+void Queue::end_deleted() {
   over_ = QueueError::gone;
   ledger_.repeats().keep_only({}, host_);
   if (!ledger_.led()) {
@@ -472,68 +530,85 @@ void Queue::cut_off() {
 
 void Queue::on_deposed() {
   if (over() && !deposed()) return;
-  if (!over()) cut_off();
-  publish_held_up();
-  for (const PublishBatchRef& batch : ledger_.take_unanswered()) {
-    batch->lost = true;
-    batch->answered();
+  run([&] { cut_off(); });
+  dismantle();
+}
+
+void Queue::on_halt(const std::string& cause) {
+  over_ = QueueError::home_down;
+  ledger_.pager().leave_budget();
+  note_change();
+  host_.on_fault(def_->uid, cause);
+}
+
+/// Each step has its own boundary, so that the state of a failed queue cannot keep answers back.
+void Queue::dismantle() {
+  if (has_failed_again()) guard([&] { dispatcher_.consumers().forget(0, ~HolderId{0}); });
+  guard([&] { publish_held_up(); });
+  if (ledger_.is_copy()) {
+    for (const PublishBatchRef& batch : ledger_.take_unanswered()) {
+      batch->lost = true;
+      batch->answered();
+    }
+    if (has_failed()) ledger_.answer_all(true);  // Its ledger was not rolled back.
   }
-  dispatcher_.close(QueueError::home_down);
+  guard([&] { dispatcher_.close(QueueError::home_down); });
+  if (has_failed()) ledger_.pager().leave_budget();
 }
 
 void Queue::checkpoint() {
-  if (!over()) ledger_.checkpoint(dispatcher_);
+  run([&] { ledger_.checkpoint(dispatcher_); });
 }
 
 Result<void> Queue::restore(const std::vector<std::pair<std::string, std::string>>& rows) {
-  return ledger_.restore(rows);
+  Result<void> result;
+  run([&] { result = ledger_.restore(rows); });
+  return result;
 }
 
 Result<void> Queue::replay(LogIndex index, std::string_view record, const BlockRef& /*block*/) {
   // The ledger of a weighted queue keeps priorities as they are.
   const bool weighted = def().type == metadata::QueueType::quorum && def().level == metadata::CompatLevel::v4_2;
   const int levels = std::clamp(settings_->max_priority.value_or(weighted ? 255 : 0), 0, 255) + 1;
-  return ledger_.replay(index, record, static_cast<unsigned>(levels));
+  Result<void> result;
+  run([&] { result = ledger_.replay(index, record, static_cast<unsigned>(levels)); });
+  return result;
 }
 
 void Queue::recovered() {
-  dispatcher_.recovered(ledger_.recovered());
-  after();
+  change([&] { dispatcher_.recovered(ledger_.recovered()); });
 }
 
 bool Queue::take_over(std::vector<Holding> holdings, NodeReports reports) {
-  if (over()) return true;
-  if (!take_over_) take_over_ = std::make_unique<TakeOver>(std::move(holdings), std::move(reports));
-  if (!dispatcher_.take_over(*take_over_)) return false;
-  take_over_.reset();
-  after();
-  return true;
+  run([&] {
+    if (!take_over_) take_over_ = std::make_unique<TakeOver>(std::move(holdings), std::move(reports));
+    if (!dispatcher_.take_over(*take_over_)) return;
+    take_over_.reset();
+    after();
+  });
+  return over() || !take_over_;
 }
 
 void Queue::suspend_node(std::uint64_t member, HolderId first) {
-  if (over()) return release_range(first, first + kHoldersPerSession);
-  dispatcher_.awaited().suspend(member, first, take_over_ != nullptr);
-  after();
+  change([&] { dispatcher_.awaited().suspend(member, first, take_over_ != nullptr); });
+  if (over()) release_range(first, first + kHoldersPerSession);
 }
 
 void Queue::resume_node(std::uint64_t member, const Subscribers& subscribers) {
-  if (over() || !dispatcher_.awaits_nodes()) return;
-  dispatcher_.awaited().resume(member, subscribers);
-  after();
+  if (dispatcher_.awaits_nodes()) change([&] { dispatcher_.awaited().resume(member, subscribers); });
 }
 
 void Queue::forget_node(std::uint64_t member) {
-  if (over() || !dispatcher_.awaits_nodes()) return;
-  dispatcher_.awaited().note_ended(member);
-  after();
+  if (dispatcher_.awaits_nodes()) change([&] { dispatcher_.awaited().note_ended(member); });
 }
 
 void Queue::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
   if (over() || settings_->passive || holdings.empty()) return;
-  // Only a ready message can be reclaimed, and these may still be on their way back.
-  dispatcher_.returns().finish();
-  dispatcher_.awaited().reclaim(member, holdings);
-  after();
+  change([&] {
+    // Only a ready message can be reclaimed, and these may still be on their way back.
+    dispatcher_.returns().finish();
+    dispatcher_.awaited().reclaim(member, holdings);
+  });
 }
 
 void Queue::check_invariants() const {

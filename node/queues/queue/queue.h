@@ -45,9 +45,7 @@ class Queue final : public ServedQueue {
   void purge(const PendingRequest& request, std::function<void(Asked<std::uint64_t> removed)> done) override;
   void ask_settled(std::function<void(Asked<bool>)> done) override;
   QueueDepth depth() const override;
-  Peeked look(Position from, const std::function<void(const Delivery&)>& show) override {
-    return browser().look(from, show);
-  }
+  Peeked look(Position from, const std::function<void(const Delivery&)>& show) override;
   /// Gives access to individual messages for the rest of this turn.
   Browser browser();
   /// A position above that of every message so far.
@@ -84,12 +82,14 @@ class Queue final : public ServedQueue {
   void apply_settings(QueueSettings settings) override;
   bool life_is_over() const override {
     update_settings();
-    return dispatcher_.life_is_over();
+    return !has_failed() && dispatcher_.life_is_over();
   }
   void close() override { closed_ = true; }
   void on_deleted() override;
   void on_deposed() override;
-  bool forget_some() override { return over() && !ledger_.is_copy() && ledger_.forget_some(host_.turn_budget()); }
+  bool forget_some() override {
+    return over() && (!ledger_.is_copy() || has_failed()) && ledger_.forget_some(host_.turn_budget());
+  }
   bool had_its_turn() const override { return dispatcher_.state().had_its_turn; }
   /// Writes a checkpoint now, if anything changed since the last (orderly shutdown: the next start
   /// replays nothing).
@@ -129,6 +129,28 @@ class Queue final : public ServedQueue {
   void log_backlog(BacklogAllowance& allowance) override;
   bool remembers_consumer() const override { return ledger_.marks().latest().had_consumer; }
   void update_settings() const;
+  void on_halt(const std::string& cause) override;
+  /// Runs `work` within a fault boundary, unless the queue has ended.
+  template <class Work>
+  void run(Work&& work) const {
+    if (!over()) guard(work);
+  }
+  /// Runs `work` likewise, and then after().
+  template <class Work>
+  void change(Work&& work) {
+    run([&] {
+      work();
+      after();
+    });
+  }
+  enum class Intake : std::uint8_t { interrupted, answered, taken };
+  Intake take(PublishBatch& batch, std::span<const RecordRef> records);
+  void refuse(PublishBatch& batch, std::span<const RecordRef> records);
+  void purge_when_ready(const PendingRequest& request, std::function<void(Asked<std::uint64_t>)> done);
+  void answer_when_settled(std::function<void(Asked<bool>)> done);
+  void pump_running();
+  void end_deleted();
+  void dismantle();
   void after();
   void after_read();
   void note_change();
@@ -138,7 +160,7 @@ class Queue final : public ServedQueue {
   void when_durable(std::function<void(QueueError)> done);
   void publish_held_up();
   bool came_before(PublishBatch& batch, std::span<const RecordRef> records);
-  /// Deleted or deposed.
+  /// Deleted, deposed or failed.
   bool over() const { return over_ != QueueError::none; }
   bool deposed() const { return over_ == QueueError::home_down; }
   QueueError why_deposed() const override { return deposed() ? over_ : QueueError::none; }
@@ -155,7 +177,7 @@ class Queue final : public ServedQueue {
   enum class Use : std::uint8_t { wants_pump, pumped, idle, shrunk, cold };
   Use use_{Use::shrunk};
   bool changed_{true};                 ///< since the figures were last sampled
-  QueueError over_{QueueError::none};  ///< gone: it is deleted; home_down: another member leads
+  QueueError over_{QueueError::none};  ///< gone: it is deleted; home_down: another member leads, or it has failed
   bool closed_{false};
   std::unique_ptr<TakeOver> take_over_;  ///< set during a takeover
   Millis timer_at_{0};

@@ -503,6 +503,10 @@ class QueueHost : public PeerView {
   virtual MemoryAccount* delayed_messages_account() = 0;
   /// Calls `step` until it returns false, once in each turn. It may outlive the queue.
   virtual void free_in_steps(const std::function<bool()>& step) = 0;
+  /// Calls `task` in a later turn.
+  virtual void post(const std::function<void()>& /*task*/) {}
+  /// A fault has stopped the queue (faults/README.md). The host calls ServedQueue::on_deposed in a later turn.
+  virtual void on_fault(metadata::QueueUid, const std::string& /*cause*/) {}
   /// Where unlogged bodies may go; null = they stay in memory. Outlives the queue.
   virtual QueuePages* pages() = 0;
 };

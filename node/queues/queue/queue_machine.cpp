@@ -42,6 +42,12 @@ std::shared_ptr<Ledger> QueueMachine::lead(raft::Term term, raft::Index last) {
   return ledger_;
 }
 
+std::shared_ptr<Ledger> QueueMachine::discard() {
+  rows_.clear();
+  large_ = {};
+  return std::exchange(ledger_, nullptr);
+}
+
 void QueueMachine::overrule() {
   if (!ledger_ || !ledger_->led()) return;
   ledger_->overrule();
@@ -83,9 +89,7 @@ void QueueMachine::checkpoint(replica::RowSink& rows) {
 
 Result<void> QueueMachine::restore(const replica::RowSource& rows, raft::Index) {
   overrule();
-  ledger_.reset();
-  rows_.clear();
-  large_ = {};
+  discard();
   std::vector<std::pair<std::string, std::string>> all;
   auto read = rows.each([&](std::string_view key, std::string_view value) -> Result<void> {
     if (key == LargeRecords::kKey)

@@ -22,6 +22,8 @@ class CopyOwner {
   virtual void on_leadership(metadata::QueueUid uid, const replica::Leadership& now) = 0;
   /// A record cannot be read: the node has to stop.
   virtual void on_unreadable(const Error& error) = 0;
+  /// A fault has stopped the copy's state machine. The call may come from within any call of it.
+  virtual void on_fault(metadata::QueueUid) {}
   /// A record from another leader has arrived, so the queue that was served from the replica must
   /// be recreated.
   virtual void on_overruled(metadata::QueueUid uid) = 0;
@@ -59,6 +61,8 @@ class QueueMachine final : public replica::StateMachine {
   /// The ledger, which can be freed in steps after the replica is removed, once no other owner
   /// holds it. Null if there is none.
   std::shared_ptr<Ledger> ledger() const { return ledger_; }
+  /// Forgets the state after a fault, without touching it. Returns the ledger, which may be null.
+  std::shared_ptr<Ledger> discard();
   /// Frees a bounded number of the bodies that were cached while leading. Returns false if there
   /// are none.
   bool cool_down() { return ledger_ && ledger_->cool_down(); }

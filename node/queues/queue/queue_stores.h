@@ -61,6 +61,19 @@ class QueueStores {
     return nullptr;
   }
 
+  /// The queue's code has failed on this node. Its log takes no more records in this term, and the
+  /// replica's state is read from disc again, unless the replica itself has failed.
+  virtual void suspend_copy(metadata::QueueUid) {}
+  /// Reads the state of a failed replica from disc again, and must be repeated until it returns
+  /// true. Queues::won follows if this member leads.
+  virtual bool resume_copy(metadata::QueueUid) { return true; }
+  /// Offers the leadership to a running voter that `may_lead` accepts. Returns false if there is
+  /// none.
+  virtual bool pass_leadership(metadata::QueueUid,
+                               const std::function<bool(std::uint64_t)>& /*may_lead*/) {
+    return false;
+  }
+
   /// Calls `done` when everything appended so far is durable, which may be at once. A failure is
   /// never reported here, because it stops the node.
   virtual void when_durable(std::function<void()> done) = 0;

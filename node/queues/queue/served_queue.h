@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/split_bytes.h"
+#include "node/queues/queue/faults/haltable.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queue/queue_settings.h"
 
@@ -63,7 +64,10 @@ class AbsenceListener {
 /// Every method answers within the call, unless the answer depends on durability. After
 /// on_deleted() or on_deposed(), every call does nothing but still answers. Owner: the queue's
 /// thread.
-class ServedQueue : public QueueEndpoint, public AbsenceListener, public BacklogSource {
+class ServedQueue : public QueueEndpoint,
+                    public AbsenceListener,
+                    public BacklogSource,
+                    public Haltable {
  public:
   virtual QueueError subscribe(ConsumerSpec spec, ConsumerSink& sink) = 0;
   void subscribe(ConsumerSpec spec, ConsumerSink& sink,
@@ -141,8 +145,8 @@ class ServedQueue : public QueueEndpoint, public AbsenceListener, public Backlog
   /// After on_deleted(), frees a bounded part of the messages' memory, since channels may keep the
   /// queue object for a while. Returns false when nothing is left.
   virtual bool forget_some() { return false; }
-  /// This member no longer leads the queue. Cancels the consumers, and answers pending and later
-  /// requests as lost or home_down.
+  /// This member no longer leads the queue, or the queue has failed. Cancels the consumers, and
+  /// answers pending and later requests as lost or home_down.
   virtual void on_deposed() = 0;
 
   // ---- for a new leader
@@ -163,6 +167,9 @@ class ServedQueue : public QueueEndpoint, public AbsenceListener, public Backlog
  protected:
   /// The error that marks an answer as stale because another member leads; `none` otherwise.
   virtual QueueError why_deposed() const = 0;
+
+ private:
+  bool reachable() const override { return !has_failed(); }
 };
 
 }  // namespace warren::broker

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "node/queues/queue/faults/fault_boundary.h"
+
 namespace warren::broker {
 
 CopyReaders::CopyReaders(const std::shared_ptr<StreamCopy>& copy, std::string_view stream_name,
@@ -45,9 +47,12 @@ void CopyReaders::on_chunk(LogIndex entry, const Chunk& chunk, std::string_view 
 bool CopyReaders::pump(TurnBudget& turn) {
   const auto copy = copy_.lock();
   if (!copy || !copy->is_valid() || readers_.has_failed()) return false;
-  if (readers_.serve(index_->last_entry(), turn)) want_pump_();
-  readers_.end_turn(true);
-  return true;
+  const auto fault = confine_faults([&] {
+    if (readers_.serve(index_->last_entry(), turn)) want_pump_();
+    readers_.end_turn(true);
+  });
+  if (fault) copy->on_fault(*fault);
+  return !fault;
 }
 
 bool CopyReaders::check(Position due_end) {

@@ -33,6 +33,8 @@ class StreamCopy {
   virtual void read(LogIndex entry) = 0;
   /// Asks the leader how far the log is committed, which it would say with its next heartbeat.
   virtual void refresh() = 0;
+  /// A fault has interrupted the readers of the copy, which goes out of service.
+  virtual void on_fault(const std::string& /*cause*/) {}
 };
 
 }  // namespace warren::broker

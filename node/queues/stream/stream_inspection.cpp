@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "node/queues/queue/faults/assured_answer.h"
 
 namespace warren::broker {
 
@@ -20,6 +21,10 @@ void StreamQueue::get(HolderId, bool, std::function<void(const GetResult&)> done
 
 void StreamQueue::request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
   if (over()) return done ? done({over_}) : void();
+  guard([&] { take_request(holder, request, assure_answer<LeaderReply>(host_, done)); });
+}
+
+void StreamQueue::take_request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
   if (const auto* place = std::get_if<PlaceReport>(&request)) {
     if (const auto report = decode_loan_report(place->report))
       lent_.on_report(holder, *report, place->held);
@@ -77,7 +82,12 @@ QueueStats StreamQueue::stats() const {
 }
 
 Peeked StreamQueue::look(Position from, const std::function<void(const Delivery&)>& show) {
-  if (over() || readers_.has_failed()) return Peeked::none;
+  Peeked result = Peeked::none;
+  if (!readers_.has_failed()) run([&] { result = look_at(from, show); });
+  return result;
+}
+
+Peeked StreamQueue::look_at(Position from, const std::function<void(const Delivery&)>& show) {
   from = std::max(from, index_->first());
   if (from >= index_->next()) return Peeked::none;
   if (from != look_.from) look_ = {from, from > look_.from ? look_.passed : 0};

@@ -44,8 +44,15 @@ StreamQueue::StreamQueue(metadata::QueueDef def, const QueueSettings& settings, 
 // ---- publishing ---------------------------------------------------------------------------------
 
 void StreamQueue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
-  using Verdict = Producers::Verdict;
   batch.expect();
+  if (guard([&] { take(batch, records); })) return;
+  batch.lost = true;
+  batch.answered();
+}
+
+/// The last step of each path passes the batch's answer on, so a fault leaves it with the caller.
+void StreamQueue::take(PublishBatch& batch, std::span<const RecordRef> records) {
+  using Verdict = Producers::Verdict;
   const bool sequenced = batch.origin.sequence != 0 && !over();
   const Verdict verdict = sequenced ? taken_.producers.look(batch.origin) : Verdict::fresh;
   if (verdict == Verdict::known || (verdict == Verdict::fresh && came_again(batch, records)))
@@ -148,17 +155,18 @@ void StreamQueue::answer_at(LogIndex entry, PublishBatch& batch,
 }
 
 void StreamQueue::on_durable(LogIndex up_to) {
-  if (over()) return;
-  durable_ = std::max(durable_, up_to);
-  while (!waiting_.empty() && waiting_.front().entry <= durable_) {
-    const PublishBatchRef batch = std::move(waiting_.front().batch);
-    waiting_.pop_front();
-    batch->answered();
-  }
-  if (!readers_.all().empty() || !lent_.all().empty() || requests_.wait()) want_pump();
-  if (follower_) follower_->advance();
-  drop_old();
-  want_timer();  // this may have been the last publish
+  run([&] {
+    durable_ = std::max(durable_, up_to);
+    while (!waiting_.empty() && waiting_.front().entry <= durable_) {
+      const PublishBatchRef batch = std::move(waiting_.front().batch);
+      waiting_.pop_front();
+      batch->answered();
+    }
+    if (!readers_.all().empty() || !lent_.all().empty() || requests_.wait()) want_pump();
+    if (follower_) follower_->advance();
+    drop_old();
+    want_timer();  // this may have been the last publish
+  });
 }
 
 // ---- retention ----------------------------------------------------------------------------------
@@ -191,15 +199,24 @@ void StreamQueue::drop_old() {
 void StreamQueue::apply_settings(QueueSettings settings) {
   retention_ = settings.retention;
   grace_ms_ = settings.consumer_grace_ms;
-  if (over()) return;
-  drop_old();
-  want_timer();
+  run([&] {
+    drop_old();
+    want_timer();
+  });
 }
 
 // ---- readers ------------------------------------------------------------------------------------
 
 QueueError StreamQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   if (over() || closed_) return over() ? over_ : QueueError::gone;
+  const HolderId holder = spec.holder;
+  QueueError error = QueueError::none;
+  if (guard([&] { error = add_reader(std::move(spec), sink); })) return error;
+  unsubscribe(holder);  // The sink does not outlive the error.
+  return QueueError::home_down;
+}
+
+QueueError StreamQueue::add_reader(ConsumerSpec spec, ConsumerSink& sink) {
   if (spec.group) {
     requests_.groups.join(spec, sink);
     want_pump();
@@ -259,37 +276,45 @@ void StreamQueue::place(Reader& reader, const StreamStart& start) {
 }
 
 void StreamQueue::resume(HolderId holder) {
-  readers_.resume(holder);
-  lent_.resume(holder);
-  if (find_reader(holder) != nullptr || requests_.wait()) want_pump();
+  guard([&] {
+    readers_.resume(holder);
+    lent_.resume(holder);
+    if (find_reader(holder) != nullptr || requests_.wait()) want_pump();
+  });
 }
 
 void StreamQueue::settle(HolderId holder, std::span<const Position> positions, Settle,
                          std::string_view) {
-  if (lent_.all().contains(holder))
-    counters_.ack += positions.size();  // The node has sent them before it got the place.
-  else if (readers_.all().contains(holder))
-    counters_.ack += readers_.settle(holder, positions);
-  want_pump();
+  guard([&] {
+    if (lent_.all().contains(holder))
+      counters_.ack += positions.size();  // The node has sent them before it got the place.
+    else if (readers_.all().contains(holder))
+      counters_.ack += readers_.settle(holder, positions);
+    want_pump();
+  });
 }
 
 void StreamQueue::release_range(HolderId first, HolderId end) {
-  readers_.remove_range(first, end);
-  if (readers_.all().empty()) readers_.cache().trim();
-  lent_.release_range(first, end);
-  requests_.queries.release_range(first, end);
-  requests_.groups.release_range(first, end);
-  requests_.ends.release_range(first, end);
-  if (requests_.wait() || !lent_.all().empty() || readers_.cache().awaits_turn()) want_pump();
+  guard([&] {
+    readers_.remove_range(first, end);
+    if (readers_.all().empty()) readers_.cache().trim();
+    lent_.release_range(first, end);
+    requests_.queries.release_range(first, end);
+    requests_.groups.release_range(first, end);
+    requests_.ends.release_range(first, end);
+    if (requests_.wait() || !lent_.all().empty() || readers_.cache().awaits_turn()) want_pump();
+  });
 }
 
 bool StreamQueue::take_over(std::vector<Holding> holdings, NodeReports reports) {
-  for (const Holding& holding : holdings)
-    if (holding.claim == Claim::role)
-      requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
-  for (const std::uint64_t member : reports.missing)
-    if (host_.cluster().dead_for_ms(member) != 0)
-      requests_.groups.await_node(member, end_of_grace(member));
+  guard([&] {
+    for (const Holding& holding : holdings)
+      if (holding.claim == Claim::role)
+        requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
+    for (const std::uint64_t member : reports.missing)
+      if (host_.cluster().dead_for_ms(member) != 0)
+        requests_.groups.await_node(member, end_of_grace(member));
+  });
   reclaim(0, holdings);
   return true;
 }
@@ -301,31 +326,39 @@ Millis StreamQueue::end_of_grace(std::uint64_t member) const {
 
 /// A reader goes on from its own position, so only the active members of groups have rights.
 void StreamQueue::suspend_node(std::uint64_t member, HolderId first) {
-  if (requests_.groups.keep_places(first, first + kHoldersPerSession))
-    requests_.groups.await_node(member, end_of_grace(member));
+  guard([&] {
+    if (requests_.groups.keep_places(first, first + kHoldersPerSession))
+      requests_.groups.await_node(member, end_of_grace(member));
+  });
   release_range(first, first + kHoldersPerSession);
 }
 
 void StreamQueue::forget_node(std::uint64_t member) {
-  requests_.groups.stop_awaiting(member);
-  if (requests_.wait()) want_pump();
+  guard([&] {
+    requests_.groups.stop_awaiting(member);
+    if (requests_.wait()) want_pump();
+  });
 }
 
 /// The deliveries count towards the prefetch of their readers. A node may report them twice.
 void StreamQueue::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
-  for (const Holding& holding : holdings) {
-    if (holding.claim == Claim::role && requests_.groups.awaits(member, host_.steady_ms()))
-      requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
-    if (holding.claim == Claim::held && !lent_.all().contains(holding.holder))
-      readers_.hold(holding.holder, holding.position);
-  }
+  guard([&] {
+    for (const Holding& holding : holdings) {
+      if (holding.claim == Claim::role && requests_.groups.awaits(member, host_.steady_ms()))
+        requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
+      if (holding.claim == Claim::held && !lent_.all().contains(holding.holder))
+        readers_.hold(holding.holder, holding.position);
+    }
+  });
 }
 
 // ---- deliveries ---------------------------------------------------------------------------------
 
 void StreamQueue::on_read(LogIndex entry, SplitBytes record, Result<void> result) {
-  if (over() || (follower_ && follower_->on_read(entry, result ? record : SplitBytes()))) return;
-  if (readers_.on_read(entry, std::move(record), result)) want_pump();
+  run([&] {
+    if (follower_ && follower_->on_read(entry, result ? record : SplitBytes())) return;
+    if (readers_.on_read(entry, std::move(record), result)) want_pump();
+  });
 }
 
 void StreamQueue::serve_requests() {
@@ -344,19 +377,20 @@ void StreamQueue::serve_requests() {
 
 void StreamQueue::pump() {
   is_pump_wanted_ = false;
-  if (over()) return;
-  if (had_its_turn()) readers_.budget().refill();
-  const bool has_readers = !paused_ && !readers_.all().empty();
-  const bool serves = (has_readers || requests_.wait()) && log_.surely_leads();  // see on_durable
-  if (serves && requests_.wait()) serve_requests();
-  if (serves && has_readers) serve_readers();
-  if (serves && !requests_.ends.empty())
-    requests_.ends.answer(
-        [this](HolderId holder, Position end) { return has_reached(*find_reader(holder), end); });
-  readers_.end_turn(serves && has_readers);
-  const Millis due = lent_.due();
-  lent_.notify(index_->next(), paused_, host_.steady_ms());
-  if (lent_.due() != due) want_timer();
+  run([&] {
+    if (had_its_turn()) readers_.budget().refill();
+    const bool has_readers = !paused_ && !readers_.all().empty();
+    const bool serves = (has_readers || requests_.wait()) && log_.surely_leads();  // see on_durable
+    if (serves && requests_.wait()) serve_requests();
+    if (serves && has_readers) serve_readers();
+    if (serves && !requests_.ends.empty())
+      requests_.ends.answer(
+          [this](HolderId holder, Position end) { return has_reached(*find_reader(holder), end); });
+    readers_.end_turn(serves && has_readers);
+    const Millis due = lent_.due();
+    lent_.notify(index_->next(), paused_, host_.steady_ms());
+    if (lent_.due() != due) want_timer();
+  });
 }
 
 void StreamQueue::serve_readers() {
@@ -387,15 +421,18 @@ void StreamQueue::want_timer() {
 }
 
 void StreamQueue::on_timer() {
-  if (over()) return;
-  if (requests_.wait() || lent_.due() != 0) want_pump();
-  if (follower_) follower_->advance();
-  drop_old();
-  want_timer();
+  run([&] {
+    if (requests_.wait() || lent_.due() != 0) want_pump();
+    if (follower_) follower_->advance();
+    drop_old();
+    want_timer();
+  });
 }
 
 void StreamQueue::shrink_if_idle() {
-  if (!over() && readers_.shrink_if_idle()) waiting_.shrink();
+  run([&] {
+    if (readers_.shrink_if_idle()) waiting_.shrink();
+  });
 }
 
 // ---- the end ------------------------------------------------------------------------------------
@@ -419,11 +456,22 @@ void StreamQueue::end(QueueError why) {
 
 void StreamQueue::on_deleted() {
   const bool must_refuse_publishes = !over() && !waiting_.empty() && !log_.surely_leads();
-  if (!over()) end(must_refuse_publishes ? QueueError::home_down : QueueError::gone);
+  run([&] { end(must_refuse_publishes ? QueueError::home_down : QueueError::gone); });
+  if (has_failed()) on_deposed();
 }
 
 void StreamQueue::on_deposed() {
-  if (!over()) end(QueueError::home_down);
+  run([&] { end(QueueError::home_down); });
+  if (!has_failed()) return;
+  if (has_failed_again()) release_range(0, ~HolderId{0});
+  guard([&] { end(QueueError::home_down); });
+  readers_.cache().leave_budget();
+}
+
+void StreamQueue::on_halt(const std::string& cause) {
+  over_ = QueueError::home_down;
+  readers_.cache().leave_budget();
+  host_.on_fault(def_.uid, cause);
 }
 
 }  // namespace warren::broker

@@ -62,14 +62,16 @@ class StreamQueue final : public ServedQueue {
   void on_timer() override;
   void on_durable(LogIndex up_to) override;
   void on_read(LogIndex entry, SplitBytes record, Result<void> result) override;
-  void trim() override { readers_.cache().trim(); }
+  void trim() override {
+    guard([&] { readers_.cache().trim(); });
+  }
   void apply_settings(QueueSettings settings) override;
   void close() override { closed_ = true; }
   void on_deleted() override;
   void on_deposed() override;
   bool take_over(std::vector<Holding> holdings, NodeReports reports) override;
   void expect_from(std::uint64_t member, std::uint64_t incarnation, std::uint64_t first) override {
-    taken_.producers.expect(member, incarnation, first);
+    guard([&] { taken_.producers.expect(member, incarnation, first); });
   }
 
   void check_invariants() const;
@@ -129,6 +131,16 @@ class StreamQueue final : public ServedQueue {
   void resume_node(std::uint64_t member, const Subscribers&) override { forget_node(member); }
   void forget_node(std::uint64_t member) override;
   void shrink_if_idle() override;
+  void on_halt(const std::string& cause) override;
+  /// Runs `work` within a fault boundary, unless the stream has ended.
+  template <class Work>
+  void run(Work&& work) const {
+    if (!over()) guard(work);
+  }
+  void take(PublishBatch& batch, std::span<const RecordRef> records);
+  QueueError add_reader(ConsumerSpec spec, ConsumerSink& sink);
+  void take_request(HolderId holder, const LeaderRequest& request, const OnReply& done);
+  Peeked look_at(Position from, const std::function<void(const Delivery&)>& show);
   void append(PublishBatch& batch, std::span<const RecordRef> records);
   void log_chunk(Chunk chunk, CachedChunk kept, std::size_t bytes);
   bool follows() { return follower_ && follower_->follows(); }
@@ -150,7 +162,7 @@ class StreamQueue final : public ServedQueue {
   Millis ms_until_too_old(const StreamIndex::Segment& segment) const;
   void drop_old();
   void end(QueueError why);
-  /// Deleted or deposed.
+  /// Deleted, deposed or failed.
   bool over() const { return over_ != QueueError::none; }
   QueueError why_deposed() const override {
     return over_ == QueueError::home_down ? over_ : QueueError::none;

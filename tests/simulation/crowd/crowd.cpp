@@ -47,7 +47,7 @@ class Crowd::Client final : public broker::Publisher {
     batch->answered();
   }
 
-  void on_settled(broker::PublishBatch& batch) override {
+  void on_settled(broker::PublishBatch& batch) override try {
     if (!batch.rejected.empty()) {
       const auto& leaderless = node_.broker->queues().leaderless();
       throw Violation{
@@ -58,6 +58,8 @@ class Crowd::Client final : public broker::Publisher {
     }
     longest_ = std::max(longest_, crowd_.world.now() - std::exchange(since_, 0));
     if (repeats_) crowd_.world.after(kSecond / 10, [this] { publish_soon(); });
+  } catch (const Violation& violation) {
+    crowd_.world.throw_later(violation);
   }
 
   Crowd& crowd_;

@@ -75,12 +75,14 @@ void KeyWorker::publish() {
   batch->answered();
 }
 
-void KeyWorker::on_settled(broker::PublishBatch& batch) {
+void KeyWorker::on_settled(broker::PublishBatch& batch) try {
   --unconfirmed_;
   const MessageId id{name_, static_cast<std::uint32_t>(batch.first_seq)};
   if (batch.rejected.empty() && !queue_.truth.has(id))
     throw Violation{"confirmed-stored",
                     fmt::format("q{} lacks {}.{}", queue_.truth.queue(), name_, id.number)};
+} catch (const Violation& violation) {
+  world_.throw_later(violation);
 }
 
 void KeyWorker::subscribe() {

@@ -94,7 +94,7 @@ void Client::publish(broker::QueueEndpoint& queue) {
   batch->answered();
 }
 
-void Client::on_settled(broker::PublishBatch& batch) {
+void Client::on_settled(broker::PublishBatch& batch) try {
   const auto kept = unconfirmed_.extract(batch.first_seq);
   if (!batch.rejected.empty() || batch.lost) return;
   const std::string body(broker::MessageView(batch.block->data()).body());
@@ -102,6 +102,8 @@ void Client::on_settled(broker::PublishBatch& batch) {
   if (promises_.replaced == &node_.site)
     throw Violation{"former-primary-is-silent", fmt::format("{} confirms {}", node_.name, body)};
   promises_.confirmed.emplace(body, node_.wall_ms());
+} catch (const Violation& violation) {
+  node_.site.world.throw_later(violation);
 }
 
 void Client::consume() {

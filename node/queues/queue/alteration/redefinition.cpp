@@ -49,6 +49,10 @@ void Redefinition::apply(Queue& queue, const metadata::SharedQueueDef& def,
   queue.apply_settings(std::move(settings));
 }
 
+void Redefinition::continue_positions(Queue& fresh, const Queue& failed) {
+  fresh.ledger_.next_ = failed.ledger_.next_;
+}
+
 bool Redefinition::awaits_new_term(ServedQueue& queue) {
   auto* const plain = dynamic_cast<Queue*>(&queue);
   return plain != nullptr && !plain->over() && plain->dispatcher_.state().awaits_new_term;

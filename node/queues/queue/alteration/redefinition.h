@@ -23,6 +23,8 @@ class Redefinition {
   static bool awaits_new_term(ServedQueue& queue);
   /// Whether the queue must log its transient messages even if it has only one copy.
   static bool logs_everything(ServedQueue& queue);
+  /// Lets an empty transient queue replace a failed one, whose positions clients may still hold.
+  static void continue_positions(Queue& fresh, const Queue& failed);
 };
 
 }  // namespace warren::broker

@@ -6,6 +6,8 @@
 #include <boost/intrusive/list.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <string>
 #include <utility>
 
 #include "base/clock.h"
@@ -65,6 +67,9 @@ class MemoryBudget {
   bool over() const { return used_ > limit_; }
   /// Large messages that queues have read back from their logs.
   RecentBodies& recent() { return recent_; }
+
+  /// Hears of a fault in a queue that was asked to give up its bodies.
+  std::function<void(std::uint64_t queue, const std::string& cause)> on_fault;
 
   // ---- holders
   /// Makes the holder the last one to give up its bodies.

@@ -136,8 +136,9 @@ class PublishBatch {
 
   /// One more answer to wait for. The channel itself holds one until it has routed everything.
   void expect() { ++pending_; }
-  /// One answer came. The last one settles the batch.
-  void answered() {
+  /// One answer came. The last one settles the batch. A fault of the publisher must not reach the
+  /// queue that answers, which would take it for its own.
+  void answered() noexcept {
     if (--pending_ != 0) return;
     charge.reset();
     if (watcher != nullptr) watcher->on_settled(*this);

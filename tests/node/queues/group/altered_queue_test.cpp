@@ -135,9 +135,10 @@ TEST_F(AlteredQueueTest, MessageGroupsDeliverPriorityZeroInOrderAfterAChangeOfTy
     submitter_.send(publish_frame(1, message));
   }
   run();
-  ASSERT_TRUE(set("x-queue-type", FieldValue("quorum")));
+  set("x-queue-type", FieldValue("quorum"));
   elect(1);
   run();
+  ASSERT_EQ(listed().type, metadata::QueueType::quorum);
   TestClient& worker = worker_on(3, {1});
   for (const std::uint64_t tag : {1, 2}) {
     worker.send(1, amqp::BasicAck{tag, false});

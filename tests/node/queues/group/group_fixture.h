@@ -9,6 +9,7 @@
 #include "tests/node/queues/queue/copy_owner.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -26,7 +27,10 @@ class FakeGroup {
    public:
     explicit Log(FakeGroup& group) : group_(group) {}
     bool replicated() const override { return true; }
-    bool surely_leads() override { return !group_.in_doubt; }
+    bool surely_leads() override {
+      if (group_.trap) group_.trap();
+      return !group_.in_doubt;
+    }
     bool takes_marks() override { return group_.has_roster; }
     bool takes_roster() override { return group_.has_roster; }
     LogIndex append(std::string head, std::string_view tail, BlockRef) override {
@@ -46,6 +50,7 @@ class FakeGroup {
 
    private:
     LogIndex add(std::string record) {
+      if (group_.trap) group_.trap();
       const LogIndex index = group_.last() + 1;
       group_.proposed_.emplace(index, std::move(record));
       return index;
@@ -86,7 +91,12 @@ class FakeGroup {
     }
     return *copy.machine;
   }
-  /// The same of a stream.
+  /// The member's copy forgets its state, and is later made again from the committed entries.
+  void discard(MemberId member) {
+    copies_.erase(member);
+    streams_.erase(member);
+  }
+  /// The member's index of a stream, which has heard everything.
   std::shared_ptr<const StreamIndex> stream(MemberId member) {
     auto& [machine, applied] = streams_[member];
     if (!machine) machine = std::make_unique<StreamMachine>([](const Error& error) { ADD_FAILURE() << error.text; });
@@ -107,6 +117,8 @@ class FakeGroup {
   bool is_stream{false};
   bool has_roster{false};  ///< the feature flags delivery_marks and consumer_grace
   Position disputed{~Position{0}};  ///< see QueueStores::LedLog
+  std::function<void()> trap;  ///< runs within the leader's queue when it appends or delivers
+  MemberId heir{0};            ///< the member to which a failed leader has last offered its leadership
   std::unique_ptr<Log> log;
 
  private:
@@ -144,6 +156,12 @@ class GroupEnv final : public ClusterEnv {
       ClusterEnv::attach_queue(uid, std::move(queue));
   }
   void attach_stream(metadata::QueueUid, std::shared_ptr<ServedQueue> queue) override { queue_.log->queue = queue; }
+  void suspend_copy(metadata::QueueUid) override { queue_.discard(self_); }
+  bool pass_leadership(metadata::QueueUid, const std::function<bool(std::uint64_t)>& may_lead) override {
+    for (queue_.heir = 3; queue_.heir != 0; --queue_.heir)
+      if (queue_.heir != self_ && may_lead(queue_.heir)) return true;
+    return false;
+  }
   int copies{0};
 
  private:

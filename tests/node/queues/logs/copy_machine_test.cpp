@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "cluster/replica/records.h"
 #include "node/queues/stream/stream_codec.h"
 
 namespace warren::queue_logs {
@@ -38,6 +39,8 @@ class CopyMachineTest : public testing::Test, public broker::CopyOwner {
   void on_leadership(metadata::QueueUid, const replica::Leadership&) override {}
   void on_unreadable(const Error& error) override { ADD_FAILURE() << error.text; }
   void on_overruled(metadata::QueueUid) override {}
+  void on_applied(metadata::QueueUid) override { WARREN_ASSERT(!has_defect_); }
+  void on_fault(metadata::QueueUid) override { ++faults_; }
 
   std::unique_ptr<CopyMachine> make() {
     return std::make_unique<CopyMachine>(7, options_, budget_, *this);
@@ -59,6 +62,8 @@ class CopyMachineTest : public testing::Test, public broker::CopyOwner {
   broker::QueueOptions options_;
   broker::MemoryBudget budget_{1 << 20};
   StoredRows stored_;
+  bool has_defect_{false};  ///< applying a record or a checkpoint fails an assertion
+  int faults_{0};
 };
 
 TEST_F(CopyMachineTest, AnEmptyStreamIsCheckpointedAsAStream) {
@@ -68,6 +73,36 @@ TEST_F(CopyMachineTest, AnEmptyStreamIsCheckpointedAsAStream) {
   EXPECT_EQ(stored_.first_letters(), "s");
   reopen()->checkpoint(stored_);
   EXPECT_EQ(stored_.first_letters(), "s");
+}
+
+TEST_F(CopyMachineTest, AFaultInARecordStopsTheMachineUntilItIsRestored) {
+  const broker::FaultConfinement confinement;
+  auto copy = make();
+  has_defect_ = true;
+  append_three_messages(*copy);
+  append_three_messages(*copy);
+  copy->checkpoint(stored_);
+  ASSERT_TRUE(copy->has_failed());
+  EXPECT_TRUE(copy->fault().starts_with("assertion failed: !has_defect_"));
+  EXPECT_EQ(faults_, 1);
+  EXPECT_EQ(stored_.first_letters(), "");
+  has_defect_ = false;
+  copy->discard();
+  ASSERT_TRUE(copy->restore(replica::NoRows(), 0));
+  append_three_messages(*copy);
+  EXPECT_FALSE(copy->has_failed());
+  EXPECT_EQ(copy->messages(), 3U);
+}
+
+TEST_F(CopyMachineTest, AFaultInTheRecoveryLetsTheCopyOpenAndKeepsEveryEntry) {
+  const broker::FaultConfinement confinement;
+  make()->checkpoint(stored_);
+  has_defect_ = true;
+  const auto copy = reopen();
+  EXPECT_EQ(faults_, 1);
+  const auto live = replica::live_entries(*copy, 100);
+  ASSERT_NE(live, nullptr);
+  EXPECT_EQ(live->floor(100), 0U);
 }
 
 TEST_F(CopyMachineTest, AStreamErasesTheHeadRowFromTheTimeBeforeItsKindWasKnown) {
