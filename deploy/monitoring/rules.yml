@@ -56,6 +56,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "queue {{ $labels.queue }} in {{ $labels.vhost }} has messages and no consumer"}
+      - alert: QueueOutOfService
+        expr: warren_out_of_service_queues > 0
+        labels: {severity: critical}
+        annotations: {summary: "an internal fault has stopped {{ $value }} queues on {{ $labels.instance }}: rabbitmqctl explain queue gives the cause"}
+      - alert: CopyOutOfService
+        expr: warren_out_of_service_copies > 0
+        labels: {severity: warning}
+        annotations: {summary: "an internal fault has stopped {{ $value }} copies of queues on {{ $labels.instance }}"}
       - alert: QueueStuck
         expr: sum by (cause) (warren_stuck_queues) > 0
         for: 10m

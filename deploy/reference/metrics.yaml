@@ -26,6 +26,9 @@ sections:
   - title: Damaged data
     names: warren_(scrub_|repaired_|queues_damaged|copy_comparisons|outvoted_)
     text: See [damaged data](../repair/damaged-data.md). A RAM node has no metrics of scrubs and repairs.
+  - title: Internal faults
+    names: warren_(out_of_service_|internal_faults)
+    text: See [queues that are out of service](../repair/out-of-service.md).
   - title: Balancing
     names: warren_balancing_
     text: Every node reports the [balancing](../operate/balancing.md) of the whole cluster, so aggregate with `max()`.

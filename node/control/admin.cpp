@@ -20,6 +20,7 @@
 #include "node/control/rebalance/admin_rebalance.h"
 #include "node/control/federation/admin_federation.h"
 #include "node/control/migration/admin_migration.h"
+#include "node/control/repair/faulty_queues.h"
 #include "node/control/resources/publisher_waits.h"
 #include "node/control/standby/admin_standby.h"
 #include "node/control/views/queue_problems.h"
@@ -102,6 +103,7 @@ const AdminTable& admin_methods() {
     add_stream_queue_methods(all);
     add_recovery_methods(all);
     add_damage_methods(all);
+    add_fault_methods(all);
     add_explain_methods(all);
     add_wait_methods(all);
     add_thread_methods(all);

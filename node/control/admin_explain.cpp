@@ -25,6 +25,7 @@
 #include "node/control/copy_reasons.h"
 #include "node/control/layout_notes.h"
 #include "node/control/queue_facts.h"
+#include "node/control/repair/faulty_queues.h"
 #include "node/control/resources/publisher_waits.h"
 #include "node/control/zone_report.h"
 #include "node/message/message.h"
@@ -117,6 +118,7 @@ std::string remedy(const AdminCall& call, const QueueDef& def) {
 /// belongs to this node's replica, if it has one.
 void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::Core* core,
                         std::vector<std::string> reasons = {}) {
+  for (auto& fault : fault_reasons(call, def)) reasons.push_back(std::move(fault));
   for (auto& damage : damage_reasons(call, def)) reasons.push_back(std::move(damage));
   for (auto& missing : missing_copies(call, def)) reasons.push_back(std::move(missing));
   for (auto& one : impaired_copies(call, def.uid)) reasons.push_back(std::move(one.text));
@@ -187,6 +189,7 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
   QueueReasons why = why_slow(facts);
   if (const auto* def = call.broker().catalogue().find_queue(queue.def().uid))
     if (auto damage = damage_reasons(call, *def); !damage.empty()) why.reasons = std::move(damage);
+  for (auto& fault : fault_reasons(call, queue.def())) why.reasons.push_back(std::move(fault));
   const DiscNotes discs = disc_notes(call, queue.def().uid);
   if (!discs.refusal.empty()) why.reasons.insert(why.reasons.begin(), discs.refusal);
   std::string notes;
@@ -216,6 +219,11 @@ void explain_queue(AdminCall& call) {
     return call.sink->fail(Errc::not_found,
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
   const QueueDef& def = *known;  // the endpoint's definition may have stale replicas
+  if (call.broker().queues().faults().is_out_of_service(def.uid))
+    return answer(call.sink,
+                  fmt::format("queue '{}' in vhost '{}' is out of service after an internal fault",
+                              def.name, def.vhost),
+                  fault_reasons(call, def));
   const bool asked = call.flag("asked");
   const auto* home = call.broker().catalogue().find_member(
       def.moves() ? call.broker().queues().leader_of(def.uid) : def.home);
@@ -411,8 +419,12 @@ void peek_here(Node& node, const std::shared_ptr<transport::CallSink>& sink, met
   using broker::Peeked;
   const auto queue = node.app() == nullptr ? nullptr : node.app()->broker().queues().queue(uid);
   if (!queue) return sink->fail(Errc::not_found, "the queue has been deleted");
-  switch (queue->browser().peek(position,
-                                [&](const broker::Delivery& delivery) { show(*sink, delivery, queue->def().level); })) {
+  Peeked peeked = Peeked::none;
+  node.app()->broker().queues().faults().guard(uid, [&] {
+    peeked = queue->browser().peek(position, [&](const broker::Delivery& delivery) { show(*sink, delivery, queue->def().level); });
+  });
+  if (queue->has_failed()) return sink->fail(Errc::unavailable, "a fault has taken the queue out of service");
+  switch (peeked) {
     case Peeked::none:
       return sink->fail(Errc::not_found, "Target queue does not have a message at that position");
     case Peeked::shown: return sink->done(json::object{});

@@ -199,7 +199,8 @@ class Move final : public QueueWork {
     else
       --under_way_, moved_ += taken;
     const auto queue = !call_.app_runs() ? nullptr : call_.broker().queues().queue(uid_);
-    if (queue) queue->browser().settle(holder_, p, taken);
+    const auto settle = [&] { queue->browser().settle(holder_, p, taken); };
+    if (queue) call_.broker().queues().faults().guard(uid_, settle);
     if (!taken && refusal_.empty())
       refusal_ = fmt::format("queue '{}' did not take a message", target_);
     if (std::exchange(waits_, false)) go_on();

@@ -201,6 +201,7 @@ json::object down_row(Node& node, const metadata::QueueDef& def, const std::stri
   if (quorum && !online.empty() && !raft::is_majority(online.size(), def.replicas.size()))
     row["state"] = "minority";
   if (is_damaged_here(node, def)) row["state"] = "damaged";
+  if (app.broker().queues().faults().is_out_of_service(def.uid)) row["state"] = "crashed";
   row["members"] = std::move(members);
   row["online"] = std::move(online);
   return row;

@@ -326,6 +326,13 @@ actions:
     result: 'rows {log_entry, position, messages, result, token, name}: the messages that no copy can read, with
       `all` those of every queue in the vhost; the queue cannot go on without them: unavailable; without the token
       of the dry run: conflict'
+  retry_queue:
+    arguments: '`name` `exchange` `local`'
+    result: '{"message"}, when the copies that were out of service are back and the queue has a leader; a copy fails
+      again: unavailable'
+  fail_queue:
+    arguments: '`name` `exchange` `local` `force`'
+    result: '{"message"}, when the queue, or with `local` this node''s copy, is out of service; without `force`: conflict'
   scrub:
     result: 'rows {percent, bytes_read, bytes_total, faults} while it runs, then {"message"}; damage is left: unavailable'
   failover_history:

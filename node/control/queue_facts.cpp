@@ -97,9 +97,11 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
     out.dead_letter_exchange = settings.dead_letter_exchange.value_or("");
     out.single_active = settings.single_active;
     if (const auto* former = plain->former_consumer()) out.former = *former;
-    if (KeyFacts groups{.shows_keys = call.flag("shows_keys")};
-        plain->browser().report_look_ahead(groups.look_ahead))
-      out.groups = std::move(groups);
+    call.broker().queues().faults().guard(queue.def().uid, [&] {
+      if (KeyFacts groups{.shows_keys = call.flag("shows_keys")};
+          plain->browser().report_look_ahead(groups.look_ahead))
+        out.groups = std::move(groups);
+    });
   }
   for (const auto& consumer : queue.consumers()) {
     out.consumers.push_back(facts_of(call, consumer));

@@ -184,7 +184,8 @@ class LetterSending final : public LetterWork {
     const bool stored = arrival == Arrival::stored;
     outcomes_[index] = outcome_of(arrival);
     if (!stored) refusing_.insert(target);
-    queue->browser().settle(holder_, positions_[index], stored);
+    call_.broker().queues().faults().guard(
+        uid_, [&] { queue->browser().settle(holder_, positions_[index], stored); });
   }
 
   /// Notices the loss of the queue after the call has ended.

@@ -89,6 +89,10 @@ class QueueProblemWalk {
     if (walk_.some(call_.broker().queues().served(), kQueuesPerStep,
                    [this](metadata::QueueUid uid, const auto&) { check(uid); }))
       return true;
+    if (faults_.some(
+            call_.broker().queues().faults().own(), kQueuesPerStep,
+            [this](metadata::QueueUid uid, const auto& fault) { report_fault(uid, fault.notice); }))
+      return true;
     for (const auto& [kind, count] : counts_)
       if (count > kNamedPerKind)
         call_.sink->row({{"kind", kind}, {"unnamed", count - kNamedPerKind}});
@@ -97,6 +101,18 @@ class QueueProblemWalk {
 
  private:
   static constexpr std::size_t kQueuesPerStep = 32, kNamedPerKind = 20;
+
+  /// A queue that is out of service as a whole gets one row, from the node on which it has halted.
+  void report_fault(metadata::QueueUid uid, const broker::FaultNotice& fault) {
+    const metadata::QueueDef* def = call_.broker().catalogue().find_queue(uid);
+    if (def == nullptr || !vhosts_.contains(def->vhost)) return;
+    const std::string reason =
+        fmt::format("on {}: {}", call_.node.settings().node_name, fault.cause);
+    if (fault.state == broker::FaultState::halted)
+      report(*def, "queue_out_of_service", reason);
+    else if (!call_.broker().queues().faults().is_out_of_service(uid))
+      report(*def, "copy_out_of_service", reason);
+  }
 
   void check(metadata::QueueUid uid) {
     const metadata::QueueDef* def = call_.broker().catalogue().find_queue(uid);
@@ -109,7 +125,7 @@ class QueueProblemWalk {
       if (!one_disc.empty()) report(*def, "one_disc", "");
     }
     const auto queue = call_.broker().queues().queue(uid);
-    if (!queue) return;
+    if (!queue || queue->has_failed()) return;
     const broker::QueueStats stats = queue->stats();
     check_dead_letters(*def, *queue, stats);
     // Abandoned queues can be many, and must not hide the others.
@@ -121,9 +137,12 @@ class QueueProblemWalk {
     if (stats.consumers != 0)
       if (const auto reason = unordered_consumer_reason(call_.broker(), *queue); !reason.empty())
         report(*def, kUnorderedConsumerKind, reason);
-    if (broker::LookAheadReport keys; queue->settings().grouping &&
-                                      queue->browser().report_look_ahead(keys) &&
-                                      keys.tally.suggests_mistake())
+    if (!queue->settings().grouping) return;
+    broker::LookAheadReport keys;
+    bool has_keys = false;
+    call_.broker().queues().faults().guard(
+        uid, [&] { has_keys = queue->browser().report_look_ahead(keys); });
+    if (has_keys && keys.tally.suggests_mistake())
       report(*def, "group_key_missing", missing_key_text(keys));
   }
 
@@ -155,7 +174,7 @@ class QueueProblemWalk {
 
   const AdminCall call_;
   std::set<std::string> vhosts_;
-  metadata::Walk<metadata::QueueUid> walk_;
+  metadata::Walk<metadata::QueueUid> walk_, faults_;
   std::map<std::string, std::size_t> counts_;
 };
 

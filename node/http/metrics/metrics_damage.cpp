@@ -1,10 +1,33 @@
 #include "node/http/metrics/metrics_damage.h"
 
+#include <algorithm>
+
+#include "node/app/app.h"
 #include "node/control/admin_damage.h"
 
 namespace warren::http {
 
+namespace {
+
+void put_queue_faults(MetricsText& text, const broker::QueueFaults& faults) {
+  const auto halted = std::ranges::count_if(faults.own(), [](const auto& fault) {
+    return fault.second.notice.state == broker::FaultState::halted;
+  });
+  text.one(
+      "warren_out_of_service_queues", Metric::gauge,
+      "Queues that an internal fault has stopped on this node, and that no other copy can serve",
+      static_cast<double>(halted));
+  text.one("warren_out_of_service_copies", Metric::gauge,
+           "Copies on this node that an internal fault has stopped",
+           static_cast<double>(faults.own().size()));
+  text.one("warren_internal_faults_total", Metric::counter,
+           "Internal faults that were confined to a queue", static_cast<double>(faults.count()));
+}
+
+}  // namespace
+
 void put_damage(MetricsText& text, server::Node& node) {
+  put_queue_faults(text, node.app()->broker().queues().faults());
   const auto figures = server::damage_figures(node);
   if (!figures) return;
   text.one("warren_scrub_age_seconds", Metric::gauge,

@@ -11,6 +11,7 @@ export interface Problem {
 
 /** For each kind: its page, the text for one object, and the text for several. The worst comes first. */
 const KINDS: Record<string, [page: string, one: string, several: string]> = {
+  queue_out_of_service: ["queues", "% is out of service", "queues are out of service"],
   node_not_counted: ["nodes", "", "nodes do not count for fault tolerance"],
   certificate_expired: ["nodes", "", "certificates have expired on nodes"],
   inodes_low: ["nodes", "", "nodes have few inodes left"],
@@ -27,6 +28,7 @@ const KINDS: Record<string, [page: string, one: string, several: string]> = {
     "% cannot deliver its dead letters",
     "queues cannot deliver their dead letters",
   ],
+  copy_out_of_service: ["queues", "% has a failed copy", "copies of queues have failed"],
   queue_stuck: ["queues", "% is stuck", "queues are stuck"],
   shovel_terminated: ["shovels", "Shovel % is terminated", "shovels are terminated"],
   federation_link_error: [
