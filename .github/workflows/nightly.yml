@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [suites, seeds, upgrade, soak, memory, applications, stalls, packaged, fresh, asan, tsan, fuzz]
+        stage: [suites, seeds, upgrade, soak, memory, applications, stalls, unoptimised, packaged, fresh, asan, tsan, fuzz]
     uses: ./.github/workflows/tests.yml
     with:
       stage: ${{ matrix.stage }}

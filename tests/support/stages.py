@@ -36,6 +36,7 @@ LOSSLESS = ("C3_(kill_9|sigstop|copies_of_a_killed|consumers_see)|CLU_16_blip|"
 # These suites start nodes, and take their programs from WARREN_TEST_BIN.
 NODE_SUITES = ("conformance", "clients", "cluster", "docs", "docs/errors", "docs/recipes", "migration",
                "monitoring")
+SUITE_COMMANDS = ("run", "unoptimised")
 
 # The sanitizers of Debian 12 cannot place their shadow memory if addresses are too random.
 FIXED_ADDRESSES = ("/usr/bin/setarch", "-R")
@@ -43,7 +44,7 @@ FIXED_ADDRESSES = ("/usr/bin/setarch", "-R")
 
 @dataclasses.dataclass
 class Job:
-    """A suite, whose command is named `run`, or a test program. Programs run side by side."""
+    """A suite, whose command is one of SUITE_COMMANDS, or a test program. Programs run side by side."""
 
     name: str
     command: list
@@ -51,7 +52,7 @@ class Job:
     reports: pathlib.Path | None = None  # the folder in which a sanitizer leaves its findings
 
     def is_suite(self):
-        return any(pathlib.Path(word).name == "run" for word in self.command)
+        return any(pathlib.Path(word).name in SUITE_COMMANDS for word in self.command)
 
 
 def sanitized(kind, build, programs, options, more_env, more_commands):
@@ -127,6 +128,10 @@ def packaged(build):
     yield Job("packaged/applications", [TESTS / "applications/run", "--bin", programs])
 
 
+def unoptimised(build):
+    yield Job("unoptimised", [TESTS / "bench/unoptimised", "--bin", build / "bin", "--sources"])
+
+
 def fresh(_build):
     yield Job("fresh", [TESTS / "install/fresh_root"])
 
@@ -134,4 +139,4 @@ def fresh(_build):
 # The stage `suites` is the ordinary run with its long tests, and belongs to runner.py.
 JOBS = {"asan": asan, "tsan": tsan, "fuzz": fuzz, "seeds": seeds, "applications": applications,
         "fresh": fresh, "upgrade": on_clusters("upgrade"), "soak": on_clusters("soak"),
-        "memory": on_clusters("memory"), "stalls": stalls, "packaged": packaged}
+        "memory": on_clusters("memory"), "stalls": stalls, "packaged": packaged, "unoptimised": unoptimised}
