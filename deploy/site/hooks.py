@@ -20,11 +20,6 @@ def on_config(config: dict[str, Any]) -> None:
     config["nav"] = ["README.md", *sections]
 
 
-def on_files(files: Any, **_: object) -> None:
-    """Leaves out the second copy of the settings, so that a search finds each of them once."""
-    files.remove(files.get_file_from_path("configuration.md"))
-
-
 def on_page_markdown(markdown: str, **_: object) -> str:
     """Replaces each link to a file outside the manual with that file's path."""
     return re.sub(r"\[([^\]]+)\]\(\.\./\.\./([^)#]+)[^)]*\)", r"\1 (`\2` in the source tree)", markdown)
