@@ -4,8 +4,11 @@ from argument_table import PolicyKey, Tables, Values
 
 PAGE = """# Queue arguments and policy keys
 
-Use a [policy](../operate/policies.md) where a key exists, because an argument can be changed only by
-deleting its queue. This page is generated from the broker's own tables. All times are in milliseconds.
+Use a [policy](../operate/policies.md) where a key exists, because a policy changes without a change to the
+applications that declare the queue. [`alter_queue`](../operate/altering-queues.md) changes the arguments of a
+classic or quorum queue in place. The arguments of a stream cannot be changed.
+
+This page is generated from the broker's own tables. All times are in milliseconds.
 
 ## Arguments
 
