@@ -14,9 +14,12 @@ add_custom_command(TARGET warren POST_BUILD
   COMMAND ${CMAKE_COMMAND} -E create_symlink warren ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/rabbitmq-server)
 
 warren_sources(warren product main.cpp)
-# Optimised units inline most members of std::string, and so have no copy. RocksDB and the other shared libraries
-# would call the program's unoptimised one instead of that of libstdc++.
+# A shared library calls the program's copy of a template instead of its own, and a quick build has unoptimised copies.
+# The program therefore hides its copies of fmt. Optimised units inline most members of std::string, and so have
+# no copy of them. One more unit supplies those for RocksDB and the other libraries.
 if(WARREN_QUICK_BUILD AND NOT WARREN_SANITIZE)
+  file(CONFIGURE OUTPUT hidden_symbols.map CONTENT "{ local: _ZN3fmt*; _ZNK3fmt*; };\n")
+  target_link_options(warren PRIVATE -Wl,--version-script=${CMAKE_CURRENT_BINARY_DIR}/hidden_symbols.map)
   file(CONFIGURE OUTPUT optimised_strings.cpp CONTENT "#include <string>\ntemplate class std::basic_string<char>;\n")
   target_sources(warren PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/optimised_strings.cpp)
 endif()
