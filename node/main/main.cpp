@@ -1,6 +1,7 @@
 // A node when called as rabbitmq-server (or `warren server`); by the tools' names it hands over to their program, which
 // lies beside it. The composition root.
 
+#include "base/memory/code_pages.h"
 #include "node/config/config.h"
 #include "node/http/management.h"
 #include "node/main/allocator.h"
@@ -51,6 +52,7 @@ bool detach() {
 
 int server_main(const std::vector<std::string>& args) {
   warren::prepare_allocator();
+  warren::release_code_pages();
   bool detached = false;
   std::string node;
   std::vector<warren::config::Override> overrides;
