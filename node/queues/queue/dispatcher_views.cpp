@@ -96,7 +96,7 @@ void Dispatcher::touched() {
   // one would.
   if (state_.auto_delete && dead_letters_.count() != 0 && life_is_over() &&
       (state_.host.holds_queues() || state_.host.keeps_held_letters(state_.queue.def().uid)))
-    state_.had_consumer = false;
+    state_.forget_consumer();
   if (!state_.quorum) last_used_ = state_.host.steady_ms();
 }
 

@@ -112,6 +112,20 @@ void QueueState::log_had_consumer() {
   ledger.replace_marks(marks);
 }
 
+/// The record precedes all later messages in the log, so it is stored before they are confirmed.
+void QueueState::forget_consumer() {
+  had_consumer = false;
+  if (!ledger.marks().latest().had_consumer || ledger.failed() || !logs_marks()) return;
+  DeliveryMarks marks = ledger.marks().latest();
+  marks.had_consumer = false;
+  ledger.replace_marks(marks);
+}
+
+bool QueueState::accepts_former_consumers() const {
+  return !auto_delete || !settings->dead_letter_exchange || !logs_marks() ||
+         ledger.marks().latest().had_consumer;
+}
+
 LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> records,
                              std::uint64_t deliverable, bool last) {
   // A queue that has just become a quorum queue logs the priorities as its next term reads them.

@@ -116,6 +116,11 @@ struct QueueState {
   bool logs_marks() const { return ledger.log() != nullptr && ledger.log()->takes_marks(); }
   /// Lets the next leaders of an auto-delete queue know that it has had a consumer.
   void log_had_consumer();
+  /// Makes an auto-delete queue last as if it had never had a consumer, also under later leaders.
+  void forget_consumer();
+  /// Whether a node's report of a former consumer counts. The nodes do not learn that a queue with
+  /// dead letters has forgotten its consumer, so the log decides for such a queue.
+  bool accepts_former_consumers() const;
   QueueHistory& history() {
     if (!kept_history) [[unlikely]] {
       kept_history = std::make_unique<QueueHistory>();

@@ -47,7 +47,7 @@ bool AwaitedNodes::expect(const NodeReports& reports) {
     node.may_hold_withheld = (roles & kMayHoldMessages) != 0;
     if ((roles & kHasActiveConsumer) != 0) set_place(node, kUnknownHolder);
   }
-  state_.had_consumer = reports.had_consumer;
+  state_.had_consumer = reports.had_consumer && state_.accepts_former_consumers();
   for (const auto& [member, consumers] : reports.reported) {
     if (consumers.count == 0 && !consumers.is_draining) continue;
     if (consumers.count != 0) state_.had_consumer = false;  // The first subscription sets it again.
@@ -166,7 +166,8 @@ void AwaitedNodes::resume(std::uint64_t member, const Subscribers& subscribers) 
   if (!subscribers.is_draining) release_messages(node, Settle::unseen);
   if (node.consumers.active != 0 && (subscribers.active != 0 || !subscribers.is_draining))
     set_place(node, subscribers.active);
-  if (subscribers.ever && subscribers.count == 0) state_.had_consumer = true;
+  if (subscribers.ever && subscribers.count == 0 && state_.accepts_former_consumers())
+    state_.had_consumer = true;
   node.consumers.count = subscribers.count;
   node.consumers.again = subscribers.again;
   node.phase = subscribers.is_draining ? Phase::draining : Phase::resubscribing;

@@ -34,6 +34,62 @@ class QueueDeadLetters : public QueueTest {
   }
 };
 
+/// An auto-delete queue has lost its consumer, and still has a dead letter.
+class LingeringQueueTest : public QueueDeadLetters {
+ protected:
+  void SetUp() override {
+    def_.auto_delete = true;
+    QueueSettings settings;
+    settings.dead_letter_exchange = "dlx";
+    settings.dead_letter_at_least_once = true;
+    make(durable, settings);
+    log_->has_marks = true;
+    publish({"rejected"});
+    take_and_reject();
+    queue_->unsubscribe(1);
+    run();
+    ASSERT_EQ(queue_->dead_letters(), 1U);
+    ASSERT_TRUE(is_marked());
+    ASSERT_TRUE(queue_->life_is_over());
+  }
+  bool is_marked() const { return static_cast<const ServedQueue&>(*queue_).remembers_consumer(); }
+  /// The node of the former consumer reports it, and the wait for reconnecting clients passes.
+  void change_leader() {
+    reports_.had_consumer = true;
+    restart();
+    run();
+    advance(20'000);
+  }
+};
+
+TEST_F(LingeringQueueTest, ADeclarationDuringAHoldKeepsItUnderTheNextLeader) {
+  host_.has_holds = true;
+  queue_->touched();
+  EXPECT_FALSE(queue_->life_is_over());
+  change_leader();
+  EXPECT_FALSE(is_marked());
+  EXPECT_FALSE(queue_->life_is_over());
+}
+
+TEST_F(LingeringQueueTest, ADeclarationKeepsItWhileHeldLettersLeaveUntilItHasHadAnotherConsumer) {
+  host_.has_held_letters = true;
+  queue_->touched();
+  answer(true);
+  EXPECT_FALSE(queue_->life_is_over());
+  consume(2);
+  run();
+  queue_->unsubscribe(2);
+  EXPECT_TRUE(is_marked());
+  EXPECT_TRUE(queue_->life_is_over());
+}
+
+TEST_F(LingeringQueueTest, ADeclarationWithoutAHoldDoesNotKeepIt) {
+  queue_->touched();
+  EXPECT_TRUE(queue_->life_is_over());
+  change_leader();
+  EXPECT_TRUE(queue_->life_is_over());
+}
+
 TEST_F(QueueDeadLetters, DLX07_StaysUntilItHasArrived) {
   make_kept();
   publish({"a", "b"});

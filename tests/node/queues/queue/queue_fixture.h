@@ -190,6 +190,9 @@ class FakeHost final : public StandaloneHost {
   }
   Millis remembered_for{1'000'000};
   void want_delete(QueueEndpoint&, std::string_view) override { ++deletes_wanted; }
+  bool holds_queues() const override { return has_holds; }
+  bool keeps_held_letters(metadata::QueueUid) const override { return has_held_letters; }
+  bool has_holds{false}, has_held_letters{false};
   QueuePages* pages() override { return scratch; }
   MemoryAccount* message_groups_account() override { return &message_groups; }
 
