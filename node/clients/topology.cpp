@@ -7,6 +7,7 @@
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/deletion/plain_deletion.h"
+#include "node/broker/obeyed_settings.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/owners/local_owners.h"
 #include "node/clients/client_session.h"
@@ -192,6 +193,15 @@ void Topology::unbind(const metadata::BindingDef& def, const Done<>& done, Opera
 }
 
 // ---- queues -------------------------------------------------------------------------------------
+
+/// The leader takes touched() for a declaration, which can keep an unused auto-delete queue. A
+/// queue with x-expires needs the call, and still ends when it expires.
+void note_passive_declaration(const Broker& broker, QueueEndpoint& queue) {
+  const metadata::QueueDef* const def = broker.catalogue().find_queue(queue.def().uid);
+  if (def == nullptr || !def->auto_delete ||
+      obeyed_settings(broker, *def, broker.policies_for(*def)).expires_ms)
+    queue.touched();
+}
 
 /// Returns true if a queue of that name may be about to be deleted. The declare is then either
 /// retried once the deletion is decided, or has already been refused.

@@ -83,4 +83,7 @@ class Topology final {
   Caller& caller_;
 };
 
+/// Renews x-expires for a passive declaration.
+void note_passive_declaration(const Broker& broker, QueueEndpoint& queue);
+
 }  // namespace warren::broker

@@ -158,7 +158,7 @@ void ChannelTopology::declare_queue(const ChannelCalls::KeptCall& call, int trie
             declare_queue(call, 0);
             if (!alive.expired()) resume();
           });
-    (*queue)->touched();  // x-expires
+    note_passive_declaration(channel_.broker(), **queue);
     last_queue_ = name;
     return reply_declare(call, name, no_wait);
   }

@@ -250,6 +250,30 @@ TEST_F(PublishHoldsTest, AnAutoDeleteQueueThatIsDeclaredAgainDuringAHoldStays) {
   EXPECT_EQ(ready("passing"), 1U);
 }
 
+TEST_F(PublishHoldsTest, APassiveDeclarationDuringAHoldDoesNotKeepAnAutoDeleteQueue) {
+  run_away();
+  const std::string pairs = dead_letters_to("full", "x-max-length", FieldValue(9)).encode();
+  amqp::QueueDeclare passing;
+  passing.queue = "passing";
+  passing.auto_delete = true;
+  passing.arguments.pairs = pairs;
+  call(*admin_, 1, passing);
+  const metadata::QueueUid source = uid("passing");
+  consume(*admin_, "passing", "c", false);
+  publish(*admin_, "passing", "dies");
+  sync();
+  admin_->send(1, amqp::BasicReject{1, false});
+  admin_->send(1, amqp::BasicCancel{"c", false});
+  for (int i = 0; i < 10; ++i) pass();
+  admin_->receive();
+  passing.passive = true;
+  EXPECT_EQ(call(*admin_, 1, passing).id(), amqp::QueueDeclareOk::kId);
+  make_room();
+  for (int i = 0; i < 10; ++i) pass(1);
+  EXPECT_EQ(ready("full"), kBacklog + 1);
+  EXPECT_EQ(broker_->catalogue().find_queue(source), nullptr);
+}
+
 TEST_F(PublishHoldsTest, EachMessageCountsInAQueueWithoutConsumers) {
   declare(*admin_, "transient", false);
   for (std::uint64_t sent = 1; sent <= 3; ++sent) {

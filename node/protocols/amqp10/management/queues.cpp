@@ -60,7 +60,7 @@ void describe_existing(const Call& call, const std::string& name, broker::Attemp
     if (attempt.in_vain) return call.fail(final_error(call.caller, missing, attempt), 404);
     return call.reply(queue_not_found(call, name));
   }
-  queue->touched();
+  broker::note_passive_declaration(call.caller.broker(), *queue);
   call.caller.broker().flow().fan_outs().complete(queue->def().uid);
   queue->ask_depth([call, queue, attempt, again,
                     alive = call.caller.alive()](const broker::Asked<broker::QueueDepth>& depth) {
