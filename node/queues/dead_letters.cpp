@@ -39,6 +39,7 @@ void DeadLetters::collect(const metadata::QueueDef& source, LetterStrategy strat
   open_->add({position, has_failed}, way);
   under_way_ += way.targets.size();
   if (open_->is_movable()) of_movable_ += way.targets.size();
+  if (strategy == LetterStrategy::unawaited) unawaited_ += way.targets.size();
   work_.budget().pay(kLetterCost + std::ssize(way.targets) * kLetterTargetCost +
                      (std::ssize(open_->parts()) - parts_before) * kLetterBatchCost +
                      (way.block ? std::ssize(way.block->bytes()) / kLetterBytesPerUnit : 0));
@@ -51,12 +52,13 @@ void DeadLetters::flush() {
   const RunRef run = std::exchange(open_, nullptr);  // A target may have dead letters of its own.
   const RunKey key{run->source(), ++last_run_};
   sent_.emplace(key, run);
-  run->seal(
-      [this, key, movable = run->is_movable()](metadata::QueueUid target, std::size_t letters) {
-        under_way_ -= letters;
-        if (movable) of_movable_ -= letters;
-        on_settled(key, target);
-      });
+  const bool movable = run->is_movable(), unawaited = run->strategy() == LetterStrategy::unawaited;
+  run->seal([this, key, movable, unawaited](metadata::QueueUid target, std::size_t letters) {
+    under_way_ -= letters;
+    if (movable) of_movable_ -= letters;
+    if (unawaited) unawaited_ -= letters;
+    on_settled(key, target);
+  });
   wide_runs_.publish(run);
   end_wait(key);
 }

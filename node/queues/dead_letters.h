@@ -69,6 +69,8 @@ class DeadLetters {
   /// node stopped now.
   std::size_t under_way() const { return under_way_ + answered_.size(); }
   std::size_t under_way_of_movable() const { return of_movable_ + answered_.size(); }
+  /// Those under way that their source has already removed, so that nobody can send them again.
+  std::size_t unawaited() const { return unawaited_; }
 
   /// As QueueHost::awaits_metadata.
   bool awaits_metadata(const metadata::QueueDef& source, const std::string* exchange);
@@ -131,7 +133,7 @@ class DeadLetters {
   /// of this name has already accepted.
   std::map<std::pair<metadata::QueueUid, std::uint64_t>, IntervalSet> reached_;
   std::uint64_t last_run_{0};
-  std::size_t under_way_{0}, of_movable_{0};
+  std::size_t under_way_{0}, of_movable_{0}, unawaited_{0};
   bool holds_all_{false};
   Millis held_until_{0};
   std::map<metadata::QueueUid, Millis> told_;

@@ -26,6 +26,8 @@ constexpr Debts::Kind kUncommittedBytes{"bytes of uncommitted records", kTransit
 constexpr Debts::Kind kLettersUnderWay{"dead letters or delayed messages", kTransitPatienceMs,
                                        /*is_recurring=*/true};
 
+// These are a part of kLettersUnderWay, and have no wait of their own.
+constexpr Debts::Kind kUnawaitedLetters{"dead letters that are sent at most once", 0};
 constexpr Debts::Kind kUnansweredPublishes{"messages without confirms on their way to their queues",
                                            kTransitPatienceMs};
 constexpr Debts::Kind kPublishesInOutage{"messages without confirms that wait for an outage", 0};
@@ -121,13 +123,14 @@ void StopSequence::report(const Debts::List& left) {
   Debts::List losses;
   for (const Debts::Owed& debt : left) {
     if (debt.kind == &kLettersUnderWay)
-      log.warning(LogArea::queue,
-                  "this node stops while {} have no answer from their queues; dead letters that "
-                  "are sent at most once may be lost",
+      log.warning(LogArea::queue, "this node stops without an answer from the target queues for {}",
                   Debts::describe({debt}));
     else if (debt.kind != &kOpenConnections && debt.kind != &kUncommittedBytes)
       losses.push_back(debt);
   }
+  if (const std::uint64_t letters = core_.broker().queues().dead_letters().unawaited();
+      letters != 0)
+    losses.push_back({&kUnawaitedLetters, letters});
   if (const std::uint64_t cut = cut_sessions_ + count_unfinished_sessions(core_.broker()); cut != 0)
     losses.push_back({&kDepartedClients, cut});
   given_up_ = Debts::describe(losses);

@@ -323,6 +323,26 @@ TEST_F(LastLettersTest, AStopCanSeeThemWhileAnUnusedQueueIsBeingChecked) {
   expect_all_letters();
 }
 
+TEST_F(LastLettersTest, AStopCanSeeThoseThatTheirSourceHasRemoved) {
+  const DeadLetters& letters = broker_->queues().dead_letters();
+  hold(10);
+  reject_in_steps(10);
+  turn();
+  EXPECT_EQ(letters.unawaited(), 10U);
+  sync();
+  EXPECT_EQ(letters.unawaited(), 0U);
+}
+
+TEST_F(LastLettersTest, AStopDoesNotCountThoseThatTheirSourceKeepsAsLost) {
+  const DeadLetters& letters = broker_->queues().dead_letters();
+  keep_letters();
+  hold(10);
+  reject_in_steps(10);
+  turn();
+  EXPECT_NE(letters.under_way(), 0U);
+  EXPECT_EQ(letters.unawaited(), 0U);
+}
+
 TEST_F(LastLettersTest, NewerOnesAreAwaitedAfterAWaitInVain) {
   source_.durable = true;
   keep_letters();
