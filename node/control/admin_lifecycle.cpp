@@ -12,7 +12,7 @@ namespace {
 
 void stop(AdminCall& call) {
   call.sink->done(json::object{{"pid", getpid()}});
-  call.node.shut_down("asked by an operator");
+  call.node.shut_down("asked by an operator", /*may_be_awaited=*/true);
 }
 
 void stop_app(AdminCall& call) {

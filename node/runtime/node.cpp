@@ -86,7 +86,7 @@ int Node::run() {
   started_ = {loop_.wall_ms(), loop_.steady_ms()};
   if (auto ready = prepare(); !ready) {
     fail(ready.error());
-    return exit_code_;
+    return exit_.code;
   }
   print_banner();
   await_signals();
@@ -115,13 +115,13 @@ int Node::run() {
   });
   loop_.run();
   cluster_->stop();
-  if (exit_code_ != 0 && exit_code_ != kExitWorkGivenUp) return exit_code_;
+  if (exit_.code != 0 && exit_.code != kExitWorkGivenUp) return exit_.code;
   control_.server->stop();
   if (!settings_.keep_pid_file) {
     std::error_code ignored;
     fs::remove(settings_.pid_file, ignored);
   }
-  return exit_code_;
+  return exit_.code;
 }
 
 Result<void> Node::prepare() {
@@ -258,7 +258,7 @@ void Node::fail(const Error& error) {
   if (log_) log_->flush();
   const std::string notice = fmt::format("\nBOOT FAILED\n===========\nError: {}\n\n", text);
   log_ ? log_->print(Console::error, notice) : void(std::fputs(notice.c_str(), stderr));
-  exit_code_ = error.code == Errc::invalid_argument || error.code == Errc::not_found ? 78 : 1;
+  exit_.code = error.code == Errc::invalid_argument || error.code == Errc::not_found ? 78 : 1;
   if (control_.server) control_.server->stop();
 }
 
@@ -283,7 +283,7 @@ void Node::put_local_state_soon(membership::LocalState state, StateWriter::Done 
 }
 
 void Node::start_app(StartMode mode, std::function<void(Result<void>)> done) {
-  if (!stop_waiters_.empty()) return done(make_error(Errc::conflict, "the broker on this node is stopping; try again"));
+  if (app_stops()) return done(make_error(Errc::conflict, "the broker on this node is stopping; try again"));
   if (app_running_) return done({});
   start_waiters_.push_back(std::move(done));
   if (start_waiters_.size() > 1) return;  // on its way
@@ -444,6 +444,11 @@ Result<void> Node::plugins_changed() {
 }
 
 void Node::stop_app(std::function<void(const std::string& given_up)> done) {
+  exit_.expects_tool = false;
+  if (!exit_.unreported.empty()) {
+    done(exit_.unreported);
+    return loop_.stop();
+  }
   if (!app_ && (start_waiters_.empty() || stopping_)) return done({});
   stop_waiters_.push_back(std::move(done));
   if (!app_) return cluster_->operations().interrupt(true);
@@ -477,7 +482,7 @@ void Node::drop_app(const App* which) {
   app_failed_ = false;
 }
 
-void Node::shut_down(const std::string& why) {
+void Node::shut_down(const std::string& why, bool may_be_awaited) {
   if (stopping_) return;
   stopping_ = true;
   service_notice().stopping();
@@ -490,10 +495,14 @@ void Node::shut_down(const std::string& why) {
     log_->flush();
     std::_Exit(kExitWorkGivenUp);
   });
-  stop_app([this](const std::string& given_up) {
-    if (!given_up.empty()) exit_code_ = kExitWorkGivenUp;
-    loop_.stop();
+  stop_app([this, limit](const std::string& given_up) {
+    if (!given_up.empty()) exit_.code = kExitWorkGivenUp;
+    if (given_up.empty() || !exit_.expects_tool) return loop_.stop();
+    constexpr Millis kToolPatienceMs = 2'000;
+    exit_.unreported = given_up;
+    loop_.after(std::min(kToolPatienceMs, limit / 20), [this] { loop_.stop(); });
   });
+  exit_.expects_tool = may_be_awaited;
 }
 
 void Node::call(std::string method, boost::json::object args,

@@ -77,8 +77,8 @@ class Node final : public transport::Handler {
   /// The app as a member of the cluster: also while it starts and stops.
   App* member_app() { return app_failed_ ? nullptr : app_.get(); }
   const App* member_app() const { return app_failed_ ? nullptr : app_.get(); }
-  /// The app is told to stop, and has not ended yet.
-  bool app_stops() const { return !stop_waiters_.empty(); }
+  /// The app is told to stop, and has not ended yet, or the result of its stop waits for a tool.
+  bool app_stops() const { return !stop_waiters_.empty() || !exit_.unreported.empty(); }
   /// True during the first start, and while a later one awaits the node's vote before it opens the plugins' ports.
   bool booting() const { return booting_ || (app_running_ && !start_waiters_.empty()); }
   Millis started_wall_ms() const { return started_.wall_ms; }
@@ -114,8 +114,9 @@ class Node final : public transport::Handler {
   std::unique_ptr<WarningWatch> warnings;        ///< made by run(), before any call
   /// `done` gets the result of App::given_up().
   void stop_app(std::function<void(const std::string& given_up)> done);
-  /// Ends the process in good order.
-  void shut_down(const std::string& why);
+  /// Ends the process in good order. `may_be_awaited` says that a tool may ask for the result with
+  /// stop_app(). If the stop gives work up before that call, the process waits a moment for it.
+  void shut_down(const std::string& why, bool may_be_awaited = false);
 
  private:
   Result<void> prepare();
@@ -162,7 +163,11 @@ class Node final : public transport::Handler {
   std::vector<std::function<void(const std::string&)>> stop_waiters_;
   bool booting_{false};
   bool stopping_{false};
-  int exit_code_{0};
+  struct {
+    int code{0};
+    bool expects_tool{false};  ///< a tool has asked for the stop, but not yet for its result
+    std::string unreported;    ///< what the stop has given up, while the process waits for that tool
+  } exit_;
   struct {
     Millis wall_ms{0}, steady_ms{0};
   } started_;

@@ -94,7 +94,8 @@ int run_stop(Context& context, const Invocation& invocation) {
   if (pid == 0 || invocation.flag("no_wait")) return kExitOk;
   if (shutdown) say(context, invocation, fmt::format("Waiting for PID {} to terminate", pid));
   const Millis limit = timeout_of(invocation) > 0 ? timeout_of(invocation) : kStopDefaultMs;
-  // The call fails if the node has ended already, or runs a release before 0.8.0.
+  // The call fails if the node has ended already, or runs a release before 0.8.0. A node that has
+  // given work up waits for it.
   const auto end = context.client->call("await_stop", {}, {}, limit);
   const Millis rest = !end && end.error().code == Errc::timeout ? kStepMs : limit;
   if (!wait_until(context, rest, [pid] { return !alive(pid); }) && must_end) {
