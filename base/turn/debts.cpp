@@ -43,7 +43,8 @@ std::string Debts::describe(const List& debts) {
   std::string text;
   for (const Owed& debt : debts) {
     if (!text.empty()) text += ", ";
-    text.append(std::to_string(debt.amount)).append(" ").append(debt.kind->name);
+    text.append(std::to_string(debt.amount)).append(debt.amount == 1 ? " of the " : " ");
+    text.append(debt.kind->name);
   }
   return text;
 }

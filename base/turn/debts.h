@@ -44,7 +44,7 @@ class Debts {
 
   bool is_clear() const;
   List owed() const;
-  /// For example "3 unsent dead letters, 1 unfinished answers".
+  /// For example "3 unsent dead letters, 1 of the unfinished answers".
   static std::string describe(const List& debts);
 
   /// Calls `done` once: at once if nothing is owed, and otherwise from review(). The wait ends when

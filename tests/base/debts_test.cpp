@@ -80,7 +80,7 @@ TEST_F(DebtsTest, TheMostPatientOpenDebtDecides) {
   pass(3'000);
   EXPECT_FALSE(given_up_);
   pass(100);
-  EXPECT_EQ(given_up_, "1 letters, 1 answers");
+  EXPECT_EQ(given_up_, "1 of the letters, 1 of the answers");
 }
 
 TEST_F(DebtsTest, TheLimitEndsAWaitThatStillMakesProgress) {
@@ -97,7 +97,7 @@ TEST_F(DebtsTest, NeitherAStallNorTheGraceUsesUpThePatience) {
   pass(2'500, 600);
   EXPECT_FALSE(given_up_);
   pass(100, 600);
-  EXPECT_EQ(given_up_, "1 answers");
+  EXPECT_EQ(given_up_, "1 of the answers");
 }
 
 TEST_F(DebtsTest, TheEndOfTheWaitMayDestroyTheListBeforeItsTokens) {

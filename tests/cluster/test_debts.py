@@ -86,12 +86,12 @@ def test_the_exit_code_says_that_a_stop_has_given_up_an_answer(bed, by_command):
     answer = begin_get(bed, 200)
     eq(answer.status, 200)
     if by_command:
-        shows(bed.ctl("n1", "stop", code=75).text, "given up 1 HTTP answers")
+        shows(bed.ctl("n1", "stop", code=75).text, "given up 1 of the HTTP answers")
     else:
         bed["n1"].signal(signal.SIGTERM)
     bed["n1"].wait_gone(60)
     eq(last_exit_status(bed["n1"]), 75)
-    shows(bed["n1"].tail(20000), "gives up 1 HTTP answers")
+    shows(bed["n1"].tail(20000), "gives up 1 of the HTTP answers")
 
 
 @case(3, start=False, joined=False, oracle=False, weight=12, env=PLUGIN, table={"amqp": True, "http": False})
