@@ -7,8 +7,9 @@ import time
 
 import pika
 import test_stream_protocol_state as stream
-from harness import PATIENCE_S, TOP, case, check, eq, until
+from harness import PATIENCE_S, TOP, case, check, eq, shows, until
 from test_amqp10_failover import proton
+from test_backup import backup, counts, forwarding_to, send
 from test_delayed import held
 from test_message_groups import Workers
 from test_mqtt_failover import Device, retained
@@ -138,6 +139,35 @@ def test_the_state_of_all_protocols_opens_whole_from_release(bed, release):
 def test_a_backup_is_restored_whole_from_release(bed, release):
     bed.ctl("n1", "backup", "restore", STORED / f"{release}-protocols.bak")
     has_protocol_state(bed)
+
+
+@case(**ONE_HOST)
+def test_a_restore_that_could_push_live_messages_out_needs_the_feature_flag(bed):
+    open_archive(bed, "0.6.0", "queues")
+    channel = bed.channel("n1", confirm=True)
+    for target, overflow in {"dropping": "drop-head", "refusing": "reject-publish"}.items():
+        channel.queue_declare(target, durable=True, arguments={"x-max-length": 5, "x-overflow": overflow})
+        channel.queue_declare(f"into-{target}", durable=True, arguments=forwarding_to(target))
+        send(channel, f"into-{target}", "old")
+    backup(bed, "n1", "create old.bak --queue '^into-' --pace 100")
+    for source in ("into-dropping", "into-refusing"):
+        bed.ctl("n1", "purge_queue", source)
+    bed.ctl("n1", "set_policy", "old", "^into-", '{"message-ttl": 1}', "--apply-to", "queues")
+
+    exposed = "restore old.bak --queue into-dropping"
+    for dry_run in ("--dry-run", ""):
+        shows(backup(bed, "n1", f"{exposed} {dry_run}", code=70),
+              "'dropping' .* has a length limit", "enable_feature_flag restore_marks")
+    backup(bed, "n1", f"{exposed} --as kept")
+    backup(bed, "n1", "restore old.bak --queue into-refusing")
+
+    def await_counts(**wanted):
+        until(lambda: wanted.items() <= counts(bed, "n1").items(), f"the queues hold {wanted}",
+              last=lambda: counts(bed, "n1"))
+    await_counts(kept=1, refusing=1, dropping=0)
+    until(lambda: bed.ctl("n1", "enable_feature_flag", "restore_marks"), "the flag is enabled")
+    backup(bed, "n1", exposed)
+    await_counts(dropping=1)
 
 
 def members_of_queues(bed):

@@ -78,6 +78,8 @@ class Restore {
   Result<> foresee(const json::value& live, const ClusterCatalogue& catalogue,
                    backup::InputFile& file, backup::FrameReader& frames);
   void warn_of_missing_flags() const;
+  /// Whether only the missing flag restore_marks could protect what clients publish meanwhile.
+  bool lacks_marks() const { return !marks_messages_ && !forecast_.dropping_receivers().empty(); }
   bool is_unused(const Queue& queue) const;
   std::vector<RestoreForecast::Load> forecast_loads() const;
   void judge(Queue& queue, const ClusterCatalogue& catalogue) const;
@@ -160,10 +162,6 @@ Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) 
 }
 
 void Restore::warn_of_missing_flags() const {
-  if (!marks_messages_ && forecast_.reaches_limits())
-    context_.world.err << "Warning: restored messages move on to queues with a length limit. "
-                          "Without the feature flag restore_marks, they can push out messages that "
-                          "clients publish to those queues during the restore\n";
   const auto has_routes = [](const backup::QueuePart& part) { return part.routes.has_value(); };
   for (const Queue& queue : queues_)
     if (!takes_routes_ && std::ranges::any_of(queue.saved->parts, has_routes))
@@ -232,6 +230,11 @@ Result<> Restore::foresee(const json::value& live, const ClusterCatalogue& catal
   auto endangered = forecast_.endangered(loads, !(continues_ && marks_messages_));
   if (!endangered) return endangered.error();
   endangered_ = std::move(*endangered);
+  if (lacks_marks())
+    for (const backup::QueueName& name : forecast_.dropping_receivers())
+      endangered_[name] =
+          "has a length limit, and without the feature flag restore_marks, restored messages that "
+          "move on to it could push out live ones";
   return {};
 }
 
@@ -266,6 +269,13 @@ Result<> Restore::refusals() const {
   for (const auto& [name, why] : refused)
     if (++count <= most) text += fmt::format("{} {}\n", describe(name), why);
   if (count > most) text += fmt::format("and {} more; --dry-run shows all\n", count - most);
+  if (lacks_marks())
+    return make_error(Errc::conflict,
+                      text +
+                          "Nothing was changed, because a restore never removes live messages. "
+                          "When all nodes are upgraded, run 'rabbitmqctl enable_feature_flag "
+                          "restore_marks'. Until then, use --queue NAME --as NEW_NAME to restore "
+                          "an inert copy.");
   if (std::ranges::all_of(queues_, [](const Queue& queue) { return queue.refusal.empty(); }))
     return make_error(Errc::conflict,
                       text +

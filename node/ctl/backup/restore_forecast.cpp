@@ -151,7 +151,9 @@ Result<std::map<backup::QueueName, std::string>> RestoreForecast::endangered(
       if (with_forwarded && load.missing.messages != 0) arrivals[name] += volume;
       if (may_send(name)) senders_.insert(name);
       const auto limits = limits_.find(name);
-      if (limits != limits_.end() && limits->second.limits_length()) limited_.insert(name);
+      if (limits == limits_.end() || !limits->second.limits_length()) continue;
+      limited_.insert(name);
+      if (load.missing.messages != 0 && !limits->second.inert) dropping_receivers_.insert(name);
     }
   }
   std::vector<backup::QueueName> exposed;
