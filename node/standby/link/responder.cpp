@@ -59,6 +59,30 @@ void add_priority_schemes(const metadata::Catalogue& catalogue,
   }
 }
 
+bool has_greeted_with(const Hello& peer, Feature flag) {
+  return std::ranges::count(peer.flags, feature_name(flag)) != 0;
+}
+
+/// The feature flags that change the bytes of slices, and that the standby lacked at its greeting.
+std::vector<Feature> slice_flags_missing_on(const Hello& peer) {
+  std::vector<Feature> missing;
+  for (const Feature flag : {Feature::copied_routes, Feature::restore_marks})
+    if (!has_greeted_with(peer, flag)) missing.push_back(flag);
+  return missing;
+}
+
+/// Fails if this cluster has enabled one of the `missing` flags since the greeting.
+Result<void> check_slice_flags(const metadata::Catalogue& catalogue,
+                               const std::vector<Feature>& missing) {
+  for (const Feature flag : missing)
+    if (catalogue.has_flag(flag))
+      return make_error(
+          Errc::unsupported,
+          fmt::format("the primary has enabled the feature flag {}, which this cluster needs too",
+                      feature_name(flag)));
+  return {};
+}
+
 }  // namespace
 
 void end_hand_over(SiteEnv& env, const char* why) {
@@ -87,7 +111,7 @@ void Responder::serve(const std::string& method, const Body& request, Reply repl
     return commit_all(env_, forget_standbys(env_.catalogue(), peer_->id),
                       as_empty_answer(std::move(reply)));
   if (method == "changes") return changes(*peer_, request, std::move(reply));
-  if (method == "read") return read(request, std::move(reply));
+  if (method == "read") return read(*peer_, request, std::move(reply));
   if (method == "read_ahead") return chains_.serve(request, std::move(reply));
   if (method == "freeze") return freeze(*peer_, std::move(reply));
   if (method == "hand_over") return hand_over(request, std::move(reply));
@@ -129,10 +153,13 @@ void Responder::members(const Hello& peer, const Body& request, const Reply& rep
 void Responder::definitions(const Hello& peer, const Body& request, Reply reply) {
   KnownStandby standby{peer.id, peer.name, addresses_in(request.fields)};
   Commands record = standby == recorded_ ? Commands() : record_standby(env_.catalogue(), standby);
-  // The flag may have been enabled here after the greeting. A standby without it would keep the
-  // former arguments unnoticed. The error makes it connect again and compare the flags.
-  const bool can_alter = std::ranges::count(peer.flags, feature_name(Feature::altered_queues)) != 0;
-  const auto send_page = [this, can_alter, reply = std::move(reply)](Result<Body> page) {
+  // A flag may have been enabled here after the greeting. A standby without it would misread slices
+  // or keep former arguments unnoticed. The error makes it connect again and compare the flags.
+  const bool can_alter = has_greeted_with(peer, Feature::altered_queues);
+  const auto send_page = [this, can_alter, missing = slice_flags_missing_on(peer),
+                          reply = std::move(reply)](Result<Body> page) {
+    if (const auto usable = check_slice_flags(env_.catalogue(), missing); !usable)
+      return reply(usable.error());
     if (feed_.has_altered_queues() && !can_alter)
       return reply(make_error(Errc::unsupported,
                               "the primary has altered a queue, which needs the feature flag "
@@ -164,7 +191,7 @@ void Responder::changes(const Hello& peer, const Body& request, Reply reply) {
   });
 }
 
-void Responder::read(const Body& request, Reply reply) {
+void Responder::read(const Hello& peer, const Body& request, Reply reply) {
   json::array items;
   std::vector<metadata::QueueUid> uids;
   for (const json::value& asked : array_in(request.fields, "queues")) {
@@ -176,10 +203,15 @@ void Responder::read(const Body& request, Reply reply) {
     uids.push_back(number_in(item, "uid"));
     items.emplace_back(std::move(item));
   }
-  Body call{{{"leader", true}, {"routes", true}, {"max_bytes", kReadBytes}}};
+  const bool takes_routes = has_greeted_with(peer, Feature::copied_routes);
+  Body call{{{"leader", true}, {"routes", takes_routes}, {"max_bytes", kReadBytes}}};
   call.fields["queues"] = std::move(items);
   env_.call("read_contents", std::move(call),
-            [&env = env_, uids = std::move(uids), reply = std::move(reply)](Result<Body> slices) {
+            [&env = env_, missing = slice_flags_missing_on(peer), uids = std::move(uids),
+             reply = std::move(reply)](Result<Body> slices) {
+              // The check follows the read, because a flag may be enabled while the read waits.
+              if (const auto usable = check_slice_flags(env.catalogue(), missing); !usable)
+                return reply(usable.error());
               if (slices) {
                 slices->fields["offers_read_ahead"] = true;
                 add_priority_schemes(env.catalogue(), uids, *slices);

@@ -32,7 +32,7 @@ class Responder {
   void members(const Hello& peer, const Body& request, const Reply& reply);
   void definitions(const Hello& peer, const Body& request, Reply reply);
   void changes(const Hello& peer, const Body& request, Reply reply);
-  void read(const Body& request, Reply reply);
+  void read(const Hello& peer, const Body& request, Reply reply);
   void freeze(const Hello& peer, Reply reply);
   void hand_over(const Body& request, Reply reply);
   void fence(const Hello& peer, const Body& request, Reply reply);

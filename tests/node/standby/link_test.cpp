@@ -551,6 +551,21 @@ TEST(StandbyLink, AConnectedStandbyReportsThatItLacksTheFlagForAnAlteration) {
   expect_equal_sites(sites);
 }
 
+TEST(StandbyLink, AConnectedStandbyGetsNoMessagesWhileItLacksAFlagThatChangesSlices) {
+  for (const std::string name : {"copied_routes", "restore_marks"}) {
+    Sites sites(1);
+    const metadata::PutCluster flag{{"", "", {name}}};
+    sites.a.must(flag);
+    sites.a.queue("in").publish("in the new format");
+    sites.run(1500);
+    EXPECT_THAT(text_in(sites.b.driver->progress(), "error"), testing::HasSubstr("flag " + name));
+    EXPECT_TRUE(sites.b.queue("in").messages.empty()) << name;
+    sites.b.must(flag);
+    sites.run(15'000);
+    expect_equal_sites(sites);
+  }
+}
+
 TEST(StandbyLink, AStandbyNeedsTheFeatureFlagsOfItsPrimary) {
   Sites sites(1);
   sites.a.must(metadata::PutCluster{{"", "", {"newer"}}});
