@@ -49,7 +49,7 @@ constexpr std::string_view source_path(std::string_view file) {
 constexpr bool is_queue_source(std::string_view file) {
   constexpr std::array<std::string_view, 3> kFolders{"node/queues/", "node/message/", "base/"};
   return std::ranges::any_of(kFolders, [path = source_path(file)](std::string_view folder) {
-    return path.find(folder) != std::string_view::npos;
+    return path.starts_with(folder);
   });
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,7 +17,9 @@ class QueueFaultTest : public GraceFixture {
  protected:
   using Confirms = std::vector<std::int64_t>;
 
-  static void fail_assertion() { WARREN_ASSERT(sizeof(int) == 0); }
+  static void fail_assertion() {
+    assertion_failed("sizeof(int) == 0", "node/queues/queue/queue.cpp", 1);
+  }
   QueueFaults& faults(MemberId member) { return broker(member).queues().faults(); }
   /// A failed leader starts a new term, and then passes its leadership on if it can.
   void follow_fault() {
@@ -218,8 +221,21 @@ TEST_F(QueueFaultTest, AFailedTransientQueueCanBeDeletedThroughAnyNode) {
   }
 }
 
+TEST(FaultBoundaryTest, OnlyFoldersAtTheRootOfTheTreeHoldTheCodeOfQueues) {
+  const std::string_view own = "tests/node/queues/group/queue_fault_test.cpp";
+  const std::string_view compiled = __FILE__;
+  ASSERT_EQ(source_path(compiled), own);
+  const std::string root(compiled.substr(0, compiled.size() - own.size()));
+  for (const char* file : {"base/bytes.h", "node/message/message.h", "node/queues/queues.cpp"})
+    EXPECT_TRUE(is_queue_source(root + file)) << file;
+  for (const char* file : {"cluster/raft/core.cpp", "storage/database/store.cpp"})
+    EXPECT_FALSE(is_queue_source(root + file)) << file;
+  EXPECT_FALSE(is_queue_source("/home/x/base/warren/cluster/raft/core.cpp"));
+}
+
 TEST(FaultBoundaryDeathTest, AFaultEndsAProcessThatHasNoConfinement) {
-  EXPECT_DEATH((void)confine_faults([] { WARREN_ASSERT(sizeof(int) == 0); }), "assertion failed");
+  const auto fail = [] { assertion_failed("false", "node/queues/queue/ledger.cpp", 1); };
+  EXPECT_DEATH((void)confine_faults(fail), "assertion failed");
 }
 
 TEST(FaultBoundaryDeathTest, OnlyAssertionsOfQueuesWithinABoundaryAreConfined) {

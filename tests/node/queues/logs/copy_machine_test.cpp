@@ -39,7 +39,9 @@ class CopyMachineTest : public testing::Test, public broker::CopyOwner {
   void on_leadership(metadata::QueueUid, const replica::Leadership&) override {}
   void on_unreadable(const Error& error) override { ADD_FAILURE() << error.text; }
   void on_overruled(metadata::QueueUid) override {}
-  void on_applied(metadata::QueueUid) override { WARREN_ASSERT(!has_defect_); }
+  void on_applied(metadata::QueueUid) override {
+    if (has_defect_) assertion_failed("!has_defect_", "node/queues/logs/queue_groups.cpp", 1);
+  }
   void on_fault(metadata::QueueUid) override { ++faults_; }
 
   std::unique_ptr<CopyMachine> make() {
