@@ -36,7 +36,9 @@ class Subscription : public ConsumerSink {
   bool can_take() const final;
   bool has_memory_for(std::size_t bytes, const Block* block) final;
   std::uint64_t room() const final;
-  void deliver(const Delivery& delivery) final {
+  /// A fault of a protocol may leave half a frame in the output, so it must not count as a fault of
+  /// the queue.
+  void deliver(const Delivery& delivery) noexcept final {
     if (!*is_abandoned_) on_delivery(delivery);
   }
   void cancelled() final;

@@ -8,6 +8,7 @@
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/machine_replay.h"
 #include "cluster/replica/replica_node.h"
+#include "node/queues/queue/faults/unconfined_rows.h"
 #include "node/queues/queue/log_codec.h"
 
 namespace warren::queue_logs {
@@ -183,7 +184,11 @@ Result<void> CopyMachine::restore(const replica::RowSource& stored, raft::Index 
   clear_fault();
   checkpointed_live_.reset();
   Result<void> restored;
-  guard([&] { restored = restore_state(stored, index); });
+  guard([&] {
+    restored = broker::FaultBoundary::is_active()
+                   ? restore_state(broker::UnconfinedRows(stored), index)
+                   : restore_state(stored, index);
+  });
   if (had_failed && !restored) fail("its checkpoint cannot be read: " + restored.error().text);
   return restored;
 }

@@ -39,7 +39,8 @@ bool HomeConsumer::drop_unused_permit() {
   return std::exchange(is_permit_old_, true) && std::exchange(permit_, 0) != 0;
 }
 
-void HomeConsumer::deliver(const Delivery& delivery) {
+/// All queues share the pipe, so a fault that leaves half an operation in it must end the node.
+void HomeConsumer::deliver(const Delivery& delivery) noexcept {
   ++delivered_;
   may_pass_full_link_ = false;
   permit_ = 0;

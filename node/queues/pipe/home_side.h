@@ -31,7 +31,7 @@ class HomeConsumer final : public ConsumerSink {
   bool can_take() const override;
   std::uint64_t room() const override { return granted_.deliveries - std::min(granted_.deliveries, delivered_); }
   bool has_memory_for(std::size_t bytes, const Block* block) override;
-  void deliver(const Delivery& delivery) override;
+  void deliver(const Delivery& delivery) noexcept override;
   void cancelled() override;
   void activated() override;
   void deactivated() override;

@@ -124,7 +124,7 @@ class ChunkReader::State final : public broker::ConsumerSink,
     return subscribed_ && !closed_ && !damaged_ && !paused && credit != 0 &&
            (!events_.has_output_room || events_.has_output_room());
   }
-  void give(const ReadChunk& chunk) {
+  void give(const ReadChunk& chunk) noexcept {
     --credit;
     events_.chunk(chunk);
   }

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "node/clients/subscriptions.h"
+#include "node/queues/pipe/home_side.h"
 #include "tests/node/queues/group/grace_fixture.h"
 
 namespace warren::broker::test {
@@ -231,6 +233,11 @@ TEST(FaultBoundaryTest, OnlyFoldersAtTheRootOfTheTreeHoldTheCodeOfQueues) {
   for (const char* file : {"cluster/raft/core.cpp", "storage/database/store.cpp"})
     EXPECT_FALSE(is_queue_source(root + file)) << file;
   EXPECT_FALSE(is_queue_source("/home/x/base/warren/cluster/raft/core.cpp"));
+}
+
+TEST(FaultBoundaryTest, NoExceptionOfAProtocolOrAPipeReachesTheQueueThatDelivers) {
+  EXPECT_TRUE(noexcept(std::declval<Subscription&>().deliver(std::declval<Delivery&>())));
+  EXPECT_TRUE(noexcept(std::declval<pipe::HomeConsumer&>().deliver(std::declval<Delivery&>())));
 }
 
 TEST(FaultBoundaryDeathTest, AFaultEndsAProcessThatHasNoConfinement) {

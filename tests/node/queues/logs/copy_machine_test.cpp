@@ -3,9 +3,11 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <stdexcept>
 #include <string>
 
 #include "cluster/replica/records.h"
+#include "node/queues/queue/faults/unconfined_rows.h"
 #include "node/queues/stream/stream_codec.h"
 
 namespace warren::queue_logs {
@@ -18,6 +20,7 @@ class StoredRows final : public replica::RowSink, public replica::RowSource {
   }
   void erase(std::string_view key) override { rows.erase(std::string(key)); }
   Result<void> each(const Visit& visit) const override {
+    if (has_defect) throw std::out_of_range("a defect of the store");
     for (const auto& [key, value] : rows)
       if (auto visited = visit(key, value); !visited) return visited;
     return {};
@@ -32,6 +35,7 @@ class StoredRows final : public replica::RowSink, public replica::RowSource {
   }
 
   std::map<std::string, std::string> rows;
+  bool has_defect{false};  ///< a read throws
 };
 
 class CopyMachineTest : public testing::Test, public broker::CopyOwner {
@@ -105,6 +109,22 @@ TEST_F(CopyMachineTest, AFaultInTheRecoveryLetsTheCopyOpenAndKeepsEveryEntry) {
   const auto live = replica::live_entries(*copy, 100);
   ASSERT_NE(live, nullptr);
   EXPECT_EQ(live->floor(100), 0U);
+}
+
+TEST_F(CopyMachineTest, AFaultOfTheStoreInTheRecoveryEndsTheProcess) {
+  const broker::FaultConfinement confinement;
+  stored_.has_defect = true;
+  EXPECT_DEATH((void)make()->restore(stored_, 1), "");
+}
+
+TEST_F(CopyMachineTest, AFaultOfTheQueueInAStoredRowIsConfined) {
+  const broker::FaultConfinement confinement;
+  stored_.put("key", "value");
+  const auto visit = [](std::string_view, std::string_view) -> Result<void> {
+    throw broker::QueueFault("a bad row");
+  };
+  const broker::UnconfinedRows rows(stored_);
+  EXPECT_EQ(broker::confine_faults([&] { (void)rows.each(visit); }), "a bad row");
 }
 
 TEST_F(CopyMachineTest, AStreamErasesTheHeadRowFromTheTimeBeforeItsKindWasKnown) {
