@@ -104,6 +104,8 @@ broker::ImportOptions InitialDefinitions::import_options(const std::string& sour
   options.default_queue_type = links_.broker.options().default_queue_type;
   if (links_.settings.definitions_skip_if_unchanged) options.source = source;
   options.keeps_level = !fresh_;
+  // A file from before an upgrade declares its transient and deleted objects anew at each start.
+  options.ignores_argument_limit = !fresh_;
   options.left_out = std::make_shared<std::vector<std::string>>();
   return options;
 }

@@ -274,7 +274,7 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
   options.left_out = std::make_shared<std::vector<std::string>>();
   options.password_hashing = call.node.settings().access.password_hashing;
   options.default_queue_type = call.broker().options().default_queue_type;
-  options.is_restore = call.flag("restore");
+  options.ignores_argument_limit = call.flag("restore");
   if (call.flag("skip_refused")) options.refused = std::make_shared<std::vector<std::string>>();
   if (call.flag("skip_if_unchanged")) options.source = "import_definitions";
   options.random = [](std::span<std::uint8_t> into) {

@@ -55,3 +55,21 @@ def test_the_other_entry_points_refuse_too_many_arguments(env):
     has(env.ctl("import_definitions", stdin=document, check=False).err, REASON)
     eq([env.http("GET", f"/api/{kind}/{vhost}/{name}")[0]
         for kind, name in (("queues", "q"), ("exchanges", "x"))], [404, 404])
+
+
+@case(node="own", **OURS)
+def test_a_node_with_stored_data_starts_with_definitions_beyond_the_limit(env):
+    node = env.suite.nodes.make("arguments")
+    node.start()
+    node.stop()
+    given = {"vhost": "/", "arguments": TOO_MANY}
+    path = node.folder / "defs.json"
+    path.write_text(json.dumps({"queues": [{"name": "q", **given}],
+                                "bindings": [{"source": "amq.headers", "destination": "q", **given}]}))
+    node.config_path.write_text(f"load_definitions = {path}\n")
+    for _ in range(2):  # The queue and its binding are stored in the second round.
+        node.start()
+        node.ctl("await_startup")
+        rows = json.loads(node.ctl("--silent", "--formatter", "json", "list_queues", "name").out)
+        eq([row["name"] for row in rows], ["q"])
+        node.stop()

@@ -89,7 +89,8 @@ struct ImportOptions {
   /// If set, an object that cannot be imported is described here, and the import goes on without it.
   std::shared_ptr<std::vector<std::string>> refused;
   bool keeps_level{false};  ///< even an empty cluster does not take the document's compatibility level
-  bool is_restore{false};   ///< the objects come from a backup, and may exceed the limit on arguments
+  /// An earlier release may have accepted the objects, so they may exceed the limit on arguments.
+  bool ignores_argument_limit{false};
 };
 
 /// Turns a document into the commands that are still needed, in an order that applies: an import of

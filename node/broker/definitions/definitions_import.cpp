@@ -442,7 +442,7 @@ class Importer {
 
   /// An export may have added the queue's type and the mark of an inert object, so these are not counted.
   Result<void> check_count(const Fields& fields, const FieldTable& table) const {
-    if (options_.is_restore || check_argument_count(table)) return {};
+    if (options_.ignores_argument_limit || check_argument_count(table)) return {};
     FieldTable declared = table;
     declared.erase("x-queue-type");
     declared.erase(metadata::kInertArgument);

@@ -42,7 +42,7 @@ TEST_F(ImportedArgumentCount, OnlyARestoreCreatesObjectsBeyondTheLimit) {
   constexpr std::size_t kCount = 2 * kArgumentCountMax;
   EXPECT_THAT(load(kCount, {}), testing::HasSubstr("the limit is 1024"));
   ImportOptions restore;
-  restore.is_restore = true;
+  restore.ignores_argument_limit = true;
   ASSERT_EQ(load(kCount, restore), "");
   EXPECT_EQ(catalogue_.find_queue("/", "q")->arguments.size(), kCount);
   EXPECT_EQ(load(kCount, {}), "") << "the objects exist";
