@@ -205,6 +205,8 @@ void QueueDeleter::judge(bool agreed) {
     }
     const QueueDepth depth = queue->depth();
     QueueDeletion end{check_condition(asked.condition, depth), {}, depth.ready};
+    // A queue that has failed since the request began reports neither messages nor consumers.
+    if (queue->has_failed()) end.refused = QueueError::home_down;
     if (asked.condition.requester.has_gone()) end.refused = QueueError::expired;
     if (end.refused == QueueError::none && !asked.has_awaited_letters &&
         debts_.owes_letters(asked.uid)) {

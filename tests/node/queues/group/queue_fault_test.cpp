@@ -223,6 +223,24 @@ TEST_F(QueueFaultTest, AFailedTransientQueueCanBeDeletedThroughAnyNode) {
   }
 }
 
+TEST_F(QueueFaultTest, AQueueThatFailsDuringAConditionalDeletionIsNotTakenForEmpty) {
+  for (const MemberId id : {1, 2, 3}) {  // With several members, the check waits for a majority.
+    metadata::PutMember member;
+    member.def.id = id;
+    member.def.node_id = std::string(16, static_cast<char>('a' + id));
+    member.def.name = "rabbit@n" + std::to_string(id);
+    everywhere(member);
+  }
+  begin(GracePlot::without_replicas);
+  submit({"a"});
+  std::vector<QueueError> refusals;
+  broker(2).delete_queue(broker(2).queues().endpoint(listed_uid()), {.empty = true},
+                         [&](const QueueDeletion& end) { refusals.push_back(end.refused); });
+  stop_transient_queue();
+  EXPECT_EQ(refusals, std::vector<QueueError>{QueueError::home_down});
+  EXPECT_TRUE(exists());
+}
+
 TEST(FaultBoundaryTest, OnlyFoldersAtTheRootOfTheTreeHoldTheCodeOfQueues) {
   const std::string_view own = "tests/node/queues/group/queue_fault_test.cpp";
   const std::string_view compiled = __FILE__;
