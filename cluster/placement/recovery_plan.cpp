@@ -53,6 +53,13 @@ std::optional<Choice> choose_copy(const std::vector<CopyReport>& copies,
   return choice;
 }
 
+std::string describe_recovery(const CopyReport& copy) {
+  return fmt::format(
+      "with {} messages; messages that only the {} lost copies had after index {} are lost",
+      copy.messages ? std::to_string(*copy.messages) : "an unknown number of", copy.gone,
+      copy.end.index);
+}
+
 std::string plan_token(std::span<const std::pair<metadata::QueueUid, Choice>> plan) {
   std::string all;
   for (const auto& [uid, choice] : plan)

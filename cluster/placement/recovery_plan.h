@@ -21,10 +21,11 @@ struct CopyReport {
   std::string node;
   raft::LogEnd end;
   raft::Index committed{0};
-  std::uint64_t messages{0};  ///< in the entries that it knows to be committed
-  std::size_t voters{0};      ///< of the group; 0 = this replica never received anything
-  std::size_t gone{0};        ///< members of the group that left the cluster
-  bool lost{false};           ///< the remaining members are not a majority
+  /// The messages in the entries that it knows to be committed. A failed replica cannot count them.
+  std::optional<std::uint64_t> messages{0};
+  std::size_t voters{0};  ///< of the group; 0 = this replica never received anything
+  std::size_t gone{0};    ///< members of the group that left the cluster
+  bool lost{false};       ///< the remaining members are not a majority
 };
 
 struct Choice {
@@ -38,6 +39,9 @@ struct Choice {
 std::optional<Choice> choose_copy(const std::vector<CopyReport>& copies,
                                   const std::vector<std::string>& holders,
                                   const std::set<std::string>& answered);
+
+/// Tells the operator what the queue keeps and loses if it continues with this replica.
+std::string describe_recovery(const CopyReport& copy);
 
 /// Returns a token that identifies the plan. It changes when the queues or the records of their
 /// replicas change, and is empty if no queue can be recovered.

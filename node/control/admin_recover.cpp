@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -39,6 +40,16 @@ std::uint64_t count_of(const json::object& row, std::string_view key) {
 }
 
 json::value number(std::uint64_t value) { return static_cast<std::int64_t>(value); }
+
+json::value number_or_null(std::optional<std::uint64_t> value) {
+  return value ? number(*value) : json::value();
+}
+
+std::optional<std::uint64_t> messages_of_copy(const json::object& row) {
+  const json::value* value = row.if_contains("messages");
+  if (value == nullptr || value->is_null()) return std::nullopt;
+  return count_of(row, "messages");
+}
 
 bool of_a_node(const AdminCall& call) {
   if (call.sink->peer().role == "node") return true;
@@ -90,7 +101,7 @@ void member_leaderless_copies(AdminCall& call) {
                          {"term", number(copy.end.term)},
                          {"index", number(copy.end.index)},
                          {"committed", number(copy.committed)},
-                         {"messages", number(copy.messages)},
+                         {"messages", number_or_null(copy.messages)},
                          {"voters", number(copy.voters)},
                          {"gone", number(copy.gone)},
                          {"lost", copy.lost}});
@@ -156,7 +167,7 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
       (*reports_)[count_of(row, "uid")].push_back({one.node_name,
                                                    {count_of(row, "term"), count_of(row, "index")},
                                                    count_of(row, "committed"),
-                                                   count_of(row, "messages"),
+                                                   messages_of_copy(row),
                                                    count_of(row, "voters"),
                                                    count_of(row, "gone"),
                                                    lost != nullptr && *lost == true});
@@ -259,17 +270,14 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
     const std::string result =
         !obstacle.empty()
             ? "error: " + obstacle
-            : fmt::format(
-                  "{} with {} messages; messages that only the {} lost copies had after index {} "
-                  "are lost",
-                  dry ? "can go on" : "goes on", shown.messages, shown.gone, shown.end.index);
+            : fmt::format("{} {}", dry ? "can go on" : "goes on", describe_recovery(shown));
     call_.sink->row({{"vhost", def->vhost},
                      {"name", def->name},
                      {"node", shown.node},
                      {"last_index", number(shown.end.index)},
                      {"last_term", number(shown.end.term)},
                      {"committed", number(shown.committed)},
-                     {"messages", number(shown.messages)},
+                     {"messages", number_or_null(shown.messages)},
                      {"result", result},
                      {"token", dry && obstacle.empty() ? token_ : std::string()}});
   }

@@ -9,6 +9,7 @@
 #include "cluster/membership/reconcile.h"
 #include "cluster/membership/votes.h"
 #include "cluster/replica/pacer.h"
+#include "node/queues/logs/copy_machine.h"
 
 namespace warren::queue_logs {
 
@@ -435,8 +436,9 @@ std::optional<Leaderless> GroupMembers::without_leader(QueueUid uid) const {
     return node == links_.self ||
            (def->still_has_copy(node.value) && catalogue.find_member(node.value) != nullptr);
   });
+  const bool is_sound = sound_copy(links_.replica, uid) != nullptr;
   return Leaderless{def, std::move(rest), core->log().end(), core->commit_index(),
-                    links_.messages(uid)};
+                    is_sound ? std::optional(links_.messages(uid)) : std::nullopt};
 }
 
 QueueUid GroupMembers::next_to_look_at(const std::set<QueueUid>& known, QueueUid behind) const {

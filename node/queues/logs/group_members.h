@@ -23,9 +23,10 @@ namespace warren::queue_logs {
 struct Leaderless {
   const metadata::QueueDef* def{nullptr};
   membership::RemainingMembers rest;
-  raft::LogEnd end;           ///< of this copy's log
-  raft::Index committed{0};   ///< as far as this replica knows
-  std::uint64_t messages{0};  ///< in the committed entries
+  raft::LogEnd end;          ///< of this copy's log
+  raft::Index committed{0};  ///< as far as this replica knows
+  /// The messages in the committed entries. The number is unknown while the copy has failed.
+  std::optional<std::uint64_t> messages{0};
 };
 
 using membership::has_one_vote;

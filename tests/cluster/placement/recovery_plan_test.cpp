@@ -73,6 +73,16 @@ TEST(RecoveryPlanTest, ACopyThatWasNeverSentAnythingIsNone) {
   EXPECT_NE(choice->obstacle, "");
 }
 
+TEST(RecoveryPlanTest, AFailedCopyIsChosenByItsLogAndIsNotShownAsEmpty) {
+  std::vector copies{copy("a", 3, 9), copy("b", 3, 10)};
+  copies[0].messages = 7;
+  copies[1].messages.reset();
+  const auto choice = choose_copy(copies, {"a", "b"}, {"a", "b"});
+  ASSERT_TRUE(choice);
+  EXPECT_TRUE(describe_recovery(*choice->copy).starts_with("with an unknown number of messages;"));
+  EXPECT_TRUE(describe_recovery(copies[0]).starts_with("with 7 messages;"));
+}
+
 TEST(RecoveryPlanTest, TheTokenStandsForWhatGoesOn) {
   const std::vector copies{copy("a", 3, 9), copy("a", 3, 10), copy("b", 3, 9)};
   const auto token = [](const CopyReport& copy, std::string obstacle = "") {
