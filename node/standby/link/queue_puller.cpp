@@ -40,6 +40,8 @@ void QueuePuller::follow(QueueUid original, const metadata::QueueDef& copy) {
   mirror.source = copy.source;
   mirror.not_before = not_before;
   mirror.anew = again;
+  has_replaced_copy_ |= again;
+  if (copy.delays) exchange_stores_.insert(original);
   additions_.set(original, again ? kNever : defined_until_);
   removals_.set(original, again ? kNever : defined_until_);
   schedule(original, mirror);
@@ -47,6 +49,7 @@ void QueuePuller::follow(QueueUid original, const metadata::QueueDef& copy) {
 
 void QueuePuller::forget(QueueUid original) {
   if (const auto known = mirrors_.extract(original)) lag_ -= known.mapped().lag;
+  exchange_stores_.erase(original);
   ahead_.discard(original);
   additions_.erase(original);
   removals_.erase(original);
@@ -98,6 +101,16 @@ void QueuePuller::schedule(QueueUid original, Mirror& mirror) {
   }
 }
 
+/// The windows of removals carry the routes, and their load looks the queues up by name.
+void QueuePuller::renew_routes() {
+  for (const QueueUid original : exchange_stores_) {
+    Mirror& mirror = mirrors_.at(original);
+    mirror.has_outdated_routes = true;
+    removals_.set(original, kNever);
+    schedule(original, mirror);
+  }
+}
+
 void QueuePuller::advance_completeness() {
   constexpr std::size_t kRoundsMax = 1024;
   const Millis current = current_until();
@@ -112,6 +125,7 @@ void QueuePuller::advance_completeness() {
 }
 
 void QueuePuller::pump() {
+  if (std::exchange(has_replaced_copy_, false)) renew_routes();
   advance_completeness();
   const auto wake = [this](auto& waiting, Millis until) {
     while (!waiting.empty() && waiting.begin()->first <= until) {
@@ -289,8 +303,10 @@ Result<std::string> QueuePuller::prepare(Item& item, Mirror& mirror, const json:
                              : mirror.settled;
     // A slice that was asked for ahead may describe a window that has been dealt with since.
     const bool takes_window = !mirror.held && item.live_from == mirror.live_from;
-    if (takes_window && (settled != item.version || mirror.live_from != 1 || slice->stream)) {
+    if (takes_window && (settled != item.version || mirror.live_from != 1 || slice->stream ||
+                         mirror.has_outdated_routes)) {
       if (mirror.live_from == 1) {
+        mirror.has_outdated_routes = false;
         mirror.cycle_version = item.version;
         mirror.cycle_began = began;
       }
@@ -331,10 +347,10 @@ void QueuePuller::finish(const Item& item, Mirror& mirror, const Loaded& loaded,
   }
   if (item.applied && item.applied->ends_cycle) {
     mirror.settled = item.applied->cycle_version;
-    removals_.set(original, item.applied->cycle_began);
+    removals_.set(original, mirror.has_outdated_routes ? kNever : item.applied->cycle_began);
   }
   if (!additions_.contains(original) && !mirror.held && mirror.live_from == 1 &&
-      mirror.settled == mirror.version)
+      mirror.settled == mirror.version && !mirror.has_outdated_routes)
     removals_.erase(original);
   schedule(original, mirror);
 }

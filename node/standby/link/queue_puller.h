@@ -93,6 +93,9 @@ class QueuePuller {
     Millis not_before{0};
     bool busy{false}, queued{false}, backlog{false}, diverged{false};
     bool anew{false};  ///< it replaces a diverged copy, and no load has succeeded yet
+    /// A queue has been copied anew since the last cycle of windows began, so the stored routes of
+    /// this exchange may have the uid of its former copy.
+    bool has_outdated_routes{false};
   };
   struct Item {
     metadata::QueueUid original{0}, copy{0};
@@ -112,6 +115,7 @@ class QueuePuller {
   bool may_apply(const Removals& removals) const;
   void schedule(metadata::QueueUid original, Mirror& mirror);
   void set_lag(Mirror& mirror, std::uint64_t end, std::uint64_t messages);
+  void renew_routes();
   void advance_completeness();
   bool start_job();
   void ask_positions(const JobRef& job);
@@ -128,6 +132,8 @@ class QueuePuller {
   Conversation& primary_;
   const std::function<void(metadata::QueueUid, const std::string&)> diverged_;
   std::map<metadata::QueueUid, Mirror> mirrors_;
+  std::set<metadata::QueueUid> exchange_stores_;  ///< the mirrors that may have stored routes
+  bool has_replaced_copy_{false};                 ///< since the last call of pump()
   ReadAhead ahead_{env_, primary_};
   Frontier additions_, removals_;
   std::deque<metadata::QueueUid> ready_;

@@ -256,6 +256,33 @@ TEST(StandbyLink, AQueueThatLostTheEndOfItsLogIsCopiedAnew) {
   EXPECT_EQ(text_in(sites.b.driver->progress(), "link"), "following");
 }
 
+TEST(StandbyLink, TheStoreOfAnExchangeIsReadAgainWhenAQueueIsCopiedAnew) {
+  Sites sites(1);
+  sites.a.must(metadata::DeclareExchange{{"/", "later", "direct", true, false, false, {}, ""}});
+  metadata::DeclareQueue declare;
+  declare.def.vhost = "/";
+  declare.def.name = "later";
+  declare.def.delays = true;
+  sites.a.must(declare);
+  const auto store_on = [](ModelSite& site) -> ModelQueue& {
+    return site.queues[site.catalogue().find_delay("/", "later")->uid];
+  };
+  for (const char* body : {"sent", "waiting"}) store_on(sites.a).publish(body);
+  store_on(sites.a).take(0);
+  for (const char* body : {"one", "two", "three"}) sites.a.queue("in").publish(body);
+  sites.run(4000);
+  ASSERT_NE(sites.b.catalogue().find_delay("/", "later"), nullptr);
+  // The model has no routes. The window that would renew them removes this message instead.
+  store_on(sites.b).messages.emplace(1, "outdated");
+  sites.run(1500);
+  ASSERT_EQ(store_on(sites.b).messages.size(), 2U);
+  sites.a.queue("in") = {{{1, "other"}}, 2, 99};
+  sites.run(6000);
+  expect_equal_sites(sites);
+  EXPECT_EQ(store_on(sites.b).messages, store_on(sites.a).messages);
+  EXPECT_GT(sites.figure("equal_until_ms"), static_cast<std::uint64_t>(sites.time.now() - 2000));
+}
+
 TEST(StandbyLink, APromotedClusterNeverFollowsItsOutdatedPrimary) {
   Sites sites(1);
   metadata::ClusterDef promoted_b = sites.b.catalogue().cluster();
