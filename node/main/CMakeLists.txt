@@ -14,14 +14,12 @@ add_custom_command(TARGET warren POST_BUILD
   COMMAND ${CMAKE_COMMAND} -E create_symlink warren ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/rabbitmq-server)
 
 warren_sources(warren product main.cpp)
-# A shared library calls the program's copy of a template instead of its own, and a quick build has unoptimised copies.
-# The program therefore hides its copies of fmt. Optimised units inline most members of std::string, and so have
-# no copy of them. One more unit supplies those for RocksDB and the other libraries.
+# A shared library calls the program's copy of a template instead of its own. Optimised units inline most members of
+# std::string and of fmt, so a quick build would have only unoptimised copies of them. One more unit supplies optimised ones.
 if(WARREN_QUICK_BUILD AND NOT WARREN_SANITIZE)
-  file(CONFIGURE OUTPUT hidden_symbols.map CONTENT "{ local: _ZN3fmt*; _ZNK3fmt*; };\n")
-  target_link_options(warren PRIVATE -Wl,--version-script=${CMAKE_CURRENT_BINARY_DIR}/hidden_symbols.map)
-  file(CONFIGURE OUTPUT optimised_strings.cpp CONTENT "#include <string>\ntemplate class std::basic_string<char>;\n")
-  target_sources(warren PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/optimised_strings.cpp)
+  file(CONFIGURE OUTPUT optimised_templates.cpp
+       CONTENT "#include <fmt/format-inl.h>\n#include <string>\ntemplate class std::basic_string<char>;\n")
+  target_sources(warren PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/optimised_templates.cpp)
 endif()
 
 add_executable(warren-ctl tools.cpp)
