@@ -54,7 +54,9 @@ void ClientSide::publish(const metadata::QueueDef& queue, PublishBatch& batch,
   }
   part.has_waited = !reachable_;
   const auto& earlier = unanswered_.all();
-  if (last_whole_ && last_cut_ == link_.cuts() && !earlier.empty() && earlier.back().batch == &batch) {
+  // The home closes its open batch at another operation, which can come between two slices of a broadcast.
+  const bool follows_publish = last_cut_ == link_.cuts() && last_end_ == link_.pending_bytes();
+  if (last_whole_ && follows_publish && !earlier.empty() && earlier.back().batch == &batch) {
     const Unanswered& entry = unanswered_.add(earlier.back().id, &batch, batch.block, std::move(part));
     return write_publish(entry, entry.parts.back(), false);
   }
@@ -94,6 +96,7 @@ void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool w
   out.num(part.uid);
   if (sequence != 0) out.num(sequence);
   put_records(out, part.records);
+  last_end_ = link_.pending_bytes();
 }
 
 void ClientSide::answer_part(Unanswered& entry, Part& part, std::span<const std::uint32_t> rejected, RefusalReason reason) {

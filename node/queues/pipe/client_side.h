@@ -129,6 +129,7 @@ class ClientSide {
   std::vector<PublishBatchRef> answered_;  ///< to be told
   bool last_whole_{false};     ///< the message under way holds the whole block of the last entry,
   std::uint64_t last_cut_{0};  ///< when this is the number of the link's cuts
+  std::size_t last_end_{0};    ///< the size of that message after the last publish
   std::uint64_t last_written_{0};  ///< the id of the last block that was written, in the same message
 
   std::uint64_t next_request_{1};

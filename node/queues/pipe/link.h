@@ -69,6 +69,8 @@ class Link {
   void cut();
   /// How often a message ended: operations that belong together compare it.
   std::uint64_t cuts() const { return cuts_; }
+  /// The size of the message under way.
+  std::size_t pending_bytes() const { return pending_.size(); }
   bool full() const { return pending_.size() >= options_.frame_bytes; }
   /// End of a turn: sends what there is.
   void flush(Millis now);

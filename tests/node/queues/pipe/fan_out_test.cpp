@@ -37,6 +37,26 @@ class PipeFanOutTest : public ClusterTest {
 
 TEST_F(PipeFanOutTest, SendsEachBlockOnce) { EXPECT_EQ(copies_sent(), 1U); }
 
+TEST_F(PipeFanOutTest, AQuestionBetweenTwoSlicesOfABroadcastLosesNothing) {
+  queue_on(2, "first", false);
+  queue_on(2, "second", false);
+  settle();
+  const PublishBatchRef batch(new PublishBatch(nullptr));
+  batch->block = Block::make(256);
+  RecordHeader header{};
+  header.expiration_ms = kNoExpiration;
+  append_record(*batch->block, header, "", "q", std::string(2, '\0'));
+  batch->count = 1;
+  const RecordRef record{0, 0};
+  broker(1).endpoint("/", "first")->publish(*batch, {&record, 1});
+  broker(1).endpoint("/", "first")->ask_depth([](const Asked<QueueDepth>&) {});
+  broker(1).endpoint("/", "second")->publish(*batch, {&record, 1});
+  settle();
+  EXPECT_TRUE(batch->rejected.empty());
+  EXPECT_EQ(ready_on(2, "first"), 1U);
+  EXPECT_EQ(ready_on(2, "second"), 1U);
+}
+
 TEST_F(PipeFanOutTest, SendsAnEarlierReleaseOneBlockForEachQueue) {
   net_.first_release = 2;
   part(1, 2);
