@@ -1,17 +1,19 @@
 """A client closes its socket right behind its last frame, while the node still has work to do for it."""
 
+import fcntl
 import socket
 
 import amqp10_wire
 import mqtt_site
 import stomp_wire
 import test_stomp
-from harness import case, count, eq, until_count
+from harness import case, count, eq, until, until_count
 
 WHY = "the test depends on the way in which Warren divides its work"
 # The node needs several turns to give one batch to so many queues.
 QUEUES = [f"q{number:03}" for number in range(600)]
 MESSAGES = 40
+SIOCOUTQNSD = 0x894B  # asks Linux for the number of bytes that a socket has yet to send
 
 
 def subscribed_crowd(env, vhost):
@@ -25,8 +27,18 @@ def subscribed_crowd(env, vhost):
 
 
 def cork(client):
-    """The following frames leave together with the end, so the node's first answer causes a reset."""
+    """The last frames leave together with the end. A full segment still leaves at once."""
     client.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+
+
+def depart(client):
+    """Closes the socket as soon as all frames have left it, so the node's answers cause a reset.
+
+    The node may have answered the first segment already. A bare close would then discard the unsent frames.
+    """
+    client.sock.shutdown(socket.SHUT_WR)
+    until(lambda: fcntl.ioctl(client.sock, SIOCOUTQNSD, bytes(4)) == bytes(4), "all frames are sent")
+    client.shut()
 
 
 def expect_all_messages(channel):
@@ -47,7 +59,7 @@ def test_a_broadcast_with_confirms_outlasts_its_publisher(env):
     cork(publisher.conn)
     for _ in range(MESSAGES):
         publisher.publish("amq.topic", "news", BODY)
-    publisher.conn.shut()
+    depart(publisher.conn)
     expect_all_messages(observer)
 
 
@@ -60,7 +72,7 @@ def test_an_unsettled_amqp10_broadcast_outlasts_its_publisher(env):
     cork(client)
     for _ in range(MESSAGES):
         client.transfer(handle, amqp10_wire.message(BODY))
-    client.shut()
+    depart(client)
     expect_all_messages(observer)
 
 
@@ -70,7 +82,7 @@ def test_an_mqtt_broadcast_with_qos_1_outlasts_its_publisher(site):
     client = site.client()
     cork(client)
     client.write(b"".join(client.publish_packet("news", BODY, qos=1, id=n + 1) for n in range(MESSAGES)))
-    client.shut()
+    depart(client)
     expect_all_messages(observer)
 
 
@@ -82,7 +94,7 @@ def test_a_stomp_broadcast_with_receipts_outlasts_its_publisher(env, make_client
     cork(client)
     client.write(b"".join(stomp_wire.encode("SEND", {"destination": "/topic/news", "receipt": str(n)}, BODY)
                           for n in range(MESSAGES)))
-    client.shut()
+    depart(client)
     expect_all_messages(observer)
 
 
@@ -94,6 +106,6 @@ def test_a_message_arrives_behind_the_declaration_of_its_queue(env):
     publisher.send("queue.declare", queue=queue, durable=True)
     publisher.publish("", queue)
     publisher.publish("", done)
-    publisher.conn.shut()
+    depart(publisher.conn)
     until_count(observer, done, 1)
     eq(count(observer, queue), 1)
