@@ -16,6 +16,13 @@ MESSAGES = 40
 SIOCOUTQNSD = 0x894B  # asks Linux for the number of bytes that a socket has yet to send
 
 
+def temporary_vhost(env):
+    """The virtual host ends with the test, because its queues would change the placement of others."""
+    vhost = env.vhost()
+    env.undo(lambda: env.ctl("delete_vhost", vhost))
+    return vhost
+
+
 def subscribed_crowd(env, vhost):
     """Binds all queues to the key "news" of amq.topic, and returns a channel."""
     queues = [{"name": name, "durable": False, "auto_delete": False, "arguments": {}} for name in QUEUES]
@@ -52,7 +59,7 @@ BODY = b"n" * 1000
 
 @case(oracle=False, reason=WHY)
 def test_a_broadcast_with_confirms_outlasts_its_publisher(env):
-    vhost = env.vhost()
+    vhost = temporary_vhost(env)
     observer = subscribed_crowd(env, vhost)
     publisher = env.ch(vhost=vhost)
     publisher.confirm()
@@ -65,7 +72,7 @@ def test_a_broadcast_with_confirms_outlasts_its_publisher(env):
 
 @case(oracle=False, reason=WHY)
 def test_an_unsettled_amqp10_broadcast_outlasts_its_publisher(env):
-    vhost = env.vhost()
+    vhost = temporary_vhost(env)
     observer = subscribed_crowd(env, vhost)
     client = amqp10_wire.connect(env).start(vhost)
     handle = client.sender("/exchanges/amq.topic/news")
@@ -88,7 +95,7 @@ def test_an_mqtt_broadcast_with_qos_1_outlasts_its_publisher(site):
 
 @test_stomp.rule()
 def test_a_stomp_broadcast_with_receipts_outlasts_its_publisher(env, make_client):
-    vhost = env.vhost()
+    vhost = temporary_vhost(env)
     observer = subscribed_crowd(env, vhost)
     client = make_client().connect(host=vhost)
     cork(client)
