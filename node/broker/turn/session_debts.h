@@ -1,5 +1,5 @@
 #pragma once
-// What a client's session must finish before it ends, and the one wait for it. See README.md.
+// The work that a client's session must finish before it ends, and the one wait for that work.
 // Pure. Owner: the Client.
 
 #include <cstddef>
