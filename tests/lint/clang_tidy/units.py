@@ -8,15 +8,13 @@ import os
 import pathlib
 import re
 import shlex
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "deploy/lib/units"))
+import names as private_names  # noqa: E402
 
 QUOTED_INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"', re.M)
-# clang-format does not indent inside a namespace, so a definition at that level begins in the first column.
-TYPE = re.compile(r"^(?:template <.*> )?(?:class|struct|enum class|enum|using) (\w+)\b(?!::| \w+(?:::|;))",
-                  re.M)
-FUNCTION_OR_VARIABLE = re.compile(r"^(?!using |namespace )[A-Za-z\[][^(=\n]*?[\w>&*] (\w+)(?:\(| =|\{|\[|;)",
-                                  re.M)
-ANONYMOUS_NAMESPACE = re.compile(r"^namespace \{$.*?^\}  // namespace$", re.M | re.S)
-ENTRY_POINT = re.compile(r"\b(main|LLVMFuzzerTestOneInput)\(")
+ENTRY_POINT = re.compile(r"\b(?:main|LLVMFuzzerTestOneInput)\(")
 
 
 @dataclasses.dataclass
@@ -26,10 +24,12 @@ class Unit:
     flags: tuple
 
 
-def private_names(text):
-    """The names that a source defines for itself. Two sources that share one cannot be in one unit."""
-    private = "\n".join(ANONYMOUS_NAMESPACE.findall(text))
-    return {*TYPE.findall(text), *FUNCTION_OR_VARIABLE.findall(private), *ENTRY_POINT.findall(text)}
+def clashes(top, files):
+    """For each of these files, the sources that cannot be in its unit."""
+    texts = {name: (top / name).read_text() for name in files if name.endswith(".cpp")}
+    found = private_names.clashes({name: private_names.File(text) for name, text in texts.items()}, [])
+    programs = {name for name, text in texts.items() if ENTRY_POINT.search(text)}
+    return {name: {*found.get(name, ()), *(programs if name in programs else ())} for name in files}
 
 
 def compiled_together(top, build):
@@ -62,19 +62,18 @@ def divide(top, names, flags):
     for folder, files in folders.items():
         beside = (of_source for source, of_source in flags.items() if os.path.dirname(source) == folder)
         units, for_headers = [], max(beside, key=len, default=())
+        apart = clashes(top, files)
         for name in files:
-            own = private_names((top / name).read_text()) if name.endswith(".cpp") else set()
             wanted = dict.fromkeys(flags.get(name, ()) if name.endswith(".cpp") else for_headers)
-            for unit, taken in units:
-                if not own & taken and not contradict(unit.flags, wanted):
+            for unit in units:
+                if apart[name].isdisjoint(unit.files) and not contradict(unit.flags, wanted):
                     break
             else:
-                unit, taken = Unit([], ()), set()
-                units.append((unit, taken))
+                unit = Unit([], ())
+                units.append(unit)
             unit.files.append(name)
             unit.flags = tuple({**dict.fromkeys(unit.flags), **wanted})
-            taken |= own
-        yield from (unit for unit, _ in units)
+        yield from units
 
 
 def contradict(flags, others):
