@@ -85,6 +85,18 @@ TEST_F(HistoryCheckerTest, AMessageWithoutAConfirmIsLostOnlyWithItsOwnNode) {
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(HistoryCheckerTest, AStopStoresTheMessagesThatItHasReadOrSaysThatItGivesThemUp) {
+  publish(10).wants_confirm = false;
+  set_fault(Fault::Kind::stop, {0}, 10, 20);
+  EXPECT_EQ(broken(), "");
+  history.faults.front().span.begin += kSecond / 10;
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  history.faults.front().given_up = "1 message without a confirm";
+  EXPECT_EQ(broken(), "stop-pays-its-debts");
+  queue().few_copies = {{}};
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(HistoryCheckerTest, AnAlterationActsWholeOrNotAtAll) {
   history.alterations = {{0, 1, 10 * kSecond}};
   history.sightings = {{0, {0, 11 * kSecond}, 0, 0}};
@@ -113,6 +125,7 @@ TEST_F(HistoryCheckerTest, NoFaultExplainsTheRefusalOfFormerArguments) {
 TEST_F(HistoryCheckerTest, AQueueThatHasBecomeAQuorumQueueKeepsItsTransientBacklog) {
   queue().type = Queue::Type::classic;
   queue().is_altered = true;
+  queue().only_copy[0] = {{}};
   publish(10).is_persistent = false;
   history.alterations = {{0, 1, 20 * kSecond}};
   history.sightings = {{0, {0, 20 * kSecond}, 0, 0}, {0, {20 * kSecond, 60 * kSecond}, 1, 1, true}};
@@ -120,18 +133,30 @@ TEST_F(HistoryCheckerTest, AQueueThatHasBecomeAQuorumQueueKeepsItsTransientBackl
   EXPECT_EQ(broken(), "");
   set_fault(Fault::Kind::power_loss, {0, 1, 2}, 40, 45);
   EXPECT_EQ(broken(), "loss-has-a-reason");
+  history.alterations = {{0, 1, 19 * kSecond, 20 * kSecond, 1}};
+  set_fault(Fault::Kind::stop, {0}, 20, 25);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  queue().few_copies = {{}};
+  history.faults.front().given_up = "5 transient messages";
+  EXPECT_EQ(broken(), "");
 }
 
 TEST_F(HistoryCheckerTest, ATransientBacklogMustSurviveGrowthAndTheCrashOfOneCopy) {
   queue().type = Queue::Type::classic;
-  queue().few_copies = {{0, 20 * kSecond}};
+  queue().only_copy[0] = {{0, 20 * kSecond}};
   publish(10).is_persistent = false;
   EXPECT_EQ(broken(), "loss-has-a-reason");
   set_fault(Fault::Kind::crash, {0}, 40, 45);
   EXPECT_EQ(broken(), "loss-has-a-reason");
-  set_fault(Fault::Kind::crash, {0}, 12, 15);
-  EXPECT_EQ(broken(), "");
-  set_fault(Fault::Kind::stop, {0, 1, 2}, 40, 45);
+  set_fault(Fault::Kind::power_loss, {0, 1, 2}, 40, 45);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::crash, {1}, 12, 15);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::stall, {0}, 12, 15);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::stop, {0}, 21, 25);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  set_fault(Fault::Kind::crash, {0}, 21, 25);
   EXPECT_EQ(broken(), "");
   queue().type = Queue::Type::quorum;
   EXPECT_EQ(broken(), "loss-has-a-reason");
@@ -139,7 +164,10 @@ TEST_F(HistoryCheckerTest, ATransientBacklogMustSurviveGrowthAndTheCrashOfOneCop
 
 TEST_F(HistoryCheckerTest, ANonDurableQueueEndsInACrashButNotInAStall) {
   queue().type = Queue::Type::non_durable;
+  queue().only_copy[0] = {{0, 20 * kSecond}};
   publish(10);
+  set_fault(Fault::Kind::crash, {1}, 20, 40);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
   set_fault(Fault::Kind::stall, {0}, 20, 40);
   EXPECT_EQ(broken(), "loss-has-a-reason");
   set_fault(Fault::Kind::crash, {0}, 20, 40);

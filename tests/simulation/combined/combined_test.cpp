@@ -7,6 +7,8 @@
 #include "node/broker/routing/exchange_types.h"
 #include "tests/simulation/combined/run.h"
 #include "tests/simulation/standby/seeds.h"
+#include "tests/simulation/whole_nodes/operator.h"
+#include "tests/simulation/whole_nodes/process.h"
 
 namespace warren::simulation::combined {
 namespace {
@@ -49,6 +51,21 @@ TEST(CombinedSimulation, AHundredSeedsDrawEachTypeOfExchange) {
   for (const auto& type : broker::routing::exchange_types())
     EXPECT_TRUE(drawn.contains(type.name)) << type.name;
   EXPECT_TRUE(drawn.contains("x-federation-upstream"));
+}
+
+TEST(CombinedSimulation, AQueueThatIsTakenOutOfServiceFailsTheRun) {
+  World world(1);
+  whole_nodes::Site site(world, 1);
+  whole_nodes::Operator(site).install();
+  broker::Broker& broker = site.machine(0).app()->broker();
+  const auto* queue = broker.catalogue().find_queue("/", whole_nodes::kQueues[0]);
+  broker.queues().faults().report(queue->uid, "a planted fault");
+  try {
+    site.run_for(1'000);
+    ADD_FAILURE() << "the run goes on";
+  } catch (const Violation& violation) {
+    EXPECT_EQ(std::string(violation.invariant), "queue-stays-in-service");
+  }
 }
 
 TEST(CombinedSimulation, ASeedRepeatsExactly) {

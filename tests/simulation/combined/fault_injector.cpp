@@ -22,6 +22,15 @@ std::set<int> FaultInjector::choose_nodes(Fault::Kind kind) {
   return nodes;
 }
 
+void FaultInjector::stop_node(Machine& machine) {
+  const auto end_process = [this, &machine, fault = scene_.history.faults.size() - 1] {
+    scene_.history.faults[fault].given_up += machine.process->given_up();
+    site_.world.after(0, [this, &machine] { scene_.sockets.kill(machine, false); });
+  };
+  machine.process->scheduler().defer(
+      [&machine, end_process] { machine.process->stop_app(end_process); });
+}
+
 void FaultInjector::afflict(Machine& machine, const Fault& fault) {
   using enum Fault::Kind;
   switch (fault.kind) {
@@ -29,12 +38,7 @@ void FaultInjector::afflict(Machine& machine, const Fault& fault) {
     case hung_disc: return machine.disc.stall(fault.span.length());
     case crash:
     case power_loss: return scene_.sockets.kill(machine, fault.kind == power_loss);
-    case stop:
-      return machine.process->scheduler().defer([this, &machine] {
-        machine.process->stop_app([this, &machine] {
-          site_.world.after(0, [this, &machine] { scene_.sockets.kill(machine, false); });
-        });
-      });
+    case stop: return stop_node(machine);
     case drain:
       return machine.app()->loop().defer([app = machine.app()] { app->maintenance().drain(0); });
     case isolation:

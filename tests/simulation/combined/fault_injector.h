@@ -20,6 +20,7 @@ class FaultInjector {
  private:
   std::set<int> choose_nodes(Fault::Kind kind);
   void begin_fault(Micros ends_at);
+  void stop_node(Machine& machine);
   void afflict(Machine& machine, const Fault& fault);
 
   Site& site_;

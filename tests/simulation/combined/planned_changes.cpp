@@ -11,7 +11,6 @@ PlannedChanges::PlannedChanges(Site& site, Scene& scene, const Plan& plan)
                      [&machine = site.machine(plan.layout.nodes + spare)] { machine.start(); });
   if (plan.changes_policies) later(&PlannedChanges::change_policy);
   if (plan.empties_a_node) later(&PlannedChanges::empty_node);
-  watch_copies();
 }
 
 void PlannedChanges::later(void (PlannedChanges::*change)()) {
@@ -50,22 +49,6 @@ void PlannedChanges::empty_node() {
         if (auto* balancer = app->balancing().balancer())
           balancer->empty_node(emptied->id().value, note);
       });
-}
-
-void PlannedChanges::watch_copies() {
-  constexpr Micros kPeriod = kSecond / 2;
-  const Micros now = site_.world.now();
-  site_.world.after(kPeriod, [this] { watch_copies(); });
-  for (const Machine* machine : site_.machines()) {
-    if (machine->app() == nullptr) continue;
-    for (Queue& queue : scene_.history.queues) {
-      const auto* def = machine->app()->broker().catalogue().find_queue("/", queue.name);
-      if (def == nullptr || def->replicas.size() >= 3) continue;
-      if (queue.few_copies.empty() || queue.few_copies.back().end < now - kPeriod)
-        queue.few_copies.push_back({now - kPeriod});
-      queue.few_copies.back().end = now;
-    }
-  }
 }
 
 }  // namespace warren::simulation::combined

@@ -5,7 +5,7 @@
 
 namespace warren::simulation::combined {
 
-/// It acts from its construction until the traffic ends, and records when queues have few copies.
+/// It acts from its construction until the traffic ends.
 class PlannedChanges {
  public:
   PlannedChanges(Site& site, Scene& scene, const Plan& plan);
@@ -14,7 +14,6 @@ class PlannedChanges {
   void later(void (PlannedChanges::*change)());
   void change_policy();
   void empty_node();
-  void watch_copies();
 
   Site& site_;
   Scene& scene_;

@@ -45,8 +45,17 @@ QueueAlterer::QueueAlterer(Site& site, Scene& scene, const Plan& plan)
 void QueueAlterer::anticipate_fault() {
   if (versions_.empty() || prng_.chance(1, 2)) return;
   for (const auto& [id, versions] : versions_) alter(id);
+  if (prng_.chance(1, 2)) return await_answer();
   site_.world.run(site_.world.now() +
                   prng_.between(0, pick<Micros>(prng_, {5'000, 30'000, 300'000})));
+}
+
+void QueueAlterer::await_answer() {
+  const std::vector<Alteration>& alterations = scene_.history.alterations;
+  World& world = site_.world;
+  for (const Micros end = world.now() + kSecond;
+       world.now() < end && !alterations.empty() && alterations.back().succeeded_at == kNever;)
+    world.run(world.now() + 200);
 }
 
 void QueueAlterer::alter_later(QueueId id) {

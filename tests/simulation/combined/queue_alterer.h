@@ -14,10 +14,12 @@ class QueueAlterer {
  public:
   QueueAlterer(Site& site, Scene& scene, const Plan& plan);
 
-  /// May begin alterations and run the world briefly, so that a fault finds them under way.
+  /// May begin alterations and run the world briefly, so that a fault finds them under way or just
+  /// answered.
   void anticipate_fault();
 
  private:
+  void await_answer();
   void alter_later(QueueId id);
   void alter(QueueId id);
   void watch_definitions();

@@ -2,6 +2,7 @@
 
 #include "node/protocols/mqtt/mqtt.h"
 #include "tests/simulation/combined/clients/roles.h"
+#include "tests/simulation/combined/copy_watch.h"
 #include "tests/simulation/combined/fault_injector.h"
 #include "tests/simulation/combined/planned_changes.h"
 #include "tests/simulation/combined/queue_alterer.h"
@@ -21,6 +22,7 @@ class Run {
 
   Verdict play() {
     install_cluster();
+    watch_copies(site_, scene_.history);
     add_clients();
     await_clients();
     run_traffic();

@@ -1,6 +1,7 @@
 #pragma once
 // TCP connections between clients and the shipped sessions of whole nodes. A client has a host of
 // its own, so its bytes and the end of its connection reach the kernel of a stalled node.
+// A connection ends by the same steps as a server::SocketSession.
 
 #include <map>
 #include <memory>
@@ -41,13 +42,19 @@ class Socket final : public broker::SessionDriver, public std::enable_shared_fro
   void read();
   void write();
   void tick();
-  void drop();
+  /// Lets the session handle the input that has arrived, and then ends it.
+  void end_after_debts();
+  bool is_handling_last_input();
+  void drop(const std::string& why);
+  /// Closes the node's end. The session stays until it has paid its debts.
+  void close_at_node();
   /// The client notices the end after `delay`.
-  void end_session(Micros delay);
+  void tell_client(Micros delay);
+  void destroy_session();
 
   Machine& machine_;
   World& world_;
-  whole_nodes::App* app_;  ///< null once the node has closed the connection
+  whole_nodes::App* app_;  ///< null once the session is destroyed
   PauseWatch& pauses_;
   const ClientSocket::Events events_;
   std::function<std::unique_ptr<broker::Protocol>()> make_session_;
@@ -55,14 +62,18 @@ class Socket final : public broker::SessionDriver, public std::enable_shared_fro
   std::string input_;
   Micros last_at_node_{0}, last_at_client_{0};
   Millis last_data_ms_{0};
-  bool has_input_ended_{false}, has_client_left_{false};
+  bool has_client_left_{false};
+  bool has_input_ended_{false};  ///< The end has reached the node's host.
+  bool has_read_end_{false};
+  bool was_reset_{false};  ///< The client's host has refused a write, so the next one fails.
+  bool awaits_debts_{false}, is_closed_{false};
 };
 
 /// Its destructor ends the processes of the site.
-class Sockets {
+class Sockets final : private whole_nodes::ClientConnections {
  public:
   explicit Sockets(Site& site);
-  ~Sockets();
+  ~Sockets() override;
 
   /// Connects to a random node. Returns null if that node takes no clients.
   std::shared_ptr<Socket> dial(const ClientNetwork::MakeSession& make, ClientSocket::Events events);
@@ -70,7 +81,11 @@ class Sockets {
   void kill(Machine& machine, bool loses_power);
 
  private:
-  void watch_nodes();
+  std::size_t count(const Machine& machine) const override { return sockets_of(machine).size(); }
+  void send_away(const Machine& machine, const std::string& reason, std::size_t may_stay) override;
+  void drop(const Machine& machine) override;
+  void destroy_sessions(const Machine& machine) override;
+  std::vector<std::shared_ptr<Socket>> sockets_of(const Machine& machine) const;
 
   Site& site_;
   std::vector<std::shared_ptr<Socket>> open_;

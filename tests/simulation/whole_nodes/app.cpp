@@ -14,6 +14,7 @@ App::App(Machine& machine, server::AppIdentity identity)
       loop_(machine.site.world, machine.processor, [this] {
         core_->turn();
         check_turn_bound(core_->broker().work());
+        check_queue_faults();
       }) {
   constexpr std::uint64_t kMemoryBytes = std::uint64_t{16} << 30;
   if (const auto opened = machine.disc.open(); !opened) on_store_failed(opened.error());
@@ -33,7 +34,16 @@ App::App(Machine& machine, server::AppIdentity identity)
   core_ = std::make_unique<server::NodeCore>(links, memory, std::move(options), in_background);
 }
 
-App::~App() = default;
+App::~App() {
+  if (ClientConnections* connections = machine_.site.connections)
+    connections->destroy_sessions(machine_);
+}
+
+void App::check_queue_faults() const {
+  if (broker().queues().faults().count() != 0)
+    throw Violation{"queue-stays-in-service",
+                    fmt::format("a fault has stopped a queue on {}", machine_.name)};
+}
 
 void App::on_frame(raft::NodeId peer, Lane lane, const std::shared_ptr<const std::string>& frame) {
   want_turn();
@@ -87,6 +97,22 @@ void App::prepare_for_clients(lifecycle::Completion done) {
 Result<void> App::open_ports() {
   client_ = std::make_unique<Client>(broker(), machine_.site.history);
   return {};
+}
+
+std::size_t App::client_count() const {
+  const ClientConnections* connections = machine_.site.connections;
+  return (client_ ? 1 : 0) + (connections != nullptr ? connections->count(machine_) : 0);
+}
+
+void App::send_clients_away(const char* reason, std::size_t may_stay) {
+  client_.reset();
+  if (ClientConnections* connections = machine_.site.connections)
+    connections->send_away(machine_, reason, may_stay);
+}
+
+void App::drop_clients() {
+  client_.reset();
+  if (ClientConnections* connections = machine_.site.connections) connections->drop(machine_);
 }
 
 void App::begin_background_reads() {

@@ -49,13 +49,15 @@ class App final : private server::NodeShell {
   void prepare_for_clients(lifecycle::Completion done) override;
   Result<void> open_ports() override;
   void close_ports() override {}
-  std::size_t client_count() const override { return client_ ? 1 : 0; }
-  void send_clients_away(const char*, std::size_t) override { drop_clients(); }
-  void stop_serving() override { drop_clients(); }
-  void drop_clients() override { client_.reset(); }
+  std::size_t client_count() const override;
+  void send_clients_away(const char* reason, std::size_t may_stay) override;
+  void stop_serving() override { send_clients_away("shutdown", 0); }
+  void drop_clients() override;
   void begin_background_reads() override;
   void stop_writing() override {}
   void on_store_failed(const Error& why) override;
+
+  void check_queue_faults() const;
 
   Machine& machine_;
   const server::AppIdentity identity_;

@@ -130,6 +130,7 @@ void Process::stop_app(std::function<void()> done) {
     votes_left_behind_ = serves_ ? lifecycle_.vote_hand_over().votes_to_give() : 0;
     serves_ = false;
     app_->core().stop([this] {
+      given_up_ = app_->core().stop_sequence().given_up();
       app_->loop().after(kLastWritesMs, [this] {
         drop_app();
         finish_stop();

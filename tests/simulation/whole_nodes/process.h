@@ -24,6 +24,8 @@ class Process final : public lifecycle::Host, private membership::OperationsEnv 
   lifecycle::Lifecycle& lifecycle() { return lifecycle_; }
   /// The number of needed votes that the last stop could not hand over.
   std::size_t votes_left_behind() const { return votes_left_behind_; }
+  /// The work that the last stop has given up, if messages may be lost by that; else empty.
+  const std::string& given_up() const { return given_up_; }
 
   bool dials(raft::NodeId peer) const { return peers_.contains(peer); }
   void on_stream(raft::NodeId peer, bool is_up);
@@ -116,6 +118,7 @@ class Process final : public lifecycle::Host, private membership::OperationsEnv 
   std::unique_ptr<App> app_;
   std::vector<lifecycle::Completion> start_waiters_;
   std::vector<std::function<void()>> stop_waiters_;
+  std::string given_up_;
   std::size_t state_writes_{0}, votes_left_behind_{0};
   bool serves_{false}, app_failed_{false}, is_booting_{true};
 };

@@ -16,6 +16,7 @@
 #include "tests/simulation/lanes.h"
 #include "tests/simulation/network.h"
 #include "tests/simulation/whole_nodes/client.h"
+#include "tests/simulation/whole_nodes/client_connections.h"
 #include "tests/simulation/whole_nodes/process_loop.h"
 
 namespace warren::simulation::whole_nodes {
@@ -95,7 +96,8 @@ class Site {
   config::ProtectionSettings protection{config::make_protection_settings(config::Config())};
   lifecycle::Options lifecycle_options;
   membership::OperationsOptions operations_options;
-  bool is_idle{false};  ///< The nodes' own clients publish nothing.
+  bool is_idle{false};                      ///< The nodes' own clients publish nothing.
+  ClientConnections* connections{nullptr};  ///< null unless a world has set it
 
  private:
   Lanes::Events lane_events();

@@ -8,8 +8,6 @@ namespace {
 
 /// The consumers' grace of 15 s, less the time that the nodes may need to meet again.
 constexpr Micros kWithinGrace = 15 * kSecond - kRecovery;
-/// A client's frame reaches its node within this time.
-constexpr Micros kClientLatency = 10'000;
 
 Span with_recovery(const Fault& fault) { return {fault.span.begin, fault.span.end + kRecovery}; }
 
@@ -112,7 +110,8 @@ std::vector<Span> Evidence::absences(QueueId queue) const {
   }
   if (history.queues[queue].type == Queue::Type::non_durable)
     for (const Fault& fault : history.faults)
-      if (fault.ends_process())
+      if (fault.ends_process() &&
+          hits_only_copy(fault, queue, {fault.span.begin - kTransit, fault.span.end}))
         spans.push_back(
             {fault.span.begin, declared_again_at(queue, in_flight(fault.span.end).end)});
   return spans;
@@ -125,6 +124,13 @@ bool Evidence::may_be_absent(QueueId queue, Span span) const {
 bool Evidence::had_few_copies(QueueId queue, Span span) const {
   return std::ranges::any_of(history.queues[queue].few_copies, [&](Span few) {
     return span.overlaps({few.begin, in_flight(few.end + kRecovery).end});
+  });
+}
+
+bool Evidence::hits_only_copy(const Fault& fault, QueueId queue, Span span) const {
+  return std::ranges::any_of(history.queues[queue].only_copy, [&](const auto& entry) {
+    return fault.nodes.contains(entry.first) &&
+           std::ranges::any_of(entry.second, [span](Span each) { return each.overlaps(span); });
   });
 }
 

@@ -18,6 +18,8 @@ using Deliveries = std::vector<const Delivery*>;
 inline constexpr Micros kTransit = kSecond;
 /// A cluster is healthy again this long after a fault.
 inline constexpr Micros kRecovery = 5 * kSecond;
+/// A client's frame reaches its node within this time.
+inline constexpr Micros kClientLatency = 10'000;
 /// A cut has broken the simulated connections between nodes after this time.
 inline constexpr Micros kLinksBroken = 4'600'000;
 
@@ -51,6 +53,8 @@ class Evidence {
   std::vector<Span> absences(QueueId queue) const;
   bool may_be_absent(QueueId queue, Span span) const;
   bool had_few_copies(QueueId queue, Span span) const;
+  /// Whether one of the fault's nodes had the queue's only copy during the span.
+  bool hits_only_copy(const Fault& fault, QueueId queue, Span span) const;
   /// The reason why the delivery's message may be back in its queue at `time`.
   Reason reason_for_return(const Delivery& delivery, Micros time) const;
 

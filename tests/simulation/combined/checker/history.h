@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -41,6 +42,7 @@ struct Queue {
   std::vector<Span> few_copies{};  ///< the times at which it had fewer than three copies
   int group_window{1};
   bool is_altered{false};  ///< If so, `type` and `limit` are those of its first version.
+  std::map<int, std::vector<Span>> only_copy{};  ///< the times at which a node had its only copy
 };
 
 struct Connection {
@@ -137,7 +139,9 @@ struct Fault {
   Kind kind{Kind::stall};
   std::set<int> nodes;
   Span span{};
+  std::string given_up{};  ///< the work for which a stop has said that messages may be lost
 
+  bool is_clean_stop() const { return kind == Kind::stop && given_up.empty(); }
   bool ends_process() const {
     return kind == Kind::crash || kind == Kind::power_loss || kind == Kind::stop;
   }

@@ -27,10 +27,16 @@ Span arrival_of(const Evidence& evidence, const Message& message) {
 Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
   if (message.wants_confirm) return message.confirmed_at() == kNever ? "unconfirmed" : nullptr;
   const Connection& connection = evidence.history.connections[message.publishes[0].connection];
-  for (const Fault* fault : evidence.faults_during(evidence.in_flight(message.sent_at())))
-    if (fault->nodes.contains(connection.node) && fault->span.end >= connection.open.begin &&
-        (fault->ends_process() || fault->kind == Fault::Kind::drain))
-      return "without a confirm, and not yet stored when its node ended";
+  const auto faults = evidence.faults_during(evidence.in_flight(message.sent_at()));
+  for (const Fault* fault : faults) {
+    if (!fault->nodes.contains(connection.node) || fault->span.end < connection.open.begin)
+      continue;
+    if (!fault->is_clean_stop() && fault->kind != Fault::Kind::drain) {
+      if (fault->ends_process()) return "without a confirm, and not yet stored when its node ended";
+    } else if (message.sent_at() + kClientLatency >= fault->span.begin || faults.size() > 1) {
+      return "without a confirm, and not yet read when its node closed the connection";
+    }
+  }
   return nullptr;
 }
 
@@ -52,33 +58,43 @@ Reason lost_with_topology(const Evidence& evidence, QueueId queue, const Message
   return nullptr;
 }
 
-/// A queue that has become a quorum queue needs a calm moment to store its transient messages.
-bool was_kept_by_quorum_queue(const Evidence& evidence, QueueId queue, const Message& message,
-                              const Fault& fault) {
-  const History& history = evidence.history;
-  if (!history.queues[queue].is_altered) return history.queues[queue].type == Queue::Type::quorum;
-  const Span before{fault.span.begin - kRecovery, fault.span.begin - 1};
-  const Micros from = std::max(message.sent_at(), evidence.is_calm(before) ? before.begin : 0);
-  return std::ranges::none_of(history.sightings, [&](const Sighting& seen) {
-    return seen.queue == queue && !seen.is_quorum &&
-           seen.span.overlaps({from, fault.span.end + kRecovery});
+/// The time from which a queue must have been safe, so that its transient messages survive the
+/// fault. It needs a calm moment to store them, unless the fault is a stop that has waited for
+/// that.
+Micros exposed_since(const Evidence& evidence, const Fault& fault) {
+  if (fault.is_clean_stop()) return fault.span.begin;
+  Micros since = fault.span.begin - kRecovery;
+  const auto earlier = evidence.faults_during({0, fault.span.begin - 1});
+  for (auto other = earlier.rbegin(); other != earlier.rend(); ++other)
+    if ((*other)->span.end + kRecovery >= since) since = (*other)->span.begin - kRecovery;
+  return since;
+}
+
+bool may_have_been_classic(const History& history, QueueId queue, Span span) {
+  if (!history.queues[queue].is_altered) return history.queues[queue].type != Queue::Type::quorum;
+  std::uint32_t answered = 0;
+  for (const Alteration& alteration : history.alterations)
+    if (alteration.queue == queue && alteration.succeeded_at <= span.begin)
+      answered = std::max(answered, alteration.revision);
+  return std::ranges::any_of(history.sightings, [&](const Sighting& seen) {
+    return seen.queue == queue && !seen.is_quorum && seen.revision >= answered &&
+           seen.span.overlaps(span);
   });
 }
 
-/// A planned move is no fault, and explains no loss.
+/// Only the end of the node with the only copy of a classic queue loses a transient message.
 Reason lost_as_transient(const Evidence& evidence, QueueId queue, const Message& message) {
-  const Queue::Type type = evidence.history.queues[queue].type;
-  if (message.is_persistent || type == Queue::Type::stream) return nullptr;
-  for (const Fault* fault : evidence.faults_during({message.sent_at(), kNever})) {
-    if (was_kept_by_quorum_queue(evidence, queue, message, *fault)) continue;
-    if (fault->kind != Fault::Kind::drain && evidence.had_few_copies(queue, fault->span))
-      return "transient, in a fault of a queue without copies";
-    std::set<int> stopped;
-    for (const Fault* other : evidence.faults_during(fault->span))
-      if (other->ends_process()) stopped.insert(other->nodes.begin(), other->nodes.end());
-    if (stopped.size() >= 3) return "transient, and all nodes of its queue stopped";
+  const Queue& source = evidence.history.queues[queue];
+  if (message.is_persistent || source.type == Queue::Type::stream) return nullptr;
+  for (const Fault& fault : evidence.history.faults) {
+    if (!fault.ends_process() || fault.span.end < message.sent_at()) continue;
+    const Span exposed{exposed_since(evidence, fault), fault.span.end + kTransit};
+    if (evidence.hits_only_copy(fault, queue, exposed) &&
+        may_have_been_classic(evidence.history, queue, exposed))
+      return "transient, and the node with its only copy ended";
   }
-  return nullptr;
+  return source.dead_letter_queue ? lost_as_transient(evidence, *source.dead_letter_queue, message)
+                                  : nullptr;
 }
 
 /// A consumer with auto-ack has no prefetch limit, so it gets a message as soon as both are there.
@@ -147,9 +163,22 @@ class PurgeAccounts {
   std::map<const Request*, std::size_t> taken_;
 };
 
+/// A node whose queues all have a majority without it can finish its work.
+void check_stop(const Evidence& evidence, const Fault& stop, Verdict& verdict) {
+  if (stop.given_up.empty() || stop.nodes.size() > 1 ||
+      evidence.faults_during(stop.span).size() > 1)
+    return;
+  for (QueueId queue = 0; queue < evidence.history.queues.size(); ++queue)
+    if (evidence.had_few_copies(queue, stop.span)) return;
+  verdict.violations.emplace(
+      "stop-pays-its-debts",
+      fmt::format("the stop at {} gave up {}", time_text(stop.span.begin), stop.given_up));
+}
+
 }  // namespace
 
 void check_losses(const Evidence& evidence, Verdict& verdict) {
+  for (const Fault& fault : evidence.history.faults) check_stop(evidence, fault, verdict);
   PurgeAccounts purges(evidence);
   for (MessageId id = 0; id < evidence.history.messages.size(); ++id) {
     const Message& message = evidence.history.messages[id];
