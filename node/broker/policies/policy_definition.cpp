@@ -14,6 +14,7 @@
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "node/access/patterns.h"
+#include "node/broker/policies/policy_keys.h"
 #include "node/message/group_key.h"
 #include "node/queues/stream/stream_start.h"
 
@@ -267,6 +268,14 @@ bool targets_queues(const metadata::PolicyDef& policy, QueueType type) {
 
 bool targets_exchanges(const metadata::PolicyDef& policy) {
   return policy.apply_to.empty() || policy.apply_to == "all" || policy.apply_to == "exchanges";
+}
+
+std::vector<const PolicyKey*> policy_keys() {
+  std::vector<const PolicyKey*> keys;
+  for (const metadata::QueueArgument& row : metadata::queue_arguments())
+    if (!row.policy.name.empty()) keys.push_back(&row.policy);
+  for (const PolicyKey& key : kKeys) keys.push_back(&key);
+  return keys;
 }
 
 bool is_limit_key(std::string_view key) {

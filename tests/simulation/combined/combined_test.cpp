@@ -2,9 +2,6 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
-#include <set>
-
-#include "node/broker/routing/exchange_types.h"
 #include "tests/simulation/combined/run.h"
 #include "tests/simulation/standby/seeds.h"
 #include "tests/simulation/whole_nodes/operator.h"
@@ -35,22 +32,13 @@ TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
     totals["all deliveries"] += outcome.history.deliveries.size();
     totals["all faults"] += outcome.history.faults.size();
     totals["all declarations of altered queues"] += outcome.history.declarations.size();
+    totals["all changes of policies"] += outcome.history.policy_changes.size();
+    totals["all tenures of temporary queues"] += outcome.history.tenures.size();
     for (const Alteration& alteration : outcome.history.alterations)
       if (alteration.succeeded_at != kNever) ++totals["all completed alterations"];
     for (const auto& [reason, count] : outcome.verdict.reasons) totals[reason] += count;
   });
   for (const auto& [name, count] : totals) fmt::print("{:>8} {}\n", count, name);
-}
-
-TEST(CombinedSimulation, AHundredSeedsDrawEachTypeOfExchange) {
-  std::set<std::string, std::less<>> drawn;
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
-    World world(seed);
-    for (const Flow& flow : draw_plan(world.prng).flows) drawn.insert(flow.exchange_type);
-  }
-  for (const auto& type : broker::routing::exchange_types())
-    EXPECT_TRUE(drawn.contains(type.name)) << type.name;
-  EXPECT_TRUE(drawn.contains("x-federation-upstream"));
 }
 
 TEST(CombinedSimulation, AQueueThatIsTakenOutOfServiceFailsTheRun) {

@@ -2,6 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/json/serialize.hpp>
+
+#include "tests/simulation/combined/feature_draw.h"
+#include "tests/simulation/combined/neutral_settings.h"
 
 namespace warren::simulation::combined {
 namespace {
@@ -64,16 +68,14 @@ void add_queue(Prng& prng, Flow& flow, Plan& whole) {
   plan.requests = draw_requests(prng, flow, queue);
   const bool is_work_queue =
       queue.type == Queue::Type::quorum || queue.type == Queue::Type::classic;
-  if (is_work_queue && prng.chance(1, 4)) {
+  const bool has_dead_letters = is_work_queue && prng.chance(1, 4);
+  if (has_dead_letters && !queue.has_message_groups) {
     using enum Queue::Limit;
-    queue.dead_letter_queue = plan.id + 1;
-    if (!queue.has_message_groups) queue.limit = pick(prng, {none, time_to_live, length});
+    queue.limit = pick(prng, {none, time_to_live, length});
   }
   flow.queues.push_back(plan);
   queues.push_back(queue);
-  if (!queue.dead_letter_queue) return;
-  flow.queues.push_back({.id = queues.size(), .workers = {{.prefetch = 20}}});
-  queues.push_back({queue.name + "-dead"});
+  if (has_dead_letters) add_dead_letter_queue(flow, whole);
 }
 
 void add_flow(Prng& prng, Plan& plan) {
@@ -142,12 +144,21 @@ void draw_exchange_variants(Prng prng, Plan& plan) {
 
 std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   constexpr std::array kTypes{"quorum", "classic", "stream", "non-durable", "MQTT session"};
-  constexpr std::array kLimits{"", ", time to live", ", length limit"};
+  constexpr std::array kLimits{"", ", time to live", ", length limit", ", delivery limit",
+                               ", refusing limit"};
+  constexpr std::array kLifetimes{"", ", auto-delete", ", exclusive", ", expiring"};
   std::string text = fmt::format(
       "\n    {}: {}, {} workers{}", queue.name, kTypes.at(static_cast<std::size_t>(queue.type)),
       plan.workers.size(), kLimits.at(static_cast<std::size_t>(queue.limit)));
   if (queue.has_message_groups)
     text += fmt::format(", message groups with a window of {}", queue.group_window);
+  text += kLifetimes.at(static_cast<std::size_t>(queue.lifetime));
+  if (queue.has_priorities) text += ", priorities";
+  if (queue.retry_delay != 0) text += ", delayed retries";
+  if (!plan.policy_limits.empty()) text += ", changing limits";
+  if (plan.has_arguments_in_policy) text += ", arguments in a policy";
+  for (const boost::json::object& settings : {plan.neutral_arguments, plan.neutral_policy})
+    if (!settings.empty()) text += ", " + boost::json::serialize(settings);
   if (queue.is_altered) text += ", altered";
   if (queue.has_auto_ack) text += ", auto-ack";
   if (queue.has_single_active_consumer) text += ", single active consumer";
@@ -161,6 +172,23 @@ const char* name_of(Fault::Kind kind) { return kFaultNames.at(static_cast<std::s
 
 const char* name_of(Request::Kind kind) {
   return std::array{"declare", "purge", "delete", "unbind"}.at(static_cast<std::size_t>(kind));
+}
+
+const Flow& Plan::flow_of(QueueId queue) const {
+  return *std::ranges::find_if(flows, [queue](const Flow& flow) {
+    return std::ranges::count(flow.queues, queue, &QueuePlan::id) != 0;
+  });
+}
+
+const QueuePlan& Plan::plan_of(QueueId queue) const {
+  return *std::ranges::find(flow_of(queue).queues, queue, &QueuePlan::id);
+}
+
+void add_dead_letter_queue(Flow& flow, Plan& plan) {
+  Queue& source = plan.queues[flow.queues.back().id];
+  source.dead_letter_queue = plan.queues.size();
+  flow.queues.push_back({.id = plan.queues.size(), .workers = {{.prefetch = 20}}});
+  plan.queues.push_back({source.name + "-dead"});
 }
 
 Plan draw_plan(Prng& prng) {
@@ -180,13 +208,16 @@ Plan draw_plan(Prng& prng) {
   const bool has_moves = plan.layout.spares > 0 || plan.changes_policies || plan.empties_a_node;
   if (has_moves && prng.chance(1, 3)) plan.faults.clear();
   draw_alterations(prng, plan);
+  draw_features(prng, plan);
   draw_exchange_variants(prng, plan);
+  draw_neutral_settings(prng, plan);
   return plan;
 }
 
 std::string describe(const Plan& plan) {
   constexpr std::array kEntries{"", " behind a binding", " as an alternate exchange"};
   std::string text = fmt::format("  {} nodes, {} spares", plan.layout.nodes, plan.layout.spares);
+  text += fmt::format(", level {}", metadata::compat_level_name(plan.level));
   if (plan.layout.has_witness) text += ", a witness";
   if (plan.changes_policies) text += ", changing policies";
   if (plan.empties_a_node) text += ", an emptied node";

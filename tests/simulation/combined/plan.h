@@ -1,10 +1,12 @@
 #pragma once
 // The layout, the features and the kinds of fault that a seed draws.
 
+#include <boost/json/object.hpp>
 #include <initializer_list>
 #include <string>
 #include <vector>
 
+#include "cluster/metadata/compat_level.h"
 #include "tests/simulation/combined/checker/history.h"
 
 namespace warren::simulation::combined {
@@ -29,6 +31,8 @@ struct WorkerPlan {
   Micros job_time{0};  ///< the upper bound of an ordinary job
   bool has_long_jobs{false};
   Micros starts_after{0};
+  bool polls{false};           ///< It uses `basic.get`, and does not subscribe.
+  bool closes_at_once{false};  ///< It often leaves right behind a settlement of all its jobs.
 };
 
 struct QueuePlan {
@@ -36,6 +40,11 @@ struct QueuePlan {
   std::vector<int> keys{};  ///< Its bindings match these keys. A dead letter queue has none.
   std::vector<WorkerPlan> workers{};
   std::vector<Request::Kind> requests{};  ///< Its owner sends these now and then.
+  std::vector<Limits> policy_limits{};    ///< The operator gives it one of these now and then.
+  /// Each argument that has a policy key is given by the queue's policy instead.
+  bool has_arguments_in_policy{false};
+  /// Settings that must change no guarantee. An altered queue has those that its type accepts.
+  boost::json::object neutral_arguments{}, neutral_policy{};
 };
 
 struct PublisherPlan {
@@ -43,6 +52,9 @@ struct PublisherPlan {
   bool uses_mqtt{false}, wants_confirms{true};
   std::uint64_t transient_percent{0};
   Micros longest_gap{0};
+  bool closes_at_once{false};     ///< It often leaves right behind a publish.
+  bool uses_transactions{false};  ///< A commit is its confirm.
+  std::vector<std::optional<std::uint8_t>> priorities{std::nullopt};
 };
 
 /// An exchange with its publishers and queues.
@@ -77,8 +89,14 @@ struct Plan {
   bool has_multiple_faults{false};   ///< A fault may hit several nodes, or coincide with another.
   bool changes_policies{false}, empties_a_node{false};
   std::uint64_t alteration_seed{0};
+  metadata::CompatLevel level{metadata::CompatLevel::v3_10};
+
+  const QueuePlan& plan_of(QueueId queue) const;
+  const Flow& flow_of(QueueId queue) const;
 };
 
+/// Adds a queue that takes the dead letters of the flow's last queue.
+void add_dead_letter_queue(Flow& flow, Plan& plan);
 Plan draw_plan(Prng& prng);
 std::string describe(const Plan& plan);
 const char* name_of(Fault::Kind kind);

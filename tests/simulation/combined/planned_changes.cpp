@@ -1,15 +1,29 @@
 #include "tests/simulation/combined/planned_changes.h"
 
+#include <boost/json/serialize.hpp>
+
+#include "tests/simulation/combined/queue_versions.h"
 #include "tests/simulation/whole_nodes/process.h"
 
 namespace warren::simulation::combined {
+
+metadata::Command policy_command(const Queue& queue, const boost::json::object& definition) {
+  if (definition.empty()) return metadata::DeletePolicy{"/", queue.name};
+  return metadata::PutPolicy{
+      {"/", queue.name, "^" + queue.name + "$", "all", boost::json::serialize(definition)}};
+}
 
 PlannedChanges::PlannedChanges(Site& site, Scene& scene, const Plan& plan)
     : site_(site), scene_(scene) {
   for (int spare = 0; spare < plan.layout.spares; ++spare)
     site.world.after(site.world.prng.between(2 * kSecond, 15 * kSecond),
                      [&machine = site.machine(plan.layout.nodes + spare)] { machine.start(); });
-  if (plan.changes_policies) later(&PlannedChanges::change_policy);
+  if (plan.changes_policies) later(&PlannedChanges::change_copies);
+  for (QueueId id = 0; id < plan.queues.size(); ++id) {
+    if (plan.plan_of(id).policy_limits.empty()) continue;
+    limited_queues_.push_back(id);
+    later(&PlannedChanges::change_limits);
+  }
   if (plan.empties_a_node) later(&PlannedChanges::empty_node);
 }
 
@@ -21,16 +35,42 @@ void PlannedChanges::later(void (PlannedChanges::*change)()) {
   });
 }
 
-void PlannedChanges::change_policy() {
+void PlannedChanges::change_copies() {
   Prng& prng = site_.world.prng;
-  whole_nodes::App* app = pick(prng, site_.machines())->app();
+  const QueueId queue = prng.below(scene_.plan.queues.size());
+  copies_[queue] = pick(prng, {1, 1, 3, 5});
+  send_policy(queue);
+}
+
+void PlannedChanges::change_limits() {
+  const QueueId queue = pick(site_.world.prng, limited_queues_);
+  limits_[queue] = pick(site_.world.prng, scene_.plan.plan_of(queue).policy_limits);
+  send_policy(queue);
+}
+
+void PlannedChanges::lift_limits() {
+  limits_.clear();
+  for (const QueueId queue : limited_queues_) send_policy(queue);
+}
+
+void PlannedChanges::send_policy(QueueId id) {
+  World& world = site_.world;
+  History& history = scene_.history;
+  whole_nodes::App* app = pick(world.prng, site_.machines())->app();
   if (app == nullptr) return;
-  const std::string queue = pick(prng, scene_.history.queues).name;
-  const std::string definition = fmt::format(R"({{"replicas":{}}})", pick(prng, {1, 1, 3, 5}));
-  site_.world.trace("the operator gives {} the policy {}", queue, definition);
-  const metadata::PutPolicy policy{{"/", queue, "^" + queue + "$", "all", definition}};
-  app->loop().defer([app, policy] {
-    app->member().apply(policy, [](const Result<void>&) {});
+  boost::json::object definition = queue_policy(scene_.plan, id, limits_[id]);
+  if (copies_.contains(id)) definition["replicas"] = copies_[id];
+  const Queue& queue = history.queues[id];
+  world.trace("the operator gives {} the policy {}", queue.name,
+              boost::json::serialize(definition));
+  history.policy_changes.push_back({id, limits_[id], world.now()});
+  const auto record = [&world, &history, &queue,
+                       index = history.policy_changes.size() - 1](const Result<void>& result) {
+    world.trace("the policy of {}: {}", queue.name, result ? "done" : result.error().text);
+    if (result) history.policy_changes[index].succeeded_at = world.now();
+  };
+  app->loop().defer([app, command = policy_command(queue, definition), record] {
+    app->member().apply(command, record);
     app->loop().want_turn();
   });
 }

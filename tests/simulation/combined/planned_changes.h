@@ -5,18 +5,29 @@
 
 namespace warren::simulation::combined {
 
+/// Sets the policy that applies only to this queue, or clears it if the definition is empty.
+metadata::Command policy_command(const Queue& queue, const boost::json::object& definition);
+
 /// It acts from its construction until the traffic ends.
 class PlannedChanges {
  public:
   PlannedChanges(Site& site, Scene& scene, const Plan& plan);
 
+  /// Removes the limits of all policies, so that the workers can empty the queues quickly.
+  void lift_limits();
+
  private:
   void later(void (PlannedChanges::*change)());
-  void change_policy();
+  void change_copies();
+  void change_limits();
+  void send_policy(QueueId queue);
   void empty_node();
 
   Site& site_;
   Scene& scene_;
+  std::vector<QueueId> limited_queues_;
+  std::map<QueueId, Limits> limits_;
+  std::map<QueueId, int> copies_;
   bool is_emptying_{false};
 };
 

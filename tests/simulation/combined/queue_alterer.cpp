@@ -35,7 +35,7 @@ QueueAlterer::QueueAlterer(Site& site, Scene& scene, const Plan& plan)
       if (!queue.is_altered) continue;
       for (int version = 0; version < kQueueVersions; ++version)
         versions_[each.id].push_back(
-            with_type(queue_arguments(scene.history, flow, queue, version),
+            with_type(queue_arguments(plan, each.id, version),
                       type_in_version(queue, version) == Queue::Type::quorum));
       alter_later(each.id);
     }
@@ -76,6 +76,7 @@ void QueueAlterer::alter(QueueId id) {
   world.trace("the operator alters {} to version {} through h{}", history.queues[id].name, version,
               machine->slot);
   history.alterations.push_back({id, static_cast<int>(version), world.now()});
+  history.alterations.back().lifts_limit = lifts_limit(static_cast<int>(version));
   app->loop().defer([&world, &history, app, id, index, wanted = versions_[id][version]] {
     const auto* def = app->broker().catalogue().find_queue("/", history.queues[id].name);
     if (def == nullptr) return;

@@ -6,6 +6,7 @@
 #include "tests/simulation/combined/fault_injector.h"
 #include "tests/simulation/combined/planned_changes.h"
 #include "tests/simulation/combined/queue_alterer.h"
+#include "tests/simulation/combined/queue_versions.h"
 #include "tests/simulation/whole_nodes/amqp_client.h"
 #include "tests/simulation/whole_nodes/operator.h"
 
@@ -18,7 +19,7 @@ class Run {
       : world_(world),
         plan_(plan),
         site_(world, plan.layout.nodes + plan.layout.spares),
-        scene_{world, sockets_, history} {}
+        scene_{world, sockets_, history, plan} {}
 
   Verdict play() {
     install_cluster();
@@ -43,6 +44,12 @@ class Run {
     for (const std::string_view queue : whole_nodes::kQueues)
       admin_.apply("liveness", site_.machine(0), metadata::DeleteQueue{"/", std::string(queue)});
     whole_nodes::add_guest_user(site_);
+    metadata::PutCluster level;
+    level.def.choose_level(plan_.level);
+    admin_.apply("liveness", site_.machine(0), level);
+    for (QueueId id = 0; id < plan_.queues.size(); ++id)
+      if (const auto definition = queue_policy(plan_, id); !definition.empty())
+        admin_.apply("liveness", site_.machine(0), policy_command(plan_.queues[id], definition));
   }
 
   void add_clients() {
@@ -55,9 +62,13 @@ class Run {
           clients_.push_back(make_mqtt_subscriber(scene_, flow, queue));
           continue;
         }
+        if (const Queue::Lifetime lifetime = plan_.queues[queue.id].lifetime;
+            lifetime == Queue::Lifetime::auto_delete || lifetime == Queue::Lifetime::exclusive) {
+          clients_.push_back(make_tenant(scene_, queue.id));
+          continue;
+        }
         clients_.push_back(make_owner(scene_, flow, queue));
-        if (plan_.queues[queue.id].is_altered)
-          clients_.push_back(make_declarer(scene_, flow, queue.id));
+        if (plan_.queues[queue.id].is_altered) clients_.push_back(make_declarer(scene_, queue.id));
         for (const WorkerPlan& worker : queue.workers)
           clients_.push_back(make_worker(scene_, queue.id, worker));
       }
@@ -99,6 +110,7 @@ class Run {
     constexpr Millis kLongestRetryMs = 70'000;
     world_.trace("the traffic ends");
     scene_.phase = Phase::finish;
+    changes_->lift_limits();
     await_silence(kRecovery);
     // A message whose acknowledgement was lost returns when its worker leaves.
     for (const auto& client : clients_) client->hang_up("all clients reconnect");
@@ -125,6 +137,7 @@ Outcome run_plan(World& world, const Plan& plan) {
   broker::install_mqtt_converter();
   Outcome outcome;
   outcome.history.queues = plan.queues;
+  outcome.history.has_quorum_priorities = plan.level >= metadata::CompatLevel::v4_2;
   try {
     outcome.verdict = Run(world, plan, outcome.history).play();
   } catch (const Violation& violation) {

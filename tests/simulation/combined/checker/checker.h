@@ -21,13 +21,18 @@ void check_repetitions(const Evidence& evidence, Verdict& verdict);
 void check_order(const Evidence& evidence, Verdict& verdict);
 void check_service(const Evidence& evidence, Verdict& verdict);
 void check_alterations(const Evidence& evidence, Verdict& verdict);
+void check_limits(const Evidence& evidence, Verdict& verdict);
+void check_tenures(const Evidence& evidence, Verdict& verdict);
+
+/// The reason why an auto-delete, exclusive or expiring queue may have ended with the message.
+Reason lost_with_temporary_queue(const Evidence& evidence, QueueId queue, MessageId message);
 
 /// Requires: the faults have ended, and the workers have emptied all queues.
 inline Verdict check(const History& history) {
   const Evidence evidence(history);
   Verdict verdict;
-  for (const auto rule :
-       {check_losses, check_repetitions, check_order, check_service, check_alterations})
+  for (const auto rule : {check_losses, check_repetitions, check_order, check_service,
+                          check_alterations, check_limits, check_tenures})
     rule(evidence, verdict);
   return verdict;
 }

@@ -17,11 +17,66 @@ std::string time_text(Micros time) {
   return time >= kNever ? "never" : std::to_string(time / 1'000);
 }
 
-Evidence::Evidence(const History& recorded) : history(recorded), by_queue_(history.queues.size()) {
+Evidence::Evidence(const History& recorded)
+    : history(recorded), periods_(history.queues.size()), by_queue_(history.queues.size()) {
   for (const Delivery& delivery : history.deliveries) {
     by_queue_.at(delivery.queue).push_back(&delivery);
     by_message_[{delivery.queue, delivery.message}].push_back(&delivery);
   }
+  std::vector<PolicyChange> arguments;
+  for (QueueId id = 0; id < history.queues.size(); ++id)
+    arguments.push_back({id, {history.queues[id].limit}, 0, 0});
+  for (const Alteration& each : history.alterations)
+    arguments.push_back({each.queue,
+                         {each.lifts_limit ? Queue::Limit::none : history.queues[each.queue].limit},
+                         each.sent_at,
+                         each.succeeded_at});
+  add_periods(arguments);
+  add_periods(history.policy_changes);
+}
+
+void Evidence::add_periods(const std::vector<PolicyChange>& changes) {
+  // A change without an answer can still take effect when the cluster has recovered.
+  const auto ended_at = [this](const PolicyChange& change) {
+    return change.succeeded_at != kNever ? change.succeeded_at : in_flight(change.sent_at).end;
+  };
+  // An answer does not wait for a node that a fault has silenced.
+  const auto obeyed_at = [this](const PolicyChange& change) {
+    const Micros at = change.succeeded_at;
+    return at == kNever || is_calm({change.sent_at, at}) ? at : in_flight(at).end;
+  };
+  for (const PolicyChange& change : changes) {
+    LimitPeriod period{change.limits, {change.sent_at}, {obeyed_at(change)}};
+    for (const PolicyChange& other : changes) {
+      if (&other == &change || other.queue != change.queue || ended_at(other) <= change.sent_at)
+        continue;
+      period.certain.end = std::min(period.certain.end, other.sent_at);
+      if (other.sent_at >= ended_at(change))
+        period.possible.end = std::min(period.possible.end, obeyed_at(other));
+    }
+    periods_[change.queue].push_back(period);
+  }
+}
+
+bool Evidence::may_drop(QueueId queue, Span span) const {
+  return std::ranges::any_of(periods_[queue], [span](const LimitPeriod& period) {
+    return period.limits.drops() && period.possible.overlaps(span);
+  });
+}
+
+bool Evidence::may_refuse(QueueId queue, Span span) const {
+  return std::ranges::any_of(periods_[queue], [span](const LimitPeriod& period) {
+    return period.limits.refuses() && period.possible.overlaps(span);
+  });
+}
+
+/// An exchange that deduplicates keeps the first publish, and routes it after the confirm.
+/// Otherwise the last publish counts.
+Span Evidence::arrival_of(const Message& message) const {
+  const Micros sent_at = message.publishes.back().sent_at;
+  const Micros stored_at = message.wants_confirm ? message.confirmed_at() : in_flight(sent_at).end;
+  if (message.is_deduplicated) return {message.sent_at(), in_flight(stored_at).end};
+  return {sent_at, message.delay == 0 ? stored_at : in_flight(stored_at + message.delay).end};
 }
 
 Deliveries Evidence::deliveries(QueueId queue, MessageId message) const {
@@ -98,6 +153,7 @@ Micros Evidence::declared_again_at(QueueId queue, Micros time) const {
 }
 
 std::vector<Span> Evidence::absences(QueueId queue) const {
+  if (history.queues[queue].lifetime != Queue::Lifetime::permanent) return {Span{}};
   std::vector<Span> spans;
   Micros next_success = kNever;
   for (auto request = history.requests.rbegin(); request != history.requests.rend(); ++request) {

@@ -23,6 +23,13 @@ inline constexpr Micros kClientLatency = 10'000;
 /// A cut has broken the simulated connections between nodes after this time.
 inline constexpr Micros kLinksBroken = 4'600'000;
 
+/// The time during which one answer of the operator, or the declaration, decides a queue's limits.
+struct LimitPeriod {
+  Limits limits;
+  Span possible;  ///< from the request until a later request is answered
+  Span certain;   ///< from the answer until the next request; it may end before it begins
+};
+
 /// The history must not change while this object exists.
 class Evidence {
  public:
@@ -55,6 +62,13 @@ class Evidence {
   bool had_few_copies(QueueId queue, Span span) const;
   /// Whether one of the fault's nodes had the queue's only copy during the span.
   bool hits_only_copy(const Fault& fault, QueueId queue, Span span) const;
+  bool may_cost_majority(const Fault& fault, QueueId queue) const;
+  /// The time during which the message was routed and stored.
+  Span arrival_of(const Message& message) const;
+  /// The periods of the queue's arguments, and those of its policies.
+  const std::vector<LimitPeriod>& limit_periods(QueueId queue) const { return periods_.at(queue); }
+  bool may_drop(QueueId queue, Span span) const;
+  bool may_refuse(QueueId queue, Span span) const;
   /// The reason why the delivery's message may be back in its queue at `time`.
   Reason reason_for_return(const Delivery& delivery, Micros time) const;
 
@@ -64,8 +78,9 @@ class Evidence {
   const History& history;
 
  private:
-  bool may_cost_majority(const Fault& fault, QueueId queue) const;
+  void add_periods(const std::vector<PolicyChange>& changes);
 
+  std::vector<std::vector<LimitPeriod>> periods_;
   std::vector<Deliveries> by_queue_;
   std::map<std::pair<QueueId, MessageId>, Deliveries> by_message_;
 };

@@ -18,6 +18,10 @@ inline constexpr Micros kSecond = 1'000'000;
 /// The time of an event that has not happened. A duration can be added to it.
 inline constexpr Micros kNever = INT64_MAX / 2;
 
+inline constexpr Micros kTimeToLive = 3 * kSecond;
+/// An expiring queue ends this long after its last declaration.
+inline constexpr Micros kQueueExpiry = 8 * kSecond;
+
 using QueueId = std::size_t;
 using MessageId = std::size_t;
 using ConnectionId = std::size_t;
@@ -32,17 +36,32 @@ struct Span {
 
 struct Queue {
   enum class Type : std::uint8_t { quorum, classic, stream, non_durable, mqtt_session };
-  enum class Limit : std::uint8_t { none, time_to_live, length };
+  /// `length` drops the oldest message of a full queue, and `refusal` refuses the new one.
+  enum class Limit : std::uint8_t { none, time_to_live, length, delivery_count, refusal };
+  enum class Lifetime : std::uint8_t { permanent, auto_delete, exclusive, expiring };
 
   std::string name;
   Type type{Type::quorum};
   bool has_message_groups{false}, has_single_active_consumer{false}, has_auto_ack{false};
-  Limit limit{Limit::none};  ///< Only a queue with a dead letter queue has a limit.
+  Limit limit{Limit::none};  ///< by its arguments
   std::optional<QueueId> dead_letter_queue{};
   std::vector<Span> few_copies{};  ///< the times at which it had fewer than three copies
   int group_window{1};
   bool is_altered{false};  ///< If so, `type` and `limit` are those of its first version.
   std::map<int, std::vector<Span>> only_copy{};  ///< the times at which a node had its only copy
+  Lifetime lifetime{Lifetime::permanent};
+  bool has_priorities{false};  ///< It is a classic queue with `x-max-priority`.
+  Micros retry_delay{0};       ///< A returned message waits this long.
+};
+
+/// The limits that a policy or a version of the arguments gives to a queue. 0 means no limit.
+struct Limits {
+  Queue::Limit limit{Queue::Limit::none};
+  std::size_t max_unacked{0};
+  int deliveries_per_second{0};
+
+  bool drops() const { return limit != Queue::Limit::none && !refuses(); }
+  bool refuses() const { return limit == Queue::Limit::refusal; }
 };
 
 struct Connection {
@@ -62,13 +81,14 @@ struct Publish {
 /// A key has one publisher. If that uses confirms, it sends the key's next message only when the
 /// previous one is confirmed.
 struct Message {
-  std::vector<QueueId> queues;  ///< those whose bindings match
+  std::vector<QueueId> queues;  ///< those whose bindings match; none after a rollback
   std::vector<Publish> publishes{};
   int key{0};
   bool goes_to_one_queue{false};  ///< The exchange chooses among `queues`.
   bool is_persistent{true}, wants_confirm{true}, is_from_mqtt{false};
   bool is_deduplicated{false};  ///< by its exchange
   Micros delay{0};
+  std::optional<std::uint8_t> priority{};
 
   Micros sent_at() const { return publishes.front().sent_at; }
   Micros confirmed_at() const { return publishes.back().confirmed_at; }
@@ -104,6 +124,29 @@ struct Alteration {
   int version{0};
   Micros sent_at{0}, succeeded_at{kNever};
   std::uint32_t revision{0};  ///< of the queue after a success
+  bool lifts_limit{false};
+};
+
+/// The operator's request to replace or clear the policy of a queue.
+struct PolicyChange {
+  QueueId queue{0};
+  Limits limits{};
+  Micros sent_at{0}, succeeded_at{kNever};
+};
+
+/// A `basic.get` that has found no message.
+struct EmptyPoll {
+  QueueId queue{0};
+  Span span{};
+};
+
+/// One use of an auto-delete or exclusive queue, from its declaration until its consumer leaves.
+struct Tenure {
+  QueueId queue{0};
+  ConnectionId connection{0};
+  bool follows_answer{false};  ///< The broker has answered the close or cancel of the last tenure.
+  Micros declared_at{0}, bound_at{kNever}, subscribed_at{kNever}, left_at{kNever};
+  std::string failure{};  ///< the error or cancellation that ended it
 };
 
 /// The definition that one node had of an altered queue.
@@ -157,6 +200,10 @@ struct History {
   std::vector<Alteration> alterations;
   std::vector<Sighting> sightings;
   std::vector<Declaration> declarations;
+  std::vector<PolicyChange> policy_changes;
+  std::vector<EmptyPoll> empty_polls;
+  std::vector<Tenure> tenures;
+  bool has_quorum_priorities{false};  ///< by the compatibility level
 };
 
 }  // namespace warren::simulation::combined

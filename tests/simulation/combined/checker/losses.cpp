@@ -13,17 +13,6 @@ bool is_finished(const Evidence& evidence, QueueId queue, MessageId message) {
   return target && is_finished(evidence, *target, message);
 }
 
-/// The time during which the message was routed and stored. An exchange that deduplicates keeps the
-/// first publish, and routes it after the confirm. Otherwise the last publish counts.
-Span arrival_of(const Evidence& evidence, const Message& message) {
-  const Micros sent_at = message.publishes.back().sent_at;
-  const Micros stored_at =
-      message.wants_confirm ? message.confirmed_at() : evidence.in_flight(sent_at).end;
-  if (message.is_deduplicated) return {message.sent_at(), evidence.in_flight(stored_at).end};
-  return {sent_at,
-          message.delay == 0 ? stored_at : evidence.in_flight(stored_at + message.delay).end};
-}
-
 Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
   if (message.wants_confirm) return message.confirmed_at() == kNever ? "unconfirmed" : nullptr;
   const Connection& connection = evidence.history.connections[message.publishes[0].connection];
@@ -41,7 +30,8 @@ Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
 }
 
 Reason lost_with_topology(const Evidence& evidence, QueueId queue, const Message& message) {
-  const Span arrival = arrival_of(evidence, message);
+  if (evidence.history.queues[queue].lifetime != Queue::Lifetime::permanent) return nullptr;
+  const Span arrival = evidence.arrival_of(message);
   // A message without a confirm is routed by the bindings that its node knows.
   const auto known_at = [&](Micros declared_at) {
     return message.wants_confirm ? declared_at : evidence.in_flight(declared_at).end;
@@ -101,7 +91,7 @@ Reason lost_as_transient(const Evidence& evidence, QueueId queue, const Message&
 Reason lost_by_auto_ack(const Evidence& evidence, QueueId queue, const Message& message) {
   if (!evidence.history.queues[queue].has_auto_ack) return nullptr;
   Span on_its_way{message.sent_at(), kNever};
-  const Micros stored_at = arrival_of(evidence, message).end;
+  const Micros stored_at = evidence.arrival_of(message).end;
   for (const Connection& connection : evidence.history.connections) {
     if (connection.consumes != queue) continue;
     const Micros served_at = evidence.in_flight(std::max(stored_at, connection.subscribed_at)).end;
@@ -114,17 +104,27 @@ Reason lost_by_auto_ack(const Evidence& evidence, QueueId queue, const Message& 
   return nullptr;
 }
 
-Reason reason_for_loss(const Evidence& evidence, QueueId queue, const Message& message) {
+/// A limit explains only the messages that it can have met before its removal was answered.
+Reason lost_by_limit(const Evidence& evidence, QueueId queue, const Message& message) {
+  const Span arrival = evidence.arrival_of(message);
+  if (!message.wants_confirm && evidence.may_refuse(queue, arrival))
+    return "without a confirm, and refused by a full queue";
+  if (evidence.history.queues[queue].dead_letter_queue) return nullptr;
+  return evidence.may_drop(queue, {arrival.begin, kNever}) ? "dropped by a limit" : nullptr;
+}
+
+Reason reason_for_loss(const Evidence& evidence, QueueId queue, MessageId id) {
+  const Message& message = evidence.history.messages[id];
   if (const Reason reason = lost_by_publisher(evidence, message)) return reason;
-  for (const auto rule : {lost_with_topology, lost_as_transient, lost_by_auto_ack})
+  for (const auto rule : {lost_with_topology, lost_as_transient, lost_by_auto_ack, lost_by_limit})
     if (const Reason reason = rule(evidence, queue, message)) return reason;
-  return nullptr;
+  return lost_with_temporary_queue(evidence, queue, id);
 }
 
 /// Whether the message can have been ready during the purge, and was not seen afterwards.
 bool can_have_purged(const Evidence& evidence, const Request& purge, MessageId message) {
   const auto effect = evidence.effect_of(purge);
-  if (!effect || effect->end < arrival_of(evidence, evidence.history.messages[message]).begin)
+  if (!effect || effect->end < evidence.arrival_of(evidence.history.messages[message]).begin)
     return false;
   const Deliveries deliveries = evidence.deliveries(purge.queue, message);
   return deliveries.empty() || evidence.reason_for_return(*deliveries.back(), effect->end);
@@ -187,7 +187,7 @@ void check_losses(const Evidence& evidence, Verdict& verdict) {
       for (const QueueId queue : queues)
         if (is_finished(evidence, queue, id)) return;
       for (const QueueId queue : queues)
-        if (const Reason reason = reason_for_loss(evidence, queue, message)) {
+        if (const Reason reason = reason_for_loss(evidence, queue, id)) {
           ++verdict.reasons[std::string("lost: ") + reason];
           return;
         }

@@ -1,5 +1,6 @@
 // The column "can be reordered" of the guarantees.
 #include <algorithm>
+#include <tuple>
 
 #include "tests/simulation/combined/checker/checker.h"
 
@@ -11,24 +12,57 @@ std::string describe_pair(const Evidence& evidence, const Delivery& first, const
          evidence.describe(second.queue, second.message);
 }
 
-/// A consumer gets the messages of one publishing connection in their order, apart from those that
-/// were repeated, returned, withheld or delayed, or that may have waited for a binding.
+/// Returns the class of messages among which the queue keeps the order, or nothing for a message
+/// that was published with a priority while the priorities may have changed.
+std::optional<int> order_class(const Evidence& evidence, QueueId id, const Message& message) {
+  const History& history = evidence.history;
+  const Queue& queue = history.queues[id];
+  const bool may_have_priorities =
+      queue.has_priorities || queue.is_altered ||
+      (queue.type == Queue::Type::quorum && history.has_quorum_priorities);
+  if (!may_have_priorities || !message.priority) return -1;
+  for (const Alteration& alteration : history.alterations)
+    if (alteration.queue == id &&
+        evidence.arrival_of(message).overlaps(evidence.in_flight(alteration.sent_at)))
+      return std::nullopt;
+  return *message.priority;
+}
+
+/// A consumer gets the messages of one publishing connection and priority in their order, apart
+/// from those that were repeated, returned, withheld or delayed, or that may have waited for a
+/// binding.
 void check_connection_order(const Evidence& evidence, QueueId queue, Verdict& verdict) {
   const bool has_changing_bindings =
       !evidence.absences(queue).empty() ||
       std::ranges::any_of(evidence.history.requests, [queue](const Request& request) {
         return request.queue == queue && request.kind == Request::Kind::unbind;
       });
-  std::map<std::pair<ConnectionId, ConnectionId>, const Delivery*> latest;
+  std::map<std::tuple<ConnectionId, ConnectionId, int>, const Delivery*> latest;
   for (const Delivery* delivery : evidence.deliveries(queue)) {
     const Message& message = evidence.history.messages[delivery->message];
     if (delivery->is_redelivered || message.publishes.size() > 1 || message.delay != 0 ||
         (has_changing_bindings && !message.wants_confirm))
       continue;
-    const Delivery* previous =
-        std::exchange(latest[{message.publishes[0].connection, delivery->connection}], delivery);
+    const auto rank = order_class(evidence, queue, message);
+    if (!rank) continue;
+    const Delivery* previous = std::exchange(
+        latest[{message.publishes[0].connection, delivery->connection, *rank}], delivery);
     if (previous != nullptr && previous->message > delivery->message)
       verdict.violations.emplace("publisher-order", describe_pair(evidence, *previous, *delivery));
+  }
+}
+
+void check_priorities(const Evidence& evidence, QueueId queue, Verdict& verdict) {
+  const auto& messages = evidence.history.messages;
+  for (const Delivery* high : evidence.deliveries(queue)) {
+    const Message& message = messages[high->message];
+    if (high->is_redelivered || message.publishes.size() > 1) continue;
+    const Span ready{evidence.arrival_of(message).end + kTransit, high->at - kTransit};
+    for (const Delivery* low : evidence.deliveries(queue))
+      if (!low->is_redelivered && ready.contains({low->at, low->at}) &&
+          messages[low->message].priority.value_or(0) < message.priority.value_or(0) &&
+          evidence.is_calm({low->at, high->at}))
+        verdict.violations.emplace("priority-goes-first", describe_pair(evidence, *low, *high));
   }
 }
 
@@ -94,6 +128,7 @@ void check_order(const Evidence& evidence, Verdict& verdict) {
     if (queue.has_message_groups || queue.type == Queue::Type::mqtt_session)
       check_key_order(evidence, id, verdict);
     if (queue.has_message_groups) check_key_holders(evidence, id, verdict);
+    if (queue.has_priorities && !queue.has_message_groups) check_priorities(evidence, id, verdict);
     if (!queue.has_message_groups && !evidence.dead_letter_source(id))
       check_connection_order(evidence, id, verdict);
   }

@@ -12,8 +12,7 @@ std::size_t copies_sent(const Evidence& evidence, QueueId queue, MessageId id) {
   const auto source = evidence.dead_letter_source(queue);
   if (!source && std::ranges::count(message.queues, queue) == 0) return 0;
   if (!source) return message.is_deduplicated ? 1 : message.publishes.size();
-  if (evidence.history.queues[*source].limit != Queue::Limit::none)
-    return copies_sent(evidence, *source, id);
+  if (evidence.may_drop(*source, {})) return copies_sent(evidence, *source, id);
   return static_cast<std::size_t>(std::ranges::count(
       evidence.deliveries(*source, id), Delivery::Answer::rejected, &Delivery::answer));
 }

@@ -41,6 +41,11 @@ void AmqpClient::work_and_flush() {
   flush();
 }
 
+void AmqpClient::leave_at_once() {
+  flush();
+  hang_up("it leaves at once");
+}
+
 void AmqpClient::flush() {
   std::string bytes;
   OutputBuffer& output = amqp_->output();

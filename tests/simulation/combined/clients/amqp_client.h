@@ -20,6 +20,8 @@ class AmqpClient : public Client, private shovel::ClientHandler {
   /// Called at each tick and after each input, while is_ready() holds.
   virtual void work() = 0;
   void work_and_flush();
+  /// Closes the socket right behind the frames that have been written.
+  void leave_at_once();
 
   std::optional<shovel::Client> amqp_;
 

@@ -22,6 +22,7 @@ struct Scene {
   World& world;
   Sockets& sockets;
   History& history;
+  const Plan& plan;
   Phase phase{Phase::setup};
 };
 

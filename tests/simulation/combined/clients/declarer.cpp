@@ -7,10 +7,8 @@ namespace {
 
 class Declarer final : public AmqpClient {
  public:
-  Declarer(Scene& scene, const Flow& flow, QueueId queue)
-      : AmqpClient(scene, scene.history.queues[queue].name + "-declarer"),
-        flow_(flow),
-        queue_id_(queue) {}
+  Declarer(Scene& scene, QueueId queue)
+      : AmqpClient(scene, scene.history.queues[queue].name + "-declarer"), queue_id_(queue) {}
 
  private:
   bool is_done() const override { return true; }
@@ -33,7 +31,7 @@ class Declarer final : public AmqpClient {
   void declare(int version) {
     next_at_ = world_.now() + world_.prng.between(0, 2 * kSecond);
     const Queue& queue = history_.queues[queue_id_];
-    const std::string arguments = queue_arguments(history_, flow_, queue, version).encode();
+    const std::string arguments = queue_arguments(scene_.plan, queue_id_, version).encode();
     amqp::QueueDeclare method;
     method.queue = queue.name;
     method.durable = true;
@@ -49,7 +47,6 @@ class Declarer final : public AmqpClient {
         method, [record](const auto&) { record(0, ""); }, record);
   }
 
-  const Flow& flow_;
   const QueueId queue_id_;
   std::size_t known_versions_{0};
   Micros next_at_{0};
@@ -57,8 +54,8 @@ class Declarer final : public AmqpClient {
 
 }  // namespace
 
-std::unique_ptr<Client> make_declarer(Scene& scene, const Flow& flow, QueueId queue) {
-  return std::make_unique<Declarer>(scene, flow, queue);
+std::unique_ptr<Client> make_declarer(Scene& scene, QueueId queue) {
+  return std::make_unique<Declarer>(scene, queue);
 }
 
 }  // namespace warren::simulation::combined

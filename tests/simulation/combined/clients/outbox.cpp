@@ -18,6 +18,7 @@ void Outbox::make_message() {
   message.is_from_mqtt = plan_.uses_mqtt;
   message.is_deduplicated = flow_.deduplicates();
   if (flow_.is_delayed()) message.delay = prng.between(1, 3'000) * 1'000;
+  message.priority = pick(prng, plan_.priorities);
   unsent_.insert(scene_.history.messages.size());
   scene_.history.messages.push_back(std::move(message));
 }

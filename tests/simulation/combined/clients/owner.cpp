@@ -2,30 +2,12 @@
 #include <functional>
 
 #include "tests/simulation/combined/clients/amqp_client.h"
+#include "tests/simulation/combined/clients/bindings.h"
 #include "tests/simulation/combined/clients/roles.h"
 #include "tests/simulation/combined/queue_versions.h"
 
 namespace warren::simulation::combined {
 namespace {
-
-struct Binding {
-  std::string routing_key, arguments{};
-  bool is_for_fallback{false};
-};
-
-std::vector<Binding> bindings_of(const Flow& flow, const QueuePlan& queue) {
-  if (flow.exchange.empty() || queue.keys.empty()) return {};
-  if (flow.prefers_local_queues()) return {{""}, {"", "", true}};
-  if (flow.chooses_one_queue()) return {{"1"}};
-  if (flow.exchange_type == "topic" && &queue == &flow.queues.front()) return {{flow.name + ".*"}};
-  std::vector<Binding> bindings;
-  for (const int key : queue.keys) {
-    FieldTable arguments;
-    if (flow.exchange_type == "headers") arguments.set("key", FieldValue(flow.routing_key(key)));
-    bindings.push_back({flow.routing_key(key), arguments.encode()});
-  }
-  return bindings;
-}
 
 /// It repeats a failed request through another node, except for a purge.
 class Owner final : public AmqpClient {
@@ -91,7 +73,11 @@ class Owner final : public AmqpClient {
     });
   }
 
-  void pause() { next_at_ = world_.now() + world_.prng.between(0, owed_ ? kSecond : 25 * kSecond); }
+  void pause() {
+    const bool expires = queue_.lifetime == Queue::Lifetime::expiring;
+    const Micros longest = expires ? kQueueExpiry * 3 / 2 : 25 * kSecond;
+    next_at_ = world_.now() + world_.prng.between(0, owed_ ? kSecond : longest);
+  }
 
   /// The texts in `method` must outlive the call.
   template <class Ok, class Method>
@@ -153,7 +139,7 @@ class Owner final : public AmqpClient {
     amqp::QueueDeclare declare;
     declare.queue = queue_.name;
     declare.durable = queue_.type != Queue::Type::non_durable;
-    add_call<amqp::QueueDeclareOk>(declare, queue_arguments(history_, flow_, queue_).encode());
+    add_call<amqp::QueueDeclareOk>(declare, queue_arguments(scene_.plan, plan_.id).encode());
     for (const Binding& binding : bindings_)
       add_binding<amqp::QueueBind, amqp::QueueBindOk>(binding);
   }

@@ -20,13 +20,35 @@ class Publisher final : public AmqpClient {
 
   void on_open() override {
     outbox_.on_new_connection();
-    if (plan_.wants_confirms)
+    if (plan_.uses_transactions)
+      amqp_->call<amqp::TxSelectOk>(amqp::TxSelect{}, [](const auto&) {});
+    else if (plan_.wants_confirms)
       amqp_->call<amqp::ConfirmSelectOk>(amqp::ConfirmSelect{}, [](const auto&) {});
   }
 
   void work() override {
     if (outbox_.longest_wait() > patience_) return hang_up("it gets no confirm");
-    while (const auto message = outbox_.take_next(connection_id_)) publish(*message);
+    const bool has_traffic = scene_.phase == Phase::traffic;
+    if (plan_.uses_transactions && has_traffic && world_.prng.chance(1, 50))
+      return publish_and_roll_back();
+    bool has_published = false;
+    for (; const auto message = outbox_.take_next(connection_id_); has_published = true)
+      publish(*message);
+    if (!has_published) return;
+    if (plan_.uses_transactions)
+      amqp_->call<amqp::TxCommitOk>(amqp::TxCommit{}, [this](const auto&) {
+        outbox_.on_answer(outbox_.last_number(), true, true);
+      });
+    if (plan_.closes_at_once && has_traffic && world_.prng.chance(1, 4)) leave_at_once();
+  }
+
+  void publish_and_roll_back() {
+    history_.messages.push_back({.queues = {},
+                                 .publishes = {{connection_id_, world_.now()}},
+                                 .key = plan_.keys.front(),
+                                 .wants_confirm = false});
+    publish(history_.messages.size() - 1);
+    amqp_->call<amqp::TxRollbackOk>(amqp::TxRollback{}, [](const auto&) {});
   }
 
   void publish(MessageId id) {
@@ -34,11 +56,12 @@ class Publisher final : public AmqpClient {
     std::string key = flow_.routing_key(message.key);
     amqp::BasicProperties properties;
     properties.delivery_mode = message.is_persistent ? 2 : 1;
+    properties.priority = message.priority;
     FieldTable& headers = properties.headers.emplace();
     headers.set("key", FieldValue(key));
     headers.set("x-deduplication-header", FieldValue(std::to_string(id)));
     if (message.delay != 0) headers.set("x-delay", FieldValue(message.delay / 1'000));
-    if (flow_.exchange.empty()) key = history_.queues[message.queues.front()].name;
+    if (flow_.exchange.empty()) key = history_.queues[flow_.queues.front().id].name;
     amqp_->publish({0, flow_.entry_exchange(), key, false, false},
                    amqp::encode_properties(properties), body_of(id), {});
   }

@@ -10,7 +10,9 @@ namespace warren::simulation::combined {
 /// Declares the queue and its exchange. It then purges, deletes or unbinds the queue now and then.
 std::unique_ptr<Client> make_owner(Scene& scene, const Flow& flow, const QueuePlan& queue);
 /// Declares an altered queue with the arguments of any version that the queue has had.
-std::unique_ptr<Client> make_declarer(Scene& scene, const Flow& flow, QueueId queue);
+std::unique_ptr<Client> make_declarer(Scene& scene, QueueId queue);
+/// Declares an auto-delete or exclusive queue, consumes from it, leaves, and begins again.
+std::unique_ptr<Client> make_tenant(Scene& scene, QueueId queue);
 std::unique_ptr<Client> make_publisher(Scene& scene, const Flow& flow, const PublisherPlan& plan);
 /// Does one job at a time, and keeps further deliveries in a buffer.
 std::unique_ptr<Client> make_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);

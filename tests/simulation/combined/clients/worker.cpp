@@ -1,4 +1,5 @@
 #include <deque>
+#include <utility>
 
 #include "node/message/properties.h"
 #include "tests/simulation/combined/clients/amqp_client.h"
@@ -23,7 +24,8 @@ class Worker final : public AmqpClient {
   };
 
   bool is_done() const override {
-    return scene_.phase == Phase::setup || (is_ready() && jobs_.empty());
+    return scene_.phase == Phase::setup ||
+           (is_ready() && jobs_.empty() && (!plan_.polls || has_found_nothing_));
   }
   bool wants_connection() const override {
     return scene_.phase == Phase::finish ||
@@ -32,6 +34,9 @@ class Worker final : public AmqpClient {
 
   void on_open() override {
     jobs_.clear();
+    polled_at_ = kNever;
+    has_found_nothing_ = false;
+    if (plan_.polls) return;
     if (queue_.has_auto_ack) return subscribe();
     connection().prefetch = plan_.prefetch;
     amqp_->call<amqp::BasicQosOk>(amqp::BasicQos{0, plan_.prefetch, false},
@@ -51,7 +56,22 @@ class Worker final : public AmqpClient {
         consume, [this](const auto&) { connection().subscribed_at = world_.now(); });
   }
 
+  void poll() {
+    if (world_.now() - polled_at_ > patience_) return hang_up("its get has no answer");
+    if (polled_at_ != kNever || world_.now() < next_poll_at_) return;
+    polled_at_ = world_.now();
+    amqp_->send(amqp::BasicGet{0, queue_.name, false});
+  }
+
+  void on_empty() override {
+    history_.empty_polls.push_back({queue_id_, {std::exchange(polled_at_, kNever), world_.now()}});
+    has_found_nothing_ = true;
+    next_poll_at_ = world_.now() + world_.prng.between(0, kTransit / 2);
+  }
+
   void on_delivery(const shovel::Incoming& message) override {
+    polled_at_ = kNever;
+    has_found_nothing_ = false;
     const std::size_t delivery = record_delivery(queue_id_, message.body, message.redelivered);
     if (queue_.type == Queue::Type::stream) {
       const auto properties = amqp::decode_properties(message.properties);
@@ -65,7 +85,7 @@ class Worker final : public AmqpClient {
 
   void work() override {
     constexpr Micros kLongJob = 12 * kSecond;
-    for (; !jobs_.empty(); jobs_.pop_front()) {
+    while (!jobs_.empty()) {
       Micros& began_at = history_.deliveries[jobs_.front().delivery].work_began_at;
       if (began_at == kNever) {
         began_at = world_.now();
@@ -73,19 +93,28 @@ class Worker final : public AmqpClient {
         job_ends_at_ = began_at + (is_long ? kLongJob : world_.prng.between(0, plan_.job_time));
       }
       if (scene_.phase == Phase::traffic && world_.now() < job_ends_at_) return;
-      answer(jobs_.front());
+      const bool leaves =
+          plan_.closes_at_once && scene_.phase == Phase::traffic && world_.prng.chance(1, 6);
+      answer(leaves ? jobs_.size() : 1);
+      if (leaves) return leave_at_once();
     }
+    if (plan_.polls) poll();
   }
 
-  void answer(Job job) {
+  /// Gives the same answer to the first `count` jobs, in one frame.
+  void answer(std::size_t count) {
     using enum Delivery::Answer;
-    if (scene_.phase == Phase::finish || world_.prng.chance(7, 8)) {
-      amqp_->send(amqp::BasicAck{job.tag, false});
-      return record_answer(job.delivery, acknowledged);
-    }
-    const bool requeues = !queue_.dead_letter_queue || world_.prng.chance(1, 3);
-    amqp_->send(amqp::BasicReject{job.tag, requeues});
-    record_answer(job.delivery, requeues ? requeued : rejected);
+    const std::uint64_t tag = jobs_[count - 1].tag;
+    Delivery::Answer outcome = acknowledged;
+    if (scene_.phase == Phase::traffic && world_.prng.chance(1, 8))
+      outcome = !queue_.dead_letter_queue || world_.prng.chance(1, 3) ? requeued : rejected;
+    if (outcome == acknowledged)
+      amqp_->send(amqp::BasicAck{tag, count > 1});
+    else if (count > 1 || world_.prng.chance(1, 2))
+      amqp_->send(amqp::BasicNack{tag, count > 1, outcome == requeued});
+    else
+      amqp_->send(amqp::BasicReject{tag, outcome == requeued});
+    for (; count > 0; --count, jobs_.pop_front()) record_answer(jobs_.front().delivery, outcome);
   }
 
   const QueueId queue_id_;
@@ -95,6 +124,9 @@ class Worker final : public AmqpClient {
   std::deque<Job> jobs_;
   Micros job_ends_at_{0};
   std::int64_t next_offset_{0};
+  Micros polled_at_{kNever};  ///< while a get awaits its answer
+  Micros next_poll_at_{0};
+  bool has_found_nothing_{false};
 };
 
 }  // namespace

@@ -1,0 +1,115 @@
+// Each row of the product's tables is drawn, or has a reason why it is not.
+#include <gtest/gtest.h>
+
+#include <boost/json/serialize.hpp>
+#include <map>
+#include <set>
+
+#include "cluster/metadata/argument_table.h"
+#include "node/broker/policies/policy_definition.h"
+#include "node/broker/policies/policy_keys.h"
+#include "node/broker/routing/exchange_types.h"
+#include "tests/simulation/combined/queue_versions.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+using RowNames = std::set<std::string>;
+using RowReasons = std::map<std::string, const char*>;
+
+class DrawTest : public ::testing::Test {
+ protected:
+  static constexpr std::uint64_t kSeeds = 300;
+
+  static void for_each_plan(const std::function<void(const Plan&)>& visit) {
+    for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+      World world(seed);
+      visit(draw_plan(world.prng));
+    }
+  }
+
+  static void expect_drawn_or_excused(const RowNames& rows, const RowNames& drawn,
+                                      const RowReasons& reasons = {}) {
+    for (const std::string& row : rows)
+      EXPECT_NE(drawn.contains(row), reasons.contains(row))
+          << row << " needs either a draw or a reason";
+    for (const auto& [row, reason] : reasons)
+      EXPECT_TRUE(rows.contains(row))
+          << row << " is not in the table, so this is stale: " << reason;
+  }
+};
+
+constexpr const char* kQueueDeduplication =
+    "The checker does not know which repeated messages a queue refuses as duplicates.";
+
+TEST_F(DrawTest, EachQueueArgumentIsDrawn) {
+  RowNames rows, drawn;
+  for (const metadata::QueueArgument& row : metadata::queue_arguments()) rows.emplace(row.name);
+  for_each_plan([&drawn](const Plan& plan) {
+    for (QueueId queue = 0; queue < plan.queues.size(); ++queue)
+      for (const auto& [name, value] : queue_arguments(plan, queue)) drawn.emplace(name);
+  });
+  expect_drawn_or_excused(rows, drawn,
+                          {{"x-message-deduplication", kQueueDeduplication},
+                           {"x-deduplication-header", kQueueDeduplication}});
+}
+
+TEST_F(DrawTest, EachPolicyKeyIsDrawnInAValidPolicy) {
+  constexpr const char* kOfExchanges = "Exchanges get their settings only as arguments.";
+  constexpr const char* kOfFederation = "The simulated nodes run no federation links.";
+  RowNames rows, drawn;
+  for (const metadata::PolicyKey* key : broker::policy_keys()) rows.emplace(key->name);
+  for_each_plan([&drawn](const Plan& plan) {
+    for (QueueId queue = 0; queue < plan.queues.size(); ++queue) {
+      std::vector<Limits> all_limits = plan.plan_of(queue).policy_limits;
+      all_limits.emplace_back();
+      for (const Limits& limits : all_limits) {
+        const boost::json::object policy = queue_policy(plan, queue, limits);
+        if (policy.empty()) continue;
+        const std::string text = boost::json::serialize(policy);
+        EXPECT_TRUE(broker::parse_policy_definition(text, false)) << text;
+        EXPECT_TRUE(broker::suits_queue_type(policy, declared_type(plan.queues[queue].type)))
+            << text;
+        for (const auto& [key, value] : policy) drawn.emplace(key);
+      }
+    }
+  });
+  expect_drawn_or_excused(
+      rows, drawn,
+      {{"x-message-deduplication", kQueueDeduplication},
+       {"alternate-exchange", kOfExchanges},
+       {"x-cache-size", kOfExchanges},
+       {"x-cache-ttl", kOfExchanges},
+       {"x-cache-persistence", kOfExchanges},
+       {"federation-upstream", kOfFederation},
+       {"federation-upstream-set", kOfFederation},
+       {"federation-upstream-pattern", kOfFederation},
+       {"protected", "It only refuses purges and deletions, and does not act on messages."}});
+}
+
+TEST_F(DrawTest, EachExchangeTypeIsDrawn) {
+  RowNames rows{"x-federation-upstream"}, drawn;
+  for (const auto& type : broker::routing::exchange_types()) rows.emplace(type.name);
+  for_each_plan([&drawn](const Plan& plan) {
+    for (const Flow& flow : plan.flows) drawn.insert(flow.exchange_type);
+  });
+  expect_drawn_or_excused(rows, drawn);
+}
+
+TEST_F(DrawTest, EachQueueTypeIsDrawnAtEachCompatibilityLevel) {
+  const auto row_name = [](metadata::QueueType type, metadata::CompatLevel level) {
+    return fmt::format("{} at {}", queue_type_name(type), compat_level_name(level));
+  };
+  RowNames rows, drawn;
+  for (const metadata::QueueType type : broker::kQueueTypes)
+    for (int level = 0; level <= static_cast<int>(metadata::kNewestLevel); ++level)
+      rows.insert(row_name(type, static_cast<metadata::CompatLevel>(level)));
+  for_each_plan([&](const Plan& plan) {
+    for (const Queue& queue : plan.queues)
+      drawn.insert(row_name(declared_type(queue.type), plan.level));
+  });
+  expect_drawn_or_excused(rows, drawn);
+}
+
+}  // namespace
+}  // namespace warren::simulation::combined
