@@ -7,7 +7,8 @@ namespace warren::broker {
 namespace {
 
 /// Rises with the priority, and within a priority falls with the load.
-std::int64_t round_rank(const Consumer& c) { return (std::int64_t{c.spec.priority} << 32) + (UINT32_MAX - c.load); }
+std::int64_t round_rank(std::int32_t priority, std::uint32_t load) { return (std::int64_t{priority} << 32) + (UINT32_MAX - load); }
+std::int64_t round_rank(const Consumer& c) { return round_rank(c.spec.priority, c.load); }
 
 }  // namespace
 
@@ -86,10 +87,18 @@ std::vector<ConsumerSink*> Consumers::dispose(Remains& remains) {
   return sinks;
 }
 
-void Consumers::set_balancer(Balancer* balancer) {
-  if (std::exchange(balancer_, balancer) == balancer) return;
+void Consumers::set_balanced(bool is_balanced, RoomListener* listener) {
+  listener_ = listener;
+  if (is_balanced_ == is_balanced) return;
+  is_balanced_ = is_balanced;
   for (const auto& c : order_)
     if (c->listed) update_load(*c);
+}
+
+bool Consumers::would_be_next(const Consumer& c) {
+  if (c.waiting || !c.has_credit()) return false;
+  const Consumer* const other = next();
+  return other == nullptr || round_rank(c.spec.priority, load_of(c)) >= round_rank(*other);
 }
 
 void Consumers::give_up(HolderId first, HolderId end) {
@@ -139,9 +148,9 @@ bool Consumers::renew(Consumer& c) {
     if (c.waiting || !c.has_credit() || nodes_.skips(c.spec.node) || !c.sink->can_take()) return false;
     list(c);
   }
-  if (balancer_ != nullptr) {
+  if (is_balanced_) {
     if (c.load != load_of(c)) update_load(c);
-    balancer_->on_room(c.spec.holder);
+    if (listener_ != nullptr) listener_->on_room(c.spec.holder);
   }
   return true;
 }
@@ -162,8 +171,9 @@ std::optional<Millis> Consumers::next_review(Millis now) const {
   return nodes_.skips_any() ? std::optional(now + kReviewMs) : std::nullopt;
 }
 
+/// The automatic acknowledgements that another node collects for a while are no load.
 std::uint32_t Consumers::load_of(const Consumer& c) const {
-  return balancer_ == nullptr ? 0 : static_cast<std::uint32_t>(c.holder->held.size());
+  return !is_balanced_ || c.spec.no_ack ? 0 : static_cast<std::uint32_t>(c.holder->held.size());
 }
 
 /// The consumer goes behind the others with its load, so those that never hold anything take turns.

@@ -61,13 +61,13 @@ using ConsumerSet = std::set<std::unique_ptr<Consumer>, BySubscription>;
 /// one consumer does not wait, and nobody while the former leader's is expected; 3. no round is empty, and they ascend by rank.
 class Consumers {
  public:
-  class Balancer {
+  class RoomListener {
    public:
     /// The consumer has subscribed, settled or resumed, and can take a message.
     virtual void on_room(HolderId holder) = 0;
 
    protected:
-    ~Balancer() = default;
+    ~RoomListener() = default;
   };
 
   /// With `preempts`, the single active consumer makes way for one of a higher priority as soon as
@@ -97,9 +97,13 @@ class Consumers {
   /// The same for all consumers, whose sinks are returned. Their holders must not be used any more.
   std::vector<ConsumerSink*> dispose(Remains& remains);
 
-  /// With a balancer, the turn within a priority goes to a consumer that holds the fewest messages.
-  /// With null, it goes round.
-  void set_balancer(Balancer* balancer);
+  /// If the consumers are balanced, the turn within a priority goes to one with the lowest load,
+  /// which is the number of messages that await its acknowledgement. Otherwise it goes round.
+  /// `listener` may be null, and is called only while the consumers are balanced.
+  void set_balanced(bool is_balanced, RoomListener* listener);
+  bool is_balanced() const { return is_balanced_; }
+  /// Whether no consumer that can take a message ranks above `c`, which need not be listed.
+  bool would_be_next(const Consumer& c);
   /// Whose turn it is; nothing when nobody can take a message.
   Consumer* next() {
     while (!rounds_.empty()) {
@@ -113,7 +117,7 @@ class Consumers {
   void served(Consumer& c) {
     if (!c.has_credit()) {
       unlist(c);
-    } else if (balancer_ != nullptr) {
+    } else if (is_balanced_) {
       update_load(c);
     } else if (rounds_.back().head == &c) {
       rounds_.back().head = c.next;
@@ -158,7 +162,8 @@ class Consumers {
 
   bool single_active_;
   bool by_priority_;
-  bool preempts_;
+  bool preempts_ : 1;
+  bool is_balanced_ : 1 {false};
   bool has_news_{false};
   std::uint32_t exclusive_count_{0};
   std::uint64_t last_number_{0};
@@ -167,7 +172,7 @@ class Consumers {
   std::vector<Round> rounds_;
   ConsumerNodes nodes_;
   std::unique_ptr<FormerConsumer> former_;
-  Balancer* balancer_{nullptr};
+  RoomListener* listener_{nullptr};
 };
 
 }  // namespace warren::broker

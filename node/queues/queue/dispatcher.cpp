@@ -18,8 +18,7 @@ Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settin
       enqueuer_(state_, departures_, dead_letters_),
       consumers_(settings->single_active, state_.quorum, state_.weighted || state_.ranked),
       last_used_(host.steady_ms()) {
-  reconcile_groups();
-  state_.gate.configure(state_, unacked_);
+  configure_deliveries();
 }
 
 Dispatcher::~Dispatcher() = default;
@@ -40,8 +39,13 @@ void Dispatcher::reconcile_groups() {
     groups.reset();
   }
   if (is_wanted && !groups) groups = std::make_unique<MessageGroups>(*this, *settings.grouping);
-  consumers_.set_balancer(groups.get());
   state_.ready.set_returns_first(state_.quorum && !groups);
+}
+
+void Dispatcher::configure_deliveries() {
+  reconcile_groups();
+  state_.gate.configure(state_, unacked_);
+  consumers_.set_balanced(state_.groups || state_.gate.has_limits(), state_.groups.get());
 }
 
 // ---- messages come ------------------------------------------------------------------------------
@@ -116,6 +120,7 @@ void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
   // The successor of a single active consumer may be searched among all others.
   const std::size_t searched = state_.settings->single_active && state_.quorum ? consumers_.size() : 0;
   state_.host.turn_budget().pay(kConsumerEndCost + 20 * static_cast<WorkUnits>(searched));
+  state_.gate.end_reservation(consumer);
   last_used_ = state_.host.steady_ms();
   state_.window.consumers_changed();
   if (state_.leads && consumers_.empty())
@@ -129,7 +134,9 @@ void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
 void Dispatcher::resume(HolderId id) {
   const auto it = holders_.find(id);
   if (it == holders_.end() || it->second.consumer == nullptr) return;
-  if (consumers_.renew(*it->second.consumer) && !state_.ready.empty()) state_.wants_pump = true;
+  if (!consumers_.renew(*it->second.consumer)) return;
+  state_.gate.end_reservation(*it->second.consumer);
+  if (!state_.ready.empty()) state_.wants_pump = true;
 }
 
 // ---- delivering ---------------------------------------------------------------------------------
@@ -181,7 +188,7 @@ WorkUnits cost_of_deliveries(std::uint64_t count, std::uint64_t bytes) {
 
 }  // namespace
 
-bool Dispatcher::deliver_stretch() {
+bool Dispatcher::deliver_stretch(std::uint64_t most) {
   const ReadyIndex::Head head = state_.ready.head();
   Cursor& cursor = state_.cursor_of(head.level);
   Run* run = state_.ledger.open(cursor, head.first);
@@ -194,7 +201,7 @@ bool Dispatcher::deliver_stretch() {
   // The first delivery of a turn to a connection costs far more than a further one.
   constexpr std::size_t kManyConsumers = 128;
   Position end = std::min({head.end, run->end(), limit});
-  end = head.first + std::min(end - head.first, state_.gate.room());
+  end = head.first + std::min(end - head.first, most);
   if (consumers_.size() > kManyConsumers) end = std::min(end, head.first + kManyConsumers);
   const bool logged = run->logged();
   const bool ttl = departures_.ttl_active();
@@ -330,6 +337,8 @@ bool Dispatcher::pump() {
 /// must not expire at the end of the turn.
 bool Dispatcher::deliver_ready() {
   if (consumers_.review_nodes(state_.host)) state_.wants_pump = true;
+  state_.gate.begin_deliveries(awaited_ && consumers_.is_balanced() &&
+                               !state_.settings->single_active && awaited_->has_resubscribing());
   if (is_reordering() || (awaited_ && awaited_->delays_deliveries())) return consumers_.any_listed();
   RosterKeeper(*this).enter_consumers();
   if (state_.groups) return KeyedDelivery(*this).deliver();
@@ -337,11 +346,13 @@ bool Dispatcher::deliver_ready() {
   const TurnBudget& budget = state_.host.turn_budget();
   const WorkUnits assured_until = budget.spent() + kSliceOfWork / 2;
   while (state_.gate.is_open() && !state_.ready.empty() && consumers_.next() != nullptr) {
+    const std::uint64_t room = state_.gate.room_for(*consumers_.next());
+    if (room == 0) break;
     if (!budget.has_room() && budget.spent() >= assured_until) {
       state_.wants_pump = true;
       return true;
     }
-    if (!deliver_stretch()) return true;
+    if (!deliver_stretch(room)) return true;
   }
   return false;
 }
@@ -360,7 +371,10 @@ void Dispatcher::on_dead_letter(Position p, bool accepted) {
 }
 
 void Dispatcher::hold(HolderId id, const Held& held) {
-  holder_of(id).hold(held, state_.host.steady_ms());
+  Holder& holder = holder_of(id);
+  holder.hold(held, state_.host.steady_ms());
+  if (consumers_.is_balanced() && holder.consumer != nullptr && holder.consumer->listed)
+    consumers_.served(*holder.consumer);
   unacked_.hold(held);
   if (state_.groups) state_.groups->note_moved(held.position, {MessageGroups::Place::Kind::held, id});
 }
@@ -421,6 +435,7 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
     if (holder.held.empty()) holders_.erase(it);
   } else {
     consumers_.renew(*holder.consumer);
+    state_.gate.note_settled(*holder.consumer, consumers_);
   }
   if (state_.ledger.has_pending() || (!state_.ready.empty() && consumers_.any_listed()))
     state_.wants_pump = true;

@@ -136,7 +136,7 @@ class Dispatcher final : public LiveSource {
   bool deliver_ready();
   /// Whether returned messages are on their way to their places. Nothing may overtake them.
   bool is_reordering() const { return !returns_.empty() || state_.ready.is_sorting(); }
-  bool deliver_stretch();
+  bool deliver_stretch(std::uint64_t most);
   Choice choose_head();
   /// The next message is in `run`, but may not leave yet. `run` is null while it is being read.
   Choice wait_for(const Run* run);
@@ -144,6 +144,8 @@ class Dispatcher final : public LiveSource {
   Held check_out(const Choice& choice);
   /// Starts or ends message groups, as the settings say.
   void reconcile_groups();
+  /// Applies the settings to the message groups, the gate and the order of the consumers.
+  void configure_deliveries();
   void hold(HolderId id, const Held& held);
   TakeOver::Holders holder_calls();
   Holder& holder_of(HolderId id);

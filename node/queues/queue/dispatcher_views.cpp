@@ -48,8 +48,7 @@ void Dispatcher::on_timer() {
 void Dispatcher::settings_changed(bool new_lease) {
   if (new_lease) last_used_ = state_.host.steady_ms();
   departures_.forget_expiries();
-  reconcile_groups();
-  state_.gate.configure(state_, unacked_);
+  configure_deliveries();
   state_.wants_pump = true;
   dead_letters_.retry_now();
 }

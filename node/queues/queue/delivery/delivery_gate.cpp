@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "node/queues/queue/consumers.h"
+#include "node/queues/queue/delivery/reserved_places.h"
 #include "node/queues/queue/queue_state.h"
 #include "node/queues/queue/returns/return_backlog.h"
 
@@ -32,6 +33,9 @@ struct DeliveryGate::Limits {
     const std::uint64_t in_work = unacked.count - unacked.automatic + state.withheld.count();
     return pace.max_unacked - std::min(pace.max_unacked, in_work);
   }
+  bool is_rate_scarce(Millis time) const {
+    return rate_room(time) <= static_cast<std::uint64_t>(capacity() / 2);
+  }
   Millis now() const { return state.host.steady_ms(); }
 
   const QueueState& state;
@@ -39,6 +43,7 @@ struct DeliveryGate::Limits {
   DeliveryPace pace{};
   double tokens{0};
   Millis counted_at{0};
+  ReservedPlaces reserved{};
 };
 
 DeliveryGate::DeliveryGate(bool is_paused) : is_paused_(is_paused) {}
@@ -69,6 +74,37 @@ std::uint64_t DeliveryGate::room_within_limits() const {
   return std::min(limits_->rate_room(limits_->now()), limits_->unacked_room());
 }
 
+void DeliveryGate::begin_deliveries(bool expects_consumers) {
+  expects_consumers_ = expects_consumers;
+  if (limits_) limits_->reserved.expire(limits_->now());
+}
+
+void DeliveryGate::note_settled(const Consumer& consumer, Consumers& consumers) {
+  if (!limits_ || limits_->pace.max_unacked == 0 || consumer.spec.no_ack) return;
+  if (!consumer.sink->can_take() && consumers.would_be_next(consumer))
+    limits_->reserved.reserve(consumer.spec.holder, limits_->now());
+  else
+    end_reservation(consumer);
+}
+
+void DeliveryGate::end_reservation(const Consumer& consumer) {
+  if (limits_) limits_->reserved.release(consumer.spec.holder);
+}
+
+std::uint64_t DeliveryGate::unreserved_room(const Consumer& consumer) const {
+  std::uint64_t spare = 0;
+  if (!expects_consumers_) {
+    const std::uint64_t places = limits_->unacked_room();
+    spare = places - std::min<std::uint64_t>(places, limits_->reserved.size());
+  }
+  return std::min(room(), std::max<std::uint64_t>(spare, consumer.load == 0 ? 1 : 0));
+}
+
+bool DeliveryGate::is_scarce() const {
+  return limits_ && (limits_->is_rate_scarce(limits_->now()) ||
+                     limits_->unacked_room() <= limits_->pace.max_unacked / 2);
+}
+
 std::uint64_t DeliveryGate::largest_room() const {
   if (!limits_) return kUnlimited;
   const DeliveryPace& pace = limits_->pace;
@@ -83,9 +119,15 @@ Millis DeliveryGate::next_due(const Consumers& consumers) const {
     return kNeverDue;
   // The pump may have missed a token that has come since it began.
   const Millis began = limits_->state.now_steady;
-  if (limits_->rate_room(began) != 0) return kNeverDue;
-  const double wait_ms = std::ceil((1 - limits_->tokens_at(began)) * 1000 / limits_->pace.max_rate);
-  return began + static_cast<Millis>(std::clamp(wait_ms, kShortestWaitMs, kLongestWaitMs));
+  const ReservedPlaces& reserved = limits_->reserved;
+  const Millis due = reserved.size() == 0 ? kNeverDue : std::max(reserved.period_end(), began + 1);
+  const std::uint64_t room = limits_->rate_room(began);
+  // The window of a message group may wait until the rate is no longer scarce.
+  if (room != 0 && !(limits_->state.groups && limits_->is_rate_scarce(began))) return due;
+  const double missing = static_cast<double>(room + 1) - limits_->tokens_at(began);
+  const double wait_ms = std::ceil(missing * 1000 / limits_->pace.max_rate);
+  return std::min(
+      due, began + static_cast<Millis>(std::clamp(wait_ms, kShortestWaitMs, kLongestWaitMs)));
 }
 
 PaceLimit DeliveryGate::reached_limit(const Consumers& consumers) const {

@@ -301,6 +301,12 @@ bool AwaitedNodes::has_absent() const {
   return std::ranges::any_of(nodes_, [](const auto& n) { return n.second.phase == Phase::absent; });
 }
 
+bool AwaitedNodes::has_resubscribing() const {
+  return std::ranges::any_of(nodes_, [](const auto& n) {
+    return n.second.phase == Phase::resubscribing && n.second.consumers.count != 0;
+  });
+}
+
 bool AwaitedNodes::shuts_out(const ConsumerSpec& spec) const {
   return !state_.settings->single_active && std::ranges::any_of(nodes_, [&spec](const auto& n) {
     const Subscribers& awaited = n.second.consumers;

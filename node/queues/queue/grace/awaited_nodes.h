@@ -45,6 +45,8 @@ class AwaitedNodes {
   /// The consumers that still exist for their clients.
   std::uint64_t consumer_count() const;
   bool has_absent() const;
+  /// Whether a node has reported consumers that have not subscribed again yet.
+  bool has_resubscribing() const;
   /// Whether the new consumer of a classic queue conflicts with an awaited one.
   bool shuts_out(const ConsumerSpec& spec) const;
   /// Whether no message may overtake the withheld ones, because the queue has a sole consumer or

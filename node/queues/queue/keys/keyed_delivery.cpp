@@ -4,7 +4,7 @@ namespace warren::broker {
 
 bool KeyedDelivery::deliver() {
   Consumers& consumers = queue_.consumers_;
-  if (!state_.gate.is_open() || state_.ready.empty() || consumers.next() == nullptr) return false;
+  if (state_.ready.empty() || !has_admitted_consumer()) return false;
   if (!groups_.prepare()) return true;
   state_.ledger.pager().read_ahead();
   Reading reading = Reading::advanced;
@@ -12,12 +12,19 @@ bool KeyedDelivery::deliver() {
   while (reading == Reading::advanced && consumers.next() != nullptr) {
     // A long search for a free key must not use up the turns of the keys that have a holder.
     if (!groups_.schedule().has_free_offer()) waits = !serve_owners();
+    if (!has_admitted_consumer()) break;
     Consumer* const consumer = consumers.next();
-    if (consumer == nullptr || !state_.gate.is_open()) break;
     reading = read_until_free_offer();
     if (reading == Reading::advanced && !serve(*consumer)) reading = Reading::waits;
   }
-  return (!serve_owners() || waits || reading == Reading::waits) && state_.gate.is_open();
+  if (serve_owners() && !waits && reading != Reading::waits) return false;
+  return consumers.any_listed() ? has_admitted_consumer() : state_.gate.is_open();
+}
+
+/// Whether the gate lets a message out to the consumer whose turn it is.
+bool KeyedDelivery::has_admitted_consumer() {
+  const Consumer* const next = queue_.consumers_.next();
+  return next != nullptr && state_.gate.room_for(*next) != 0;
 }
 
 /// Whether an unread message has a higher priority than the best offer.
@@ -39,11 +46,13 @@ KeyedDelivery::Reading KeyedDelivery::read_until_free_offer() {
 }
 
 /// A key changes its consumer only when its window is empty. An idle consumer gains nothing from a
-/// key that is its owner's only work. Requires: the owner can take a message.
+/// key that is its owner's only work, unless the window would also use up the queue's pace.
+/// Requires: the owner can take a message.
 bool KeyedDelivery::should_drain(const Consumer& owner, const KeySchedule::Offer& offer) {
   const Consumer& next = *queue_.consumers_.next();
   return next.spec.priority > owner.spec.priority ||
-         (next.holder->held.empty() && owner.holder->held.size() > offer.held);
+         (next.holder->held.empty() && owner.holder->held.size() > offer.held) ||
+         (next.load < owner.load && state_.gate.is_scarce());
 }
 
 KeyedDelivery::Refill KeyedDelivery::refill_windows(HolderId owner) {
@@ -95,7 +104,7 @@ Dispatcher::Choice KeyedDelivery::open_offer(HolderId holder) {
 
 /// Returns false if the delivery waits.
 bool KeyedDelivery::serve(Consumer& consumer) {
-  if (!state_.gate.is_open()) return false;
+  if (state_.gate.room_for(consumer) == 0) return false;
   const ConsumerSpec& spec = consumer.spec;
   const Dispatcher::Choice choice = open_offer(spec.holder);
   if (choice.run == nullptr) return !choice.waits;

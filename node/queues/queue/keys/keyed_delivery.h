@@ -25,6 +25,7 @@ class KeyedDelivery {
   using Reading = MessageGroups::Reading;
   enum class Refill : std::uint8_t { done, drains, waits };
 
+  bool has_admitted_consumer();
   bool has_unread_priority() const;
   Reading read_until_free_offer();
   Dispatcher::Choice open_offer(HolderId holder);

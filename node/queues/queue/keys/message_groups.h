@@ -19,7 +19,7 @@ namespace warren::broker {
 
 /// Invariant: the schedule has every live message below first_unread() that is not a dead letter.
 /// Of the later ones, it has only some that are held.
-class MessageGroups final : public Consumers::Balancer {
+class MessageGroups final : public Consumers::RoomListener {
  public:
   using Place = KeySchedule::Place;
   /// `waits`: for a body, the log or the next turn. `ended`: at the last message or at the bound.

@@ -67,6 +67,41 @@ TEST_F(PacedLeadersTest, ANewLeaderCountsTheJobsInWork) {
   }
 }
 
+TEST_F(PacedLeadersTest, ABusyWorkerGetsNoPlacesOfAWorkerOnAnotherNode) {
+  everywhere(metadata::PutPolicy{{"/", "pace", ".*", "queues", R"({"max-unacked":4})", 0, false}});
+  begin(GracePlot::leader_stays);
+  TestClient& busy = worker_on(1, {});
+  TestClient& quick = worker_on(3, {});
+  submit(Texts(100, "job"));
+  EXPECT_EQ(received(busy), 2U);
+  std::uint64_t tag = 0;
+  for (const MemberId leader : {1, 2, 3, 1, 3, 2}) {
+    for (int round = 0; round < 3; ++round) {
+      EXPECT_EQ(received(quick), 2U) << "before the election of " << leader;
+      ack(quick, ++tag);
+      ack(quick, ++tag);
+      if (round == 2) elect(leader);
+      elapse(500);
+    }
+    EXPECT_EQ(received(busy), 0U) << "after the election of " << leader;
+  }
+}
+
+TEST_F(PacedLeadersTest, AWorkerWithAChannelPrefetchOnAnotherNodeKeepsItsPlace) {
+  everywhere(metadata::PutPolicy{{"/", "pace", ".*", "queues", R"({"max-unacked":3})", 0, false}});
+  begin(GracePlot::leader_stays);
+  TestClient& busy = worker_on(2, {});
+  TestClient& quick = worker_on(3, {});
+  ask(quick, amqp::BasicQos{0, 1, true});
+  submit(Texts(100, "job"));
+  for (std::uint64_t tag = 1; tag <= 20; ++tag) {
+    ASSERT_EQ(received(quick), 1U);
+    ack(quick, tag);
+    run();
+  }
+  EXPECT_EQ(received(busy), 2U);
+}
+
 TEST_F(PacedLeadersTest, ANewLeaderKeepsTheRateWithoutABurst) {
   begin_with(R"({"max-delivery-rate":4})", GracePlot::leader_stays);
   elapse(60'000);

@@ -33,6 +33,15 @@ class DeliveryGateTest : public QueueTest, public testing::WithParamInterface<bo
       if (host_.timer != 0 && host_.timer <= host_.steady_ms()) advance(0);
     }
   }
+  /// The consumer acknowledges its deliveries one by one, for as long as it gets more.
+  void work_off(const FakeSink& sink) {
+    react();
+    for (std::size_t done = 0; done < sink.got.size(); ++done) finish(sink, done);
+  }
+  void finish(const FakeSink& sink, std::size_t index) {
+    settle(sink.got.at(index).holder, {sink.got.at(index).position});
+    react();
+  }
   PaceLimit limit() const { return queue_->stats().progress.limit; }
 };
 
@@ -45,6 +54,112 @@ TEST_P(DeliveryGateTest, AllConsumersShareTheRate) {
   elapse(2'050);
   EXPECT_EQ(manual.got.size() + automatic.got.size(), 21U);
   EXPECT_EQ(limit(), PaceLimit::rate);
+}
+
+TEST_P(DeliveryGateTest, ABusyConsumerKeepsOnlyItsShareOfMaxUnacked) {
+  begin({0, 4}, 0);
+  const FakeSink &busy = consume(1), &quick = consume(2);
+  send(50);
+  work_off(quick);
+  EXPECT_EQ(busy.got.size(), 2U);
+  EXPECT_EQ(quick.got.size(), 48U);
+}
+
+TEST_P(DeliveryGateTest, ABusyConsumerLeavesTheRateToIdleOnes) {
+  begin({10, 0}, 50);
+  const FakeSink &busy = consume(1), &quick = consume(2);
+  elapse(150);
+  for (std::size_t done = 0; done < 20; ++done) {
+    finish(quick, done);
+    elapse(100);
+  }
+  EXPECT_EQ(busy.got.size(), 1U);
+}
+
+TEST_P(DeliveryGateTest, AConsumerPriorityCountsBeforeTheLoad) {
+  begin({0, 4}, 0);
+  const FakeSink &spare = consume(1), &preferred = consume(2, {.priority = 1, .prefetch = 3});
+  send(10);
+  EXPECT_EQ(preferred.got.size(), 3U);
+  EXPECT_EQ(spare.got.size(), 1U);
+}
+
+TEST_P(DeliveryGateTest, TheRoundRobinReturnsWhenTheLimitEnds) {
+  begin({0, 100}, 5);
+  const FakeSink& first = consume(1);
+  react();
+  const FakeSink& second = consume(2);
+  change({});
+  publish({Message{"", true, 0, kNoExpiration, "a"}, Message{"", true, 0, kNoExpiration, "b"}});
+  run();
+  EXPECT_EQ(first.got.size(), GetParam() ? 5U : 6U);
+  EXPECT_EQ(second.got.size(), GetParam() ? 2U : 1U);
+}
+
+TEST_P(DeliveryGateTest, APlaceWaitsBrieflyForCreditThatFollowsTheAcknowledgement) {
+  begin({0, 3}, 0);
+  const FakeSink& busy = consume(1);
+  FakeSink& pulling = consume(2);
+  pulling.room = 1;
+  send(50);
+  for (std::size_t done = 0; done < 20; ++done) {
+    finish(pulling, done);
+    elapse(90);
+    pulling.room = 1;
+    queue_->resume(2);
+    react();
+  }
+  EXPECT_EQ(busy.got.size(), 2U);
+  finish(pulling, 20);
+  elapse(210);
+  EXPECT_EQ(busy.got.size(), 3U);
+}
+
+TEST_P(DeliveryGateTest, AnIdleConsumerTakesAPlaceThatWaitsForCredit) {
+  begin({0, 1}, 5);
+  FakeSink& pulling = consume(1);
+  pulling.room = 1;
+  react();
+  const FakeSink& idle = consume(2);
+  finish(pulling, 0);
+  EXPECT_EQ(idle.got.size(), 1U);
+}
+
+TEST_P(DeliveryGateTest, AnAcknowledgementVisitsFewOfManyConsumers) {
+  begin({0, 2'000}, 0, transient);
+  for (HolderId holder = 1; holder <= 2'000; ++holder) consume(holder);
+  std::vector<Message> messages;
+  for (int n = 0; n < 2'001; ++n)
+    messages.push_back({"", true, 0, kNoExpiration, std::to_string(n)});
+  publish(messages);
+  run();
+  for (const auto& sink : sinks_) sink->visits = 0;
+  finish(*sinks_[1'000], 0);
+  EXPECT_EQ(sinks_[1'000]->got.size(), 2U);
+  EXPECT_LT(std::ranges::count_if(sinks_, [](const auto& sink) { return sink->visits != 0; }), 5);
+}
+
+using PacedWindowTest = DeliveryGateTest;
+INSTANTIATE_TEST_SUITE_P(Grouped, PacedWindowTest, testing::Values(true));
+
+TEST_P(PacedWindowTest, TheWindowOfOneKeyLeavesPlacesForLaterKeys) {
+  begin({0, 4}, 0);
+  const FakeSink &busy = consume(1), &quick = consume(2);
+  publish(std::vector<Message>(20, Message{"long"}));
+  run();
+  send(50);
+  work_off(quick);
+  EXPECT_EQ(busy.got.size(), 2U);
+  EXPECT_EQ(quick.got.size(), 50U);
+}
+
+TEST_P(PacedWindowTest, TheWindowOfTheOnlyKeyGetsTheRateThatNobodyElseNeeds) {
+  begin({10, 0}, 0);
+  const FakeSink& owner = consume(1);
+  consume(2);
+  publish(std::vector<Message>(100, Message{"long"}));
+  elapse(2'050);
+  EXPECT_EQ(owner.got.size(), 16U);
 }
 
 TEST_P(DeliveryGateTest, IdleTimeSavesUpOneSecond) {
