@@ -165,6 +165,30 @@ def celery_groups(suite):
 
 
 @program
+def celery_pace(suite):
+    if suite.kind == "oracle":
+        return 0, []  # RabbitMQ cannot pace a queue.
+    node = suite.node("celery_pace").start()
+    node.ctl("set_policy", "pace", "^(early|late|countdown)$", '{"max-unacked": 2}')
+    node.ctl("set_policy", "retry", "^rejected$",
+             '{"max-unacked": 2, "delayed-retry-type": "all", "delayed-retry-min": 1000}')
+    env = {**environment(suite, AMQP_PORT=str(node.port), JOBS_EVENTS=str(node.folder / "events"),
+                         JOBS_CTL=str(node.bin / "rabbitmqctl"), JOBS_NODE=node.name,
+                         C_FORCE_ROOT="1", PYTHONPATH=str(HERE / "celery")), **node.env}
+    return suite.run_command("celery_pace", ["/usr/bin/python3", HERE / "celery" / "pace.py"], env)
+
+
+@program
+def messenger_pace(suite):
+    if suite.kind == "oracle":
+        return 0, []  # RabbitMQ cannot pace a queue.
+    node = suite.node("messenger_pace").start()
+    node.ctl("set_policy", "pace", "^jobs$", '{"max-unacked": 1}', "--apply-to", "queues")
+    command = ["php", "-d", "include_path=/usr/share/php", HERE / "php" / "messenger_pace.php"]
+    return suite.run_command("messenger_pace", command, environment(suite, AMQP_PORT=str(node.port)))
+
+
+@program
 def librabbitmq(suite):
     binary = suite.folder / "c_client"
     build(["gcc", "-std=gnu11", "-Wall", "-Wextra", "-Wno-clobbered", "-o", binary,
