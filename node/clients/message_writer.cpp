@@ -256,6 +256,10 @@ MessageWriter::Outcome MessageWriter::hand_over(const Route& route) {
   }
   if (route.unreachable) [[unlikely]]
     batch_->reject(ref.number, 0, RefusalReason::outage);
+  // The copy of the properties is not charged to the budget, so a large one is not kept.
+  constexpr std::size_t kRememberedHeadersMax = 128 << 10;
+  if (checked_.scan().headers.size() > kRememberedHeadersMax) [[unlikely]]
+    std::exchange(checked_, {});
   return route.targets.empty() ? hand_to_nobody(route) : Outcome::queued;
 }
 

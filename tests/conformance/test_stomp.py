@@ -414,6 +414,8 @@ SEND = b"SEND\ndestination:/topic/a\n"
        "short length": (SEND + b"content-length:1\n\nab\0", "Malformed frame"),
        "announced size": (SEND + b"content-length:9223372036854775808\n\n", "Frame too large"),
        "body": (SEND + b"\n" + b"x" * (FRAME_MAX - len(SEND)), "Frame too large"),
+       "header": (SEND + b"h:" + b"x" * FRAME_MAX, "Frame too large"),
+       "header of an ACK": (b"ACK\nid:" + b"x" * 65_536, "Frame too large"),
        "headers": (SEND + b"h:1\n" * 256, "Frame too large"),
        "open transactions": (b"".join(encode("BEGIN", {"transaction": n}) for n in range(129)),
                              "Too many transactions")}, web=False)
@@ -422,6 +424,16 @@ def test_bad_input_is_answered_and_closes(env, new, bad):
     client.write(encode("SEND", {"destination": env.name(), "receipt": "earlier"}) + bad[0])
     eq(client.expect("RECEIPT")["receipt-id"], "earlier")
     client.error(bad[1], closes=True)
+
+
+@rule(table={"64 KiB": 65_536, "nearly a frame": FRAME_MAX - 100}, web=False)
+def test_a_long_header_reaches_the_subscriber(env, new, size):
+    client, queue, lines = new().connect(), env.name(), ["before", "x" * size, "y" * size, "after"]
+    for line in lines:
+        client.send("SEND", {"destination": queue, "line": line, "receipt": "r"}, b"body")
+        client.expect("RECEIPT")
+    client.send("SUBSCRIBE", {"destination": queue, "id": "1"})
+    eq([client.expect("MESSAGE")["line"] == line for line in lines], [True] * 4)
 
 
 @rule()

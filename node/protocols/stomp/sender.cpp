@@ -72,6 +72,7 @@ void Sender::publish(broker::Attempt attempt) {
   }
   const auto finish = [this] {
     writer_.finish();
+    properties_.headers.reset();
     receipts_.count_message();
     connection_.complete();
   };

@@ -111,7 +111,9 @@ bool Session::read_frame(std::string_view& bytes) {
     if (bytes.empty()) return false;
     channel_->consumers.finish_settlement();
   }
+  if (!reader_.in_body() && !admits_head()) return false;
   Result<bool> read = reader_.in_body() ? Result<bool>(true) : reader_.read_head(bytes, frame_);
+  if (read && !*read) admits_head();
   if (read && *read) {
     if (channel_ && frame_.command == "SEND" && !admits_send()) return false;
     if (channel_ && !reader_.ends_within(bytes, frame_) && !admits_body(bytes.size())) return false;
@@ -142,11 +144,19 @@ bool Session::admits_send() {
   return admitted_;
 }
 
+/// Long headers need memory as a body of unknown size does.
+bool Session::admits_head() {
+  const std::size_t received = reader_.long_head_bytes();
+  return received == 0 || !channel_ ||
+         passes(admission().body({received, options_.max_frame_size - received, false}));
+}
+
 /// Asks for the memory of a body that the `arrived` bytes do not complete.
 bool Session::admits_body(std::size_t arrived) {
   const std::size_t received = frame_.stored_body.size(), missing = reader_.missing(frame_);
-  if (!passes(admission().body({received + arrived, missing - std::min(missing, arrived),
-                                reader_.is_size_known(), frame_.command == "SEND"})))
+  if (!passes(admission().body({reader_.long_head_bytes() + received + arrived,
+                                missing - std::min(missing, arrived), reader_.is_size_known(),
+                                frame_.command == "SEND"})))
     return false;
   broker::reserve_gathered(frame_.stored_body, arrived, received + missing);
   return true;
@@ -200,6 +210,7 @@ void Session::dispatch(bool committed) {
 void Session::end_frame() {
   busy_ = false;
   if (!frame_.stored_body.empty()) std::string().swap(frame_.stored_body);
+  if (frame_.has_long_headers()) frame_.headers.clear();
   touch();
 }
 

@@ -67,6 +67,7 @@ class Session final : public broker::ClientSession, private Connection {
   void resume_deliveries() override;
   bool read_frame(std::string_view& bytes);
   bool admits_send();
+  bool admits_head();
   bool admits_body(std::size_t arrived);
   void dispatch(bool committed);
   void end_frame();

@@ -63,6 +63,13 @@ const std::string* Frame::find(std::string_view name) const {
   return nullptr;
 }
 
+bool Frame::has_long_headers() const {
+  constexpr std::size_t kKeptBytesMax = 64 << 10;
+  std::size_t bytes = 0;
+  for (const auto& [name, value] : headers) bytes += name.size() + value.size();
+  return bytes > kKeptBytesMax;
+}
+
 void append_header(std::string& head, Version version, std::string_view name,
                    std::string_view value) {
   if (name.empty() || name.find('\0') != std::string_view::npos ||

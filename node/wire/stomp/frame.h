@@ -32,6 +32,8 @@ struct Frame {
   std::string_view borrowed_body;  ///< points into the input; used if it is not empty
 
   const std::string* find(std::string_view name) const;
+  /// Whether the headers are too large to be kept after the frame has been handled.
+  bool has_long_headers() const;
   std::string_view body() const { return borrowed_body.empty() ? stored_body : borrowed_body; }
   /// Copies a borrowed body, so that the frame outlives the input.
   void own_body() {

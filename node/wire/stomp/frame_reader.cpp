@@ -47,14 +47,16 @@ Result<bool> FrameReader::read_head(std::string_view& bytes, Frame& frame) {
       bytes.remove_prefix(
           std::min(bytes.size(), bytes.find_first_not_of(std::string_view("\r\n\0", 3))));
     if (bytes.empty()) return false;
-    const std::size_t room = std::min(kHeadBytesMax, frame_max_) - head_bytes_;
+    const bool is_send = step_ == Step::headers && frame.command == "SEND";
+    const std::size_t most = is_send ? frame_max_ : std::min(kHeadBytesMax, frame_max_);
+    const std::size_t room = most - head_bytes_;
     const std::size_t end = bytes.substr(0, room).find('\n');
     std::string_view line = bytes.substr(0, std::min(end, room));
     if (line.find('\0') != std::string_view::npos)
       return malformed_frame("the frame ends before the empty line behind its headers");
     if (end == std::string_view::npos) {
       if (bytes.size() > room)
-        return frame_max_ <= kHeadBytesMax
+        return most == frame_max_
                    ? too_large()
                    : make_error(Errc::exhausted, "the headers are larger than " +
                                                      std::to_string(kHeadBytesMax) + " bytes");

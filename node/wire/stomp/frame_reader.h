@@ -19,7 +19,7 @@ namespace warren::stomp {
 class FrameReader {
  public:
   static constexpr std::size_t kHeadersMax = 256;
-  /// The command and the headers. They must fit into one frame of an AMQP consumer.
+  /// The command and the headers. Those of a SEND are limited only by the size of a frame.
   static constexpr std::size_t kHeadBytesMax = 64 << 10;
 
   explicit FrameReader(std::size_t frame_bytes_max) : frame_max_(frame_bytes_max) {}
@@ -28,6 +28,8 @@ class FrameReader {
 
   /// Skips heart-beats, and reads the command and the headers. Requires: !in_body().
   Result<bool> read_head(std::string_view& bytes, Frame& frame);
+  /// The bytes of the present frame's head that have been read, if they exceed kHeadBytesMax.
+  std::size_t long_head_bytes() const { return head_bytes_ > kHeadBytesMax ? head_bytes_ : 0; }
   bool in_body() const { return step_ == Step::body; }
   /// The body may be borrowed from `bytes`. Requires: in_body(), and the frame of read_head().
   Result<bool> read_body(std::string_view& bytes, Frame& frame);
