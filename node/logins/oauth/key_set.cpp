@@ -33,16 +33,21 @@ Result<KeySet> KeySet::parse(std::string_view text) {
   if (list->get_array().size() > kKeysMax)
     return make_error(Errc::corruption, fmt::format("the answer has more than {} keys", kKeysMax));
   KeySet out;
+  bool has_web_key = false;
   for (auto& item : list->get_array()) {
     auto* members = item.if_object();
-    if (members == nullptr || !members->contains("kty"))
-      return make_error(Errc::corruption, "the answer has an entry that is not a JSON web key");
+    if (members == nullptr || !members->contains("kty")) continue;
+    has_web_key = true;
     if (!is_for_signatures(*members)) continue;
     const auto* given = members->if_contains("kid");
     std::string id;
     if (given != nullptr && given->is_string()) id = std::string(given->get_string());
-    out.keys_.emplace(std::move(id), Published{std::move(*members), std::nullopt});
+    // An unusable entry must not hide a later key with the same id.
+    if (out.contains(id) && out.key(id)) continue;
+    out.keys_.insert_or_assign(std::move(id), Published{std::move(*members), std::nullopt});
   }
+  if (!has_web_key && !list->get_array().empty())
+    return make_error(Errc::corruption, "no entry of the answer is a JSON web key");
   return out;
 }
 

@@ -19,7 +19,7 @@ class KeySet {
  public:
   static constexpr std::size_t kKeysMax = 256;
 
-  /// Keys for encryption are left out. Errors: corruption.
+  /// Keys for encryption, and entries that are not keys, are left out. Errors: corruption.
   static Result<KeySet> parse(std::string_view text);
 
   /// A key without an id has the empty one.

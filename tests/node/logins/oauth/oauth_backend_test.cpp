@@ -242,7 +242,8 @@ TEST_F(OAuthBackendTest, OddKeysDoNotSpoilTheSet) {
   settings.providers[""].default_key = "a";
   start();
   answer(kMetadata);
-  answer(R"({"keys":[{"kty":"oct","use":"enc","kid":"a","k":"eA"},{"kty":"new","kid":"b"},)" +
+  answer(R"({"keys":[{"kty":"oct","use":"enc","kid":"a","k":"eA"},{"kty":"new","kid":"b"},)"
+         R"({"kid":"retired"},7,null,[],{"kty":7,"kid":7},{"kid":"a"},{"kty":"new","kid":"a"},)" +
          secret_key("a") + "]}");
   EXPECT_EQ(state_of(signed_by("a")), "accepted");
   EXPECT_EQ(state_of(signed_by("b")), "refused");
