@@ -137,8 +137,10 @@ constexpr const char* kSourcesOfValues = R"(
 6. **Variables that name a setting**, such as `RABBITMQ_DEFAULT_USER`, override the files. The exception is `listeners.tcp.*`
    in a file, which overrides `RABBITMQ_NODE_PORT`.
 
-An unknown key, a value out of range, or two values that contradict each other stop the start; the message names the file, the line and
-the nearest key. Keys of plugins that are not part of this server (`tracing.*`, `trust_store.*`, …) are accepted with a warning.
+An unknown key, an invalid value, or two values that contradict each other stop the start; the message names the file, the line and
+the nearest key. A whole number, size or time outside its range is replaced with the nearest value, and the node logs a warning. It stops the start instead if it is negative, or belongs to
+a port, an ordinal, a check of certificates or passwords, `net_ticktime`, `total_memory_available_override_value` or a `warren.*` key.
+Keys of plugins that are not part of this server (`tracing.*`, `trust_store.*`, …) are accepted with a warning.
 A setting that asks for encryption, an address, a login check or a denial either works or stops the start; see
 [protective settings](protective-settings.md). [Erlang terms and arguments](erlang-settings.md) describes `advanced.config` and the variables
 that hold arguments for Erlang.

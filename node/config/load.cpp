@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <optional>
 #include <set>
 
 #include "node/config/advanced.h"
@@ -25,6 +26,22 @@
 namespace warren::config {
 
 namespace {
+
+/// Another value of these settings would mean another address, identity or check, or stop the node.
+bool needs_exact_value(std::string_view key) {
+  constexpr std::string_view kEndings[] = {"port", ".port_range.min", ".ordinal_start", "_san_index", ".depth", ".min_length",
+                                           "net_ticktime", "_override_value"};
+  return key.starts_with("warren.") || std::ranges::any_of(kEndings, [key](auto end) { return key.ends_with(end); });
+}
+
+/// RabbitMQ allows wider ranges. Returns the value that replaces a number outside of ours.
+std::optional<std::int64_t> nearest_in_range(const OptionSpec& spec, std::string_view text) {
+  if (spec.state == OptionState::accepted || needs_exact_value(spec.key)) return std::nullopt;
+  const auto value = parse_option({.key = spec.key, .type = spec.type, .unit = spec.unit}, text);
+  const std::int64_t* number = value ? std::get_if<std::int64_t>(&*value) : nullptr;
+  if (number == nullptr || (*number >= spec.min && *number <= spec.max)) return std::nullopt;
+  return std::clamp(*number, spec.min, spec.max);
+}
 
 /// Fills one Config. Owner: load_config's stack.
 class Loader {
@@ -74,7 +91,9 @@ Result<void> Loader::apply(const std::string& key, const std::string& value, con
     for (const auto& foreign : foreign_prefixes()) {
       if (!key.starts_with(foreign.prefix)) continue;
       // Close to a key of ours it is a slip of the pen, not a key of a plugin.
-      const std::string near = key.ends_with(".crl_check") ? "" : nearest_key(key);
+      // Plugins repeat the broker's own options under their prefix.
+      const bool is_known = key.ends_with(".crl_check") || find_option(key.substr(key.find('.') + 1)) != nullptr;
+      const std::string near = is_known ? "" : nearest_key(key);
       if (!near.empty() && near.size() + 1 >= key.size() && near.size() <= key.size() + 1 &&
           near.substr(0, near.rfind('.')) == key.substr(0, key.rfind('.'))) {
         break;
@@ -89,8 +108,13 @@ Result<void> Loader::apply(const std::string& key, const std::string& value, con
       return {};
     }
   }
-  const bool unlimited = key == "frame_max" && value == "0";
-  auto done = out_.set(key, unlimited ? "128MiB" : value, origin);
+  std::string taken = key == "frame_max" && value == "0" ? "128MiB" : value;
+  if (const auto nearest = spec == nullptr ? std::nullopt : nearest_in_range(*spec, taken)) {
+    taken = std::to_string(*nearest);
+    out_.warn(fmt::format("{}: {} = {} is out of range, so the node uses {}{}{}", origin.text(), key, value, taken,
+                          spec->unit[0] == '\0' ? "" : " ", spec->unit));
+  }
+  auto done = out_.set(key, taken, origin);
   if (!done) return make_error(done.error().code, origin.text() + ": " + done.error().text);
   if (spec->state == OptionState::accepted) no_effect(fmt::format("{}: {}. {}", origin.text(), spec->key, spec->doc));
   if (key == "warren.confirm_after" && (value == "leader" || value == "majority-memory"))

@@ -287,6 +287,9 @@ int facility_of(const std::string& name) {
       {"ftp", LOG_FTP},       {"local0", LOG_LOCAL0}, {"local1", LOG_LOCAL1},
       {"local2", LOG_LOCAL2}, {"local3", LOG_LOCAL3}, {"local4", LOG_LOCAL4},
       {"local5", LOG_LOCAL5}, {"local6", LOG_LOCAL6}, {"local7", LOG_LOCAL7},
+      // RFC 5424 has these too, but the C library has no names for them.
+      {"ntp", 12 << 3},       {"audit", 13 << 3},     {"alert", 14 << 3},
+      {"clock", 15 << 3},
   };
   for (const auto& [known, facility] : kNames) {
     if (name == known) return facility;

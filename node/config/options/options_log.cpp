@@ -114,8 +114,8 @@ const std::vector<OptionSpec>& log_options() {
       {.key = "log.syslog.facility",
        .type = choice,
        .default_text = "daemon",
-       .choices = "kern|kernel|user|mail|daemon|auth|syslog|lpr|news|uucp|cron|authpriv|ftp|local0|"
-                  "local1|local2|local3|local4|"
+       .choices = "kern|kernel|user|mail|daemon|auth|syslog|lpr|news|uucp|cron|authpriv|ftp|ntp|"
+                  "audit|alert|clock|local0|local1|local2|local3|local4|"
                   "local5|local6|local7",
        .doc = "Facility of each line."},
       {.key = "log.syslog.$name",

@@ -261,6 +261,7 @@ const std::vector<ForeignPrefix>& foreign_prefixes() {
       {"cluster_formation.", "parts of peer discovery"},
       {"definitions.", "other sources of definitions"},
       {"aws.", "AWS"},
+      {"credentials_obfuscation.", "the obfuscation of credentials in Erlang processes"},
       {"sysmon_handler.", "monitoring of the Erlang runtime"},
   };
   return table;

@@ -389,8 +389,8 @@ FieldTable MqttSession::details() const {
   table.set("client_id", FieldValue(client_id()));
   table.set("clean_sess", FieldValue(clean_start_));
   table.set("will_msg", FieldValue(has_will_));
-  table.set("prefetch",
-            count(context_ ? std::min(options_.prefetch, context_->limits.receive_maximum) : 0));
+  const std::uint16_t prefetch = options_.prefetch == 0 ? UINT16_MAX : options_.prefetch;
+  table.set("prefetch", count(context_ ? std::min(prefetch, context_->limits.receive_maximum) : 0));
   table.set("exchange", FieldValue(options_.exchange));
   table.set("messages_unconfirmed", count(publisher_ ? publisher_->unconfirmed() : 0));
   table.set("messages_unacknowledged",

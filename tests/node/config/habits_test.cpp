@@ -149,5 +149,33 @@ TEST_F(HabitsTest, KeysOfAllReleasesStartTheNode) {
       << "certificates that are revoked would be let in";
 }
 
+TEST_F(HabitsTest, ANumberOutOfRangeBecomesTheNearestOneWithAWarning) {
+  const Config config = with("ssl_handshake_timeout = 1h\nframe_max = 100\nchannel_max = 65536\n");
+  EXPECT_EQ(config.get_int("ssl_handshake_timeout"), 600'000);
+  EXPECT_EQ(config.get_int("frame_max"), 4'096);
+  EXPECT_EQ(config.get_int("channel_max"), 65'535);
+  ASSERT_EQ(config.warnings().size(), 3U);
+  EXPECT_TRUE(
+      contains(config.warnings()[0],
+               "conf:1: ssl_handshake_timeout = 1h is out of range, so the node uses 600000 ms"));
+}
+
+TEST_F(HabitsTest, AnAddressOrAProtectionIsNotReplaced) {
+  for (const char* line :
+       {"management.tcp.port = 65536", "stream.advertised_port = 0", "ssl_options.depth = 256",
+        "credential_validator.min_length = 2000", "mqtt.ssl_cert_login_san_index = 256",
+        "net_ticktime = 0", "disk_free_limit.relative = 101", "warren.suspect_min = 0"})
+    EXPECT_TRUE(contains(refusal(line), "out of range")) << line;
+}
+
+TEST_F(HabitsTest, RareSettingsOfRabbitMqStartTheNode) {
+  const Config config = with(
+      "mqtt.prefetch = 0\nlog.syslog.facility = clock\nstomp.tcp_listen_options.buffer = 4096\n"
+      "credentials_obfuscation.hash = sha512\n");
+  EXPECT_EQ(config.get_int("mqtt.prefetch"), 0);
+  EXPECT_EQ(config.get_string("log.syslog.facility"), "clock");
+  EXPECT_TRUE(contains(refusal("stomp.tcp_listen_options.recbuff = 4096"), "did you mean"));
+}
+
 }  // namespace
 }  // namespace warren::config
