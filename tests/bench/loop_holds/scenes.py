@@ -1,5 +1,8 @@
 """The rows of the benchmark. Each scene starts with fresh nodes, and its rows run in this order."""
 
+import itertools
+import json
+import string
 import time
 
 from bulk_client import PATIENCE_S, message, request
@@ -342,6 +345,117 @@ class Connections(Scene):
         for client in self.clients:
             client.socket.close()
         self.await_count("queues", 0)
+
+
+class Tables(Scene):
+    """Each row does one operation on the largest table that it accepts, 20 times.
+
+    The full size fills a frame. Arguments then have 1,024 names and 8,192 nested values.
+    """
+
+    FULL_SIZE = 25_000
+    TIMES = range(20)
+
+    @needed_row
+    def declare(self) -> None:
+        self.ctl("set_permissions", "-p", VHOST, "guest", ".*", ".*", ".*")
+        names = ("".join(name) for name in itertools.product(string.ascii_letters, repeat=3))
+        self.table = dict.fromkeys(itertools.islice(names, self.size))
+        self.arguments = {**self.part(1_022), "nested": self.part(8_192)}
+        for n in self.TIMES:
+            self.client.call("queue.declare", queue=f"q{n}", durable=True, arguments=self.arguments)
+            self.client.call("exchange.declare", exchange=f"x{n}", type="headers", arguments=self.arguments)
+
+    def part(self, full_size: int) -> dict[str, object]:
+        return dict.fromkeys(itertools.islice(self.table, full_size * self.size // self.FULL_SIZE), True)
+
+    def be_refused(self, arguments: dict[str, object], reason: str) -> None:
+        for client in self.connect(len(self.TIMES)):
+            try:
+                client.call("queue.declare", queue="q0", durable=True, arguments=arguments)
+                raise RuntimeError("the declaration was accepted")
+            except ConnectionError as refusal:
+                if reason not in str(refusal):
+                    raise
+
+    @row
+    def declare_again(self) -> None:
+        backwards = dict(reversed(self.arguments.items()))
+        for n in self.TIMES:
+            self.client.call("queue.declare", queue=f"q{n}", durable=True, arguments=backwards)
+
+    @row
+    def refuse_other_arguments(self) -> None:
+        self.be_refused({**self.arguments, "x-max-length": 1}, "inequivalent")
+
+    @row
+    def refuse_too_many(self) -> None:
+        self.be_refused({**self.table, "x-max-length": 1}, "too many" if self.size > 1_024 else "")
+
+    @row
+    def bind_and_unbind(self) -> None:
+        for method, n in itertools.product(("queue.bind", "queue.unbind"), self.TIMES):
+            self.client.call(method, queue="q0", exchange=f"x{n}", arguments=self.arguments)
+
+    @row
+    def consume(self) -> None:
+        for n in self.TIMES:
+            self.client.call("basic.consume", queue="q0", consumer_tag=f"c{n}", arguments=self.arguments)
+            self.client.call("basic.cancel", consumer_tag=f"c{n}")
+
+    @row
+    def alter(self) -> None:
+        change = json.dumps({"set": dict.fromkeys(self.part(256), 1)}).encode()
+        for n in self.TIMES:
+            self.http(f"/api/queues/{VHOST}/q{n}/alter", change)
+
+    @row
+    def show_queue(self) -> None:
+        for n in self.TIMES:
+            self.http(f"/api/queues/{VHOST}/q{n}")
+
+    @row
+    def export_and_import(self) -> None:
+        self.http("/api/definitions", self.http("/api/definitions"))
+
+    @needed_row
+    def route_by_headers(self) -> None:
+        self.client.call("queue.bind", queue="q1", exchange="x1", arguments=dict.fromkeys(self.part(1_024)))
+        self.client.send(message("x1", "", headers=self.table) * len(self.TIMES))
+        self.await_depth("q1", len(self.TIMES))
+
+    @row
+    def dead_letter(self) -> None:
+        self.client.call("queue.declare", queue="source", durable=True,
+                         arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "q2"})
+        self.client.send(message("", "source", headers=self.table, expiration="0") * len(self.TIMES))
+        self.await_depth("q2", len(self.TIMES))
+
+    @row
+    def get_as_json(self) -> None:
+        for _ in self.TIMES:
+            self.http(f"/api/queues/{VHOST}/q1/get",
+                      b'{"count": 1, "ackmode": "ack_requeue_true", "encoding": "auto"}')
+
+    @row
+    def publish_as_json(self) -> None:
+        body = json.dumps({"properties": {"headers": self.part(20_000)}, "routing_key": "q3",
+                           "payload": "", "payload_encoding": "string"}).encode()
+        for _ in self.TIMES:
+            self.http(f"/api/exchanges/{VHOST}/amq.default/publish", body)
+
+    @row
+    def deliver_with_added_headers(self) -> None:
+        for kind, how in (("quorum", {}), ("stream", {"x-stream-offset": "first"})):
+            consumer = self.connect()[0]
+            consumer.call("queue.declare", queue=kind, durable=True, arguments={"x-queue-type": kind})
+            consumer.call("basic.qos", prefetch_count=len(self.TIMES))
+            consumer.call("basic.consume", queue=kind, arguments=how)
+            consumer.send(message("", kind, headers=self.table) * (len(self.TIMES) // 2))
+            consumer.wait(deliveries=len(self.TIMES) // 2)
+            if kind == "quorum":
+                consumer.send(request("basic.nack", multiple=True, requeue=True))
+                consumer.wait(deliveries=len(self.TIMES) // 2)
 
 
 class Temporary(Scene):
