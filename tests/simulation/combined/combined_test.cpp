@@ -34,6 +34,7 @@ TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
     totals["all declarations of altered queues"] += outcome.history.declarations.size();
     totals["all changes of policies"] += outcome.history.policy_changes.size();
     totals["all tenures of temporary queues"] += outcome.history.tenures.size();
+    totals["all finished backups"] += outcome.history.backups.size();
     for (const Alteration& alteration : outcome.history.alterations)
       if (alteration.succeeded_at != kNever) ++totals["all completed alterations"];
     for (const auto& [reason, count] : outcome.verdict.reasons) totals[reason] += count;

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <boost/json/serialize.hpp>
+#include <fstream>
 #include <map>
 #include <set>
 
@@ -9,7 +10,9 @@
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/policies/policy_keys.h"
 #include "node/broker/routing/exchange_types.h"
+#include "node/wire/amqp091/methods.h"
 #include "tests/simulation/combined/queue_versions.h"
+#include "tests/simulation/combined/run.h"
 
 namespace warren::simulation::combined {
 namespace {
@@ -19,7 +22,7 @@ using RowReasons = std::map<std::string, const char*>;
 
 class DrawTest : public ::testing::Test {
  protected:
-  static constexpr std::uint64_t kSeeds = 300;
+  static constexpr std::uint64_t kSeeds = 1'000;
 
   static void for_each_plan(const std::function<void(const Plan&)>& visit) {
     for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -109,6 +112,57 @@ TEST_F(DrawTest, EachQueueTypeIsDrawnAtEachCompatibilityLevel) {
       drawn.insert(row_name(declared_type(queue.type), plan.level));
   });
   expect_drawn_or_excused(rows, drawn);
+}
+
+/// The names of all methods that are not answers, by their ids. Only the header lists them.
+std::map<amqp::MethodId, std::string> read_amqp_methods() {
+  std::map<amqp::MethodId, std::string> methods;
+  std::ifstream header(WARREN_SOURCE_DIR "/node/wire/amqp091/methods.h");
+  std::string name;
+  for (std::string word; header >> word;) {
+    if (word == "struct") header >> name;
+    if (!word.starts_with("method_id(") || name.ends_with("Ok")) continue;
+    std::uint16_t method = 0;
+    if (header >> method)
+      methods[amqp::method_id(
+          static_cast<std::uint16_t>(std::stoi(word.substr(word.find('(') + 1))), method)] = name;
+  }
+  return methods;
+}
+
+TEST_F(DrawTest, TheClientsSendEachRequestOfAmqp) {
+  constexpr const char* kOfServer = "Only a server sends it.";
+  constexpr const char* kNoMessages = "It does not act on messages.";
+  constexpr const char* kOfRecovery =
+      "A worker cannot tell which deliveries on their way it returns.";
+  constexpr const char* kOfExchanges = "The checker does not know when an exchange is missing.";
+  const RowReasons reasons{{"ConnectionStart", kOfServer},
+                           {"ConnectionSecure", kOfServer},
+                           {"ConnectionTune", kOfServer},
+                           {"ConnectionBlocked", kOfServer},
+                           {"ConnectionUnblocked", kOfServer},
+                           {"BasicReturn", kOfServer},
+                           {"BasicDeliver", kOfServer},
+                           {"BasicGetEmpty", kOfServer},
+                           {"ConnectionUpdateSecret", kNoMessages},
+                           {"AccessRequest", kNoMessages},
+                           {"ChannelFlow", kNoMessages},
+                           {"BasicRecover", kOfRecovery},
+                           {"BasicRecoverAsync", kOfRecovery},
+                           {"ExchangeDelete", kOfExchanges},
+                           {"ExchangeUnbind", kOfExchanges}};
+  const auto methods = read_amqp_methods();
+  RowNames rows, sent;
+  for (const auto& [id, name] : methods) rows.insert(name);
+  for (std::uint64_t seed = 1; seed <= 30 && sent.size() + reasons.size() < rows.size(); ++seed) {
+    World world(seed);
+    Plan plan = draw_plan(world.prng);
+    plan.faults.clear();
+    const Outcome outcome = run_plan(world, plan);
+    for (const amqp::MethodId id : outcome.history.amqp_methods)
+      if (methods.contains(id)) sent.insert(methods.at(id));
+  }
+  expect_drawn_or_excused(rows, sent, reasons);
 }
 
 }  // namespace

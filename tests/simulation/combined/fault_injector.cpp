@@ -22,6 +22,16 @@ std::set<int> FaultInjector::choose_nodes(Fault::Kind kind) {
   return nodes;
 }
 
+void FaultInjector::set_alarm(const Machine& machine, bool is_active) {
+  for (const Machine* each : site_.machines())
+    if (whole_nodes::App* app = each->app())
+      app->loop().defer([app, &machine, is_active] {
+        if (app->broker().alarms().set(machine.name, "memory", is_active))
+          app->broker().alarms_changed();
+        app->want_turn();
+      });
+}
+
 void FaultInjector::stop_node(Machine& machine) {
   const auto end_process = [this, &machine, fault = scene_.history.faults.size() - 1] {
     scene_.history.faults[fault].given_up += machine.process->given_up();
@@ -39,6 +49,7 @@ void FaultInjector::afflict(Machine& machine, const Fault& fault) {
     case crash:
     case power_loss: return scene_.sockets.kill(machine, fault.kind == power_loss);
     case stop: return stop_node(machine);
+    case alarm: return set_alarm(machine, true);
     case drain:
       return machine.app()->loop().defer([app = machine.app()] { app->maintenance().drain(0); });
     case isolation:
@@ -81,6 +92,7 @@ void FaultInjector::play_incident() {
 
   whole_nodes::Operator admin(site_);
   const auto incident = std::span(faults).subspan(first);
+  for (const Machine* machine : site_.machines()) set_alarm(*machine, false);
   for (const Fault& fault : incident)
     for (const int slot : fault.nodes)
       if (const Machine& machine = site_.machine(slot); fault.ends_process())

@@ -20,6 +20,7 @@ class FaultInjector {
  private:
   std::set<int> choose_nodes(Fault::Kind kind);
   void begin_fault(Micros ends_at);
+  void set_alarm(const Machine& machine, bool is_active);
   void stop_node(Machine& machine);
   void afflict(Machine& machine, const Fault& fault);
 

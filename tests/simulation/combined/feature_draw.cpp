@@ -18,6 +18,15 @@ bool suits_refusals(const Flow& flow) {
          !flow.deduplicates() && std::ranges::none_of(flow.publishers, &PublisherPlan::uses_mqtt);
 }
 
+/// AMQP 1.0 refuses a message without a route, and its client sets no delay or id for an exchange.
+bool suits_amqp10_publishers(const Flow& flow) {
+  const auto is_unbound = [](const QueuePlan& queue) {
+    return std::ranges::count(queue.requests, Request::Kind::unbind) != 0;
+  };
+  return !flow.is_delayed() && !flow.deduplicates() &&
+         std::ranges::none_of(flow.queues, is_unbound);
+}
+
 void add_temporary_queue(Prng& prng, Flow& flow, Plan& plan) {
   using enum Queue::Lifetime;
   Queue queue{fmt::format("{}q{}", flow.name, flow.queues.size()), Queue::Type::classic};
@@ -61,24 +70,51 @@ void draw_queue_features(Prng& prng, const Flow& flow, QueuePlan& settings, Queu
       queue.type != Queue::Type::quorum && !queue.is_altered && prng.chance(1, 4);
   if (!queue.has_auto_ack && prng.chance(1, 5)) queue.retry_delay = 2 * kSecond;
   settings.has_arguments_in_policy = !queue.is_altered && prng.chance(1, 4);
+  settings.ends_former_arguments = queue.is_altered && prng.chance(1, 3);
   for (WorkerPlan& worker : settings.workers) {
     worker.polls = !queue.has_auto_ack && !queue.has_single_active_consumer && prng.chance(1, 6);
     worker.closes_at_once = prng.chance(1, 4);
+    worker.uses_amqp10 = !queue.has_auto_ack && !worker.polls && prng.chance(1, 5);
   }
 }
 
-void draw_publisher_features(Prng& prng, PublisherPlan& publisher, bool uses_priorities) {
+void draw_publisher_features(Prng& prng, const Flow& flow, PublisherPlan& publisher,
+                             bool uses_priorities) {
   publisher.closes_at_once = prng.chance(1, 4);
   publisher.uses_transactions = publisher.wants_confirms && prng.chance(1, 6);
+  publisher.uses_amqp10 =
+      !publisher.uses_transactions && suits_amqp10_publishers(flow) && prng.chance(1, 4);
   if (!uses_priorities) return;
   // A queue with higher priorities refuses most alterations, so some publishers use only 0.
   publisher.priorities = {std::nullopt, 0};
   if (prng.chance(2, 3)) publisher.priorities.insert(publisher.priorities.end(), {2, 5, 9});
+  // The default priority of AMQP 1.0 is not 0.
+  if (publisher.uses_amqp10) publisher.priorities.front() = 0;
 }
 
 }  // namespace
 
+void draw_backups(Prng& prng, Plan& plan) {
+  if (!prng.chance(1, 2)) return;
+  for (Flow& flow : plan.flows)
+    for (std::size_t n = flow.queues.size(); n-- > 0;) {
+      Queue& queue = plan.queues[flow.queues[n].id];
+      if (flow.queues[n].keys.empty() || queue.type == Queue::Type::non_durable ||
+          queue.lifetime != Queue::Lifetime::permanent)
+        continue;
+      flow.queues[n].is_backed_up = true;
+      // A saved dead letter would leave the target at once.
+      if (queue.dead_letter_queue || !prng.chance(1, 2)) continue;
+      queue.restored_into = plan.queues.size();
+      flow.queues.push_back({.id = plan.queues.size(), .workers = {{.prefetch = 20}}});
+      const bool is_stream = queue.type == Queue::Type::stream;
+      plan.queues.push_back({fmt::format("{}q{}-restored", flow.name, n),
+                             is_stream ? Queue::Type::stream : Queue::Type::quorum});
+    }
+}
+
 void draw_features(Prng& prng, Plan& plan) {
+  plan.layout.has_ram_node = plan.layout.spares > 0 && prng.chance(1, 3);
   plan.level = static_cast<metadata::CompatLevel>(
       prng.below(static_cast<std::uint64_t>(metadata::kNewestLevel) + 1));
   for (Flow& flow : plan.flows) {
@@ -93,7 +129,7 @@ void draw_features(Prng& prng, Plan& plan) {
       uses_priorities |= queue.has_priorities;
     }
     for (PublisherPlan& publisher : flow.publishers)
-      if (!publisher.uses_mqtt) draw_publisher_features(prng, publisher, uses_priorities);
+      if (!publisher.uses_mqtt) draw_publisher_features(prng, flow, publisher, uses_priorities);
   }
 }
 

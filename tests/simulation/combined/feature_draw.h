@@ -7,5 +7,7 @@ namespace warren::simulation::combined {
 
 /// Requires: the plan has its flows and its alterations.
 void draw_features(Prng& prng, Plan& plan);
+/// Adds the queues that backups are restored into, which get no other features.
+void draw_backups(Prng& prng, Plan& plan);
 
 }  // namespace warren::simulation::combined

@@ -1,4 +1,4 @@
-// The checker's rules for limits, pace, priorities, polls and temporary queues.
+// The checker's rules for limits, pace, priorities, polls, temporary queues, backups and alarms.
 #include "tests/simulation/combined/history_fixture.h"
 
 namespace warren::simulation::combined {
@@ -40,6 +40,17 @@ TEST_F(FeatureRulesTest, ALimitThatAnAlterationHasLiftedMakesNoDeadLetters) {
   EXPECT_EQ(broken(), "");
   history.alterations.back().lifts_limit = true;
   EXPECT_EQ(broken(), "former-limit-is-gone");
+}
+
+TEST_F(FeatureRulesTest, FormerArgumentsFailFromTheAnswerToTheirEndUntilTheyReturn) {
+  history.alterations = {{0, 1, 10 * kSecond, 11 * kSecond, 1, false, true}};
+  Declaration& declaration = history.declarations.emplace_back();
+  declaration.span = {20 * kSecond, 20 * kSecond};
+  EXPECT_EQ(broken(), "ended-arguments-fail");
+  declaration.refusal = "PRECONDITION_FAILED - inequivalent arg";
+  EXPECT_EQ(broken(), "");
+  history.alterations.push_back({0, 0, 15 * kSecond, 16 * kSecond, 2});
+  EXPECT_EQ(broken(), "declaration-succeeds");
 }
 
 TEST_F(FeatureRulesTest, AQueueRefusesOnlyWhileItMayHaveALimit) {
@@ -169,6 +180,43 @@ TEST_F(FeatureRulesTest, AQueueThatExpiresInAStallSendsTheMessagesThatWereDueBef
   set_fault(Fault::Kind::stall, {0}, 12, 30);
   EXPECT_EQ(broken(), "");
   publish(11);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+}
+
+TEST_F(FeatureRulesTest, ABackupHoldsTheMessagesThatWaitFromItsBeginningToItsEnd) {
+  publish(5);
+  publish(11);
+  deliver(0, 20);
+  deliver(1, 21);
+  history.backups = {{0, {10 * kSecond, 15 * kSecond}}};
+  EXPECT_EQ(broken(), "backup-is-whole");
+  history.backups.back().span.end = 25 * kSecond;
+  EXPECT_EQ(broken(), "");
+  history.backups = {{0, {10 * kSecond, 15 * kSecond}, {0}}};
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(FeatureRulesTest, ARestoreAddsEachSavedMessageOnce) {
+  queue().restored_into = 1;
+  publish(5);
+  deliver(0, 20);
+  history.backups = {{0, {10 * kSecond, 15 * kSecond}, {0}, true}};
+  EXPECT_EQ(broken(), "restore-is-whole");
+  deliver(0, 30).queue = 1;
+  EXPECT_EQ(broken(), "");
+  redeliver(0, 32);
+  history.deliveries.back().queue = 1;
+  EXPECT_EQ(broken(), "repetition-has-a-reason");
+}
+
+TEST_F(FeatureRulesTest, AnAlarmLosesOnlyTheUnconfirmedMessagesOfAPublisherThatLeaves) {
+  Message& message = publish(12);
+  message.wants_confirm = false;
+  set_fault(Fault::Kind::alarm, {2}, 10, 20);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  close(0, 15);
+  EXPECT_EQ(broken(), "");
+  message.wants_confirm = true;
   EXPECT_EQ(broken(), "loss-has-a-reason");
 }
 

@@ -11,7 +11,7 @@ namespace warren::simulation::combined {
 namespace {
 
 constexpr std::array kFaultNames{"stall", "isolation",  "deafness", "cut link", "hung disc",
-                                 "crash", "power loss", "stop",     "drain"};
+                                 "crash", "power loss", "stop",     "drain",    "alarm"};
 
 Queue draw_queue(Prng& prng, const Plan& plan, const Flow& flow) {
   using enum Queue::Type;
@@ -156,6 +156,7 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   if (queue.has_priorities) text += ", priorities";
   if (queue.retry_delay != 0) text += ", delayed retries";
   if (!plan.policy_limits.empty()) text += ", changing limits";
+  if (plan.is_backed_up) text += ", backed up";
   if (plan.has_arguments_in_policy) text += ", arguments in a policy";
   for (const boost::json::object& settings : {plan.neutral_arguments, plan.neutral_policy})
     if (!settings.empty()) text += ", " + boost::json::serialize(settings);
@@ -199,8 +200,9 @@ Plan draw_plan(Prng& prng) {
   // A run with few kinds of fault has few reasons behind which a loss can hide.
   for (int kinds = pick(prng, {1, 1, 2, 2, 3, 6}); kinds > 0; --kinds) {
     using enum Fault::Kind;
-    plan.faults.push_back(pick(prng, {stall, stall, isolation, isolation, deafness, deafness,
-                                      cut_link, hung_disc, crash, power_loss, stop, drain}));
+    plan.faults.push_back(
+        pick(prng, {stall, stall, isolation, isolation, deafness, deafness, cut_link, hung_disc,
+                    crash, power_loss, stop, stop, drain, alarm}));
   }
   plan.has_multiple_faults = prng.chance(1, 3);
   plan.changes_policies = prng.chance(1, 3);
@@ -211,6 +213,7 @@ Plan draw_plan(Prng& prng) {
   draw_features(prng, plan);
   draw_exchange_variants(prng, plan);
   draw_neutral_settings(prng, plan);
+  draw_backups(prng, plan);
   return plan;
 }
 
@@ -219,6 +222,7 @@ std::string describe(const Plan& plan) {
   std::string text = fmt::format("  {} nodes, {} spares", plan.layout.nodes, plan.layout.spares);
   text += fmt::format(", level {}", metadata::compat_level_name(plan.level));
   if (plan.layout.has_witness) text += ", a witness";
+  if (plan.layout.has_ram_node) text += ", a RAM node";
   if (plan.changes_policies) text += ", changing policies";
   if (plan.empties_a_node) text += ", an emptied node";
   for (const Flow& flow : plan.flows) {

@@ -24,6 +24,7 @@ struct Layout {
   int nodes{3};
   int spares{0};  ///< The operator adds these nodes during the run.
   bool has_witness{false};
+  bool has_ram_node{false};  ///< The last spare is one.
 };
 
 struct WorkerPlan {
@@ -33,6 +34,7 @@ struct WorkerPlan {
   Micros starts_after{0};
   bool polls{false};           ///< It uses `basic.get`, and does not subscribe.
   bool closes_at_once{false};  ///< It often leaves right behind a settlement of all its jobs.
+  bool uses_amqp10{false};
 };
 
 struct QueuePlan {
@@ -41,6 +43,8 @@ struct QueuePlan {
   std::vector<WorkerPlan> workers{};
   std::vector<Request::Kind> requests{};  ///< Its owner sends these now and then.
   std::vector<Limits> policy_limits{};    ///< The operator gives it one of these now and then.
+  bool is_backed_up{false};
+  bool ends_former_arguments{false};  ///< Some of its alterations do so.
   /// Each argument that has a policy key is given by the queue's policy instead.
   bool has_arguments_in_policy{false};
   /// Settings that must change no guarantee. An altered queue has those that its type accepts.
@@ -55,6 +59,7 @@ struct PublisherPlan {
   bool closes_at_once{false};     ///< It often leaves right behind a publish.
   bool uses_transactions{false};  ///< A commit is its confirm.
   std::vector<std::optional<std::uint8_t>> priorities{std::nullopt};
+  bool uses_amqp10{false};
 };
 
 /// An exchange with its publishers and queues.

@@ -77,10 +77,13 @@ void QueueAlterer::alter(QueueId id) {
               machine->slot);
   history.alterations.push_back({id, static_cast<int>(version), world.now()});
   history.alterations.back().lifts_limit = lifts_limit(static_cast<int>(version));
+  history.alterations.back().ends_former =
+      scene_.plan.plan_of(id).ends_former_arguments && prng_.chance(1, 3);
   app->loop().defer([&world, &history, app, id, index, wanted = versions_[id][version]] {
     const auto* def = app->broker().catalogue().find_queue("/", history.queues[id].name);
     if (def == nullptr) return;
-    broker::Alteration request{.set = wanted, .force = true};
+    broker::Alteration request{
+        .set = wanted, .ends_former = history.alterations[index].ends_former, .force = true};
     for (const auto& [name, value] : def->arguments)
       if (wanted.find(name) == nullptr) request.remove.push_back(name);
     broker::alter_queue(app->broker(), def->uid, request, {},

@@ -1,6 +1,10 @@
 #include "tests/simulation/combined/run.h"
 
+#include <deque>
+
 #include "node/protocols/mqtt/mqtt.h"
+#include "node/wire/amqp10/message/conversion.h"
+#include "tests/simulation/combined/backup_taker.h"
 #include "tests/simulation/combined/clients/roles.h"
 #include "tests/simulation/combined/copy_watch.h"
 #include "tests/simulation/combined/fault_injector.h"
@@ -12,6 +16,11 @@
 
 namespace warren::simulation::combined {
 namespace {
+
+auto publisher_factory(const PublisherPlan& plan) {
+  if (plan.uses_mqtt) return make_mqtt_publisher;
+  return plan.uses_amqp10 ? make_amqp10_publisher : make_publisher;
+}
 
 class Run {
  public:
@@ -36,6 +45,8 @@ class Run {
     site_.settings.queues.rebalance_after_ms = 2'000;
     for (int spare = 0; spare < layout.spares; ++spare)
       site_.machine(layout.nodes + spare).is_spare = true;
+    if (layout.has_ram_node)
+      site_.machine(layout.nodes + layout.spares - 1).type = membership::NodeType::named("ram");
     if (layout.has_witness)
       site_.machine(layout.nodes - 1).type = membership::NodeType::named("witness");
     admin_.install();
@@ -55,8 +66,7 @@ class Run {
   void add_clients() {
     for (const Flow& flow : plan_.flows) {
       for (const PublisherPlan& publisher : flow.publishers)
-        clients_.push_back(publisher.uses_mqtt ? make_mqtt_publisher(scene_, flow, publisher)
-                                               : make_publisher(scene_, flow, publisher));
+        clients_.push_back(publisher_factory(publisher)(scene_, flow, publisher));
       for (const QueuePlan& queue : flow.queues) {
         if (plan_.queues[queue.id].type == Queue::Type::mqtt_session) {
           clients_.push_back(make_mqtt_subscriber(scene_, flow, queue));
@@ -70,7 +80,8 @@ class Run {
         clients_.push_back(make_owner(scene_, flow, queue));
         if (plan_.queues[queue.id].is_altered) clients_.push_back(make_declarer(scene_, queue.id));
         for (const WorkerPlan& worker : queue.workers)
-          clients_.push_back(make_worker(scene_, queue.id, worker));
+          clients_.push_back(
+              (worker.uses_amqp10 ? make_amqp10_worker : make_worker)(scene_, queue.id, worker));
       }
     }
   }
@@ -86,6 +97,8 @@ class Run {
     scene_.phase = Phase::traffic;
     changes_.emplace(site_, scene_, plan_);
     QueueAlterer& alterer = alterer_.emplace(site_, scene_, plan_);
+    for (QueueId id = 0; id < plan_.queues.size(); ++id)
+      if (plan_.plan_of(id).is_backed_up) backups_.emplace_back(site_, scene_, id);
     FaultInjector faults(site_, scene_, plan_, clients_);
     for (const Micros end = world_.now() + kTrafficTime; world_.now() < end;) {
       site_.run_for(world_.prng.between(2'000, 14'000));
@@ -111,6 +124,9 @@ class Run {
     world_.trace("the traffic ends");
     scene_.phase = Phase::finish;
     changes_->lift_limits();
+    for (const BackupTaker& backup : backups_)
+      admin_.await("backup-succeeds",
+                   [&] { return backup.is_done() ? "" : "a backup or a restore does not end"; });
     await_silence(kRecovery);
     // A message whose acknowledgement was lost returns when its worker leaves.
     for (const auto& client : clients_) client->hang_up("all clients reconnect");
@@ -124,6 +140,7 @@ class Run {
   const Plan& plan_;
   std::optional<PlannedChanges> changes_;  ///< A node that ends may still answer its commands.
   std::optional<QueueAlterer> alterer_;
+  std::deque<BackupTaker> backups_;
   Site site_;
   whole_nodes::Operator admin_{site_};
   Sockets sockets_{site_};
@@ -135,6 +152,7 @@ class Run {
 
 Outcome run_plan(World& world, const Plan& plan) {
   broker::install_mqtt_converter();
+  amqp10::install_message_converter();
   Outcome outcome;
   outcome.history.queues = plan.queues;
   outcome.history.has_quorum_priorities = plan.level >= metadata::CompatLevel::v4_2;

@@ -60,10 +60,16 @@ void Socket::tick() {
   at_node(500 - world_.now_ms() % 500, &Socket::tick);
   if (session_->client().is_leaving) return;
   if (!session_->finished()) session_->tick();
-  if (has_input_ended_ && !awaits_debts_ && session_->paused() &&
-      app_->broker().clients().rooms().requests().has_request_of(session_->client().id()))
-    drop(kSocketClosedByClient);
+  if (has_input_ended_ && !awaits_debts_ && !is_closed_) look_for_peer();
   if (!is_closed_) session_->client().debts.tick();
+}
+
+void Socket::look_for_peer() {
+  const bool is_held = session_->held_in_message();
+  const bool awaits_request =
+      session_->paused() &&
+      app_->broker().clients().rooms().requests().has_request_of(session_->client().id());
+  if (is_held ? !session_->peer_gone() : awaits_request) drop(kSocketClosedByClient);
 }
 
 bool Socket::has_hung_up_in_stall() const {

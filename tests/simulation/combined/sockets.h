@@ -42,6 +42,7 @@ class Socket final : public broker::SessionDriver, public std::enable_shared_fro
   void read();
   void write();
   void tick();
+  void look_for_peer();
   /// Lets the session handle the input that has arrived, and then ends it.
   void end_after_debts();
   bool is_handling_last_input();

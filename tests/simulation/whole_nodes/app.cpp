@@ -17,6 +17,7 @@ App::App(Machine& machine, server::AppIdentity identity)
         check_queue_faults();
       }) {
   constexpr std::uint64_t kMemoryBytes = std::uint64_t{16} << 30;
+  if (identity_.ram) machine.disc.wipe();
   if (const auto opened = machine.disc.open(); !opened) on_store_failed(opened.error());
   const config::Settings& settings = machine.site.settings;
   const config::MemoryLimits memory{kMemoryBytes,

@@ -32,13 +32,50 @@ bool stays_outdated(const History& history, const Sighting& seen) {
           std::ranges::any_of(history.sightings, is_later));
 }
 
+/// The time after which the alteration can no longer take effect.
+Micros last_chance_of(const Evidence& evidence, const Alteration& alteration) {
+  return std::min(alteration.succeeded_at, evidence.in_flight(alteration.sent_at).end);
+}
+
+/// Whether the declared version may have been ended, and no later alteration has brought it back.
+bool may_have_ended(const Evidence& evidence, const Declaration& declaration) {
+  const auto& alterations = evidence.history.alterations;
+  return std::ranges::any_of(alterations, [&](const Alteration& end) {
+    const auto brings_it_back = [&](const Alteration& later) {
+      return later.queue == end.queue && later.version == declaration.version &&
+             later.sent_at >= last_chance_of(evidence, end) &&
+             later.succeeded_at <= declaration.span.begin;
+    };
+    return end.ends_former && end.queue == declaration.queue &&
+           end.version != declaration.version && end.sent_at <= declaration.span.end &&
+           std::ranges::none_of(alterations, brings_it_back);
+  });
+}
+
+/// Whether the end of the declared version was answered before, and nothing can have undone that.
+bool has_surely_ended(const Evidence& evidence, const Declaration& declaration) {
+  const auto& alterations = evidence.history.alterations;
+  return evidence.is_calm(declaration.span) &&
+         std::ranges::any_of(alterations, [&](const Alteration& end) {
+           const auto may_bring_it_back = [&](const Alteration& other) {
+             return other.queue == end.queue && other.version == declaration.version &&
+                    other.sent_at <= declaration.span.end &&
+                    last_chance_of(evidence, other) >= end.sent_at;
+           };
+           return end.ends_former && end.queue == declaration.queue &&
+                  end.succeeded_at <= declaration.span.begin &&
+                  std::ranges::none_of(alterations, may_bring_it_back);
+         });
+}
+
 /// A fault may make a queue unavailable, but it never makes the arguments wrong.
 bool has_failed(const Evidence& evidence, const Declaration& declaration) {
   const Span wait{declaration.span.begin,
                   std::min(declaration.span.end,
                            evidence.history.connections[declaration.connection].open.end)};
-  return declaration.refusal.starts_with("PRECONDITION_FAILED") ||
-         (!declaration.refusal.empty() && evidence.is_calm(wait)) ||
+  if (declaration.refusal.starts_with("PRECONDITION_FAILED"))
+    return !may_have_ended(evidence, declaration);
+  return (!declaration.refusal.empty() && evidence.is_calm(wait)) ||
          evidence.longest_calm(wait) > kRecovery;
 }
 
@@ -53,13 +90,18 @@ void check_alterations(const Evidence& evidence, Verdict& verdict) {
     if (!is_whole_version(history, seen)) verdict.violations.emplace("alteration-is-whole", text);
     if (stays_outdated(history, seen)) verdict.violations.emplace("alteration-is-kept", text);
   }
-  for (const Declaration& declaration : history.declarations)
+  for (const Declaration& declaration : history.declarations) {
+    const std::string text = fmt::format(
+        "c{} declared version {} of {} at {}", declaration.connection, declaration.version,
+        history.queues[declaration.queue].name, time_text(declaration.span.begin));
     if (has_failed(evidence, declaration))
       verdict.violations.emplace(
           "declaration-succeeds",
-          fmt::format("c{} declared {} at {}: {}", declaration.connection,
-                      history.queues[declaration.queue].name, time_text(declaration.span.begin),
-                      declaration.refusal.empty() ? "no answer in time" : declaration.refusal));
+          text + ": " + (declaration.refusal.empty() ? "no answer in time" : declaration.refusal));
+    if (declaration.span.end != kNever && declaration.refusal.empty() &&
+        has_surely_ended(evidence, declaration))
+      verdict.violations.emplace("ended-arguments-fail", text);
+  }
 }
 
 }  // namespace warren::simulation::combined

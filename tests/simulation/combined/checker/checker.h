@@ -22,6 +22,7 @@ void check_order(const Evidence& evidence, Verdict& verdict);
 void check_service(const Evidence& evidence, Verdict& verdict);
 void check_alterations(const Evidence& evidence, Verdict& verdict);
 void check_limits(const Evidence& evidence, Verdict& verdict);
+void check_backups(const Evidence& evidence, Verdict& verdict);
 void check_tenures(const Evidence& evidence, Verdict& verdict);
 
 /// The reason why an auto-delete, exclusive or expiring queue may have ended with the message.
@@ -32,7 +33,7 @@ inline Verdict check(const History& history) {
   const Evidence evidence(history);
   Verdict verdict;
   for (const auto rule : {check_losses, check_repetitions, check_order, check_service,
-                          check_alterations, check_limits, check_tenures})
+                          check_alterations, check_limits, check_tenures, check_backups})
     rule(evidence, verdict);
   return verdict;
 }

@@ -90,6 +90,12 @@ std::optional<QueueId> Evidence::dead_letter_source(QueueId queue) const {
   return std::nullopt;
 }
 
+const Backup* Evidence::restored_backup(QueueId queue) const {
+  for (const Backup& backup : history.backups)
+    if (backup.is_restored && history.queues[backup.queue].restored_into == queue) return &backup;
+  return nullptr;
+}
+
 Micros Evidence::released_at(const Delivery& delivery) const {
   return std::min(delivery.answered_at, history.connections[delivery.connection].open.end);
 }

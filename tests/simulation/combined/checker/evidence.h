@@ -39,6 +39,8 @@ class Evidence {
   Deliveries deliveries(QueueId queue, MessageId message) const;
   /// The queue whose dead letters go to this one.
   std::optional<QueueId> dead_letter_source(QueueId queue) const;
+  /// The backup that was restored into this queue, or null.
+  const Backup* restored_backup(QueueId queue) const;
   /// The time at which the worker answered the delivery or lost its connection.
   Micros released_at(const Delivery& delivery) const;
 

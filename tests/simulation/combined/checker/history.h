@@ -50,8 +50,9 @@ struct Queue {
   bool is_altered{false};  ///< If so, `type` and `limit` are those of its first version.
   std::map<int, std::vector<Span>> only_copy{};  ///< the times at which a node had its only copy
   Lifetime lifetime{Lifetime::permanent};
-  bool has_priorities{false};  ///< It is a classic queue with `x-max-priority`.
-  Micros retry_delay{0};       ///< A returned message waits this long.
+  bool has_priorities{false};              ///< It is a classic queue with `x-max-priority`.
+  Micros retry_delay{0};                   ///< A returned message waits this long.
+  std::optional<QueueId> restored_into{};  ///< This queue gets the messages of one of its backups.
 };
 
 /// The limits that a policy or a version of the arguments gives to a queue. 0 means no limit.
@@ -125,6 +126,7 @@ struct Alteration {
   Micros sent_at{0}, succeeded_at{kNever};
   std::uint32_t revision{0};  ///< of the queue after a success
   bool lifts_limit{false};
+  bool ends_former{false};  ///< Declarations in other versions fail from then on.
 };
 
 /// The operator's request to replace or clear the policy of a queue.
@@ -164,6 +166,15 @@ struct Declaration {
   ConnectionId connection{0};
   Span span{};
   std::string refusal{};
+  int version{0};
+};
+
+/// A finished backup of one queue.
+struct Backup {
+  QueueId queue{0};
+  Span span{};
+  std::multiset<MessageId> messages{};
+  bool is_restored{false};
 };
 
 struct Fault {
@@ -177,6 +188,7 @@ struct Fault {
     power_loss,
     stop,
     drain,
+    alarm,  ///< The node is short of memory, which blocks the publishers of all nodes.
   };
 
   Kind kind{Kind::stall};
@@ -203,7 +215,9 @@ struct History {
   std::vector<PolicyChange> policy_changes;
   std::vector<EmptyPoll> empty_polls;
   std::vector<Tenure> tenures;
-  bool has_quorum_priorities{false};  ///< by the compatibility level
+  std::vector<Backup> backups;
+  std::set<std::uint32_t> amqp_methods;  ///< the ids of those that clients have sent
+  bool has_quorum_priorities{false};     ///< by the compatibility level
 };
 
 }  // namespace warren::simulation::combined

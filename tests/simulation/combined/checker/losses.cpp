@@ -18,6 +18,9 @@ Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
   const Connection& connection = evidence.history.connections[message.publishes[0].connection];
   const auto faults = evidence.faults_during(evidence.in_flight(message.sent_at()));
   for (const Fault* fault : faults) {
+    if (fault->kind == Fault::Kind::alarm && connection.open.end <= fault->span.end + kTransit &&
+        message.sent_at() + kClientLatency >= fault->span.begin)
+      return "without a confirm, and its blocked publisher left";
     if (!fault->nodes.contains(connection.node) || fault->span.end < connection.open.begin)
       continue;
     if (!fault->is_clean_stop() && fault->kind != Fault::Kind::drain) {
@@ -175,10 +178,20 @@ void check_stop(const Evidence& evidence, const Fault& stop, Verdict& verdict) {
       fmt::format("the stop at {} gave up {}", time_text(stop.span.begin), stop.given_up));
 }
 
+void check_restore(const Evidence& evidence, QueueId queue, Verdict& verdict) {
+  const Backup* backup = evidence.restored_backup(queue);
+  if (backup == nullptr) return;
+  for (const MessageId id : backup->messages)
+    if (!is_finished(evidence, queue, id))
+      verdict.violations.emplace("restore-is-whole", evidence.describe(queue, id));
+}
+
 }  // namespace
 
 void check_losses(const Evidence& evidence, Verdict& verdict) {
   for (const Fault& fault : evidence.history.faults) check_stop(evidence, fault, verdict);
+  for (QueueId queue = 0; queue < evidence.history.queues.size(); ++queue)
+    check_restore(evidence, queue, verdict);
   PurgeAccounts purges(evidence);
   for (MessageId id = 0; id < evidence.history.messages.size(); ++id) {
     const Message& message = evidence.history.messages[id];

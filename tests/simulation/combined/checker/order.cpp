@@ -75,8 +75,10 @@ Reason reason_for_late_copy(const Evidence& evidence, const Message& message) {
       continue;
     const Span first_second{publish.sent_at, publish.sent_at + kSecond};
     if (message.confirmed_at() < first_second.end) return "late by less than a second";
-    for (const Fault* fault : evidence.faults_during(first_second))
+    for (const Fault* fault : evidence.faults_during(first_second)) {
+      if (fault->kind == Fault::Kind::alarm) return "late after an alarm";
       if (fault->span.length() < kLinksBroken) return "on a link that has survived a fault";
+    }
   }
   return nullptr;
 }

@@ -9,6 +9,7 @@ namespace {
 /// The number of times that clients have caused the message to enter the queue.
 std::size_t copies_sent(const Evidence& evidence, QueueId queue, MessageId id) {
   const Message& message = evidence.history.messages[id];
+  if (const Backup* backup = evidence.restored_backup(queue)) return backup->messages.count(id);
   const auto source = evidence.dead_letter_source(queue);
   if (!source && std::ranges::count(message.queues, queue) == 0) return 0;
   if (!source) return message.is_deduplicated ? 1 : message.publishes.size();
@@ -19,7 +20,9 @@ std::size_t copies_sent(const Evidence& evidence, QueueId queue, MessageId id) {
 
 Reason doubled_by_broker(const Evidence& evidence, const Delivery& delivery) {
   const Message& message = evidence.history.messages[delivery.message];
-  if (evidence.is_calm({message.sent_at(), delivery.at})) return nullptr;
+  if (evidence.is_calm({message.sent_at(), delivery.at}) ||
+      evidence.restored_backup(delivery.queue))
+    return nullptr;
   if (evidence.dead_letter_source(delivery.queue)) return "dead letter on its way in a fault";
   return message.delay != 0 ? "delayed message routed in a fault" : nullptr;
 }

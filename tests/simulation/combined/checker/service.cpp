@@ -165,7 +165,8 @@ void check_confirms(const Evidence& evidence, MessageId id, Verdict& verdict) {
 void check_service(const Evidence& evidence, Verdict& verdict) {
   const History& history = evidence.history;
   for (QueueId id = 0; id < history.queues.size(); ++id)
-    if (!history.queues[id].has_single_active_consumer && !evidence.dead_letter_source(id))
+    if (!history.queues[id].has_single_active_consumer && !evidence.dead_letter_source(id) &&
+        evidence.restored_backup(id) == nullptr)
       check_workers(evidence, id, verdict);
   for (const EmptyPoll& poll : history.empty_polls) check_poll(evidence, poll, verdict);
   for (MessageId id = 0; id < history.messages.size(); ++id)

@@ -6,6 +6,19 @@
 
 namespace warren::simulation::combined {
 
+namespace {
+
+/// Requires: the bytes are whole frames, or the header of the protocol.
+void record_methods(std::string_view bytes, std::set<amqp::MethodId>& methods) {
+  while (!bytes.empty() && !bytes.starts_with("AMQP")) {
+    if (static_cast<std::uint8_t>(bytes[0]) == amqp::kFrameMethod)
+      methods.insert(load_be<amqp::MethodId>(bytes.data() + amqp::kFrameHeaderBytes));
+    bytes.remove_prefix(load_be<std::uint32_t>(bytes.data() + 3) + amqp::kFrameOverhead);
+  }
+}
+
+}  // namespace
+
 AmqpClient::AmqpClient(Scene& scene, std::string name)
     : Client(scene, std::move(name),
              [](broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer) {
@@ -53,6 +66,7 @@ void AmqpClient::flush() {
     output.gather({&piece, 1});
     bytes += piece;
   }
+  if (machine() != nullptr) record_methods(bytes, history_.amqp_methods);
   send(std::move(bytes));
 }
 

@@ -12,6 +12,14 @@ std::string body_of(MessageId message) {
   return body;
 }
 
+MessageId message_of(const History& history, std::string_view body) {
+  MessageId message = 0;
+  std::from_chars(body.data(), body.data() + body.size(), message);
+  if (message >= history.messages.size() || body != body_of(message))
+    throw Violation{"body-is-intact", fmt::format("a body begins with '{}'", body.substr(0, 40))};
+  return message;
+}
+
 Client::Client(Scene& scene, std::string name, ClientNetwork::MakeSession make_session)
     : scene_(scene),
       world_(scene.world),
@@ -56,10 +64,7 @@ void Client::send(std::string bytes) {
 }
 
 std::size_t Client::record_delivery(QueueId queue, std::string_view body, bool is_redelivered) {
-  MessageId message = 0;
-  std::from_chars(body.data(), body.data() + body.size(), message);
-  if (message >= history_.messages.size() || body != body_of(message))
-    throw Violation{"body-is-intact", fmt::format("{} got '{}'", name_, body.substr(0, 40))};
+  const MessageId message = message_of(history_, body);
   world_.trace("{} gets m{}{}", name_, message, is_redelivered ? " as redelivered" : "");
   history_.deliveries.push_back({message, queue, connection_id_, world_.now()});
   history_.deliveries.back().is_redelivered = is_redelivered;

@@ -74,5 +74,7 @@ class Client {
 
 /// The body of a message follows from its number.
 std::string body_of(MessageId message);
+/// Ends the run unless the body is that of a published message.
+MessageId message_of(const History& history, std::string_view body);
 
 }  // namespace warren::simulation::combined

@@ -36,7 +36,7 @@ class Declarer final : public AmqpClient {
     method.queue = queue.name;
     method.durable = true;
     method.arguments.pairs = arguments;
-    history_.declarations.push_back({queue_id_, connection_id_, {world_.now()}});
+    history_.declarations.push_back({queue_id_, connection_id_, {world_.now()}, {}, version});
     const auto record = [this, version, index = history_.declarations.size() - 1](
                             std::uint16_t, const std::string& refusal) {
       world_.trace("{} has declared version {}. {}", name(), version, refusal);

@@ -1,5 +1,5 @@
 #pragma once
-// The messages of a publisher in either protocol. It repeats each message until that is confirmed,
+// The messages of a publisher in any protocol. It repeats each message until that is confirmed,
 // and only then makes the next message of the same key.
 
 #include <map>

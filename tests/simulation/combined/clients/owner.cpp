@@ -138,6 +138,7 @@ class Owner final : public AmqpClient {
     if (flow_.exchange == flow_.name) add_exchanges();
     amqp::QueueDeclare declare;
     declare.queue = queue_.name;
+    declare.passive = plan_.ends_former_arguments && scene_.phase != Phase::setup;
     declare.durable = queue_.type != Queue::Type::non_durable;
     add_call<amqp::QueueDeclareOk>(declare, queue_arguments(scene_.plan, plan_.id).encode());
     for (const Binding& binding : bindings_)

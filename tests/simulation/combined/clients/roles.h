@@ -16,6 +16,9 @@ std::unique_ptr<Client> make_tenant(Scene& scene, QueueId queue);
 std::unique_ptr<Client> make_publisher(Scene& scene, const Flow& flow, const PublisherPlan& plan);
 /// Does one job at a time, and keeps further deliveries in a buffer.
 std::unique_ptr<Client> make_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);
+std::unique_ptr<Client> make_amqp10_publisher(Scene& scene, const Flow& flow,
+                                              const PublisherPlan& plan);
+std::unique_ptr<Client> make_amqp10_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);
 /// These two use MQTT 3.1.1 with persistent sessions and QoS 1.
 std::unique_ptr<Client> make_mqtt_publisher(Scene& scene, const Flow& flow,
                                             const PublisherPlan& plan);

@@ -29,6 +29,7 @@ class Tenant final : public AmqpClient {
 
   void on_open() override {
     kept_.clear();
+    is_channel_closing_ = false;
     go_on(Step::declare, 0);
   }
 
@@ -96,13 +97,24 @@ class Tenant final : public AmqpClient {
     tenure().left_at = world_.now();
     go_on(Step::declare, 0);
     if (world_.prng.chance(1, 4)) return leave_at_once();
-    if (queue_.lifetime == Queue::Lifetime::exclusive || world_.prng.chance(1, 2))
+    if (queue_.lifetime == Queue::Lifetime::exclusive || world_.prng.chance(1, 3))
       return amqp_->close();
+    if (world_.prng.chance(1, 2)) return replace_channel();
     amqp_->call<amqp::BasicCancelOk>(amqp::BasicCancel{kTag, false},
                                      [this](const auto&) { has_answer_ = true; });
   }
 
+  void replace_channel() {
+    is_channel_closing_ = true;
+    amqp_->call<amqp::ChannelCloseOk>(amqp::ChannelClose{}, [this](const auto&) {
+      is_channel_closing_ = false;
+      has_answer_ = true;
+      amqp_->call<amqp::ChannelOpenOk>(amqp::ChannelOpen{}, [](const auto&) {});
+    });
+  }
+
   void on_delivery(const shovel::Incoming& message) override {
+    if (is_channel_closing_) return;
     const std::size_t delivery = record_delivery(queue_id_, message.body, message.redelivered);
     if (queue_.dead_letter_queue && step_ == Step::leave && world_.prng.chance(1, 4))
       return kept_.push_back({message.tag, delivery});
@@ -126,7 +138,7 @@ class Tenant final : public AmqpClient {
   Step step_{Step::declare};
   Micros next_at_{0};
   std::size_t tenure_{SIZE_MAX}, bound_{0};
-  bool has_answer_{true};
+  bool has_answer_{true}, is_channel_closing_{false};
   std::vector<std::pair<std::uint64_t, std::size_t>> kept_;  ///< tags, and their deliveries
 };
 

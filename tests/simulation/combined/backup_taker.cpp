@@ -1,0 +1,126 @@
+#include "tests/simulation/combined/backup_taker.h"
+
+#include <utility>
+
+#include "node/queues/logs/copy_machine.h"
+#include "tests/simulation/whole_nodes/process.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+constexpr Micros kJobPatience = 3 * kSecond;
+
+broker::ContentsHost contents_host_of(whole_nodes::App& app) {
+  replica::ReplicaNode& replica = app.group().replica();
+  return {replica, app.core().links().store,
+          [&app](metadata::QueueUid uid) { return app.broker().queues().served(uid); },
+          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); }};
+}
+
+broker::ContentsSlice decode_saved_slice(std::string_view bytes) {
+  auto slice = broker::decode_slice(bytes);
+  if (!slice) throw Violation{"backup-is-whole", slice.error().text};
+  return std::move(*slice);
+}
+
+}  // namespace
+
+BackupTaker::BackupTaker(Site& site, Scene& scene, QueueId queue)
+    : site_(site),
+      scene_(scene),
+      queue_(queue),
+      next_at_(site.world.now() + site.world.prng.between(5, 35) * kSecond) {
+  tick();
+}
+
+void BackupTaker::tick() {
+  World& world = site_.world;
+  world.after(world.prng.between(1'000, 100'000), [this] { tick(); });
+  whole_nodes::App* app = pick(world.prng, site_.machines())->app();
+  if (app == nullptr || world.now() < next_at_) return;
+  if (loaded_ < slices_to_load_.size()) return load_slice(*app);
+  if (!is_reading_ && scene_.phase == Phase::traffic) begin_backup();
+  if (is_reading_) read_slice(*app);
+}
+
+void BackupTaker::begin_backup() {
+  site_.world.trace("a backup of {} begins", scene_.history.queues[queue_].name);
+  is_reading_ = true;
+  backup_ = {queue_, {site_.world.now()}};
+  uid_ = 0;
+  request_ = {.max_bytes = pick<std::size_t>(site_.world.prng, {1'000, 10'000, 1 << 20})};
+  slices_.clear();
+}
+
+void BackupTaker::read_slice(whole_nodes::App& app) {
+  const auto* def = app.broker().catalogue().find_queue("/", scene_.history.queues[queue_].name);
+  if (def == nullptr) return;
+  if (uid_ != 0 && def->uid != uid_) begin_backup();  // The queue has been deleted.
+  uid_ = def->uid;
+  if (app.group().replica().core(uid_) == nullptr && !app.broker().queues().served(uid_)) return;
+  const auto job = std::make_shared<broker::ReadJob>(contents_host_of(app), *def, request_);
+  run_job(
+      app, [job] { return job->step(); }, [this, job] { take_slice(job->finish()); });
+}
+
+void BackupTaker::take_slice(broker::ReadOutcome outcome) {
+  World& world = site_.world;
+  History& history = scene_.history;
+  const broker::ContentsSlice slice = decode_saved_slice(outcome.slice);
+  for (broker::SliceWalk walk(slice); !walk.at_end(); walk.advance())
+    backup_.messages.insert(message_of(history, walk.message().body()));
+  world.trace("the backup of {} has read {} messages from {} on, of {} in the queue",
+              history.queues[queue_].name, outcome.count, request_.from, outcome.messages);
+  if (outcome.count != 0) slices_.push_back(std::move(outcome.slice));
+  request_.from = outcome.next;
+  if (request_.until == 0) request_.until = outcome.end;
+  if (outcome.more) return;
+  is_reading_ = false;
+  backup_.span.end = world.now();
+  if (history.queues[queue_].restored_into && slices_to_load_.empty() && !slices_.empty()) {
+    slices_to_load_.swap(slices_);
+    backup_.is_restored = true;
+  }
+  history.backups.push_back(std::move(backup_));
+  next_at_ = world.now() + world.prng.between(0, 8 * kSecond);
+}
+
+void BackupTaker::load_slice(whole_nodes::App& app) {
+  const std::vector<Queue>& queues = scene_.history.queues;
+  const std::string& name = queues[queues[queue_].restored_into.value_or(queue_)].name;
+  const auto* def = app.broker().catalogue().find_queue("/", name);
+  if (def == nullptr || !app.broker().queues().served(def->uid)) return;
+  const broker::LoadRequest request{uid_, false, decode_saved_slice(slices_to_load_[loaded_])};
+  const auto job = std::make_shared<broker::LoadJob>(contents_host_of(app), *def, request);
+  run_job(
+      app, [job] { return job->step(); },
+      [this, job, &name] {
+        if (job->outcome().gap)
+          throw Violation{"restore-is-whole", name + " has forgotten a slice that it had loaded"};
+        site_.world.trace("the restore has added {} messages to {}", job->outcome().added, name);
+        // The tool repeats a slice whose answer it has not received.
+        if (site_.world.prng.chance(4, 5)) ++loaded_;
+      });
+}
+
+void BackupTaker::run_job(whole_nodes::App& app, Step step, std::function<void()> done) {
+  next_at_ = site_.world.now() + kJobPatience;
+  continue_job(app, ++attempt_, std::move(step), std::move(done));
+}
+
+void BackupTaker::continue_job(whole_nodes::App& app, std::uint64_t attempt, Step step,
+                               std::function<void()> done) {
+  app.loop().after(2, [this, &app, attempt, step = std::move(step), done = std::move(done)] {
+    if (attempt != attempt_ || app.core().is_stopping()) return;
+    const Result<broker::ContentsStep> stepped = step();
+    app.want_turn();
+    if (stepped && *stepped != broker::ContentsStep::done)
+      return continue_job(app, attempt, step, done);
+    next_at_ = 0;
+    if (stepped) return done();
+    if (stepped.error().code != Errc::unavailable && stepped.error().code != Errc::timeout)
+      throw Violation{"backup-succeeds", stepped.error().text};
+  });
+}
+
+}  // namespace warren::simulation::combined
