@@ -19,8 +19,18 @@ class AbandonedConsumers {
   explicit AbandonedConsumers(Subscriptions& channel);
 
  private:
+  /// Releases consumers, and tells their connection of the queues that may end by that.
+  struct Departure {
+    void leave_queue(const Subscription& consumer, TurnBudget& budget) const;
+
+    ClientSession* connection;
+    std::weak_ptr<char> is_connection_alive;
+    std::uint16_t channel;
+  };
+  static Departure departure_from(Subscriptions& channel);
   bool release_some(TurnBudget& budget);
 
+  const Departure departure_;
   const std::unique_ptr<bool> is_abandoned_;
   decltype(Subscriptions::consumers_) consumers_;
   std::vector<std::unique_ptr<Subscription>> retired_;

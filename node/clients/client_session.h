@@ -52,6 +52,8 @@ class ClientSession : public Client, public Protocol {
   bool has_given_up() const {
     return has_given_up_ || debts.is_input_late() || driver_.has_hung_up_in_stall();
   }
+  /// Expires when the destruction of the session has begun.
+  std::weak_ptr<char> lifetime() const { return alive_; }
   /// To be called when input goes on that an outage has kept waiting.
   void note_long_wait() { has_given_up_ = has_given_up_ || has_hung_up(); }
 

@@ -64,6 +64,12 @@ bool Subscriptions::has_many_consumers() const {
          caller_.connection()->memory.objects.bytes() > kFewConsumers * kConsumerCost;
 }
 
+bool Subscriptions::may_end_queues() const {
+  const auto may_end = [](const auto& consumer) { return consumer->queue_->def().auto_delete; };
+  return std::ranges::any_of(retired_, may_end) ||
+         std::ranges::any_of(consumers_, [&](const auto& entry) { return may_end(entry.second); });
+}
+
 void Subscriptions::describe(ChannelInfo& info) const {
   info.consumers = consumers_.size();
   const std::size_t open = unacked_.size() - settled_inside_ - kept_count_;
@@ -247,9 +253,12 @@ void Subscriptions::cancel(const std::string& tag, std::function<void()> done) {
   const metadata::QueueDef& def = consumer.queue_->def();
   caller_.broker().events().consumer(*caller_.connection(), caller_.number(), tag, def,
                                      !consumer.no_ack_, false);
-  if (!done) return leave(consumer, [] {});
-  leave(consumer, [this, uid = def.uid, done = std::move(done)] {
-    caller_.broker().queue_deleter().when_gone(uid, [alive = caller_.alive(), done] {
+  leave(consumer, [this, uid = def.uid, may_end = def.auto_delete, done = std::move(done)] {
+    SessionDebts& debts = caller_.connection()->debts;
+    if (may_end) debts.await_end_of_queue(caller_.number(), uid);
+    if (!done) return;
+    if (!may_end) return done();
+    debts.when_queues_ended(caller_.number(), [alive = caller_.alive(), done] {
       if (!alive.expired()) done();
     });
   });

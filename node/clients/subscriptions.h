@@ -157,10 +157,12 @@ class Subscriptions final {
   /// Requeues all deliveries at once, except those that a transaction has settled.
   void requeue_all();
   /// Call when the client is gone. Cancels the consumers and returns all deliveries to their
-  /// queues. With has_many_consumers(), the answer to the client must wait for Client::releases.
+  /// queues. The answer to the client must wait for SessionDebts::when_channel_paid().
   void release();
   /// Whether this channel has consumers, and its connection has so many that they take slices.
   bool has_many_consumers() const;
+  /// Whether release() takes a consumer from an auto-delete queue. Visits all consumers.
+  bool may_end_queues() const;
 
   /// From here on settlements are kept until settle_kept() or forget_kept().
   void begin_transactions() { transactional_ = true; }

@@ -599,7 +599,7 @@ void SocketSession::close() {
     });
   };
   if (client() == nullptr) return remove();
-  client()->debts.set_awaits_deletion(false);  // no answer can follow
+  client()->debts.abandon_deletions();
   client()->debts.when_paid(remove);
 }
 

@@ -1,11 +1,13 @@
 #include "node/broker/turn/session_debts.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 #include <vector>
 
 #include "base/turn/debts.h"
 #include "node/broker/broker.h"
+#include "node/broker/deletion/awaited_ends.h"
 #include "node/broker/memory/client_rooms.h"
 
 namespace warren::broker {
@@ -18,6 +20,7 @@ constexpr Millis kOwnWorkPatienceMs = 600'000;
 constexpr Debts::Kind kSessionWorkDebt{"unfinished settlements or requests", kOwnWorkPatienceMs};
 constexpr Debts::Kind kConsumerReleaseDebt{"releases of consumers", kOwnWorkPatienceMs};
 constexpr Debts::Kind kExclusiveDeletionDebt{"deletions of exclusive queues", 30'000};
+constexpr Debts::Kind kAwaitedEndsDebt{"deletions of auto-delete queues", Debts::kEndless};
 constexpr Debts::Kind kInputBehindTurnDebt{"bytes of input", kOwnWorkPatienceMs};
 constexpr Debts::Kind kInputBehindStorageDebt{"bytes of input that waited for flow control",
                                               15'000};
@@ -37,10 +40,12 @@ struct SessionDebts::State {
   Debts debts;
   std::vector<CountInput> drivers;
   std::vector<Done> waiters;
+  std::map<std::uint16_t, std::shared_ptr<AwaitedEnds>> ends;  ///< by channel; each has a limit
   std::uint32_t work{0};
   bool is_listed{false};  ///< `debts` has its entries
   bool awaits_deletion{false};
   bool watches_releases{false};
+  bool has_abandoned_ends{false};
 };
 
 SessionDebts::SessionDebts(Client& client) : client_(client) {}
@@ -65,6 +70,55 @@ bool SessionDebts::has_work() const { return state_ && state_->work != 0; }
 void SessionDebts::set_awaits_deletion(bool awaits) {
   if (awaits || state_) state().awaits_deletion = awaits;
   if (!awaits) review();
+}
+
+void SessionDebts::await_end_of_queue(std::uint16_t channel, std::uint64_t uid) {
+  Broker& broker = client_.broker();
+  if ((state_ && state_->has_abandoned_ends) || !AwaitedEnds::is_worth_awaiting(broker, uid))
+    return;
+  std::shared_ptr<AwaitedEnds>& ends = state().ends[channel];
+  if (!ends)
+    ends = std::make_shared<AwaitedEnds>(broker, [this, channel](const Debts::List& given_up) {
+      report("a channel of connection", Debts::describe(given_up));
+      state_->ends.erase(channel);
+      client_.broker().clients().touch(client_);
+    });
+  ends->add(uid);
+}
+
+bool SessionDebts::awaits_queues(std::uint16_t channel) const {
+  return state_ && state_->ends.contains(channel);
+}
+
+void SessionDebts::when_queues_ended(std::uint16_t channel, Done done) {
+  if (!awaits_queues(channel)) return done();
+  state_->ends.at(channel)->then(std::move(done));
+}
+
+std::uint64_t SessionDebts::awaited_ends() const {
+  return state_->has_abandoned_ends ? 0 : state_->ends.size();
+}
+
+void SessionDebts::abandon_ends() {
+  if (!state_ && client_.releases.empty()) return;
+  state().has_abandoned_ends = true;
+  for (const auto& [channel, ends] : state_->ends) ends->abandon();
+}
+
+void SessionDebts::abandon_deletions() {
+  abandon_ends();
+  set_awaits_deletion(false);
+}
+
+void SessionDebts::when_channel_paid(std::uint16_t channel, Done done) {
+  client_.releases.then(
+      [this, channel, done = std::move(done)] { when_queues_ended(channel, done); });
+}
+
+void SessionDebts::report(const std::string& what_ends, const std::string& given_up) const {
+  if (given_up.empty()) return;
+  client_.broker().log().warning(LogArea::connection, "{} {} ends, and gives up {}", what_ends,
+                                 client_.name(), given_up);
 }
 
 /// Order: over() comes first, because it holds while the protocol is being destroyed.
@@ -102,6 +156,7 @@ std::uint64_t SessionDebts::input_bytes() const {
 void SessionDebts::end_input(CountInput count, Done done) {
   state().drivers.push_back(std::move(count));
   has_peer_left_ = true;
+  abandon_ends();
   is_running() ? when_paid(std::move(done)) : done();
 }
 
@@ -111,8 +166,8 @@ bool SessionDebts::is_input_late() const {
 
 bool SessionDebts::is_clear() const {
   return client_.releases.empty() &&
-         (!state_ ||
-          (!state_->awaits_deletion && !(has_work() && is_running()) && input_bytes() == 0));
+         (!state_ || (!state_->awaits_deletion && awaited_ends() == 0 &&
+                      !(has_work() && is_running()) && input_bytes() == 0));
 }
 
 void SessionDebts::list_debts() {
@@ -120,6 +175,7 @@ void SessionDebts::list_debts() {
   debts.add(kSessionWorkDebt, [this] { return has_work() && is_running() ? state_->work : 0U; });
   debts.add(kConsumerReleaseDebt, [this] { return client_.releases.empty() ? 0U : 1U; });
   debts.add(kExclusiveDeletionDebt, [this] { return state_->awaits_deletion ? 1U : 0U; });
+  debts.add(kAwaitedEndsDebt, [this] { return awaited_ends(); });
   const auto add_input = [&](const Debts::Kind& kind, Obstacle behind) {
     debts.add(kind, [this, behind] {
       return has_peer_left_ && is_running() && obstacle() == behind ? input_bytes() : 0;
@@ -137,9 +193,7 @@ void SessionDebts::when_paid(Done done) {
   if (is_waiting()) return review();
   if (!std::exchange(state_->is_listed, true)) list_debts();
   state_->debts.wait(client_.broker().steady_ms(), 0, [this](const Debts::List& given_up) {
-    if (!given_up.empty())
-      client_.broker().log().warning(LogArea::connection, "connection {} ends, and gives up {}",
-                                     client_.name(), Debts::describe(given_up));
+    report("connection", Debts::describe(given_up));
     for (const Done& waiter : std::exchange(state_->waiters, {})) waiter();
   });
   watch_releases();
@@ -174,6 +228,8 @@ void SessionDebts::tick() {
     else if (stuck_ticks_ < kLateInputTicks)
       ++stuck_ticks_;
   }
+  if (state_)
+    for (const auto& [channel, ends] : state_->ends) ends->review_soon();
   review();
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 
 namespace warren::broker {
 
@@ -32,6 +33,17 @@ class SessionDebts {
   bool has_work() const;
   /// Says whether an answer to the client must wait for the deletion of its exclusive queues.
   void set_awaits_deletion(bool awaits);
+  /// A consumer of the channel has left the auto-delete queue with this uid, which may end it.
+  void await_end_of_queue(std::uint16_t channel, std::uint64_t uid);
+  bool awaits_queues(std::uint16_t channel) const;
+  /// Calls `done` when those queues of the channel are gone or known to stay, possibly at once.
+  void when_queues_ended(std::uint16_t channel, Done done);
+  /// No answer can reach the client any more, so the session waits for no deletion of a queue.
+  void abandon_deletions();
+
+  /// Calls `done` when the consumers of the closed channel have left, and the queues that end by
+  /// that are gone. `done` must not destroy the client.
+  void when_channel_paid(std::uint16_t channel, Done done);
 
   /// The peer has left, and gets no more deliveries. Calls `done` when the input that has arrived
   /// has been handled or given up, which may be at once.
@@ -58,7 +70,10 @@ class SessionDebts {
   bool is_running() const;
   Obstacle obstacle() const;
   std::uint64_t input_bytes() const;
+  std::uint64_t awaited_ends() const;
   void list_debts();
+  void report(const std::string& what_ends, const std::string& given_up) const;
+  void abandon_ends();
   void watch_releases();
 
   Client& client_;

@@ -185,15 +185,20 @@ bool Channel::prepare_close() {
     wait_for_settlement(calls_, deliveries_, [] {});
     return false;
   }
-  if (!deliveries_.subscriptions().has_many_consumers()) return true;
-  on_turn_end();
-  on_closed();
+  const bool has_many_consumers = deliveries_.subscriptions().has_many_consumers();
   Session& session = calls_.session();
   const std::uint16_t number = calls_.number();
+  if (!has_many_consumers && !session.debts.awaits_queues(number) &&
+      !deliveries_.subscriptions().may_end_queues())
+    return true;
+  on_turn_end();
+  on_closed();
   // An error may have removed this channel meanwhile.
-  if (session.releases.empty() || session.connection().channel(number) != this) return true;
+  if (session.connection().channel(number) != this) return true;
+  const bool awaits_releases = has_many_consumers && !session.releases.empty();
+  if (!awaits_releases && !session.debts.awaits_queues(number)) return true;
   awaits_release_ = true;
-  session.releases.then([&session, number] {
+  session.debts.when_channel_paid(number, [&session, number] {
     auto* channel = static_cast<Channel*>(session.connection().channel(number));
     if (channel == nullptr) return;
     channel->awaits_release_ = false;

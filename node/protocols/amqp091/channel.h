@@ -56,7 +56,7 @@ class Channel final : public amqp::ChannelHandler {
   ChannelTopology topology_{calls_};
   ChannelDeliveries deliveries_{calls_, topology_};
   ChannelPublisher publisher_{calls_, deliveries_};
-  bool awaits_release_{false};  // it is closed, and its close-ok waits for Client::releases
+  bool awaits_release_{false};  // it is closed, and its close-ok waits for its debts
 };
 
 }  // namespace warren::broker

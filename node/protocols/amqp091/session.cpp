@@ -350,8 +350,10 @@ void Session::act_on_timers() {
 }
 
 void Session::tick() {
-  // The time limit of a close must not bring the close-ok before the consumers have left.
-  if (!over() || releases.empty()) connection_.on_tick(broker().env().running_ms());
+  // The time limit of a close must not bring the close-ok before the consumers have left, or before
+  // the end of a queue that the cluster is able to delete.
+  const bool is_owed = !releases.empty() || (debts.is_waiting() && !broker().env().lacks_majority());
+  if (!over() || !is_owed) connection_.on_tick(broker().env().running_ms());
   if (connection_.state() < amqp::ConnectionState::closing) act_on_timers();
   mind_turn();
   tell_of_long_wait();

@@ -21,11 +21,14 @@ bool alarm_closes_window(const Connection& connection) {
   return connection.broker().alarms().any() && !connection.admission().has_admitted_body();
 }
 
-/// The frame and the later input of its channel wait until the consumers have left their queues.
+/// The frame and the later input of its channel wait until the consumers have left their queues,
+/// and the queues that end by that are gone.
 void send_end(Connection& connection, std::uint16_t channel, const End& end) {
-  if (connection.releases.empty()) return connection.send(channel, end);
+  const auto number = static_cast<std::uint16_t>(channel + 1);
+  if (connection.releases.empty() && !connection.debts.awaits_queues(number))
+    return connection.send(channel, end);
   connection.hold(channel);
-  connection.releases.then([&connection, channel, end] {
+  connection.debts.when_channel_paid(number, [&connection, channel, end] {
     if (!connection.over()) connection.send(channel, end);
     connection.go_on(channel);
   });

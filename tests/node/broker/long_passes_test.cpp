@@ -220,6 +220,40 @@ TEST_F(LastLettersTest, AnAutoDeleteQueueThatGainsAConsumerMeanwhileStays) {
   EXPECT_TRUE(has_source());
 }
 
+TEST_F(LastLettersTest, TheCloseOkOfAChannelFollowsTheEndOfItsAutoDeleteQueue) {
+  source_.durable = source_.auto_delete = true;
+  keep_letters();
+  hold(100);
+  reject_in_steps(100);
+  worker_.send(1, amqp::ChannelClose{});
+  for (int n = 0; n < 6; ++n) stall_target(500);
+  ASSERT_TRUE(has_source());
+  EXPECT_TRUE(worker_.receive().empty());
+  worker_.send(2, amqp::ChannelOpen{});
+  worker_.send(2, amqp::ChannelClose{});
+  EXPECT_EQ(worker_.receive().size(), 2U) << "another channel owes nothing";
+  expect_all_letters();
+  EXPECT_EQ(worker_.receive().at(0).id(), amqp::ChannelCloseOk::kId);
+}
+
+TEST_F(LastLettersTest, TheCloseOkOfAConnectionOutlastsItsUsualLimitForThem) {
+  keep_letters();
+  source_.durable = source_.auto_delete = true;
+  hold(100);
+  reject_in_steps(100);
+  worker_.send(1, amqp::BasicCancel{.consumer_tag = "c", .no_wait = true});
+  worker_.send(0, amqp::ConnectionClose{});
+  for (int n = 0; n < 14; ++n) {
+    stall_target(500);
+    worker_.session().tick();
+    turn();
+  }
+  ASSERT_TRUE(has_source());
+  EXPECT_TRUE(worker_.receive().empty());
+  expect_all_letters();
+  EXPECT_EQ(worker_.receive().at(0).id(), amqp::ConnectionCloseOk::kId);
+}
+
 TEST_F(LastLettersTest, SeveralRejectionsOutlastAnAutoDeleteQueue) {
   source_.durable = source_.auto_delete = true;
   hold(12'000, 400);  // A queue without consumers moves these bodies out of memory.

@@ -183,6 +183,41 @@ class RemoteQueueDeleterTest : public ClusterTest {
   }
 };
 
+TEST_F(RemoteQueueDeleterTest, TheAnswerToItsLastConsumerFollowsItsEnd) {
+  for (const std::string& frame : {amqp::encode_frame(1, amqp::BasicCancel{"c", false}),
+                                   amqp::encode_frame(1, amqp::ChannelClose{}),
+                                   amqp::encode_frame(0, amqp::ConnectionClose{})}) {
+    queue_on(2, "far", true, {}, /*auto_delete=*/true);
+    auto& client = client_on(1);
+    consume(client, "far", "c");
+    settle();
+    client.receive();
+    client.send(frame);
+    settle(/*discs=*/false);
+    ASSERT_NE(broker(1).catalogue().find_queue("/", "far"), nullptr);
+    EXPECT_TRUE(client.receive().empty());
+    settle();
+    EXPECT_EQ(broker(1).catalogue().find_queue("/", "far"), nullptr);
+    EXPECT_EQ(client.receive().size(), 1U);
+  }
+}
+
+TEST_F(RemoteQueueDeleterTest, ACloseStopsWaitingForAHomeThatHasFallenSilent) {
+  queue_on(2, "far", true, {}, /*auto_delete=*/true);
+  auto& client = client_on(1);
+  consume(client, "far", "c");
+  settle();
+  client.receive();
+  net_.stalled = {1, 2};
+  client.send(1, amqp::ChannelClose{});
+  settle();
+  EXPECT_TRUE(client.receive().empty());
+  node(1).env->suspected.insert(2);
+  client.session().debts.tick();
+  settle();
+  EXPECT_EQ(client.receive().at(0).id(), amqp::ChannelCloseOk::kId);
+}
+
 TEST_F(RemoteQueueDeleterTest, ItsHomeJudges) {
   queue_on(2, "far");
   auto& client = client_on(1);

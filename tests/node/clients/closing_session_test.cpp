@@ -95,6 +95,23 @@ class ClosingSessionTest : public BrokerTest {
     }
   }
   static std::string stomp_frame(const std::string& head) { return head + "\n\n" + '\0'; }
+  void make_queue_auto_delete() {
+    call(other, 1, amqp::QueueDelete{.queue = "q"});
+    call(other, 1, amqp::QueueDeclare{.queue = "q", .durable = true, .auto_delete = true});
+    add_peers();
+  }
+  /// The metadata commits nothing at first, so the queue cannot end.
+  void expect_answer_after_end_of_queue(const std::string& frame) {
+    raw.written.clear();
+    raw.unread = frame;
+    raw.offer();
+    for (int n = 0; n < 5; ++n) broker_->end_turn();
+    ASSERT_NE(broker_->catalogue().find_queue("/", "q"), nullptr);
+    EXPECT_EQ(raw.written, "");
+    sync();
+    EXPECT_EQ(broker_->catalogue().find_queue("/", "q"), nullptr);
+    EXPECT_NE(raw.written, "");
+  }
   void subscribe_in_stomp(std::size_t count) {
     raw.session = make_stomp_session(*broker_, raw, TestClient::peer(), {});
     std::string frames = stomp_frame("CONNECT\naccept-version:1.2\nlogin:guest\npasscode:secret");
@@ -161,9 +178,40 @@ TEST_F(ClosingSessionTest, AnAutoDeleteQueueIsGoneWithTheCloseOk) {
   consume(worker, "temporary", "the last tag");
   subscribe(worker);
   ASSERT_TRUE(broker_->queue("/", "temporary"));
-  ask(1, amqp::ChannelClose{});
+  worker.send(1, amqp::ChannelClose{});
+  for (int n = 0; n < 100; ++n) broker_->end_turn();
+  EXPECT_TRUE(worker.receive().empty());
+  sync();
+  EXPECT_EQ(worker.receive().at(0).id(), amqp::ChannelCloseOk::kId);
   method.passive = true;
   EXPECT_EQ(closed_with({call(other, 1, method)}), 404);
+}
+
+TEST_F(ClosingSessionTest, AChannelClosesAtOnceIfItsAutoDeleteQueueHasAnotherConsumer) {
+  make_queue_auto_delete();
+  consume(other, "q", "stays");
+  consume(worker, "q", "leaves");
+  sync();
+  worker.send(1, amqp::ChannelClose{});
+  EXPECT_EQ(worker.connection().channel_count(), 0U);
+}
+
+TEST_F(ClosingSessionTest, TheReceiptOfAStompDisconnectFollowsTheEndOfAnAutoDeleteQueue) {
+  make_queue_auto_delete();
+  subscribe_in_stomp(1);
+  expect_answer_after_end_of_queue(stomp_frame("DISCONNECT\nreceipt:bye"));
+}
+
+TEST_F(ClosingSessionTest, TheEndOfAnAmqp10SessionFollowsTheEndOfAnAutoDeleteQueue) {
+  make_queue_auto_delete();
+  subscribe_in_amqp10(1);
+  expect_answer_after_end_of_queue(amqp10_frame(amqp10::End{}));
+}
+
+TEST_F(ClosingSessionTest, TheCloseOfAnAmqp10ConnectionFollowsTheEndOfAnAutoDeleteQueue) {
+  make_queue_auto_delete();
+  subscribe_in_amqp10(1);
+  expect_answer_after_end_of_queue(amqp10_frame(amqp10::Close{}));
 }
 
 TEST_F(ClosingSessionTest, OtherChannelsGoOnAndTheSameNumberWaits) {
