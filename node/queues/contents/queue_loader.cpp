@@ -29,6 +29,7 @@ QueueLoader::QueueLoader(Queue& queue, LoadRequest request)
     : SliceLoader(std::move(request)), queue_(queue), state_(queue_.dispatcher_.state_) {}
 
 Result<ContentsStep> QueueLoader::check_queue() {
+  queue_.update_settings();  // A promotion may have ended the queue's time as a mirror.
   if (queue_.over() || queue_.closed_)
     return make_error(Errc::unavailable, "the queue has another leader, or is being deleted");
   if (state_.awaits_new_term) return make_error(Errc::unavailable, "the queue is being altered");
@@ -232,7 +233,7 @@ void QueueLoader::set_aside(Position p, const codec::Returns& returns, const Mes
 Result<void> QueueLoader::check_room(std::uint64_t count, std::uint64_t bytes) {
   Departures& departures = queue_.dispatcher_.departures_;
   if (!request_.protects || state_.settings->overflow != Overflow::drop_head ||
-      !departures.over_length(count, bytes))
+      !departures.lacks_room_for_restored(count, bytes))
     return {};
   if (request_.restore_mark == 0)
     return protects_messages(state_.counters().publish) ? would_remove_messages() : Result<void>();

@@ -219,7 +219,7 @@ std::vector<RecordRef> Departures::admit_restored(PublishBatch& batch, std::span
   std::size_t fitting = 0;
   for (std::uint64_t bytes = 0; fitting < records.size(); ++fitting) {
     bytes += MessageView(batch.block->data() + records[fitting].offset).body_size();
-    if (over_length(fitting + 1, bytes)) break;
+    if (lacks_room_for_restored(fitting + 1, bytes)) break;
   }
   if (fitting == records.size() || restored(mark).find_live() == RestoredMessages::Live::none)
     return {records.begin(), records.end()};
@@ -227,14 +227,20 @@ std::vector<RecordRef> Departures::admit_restored(PublishBatch& batch, std::span
   return {records.begin(), records.begin() + static_cast<std::ptrdiff_t>(fitting)};
 }
 
+bool Departures::lacks_room_for_restored(std::uint64_t count, std::uint64_t bytes) const {
+  const Tally delivered = RestoredMessages::unacknowledged(dispatcher_);
+  return over_length(count + delivered.count, bytes + delivered.bytes);
+}
+
 RestoredMessages& Departures::restored(RestoreMark mark) {
-  if (!restored_ || restored_->mark() != mark) restored_ = std::make_unique<RestoredMessages>(state_, mark);
+  if (!restored_ || restored_->mark() != mark) restored_ = std::make_unique<RestoredMessages>(state_, dispatcher_, mark);
   return *restored_;
 }
 
 void Departures::pump_restored() {
   if (!restored_) [[likely]] return;
-  state_.ready.empty() ? restored_.reset() : restored_->pump();
+  const bool is_empty = state_.ready.empty() && RestoredMessages::unacknowledged(dispatcher_).count == 0;
+  is_empty ? restored_.reset() : restored_->pump();
 }
 
 }  // namespace warren::broker

@@ -25,8 +25,8 @@ class Departures {
   /// `waits`: for a body, or for room for dead letters. `bound`: the turn's share is used up.
   enum class Step { done, waits, bound };
 
-  Departures(QueueState& state, DeadLetterSender& dead_letters)
-      : state_(state), dead_letters_(dead_letters) {}
+  Departures(QueueState& state, DeadLetterSender& dead_letters, const Dispatcher& dispatcher)
+      : state_(state), dead_letters_(dead_letters), dispatcher_(dispatcher) {}
 
   /// Lets the first message of `at` die. The cursor is on it.
   void bury_ready(const ReadyIndex::Head& at, const Run& run, const Cursor& cursor,
@@ -65,6 +65,8 @@ class Departures {
   /// push out each other, but no live ones.
   std::vector<RecordRef> admit_restored(PublishBatch& batch, std::span<const RecordRef> records,
                                         RestoreMark mark);
+  /// Whether these further messages would exceed a limit, if all deliveries were requeued.
+  bool lacks_room_for_restored(std::uint64_t count, std::uint64_t bytes) const;
   /// The reference lasts until the next call, or the next pump.
   RestoredMessages& restored(RestoreMark mark);
   void pump_restored();
@@ -87,6 +89,7 @@ class Departures {
 
   QueueState& state_;
   DeadLetterSender& dead_letters_;
+  const Dispatcher& dispatcher_;
   Position fresh_from_{1};  ///< lower positions arrived in earlier turns
   Millis head_expiry_{kNeverDue};
   /// By level, the last head and its expiry. The bodies of all heads need not fit in memory at

@@ -14,7 +14,7 @@ Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settin
                        Ledger& ledger, QueueEndpoint& queue)
     : state_(def, settings, host, ledger, queue),
       dead_letters_(state_),
-      departures_(state_, dead_letters_),
+      departures_(state_, dead_letters_, *this),
       enqueuer_(state_, departures_, dead_letters_),
       consumers_(settings->single_active, state_.quorum, state_.weighted || state_.ranked),
       last_used_(host.steady_ms()) {

@@ -127,6 +127,7 @@ class Dispatcher final : public LiveSource {
   friend class AwaitedNodes;
   friend class BacklogLogger;
   friend class GetRequests;
+  friend class RestoredMessages;
   friend class RosterKeeper;
   friend class KeyedDelivery;
 

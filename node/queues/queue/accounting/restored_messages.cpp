@@ -1,10 +1,32 @@
 #include "node/queues/queue/accounting/restored_messages.h"
 
+#include <algorithm>
+
+#include "node/queues/queue/dispatcher.h"
+
 namespace warren::broker {
 
+Tally RestoredMessages::unacknowledged(const Dispatcher& dispatcher) { return dispatcher.unacked_; }
+
 void RestoredMessages::forget_departed() {
-  const auto lowest = state_.ready.next_from(0);
-  marked_.erase(0, lowest ? lowest->first : state_.ledger.next());
+  const auto first_ready = state_.ready.next_from(0);
+  Position lowest = first_ready ? first_ready->first : state_.ledger.next();
+  for (const auto& [id, holder] : dispatcher_.holders_)
+    if (!holder.held.empty()) lowest = std::min(lowest, holder.held.lowest());
+  dispatcher_.returns_.each_in(
+      0, lowest, [&](const Held& held) { lowest = std::min(lowest, Position{held.position}); });
+  marked_.erase(0, lowest);
+}
+
+bool RestoredMessages::has_live_delivery() const {
+  bool is_found = false;
+  const auto check = [&](const Held& held) {
+    is_found = is_found || !marked_.contains(held.position);
+  };
+  for (const auto& [id, holder] : dispatcher_.holders_)
+    if (!is_found) holder.held.each(check);
+  dispatcher_.returns_.each_in(0, state_.ledger.next(), check);
+  return is_found;
 }
 
 /// A message that is left out here is read when its mark matters.
@@ -39,7 +61,7 @@ RestoredMessages::Live RestoredMessages::find_live() {
       live_ = p;
   }
   is_searching_ = false;
-  return next ? Live::some : Live::none;
+  return next || has_live_delivery() ? Live::some : Live::none;
 }
 
 }  // namespace warren::broker

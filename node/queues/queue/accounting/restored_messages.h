@@ -1,5 +1,5 @@
 #pragma once
-// Tells the ready messages that a restore has brought from the live ones, which it must not push
+// Tells the messages that a restore has brought from the live ones, which it must not push
 // out of a full queue. Owned by the queue's Departures.
 
 #include <cstdint>
@@ -9,18 +9,26 @@
 
 namespace warren::broker {
 
+class Dispatcher;
+
 /// The records have the marks. This class only remembers what it has seen of them, so a new leader
-/// comes to the same result by reading its messages.
+/// comes to the same result by reading its ready messages. An unacknowledged message counts as live
+/// unless its mark has been seen.
 class RestoredMessages {
  public:
   enum class Live : std::uint8_t { none, some, unknown };
 
-  RestoredMessages(QueueState& state, RestoreMark mark) : state_(state), mark_(mark) {}
+  RestoredMessages(QueueState& state, const Dispatcher& dispatcher, RestoreMark mark)
+      : state_(state), dispatcher_(dispatcher), mark_(mark) {}
+
+  /// The deliveries that a client may still requeue.
+  static Tally unacknowledged(const Dispatcher& dispatcher);
 
   RestoreMark mark() const { return mark_; }
   /// These new messages have the mark.
   void note(Range positions);
-  /// Whether a ready message lacks the mark. After `unknown`, the search goes on in pump().
+  /// Whether a ready or unacknowledged message lacks the mark. After `unknown`, the search goes on
+  /// in pump().
   Live find_live();
   void pump() {
     if (is_searching_) find_live();
@@ -28,8 +36,10 @@ class RestoredMessages {
 
  private:
   void forget_departed();
+  bool has_live_delivery() const;
 
   QueueState& state_;
+  const Dispatcher& dispatcher_;
   const RestoreMark mark_;
   IntervalSet marked_;
   Position live_{0};  ///< the last message that was found to lack the mark

@@ -62,6 +62,29 @@ TEST(LiveMessagesTest, AFullQueueRefusesRestoredLettersOnlyWhileItHoldsALiveMess
   }
 }
 
+TEST(LiveMessagesTest, ARestoreLeavesRoomForALiveMessageThatIsRequeued) {
+  QueueSettings settings;
+  settings.max_length = 3;
+  Site source, full(metadata::QueueType::quorum, settings);
+  source.publish({{"r3"}});
+  full.publish({{"live"}});
+  full.consume(1);
+  EXPECT_EQ(refused_letters(full, {{"r1"}, {"r2"}, {"r3"}}), 1U);
+  const auto refused = load_marked(full, source.slice().slice, 1);
+  EXPECT_TRUE(!refused && refused.error().code == Errc::conflict);
+  full.settle({1}, Settle::requeue);
+  EXPECT_EQ(full.bodies(), (Bodies{"live", "r1", "r2"}));
+}
+
+TEST(LiveMessagesTest, AConsumerThatHoldsOnlyRestoredMessagesStopsNoRestore) {
+  QueueSettings settings;
+  settings.max_length = 2;
+  Site full(metadata::QueueType::quorum, settings);
+  EXPECT_EQ(refused_letters(full, {{"r1"}}), 0U);
+  full.consume(1);
+  EXPECT_EQ(refused_letters(full, {{"r2"}, {"r3"}, {"r4"}}), 0U);
+}
+
 TEST(LiveMessagesTest, ANewLeaderStillTellsLiveMessagesFromRestoredOnes) {
   QueueSettings settings;
   settings.max_length = 2;
