@@ -51,6 +51,8 @@ class Debts {
   /// nothing is owed, when every open debt has used up its patience, or after `limit_ms` (0 = no
   /// limit). `done` may destroy the list. Requires: !is_waiting().
   void wait(Millis now, Millis limit_ms, Done done);
+  /// The limit of the wait counts anew from the last review.
+  void renew_limit(Millis limit_ms) { limit_ms_ = waited_ms_ + limit_ms; }
   bool is_waiting() const { return static_cast<bool>(done_); }
   /// Ends the wait if it is over. The owner calls this after work that may have paid a debt, and
   /// at least once a second, because a longer pause counts as a stall of the node. `grace_ms` is

@@ -240,6 +240,10 @@ void App::stop(std::function<void()> done) {
   });
 }
 
+void App::outlast_backlogs(std::function<void()> on_renewed) {
+  if (core_) core_->stop_sequence().outlast_backlogs(std::move(on_renewed));
+}
+
 Debts& App::debts() { return core_->stop_sequence().debts(); }
 
 std::string App::given_up() const { return core_ ? core_->stop_sequence().given_up() : std::string(); }

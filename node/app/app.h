@@ -55,6 +55,8 @@ class App final : private NodeShell {
   void start(std::function<void(Result<void>)> done);
   /// Tells clients (320), writes checkpoints, closes the store. `done` comes when all is closed.
   void stop(std::function<void()> done);
+  /// See StopSequence::outlast_backlogs. Call it before stop().
+  void outlast_backlogs(std::function<void()> on_renewed);
   /// The work for which stop() waits. Requires: group() is not null.
   Debts& debts();
   /// Names the work that stop() has given up, if messages may be lost by that; else empty.

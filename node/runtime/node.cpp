@@ -464,6 +464,11 @@ void Node::end_app() {
   if (app_running_ && plugins_.hook) (void)plugins_.hook({});
   plugins_.running.clear();
   app_running_ = false;
+  // An operator who has set a limit relies on it.
+  if (!config_.is_given("warren.stop_timeout"))
+    app_->outlast_backlogs([this] {
+      if (stopping_) arm_stop_limit();
+    });
   app_->stop([this, which = app_.get()] {
     // The app is on the stack of whoever tells us; it goes with the next turn.
     loop_.post([this, which] {
@@ -482,11 +487,8 @@ void Node::drop_app(const App* which) {
   app_failed_ = false;
 }
 
-void Node::shut_down(const std::string& why, bool may_be_awaited) {
-  if (stopping_) return;
-  stopping_ = true;
-  service_notice().stopping();
-  log_->info(LogArea::general, "node {} stops: {}", settings_.node_name, why);
+/// The process leaves its entry in the registry behind, which tells a tool how it has ended.
+void Node::arm_stop_limit() {
   const Millis limit = settings_.cluster.stop_timeout_ms;
   stop_limit_ = limit_stop(limit, [this, limit] {
     log_->error(LogArea::general,
@@ -495,7 +497,15 @@ void Node::shut_down(const std::string& why, bool may_be_awaited) {
     log_->flush();
     std::_Exit(kExitWorkGivenUp);
   });
-  stop_app([this, limit](const std::string& given_up) {
+}
+
+void Node::shut_down(const std::string& why, bool may_be_awaited) {
+  if (stopping_) return;
+  stopping_ = true;
+  service_notice().stopping();
+  log_->info(LogArea::general, "node {} stops: {}", settings_.node_name, why);
+  arm_stop_limit();
+  stop_app([this, limit = settings_.cluster.stop_timeout_ms](const std::string& given_up) {
     if (!given_up.empty()) exit_.code = kExitWorkGivenUp;
     if (given_up.empty() || !exit_.expects_tool) return loop_.stop();
     constexpr Millis kToolPatienceMs = 2'000;

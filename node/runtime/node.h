@@ -126,6 +126,7 @@ class Node final : public transport::Handler {
   Error only_copy_damaged(const Error& damage) const;
   void app_started(const Result<void>& result);
   void end_app();
+  void arm_stop_limit();
   void drop_app(const App* which);
   void write_pid_file();
   void print_banner();

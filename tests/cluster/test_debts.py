@@ -4,13 +4,17 @@ import base64
 import http.client
 import json
 import signal
+import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import case, check, eq, shows, until
+from harness import case, check, closes, eq, shows, until
 from test_http import PLUGIN, ask
 from test_slow_discs import slow_down
 from traffic import PERSISTENT
 
+DEFAULT_STOP_S = 30
+KEPT_LETTERS = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead",
+                "x-dead-letter-strategy": "at-least-once"}
 SHORT_STOP = "warren.stop_timeout = 2000\n"
 
 
@@ -56,6 +60,34 @@ def test_a_stop_waits_for_the_backlog_of_a_queue_that_has_become_a_quorum_queue(
     eq(depth(bed), 600)
 
 
+@case(1, start=False, oracle=False, weight=50)
+def test_a_stop_outlasts_its_default_limit_while_a_backlog_is_being_written(bed):
+    bed.start("n1", env=bed.slow_disc())
+    fill(bed, 1500, 100_000)
+    slow_down(bed, 1500, "n1")
+    bed.ctl("n1", "alter_queue", "jobs", "--type", "quorum")
+    with ThreadPoolExecutor() as pool:
+        stop = pool.submit(bed.ctl, "n1", "stop", timeout=240)
+        bed.await_log("n1", "asked by an operator")
+        time.sleep(DEFAULT_STOP_S + 2)
+        check(not stop.done(), "the stop has ended within its default limit")
+        slow_down(bed, 0, "n1")
+        stop.result()
+    eq(last_exit_status(bed["n1"]), 0)
+    bed.start("n1")
+    eq(depth(bed), 1500)
+
+
+@case(1, start=False, oracle=False, weight=8, conf=SHORT_STOP, table={"stop": "stop", "shutdown": "shutdown"})
+def test_the_tool_says_that_the_hard_limit_has_ended_a_stop(bed, command):
+    bed.start("n1", env=bed.slow_disc())
+    fill(bed, 1, 100, PERSISTENT)
+    slow_down(bed, 20_000, "n1")
+    shows(bed.ctl("n1", command, code=75).text, "has ended before its stop was complete")
+    eq(last_exit_status(bed["n1"]), 75)
+    bed.await_log("n1", "has not stopped within 2000 ms")
+
+
 @case(1, start=False, oracle=False, weight=15, conf=SHORT_STOP)
 def test_a_stop_says_how_much_of_a_backlog_its_time_limit_has_given_up(bed):
     bed.start("n1", env=bed.slow_disc())
@@ -94,33 +126,66 @@ def test_the_exit_code_says_that_a_stop_has_given_up_an_answer(bed, by_command):
     shows(bed["n1"].tail(20000), "gives up 1 of the HTTP answers")
 
 
-@case(3, start=False, joined=False, oracle=False, weight=12, env=PLUGIN, table={"amqp": True, "http": False})
-def test_a_declaration_on_another_node_outlasts_a_queue_that_still_sends_dead_letters(bed, by_amqp):
+def start_with_slow_discs(bed):
     bed.start("n1", "n2", "n3", env=bed.slow_disc())
     for name in ("n2", "n3"):
         bed.join(name, "n1")
-    arguments = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead",
-                 "x-dead-letter-strategy": "at-least-once"}
-    worker, successor = bed.channel("n1"), bed.channel("n2", confirm=True)
-    worker.queue_declare("dead", durable=True)
-    worker.queue_declare("replies", durable=True, auto_delete=True, arguments=arguments)
-    bed.await_copies("n1")
-    for _ in range(600):
-        worker.basic_publish("", "replies", "reply", PERSISTENT)
+
+
+def reject_all_replies(bed, home, host, count=300):
+    """Returns the channel of the only consumer of an auto-delete queue, whose dead letters take seconds."""
+    owner, worker = bed.channel(home, confirm=True), bed.channel(host)
+    owner.queue_declare("dead", durable=True)
+    owner.queue_declare("replies", durable=True, auto_delete=True, arguments=KEPT_LETTERS)
+    bed.await_copies(home)
+    for _ in range(count):
+        owner.basic_publish("", "replies", "reply", PERSISTENT)
     tags = []
     worker.basic_consume("replies", lambda _, method, *rest: tags.append(method.delivery_tag))
-    until(lambda: worker.connection.process_data_events(0.05) or len(tags) == 600, "all are delivered")
+    until(lambda: worker.connection.process_data_events(0.05) or len(tags) == count, "all are delivered")
     slow_down(bed, 150, "n1", "n2", "n3")
     worker.basic_nack(tags[-1], multiple=True, requeue=False)
+    return worker
+
+
+def close_without_cancel(channel, whole_connection):
+    """Pika would first cancel the consumers and close the channels that it knows of."""
+    channel._consumer_infos.clear()
+    channel._impl._consumers.clear()
+    if whole_connection:
+        channel.connection._impl._channels.clear()
+    (channel.connection if whole_connection else channel).close()
+
+
+@case(3, start=False, joined=False, oracle=False, weight=12,
+      table={"local_channel": ["n1", False], "remote_channel": ["n2", False],
+             "remote_connection": ["n2", True]})
+def test_a_close_is_answered_after_the_end_of_its_auto_delete_queue(bed, way):
+    host, whole_connection = way
+    start_with_slow_discs(bed)
+    observer = bed.channel("n3")
+    worker = reject_all_replies(bed, "n1", host)
+    close_without_cancel(worker, whole_connection)
+    with closes(404, "replies"):
+        observer.basic_consume("replies", lambda *_: None)
+    eq(depth(bed, "n3", "dead"), 300)
+    slow_down(bed, 0, "n1", "n2", "n3")
+
+
+@case(3, start=False, joined=False, oracle=False, weight=12, env=PLUGIN, table={"amqp": True, "http": False})
+def test_a_declaration_on_another_node_outlasts_a_queue_that_still_sends_dead_letters(bed, by_amqp):
+    start_with_slow_discs(bed)
+    successor = bed.channel("n2", confirm=True)
+    worker = reject_all_replies(bed, "n1", "n1", 600)
     with ThreadPoolExecutor() as pool:
         # The client cancels its consumer first, and the answer to that waits for the end of the queue.
         closing = pool.submit(worker.connection.close)
         until(lambda: depth(bed, "n2", "dead") > 64, "the dead letters move")
         if by_amqp:
-            successor.queue_declare("replies", durable=True, auto_delete=True, arguments=arguments)
+            successor.queue_declare("replies", durable=True, auto_delete=True, arguments=KEPT_LETTERS)
         else:
             ask(bed, "n2", "PUT", "queues/%2F/replies",
-                {"durable": True, "auto_delete": True, "arguments": arguments}, code=201)
+                {"durable": True, "auto_delete": True, "arguments": KEPT_LETTERS}, code=201)
         successor.basic_publish("", "replies", "request", PERSISTENT, mandatory=True)
         closing.result()
     slow_down(bed, 0, "n1", "n2", "n3")

@@ -236,6 +236,14 @@ std::optional<NodeEntry> find_node(const std::string& name,
   return std::nullopt;
 }
 
+bool is_left_behind(const NodeEntry& entry) {
+  const int fd = ::open(entry.file.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+  if (fd < 0) return false;
+  const std::optional<NodeEntry> left = locked_by_other(fd) ? std::nullopt : parse(read_all(fd));
+  ::close(fd);
+  return left && left->pid == entry.pid;
+}
+
 std::vector<NodeEntry> list_nodes(const std::vector<std::string>& directories) {
   std::vector<NodeEntry> all;
   for (const std::string& directory : directories) {

@@ -60,6 +60,9 @@ class NodeRegistration {
 /// node's can write are passed over.
 std::optional<NodeEntry> find_node(const std::string& name,
                                    const std::vector<std::string>& directories);
+/// Whether the process of `entry` has ended and left it behind, which an orderly end never does.
+/// Requires: a reader has returned `entry`.
+bool is_left_behind(const NodeEntry& entry);
 /// Every running node there, by name.
 std::vector<NodeEntry> list_nodes(const std::vector<std::string>& directories);
 

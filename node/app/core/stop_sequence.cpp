@@ -102,7 +102,23 @@ void StopSequence::after_tick() {
     cut_sessions_ = count_unfinished_sessions(core_.broker());
     core_.links().shell.drop_clients();
   }
+  renew_limit_if_writing();
   core_.links().loop.want_turn();
+}
+
+/// A stopping node takes no new messages from clients, so the renewals end. The log has the amount,
+/// in case a service manager ends the process meanwhile.
+void StopSequence::renew_limit_if_writing() {
+  constexpr int kRenewalsPerLine = 20;
+  if (!on_renewed_ || !debts_.is_waiting()) return;
+  const std::uint64_t unwritten = core_.queue_groups().members().backlogs().unwritten_messages(
+      queue_logs::BacklogScheduler::Obstacle::none);
+  if (std::exchange(unwritten_, unwritten) <= unwritten) return;
+  debts_.renew_limit(core_.links().settings.cluster.stop_timeout_ms * 4 / 5);
+  on_renewed_();
+  if (++renewals_ % kRenewalsPerLine == 0)
+    core_.links().log.info(LogArea::queue, "the stop still waits for {} {}", unwritten,
+                           kUnwrittenBacklogs.name);
 }
 
 /// The last part of `warren.stop_timeout` is left for closing the store.

@@ -326,7 +326,8 @@ const std::vector<OptionSpec>& warren_options() {
        .max = 3600000,
        .unit = "ms",
        .doc = "How long a stop may take before the process ends at once with status 75. No confirmed message is lost "
-              "by that, but the next start takes longer. A stop that gives up unfinished work also ends with status 75."},
+              "by that, but the next start takes longer. A stop that gives up unfinished work also ends with status 75. "
+              "Unless this key is set, the time counts anew while queues write their transient messages to disc."},
       {.key = "warren.force_boot_wait",
        .type = duration,
        .default_text = number_default<defaults::kForceBootWaitMs>(),

@@ -56,6 +56,15 @@ bool is_booting(Context& context) {
   return yes != nullptr && yes->is_bool() && yes->get_bool();
 }
 
+/// A process counts as ended a moment before its last thread releases the entry.
+bool has_ended_abruptly(Context& context, const transport::NodeEntry& entry) {
+  wait_until(context, 5 * kAttemptMs, [&] {
+    const auto running = transport::find_node(entry.name, context.world.registry);
+    return !running || running->pid != entry.pid;
+  });
+  return transport::is_left_behind(entry);
+}
+
 int timed_out(Context& context, const std::string& what) {
   context.world.err << "Error:\n" << what << "\n";
   return kExitTempFail;
@@ -96,9 +105,11 @@ int run_stop(Context& context, const Invocation& invocation) {
   const Millis limit = timeout_of(invocation) > 0 ? timeout_of(invocation) : kStopDefaultMs;
   // The call fails if the node has ended already, or runs a release before 0.8.0. A node that has
   // given work up waits for it.
-  const auto end = context.client->call("await_stop", {}, {}, limit);
+  // A stop has no fixed end while the node writes a backlog, so only a given limit ends this call.
+  const auto end = context.client->call("await_stop", {}, {}, timeout_of(invocation));
   const Millis rest = !end && end.error().code == Errc::timeout ? kStepMs : limit;
-  if (!wait_until(context, rest, [pid] { return !alive(pid); }) && must_end) {
+  const bool has_ended = wait_until(context, rest, [pid] { return !alive(pid); });
+  if (!has_ended && must_end) {
     return timed_out(context,
                      fmt::format("process {} of node {} is still running", pid, context.node));
   }
@@ -107,6 +118,11 @@ int run_stop(Context& context, const Invocation& invocation) {
     return timed_out(context,
                      fmt::format("node {} has stopped, but messages may be lost, because it has given up {}",
                                  context.node, std::string_view(work->get_string())));
+  if (has_ended && entry && entry->pid == pid && has_ended_abruptly(context, *entry))
+    return timed_out(context,
+                     fmt::format("node {} has ended before its stop was complete, so messages without confirms and "
+                                 "transient ones may be lost; see its log and the setting warren.stop_timeout",
+                                 context.node));
   if (shutdown)
     say(context, invocation,
         fmt::format("RabbitMQ node {} running at PID {} successfully shut down", context.node,
