@@ -11,6 +11,7 @@ from harness import PATIENCE_S, TOP, case, check, eq, shows, until
 from test_amqp10_failover import proton
 from test_backup import backup, counts, forwarding_to, send
 from test_delayed import held
+from test_hiccups import Subscriber
 from test_message_groups import Workers
 from test_mqtt_failover import Device, retained
 from wall_clock import shift_clock
@@ -20,10 +21,12 @@ PLUGINS = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_mqtt,rabbitmq_stream"}
 NODES = [f"case{number}@localhost" for number in (1, 2, 3)]
 # Just after the archives of each release were made. Their MQTT session lasts a day.
 RECORDED_S = {"0.2.0": 1_798_358_400, "0.3.0": 1_798_358_400, "0.4.0": 1_798_634_400, "0.5.0": 1_798_782_900,
-              "0.6.0": 1_798_887_600}
-WITH_PROTOCOLS = {release: release for release in ("0.3.0", "0.4.0", "0.5.0", "0.6.0")}
+              "0.6.0": 1_798_887_600, "0.7.0": 1_798_999_500}
+MOVED_S = {"0.6.0": RECORDED_S["0.6.0"], "0.7.0": 1_799_057_000}
+WITH_PROTOCOLS = {release: release for release in ("0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")}
 ONE_HOST = {"count": 1, "start": False, "oracle": False, "weight": 10}
 DAY_S = 86_400
+JOBS = [f"job {number}" for number in range(10)]
 # A node cannot compress such a body, but the archive stores the noise only once.
 NOISE = hashlib.shake_128(b"backlog").digest(100_000)
 BACKLOG = [b"%d:" % number + NOISE for number in range(60)]
@@ -108,6 +111,20 @@ def test_the_queues_of_a_crashed_cluster_open_whole_from_release(bed, release):
     eq(until(lambda: bed.drain("n1", "to"), "the shovel runs")[0], "shovelled")
 
 
+@case(**ONE_HOST)
+def test_an_altered_queue_keeps_its_former_arguments_and_its_pace_from_release_0_7_0(bed):
+    open_archive(bed, "0.7.0", "queues")
+    enable_flags_and_crash(bed, "0.7.0")
+    declared = bed.channel("n1").queue_declare("altered", durable=True, arguments={"x-max-length": 1000})
+    eq(declared.method.message_count, 50)
+    check({"name": "altered", "type": "quorum"} in bed.rows("n1", "list_queues", "name", "type"), "the type")
+    worker = Subscriber(bed, "n1", "altered", prefetch=0)
+    until(lambda: "max-unacked" in bed.ctl("n1", "list_queues", "limited_by").text, "the limit is reached")
+    worker.expect(["old"] * 3)
+    bed.ctl("n1", "clear_policy", "pace")
+    worker.expect(["old"] * 50)
+
+
 def has_protocol_state(bed):
     bodies = [(b"%d." % size * size)[:size] for size in (20_000, 300_000, 5_000_000)]
     for queue, wanted in {"fan1": bodies[1:], "fan2": bodies, "fan3": bodies}.items():
@@ -182,14 +199,29 @@ def start_hosts(bed, wall_s):
     bed.await_leaders(*bed.test.hosts)
 
 
-@case(4, start=False, oracle=False, weight=20, table={"0.6.0": "0.6.0"})
+def has_jobs_and_their_letters(bed):
+    eq(counts(bed, "n1")["failed"], 0)
+    bed.ctl("n1", "clear_policy", "closed")
+    until(lambda: counts(bed, "n1")["failed"] == 3, "the dead letters arrive", 90)
+    eq(sorted(bed.drain("n1", "failed")), JOBS[:3])
+    bed.channel("n1").queue_declare("jobs", durable=True)
+    worker = Subscriber(bed, "n1", "jobs", prefetch=0)
+    until(lambda: "max-unacked" in bed.ctl("n1", "list_queues", "limited_by").text, "the limit is reached")
+    until(lambda: len(worker.bodies()) == 2, "two jobs are delivered", last=worker.bodies)
+    bed.ctl("n1", "clear_policy", "pace")
+    worker.expect(JOBS[3:], order=sorted)
+
+
+@case(4, start=False, oracle=False, weight=20, table={release: release for release in MOVED_S})
 def test_a_move_with_message_groups_and_delayed_messages_is_finished_from_release(bed, release):
     with tarfile.open(STORED / f"{release}-moving.tar.xz") as archive:
         for host in bed:
             archive.extractall(host.lib / "mnesia", [entry for entry in archive.getmembers()
                                                      if entry.name.startswith(host.node)])
-    start_hosts(bed, RECORDED_S[release])
-    wanted = dict.fromkeys(("q", "work", "backlog"), {"rabbit@n1", "rabbit@n2", "rabbit@n4"})
+    start_hosts(bed, MOVED_S[release])
+    has_letters = release != "0.6.0"
+    queues = ("q", "work", "backlog", *(("jobs", "failed") if has_letters else ()))
+    wanted = dict.fromkeys(queues, {"rabbit@n1", "rabbit@n2", "rabbit@n4"})
     until(lambda: members_of_queues(bed) == wanted, "n3 is emptied", pause=0.5,
           last=lambda: members_of_queues(bed))
     bed.ctl("n1", "clear_policy", "full")
@@ -199,7 +231,7 @@ def test_a_move_with_message_groups_and_delayed_messages_is_finished_from_releas
 
     until(lambda: bed.ctl("n1", "enable_feature_flag", "all"), "the flags are enabled")
     bed.power_off(*bed.test.hosts)
-    start_hosts(bed, RECORDED_S[release] + DAY_S)
+    start_hosts(bed, MOVED_S[release] + DAY_S)
     eq(until(lambda: bed.drain("n1", "work", settle=0.5), "the delay ends"), ["waiting"])
     for queue in ("q", "backlog"):
         until(lambda: bed.ctl("n4", "transfer_leadership", queue, "rabbit@n4", tool="rabbitmq-queues"),
@@ -211,3 +243,5 @@ def test_a_move_with_message_groups_and_delayed_messages_is_finished_from_releas
     for number in (1, 2, 3):
         workers.expect(number)
         workers.acknowledge()
+    if has_letters:
+        has_jobs_and_their_letters(bed)

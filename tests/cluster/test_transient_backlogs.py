@@ -1,8 +1,7 @@
 """A planned move keeps the transient messages that a queue took while it had one copy."""
 
 import pika
-from harness import case, check, eq, shows, until
-from test_first_release import restart
+from harness import case, check, eq, until
 from test_previous_release import previous_programs
 
 
@@ -69,7 +68,7 @@ def test_transient_messages_survive_a_crash_once_the_new_copies_vote(bed):
 
 
 @case(3, stage="upgrade", oracle=False, joined=False, start=False, weight=15)
-def test_a_transient_backlog_keeps_its_leader_beside_the_previous_release(bed):
+def test_a_transient_backlog_moves_to_the_previous_release(bed):
     bed["n2"].bin = previous_programs()
     bed.start("n1", "n2", "n3")
     for name in ("n1", "n3"):
@@ -79,9 +78,7 @@ def test_a_transient_backlog_keeps_its_leader_beside_the_previous_release(bed):
     set_copies(bed, 3)
     until(lambda: len(bed.rows("n1", "list_queues", "members")[0]["members"]) == 3, "three copies")
     bed.await_copies("n1")
-    refusal = bed.ctl("n1", "transfer_leadership", "jobs", bed["n3"].node, tool="rabbitmq-queues", code=69)
-    shows(refusal.text, "logged_backlogs")
-    restart(bed, "n2", bed.bin, False)
-    bed.ctl("n1", "enable_feature_flag", "all")
+    until(lambda: bed.ctl("n1", "transfer_leadership", "jobs", bed["n2"].node, tool="rabbitmq-queues"),
+          "the previous release leads")
     bed.ctl("n1", "stop_app")
     eq(bed.drain("n2", "jobs"), sent)
