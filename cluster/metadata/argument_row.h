@@ -66,6 +66,19 @@ enum class Operators : std::uint8_t {
   lower,
 };
 
+/// A set of the ways in which a changed setting can harm the users of a queue.
+using Risks = std::uint8_t;
+namespace risk {
+inline constexpr Risks kNone = 0;
+inline constexpr Risks kDrops = 1;      ///< Messages are dropped.
+inline constexpr Risks kRedirects = 2;  ///< Messages go to another queue.
+inline constexpr Risks kFailover = 4;   ///< The queue survives fewer failures.
+inline constexpr Risks kOrder = 8;      ///< An order of deliveries ends.
+inline constexpr Risks kRefuses = 16;   ///< A client is refused.
+inline constexpr Risks kRemoves = kDrops | kRedirects;
+inline constexpr Risks kAll = kRemoves | kFailover | kOrder | kRefuses;
+}  // namespace risk
+
 /// A key that policies may have.
 struct PolicyKey {
   std::string_view name{};
@@ -91,6 +104,7 @@ struct QueueArgument {
   Values values;
   Compared compared;
   DecidesOn decides;
+  Risks risks;                         ///< of a change; node/broker/risks has the conditions
   PolicyKey policy{};                  ///< has no name if policies cannot set it
   std::string_view needs{};            ///< another argument that this one requires
   std::string_view refusal_without{};  ///< the error text when that argument is missing

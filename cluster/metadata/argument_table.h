@@ -67,86 +67,86 @@ inline constexpr DecidesOn kLowerNotOnStreams{Decides::lower, Decides::lower, De
 inline constexpr DecidesOn kPolicyNotOnClassic{Decides::argument, Decides::policy, Decides::policy};
 
 // clang-format off
-// Each row has the name, the queue types that accept it, its values, the types that compare it, and
-// the precedence. The second line has the policy key, its queue types, its values, their noun, and
-// the rule for operator policies.
+// Each row has the name, the queue types that accept it, its values, the types that compare it, the
+// precedence, and the risks of a change. The second line has the policy key, its queue types, its
+// values, their noun, and the rule for operator policies.
 inline constexpr QueueArgument kRows[] = {
-    {"x-expires",                       kNotStream,  kExpiry,   {kNotStream},  kLower,
+    {"x-expires",                       kNotStream,  kExpiry,   {kNotStream},  kLower, risk::kDrops,
      {"expires", kNotStream, kSize, "queue expiry", Operators::lower}},
-    {"x-message-ttl",                   kNotStream,  kTtl,      {kNotStream},  kLower,
+    {"x-message-ttl",                   kNotStream,  kTtl,      {kNotStream},  kLower, risk::kRemoves,
      {"message-ttl", kNotStream, kCount, "message TTL", Operators::lower}},
-    {"x-dead-letter-exchange",          kNotStream,  kText,     {kNotStream},  kArgument,
+    {"x-dead-letter-exchange",          kNotStream,  kText,     {kNotStream},  kArgument, risk::kRemoves,
      {"dead-letter-exchange", kNotStream, kShortText, "dead letter exchange name"}},
-    {"x-dead-letter-routing-key",       kNotStream,  kText,     {kNotStream},  kArgument,
+    {"x-dead-letter-routing-key",       kNotStream,  kText,     {kNotStream},  kArgument, risk::kRemoves,
      {"dead-letter-routing-key", kNotStream, kShortText, "dead letter routing key"},
      "x-dead-letter-exchange", "routing_key_but_no_dlx_defined"},
     // RabbitMQ has it for quorum queues only. The first release does not compare it on classic ones.
-    {"x-dead-letter-strategy",          kNotStream,  kStrategy, {kQuorum},     kArgument,
+    {"x-dead-letter-strategy",          kNotStream,  kStrategy, {kQuorum},     kArgument, risk::kDrops,
      {"dead-letter-strategy", kNotStream, kStrategy, "dead letter strategy"}},
-    {"x-max-length",                    kNotStream,  kCount,    {kNotStream},  kLower,
+    {"x-max-length",                    kNotStream,  kCount,    {kNotStream},  kLower, risk::kRemoves | risk::kRefuses,
      {"max-length", kNotStream, kCount, "maximum length", Operators::lower}},
-    {"x-max-length-bytes",              kEvery,      kCount,    {kEvery},      kLowerNotOnStreams,
+    {"x-max-length-bytes",              kEvery,      kCount,    {kEvery},      kLowerNotOnStreams, risk::kRemoves | risk::kRefuses,
      {"max-length-bytes", kEvery, kCount, "maximum length in bytes", Operators::lower}},
     // A policy with one of these two applies to classic queues, which may not be declared with them.
-    {"x-max-in-memory-length",          kQuorum,     kCount,    {kQuorum},     kNobody,
+    {"x-max-in-memory-length",          kQuorum,     kCount,    {kQuorum},     kNobody, risk::kNone,
      {"max-in-memory-length", kNotStream, kCount, "maximum memory in messages", Operators::lower}},
-    {"x-max-in-memory-bytes",           kQuorum,     kCount,    {kQuorum},     kNobody,
+    {"x-max-in-memory-bytes",           kQuorum,     kCount,    {kQuorum},     kNobody, risk::kNone,
      {"max-in-memory-bytes", kNotStream, kCount, "maximum memory in bytes", Operators::lower}},
-    {"x-max-priority",                  kClassic,    kPriority, {kClassic},    kArgument},
-    {"x-overflow",                      kNotStream,  kOverflow, {kNotStream},  kPolicyNotOnClassic,
+    {"x-max-priority",                  kClassic,    kPriority, {kClassic},    kArgument, risk::kOrder},
+    {"x-overflow",                      kNotStream,  kOverflow, {kNotStream},  kPolicyNotOnClassic, risk::kRemoves | risk::kRefuses,
      {"overflow", kNotStream, kOverflow, "overflow value", Operators::decide}},
-    {"x-queue-mode",                    kClassic,    kMode,     {kClassic},    kNobody,
+    {"x-queue-mode",                    kClassic,    kMode,     {kClassic},    kNobody, risk::kNone,
      {"queue-mode", kClassic, kMode, "queue-mode value"}},
     // A policy with it applies to queues of every type.
-    {"x-queue-version",                 kClassic,    kVersion,  {kClassic},    kNobody,
+    {"x-queue-version",                 kClassic,    kVersion,  {kClassic},    kNobody, risk::kNone,
      {"queue-version", kEvery, kVersion, "queue-version value", Operators::decide}},
-    {"x-single-active-consumer",        kNotStream,  kBoolean,  {kNotStream},  kArgument},
+    {"x-single-active-consumer",        kNotStream,  kBoolean,  {kNotStream},  kArgument, risk::kOrder},
     // This argument selects the type, so it is read first and compared together with the type.
-    {"x-queue-type",                    kEvery,      kAny,      {kEvery},      kArgument},
-    {"x-quorum-initial-group-size",     kQuorum,     kSize,     {kQuorum},     kArgument},
-    {"x-max-age",                       kStream,     kAge,      {kStream},     kPolicy,
+    {"x-queue-type",                    kEvery,      kAny,      {kEvery},      kArgument, risk::kAll},
+    {"x-quorum-initial-group-size",     kQuorum,     kSize,     {kQuorum},     kArgument, risk::kFailover},
+    {"x-max-age",                       kStream,     kAge,      {kStream},     kPolicy, risk::kDrops,
      {"max-age", kStream, kAge, "max age", Operators::decide}},
     // A declare refuses more than kSegmentBytesMax, as its last check. A policy accepts any number.
-    {"x-stream-max-segment-size-bytes", kStream,     kCount,    {kStream},     kPolicy,
+    {"x-stream-max-segment-size-bytes", kStream,     kCount,    {kStream},     kPolicy, risk::kNone,
      {"stream-max-segment-size-bytes", kStream, kCount, "segment size", Operators::decide}},
-    {"x-initial-cluster-size",          kStream,     kSize,     {kStream},     kArgument,
+    {"x-initial-cluster-size",          kStream,     kSize,     {kStream},     kArgument, risk::kNone,
      {"initial-cluster-size", kStream, kCount, "initial cluster size"}},
     // A declare accepts any value, but only an integer has an effect.
-    {"x-delivery-limit",                kQuorum,     kAny,      {kQuorum},     kLower,
+    {"x-delivery-limit",                kQuorum,     kAny,      {kQuorum},     kLower, risk::kRemoves,
      {"delivery-limit", kQuorum, kInteger, "delivery limit", Operators::lower}},
     // Classic queues accept this argument but do not compare it.
-    {"x-queue-leader-locator",          kEvery,      kLeader,   {kNotClassic}, kArgument,
+    {"x-queue-leader-locator",          kEvery,      kLeader,   {kNotClassic}, kArgument, risk::kNone,
      {"queue-leader-locator", kEvery, kLeader, "queue leader locator value"}},
-    {"x-queue-master-locator",          kClassic,    kMaster,   {kClassic},    kArgument,
+    {"x-queue-master-locator",          kClassic,    kMaster,   {kClassic},    kArgument, risk::kNone,
      {"queue-master-locator", kClassic, kMaster, "queue-master-locator value"}},
 
     // RabbitMQ 3.10 does not know the arguments from here on. Most are not compared.
-    {"x-message-deduplication",         kNotStream,  kSwitch,   {},            kArgument,
+    {"x-message-deduplication",         kNotStream,  kSwitch,   {},            kArgument, risk::kDrops,
      {"x-message-deduplication", kNotStream, kBoolean, "deduplication switch"}},
-    {"x-deduplication-header",          kEvery,      kText,     {},            kArgument},
-    {"x-delayed-retry-type",            kNotStream,  kRetry,    {},            kArgument,
+    {"x-deduplication-header",          kEvery,      kText,     {},            kArgument, risk::kDrops},
+    {"x-delayed-retry-type",            kNotStream,  kRetry,    {},            kArgument, risk::kOrder,
      {"delayed-retry-type", kNotStream, kRetry, "delayed retry type", Operators::decide}},
-    {"x-delayed-retry-min",             kNotStream,  kCount,    {},            kArgument,
+    {"x-delayed-retry-min",             kNotStream,  kCount,    {},            kArgument, risk::kOrder,
      {"delayed-retry-min", kNotStream, kCount, "delayed retry minimum", Operators::decide}},
-    {"x-delayed-retry-max",             kNotStream,  kCount,    {},            kArgument,
+    {"x-delayed-retry-max",             kNotStream,  kCount,    {},            kArgument, risk::kOrder,
      {"delayed-retry-max", kNotStream, kCount, "delayed retry maximum", Operators::decide}},
     // The policy wins, so that an operator can change the order that a migration has chosen.
-    {"x-requeue-to",                    kNotStream,  kEnd,      {},            kPolicy,
+    {"x-requeue-to",                    kNotStream,  kEnd,      {},            kPolicy, risk::kOrder,
      {"requeue-to", kNotStream, kEnd, "end of a queue (front or back)", Operators::decide}},
-    {"x-group-by",                      kNotStream,  kGroupBy,  {kNotStream, Feature::message_groups}, kArgument,
+    {"x-group-by",                      kNotStream,  kGroupBy,  {kNotStream, Feature::message_groups}, kArgument, risk::kOrder | risk::kRefuses,
      {"group-by", kNotStream, kGroupBy, "key: use routing-key, header:NAME or group-id", Operators::decide}},
-    {"x-group-window",                  kNotStream,  kGroupWindow, {kNotStream, Feature::message_groups}, kArgument,
+    {"x-group-window",                  kNotStream,  kGroupWindow, {kNotStream, Feature::message_groups}, kArgument, risk::kOrder,
      {"group-window", kNotStream, kGroupWindow, "number of messages (1 to 65535)", Operators::decide},
      "x-group-by", "it needs the argument x-group-by"},
     // A declare accepts a value of any type for x-consumer-timeout and x-quorum-target-group-size,
     // but only an integer has an effect.
-    {"x-consumer-timeout",              kEvery,      kAny,      {},            kLower,
+    {"x-consumer-timeout",              kEvery,      kAny,      {},            kLower, risk::kRefuses,
      {"consumer-timeout", kEvery, kCount, "consumer timeout", Operators::lower}},
-    {"x-replicas",                      kEvery,      kCopies,   {kEvery, Feature::compared_replicas}, kArgument,
+    {"x-replicas",                      kEvery,      kCopies,   {kEvery, Feature::compared_replicas}, kArgument, risk::kFailover,
      {"replicas", kEvery, kCopies, "number of replicas (1 to 7)", Operators::decide}},
-    {"x-quorum-target-group-size",      kEvery,      kAny,      {},            kArgument,
+    {"x-quorum-target-group-size",      kEvery,      kAny,      {},            kArgument, risk::kFailover,
      {"target-group-size", kQuorum, kSize, "target group size", Operators::decide}},
-    {"x-member-placement-tag",          kEvery,      kAny,      {},            kArgument,
+    {"x-member-placement-tag",          kEvery,      kAny,      {},            kArgument, risk::kFailover,
      {"member-placement-tag", kEvery, kShortText, "name of a node tag", Operators::decide}},
 };
 // clang-format on

@@ -24,6 +24,7 @@ class Argument(NamedTuple):
     types: str
     values: Values
     precedence: str
+    risks: list[str]
     policy: PolicyKey | None
 
 
@@ -78,8 +79,9 @@ class Tables:
 
     def arguments(self) -> list[Argument]:
         rows = map(fields, fields(self.definition("kRows")))
-        return [Argument(name, types, self.values(values), winner, self.policy_key(rest[0]) if rest else None)
-                for name, types, values, _, winner, *rest in rows]
+        return [Argument(name, types, self.values(values), winner, re.findall(r"risk::(\w+)", risks),
+                         self.policy_key(rest[0]) if rest else None)
+                for name, types, values, _, winner, risks, *rest in rows]
 
     def keys_without_argument(self) -> list[PolicyKey]:
         return [self.policy_key(row) for row in fields(self.definition("kKeys"))]

@@ -13,17 +13,19 @@ This page is generated from the broker's own tables. All times are in millisecon
 ## Arguments
 
 A declaration is refused if it has an argument for another type of queue.
-An unknown argument is kept and ignored.
+An unknown argument is kept and ignored. The last column names the
+[risks](../operate/altering-queues.md#risks) that a change of the argument can have.
 
-| argument | queue types | value | effect |
-|---|---|---|---|
+| argument | queue types | value | effect | a change can |
+|---|---|---|---|---|
 {arguments}
 
 ## Policy keys
 
 A queue ignores the whole policy if one of its keys is for another type of queue. An unknown key is refused.
 The column *operator policy* says how such a policy combines with an ordinary one, and the next column how
-the result combines with the queue's argument.
+the result combines with the queue's argument. An argument never loosens an
+[operator policy](../operate/policies.md#operator-policies), whatever that column says.
 
 | key | queue types | value | operator policy | with the argument | effect |
 |---|---|---|---|---|---|
@@ -40,6 +42,9 @@ PRECEDENCES = {"kNobody": "neither applies", "kArgument": "the argument wins", "
                "kLower": "the lower value wins",
                "kLowerNotOnStreams": "the lower value wins, but for a stream the policy",
                "kPolicyNotOnClassic": "the policy wins, but for a classic queue the argument"}
+RISKS = {"kNone": "", "kDrops": "drop messages", "kRedirects": "redirect messages",
+         "kRemoves": "drop or redirect messages", "kFailover": "weaken the failover",
+         "kOrder": "end an order", "kRefuses": "refuse a client", "kAll": "have any risk"}
 
 
 def values_text(values: Values) -> str:
@@ -61,7 +66,7 @@ def arguments_page(tables: Tables, effects: dict[str, str]) -> str:
     if unmatched := ({row.name for row in arguments} | {key.name for key in keys}) ^ set(effects):
         raise ValueError(f"arguments.yaml and the tables differ in {sorted(unmatched)}")
     argument_rows = [f"| `{row.name}` | {TYPES[row.types]} | {values_text(row.values)} | "
-                     f"{effects[row.name]} |"
+                     f"{effects[row.name]} | {', '.join(RISKS[risk] for risk in row.risks)} |"
                      for row in arguments]
     key_rows = [key_row(row.policy, f"`{row.name}`: {PRECEDENCES[row.precedence]}", effects[row.name])
                 for row in arguments if row.policy]

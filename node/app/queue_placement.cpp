@@ -22,16 +22,25 @@ namespace warren::server {
 namespace {
 constexpr std::uint32_t kMostCopies = 7;
 
-/// Whether the three copies of this queue stand for a request for two (see effective_copies).
-bool asks_for_two(const metadata::QueueDef& def, const broker::AppliedPolicies& policies) {
-  if (broker::effective_copies(def, {}).copies)
-    return broker::integer_argument(def.arguments, "x-replicas") == 2;
+bool policies_ask_for_two(const broker::AppliedPolicies& policies) {
   const boost::json::value definition = parsed_json(broker::effective_policy_definition(policies));
   if (!definition.is_object()) return false;
   for (const char* key : {"replicas", "ha-params"})
     if (const auto* number = definition.get_object().if_contains(key))
       return *number == boost::json::value(2);
   return false;
+}
+
+/// Whether the three copies of this queue stand for a request for two (see effective_copies).
+bool asks_for_two(const metadata::QueueDef& def, const broker::AppliedPolicies& policies) {
+  metadata::QueueDef bare;
+  bare.type = def.type;
+  const broker::AppliedPolicies bounds{nullptr, policies.operator_policy};
+  const bool is_bound_to_three = broker::effective_copies(bare, bounds).copies == 3;
+  if (is_bound_to_three && !policies_ask_for_two(bounds)) return false;
+  if (const auto own = broker::effective_copies(def, {}).copies)
+    return *own < 3 || broker::integer_argument(def.arguments, "x-replicas") == 2;
+  return is_bound_to_three || policies_ask_for_two(policies);
 }
 
 /// A disc with less than half the room of the largest gets new queues in proportion to its room.
@@ -123,7 +132,8 @@ std::uint32_t QueuePlacement::planned_copies(const metadata::QueueDef& def,
                                              const broker::CopyWishes& wishes) const {
   const bool said = wishes.copies || wishes.on_all_nodes,
              classic = def.type == metadata::QueueType::classic;
-  const bool by_policy = said && !wishes.initial && !broker::effective_copies(def, {}).copies;
+  const auto own = broker::effective_copies(def, {}).copies;
+  const bool by_policy = said && !wishes.initial && (!own || own != wishes.copies);
   if (by_policy || (classic && said)) return wanted_copies(def);
   return classic ? std::max(def.copies, wanted_copies(def)) : def.copies;
 }

@@ -271,7 +271,7 @@ QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
 }
 
 Millis Broker::consumer_timeout(const metadata::QueueDef& def) const {
-  return obeyed_consumer_timeout(*this, def, settings_for(def));
+  return obeyed_consumer_timeout(catalogue_, def, settings_for(def), options_.consumer_timeout_ms);
 }
 
 std::optional<std::string> Broker::alternate_for(const metadata::ExchangeDef& def) const {

@@ -11,10 +11,8 @@
 
 namespace warren::broker {
 
-namespace {
-
-/// Whether an MQTT session decides when the queue is deleted. A queue that was imported has none
-/// until its client connects. The session's key is that of node/protocols/mqtt/state/entries.h.
+/// A queue that was imported has no session until its client connects. The session's key is that of
+/// node/protocols/mqtt/state/entries.h.
 bool ends_with_session(const metadata::QueueDef& def, const metadata::Catalogue& catalogue) {
   const metadata::Vhost* vhost = catalogue.find_vhost(def.vhost);
   if (vhost == nullptr || !routing::is_mqtt_session_queue(def)) return false;
@@ -24,11 +22,8 @@ bool ends_with_session(const metadata::QueueDef& def, const metadata::Catalogue&
              "s" + def.name.substr(prefix, def.name.size() - prefix - suffix)) != nullptr;
 }
 
-}  // namespace
-
-QueueSettings obeyed_settings(const Broker& broker, const metadata::QueueDef& def,
+QueueSettings active_settings(const metadata::Catalogue& catalogue, const metadata::QueueDef& def,
                               const AppliedPolicies& policies) {
-  const metadata::Catalogue& catalogue = broker.catalogue();
   QueueSettings settings = def.delays ? QueueSettings() : effective_settings(def, policies);
   settings.delays = def.delays;
   settings.paused = def.paused;
@@ -46,20 +41,26 @@ QueueSettings obeyed_settings(const Broker& broker, const metadata::QueueDef& de
   settings.deduplicates =
       settings.deduplicates && catalogue.has_flag(Feature::message_deduplication);
   // An older member could read neither the time of a retry nor the mark of a dead letter.
-  if (!broker.catalogue().has_flag(Feature::delayed_messages)) settings.retry.reset();
+  if (!catalogue.has_flag(Feature::delayed_messages)) settings.retry.reset();
   settings.marks_dead =
-      settings.dead_letter_exchange && broker.catalogue().has_flag(Feature::delayed_messages);
+      settings.dead_letter_exchange && catalogue.has_flag(Feature::delayed_messages);
+  return settings;
+}
+
+QueueSettings obeyed_settings(const Broker& broker, const metadata::QueueDef& def,
+                              const AppliedPolicies& policies) {
+  const metadata::Catalogue& catalogue = broker.catalogue();
+  QueueSettings settings = active_settings(catalogue, def, policies);
   if (metadata::is_inert(def, catalogue)) settings = inert_settings(std::move(settings));
   return catalogue.cluster().site.passive() ? passive_settings(std::move(settings)) : settings;
 }
 
-Millis obeyed_consumer_timeout(const Broker& broker, const metadata::QueueDef& def,
-                               const QueueSettings& settings) {
+Millis obeyed_consumer_timeout(const metadata::Catalogue& catalogue, const metadata::QueueDef& def,
+                               const QueueSettings& settings, Millis node_default) {
   // From level 4.3 on, the node's limit applies only to quorum queues.
   const bool has_default = def.type == metadata::QueueType::quorum ||
-                           broker.catalogue().cluster().level < metadata::CompatLevel::v4_3;
-  return settings.consumer_timeout_ms.value_or(has_default ? broker.options().consumer_timeout_ms
-                                                           : 0);
+                           catalogue.cluster().level < metadata::CompatLevel::v4_3;
+  return settings.consumer_timeout_ms.value_or(has_default ? node_default : 0);
 }
 
 }  // namespace warren::broker

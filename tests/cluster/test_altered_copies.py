@@ -42,6 +42,16 @@ def test_the_copies_follow_the_altered_type_and_arguments(bed: Bed) -> None:
     bed.ctl("n2", "alter_queue", "jobs", "--type", "quorum")
     await_members(bed, 3)
     bed.await_copies("n1")
-    bed.ctl("n2", "alter_queue", "jobs", "--set", "x-replicas=1")
+    bed.ctl("n2", "alter_queue", "jobs", "--set", "x-replicas=1", "--force")
     await_members(bed, 1)
     eq(bed.drain("n2", "jobs"), sent)
+
+
+@case(3, oracle=False)
+def test_an_operator_policy_keeps_its_copies_against_the_arguments(bed: Bed) -> None:
+    arguments = {"x-queue-type": "quorum", "x-quorum-initial-group-size": 1}
+    bed.channel("n1").queue_declare("jobs", durable=True, arguments=arguments)
+    await_members(bed, 1)
+    bed.ctl("n1", "set_operator_policy", "three", "^jobs$", '{"target-group-size": 3}')
+    await_members(bed, 3)
+    bed.ctl("n2", "alter_queue", "jobs", "--set", "x-quorum-target-group-size=1", "--force", code=65)

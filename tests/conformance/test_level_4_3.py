@@ -133,6 +133,17 @@ def test_a_timeout_releases_the_delivery_and_stops_the_link_until_it_is_settled(
 
 
 @case(**OURS)
+def test_neither_a_queue_nor_a_consumer_lifts_the_timeout_of_an_operator_policy(env):
+    node, ch = begin(env, zero={**QUORUM, "x-consumer-timeout": 0}, plain=QUORUM)
+    node.ctl("set_operator_policy", "bound", ".*", '{"consumer-timeout": 100}')
+    for queue, properties in (("zero", {}), ("plain", {"rabbitmq:consumer-timeout": UInt(3_600_000)})):
+        c = client(env, node)
+        link = c.receiver(f"/queues/{queue}", properties=properties)
+        ch.publish_confirmed("", queue)
+        eq(c.expect("disposition", first=c.receive(link).transfer.delivery_id).state.kind, "released")
+
+
+@case(**OURS)
 def test_a_timeout_cancels_a_consumer_of_amqp_0_9_1_and_spares_classic_queues(env):
     node, ch = begin(env, config="consumer_timeout = 100\n", classic={}, q={**QUORUM, "x-delivery-limit": 0})
     for queue in ("classic", "q"):

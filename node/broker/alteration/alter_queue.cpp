@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "node/broker/broker.h"
@@ -64,15 +65,57 @@ void carry_out_alteration(Broker& broker, AlterationPlan plan, bool is_dry_run, 
       actor);
 }
 
+AlterationContext alteration_context(const Broker& broker, const metadata::QueueDef& queue,
+                                     metadata::QueueDef altered, QueueOccupancy occupancy) {
+  altered.uid = 0;  // The broker caches the policies of a queue under its uid.
+  return {broker.catalogue(),
+          broker.policies_for(queue),
+          broker.policies_for(altered),
+          broker.wall_ms(),
+          occupancy,
+          broker.options().consumer_timeout_ms};
+}
+
+/// Asks the queue's leader. The list of consumers is fetched only if `needs_acknowledgements`.
+void ask_occupancy(const std::shared_ptr<QueueEndpoint>& endpoint, bool needs_acknowledgements,
+                   std::function<void(Asked<QueueOccupancy>)> done) {
+  endpoint->ask_stats([weak = std::weak_ptr(endpoint), needs_acknowledgements,
+                       done = std::move(done)](const Asked<QueueStats>& stats) {
+    const QueueOccupancy occupancy{stats.value.has_priorities, stats.value.consumers != 0,
+                                   !stats.value.exclusive_consumer_tag.empty()};
+    if (stats.error != QueueError::none || !needs_acknowledgements || !occupancy.has_consumers)
+      return done({occupancy, stats.error});
+    const auto queue = weak.lock();
+    if (!queue) return done({occupancy, QueueError::home_down});
+    queue->ask_consumers([occupancy, done](const Asked<std::vector<ConsumerInfo>>& consumers) {
+      QueueOccupancy full = occupancy;
+      full.has_auto_ack_consumer = std::ranges::any_of(consumers.value, [](const auto& consumer) {
+        return consumer.spec.no_ack && !consumer.spec.exclusive;
+      });
+      done({full, consumers.error});
+    });
+  });
+}
+
 }  // namespace
 
 AlterationPlan plan_alteration(const Broker& broker, const metadata::QueueDef& queue,
                                const Alteration& request, QueueOccupancy occupancy) {
-  metadata::QueueDef altered = altered_definition(queue, request);
-  altered.uid = 0;  // The broker caches the policies of a queue under its uid.
-  return plan_alteration(queue, request,
-                         {broker.catalogue(), broker.policies_for(queue),
-                          broker.policies_for(altered), broker.wall_ms(), occupancy});
+  return plan_alteration(
+      queue, request,
+      alteration_context(broker, queue, altered_definition(queue, request), occupancy));
+}
+
+AlterationReach reach_of_alteration(const Broker& broker, const metadata::QueueDef& queue,
+                                    const Alteration& request) {
+  const metadata::QueueDef altered = altered_definition(queue, request);
+  const AlterationContext context = alteration_context(broker, queue, altered, {});
+  const bool begins_route =
+      effective_settings(altered, context.policies_after).dead_letter_exchange &&
+      !effective_settings(queue, context.policies_before).dead_letter_exchange;
+  const metadata::Risks kinds = kinds_of_risks(risks_of_alteration(queue, altered, context));
+  return {begins_route || (kinds & metadata::risk::kRedirects) != 0,
+          removes_copies({queue, context.policies_before}, {altered, context.policies_after})};
 }
 
 void alter_queue(Broker& broker, metadata::QueueUid uid, const Alteration& request,
@@ -86,22 +129,21 @@ void alter_queue(Broker& broker, metadata::QueueUid uid, const Alteration& reque
       !depends_on_occupancy(*queue, plan.result))
     return carry_out_alteration(broker, std::move(plan), request.dry_run, actor, std::move(done));
   // The plan keeps the revision against which the caller has checked the user's rights.
-  endpoint->ask_stats([&broker, before = *queue, request, actor,
-                       done = std::move(done)](const Asked<QueueStats>& stats) {
-    if (stats.error == QueueError::gone) return done(altered_queue_is_gone());
-    if (stats.error != QueueError::none)
+  auto go_on = [&broker, before = *queue, request, actor,
+                done = std::move(done)](const Asked<QueueOccupancy>& occupancy) {
+    if (occupancy.error == QueueError::gone) return done(altered_queue_is_gone());
+    if (occupancy.error != QueueError::none)
       return done(
           make_error(Errc::unavailable,
                      fmt::format("queue '{}' in vhost '{}' has no leader, and was not altered",
                                  before.name, before.vhost)));
     const metadata::QueueDef* now = broker.catalogue().find_queue(before.uid);
     if (now == nullptr) return done(altered_queue_is_gone());
-    const QueueOccupancy occupancy{stats.value.has_priorities, stats.value.consumers != 0,
-                                   !stats.value.exclusive_consumer_tag.empty()};
-    AlterationPlan informed = plan_alteration(broker, *now, request, occupancy);
+    AlterationPlan informed = plan_alteration(broker, *now, request, occupancy.value);
     informed.result.revision = before.revision;
     carry_out_alteration(broker, std::move(informed), request.dry_run, actor, done);
-  });
+  };
+  ask_occupancy(endpoint, depends_on_acknowledgements(*queue, plan.result), std::move(go_on));
 }
 
 }  // namespace warren::broker

@@ -15,6 +15,14 @@ class Broker;
 AlterationPlan plan_alteration(const Broker& broker, const metadata::QueueDef& queue,
                                const Alteration& request, QueueOccupancy occupancy = {});
 
+/// What an alteration does that needs more than the rights to delete and declare the queue.
+struct AlterationReach {
+  bool redirects{false};  ///< messages go to a dead letter exchange, or to another one than before
+  bool removes_copies{false};
+};
+AlterationReach reach_of_alteration(const Broker& broker, const metadata::QueueDef& queue,
+                                    const Alteration& request);
+
 /// Calls `done` once, possibly before it returns. With the verdict `allowed`, all nodes have
 /// applied the change, unless it is a dry run. Changes of many queues may be under way together.
 /// Errors: not_found; conflict, if the queue was altered meanwhile; those of a metadata change.

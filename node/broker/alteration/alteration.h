@@ -7,6 +7,7 @@
 
 #include "base/field_table.h"
 #include "cluster/metadata/catalogue.h"
+#include "node/broker/risks/queue_risks.h"
 
 namespace warren::broker {
 
@@ -36,10 +37,12 @@ struct AlterationPlan {
   Verdict verdict{Verdict::unchanged};
   std::vector<ArgumentChange> changes;  ///< a change of type is listed as `x-queue-type`
   std::size_t ended_former{0};          ///< the sets of former arguments that end
-  std::vector<std::string> risks;       ///< the ways in which messages could be dropped
-  std::vector<std::string> notes;       ///< other consequences
-  std::string reason, other_way;        ///< set with needs_force and refused
-  metadata::QueueDef result;            ///< the queue as it would be
+  std::vector<QueueRisk> risks;
+  std::vector<std::string> notes;  ///< other consequences
+  std::string reason, other_way;   ///< set with needs_force and refused
+  /// The arguments that were refused for having no effect, and that no declaration has to match.
+  std::vector<std::string> dispensable;
+  metadata::QueueDef result;  ///< the queue as it would be
 };
 
 }  // namespace warren::broker

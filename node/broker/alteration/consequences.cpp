@@ -11,46 +11,12 @@ namespace warren::broker {
 
 namespace {
 
-bool is_tighter_limit(std::optional<std::int64_t> before, std::optional<std::int64_t> after) {
-  return after && (!before || *after < *before);
-}
-
-void add_risks_of_limits(const QueueSettings& before, const QueueSettings& after,
-                         std::vector<std::string>& risks) {
-  const auto add = [&risks](std::optional<std::int64_t> old, std::optional<std::int64_t> limit,
-                            const char* text) {
-    if (is_tighter_limit(old, limit))
-      risks.push_back(fmt::format(fmt::runtime(text), limit.value_or(0)));
-  };
-  add(before.message_ttl_ms, after.message_ttl_ms,
-      "Messages expire after {} ms, including those that are already waiting.");
-  add(before.expires_ms, after.expires_ms,
-      "The queue is deleted with its messages when it has been unused for {} ms.");
-  add(before.delivery_limit, after.delivery_limit,
-      "The queue gets a delivery limit, and gives up a message that is returned more than {} "
-      "times.");
-  if (after.overflow != Overflow::drop_head) return;
-  const bool has_dropped = before.overflow == Overflow::drop_head;
-  add(has_dropped ? before.max_length : std::nullopt, after.max_length,
-      "The oldest messages are dropped while more than {} are ready.");
-  add(has_dropped ? before.max_length_bytes : std::nullopt, after.max_length_bytes,
-      "The oldest messages are dropped while more than {} bytes are ready.");
-}
-
-void add_dead_letter_consequences(const QueueSettings& before, const QueueSettings& after,
-                                  const metadata::Catalogue& catalogue, AlterationPlan& plan) {
+void add_note_on_dead_letters(const QueueSettings& before, const QueueSettings& after,
+                              const metadata::Catalogue& catalogue, AlterationPlan& plan) {
   const auto& exchange = after.dead_letter_exchange;
-  if (before.dead_letter_exchange && !exchange)
-    plan.risks.emplace_back(
-        "Without a dead letter exchange, expired and rejected messages are dropped.");
-  else if (before.dead_letter_at_least_once && !after.dead_letter_at_least_once)
-    plan.risks.emplace_back("Dead letters that no target takes are no longer kept.");
   if (!exchange || (exchange == before.dead_letter_exchange &&
                     after.dead_letter_routing_key == before.dead_letter_routing_key))
     return;
-  if (before.dead_letter_exchange && !after.dead_letter_at_least_once)
-    plan.risks.emplace_back(
-        "Dead letters take another route, and are dropped if it leads to no queue.");
   if (catalogue.find_exchange(plan.result.vhost, *exchange) == nullptr)
     plan.notes.push_back(fmt::format("The dead letter exchange '{}' does not exist.", *exchange));
 }
@@ -62,9 +28,6 @@ void add_consequences_of_type(const QueueSettings& settings, AlterationPlan& pla
         "messages in a restart.");
     return;
   }
-  if (settings.expires_ms)
-    plan.risks.emplace_back(
-        "Declarations do not keep a quorum queue from expiring with its messages.");
   plan.notes.emplace_back(
       "A quorum queue needs a majority of its copies, and stores transient messages too.");
   plan.notes.push_back(
@@ -96,18 +59,12 @@ void add_notes_on_arguments(const AlterationContext& context, AlterationPlan& pl
       merge_policies(context.policies_after.policy, context.policies_after.operator_policy);
   for (const ArgumentChange& change : plan.changes) {
     const metadata::QueueArgument* row = metadata::find_queue_argument(change.name);
-    const auto decides =
-        row == nullptr ? metadata::Decides::nobody : row->decides[plan.result.type];
-    if (row == nullptr || decides == metadata::Decides::nobody)
-      plan.notes.push_back(fmt::format("The argument {} has no effect.", change.name));
-    else if (change.name.ends_with("-locator"))
+    if (change.name.ends_with("-locator"))
       plan.notes.push_back(
           fmt::format("The argument {} does not move the present leader.", change.name));
-    else if (policies.contains(row->policy.name) &&
-             (!change.after || decides != metadata::Decides::argument))
+    else if (row != nullptr && !change.after && policies.contains(row->policy.name))
       plan.notes.push_back(
-          fmt::format("A policy sets {} too, and {} value applies.", row->policy.name,
-                      change.after && decides == metadata::Decides::lower ? "the lower" : "its"));
+          fmt::format("A policy sets {} too, and its value applies.", row->policy.name));
   }
 }
 
@@ -129,8 +86,7 @@ void add_consequences(const metadata::QueueDef& before, const AlterationContext&
                       AlterationPlan& plan) {
   const QueueSettings old_settings = effective_settings(before, context.policies_before);
   const QueueSettings new_settings = effective_settings(plan.result, context.policies_after);
-  add_risks_of_limits(old_settings, new_settings, plan.risks);
-  add_dead_letter_consequences(old_settings, new_settings, context.catalogue, plan);
+  add_note_on_dead_letters(old_settings, new_settings, context.catalogue, plan);
   if (before.type != plan.result.type) add_consequences_of_type(new_settings, plan);
   add_notes_on_structure(before, context, plan);
   add_notes_on_policies(context, plan.notes);

@@ -1,6 +1,7 @@
 #include "node/broker/alteration/planner.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <string_view>
@@ -10,12 +11,15 @@
 #include "base/feature_list.h"
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/equivalence.h"
+#include "cluster/metadata/group_arguments.h"
 #include "cluster/metadata/inert.h"
 #include "cluster/metadata/session_queues.h"
 #include "node/broker/alteration/consequences.h"
+#include "node/broker/alteration/idle_values.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/policies/argument_limit.h"
 #include "node/broker/policies/group_conflicts.h"
+#include "node/broker/policies/operator_bounds.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/queues/queue/alteration/redefinition.h"
 
@@ -85,7 +89,8 @@ class AlterationPlanner {
     const bool has_changes = !plan_.changes.empty();
     const bool has_effect = has_changes || (request_.ends_former && !before_.former.empty());
     if (check_request() && has_effect && check_flag(Feature::altered_queues) &&
-        (!has_changes || (check_kind() && check_arguments() && check_structure())) &&
+        (!has_changes || (check_kind() && check_arguments() && check_structure() &&
+                          check_policies() && check_effects())) &&
         update_former())
       weigh_risks();
     return std::move(plan_);
@@ -197,6 +202,41 @@ class AlterationPlanner {
     return check_flag(Feature::logged_backlogs);
   }
 
+  /// Another type can take the queue out of a policy.
+  bool check_policies() {
+    const metadata::PolicyDef* protection = protecting_policy(before_, context_.policies_before);
+    if (protection != nullptr && protecting_policy(after_, context_.policies_after) == nullptr)
+      return refuse(fmt::format("The queue would no longer be protected by the policy '{}'.",
+                                protection->name),
+                    "Give the policy for the new type the key 'protected' first.");
+    const metadata::PolicyDef* bounds = context_.policies_before.operator_policy;
+    const auto keys = loosened_operator_keys(bounds, context_.policies_after.operator_policy);
+    return keys.empty() ||
+           refuse(fmt::format("A {} queue would no longer obey {} of the operator policy '{}'.",
+                              metadata::queue_type_name(after_.type), fmt::join(keys, ", "),
+                              bounds->name),
+                  "An administrator must first change the operator policies.");
+  }
+
+  bool check_effects() {
+    for (const ArgumentChange& change : plan_.changes) {
+      if (!change.after || change.name == kQueueTypeArgument) continue;
+      auto idle =
+          find_idle_value(change.name, {after_, context_.policies_after}, context_.catalogue);
+      if (!idle) continue;
+      if (idle->is_allowed) {
+        plan_.notes.push_back(std::move(idle->reason));
+        continue;
+      }
+      const auto* row = metadata::find_queue_argument(change.name);
+      if (row == nullptr || !is_compared(*row, after_.type, context_.catalogue.cluster()))
+        plan_.dispensable.push_back(change.name);
+      if (plan_.verdict != Verdict::refused)
+        refuse(std::move(idle->reason), std::move(idle->other_way));
+    }
+    return plan_.verdict != Verdict::refused;
+  }
+
   bool update_former() {
     std::vector<metadata::FormerArguments> former = *before_.former;
     // The time identifies the set, so it must rise even if the clocks of the nodes differ.
@@ -224,20 +264,18 @@ class AlterationPlanner {
   }
 
   void weigh_risks() {
+    plan_.risks = risks_of_alteration(before_, after_, context_);
     add_consequences(before_, context_, plan_);
     plan_.verdict = Verdict::allowed;
-    const metadata::PolicyDef* protection = protecting_policy(before_, context_.policies_before);
-    if (protection != nullptr && protecting_policy(after_, context_.policies_after) == nullptr) {
-      refuse(fmt::format("The queue would no longer be protected by the policy '{}'.",
-                         protection->name),
-             "Give the policy for the new type the key 'protected' first.");
-    } else if (protection != nullptr && !plan_.risks.empty()) {
-      refuse(fmt::format(
-                 "The change could drop messages, and the queue is protected by the policy '{}'.",
-                 protection->name),
+    if (plan_.risks.empty()) return;
+    const std::string harm = risk_kinds_text(kinds_of_risks(plan_.risks));
+    if (const auto* protection = protecting_policy(before_, context_.policies_before)) {
+      refuse(fmt::format("The change could {}, and the queue is protected by the policy '{}'.",
+                         harm, protection->name),
              "Remove the key 'protected' from the policy first.");
-    } else if (!plan_.risks.empty() && !request_.force) {
-      refuse("The change could drop messages.", "Repeat the command with --force to accept that.");
+    } else if (!request_.force) {
+      refuse(fmt::format("The change could {}.", harm),
+             "Repeat the command with --force to accept that.");
       plan_.verdict = Verdict::needs_force;
     }
   }
@@ -267,8 +305,25 @@ metadata::QueueDef altered_definition(const metadata::QueueDef& queue, const Alt
 }
 
 bool depends_on_occupancy(const metadata::QueueDef& before, const metadata::QueueDef& after) {
+  constexpr std::string_view kTimeout = "x-consumer-timeout";
   return before.type != after.type || differ_in_priorities(before, after) ||
-         differ_in_single_active(before, after);
+         differ_in_single_active(before, after) || depends_on_acknowledgements(before, after) ||
+         !is_same_argument(before.arguments.find(kTimeout), after.arguments.find(kTimeout));
+}
+
+bool depends_on_acknowledgements(const metadata::QueueDef& before,
+                                 const metadata::QueueDef& after) {
+  return obeys_group_arguments(after) && !obeys_group_arguments(before);
+}
+
+std::vector<QueueRisk> risks_of_alteration(const metadata::QueueDef& queue,
+                                           const metadata::QueueDef& altered,
+                                           const AlterationContext& context) {
+  const QueueOccupancy& use = context.occupancy;
+  return find_risks({queue, context.policies_before}, {altered, context.policies_after},
+                    {context.catalogue,
+                     context.default_consumer_timeout,
+                     {use.has_consumers, use.has_auto_ack_consumer}});
 }
 
 AlterationPlan plan_alteration(const metadata::QueueDef& queue, const Alteration& request,

@@ -13,6 +13,7 @@ struct QueueOccupancy {
   bool has_priorities{false};  ///< it may hold messages that were published with a priority
   bool has_consumers{false};
   bool has_exclusive_consumer{false};
+  bool has_auto_ack_consumer{false};  ///< known only if depends_on_acknowledgements()
 };
 
 struct AlterationContext {
@@ -21,6 +22,7 @@ struct AlterationContext {
   AppliedPolicies policies_before{}, policies_after{};
   std::int64_t now_ms{0};  ///< wall time
   QueueOccupancy occupancy{};
+  Millis default_consumer_timeout{0};  ///< the node's setting
 };
 
 /// The queue with the requested type and arguments, which are not validated. The caller checks the
@@ -29,6 +31,12 @@ metadata::QueueDef altered_definition(const metadata::QueueDef& queue, const Alt
 
 /// Whether the plan depends on AlterationContext::occupancy.
 bool depends_on_occupancy(const metadata::QueueDef& before, const metadata::QueueDef& after);
+bool depends_on_acknowledgements(const metadata::QueueDef& before, const metadata::QueueDef& after);
+
+/// The risks of a change to `altered`, whose arguments need not be valid.
+std::vector<QueueRisk> risks_of_alteration(const metadata::QueueDef& queue,
+                                           const metadata::QueueDef& altered,
+                                           const AlterationContext& context);
 
 AlterationPlan plan_alteration(const metadata::QueueDef& queue, const Alteration& request,
                                const AlterationContext& context);

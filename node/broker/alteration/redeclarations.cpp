@@ -57,8 +57,12 @@ void advise_on_refusal(const Broker& broker, const metadata::QueueDef& queue,
         "application, or declare a new queue.";
     return;
   }
-  const Alteration request = alteration_towards(queue, requested, broker.catalogue().cluster());
-  const AlterationPlan plan = plan_alteration(broker, queue, request);
+  Alteration request = alteration_towards(queue, requested, broker.catalogue().cluster());
+  AlterationPlan plan = plan_alteration(broker, queue, request);
+  if (!plan.dispensable.empty()) {
+    for (const std::string& name : plan.dispensable) request.set.erase(name);
+    plan = plan_alteration(broker, queue, request);
+  }
   if (plan.verdict == AlterationPlan::Verdict::refused) {
     refusal.advice = fmt::format("The command alter_queue cannot resolve this. {} {}",
                                  plan.reason.substr(0, kRefusalTextMax), plan.other_way);
@@ -69,7 +73,8 @@ void advise_on_refusal(const Broker& broker, const metadata::QueueDef& queue,
   refusal.advice = fmt::format(
       "{}If the declaration is right, run: {}",
       plan.risks.empty() ? ""
-                         : "Altering the queue could drop messages, and therefore needs --force. ",
+                         : fmt::format("Altering the queue could {}, and therefore needs --force. ",
+                                       risk_kinds_text(kinds_of_risks(plan.risks))),
       command);
   refusal.command = std::move(command);
 }

@@ -8,6 +8,7 @@
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/group_arguments.h"
 #include "cluster/metadata/session_queues.h"
+#include "node/broker/policies/operator_bounds.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/message/group_key.h"
 #include "node/queues/stream/stream_start.h"
@@ -57,11 +58,13 @@ std::optional<std::int64_t> lower(std::optional<std::int64_t> a, std::optional<s
 }
 
 /// A queue's arguments combined with its policies. The argument table says which wins when both set
-/// a value.
+/// a value, but an argument never overrides a value of the operator policy.
 class ArgumentsAndPolicies {
  public:
   ArgumentsAndPolicies(const QueueDef& queue, const AppliedPolicies& policies)
-      : queue_(queue), policies_(merge_policies(policies.policy, policies.operator_policy)) {}
+      : queue_(queue),
+        policies_(merge_policies(policies.policy, policies.operator_policy)),
+        operators_(definition_of(policies.operator_policy)) {}
 
   std::optional<std::int64_t> integer(const QueueArgument& row) const {
     const auto own = integer_argument(queue_.arguments, row.name);
@@ -87,6 +90,10 @@ class ArgumentsAndPolicies {
   }
   /// The policies' value for a key, or null.
   const value* policy(std::string_view key) const { return policies_.if_contains(key); }
+  /// The operator policy's value for the row's key, or null.
+  const value* bound(const QueueArgument& row) const {
+    return operators_.if_contains(row.policy.name);
+  }
 
  private:
   template <class Value>
@@ -94,18 +101,26 @@ class ArgumentsAndPolicies {
     const Decides who = row.decides[queue_.type];
     if (ignores_argument(queue_, row.name)) return theirs;
     if (who == Decides::nobody) return std::nullopt;
-    if (who == Decides::policy) std::swap(own, theirs);
+    if (who == Decides::policy || bound(row) != nullptr) std::swap(own, theirs);
     return own ? own : theirs;
   }
 
   const QueueDef& queue_;
-  PolicyDefinition policies_;
+  PolicyDefinition policies_, operators_;
 };
 
 Overflow parse_overflow(const std::optional<std::string>& word) {
   for (const Overflow overflow : {Overflow::reject_publish, Overflow::reject_publish_dlx})
     if (word == overflow_name(overflow)) return overflow;
   return Overflow::drop_head;
+}
+
+/// A classic queue that was declared to refuse publishes drops nothing, whatever a policy says.
+Overflow effective_overflow(const QueueDef& queue, const ArgumentsAndPolicies& merged) {
+  const QueueArgument& row = queue_argument("x-overflow");
+  const Overflow decided = parse_overflow(merged.word(row));
+  if (queue.type != QueueType::classic || decided != Overflow::drop_head) return decided;
+  return parse_overflow(std::string(text_argument(queue.arguments, row.name).value_or("")));
 }
 
 /// Without a type and a minimum, returned messages do not wait.
@@ -115,8 +130,10 @@ std::optional<RetryWait> effective_retry(const ArgumentsAndPolicies& merged,
   const auto min = merged.integer(queue_argument("x-delayed-retry-min"));
   if (!type || *type == "disabled" || !min || *min <= 0) return std::nullopt;
   const bool has_types = level >= metadata::CompatLevel::v4_3;
-  const auto max = merged.integer(queue_argument("x-delayed-retry-max"))
-                       .value_or(has_types ? *min : kExpiryMaxMs);
+  const QueueArgument& max_row = queue_argument("x-delayed-retry-max");
+  auto max = merged.integer(max_row).value_or(has_types ? *min : kExpiryMaxMs);
+  if (merged.bound(queue_argument("x-delayed-retry-min")) && !merged.bound(max_row))
+    max = std::max(max, *min);
   RetryWait wait{std::min(*min, kExpiryMaxMs), std::clamp<std::int64_t>(max, 0, kExpiryMaxMs)};
   if (has_types && *type == "failed") wait.type = RetryWait::Type::failed;
   if (has_types && *type == "returned") wait.type = RetryWait::Type::returned;
@@ -132,16 +149,54 @@ std::optional<Grouping> effective_grouping(const QueueDef& queue, const Argument
       !obeys_group_arguments(queue))
     return std::nullopt;
   // A window weakens the order, so that of a policy applies only together with the policy's key.
-  const auto window = merged.policy_word(queue_argument("x-group-by")) == key
-                          ? merged.integer(queue_argument("x-group-window"))
-                          : integer_argument(queue.arguments, metadata::kGroupWindowArgument);
+  const QueueArgument& window_row = queue_argument("x-group-window");
+  auto window = merged.policy_word(queue_argument("x-group-by")) == key
+                    ? merged.integer(window_row)
+                    : integer_argument(queue.arguments, window_row.name);
+  if (merged.bound(queue_argument("x-group-by"))) {
+    window = number(merged.bound(window_row)).value_or(1);
+    if (obeys_group_arguments(queue))
+      window = lower(window, integer_argument(queue.arguments, window_row.name));
+  }
   return Grouping{std::move(*by), static_cast<std::uint32_t>(window.value_or(1))};
 }
 
-/// Each of these arguments sets the number of replicas. An argument overrides all policies.
+/// Each of these arguments sets the number of replicas.
 constexpr const QueueArgument* kCopies[] = {
     &queue_argument("x-replicas"), &queue_argument("x-quorum-target-group-size"),
     &queue_argument("x-quorum-initial-group-size"), &queue_argument("x-initial-cluster-size")};
+
+/// The number of copies and their nodes. An argument overrides the policies.
+CopyWishes wished_copies(const QueueDef& queue, const ArgumentsAndPolicies& merged) {
+  CopyWishes out;
+  // Two voters depend on each other. A request for two replicas is meant to survive the loss of a
+  // node, which takes three. Only the settings for quorum queues and streams are taken literally.
+  const auto wish = [&](std::optional<std::int64_t> n, bool literal = false) {
+    if (out.copies || !n || *n <= 0) return;
+    out.copies = *n == 2 && !literal ? 3 : static_cast<int>(std::min<std::int64_t>(*n, 7));
+  };
+  const QueueArgument* const ours = &queue_argument("x-replicas");
+  const auto wish_of = [&](const QueueArgument* row, std::optional<std::int64_t> n) {
+    if (out.copies) return;
+    wish(n, row != ours);
+    out.initial = out.copies && row == &queue_argument("x-initial-cluster-size");
+  };
+  for (const QueueArgument* row : kCopies)
+    wish_of(row, integer_argument(queue.arguments, row->name));
+  for (const QueueArgument* row : kCopies) wish_of(row, merged.policy_integer(*row));
+  // Mirroring policies also match quorum queues, but have no effect on them.
+  const bool mirrored = queue.type != metadata::QueueType::quorum;
+  const auto mode = mirrored ? text(merged.policy("ha-mode")) : std::nullopt;
+  const value* params = merged.policy("ha-params");
+  if (!out.copies && mode == "exactly") wish(number(params));
+  if (!out.copies && mode == "all") out.on_all_nodes = true;
+  if (!out.copies && mode == "nodes" && params != nullptr && params->is_array()) {
+    for (const value& node : params->get_array())
+      if (auto name = text(&node)) out.nodes.push_back(std::move(*name));
+    wish(static_cast<std::int64_t>(out.nodes.size()));
+  }
+  return out;
+}
 
 }  // namespace
 
@@ -155,6 +210,10 @@ PolicyDefinition merge_policies(const PolicyDef* policy, const PolicyDef* operat
     }
     if (ours->is_double() || theirs.is_double()) {
       if (theirs.to_number<double>() < ours->to_number<double>()) merged[name] = theirs;
+      continue;
+    }
+    if (name == "consumer-timeout" && number(ours) == 0) {  // 0 stands for the node's default
+      merged[name] = theirs;
       continue;
     }
     const auto both = lower(number(ours), number(&theirs));
@@ -173,7 +232,8 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
   const ArgumentsAndPolicies merged(queue, {policy, operator_policy});
   QueueSettings out;
   out.consumer_timeout_ms = merged.integer(queue_argument("x-consumer-timeout"));
-  if (out.consumer_timeout_ms == 0) out.consumer_timeout_ms.reset();
+  if (out.consumer_timeout_ms == 0)
+    out.consumer_timeout_ms = operator_consumer_timeout(operator_policy);
   out.consumer_grace_ms = number(merged.policy("consumer-disconnected-timeout"));
   if (out.consumer_grace_ms) out.consumer_grace_ms = std::min(*out.consumer_grace_ms, kExpiryMaxMs);
   if (queue.type == QueueType::stream) {
@@ -190,7 +250,7 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
     if (*time) *time = std::min(**time, kExpiryMaxMs);
   out.max_length = merged.integer(queue_argument("x-max-length"));
   out.max_length_bytes = merged.integer(queue_argument("x-max-length-bytes"));
-  out.overflow = parse_overflow(merged.word(queue_argument("x-overflow")));
+  out.overflow = effective_overflow(queue, merged);
   out.dead_letter_exchange = merged.word(queue_argument("x-dead-letter-exchange"));
   out.dead_letter_routing_key = merged.word(queue_argument("x-dead-letter-routing-key"));
   out.retry = effective_retry(merged, queue.level);
@@ -245,32 +305,14 @@ std::string queue_locator(const QueueDef& queue, const AppliedPolicies& policies
 
 CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& policies) {
   const ArgumentsAndPolicies merged(queue, policies);
-  CopyWishes out;
-  // Two voters depend on each other. A request for two replicas is meant to survive the loss of a
-  // node, which takes three. Only the settings for quorum queues and streams are taken literally.
-  const auto wish = [&](std::optional<std::int64_t> n, bool literal = false) {
-    if (out.copies || !n || *n <= 0) return;
-    out.copies = *n == 2 && !literal ? 3 : static_cast<int>(std::min<std::int64_t>(*n, 7));
-  };
-  const QueueArgument* const ours = &queue_argument("x-replicas");
-  const auto wish_of = [&](const QueueArgument* row, std::optional<std::int64_t> n) {
-    if (out.copies) return;
-    wish(n, row != ours);
-    out.initial = out.copies && row == &queue_argument("x-initial-cluster-size");
-  };
-  for (const QueueArgument* row : kCopies)
-    wish_of(row, integer_argument(queue.arguments, row->name));
-  for (const QueueArgument* row : kCopies) wish_of(row, merged.policy_integer(*row));
-  // Mirroring policies also match quorum queues, but have no effect on them.
-  const bool mirrored = queue.type != metadata::QueueType::quorum;
-  const auto mode = mirrored ? text(merged.policy("ha-mode")) : std::nullopt;
-  const value* params = merged.policy("ha-params");
-  if (!out.copies && mode == "exactly") wish(number(params));
-  if (!out.copies && mode == "all") out.on_all_nodes = true;
-  if (!out.copies && mode == "nodes" && params != nullptr && params->is_array()) {
-    for (const value& node : params->get_array())
-      if (auto name = text(&node)) out.nodes.push_back(std::move(*name));
-    wish(static_cast<std::int64_t>(out.nodes.size()));
+  CopyWishes out = wished_copies(queue, merged);
+  if (policies.operator_policy != nullptr) {
+    // The operator's number is a minimum. An upper limit would take copies from existing queues.
+    QueueDef bare;
+    bare.type = queue.type;
+    const CopyWishes least = wished_copies(bare, {bare, {nullptr, policies.operator_policy}});
+    const bool has_more = out.on_all_nodes || out.copies > least.copies;
+    if (least.on_all_nodes || !least.nodes.empty() || (least.copies && !has_more)) out = least;
   }
   // All legacy values for spreading leaders mean `balanced`.
   const std::string locator = queue_locator(queue, policies);

@@ -86,10 +86,12 @@ Result<broker::Alteration> read_alteration(const json::object& args) {
 json::object alteration_json(const broker::AlterationPlan& plan, bool dry_run) {
   json::array changes;
   for (const auto& change : plan.changes) changes.push_back(argument_change_json(change));
+  json::array risks;
+  for (const broker::QueueRisk& risk : plan.risks) risks.emplace_back(risk.text);
   json::object out{{"verdict", alteration_verdict_name(plan.verdict, dry_run)},
                    {"changes", std::move(changes)},
                    {"ended_former", plan.ended_former},
-                   {"risks", json::value_from(plan.risks)},
+                   {"risks", std::move(risks)},
                    {"notes", json::value_from(plan.notes)}};
   if (!plan.reason.empty()) out["reason"] = plan.reason;
   if (!plan.other_way.empty()) out["other_way"] = plan.other_way;

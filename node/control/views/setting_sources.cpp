@@ -187,7 +187,8 @@ class SettingSources {
     json::object out = message_settings(def.type, settings);
     if (settings.deduplicates)
       out["deduplication-header"] = broker::routing::key_header_of(def.arguments);
-    const Millis timeout = broker::obeyed_consumer_timeout(broker_, def, settings);
+    const Millis timeout = broker::obeyed_consumer_timeout(broker_.catalogue(), def, settings,
+                                                           broker_.options().consumer_timeout_ms);
     out["consumer-timeout"] = timeout == 0 ? json::value() : json::value(timeout);
     out["protected"] = broker::protecting_policy(def, applied) != nullptr;
     std::string locator = broker::queue_locator(def, applied);

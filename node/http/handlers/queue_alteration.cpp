@@ -5,6 +5,7 @@
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/alteration/alter_queue.h"
 #include "node/clients/rights.h"
+#include "node/config/protection_settings.h"
 #include "node/control/alteration/alteration_json.h"
 #include "node/http/server/call.h"
 
@@ -28,6 +29,25 @@ void answer_alteration(const CallRef& call, const Call::Outcome& outcome, bool d
   call->fail(verdict == "needs_force" ? 409 : 400, verdict, reason);
 }
 
+/// An alteration needs the rights of the requests that have the same result. Returns false after
+/// answering.
+bool may_reach_so_far(const CallRef& call, const metadata::QueueDef& queue,
+                      const broker::Alteration& request) {
+  const broker::AlterationReach reach = broker::reach_of_alteration(call->broker(), queue, request);
+  if (reach.redirects &&
+      !permitted(call, access::Permission::read, access::ResourceKind::queue, queue.name))
+    return false;
+  if (!reach.removes_copies) return true;
+  if (!call->has_tag(Tag::administrator)) {
+    call->fail(401, "not_authorised", "Only an administrator may remove copies of a queue");
+    return false;
+  }
+  if (!config::make_protection_settings(call->node.config()).http_guard.replicas_locked)
+    return true;
+  call->fail(405, "method_not_allowed", "Broker settings disallow the removal of copies.");
+  return false;
+}
+
 }  // namespace
 
 void alter_queue(const CallRef& call) {
@@ -43,6 +63,7 @@ void alter_queue(const CallRef& call) {
   const auto allowed = broker::may_alter_queue(call->broker(), {call->user},
                                                broker::altered_definition(*queue, *request));
   if (!allowed) return call->fail(allowed.error());
+  if (!may_reach_so_far(call, *queue, *request)) return;
   args["vhost"] = call->at("vhost");
   args["name"] = call->at("name");
   call->attempt("alter_queue", args,

@@ -50,7 +50,8 @@ TEST(ArgumentTable, a_later_argument_is_compared_once_its_flag_is_enabled) {
                           .types = kEvery,
                           .values = {},
                           .compared = {kNotStream, Feature::extended_arguments},
-                          .decides = {}};
+                          .decides = {},
+                          .risks = risk::kNone};
   ClusterDef cluster;
   cluster.flags = {"another"};
   EXPECT_FALSE(is_compared(row, QueueType::classic, cluster));

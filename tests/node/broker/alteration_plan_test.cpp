@@ -69,10 +69,46 @@ TEST_F(AlterationPlanTest, OnlyANewOrLowerLimitNeedsForce) {
   }
 }
 
-TEST_F(AlterationPlanTest, ALengthLimitIsARiskOnlyIfItDropsTheHead) {
+TEST_F(AlterationPlanTest, ALengthLimitRefusesClientsOrDropsMessages) {
   queue_.arguments = parsed(R"("x-max-length":10,"x-overflow":"reject-publish")");
-  EXPECT_EQ(verdict(R"("x-max-length":1)"), Verdict::allowed);
-  EXPECT_EQ(plan({.remove = {"x-overflow"}}).verdict, Verdict::needs_force);
+  EXPECT_EQ(verdict(R"("x-max-length":11)"), Verdict::allowed);
+  EXPECT_EQ(plan({parsed(R"("x-max-length":1)")}).reason, "The change could refuse a client.");
+  EXPECT_EQ(plan({.remove = {"x-overflow"}}).reason, "The change could drop messages.");
+}
+
+TEST_F(AlterationPlanTest, AValueWithoutEffectIsRefusedEvenWithForce) {
+  queue_.type = metadata::QueueType::quorum;
+  const metadata::PolicyDef policy{.definition = R"({"consumer-timeout":9,"requeue-to":"front"})"},
+      bounds{.definition = R"({"replicas":3})", .is_operator = true};
+  context_.policies_before = context_.policies_after = {&policy, &bounds};
+  for (const char* members :
+       {R"("x-consumer-timeout":"5m")", R"("x-consumer-timeout":0)", R"("x-consumer-timeout":10)",
+        R"("x-delivery-limit":"5")", R"("x-delivery-limit":1.5)", R"("x-member-placement-tag":1)",
+        R"("x-quorum-target-group-size":0)", R"("x-quorum-target-group-size":1)",
+        R"("x-max-lenght":1)", R"("x-requeue-to":"back")", R"("x-delayed-retry-min":1)",
+        R"("x-deduplication-header":"h")"}) {
+    const AlterationPlan refusal = plan({.set = parsed(members), .force = true});
+    EXPECT_EQ(refusal.verdict, Verdict::refused) << members;
+    EXPECT_NE(refusal.reason.find("no effect"), std::string::npos) << members;
+  }
+  for (const char* members :
+       {R"("x-consumer-timeout":9)", R"("x-consumer-timeout":8)", R"("x-delivery-limit":-1)",
+        R"("x-quorum-target-group-size":3)", R"("x-requeue-to":"front")",
+        R"("x-delayed-retry-type":"disabled")"}) {
+    EXPECT_EQ(verdict(members), Verdict::allowed) << members;
+    EXPECT_EQ(plan({parsed(members)}).notes, std::vector<std::string>()) << members;
+  }
+}
+
+TEST_F(AlterationPlanTest, AValueThatOnlyDeclarationsMustMatchIsAllowedWithANote) {
+  const metadata::PolicyDef policy{.definition = R"({"message-ttl":5})"};
+  context_.policies_before = context_.policies_after = {&policy};
+  for (const char* members :
+       {R"("x-queue-mode":"lazy")", R"("x-message-ttl":6)", R"("x-overflow":"reject-publish")"}) {
+    const AlterationPlan allowed = plan({parsed(members)});
+    EXPECT_EQ(allowed.verdict, Verdict::allowed) << members;
+    EXPECT_NE(allowed.notes.at(0).find("no effect"), std::string::npos) << members;
+  }
 }
 
 TEST_F(AlterationPlanTest, WeakerDeadLetteringNeedsForce) {
