@@ -7,6 +7,7 @@
 #include "cluster/metadata/row_walk.h"
 #include "cluster/transport/calls/packed_text.h"
 #include "node/broker/attribution.h"
+#include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/federation_checks.h"
@@ -15,6 +16,7 @@
 #include "node/broker/definitions/without_effect.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/policies/policy_effects.h"
 #include "node/control/views/order_warnings.h"
 #include "node/control/zone_report.h"
 
@@ -46,15 +48,21 @@ std::optional<std::string> grouping_pattern(const metadata::Command& command) {
   return put->def.pattern;
 }
 
-void apply(AdminCall& call, const metadata::Command& command) {
+std::vector<std::string> warnings_about(const AdminCall& call, const metadata::Command& command) {
   auto idle = broker::without_effect({&command, 1});
   for (auto& warning : placement_warnings(call.broker().catalogue(), command)) idle.push_back(std::move(warning));
+  return idle;
+}
+
+void apply(AdminCall& call, const metadata::Command& command) {
+  const auto survey = call.flag("report") ? begin_policy_survey(call, command) : nullptr;
   broker::apply_as(call.broker(), call.sink->caller().for_events(), command,
-                   [call, pattern = grouping_pattern(command), idle = std::move(idle)](Result<void> result) {
+                   [call, survey, pattern = grouping_pattern(command), idle = warnings_about(call, command)](Result<void> result) {
     if (!result) return call.sink->fail(result.error());
-    const auto answer = [call, idle](std::vector<std::string> warnings) {
+    const auto answer = [call, survey, idle](std::vector<std::string> warnings) {
       warnings.insert(warnings.begin(), idle.begin(), idle.end());
-      call.sink->done(made(call.node, warnings));
+      json::object fields = made(call.node, warnings);
+      survey ? answer_with_policy_effects(call, survey, std::move(fields)) : call.sink->done(fields);
     };
     pattern ? find_order_warnings(call, *pattern, answer) : answer({});
   });
@@ -79,8 +87,7 @@ void list_policies(AdminCall& call) {
   done(call);
 }
 
-template <bool is_operator>
-void set_policy(AdminCall& call) {
+Result<metadata::PolicyDef> given_policy(AdminCall& call, bool is_operator) {
   metadata::PolicyDef policy;
   policy.vhost = call.vhost();
   policy.name = call.text("name");
@@ -89,16 +96,50 @@ void set_policy(AdminCall& call) {
   policy.definition = json_text(call, "definition");
   policy.priority = call.number("priority", 0);
   policy.is_operator = is_operator;
-  if (auto valid = broker::validate_policy(policy); !valid)
-    return call.sink->fail(valid.error());
-  if (auto valid = broker::check_upstream_pattern(policy); !valid)
-    return call.sink->fail(valid.error());
-  apply(call, metadata::PutPolicy{std::move(policy)});
+  if (auto valid = broker::validate_policy(policy); !valid) return valid.error();
+  if (auto valid = broker::check_upstream_pattern(policy); !valid) return valid.error();
+  return policy;
+}
+
+template <bool is_operator>
+void set_policy(AdminCall& call) {
+  auto policy = given_policy(call, is_operator);
+  if (!policy) return call.sink->fail(policy.error());
+  apply(call, metadata::PutPolicy{std::move(*policy)});
 }
 
 template <bool is_operator>
 void clear_policy(AdminCall& call) {
   apply(call, metadata::DeletePolicy{call.vhost(), call.text("name"), is_operator});
+}
+
+/// The command of the method that `change` names. It fails as that method would.
+Result<metadata::Command> previewed_command(AdminCall& call) {
+  const metadata::Catalogue& catalogue = call.broker().catalogue();
+  if (auto primary = broker::check_primary(catalogue); !primary) return primary.error();
+  const std::string change = call.text("change"), name = call.text("name");
+  const bool is_operator = change.ends_with("_operator_policy");
+  if (change == "set_policy" || change == "set_operator_policy") {
+    auto policy = given_policy(call, is_operator);
+    if (!policy) return policy.error();
+    if (auto known = broker::check_policy_flags(*policy, catalogue); !known) return known.error();
+    return metadata::Command(metadata::PutPolicy{std::move(*policy)});
+  }
+  if (change != "clear_policy" && change != "clear_operator_policy")
+    return make_error(Errc::invalid_argument, "change must name a method that sets or clears a policy");
+  const auto* vhost = catalogue.find_vhost(call.vhost());
+  if (vhost == nullptr || !(is_operator ? vhost->operator_policies : vhost->policies).contains(name))
+    return make_error(Errc::not_found, fmt::format("no {}policy '{}' in vhost '{}'", is_operator ? "operator " : "",
+                                                   name, call.vhost()));
+  return metadata::Command(metadata::DeletePolicy{call.vhost(), name, is_operator});
+}
+
+void preview_policy(AdminCall& call) {
+  const auto command = previewed_command(call);
+  if (!command) return call.sink->fail(command.error());
+  json::object fields;
+  if (const auto warnings = warnings_about(call, *command); !warnings.empty()) fields["warnings"] = strings_json(warnings);
+  answer_with_policy_effects(call, begin_policy_survey(call, *command), std::move(fields));
 }
 
 void list_policies_that_match(AdminCall& call) {
@@ -206,7 +247,7 @@ void import_packed(const AdminCall& asked, const std::shared_ptr<const json::str
   constexpr std::size_t kMost = 512 << 20;
   json::object options;
   for (const char* key : {"into_vhost", "as_user"}) options[key] = asked.text(key);
-  for (const char* key : {"dry_run", "with_limits", "skip_if_unchanged", "restore"}) options[key] = asked.flag(key);
+  for (const char* key : {"dry_run", "report", "with_limits", "skip_if_unchanged", "restore"}) options[key] = asked.flag(key);
   const AdminCall call{asked.node, asked.app, std::move(options), asked.sink};
   asked.node.loop().background().run([call, packed] {
     auto text = std::make_shared<Result<std::string>>(transport::unpack_text(*packed, kMost));
@@ -289,15 +330,19 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
   };
   const AdminCall answer{call.node, call.app, {}, call.sink};
   auto begin = [call = answer, options, dry_run = call.flag("dry_run"), with_limits = call.flag("with_limits"),
-                text = std::move(text)](CopiedRows rows) {
-    call.node.loop().background().run([call, options, dry_run, with_limits, text, rows = std::move(rows),
+                reports = call.flag("report") || call.flag("dry_run"), text = std::move(text)](CopiedRows rows) {
+    call.node.loop().background().run([call, options, dry_run, with_limits, reports, text, rows = std::move(rows),
+                                       timeout = call.broker().options().consumer_timeout_ms,
                                        budget = call.broker().memory().budget()] {
       using Commands = Result<std::vector<metadata::Command>>;
       const auto catalogue = catalogue_of(rows);
       const auto commands = std::make_shared<Commands>(
           catalogue ? import_within(budget, text(), *catalogue, options) : Commands(catalogue.error()));
+      json::value effects;
+      if (reports && *commands) effects = broker::survey_policies(*catalogue, **commands, timeout);
       if (dry_run) {
         json::object answer = preview(*commands, catalogue, with_limits);
+        if (effects.is_object()) answer["policy_effects"] = std::move(effects);
         if (!options.left_out->empty()) answer["warnings"] = strings_json(*options.left_out);
         if (options.refused && *commands) {
           answer["refused"] = strings_json(*options.refused);
@@ -307,11 +352,14 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
       }
       auto idle = *commands ? broker::without_effect(**commands) : std::vector<std::string>();
       idle.insert(idle.end(), options.left_out->begin(), options.left_out->end());
-      return std::function<void()>([call, commands, idle = std::move(idle)] {
+      return std::function<void()>([call, commands, effects, idle = std::move(idle)] {
         if (!call.goes_on()) return;
         if (!*commands) return call.sink->fail(commands->error());
-        call.broker().apply_all(std::move(**commands), [&node = call.node, sink = call.sink, idle](const Result<void>& result) {
-          result ? sink->done(made(node, idle)) : sink->fail(result.error());
+        call.broker().apply_all(std::move(**commands), [&node = call.node, sink = call.sink, idle, effects](const Result<void>& result) {
+          if (!result) return sink->fail(result.error());
+          json::object answer = made(node, idle);
+          if (effects.is_object()) answer["policy_effects"] = effects;
+          sink->done(answer);
         }, call.sink->caller());  // each object gets a line of the audit log
         call.node.loop().want_turn();
       });
@@ -333,6 +381,7 @@ void add_policy_methods(AdminTable& table) {
   table["set_operator_policy"] = {Needs::app_and_vhost, set_policy<true>};
   table["clear_policy"] = {Needs::app_and_vhost, clear_policy<false>};
   table["clear_operator_policy"] = {Needs::app_and_vhost, clear_policy<true>};
+  table["preview_policy"] = reading(Needs::app_and_vhost, preview_policy);
   table["list_policies_that_match"] = reading(Needs::app_and_vhost, list_policies_that_match);
   table["set_parameter"] = {Needs::app_and_vhost, set_parameter};
   table["clear_parameter"] = {Needs::app_and_vhost, clear_parameter};

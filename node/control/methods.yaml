@@ -160,10 +160,14 @@ actions:
   clear_vhost_limits: {}
   trace_on, trace_off: {}
   set_policy, set_operator_policy:
-    arguments: '`name` `pattern` `definition`(object) `priority`(int) `apply_to`'
-    result: '- ; unknown key: invalid_argument naming it'
+    arguments: '`name` `pattern` `definition`(object) `priority`(int) `apply_to` `report`'
+    result: '- ; with `report`, {"policy_effects"} as in the HTTP API; unknown key: invalid_argument naming it'
   clear_policy, clear_operator_policy:
-    arguments: '`name`'
+    arguments: '`name` `report`'
+    result: '- ; with `report`, {"policy_effects"}'
+  preview_policy:
+    arguments: '`change` (one of the four methods above), and the arguments of that method'
+    result: '{"policy_effects","warnings"?}, or the error of that method'
   set_parameter:
     arguments: '`component` `name` `value`(any)'
   clear_parameter:
@@ -197,11 +201,11 @@ actions:
     result: '{"closed": n}'
   import_definitions:
     arguments: '`definitions`(object), or the same text in `packed_definitions` (base64 of gzip) `skip_if_unchanged`
-      `into_vhost` `as_user` `dry_run` `restore` (objects may exceed the limit on arguments)
+      `into_vhost` `as_user` `dry_run` `report` `restore` (objects may exceed the limit on arguments)
       `skip_refused` (a dry run then also has "refused" and "without_effect")'
     result: '{"message"?} ; `dry_run`: what would change, {"ok","total","changes":[{"action","kind","vhost","name"}]},
       or {"ok": false, "fault"}. With `packed_definitions` and `with_limits`, the dry run also has "limits" (section
-      3.3)'
+      3.3). A dry run, and an import with `report`, also have "policy_effects"'
   export_definitions:
     result: the definitions object, in RabbitMQ's format
   backup_catalogue:

@@ -24,7 +24,7 @@ def test_a_route_without_a_dry_run_refuses_it_and_removes_nothing(env):
             ("DELETE", queue + "/messages", {"all": True}),
             ("POST", queue + "/move", {"all": True, "target": "other"}),
             ("POST", queue + "/get", {"count": 1, "ackmode": "ack_requeue_false", "encoding": "auto"}),
-            ("PUT", f"/api/policies/{vhost}/p", {"pattern": "", "definition": {"max-length": 0}}),
+            ("PUT", f"/api/vhost-limits/{vhost}/max-queues", {"value": 0}),
             ("DELETE", queue + "/contents", {}), ("DELETE", queue, {}),
             ("DELETE", f"/api/vhosts/{vhost}", {})):
         for query, field in (("?dry_run=true", {}), ("", {"dry_run": True}), ("?dry-run", {})):

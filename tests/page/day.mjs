@@ -154,6 +154,12 @@ export async function day(url) {
     await button("Save policy").click();
     await page.getByText("Policy short is in force.").waitFor();
     await page.getByRole("row", { name: /short \^ord queues max-length: 5/ }).waitFor();
+
+    await page.getByLabel("Definition").fill("max-unacked=2");
+    await page.getByRole("row", { name: "orders max-unacked 2 ▲ max-length" }).waitFor();
+    await button("Delete short").click();
+    await page.getByRole("dialog").getByText("Lost keys: max-length.").waitFor();
+    await button("Cancel").click();
   });
 
   await test("definitions with a fault name the line, right ones show what they change", async () => {

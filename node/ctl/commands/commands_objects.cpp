@@ -248,7 +248,7 @@ const Command kTable[] = {
          "--remove <key>\n\tremoves an argument; may be repeated\n"
          "--end-former\n\trefuses declarations with former arguments from now on\n"
          "--dry-run\n\tshows what would change, and changes nothing\n"
-         "--force\n\taccepts a change that could drop messages\n",
+         "--force\n\taccepts the risks of the change, such as dropped messages\n",
      .arguments = "name?",
      .options = "pattern=str type=str set=many remove=many end-former! dry-run! force!",
      .flags = kApp | kVhost,

@@ -1,6 +1,7 @@
 // Virtual hosts, policies, parameters, definitions.
 #include "node/ctl/backup/backup_command.h"
 #include "node/ctl/invocation/command.h"
+#include "node/ctl/runners/policy_changes.h"
 #include "node/ctl/runners/runners.h"
 
 namespace warren::ctl {
@@ -118,34 +119,38 @@ const Command kTable[] = {
      .group = Group::policies,
      .summary = "Sets a policy: which settings apply to queues and exchanges whose name matches",
      .arguments = "name pattern definition:json",
-     .options = "priority=int apply-to=str",
+     .options = "priority=int apply-to=str dry-run!",
      .flags = kApp | kVhost | kCheck | kVhostFirst,
      .banner =
          "Setting policy \"{name}\" for pattern \"{pattern}\" to \"{definition}\" with priority "
          "\"{priority|0}\" for vhost \"{vhost}\" ...",
-     .run = run_set_policy},
+     .run = run_change_policy},
     {.name = "set_operator_policy",
      .group = Group::policies,
      .summary = "Sets an operator policy, which limits what other policies can set",
      .arguments = "name pattern definition:json",
-     .options = "priority=int apply-to=str",
+     .options = "priority=int apply-to=str dry-run!",
      .flags = kApp | kVhost | kCheck | kVhostFirst,
      .banner = "Setting operator policy override \"{name}\" for pattern \"{pattern}\" to "
                "\"{definition}\" with "
                "priority \"{priority|0}\" for vhost \"{vhost}\" ...",
-     .run = run_set_policy},
+     .run = run_change_policy},
     {.name = "clear_policy",
      .group = Group::policies,
      .summary = "Removes a policy",
      .arguments = "name",
+     .options = "dry-run!",
      .flags = kApp | kVhost | kCheck,
-     .banner = "Clearing policy \"{name}\" on vhost \"{vhost}\" ..."},
+     .banner = "Clearing policy \"{name}\" on vhost \"{vhost}\" ...",
+     .run = run_change_policy},
     {.name = "clear_operator_policy",
      .group = Group::policies,
      .summary = "Removes an operator policy",
      .arguments = "name",
+     .options = "dry-run!",
      .flags = kApp | kVhost | kCheck,
-     .banner = "Clearing operator policy \"{name}\" on vhost \"{vhost}\" ..."},
+     .banner = "Clearing operator policy \"{name}\" on vhost \"{vhost}\" ...",
+     .run = run_change_policy},
     {.name = "list_policies",
      .scopes = kBoth,
      .group = Group::policies,
@@ -308,7 +313,7 @@ const Command kTable[] = {
      .group = Group::definitions,
      .summary = "Reads what export_definitions wrote, from a file or the input",
      .arguments = "file?",
-     .options = "format=str skip-if-unchanged!",
+     .options = "format=str skip-if-unchanged! dry-run!",
      .flags = kApp | kAllVhosts,
      .run = run_import_definitions},
 };

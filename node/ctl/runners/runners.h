@@ -18,7 +18,6 @@ int run_hash_password(Context&, const Invocation&);
 int run_delete_queue(Context&, const Invocation&);
 int run_close_connection(Context&, const Invocation&);
 int run_close_all(Context&, const Invocation&);
-int run_set_policy(Context&, const Invocation&);
 int run_export_definitions(Context&, const Invocation&);
 int run_import_definitions(Context&, const Invocation&);
 int run_set_memory(Context&, const Invocation&);

@@ -23,6 +23,7 @@
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/external_term.h"
 #include "node/ctl/output/terminal.h"
+#include "node/ctl/runners/policy_changes.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/show.h"
 
@@ -151,13 +152,6 @@ int run_close_all(Context& context, const Invocation& invocation) {
                      std::move(args), "Closed {} connections", "closed");
 }
 
-int run_set_policy(Context& context, const Invocation& invocation) {
-  Invocation complete = invocation;
-  if (!complete.args.contains("priority")) complete.args["priority"] = 0;
-  if (!complete.args.contains("apply_to")) complete.args["apply_to"] = "all";
-  return run_plain(context, complete);
-}
-
 int run_export_definitions(Context& context, const Invocation& invocation) {
   const std::string file = invocation.text("file").empty() ? "-" : invocation.text("file");
   const auto format = format_of(invocation);
@@ -215,8 +209,8 @@ int run_import_definitions(Context& context, const Invocation& invocation) {
                     {"skip_if_unchanged", invocation.flag("skip_if_unchanged")},
                     {"timeout_ms", timeout_of(invocation)}};
   const std::string_view from = file.empty() || file == "-" ? "standard input" : "a file at \"{file}\"";
-  return run_with_banner(context, invocation, fmt::format("Importing definitions in {} from {} ...", format->name(), from),
-                         std::move(args));
+  return run_import_with_report(context, invocation,
+                                fmt::format("Importing definitions in {} from {} ...", format->name(), from), std::move(args));
 }
 
 int run_set_memory(Context& context, const Invocation& invocation) {

@@ -50,6 +50,13 @@ void get(const CallRef& call) {
                         {"definition", parsed_json(p->definition)}, {"priority", p->priority}});
 }
 
+/// Runs the control method and then `answer`. A dry run is answered with its preview.
+void change_policy(const CallRef& call, const char* method, json::object args, std::function<void()> answer) {
+  if (!call->request.flag("dry_run")) return call->run(method, args, std::move(answer));
+  args["change"] = method;
+  call->pass_on("preview_policy", args);
+}
+
 template <bool is_operator>
 void put(const CallRef& call) {
   json::object body;
@@ -65,15 +72,15 @@ void put(const CallRef& call) {
   if (body.contains("apply-to")) args["apply_to"] = body["apply-to"];
   args["priority"] = *priority;
   const bool existed = find<is_operator>(call) != nullptr;
-  call->run(is_operator ? "set_operator_policy" : "set_policy", args,
-            [call, existed] { call->created_or_updated(existed); });
+  change_policy(call, is_operator ? "set_operator_policy" : "set_policy", args,
+                [call, existed] { call->created_or_updated(existed); });
 }
 
 template <bool is_operator>
 void remove(const CallRef& call) {
   if (find<is_operator>(call) == nullptr) return call->not_found();
-  call->run(is_operator ? "clear_operator_policy" : "clear_policy",
-            {{"vhost", call->at("vhost")}, {"name", call->at("name")}}, [call] { call->no_content(); });
+  change_policy(call, is_operator ? "clear_operator_policy" : "clear_policy",
+                {{"vhost", call->at("vhost")}, {"name", call->at("name")}}, [call] { call->no_content(); });
 }
 
 }  // namespace

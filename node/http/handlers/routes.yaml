@@ -259,12 +259,18 @@ handlers:
   Policies and parameters:
     list_policies: {summary: Lists policies, returns: list of Policy}
     get_policy: {summary: Shows a policy, returns: Policy}
-    put_policy: {summary: Sets a policy, body: Policy, returns: created or updated}
-    delete_policy: {summary: Deletes a policy}
+    put_policy:
+      summary: Sets a policy
+      body: Policy
+      returns: created or updated
+      <<: &previews_policy
+        query: [dry_run]
+        statuses: {200: "The answer is the [preview](../operate/policies.md#see-what-a-change-does) of a dry run."}
+    delete_policy: {summary: Deletes a policy, <<: *previews_policy}
     list_operator_policies: {summary: Lists operator policies, returns: list of Policy}
     get_operator_policy: {summary: Shows an operator policy, returns: Policy}
-    put_operator_policy: {summary: Sets an operator policy, body: Policy, returns: created or updated}
-    delete_operator_policy: {summary: Deletes an operator policy}
+    put_operator_policy: {summary: Sets an operator policy, body: Policy, returns: created or updated, <<: *previews_policy}
+    delete_operator_policy: {summary: Deletes an operator policy, <<: *previews_policy}
     list_parameters: {summary: Lists runtime parameters, returns: list of Parameter}
     get_parameter: {summary: Shows a runtime parameter, returns: Parameter}
     put_parameter:
@@ -490,14 +496,14 @@ objects:
     set: object. The arguments to add or replace.
     remove: array of string. The names of the arguments to remove.
     end_former: boolean. Whether declarations with former arguments fail from now on.
-    force: boolean. Whether to accept a change that could drop messages.
+    force: boolean. Whether to accept the risks of the change.
     dry_run: boolean. Whether to report the change without making it.
   AlterationReport:
     name: required string. The name of the queue.
     verdict: required string. It is altered or unchanged; a dry run gives would_alter, unchanged, needs_force or refused.
     changes: required array of object. The name of each argument that changes, with its values before and after.
     ended_former: required integer. The number of sets of former arguments that end.
-    risks: required array of string. The ways in which messages could be dropped.
+    risks: required array of string. The ways in which the change could harm messages, their order, the failover or a client.
     notes: required array of string. Other consequences of the change.
     reason: string. The reason for which the change is not allowed.
     other_way: string. Another way to reach the result.

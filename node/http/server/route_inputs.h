@@ -47,6 +47,14 @@ inline constexpr RouteInputs kRouteInputs[] = {
      "all", "ids target", true, false},
     {"POST", "/queues/:vhost/:name/send-back", "", "",
      "all dry_run progress", "ids", true, false},
+    {"PUT", "/policies/:vhost/:name", "dry_run", "",
+     "", "", false, false},
+    {"DELETE", "/policies/:vhost/:name", "dry_run", "",
+     "", "", false, false},
+    {"PUT", "/operator-policies/:vhost/:name", "dry_run", "",
+     "", "", false, false},
+    {"DELETE", "/operator-policies/:vhost/:name", "dry_run", "",
+     "", "", false, false},
 };
 // clang-format on
 

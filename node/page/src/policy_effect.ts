@@ -1,35 +1,54 @@
-/** What a policy would change, before it is saved. */
+/** The broker's report on a change of policies, in words. */
 
-import { value } from "./format";
-import type { Policy, Queue } from "./model";
+import { count } from "./format";
 
-export interface Draft {
-  name: string;
+/** Queues or exchanges on which a change has the same effect. */
+export interface EffectGroup {
   vhost: string;
-  applyTo: string;
-  priority: number;
-  definition: Record<string, unknown>;
+  kind: "queue" | "exchange";
+  count: number;
+  names: string[];
+  warning: boolean;
+  cause: string;
+  lost_keys: string[];
+  new_values: string[];
+  risks: string[];
 }
 
-/** undefined: the policy does not apply to queues of this type. */
-export function effect(draft: Draft, queue: Queue, policies: Policy[]): string | undefined {
-  const kind = draft.applyTo;
-  if (kind === "exchanges") return undefined;
-  if (kind.endsWith("_queues") && `${queue.type}_queues` !== kind) return undefined;
-  const now = policies.find((one) => one.vhost === queue.vhost && one.name === queue.policy);
-  const replaces = now && now.name !== draft.name;
-  // Of two with the same priority the broker may take either.
-  if (replaces && now.priority > draft.priority)
-    return `keeps policy ${now.name}, whose priority is ${now.priority}`;
-  const before = now?.definition ?? {};
-  const names = new Set([...Object.keys(before), ...Object.keys(draft.definition)]);
-  const changes = [...names].flatMap((name) => {
-    const [old, next] = [before[name], draft.definition[name]];
-    if (JSON.stringify(old) === JSON.stringify(next)) return [];
-    return [
-      `${name} ${next === undefined ? "ends" : value(next)}${old === undefined ? "" : ` (was ${value(old)})`}`,
-    ];
-  });
-  const what = changes.join(", ") || "changes nothing";
-  return replaces ? `${what}; instead of policy ${now.name}` : what;
+export interface PolicyEffects {
+  groups: EffectGroup[];
+  unlisted: number;
+  unlisted_warnings: number;
+  complete: boolean;
+}
+
+export interface PolicyPreview {
+  policy_effects: PolicyEffects;
+  warnings?: string[];
+}
+
+export function affected(group: EffectGroup): string {
+  const more = group.count - group.names.length;
+  const names = group.names.join(", ") + (more > 0 ? ` and ${count(more)} more` : "");
+  return group.kind === "queue" ? names : `${group.count === 1 ? "exchange" : "exchanges"} ${names}`;
+}
+
+/** What the report leaves out; "" if nothing. */
+export function omissions(effects: PolicyEffects, unlisted = effects.unlisted): string {
+  return [
+    ...(unlisted > 0 ? [`${count(unlisted)} more are affected in other ways.`] : []),
+    ...(effects.complete ? [] : ["Not all queues could be looked at."]),
+  ].join(" ");
+}
+
+/** The effects that the user may not expect; "" if there are none. */
+export function warningsOf(effects: PolicyEffects): string {
+  const sentences = effects.groups
+    .filter((group) => group.warning)
+    .flatMap((group) => [
+      `For ${affected(group)}: ${group.cause}`,
+      ...(group.lost_keys.length > 0 ? [`Lost keys: ${group.lost_keys.join(", ")}.`] : []),
+      ...group.risks,
+    ]);
+  return [...sentences, omissions(effects, effects.unlisted_warnings)].join(" ").trim();
 }

@@ -3,7 +3,9 @@
 import { useState } from "preact/hooks";
 import { fetchApi, path, requestText } from "../api";
 import { count, visible } from "../format";
+import { PolicyEffectTable } from "../parts/policy_effects";
 import { Table } from "../parts/table";
+import type { PolicyEffects } from "../policy_effect";
 import { vhost } from "../router";
 
 interface Change {
@@ -17,6 +19,7 @@ interface Preview {
   ok: boolean;
   total?: number;
   changes?: Change[];
+  policy_effects?: PolicyEffects;
   /** What is wrong with the file, and in which line. */
   fault?: string;
 }
@@ -61,6 +64,7 @@ export function Definitions() {
     }
   };
   const total = file?.preview.total ?? 0;
+  const effects = file?.preview.policy_effects;
   return (
     <>
       <h1>Definitions{vhost.value ? ` of ${vhost.value}` : ""}</h1>
@@ -105,6 +109,7 @@ export function Definitions() {
               empty=""
             />
           )}
+          {effects && effects.groups.length > 0 && <PolicyEffectTable effects={effects} />}
           <button type="button" disabled={total === 0} onClick={() => take(file.text)}>
             Import {count(total)} {total === 1 ? "change" : "changes"}
           </button>

@@ -1,23 +1,44 @@
 /** The list of policies, and a form that previews which queues a pattern matches. */
 
-import { useState } from "preact/hooks";
-import { path, put, remove } from "../api";
+import { useEffect, useState } from "preact/hooks";
+import { path, put, remove, requestText } from "../api";
 import { readArguments, writeArguments } from "../arguments";
 import { count, table, visible } from "../format";
 import { useLive } from "../live";
 import type { Page, Policy, Queue } from "../model";
 import { Field, Form, Link, Trouble } from "../parts/basics";
 import { confirm } from "../parts/confirm";
+import { PolicyEffectTable } from "../parts/policy_effects";
 import { Table } from "../parts/table";
-import { effect } from "../policy_effect";
+import { type PolicyPreview, warningsOf } from "../policy_effect";
 import { vhost as chosenVhost } from "../router";
 import { may } from "../session";
 import { shell } from "../shell";
 import { likelyVhost, useVhosts } from "./choices";
 
+type Kind = "policies" | "operator-policies";
+
+async function confirmDeletion(kind: Kind, policy: Policy, done: () => void) {
+  const address = `/${kind}${path(policy.vhost, policy.name)}`;
+  const about = await remove<PolicyPreview>(`${address}?dry_run=true`).then(
+    (preview) => warningsOf(preview.policy_effects),
+    (error: Error) => `The effect on the queues is unknown: ${error.message}`,
+  );
+  const command = kind === "policies" ? "clear_policy" : "clear_operator_policy";
+  confirm({
+    what: `Delete policy ${policy.name}`,
+    about,
+    command: shell("rabbitmqctl", command, "-p", policy.vhost, policy.name),
+    go: async () => {
+      await remove(address);
+      done();
+    },
+  });
+}
+
 function List(props: {
   title: string;
-  kind: "policies" | "operator-policies";
+  kind: Kind;
   rows: Policy[] | undefined;
   done: () => void;
   change: (policy: Policy) => void;
@@ -58,22 +79,7 @@ function List(props: {
                 <button
                   aria-label={`Delete ${one.name}`}
                   type="button"
-                  onClick={() =>
-                    confirm({
-                      what: `Delete policy ${one.name}`,
-                      command: shell(
-                        "rabbitmqctl",
-                        props.kind === "policies" ? "clear_policy" : "clear_operator_policy",
-                        "-p",
-                        one.vhost,
-                        one.name,
-                      ),
-                      go: async () => {
-                        await remove(`/${props.kind}${path(one.vhost, one.name)}`);
-                        props.done();
-                      },
-                    })
-                  }
+                  onClick={() => confirmDeletion(props.kind, one, props.done)}
                 >
                   Delete
                 </button>
@@ -102,15 +108,57 @@ interface Typed {
 
 const SHOWN = 20;
 
-/** The queues that the pattern hits and what changes for them, while it is typed. */
-function Hits(props: { typed: Typed; policies: Policy[] }) {
-  const { typed } = props;
+function requestOf(typed: Partial<Typed>) {
+  const kind: Kind = typed.kind === "operator" ? "operator-policies" : "policies";
+  return {
+    address: `/${kind}${path(typed.vhost ?? "/", typed.name ?? "")}`,
+    body: {
+      pattern: typed.pattern ?? "",
+      "apply-to": typed.apply ?? "all",
+      priority: Number(typed.priority ?? 0),
+      definition: readArguments(typed.definition ?? ""),
+    },
+  };
+}
+
+async function previewOf(typed: Partial<Typed>, signal?: AbortSignal) {
+  const { address, body } = requestOf(typed);
+  return requestText<PolicyPreview>("PUT", `${address}?dry_run=true`, JSON.stringify(body), signal);
+}
+
+const TYPING_PAUSE_MS = 400;
+
+/** What the policy would change, as the broker reports it after a pause in the typing. */
+function Effects({ typed }: { typed: Typed }) {
+  const [answer, setAnswer] = useState<PolicyPreview | Error>();
+  useEffect(() => {
+    setAnswer(undefined);
+    const stop = new AbortController();
+    const show = (result: PolicyPreview | Error) => stop.signal.aborted || setAnswer(result);
+    const timer = setTimeout(() => previewOf(typed, stop.signal).then(show, show), TYPING_PAUSE_MS);
+    return () => {
+      clearTimeout(timer);
+      stop.abort();
+    };
+  }, [typed]);
+  if (!answer) return <p class="faint">Looking …</p>;
+  if (answer instanceof Error) return <p class="faint">There is no preview: {answer.message}</p>;
+  return (
+    <>
+      {answer.warnings && <p class="warn">▲ {answer.warnings.join(" ")}</p>}
+      <PolicyEffectTable effects={answer.policy_effects} />
+    </>
+  );
+}
+
+/** The queues that the pattern hits, while it is typed. */
+function Hits({ typed }: { typed: Typed }) {
   const asked = new URLSearchParams({
     page: "1",
     page_size: String(SHOWN),
     use_regex: "true",
     name: `(?-i)${typed.pattern}`, // lists ignore case, policies do not
-    columns: "name,vhost,type,policy,operator_policy",
+    columns: "name,vhost",
   });
   const hits = useLive<Page<Queue>>(
     typed.pattern && typed.apply !== "exchanges" ? `/queues${path(typed.vhost)}?${asked}` : null,
@@ -119,20 +167,6 @@ function Hits(props: { typed: Typed; policies: Policy[] }) {
   if (typed.apply === "exchanges" || !typed.pattern) return null;
   if (hits.error) return <p class="bad">{hits.error.message}</p>;
   if (!hits.data) return <p class="faint">Looking …</p>;
-  let definition: Record<string, unknown> = {};
-  try {
-    definition = readArguments(typed.definition);
-  } catch {
-    // The form says so when it is sent.
-  }
-  const draft = {
-    name: typed.name,
-    vhost: typed.vhost,
-    applyTo: typed.apply,
-    priority: Number(typed.priority) || 0,
-    definition,
-  };
-  const operator = typed.kind === "operator";
   const { items, filtered_count: all } = hits.data;
   return (
     <section aria-label="What the pattern hits">
@@ -141,31 +175,13 @@ function Hits(props: { typed: Typed; policies: Policy[] }) {
           ? "No queue has such a name yet."
           : `The pattern hits ${count(all)} ${all === 1 ? "queue" : "queues"}${all > SHOWN ? `, of which these are ${SHOWN}` : ""}.`}
       </p>
-      {items.length > 0 && (
-        <Table
-          caption="What changes for each queue"
-          columns={[
-            {
-              id: "queue",
-              title: "Queue",
-              cell: (queue) => <Link to={["queues", queue.vhost, queue.name]}>{queue.name}</Link>,
-            },
-            {
-              id: "effect",
-              title: "What changes",
-              cell: (queue) =>
-                effect(
-                  draft,
-                  operator ? { ...queue, policy: queue.operator_policy ?? "" } : queue,
-                  props.policies,
-                ) ?? `nothing: it is a ${queue.type} queue`,
-            },
-          ]}
-          rows={items}
-          id={(queue) => queue.name}
-          empty=""
-        />
-      )}
+      <p>
+        {items.map((queue) => (
+          <span key={queue.name}>
+            <Link to={["queues", queue.vhost, queue.name]}>{visible(queue.name)}</Link>{" "}
+          </span>
+        ))}
+      </p>
     </section>
   );
 }
@@ -204,16 +220,12 @@ export function Policies() {
       definition: writeArguments(one.definition),
     });
   const save = async (answers: Record<string, string>) => {
-    const kind = answers.kind === "operator" ? "operator-policies" : "policies";
-    await put(`/${kind}${path(answers.vhost ?? "/", answers.name ?? "")}`, {
-      pattern: answers.pattern ?? "",
-      "apply-to": answers.apply ?? "all",
-      priority: Number(answers.priority ?? 0),
-      definition: readArguments(answers.definition ?? ""),
-    });
+    const { address, body } = requestOf(answers);
+    const warnings = warningsOf((await previewOf(answers)).policy_effects);
+    await put(address, body);
     policies.again();
     operators.again();
-    return `Policy ${answers.name} is in force.`;
+    return `Policy ${answers.name} ${warnings ? `is saved. ▲ ${warnings}` : "is in force."}`;
   };
   return (
     <>
@@ -262,7 +274,8 @@ export function Policies() {
               )}
             </Form>
           </div>
-          <Hits typed={typed} policies={(typed.kind === "operator" ? operators.data : policies.data) ?? []} />
+          <Hits typed={typed} />
+          {typed.name && typed.pattern && typed.definition && <Effects typed={typed} />}
           <button type="button" onClick={() => setTyped(undefined)}>
             Close
           </button>

@@ -35,10 +35,11 @@ TEST_F(RequestCheckTest, OnlyTheRoutesWithADryRunAcceptOne) {
   for (const Route& each : all_routes()) {
     if (each.method == "GET") continue;
     SCOPED_TRACE(each.pattern);
-    const bool imports =
-        each.pattern.starts_with("/definitions") || each.pattern == "/all-configuration";
+    const bool in_query = each.pattern.starts_with("/definitions") ||
+                          each.pattern == "/all-configuration" ||
+                          each.pattern.ends_with("policies/:vhost/:name");
     const bool in_body = each.pattern.ends_with("/alter") || each.pattern.ends_with("/send-back");
-    EXPECT_EQ(refusal(each, "dry_run=true", "").empty(), imports);
+    EXPECT_EQ(refusal(each, "dry_run=true", "").empty(), in_query);
     EXPECT_EQ(refusal(each, "dry_run=false", R"({"dry_run":false})"), "");
     for (const char* query : {"dry-run=true", "dryRun", "DRYRUN=1", "dry_run=yes", "dry_run="})
       EXPECT_NE(refusal(each, query, ""), "") << query;

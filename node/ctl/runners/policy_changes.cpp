@@ -1,0 +1,123 @@
+#include "node/ctl/runners/policy_changes.h"
+
+#include <fmt/format.h>
+
+#include <ostream>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/text.h"
+#include "node/ctl/invocation/context.h"
+#include "node/ctl/runners/show.h"
+
+namespace warren::ctl {
+namespace {
+
+std::string joined_texts(const json::value& group, std::string_view key, std::string_view quote) {
+  std::string out;
+  for (const json::value& item : items_at(group, key))
+    out += fmt::format("{}{}{}{}", out.empty() ? "" : ", ", quote,
+                       std::string_view(item.as_string()), quote);
+  return out;
+}
+
+std::string effect_group_text(const json::value& group) {
+  const std::int64_t count = number_at(group, "count");
+  const std::int64_t unnamed = count - std::ssize(items_at(group, "names"));
+  std::string out =
+      fmt::format("{} {}{} in vhost '{}': {}{}\n  {}\n", count, text_at(group, "kind"),
+                  count == 1 ? "" : "s", text_at(group, "vhost"), joined_texts(group, "names", "'"),
+                  unnamed > 0 ? fmt::format(" and {} more", unnamed) : "", text_at(group, "cause"));
+  for (const auto& [key, title] :
+       {std::pair{"lost_keys", "Lost keys"}, {"new_values", "New values"}})
+    if (const std::string list = joined_texts(group, key, ""); !list.empty())
+      out += fmt::format("  {}: {}\n", title, list);
+  for (const json::value& risk : items_at(group, "risks"))
+    out += fmt::format("  Risk: {}\n", std::string_view(risk.as_string()));
+  return out;
+}
+
+/// A dry run prints all effects. A change prints only the warnings, and to the standard error.
+void print_policy_effects(Context& context, const json::value& effects, bool is_dry_run) {
+  std::ostream& out = is_dry_run ? context.world.out : context.world.err;
+  const char* prefix = is_dry_run ? "" : "Warning: ";
+  for (const json::value& group : items_at(effects, "groups"))
+    if (is_dry_run || group.at("warning") == true) out << prefix << effect_group_text(group);
+  if (const std::int64_t more = number_at(effects, is_dry_run ? "unlisted" : "unlisted_warnings"))
+    out << prefix << more << " more queues and exchanges are affected in other ways.\n";
+  if (effects.at("complete") != true)
+    out << prefix << "The report is incomplete, because not all queues could be looked at.\n";
+  else if (is_dry_run && items_at(effects, "groups").empty())
+    out << "The policies of no existing queue or exchange would change.\n";
+}
+
+int print_policy_outcome(Context& context, const Invocation& invocation, const Outcome& outcome) {
+  if (outcome.exit != kExitOk) return outcome.exit;
+  const bool is_dry_run = invocation.flag("dry_run");
+  json::object fields = outcome.result.is_object() ? outcome.result.get_object() : json::object();
+  const json::value effects = std::exchange(fields["policy_effects"], nullptr);
+  // Scripts compare the answer of a change without warnings with RabbitMQ's.
+  const auto& groups = items_at(effects, "groups");
+  if (is_dry_run || (!groups.empty() && groups.front().at("warning") == true))
+    fields["policy_effects"] = effects;
+  else
+    fields.erase("policy_effects");
+  if (print_json_success(context, invocation, std::move(fields))) return kExitOk;
+  if (effects.is_object()) print_policy_effects(context, effects, is_dry_run);
+  if (is_dry_run) context.world.out << "This was a dry run, and nothing was changed.\n";
+  return kExitOk;
+}
+
+void print_import_preview(Context& context, const json::value& preview) {
+  const auto& changes = items_at(preview, "changes");
+  for (const json::value& change : changes) {
+    const std::string vhost = text_at(change, "vhost");
+    context.world.out << printable(fmt::format("Would {} {} '{}'{}", text_at(change, "action"),
+                                               text_at(change, "kind"), text_at(change, "name"),
+                                               vhost.empty() ? "" : " in vhost '" + vhost + "'"))
+                      << "\n";
+  }
+  if (const std::int64_t more = number_at(preview, "total") - std::ssize(changes); more > 0)
+    context.world.out << "Would make " << more << " more changes\n";
+}
+
+}  // namespace
+
+int run_change_policy(Context& context, const Invocation& invocation) {
+  Invocation complete = invocation;
+  if (complete.args.contains("pattern")) {
+    complete.args.emplace("priority", 0);
+    complete.args.emplace("apply_to", "all");
+  }
+  if (const int failed = connect(context, complete); failed != kExitOk) return failed;
+  json::object args = call_args(complete);
+  if (!complete.flag("dry_run")) {
+    args["report"] = true;
+    return print_policy_outcome(context, complete, ask(context, complete, std::move(args)));
+  }
+  args["change"] = complete.command->name;
+  return print_policy_outcome(context, complete,
+                              ask_method(context, complete, "preview_policy", std::move(args)));
+}
+
+int run_import_with_report(Context& context, const Invocation& invocation,
+                           const std::string& banner, json::object args) {
+  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
+  Command command = *invocation.command;
+  command.banner = banner;
+  Invocation announced = invocation;
+  announced.command = &command;
+  const bool is_dry_run = invocation.flag("dry_run");
+  args[is_dry_run ? "dry_run" : "report"] = true;
+  const Outcome outcome = ask(context, announced, std::move(args));
+  if (outcome.exit != kExitOk || !is_dry_run)
+    return print_policy_outcome(context, invocation, outcome);
+  if (const std::string fault = text_at(outcome.result, "fault"); !fault.empty())
+    return print_error(context, invocation, make_error(Errc::invalid_argument, fault));
+  if (!invocation.globals.formatter.starts_with("json"))
+    print_import_preview(context, outcome.result);
+  return print_policy_outcome(context, invocation, outcome);
+}
+
+}  // namespace warren::ctl
