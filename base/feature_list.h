@@ -82,6 +82,8 @@
   FLAG(partial_snapshots, stable, "a lagging copy of a queue is sent only the messages it lacks")  \
   FLAG(paused_queues, stable,                                                                      \
        "a paused durable queue stays paused when its leader changes or its nodes restart")         \
+  FLAG(policy_texts, stable,                                                                       \
+       "the policy keys that Warren adds take numbers and switches as texts too")                  \
   FLAG(publisher_fences, stable,                                                                   \
        "a stream stores no late message of a publisher whose last id has been queried since")      \
   FLAG(purge_ids, stable, "a purge whose answer was lost is repeated without acting twice")        \

@@ -41,6 +41,7 @@ notes:
   node_health: See [sick hosts](../repair/sick-hosts.md).
   node_zones: See [zones](../operate/zones.md).
   paced_recovery: See [large clusters](../operate/cluster-size.md).
+  policy_texts: See [Puppet and Terraform](../operate/policies.md#puppet-and-terraform).
   publisher_fences: See [named publishers](../develop/stream-protocol.md#publishing).
   queue_safeguards: See [protected queues](../operate/policies.md#protected-queues).
   quotas: See [quotas](../operate/quotas.md).

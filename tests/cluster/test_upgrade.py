@@ -68,7 +68,7 @@ def test_CLU_25_flags_of_one_release(bed):
         "migration", "migration_gradual", "migration_vhosts", "min_confirm_discs", "mqtt",
         "named_bodies", "native_messages", "node_health", "node_zones", "offset_origins", "offset_times",
         "paced_recovery", "partial_snapshots",
-        "paused_queues", "publisher_fences", "purge_ids", "queue_safeguards", "quotas",
+        "paused_queues", "policy_texts", "publisher_fences", "purge_ids", "queue_safeguards", "quotas",
         "replicated_classic_queues", "replicated_queues", "replicated_streams", "requeue_to", "restore_marks",
         "shared_bodies", "standby", "stored_keys", "stream_compaction", "stream_protocol", "witness"])
     for which in ("quorum_queue", "all"):

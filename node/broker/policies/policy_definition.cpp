@@ -6,6 +6,7 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <cmath>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -110,6 +111,25 @@ const PolicyKey* find_key(std::string_view name) {
   return nullptr;
 }
 
+/// Configuration tools send texts, and convert only the keys of RabbitMQ that they know. Those keys
+/// refuse a text, as they do in RabbitMQ.
+constexpr std::string_view kKeysTakingTexts[] = {
+    "consumer-disconnected-timeout", "delayed-retry-max", "delayed-retry-min", "group-window",
+    "max-delivery-rate", "max-unacked", "min-confirm-discs", "protected", "replicas", "stuck-after",
+    "x-message-deduplication"};
+
+/// The number or switch that the value spells, if it is a text and the key takes such texts.
+std::optional<value> value_in_text(std::string_view key, const value& v) {
+  constexpr std::size_t kLongest = 32;
+  if (!v.is_string() || std::ranges::count(kKeysTakingTexts, key) == 0) return std::nullopt;
+  const std::string_view text = v.get_string();
+  if (text.size() > kLongest || text.find_first_of(" \t\r\n") != text.npos) return std::nullopt;
+  boost::system::error_code error;
+  value spelled = boost::json::parse(text, error);
+  if (error || !(spelled.is_number() || spelled.is_bool())) return std::nullopt;
+  return spelled;
+}
+
 Error refused(std::string text) { return make_error(Errc::invalid_argument, std::move(text)); }
 
 /// ha-params must match ha-mode, and no ha-* key is allowed without ha-mode.
@@ -194,11 +214,13 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
   if (!unknown.empty())
     return refused(fmt::format("[{}] are not recognised policy settings{}", fmt::join(unknown, ","),
                                is_operator ? " for an operator policy" : ""));
-  for (const auto& [name, v] : *object) {
+  for (auto& [name, v] : *object) {
     const PolicyKey* key = find_key({name.data(), name.size()});
-    if (!accepts(key->values, v))
+    const std::optional<value> spelled = value_in_text(key->name, v);
+    if (!accepts(key->values, spelled ? *spelled : v))
       return refused(fmt::format("{} is not a valid {} ({})", warren::json_text(v), key->noun,
                                  key->name));
+    if (spelled) v = *spelled;
   }
   if (auto ok = check_mirroring(*object); !ok) return ok.error();
   if (auto ok = check_cache(*object); !ok) return ok.error();
@@ -239,6 +261,14 @@ Result<void> check_policy_flags(const metadata::PolicyDef& policy,
       return refused(
           fmt::format("policy '{}': {} needs the feature flag {}", policy.name, key, feature_name(flag)));
   }
+  if (catalogue.has_flag(Feature::policy_texts)) return {};
+  const value given = parsed_json(policy.definition);
+  if (const auto* entries = given.if_object())
+    for (const auto& [key, v] : *entries)
+      if (value_in_text(key, v))
+        return refused(fmt::format("policy '{}': a text as the value of {} needs the feature flag {}",
+                                   policy.name, std::string_view(key),
+                                   feature_name(Feature::policy_texts)));
   return {};
 }
 

@@ -17,7 +17,8 @@ inline constexpr std::string_view kConfirmClasses[] = {"leader", "majority-memor
 
 using PolicyDefinition = boost::json::object;
 
-/// Parses and checks a definition.
+/// Parses and checks a definition. A number or a switch that was given as a text is returned as a
+/// number or a switch.
 /// Errors: invalid_argument naming each unknown key, or the key whose value is wrong.
 Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_operator);
 
@@ -25,8 +26,8 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
 /// Errors: invalid_argument, with a text for people.
 Result<void> validate_policy(const metadata::PolicyDef& policy);
 
-/// A node of an earlier release ignores a whole policy that has a key which it does not know.
-/// Errors: invalid_argument, naming the feature flag that the key needs.
+/// A node of an earlier release ignores a whole policy that has a key or a value which it does not know.
+/// Errors: invalid_argument, naming the feature flag that the policy needs.
 Result<void> check_policy_flags(const metadata::PolicyDef& policy, const metadata::Catalogue& catalogue);
 
 /// False when the definition holds a key that queues of this type do not know: such a policy does not

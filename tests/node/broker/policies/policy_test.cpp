@@ -385,9 +385,32 @@ TEST(PacePolicyTest, TheLowerLimitOfThePolicyAndTheOperatorPolicyApplies) {
   }
 }
 
+TEST(PolicyTextTest, ATextIsCheckedAndMergedAsTheValueThatItSpells) {
+  const PolicyDef user = policy("p", R"({"max-delivery-rate":"0.5","max-unacked":"10"})");
+  const PolicyDef operators = op("o", R"({"max-delivery-rate":20,"max-unacked":"9"})");
+  EXPECT_EQ(effective_settings(queue("q"), &user, &operators).pace, (DeliveryPace{0.5, 9}));
+  for (const char* wrong :
+       {R"({"replicas":"8"})", R"({"replicas":""})", R"({"replicas":" 3"})", R"({"replicas":"3x"})",
+        R"({"replicas":"true"})", R"({"max-unacked":"1.5"})", R"({"max-unacked":"-1"})",
+        R"({"max-delivery-rate":"1e999"})", R"({"protected":"1"})", R"({"protected":"yes"})",
+        R"({"max-length":"5"})"})
+    EXPECT_FALSE(validate_policy(policy("p", wrong))) << wrong;
+}
+
+TEST(PolicyTextTest, ATextNeedsItsFeatureFlag) {
+  metadata::Catalogue catalogue;
+  const PolicyDef text = policy("p", R"({"replicas":"3"})");
+  const auto refusal = check_policy_flags(text, catalogue);
+  ASSERT_FALSE(refusal);
+  EXPECT_NE(refusal.error().text.find("policy_texts"), std::string::npos);
+  EXPECT_TRUE(check_policy_flags(policy("p", R"({"replicas":3,"overflow":"drop-head"})"), catalogue));
+  ASSERT_TRUE(catalogue.apply(metadata::PutCluster{{std::string(16, 'c'), "c", {"policy_texts"}}}));
+  EXPECT_TRUE(check_policy_flags(text, catalogue));
+}
+
 TEST(PacePolicyTest, ALimitMustBeANumberAboveZero) {
   for (const std::string key : {"max-delivery-rate", "max-unacked"})
-    for (const char* wrong : {"0", "-1", "-0.5", "1e999", "\"5\"", "true", "null"})
+    for (const char* wrong : {"0", "-1", "-0.5", "1e999", "\"five\"", "true", "null"})
       EXPECT_FALSE(validate_policy(policy("p", "{\"" + key + "\":" + wrong + "}"))) << key << wrong;
   EXPECT_FALSE(validate_policy(policy("p", R"({"max-unacked":1.5})")));
 }
