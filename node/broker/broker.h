@@ -176,6 +176,9 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   /// change of policies.
   AppliedPolicies policies_for(const metadata::QueueDef& def) const;
   AppliedPolicies policies_for(const metadata::ExchangeDef& def) const;
+  /// The policies that tie with those. A queue without a tie is looked at once after each change of policies.
+  std::vector<PolicyTie> policy_ties(const metadata::QueueDef& def) const;
+  std::vector<PolicyTie> policy_ties(const metadata::ExchangeDef& def) const;
   /// How long a consumer of this queue may keep a delivery: what the queue or its policy says, else what the
   /// node does; 0 = for ever. Stays right until policy_epoch() changes.
   Millis consumer_timeout(const metadata::QueueDef& def) const;
@@ -338,7 +341,11 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   metadata::Catalogue catalogue_;
   access::Access access_;
   mutable PolicyIndex policies_;
-  mutable std::map<metadata::QueueUid, AppliedPolicies> applied_;  // a cache: right for this epoch
+  struct KnownPolicies {
+    AppliedPolicies chosen;
+    bool may_tie{true};
+  };
+  mutable std::map<metadata::QueueUid, KnownPolicies> applied_;  // a cache: right for this epoch
   std::map<std::string, std::shared_ptr<VhostRuntime>, std::less<>> vhosts_;
   HoldingExchanges holding_{*this, env_};
   Alarms alarms_{*this};  // before the queues, which report their sizes to the end

@@ -251,13 +251,28 @@ AppliedPolicies Broker::policies_for(const metadata::QueueDef& def) const {
   if (vhost == nullptr || def.delays || (vhost->policies.empty() && vhost->operator_policies.empty())) return {};
   if (def.uid == 0) return policies_.choose(*vhost, def);  // not declared yet
   const auto known = applied_.find(def.uid);
-  if (known != applied_.end()) return known->second;
-  return applied_.emplace(def.uid, policies_.choose(*vhost, def)).first->second;
+  if (known != applied_.end()) return known->second.chosen;
+  return applied_.emplace(def.uid, KnownPolicies{policies_.choose(*vhost, def)}).first->second.chosen;
 }
 
 AppliedPolicies Broker::policies_for(const metadata::ExchangeDef& def) const {
   const auto* vhost = catalogue_.find_vhost(def.vhost);
   return vhost == nullptr ? AppliedPolicies{} : policies_.choose(*vhost, def);
+}
+
+std::vector<PolicyTie> Broker::policy_ties(const metadata::QueueDef& def) const {
+  const AppliedPolicies chosen = policies_for(def);
+  const auto* vhost = catalogue_.find_vhost(def.vhost);
+  const auto known = applied_.find(def.uid);
+  if (vhost == nullptr || known == applied_.end() || !known->second.may_tie) return {};
+  auto ties = policies_.find_ties(*vhost, def, chosen);
+  known->second.may_tie = !ties.empty();
+  return ties;
+}
+
+std::vector<PolicyTie> Broker::policy_ties(const metadata::ExchangeDef& def) const {
+  const auto* vhost = catalogue_.find_vhost(def.vhost);
+  return vhost == nullptr ? std::vector<PolicyTie>() : policies_.find_ties(*vhost, def, policies_for(def));
 }
 
 QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {

@@ -23,6 +23,7 @@
 #include "node/control/repair/faulty_queues.h"
 #include "node/control/resources/publisher_waits.h"
 #include "node/control/standby/admin_standby.h"
+#include "node/control/views/policy_ties.h"
 #include "node/control/views/queue_problems.h"
 #include "node/control/views/recent_events.h"
 #include "node/control/views/stream_positions.h"
@@ -86,6 +87,7 @@ const AdminTable& admin_methods() {
     add_exchange_methods(all);
     add_queue_methods(all);
     add_alteration_methods(all);
+    add_policy_tie_methods(all);
     add_queue_problem_methods(all);
     add_recent_event_methods(all);
     add_stream_position_methods(all);

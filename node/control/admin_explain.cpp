@@ -204,10 +204,14 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
     notes += "\n" + one.text;
     is_sound = is_sound && one.reason == membership::Reason::slow;
   }
+  const auto ties = call.broker().policy_ties(queue.def());
+  for (const broker::PolicyTie& tie : ties) notes += "\n" + broker::describe_tie(tie);
+  if (!ties.empty()) notes += "\nmerge the policies that tie, or give them different priorities";
+  const char* const verdict = ties.empty() ? "; no problem found" : "; its policies tie";
   std::string text = fmt::format(
       "queue '{}' in vhost '{}': {} ready, {} unacknowledged, {} consumers{}{}", queue.def().name,
       queue.def().vhost, stats.ready, stats.unacked, stats.consumers, copies,
-      is_sound ? "; no problem found" : discs.warning);
+      is_sound ? verdict : discs.warning);
   answer(call.sink, std::move(text), why.reasons, &why.ruled_out, notes);
 }
 

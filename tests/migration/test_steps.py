@@ -58,6 +58,24 @@ def test_a_plan_changes_nothing_and_names_what_does_not_fit(bed):
     has(account["differences"], "queue 'odd' in vhost '/' exists only on the old broker")
 
 
+def test_a_plan_names_the_queues_that_would_obey_another_of_the_policies_that_tie(bed):
+    pairs = [("a", "b"), ("ttl", "dlx"), ("limits", "expiry"), ("one", "two"), ("x1", "x2"), ("p", "q")]
+    for number, names in enumerate(pairs):
+        for name in names:
+            bed.old.api("PUT", f"policies/%2F/{name}",
+                        {"pattern": f"^tied{number}$", "definition": {"max-length": 10 + len(name)}})
+        declare(bed.old, f"tied{number}")
+    changed = 0
+    for number, names in enumerate(pairs):
+        there = until(lambda: bed.old.api("GET", f"queues/%2F/tied{number}").get("policy"), "its policy")
+        lines = [line for line in bed.answer("plan")["differences"] if f"'tied{number}'" in line]
+        eq(len(lines), int(there != min(names)))
+        for line in lines:
+            changed += 1
+            has(line, f"Warren applies '{min(names)}', and the old broker '{there}'")
+    assert changed, "RabbitMQ has chosen the first name of each pair"
+
+
 def test_a_rehearsal_takes_nothing_and_can_be_discarded(bed):
     declare(bed.old, "orders", 5)
     bed.old.api("PUT", "vhosts/shop", {})

@@ -150,6 +150,50 @@ const metadata::PolicyDef* PolicyIndex::best(Table& table, std::string_view name
   return winner == nullptr ? nullptr : winner->second.def;
 }
 
+std::vector<PolicyTie> PolicyIndex::find_ties(const metadata::Vhost& vhost,
+                                              const metadata::QueueDef& queue,
+                                              const AppliedPolicies& chosen) {
+  return find_ties(vhost, queue.name, static_cast<unsigned>(queue.type), chosen);
+}
+
+std::vector<PolicyTie> PolicyIndex::find_ties(const metadata::Vhost& vhost,
+                                              const metadata::ExchangeDef& exchange,
+                                              const AppliedPolicies& chosen) {
+  return find_ties(vhost, exchange.name, kExchangeKind, chosen);
+}
+
+std::vector<PolicyTie> PolicyIndex::find_ties(const metadata::Vhost& vhost, std::string_view name,
+                                              unsigned kind, const AppliedPolicies& chosen) {
+  std::vector<PolicyTie> ties;
+  for (const metadata::PolicyDef* winner : {chosen.policy, chosen.operator_policy}) {
+    if (winner == nullptr) continue;
+    Tables& tables = tables_of(vhost);
+    PolicyTie tie = tie_of(
+        *winner, winner->is_operator ? tables.operator_policies : tables.policies, name, kind);
+    if (!tie.losers.empty()) ties.push_back(std::move(tie));
+  }
+  return ties;
+}
+
+PolicyTie PolicyIndex::tie_of(const metadata::PolicyDef& winner, Table& table,
+                              std::string_view name, unsigned kind) {
+  constexpr std::size_t kLosersMax = 8;
+  const PolicyRank rank{winner.priority, winner.name};
+  PolicyTie tie{&winner, {}};
+  for (const Table::Bucket* bucket : table.buckets_for(name))
+    for (auto at = bucket->upper_bound(rank);
+         at != bucket->end() && at->first.priority == rank.priority &&
+         tie.losers.size() < kLosersMax;
+         ++at) {
+      const Table::Entry& entry = at->second;
+      if ((entry.targets & ~entry.unsupported & bit_of_kind(kind)) == 0) continue;
+      ++comparisons_;
+      if (patterns_->matches(entry.def->pattern, name)) tie.losers.push_back(entry.def);
+    }
+  std::ranges::sort(tie.losers, {}, &metadata::PolicyDef::name);
+  return tie;
+}
+
 PolicyIndex::Tables& PolicyIndex::tables_of(const metadata::Vhost& vhost) {
   std::unique_ptr<Tables>& tables = vhosts_[vhost.def.name];
   if (tables) return *tables;

@@ -8,11 +8,13 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/log.h"
 #include "cluster/metadata/catalogue.h"
 #include "node/access/patterns.h"
 #include "node/broker/policies/policy.h"
+#include "node/broker/policies/policy_tie.h"
 
 namespace warren::broker {
 
@@ -35,6 +37,14 @@ class PolicyIndex {
   AppliedPolicies choose(const metadata::Vhost& vhost, const metadata::QueueDef& queue);
   AppliedPolicies choose(const metadata::Vhost& vhost, const metadata::ExchangeDef& exchange);
 
+  /// The policies that would apply in place of those `chosen`, but for their names. The result has
+  /// at most one tie of policies and one of operator policies.
+  std::vector<PolicyTie> find_ties(const metadata::Vhost& vhost, const metadata::QueueDef& queue,
+                                   const AppliedPolicies& chosen);
+  std::vector<PolicyTie> find_ties(const metadata::Vhost& vhost,
+                                   const metadata::ExchangeDef& exchange,
+                                   const AppliedPolicies& chosen);
+
   void note(const metadata::Command& command, const metadata::Catalogue& catalogue);
   void clear();
 
@@ -47,6 +57,10 @@ class PolicyIndex {
   Tables& tables_of(const metadata::Vhost& vhost);
   AppliedPolicies choose(const metadata::Vhost& vhost, std::string_view name, unsigned kind);
   const metadata::PolicyDef* best(Table& table, std::string_view name, unsigned kind);
+  std::vector<PolicyTie> find_ties(const metadata::Vhost& vhost, std::string_view name,
+                                   unsigned kind, const AppliedPolicies& chosen);
+  PolicyTie tie_of(const metadata::PolicyDef& winner, Table& table, std::string_view name,
+                   unsigned kind);
   void renew(const metadata::Catalogue& catalogue, const std::string& vhost,
              const std::string& name, bool is_operator);
   void make_room_for_patterns();

@@ -29,7 +29,8 @@ class ProblemSummary : public std::enable_shared_from_this<ProblemSummary> {
   void gather() {
     json::object scope;
     scope["vhosts"] = server::strings_json(call_->vhosts());
-    ask({"list_queue_problems", scope}, &ProblemSummary::take_queue);
+    ask({"list_queue_problems", scope}, &ProblemSummary::take_object);
+    ask({"list_policy_ties", scope}, &ProblemSummary::take_object);
     ask({"list_quotas", {}}, &ProblemSummary::take_quota);
     if (call_->has_tag(Tag::monitoring)) add_node_problems();
     // A standby runs neither shovels nor links, by design.
@@ -58,7 +59,7 @@ class ProblemSummary : public std::enable_shared_from_this<ProblemSummary> {
         [self] { self->end_part(); });
   }
 
-  void take_queue(const json::object& row) {
+  void take_object(const json::object& row) {
     const std::string kind(text_at(row, "kind"));
     if (row.contains("unnamed"))
       kinds_[kind].count += number_at(row, "unnamed");

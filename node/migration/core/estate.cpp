@@ -29,10 +29,10 @@ constexpr std::array kPagePaths{
     "definitions",
     "nodes?columns=name,running,enabled_plugins",
     "queues?columns=vhost,name,type,node,exclusive,auto_delete,arguments,effective_policy_"
-    "definition,"
+    "definition,policy,operator_policy,"
     "messages,message_bytes,messages_dlx,message_stats.get,message_stats.get_no_ack,message_stats."
     "get_empty",
-    "exchanges?columns=vhost,name,type,messages_delayed",
+    "exchanges?columns=vhost,name,type,policy,operator_policy,messages_delayed",
     "connections?columns=name,type,user,vhost,protocol,client_properties.connection_name,client_"
     "properties.client_id",
     "consumers?columns=queue,exclusive,activity_status,channel_details.connection_name",
@@ -40,6 +40,10 @@ constexpr std::array kPagePaths{
 
 ObjectName name_in(const json::object& row) {
   return {text_in(row, "vhost"), text_in(row, "name")};
+}
+
+ReportedPolicies reported_policies_in(const json::object& row) {
+  return {text_in(row, "policy"), text_in(row, "operator_policy")};
 }
 
 template <class Visit>
@@ -60,6 +64,7 @@ OldQueue queue_in(const json::object& row, ExportedPolicies& policies) {
   queue.arguments = object_in(row, "arguments");
   queue.has_single_active_consumer = flag_in(queue.arguments, "x-single-active-consumer");
   queue.policy = object_in(row, "effective_policy_definition");
+  queue.reported_policies = reported_policies_in(row);
   queue.limits = queue.reported_limits = policies.limits(row);
   if (row.contains("effective_policy_definition"))
     queue.reported_limits = policies.limits(row, queue.policy);
@@ -158,6 +163,7 @@ Result<EstateRef> estate_of(const std::vector<std::string>& texts, const std::st
     estate->queues[name_in(row)] = queue_in(row, policies);
   });
   each_row(pages[kExchanges], [&](const json::object& row) {
+    estate->exchanges[name_in(row)] = reported_policies_in(row);
     if (text_in(row, "type") == "x-delayed-message")
       estate->delayed[name_in(row)] = number_in(row, "messages_delayed");
   });

@@ -28,6 +28,11 @@ enum class QueueKind : std::uint8_t { ordinary, stream, mqtt, exclusive, own };
 QueueKind queue_kind(std::string_view name, std::string_view type, bool exclusive);
 QueueKind queue_kind(const metadata::QueueDef& queue);
 
+/// The policies that the old broker says it applies to an object. A name is empty if it says none.
+struct ReportedPolicies {
+  std::string policy, operator_policy;
+};
+
 /// The figures are statistics, which are some seconds old or missing.
 struct OldQueue {
   /// The argument "x-" + `key`, or else that key of the policy. Null if neither is set.
@@ -43,6 +48,7 @@ struct OldQueue {
   bool delays_retries{false};
   bool has_exclusive_consumer{false}, has_single_active_consumer{false};
   json::object arguments, policy;
+  ReportedPolicies reported_policies;
   /// The first follow from the definitions, which are current. The second follow from `policy`,
   /// which is late, but shows the broker's own choice among the policies.
   QueueLimits limits, reported_limits;
@@ -68,6 +74,7 @@ struct Estate {
   std::set<std::string> plugins;
   std::vector<std::string> stopped_nodes, static_shovels;
   std::map<ObjectName, OldQueue> queues;
+  std::map<ObjectName, ReportedPolicies> exchanges;
   std::map<ObjectName, std::uint64_t> delayed;  ///< the delayed exchanges, with their messages
   /// Neither the migration's connections nor those of the broker's own shovels and links.
   std::vector<OldClient> clients;

@@ -143,4 +143,22 @@ QueueLimits ExportedPolicies::limits(const json::object& queue, const json::obje
   return apply(queue_of(queue), {&given, nullptr});
 }
 
+template <class Definition>
+std::vector<broker::PolicyTie> ExportedPolicies::ties_of(const Definition& def) {
+  const auto vhost = vhosts_.find(def.vhost);
+  if (vhost == vhosts_.end()) return {};
+  return index_.find_ties(vhost->second, def, index_.choose(vhost->second, def));
+}
+
+std::vector<broker::PolicyTie> ExportedPolicies::queue_ties(const json::object& queue) {
+  return ties_of(queue_of(queue));
+}
+
+std::vector<broker::PolicyTie> ExportedPolicies::exchange_ties(const json::object& exchange) {
+  metadata::ExchangeDef def;
+  def.vhost = text_in(exchange, "vhost");
+  def.name = text_in(exchange, "name");
+  return ties_of(def);
+}
+
 }  // namespace warren::migration

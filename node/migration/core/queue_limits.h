@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "node/broker/policies/policy_index.h"
 #include "node/migration/core/env.h"
@@ -52,8 +53,13 @@ class ExportedPolicies {
   QueueLimits limits(const json::object& queue);
   /// The same with a given definition in place of the matching policies.
   QueueLimits limits(const json::object& queue, const json::object& policy) const;
+  /// The policies that tie for a queue or an exchange. They are valid until the next add().
+  std::vector<broker::PolicyTie> queue_ties(const json::object& queue);
+  std::vector<broker::PolicyTie> exchange_ties(const json::object& exchange);
 
  private:
+  template <class Definition>
+  std::vector<broker::PolicyTie> ties_of(const Definition& def);
   metadata::QueueDef queue_of(const json::object& row) const;
   QueueLimits apply(const metadata::QueueDef& queue, const broker::AppliedPolicies& policies) const;
 

@@ -10,6 +10,7 @@
 #include "node/migration/relay/relay.h"
 #include "node/migration/steps/application_checks.h"
 #include "node/migration/steps/loss_checks.h"
+#include "node/migration/steps/tie_checks.h"
 #include "node/migration/streams/stream_plan.h"
 #include "node/queues/queue/queue_api.h"
 
@@ -108,9 +109,10 @@ void check_bridges(const Estate& estate, const Source& source, Findings& finding
   }
 }
 
-void check_limits_here(const Estate& estate, const Target& target, Findings& findings) {
+void check_policies_here(const Estate& estate, const Target& target, Findings& findings) {
   ExportedPolicies here(ExportedPolicies::Broker::warren, target.comparison->here);
   here.add(document_of(target.choice->imports));
+  check_policy_ties(estate, here, findings);
   for (const auto& [name, queue] : estate.queues) {
     const json::object row{{"vhost", name.vhost},
                            {"name", name.name},
@@ -180,7 +182,7 @@ void find_left_behind(const Estate& estate, Findings& findings) {
 json::object make_plan(const Estate& estate, const Record& record, const Target& target,
                        Findings findings) {
   check_definitions(estate, target, findings);
-  check_limits_here(estate, target, findings);
+  check_policies_here(estate, target, findings);
   check_plugins(estate, target.capacity, findings);
   check_temporary_queues(estate, findings);
   check_mqtt(estate, record, findings);

@@ -49,6 +49,12 @@ const KINDS: Record<string, [page: string, one: string, several: string]> = {
   one_disc: ["queues", "% confirms on one disc only", "queues confirm on one disc only"],
   groups_unordered: ["queues", "% has a consumer without order", "queues have consumers without order"],
   group_key_missing: ["queues", "% gets messages without a key", "queues get messages without a key"],
+  policies_tie: ["queues", "% matches policies that tie", "queues match policies that tie"],
+  exchange_policies_tie: [
+    "policies",
+    "Exchange % matches policies that tie",
+    "exchanges match policies that tie",
+  ],
   queue_paused: ["queues", "% is paused", "queues are paused"],
 };
 

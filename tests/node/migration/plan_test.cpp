@@ -69,6 +69,27 @@ TEST_F(PlanTest, AConsumerThatMayNotRetryThroughTheMigrationsExchangesIsNamed) {
   EXPECT_THAT(planned("differences"), ElementsAre(HasSubstr("user 'worker'")));
 }
 
+TEST_F(PlanTest, ATieIsNamedUnlessTheOldBrokerAppliesTheSamePolicy) {
+  constexpr const char* kPolicies = R"({"policies": [
+      {"vhost": "/", "name": "a", "pattern": "^q", "definition": {"max-unacked": 1}},
+      {"vhost": "/", "name": "b", "pattern": "^q", "definition": {"max-unacked": 2}}]})";
+  const auto comparison = std::make_shared<Comparison>();
+  comparison->here = json::parse(kPolicies).as_object();
+  target_.comparison = comparison;
+  estate_.plugins = {"rabbitmq_shovel"};
+  estate_.queues[{"/", "q"}].reported_policies.policy = "a";
+  EXPECT_THAT(planned("differences"), IsEmpty());
+  for (int n = 100; n < 400; ++n)
+    estate_.queues[{"/", "q" + std::to_string(n)}].reported_policies.policy = "b";
+  estate_.exchanges[{"/", "qx"}] = {};
+  EXPECT_THAT(
+      planned("differences"),
+      ElementsAre(HasSubstr("'q119' and 280 more in vhost '/', the policies 'a' and 'b' tie "
+                            "at priority 0; Warren applies 'a', and the old broker 'b'"),
+                  ::testing::AllOf(HasSubstr("exchange 'qx'"),
+                                   HasSubstr("the old broker may apply another one"))));
+}
+
 TEST_F(PlanTest, UnknownAndDisabledPluginsAreNamed) {
   estate_.plugins = {"rabbitmq_home_made", "rabbitmq_stomp"};
   const auto asks_for_stomp = Contains(HasSubstr("rabbitmq-plugins enable rabbitmq_stomp"));

@@ -71,6 +71,26 @@ TEST(RequiredText, the_longest_run_that_every_match_contains) {
   for (const auto& [pattern, text] : cases) EXPECT_EQ(required_text(pattern), text) << pattern;
 }
 
+TEST_F(PolicyIndexTest, OnlyPoliciesThatCouldApplyTieAndFewPatternsAreCompared) {
+  for (int n = 0; n < 1'000; ++n) put(fmt::format("other{}", n), fmt::format("^other{}$", n), 1);
+  put("winner", "^mails$", 1);
+  put("zero", ".*", 0);
+  put("zone", "^mail.x", 1);
+  put("zquorum", "mails", 1, R"({"delivery-limit":1})");
+  metadata::QueueDef def;
+  def.name = "mails";
+  const metadata::Vhost& vhost = *catalogue_.find_vhost("/");
+  EXPECT_TRUE(index_.find_ties(vhost, def, index_.choose(vhost, def)).empty());
+  put("y", "ail", 1, R"({"max-length":1,"expires":5})");
+  put("x", ".*", 1);
+  const auto ties = index_.find_ties(vhost, def, index_.choose(vhost, def));
+  ASSERT_EQ(ties.size(), 1U);
+  EXPECT_EQ(describe_tie(ties[0]),
+            "the policies 'winner', 'x' and 'y' tie at priority 1; only 'winner' applies, because "
+            "its name sorts first (not applied: expires)");
+  EXPECT_LT(index_.comparisons(), 20U);
+}
+
 TEST_F(PolicyIndexTest, it_chooses_as_trying_every_policy_would) {
   const std::vector<std::string> parts{
       "a", "b", "ab",    "ba",   "\\.", ".",   "*",     "?",    "+",   "|",    "^",     "$",
