@@ -279,6 +279,7 @@ bool Broker::keeps_held_letters(metadata::QueueUid uid) const { return alarms_.h
 void Broker::tick() {
   queues_.tick();
   new_term_waits.review();
+  habit_census.tick();
   flow_.fairness().tick();
   flow_.release_publishers();
   clients_.rooms().tick();

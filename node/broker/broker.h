@@ -11,6 +11,7 @@
 #include "cluster/metadata/walk.h"
 #include "node/access/access.h"
 #include "node/broker/alarms.h"
+#include "node/broker/alteration/habit_census.h"
 #include "node/broker/alteration/new_term_waits.h"
 #include "node/broker/alteration/redeclarations.h"
 #include "node/broker/catalogue_sweeper.h"
@@ -246,6 +247,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Totals totals;
   RemovalWatches removal_watches;
   NewTermWaits new_term_waits{*this};
+  HabitCensus habit_census{*this};
 
  private:
   friend class PeerQueues;  // applies what other members decide about their own queues

@@ -114,6 +114,7 @@ void Broker::on(const metadata::QueuePut& effect) {
   } else if (known->def().revision != effect.def->revision) {
     applied_.erase(effect.def->uid);  // Another policy may apply to its new type.
     ++policy_epoch_;
+    habit_census.watch(effect.def);
   }
   if (const auto queue = queues_.queue(effect.def->uid); queue && queue->settings().inert)
     queue->apply_settings(settings_for(effect.def));  // it may have been activated

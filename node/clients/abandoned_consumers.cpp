@@ -37,7 +37,10 @@ void AbandonedConsumers::release(Subscriptions& channel) {
           return all->release_some(slice);
         });
   const Departure departure = departure_from(channel);
-  for (const auto& [tag, consumer] : channel.consumers_) departure.leave_queue(*consumer, budget);
+  for (const auto& [tag, consumer] : channel.consumers_) {
+    consumer->census_entry_.reset();
+    departure.leave_queue(*consumer, budget);
+  }
   for (const auto& consumer : channel.retired_) departure.leave_queue(*consumer, budget);
 }
 

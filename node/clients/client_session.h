@@ -38,6 +38,7 @@ class ClientSession : public Client, public Protocol {
   bool has_memory_for(std::size_t bytes, const Block* block);
   /// Records that deliveries may fill the output, behind which the client must still be read.
   void note_consumer() { has_consumed_ = true; }
+  RecentDeclarations& declarations() { return declarations_; }
   PublishAdmission& admission() { return admission_; }
   const PublishAdmission& admission() const { return admission_; }
   /// Records that a consumer has found the output buffer full.
@@ -139,6 +140,7 @@ class ClientSession : public Client, public Protocol {
   OutputBuffer* output_{nullptr};
   const MemoryAccount& deliveries_{broker().memory().account(MemoryUse::deliveries)};
   PublishAdmission admission_{*this};
+  RecentDeclarations declarations_;
   std::string client_id_;
   std::shared_ptr<VhostRuntime> entered_;
   bool heard_{false};

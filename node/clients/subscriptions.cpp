@@ -98,8 +98,13 @@ void Subscriptions::set_shared_prefetch(std::uint32_t count) {
         u.counted = true;
         ++shared_unacked_;
       }
-    for (auto& [tag, consumer] : consumers_)
+    shared_prefetch_ = count;
+    for (auto& [tag, consumer] : consumers_) {
       consumer->shared_limit_ = !consumer->no_ack_ && consumer->shares_limits();
+      // A library that recovers a channel sets the prefetch before it consumes.
+      const auto& entry = consumer->census_entry_;
+      if (!entry || !entry->habit().has_global_prefetch) count_in_census(*consumer);
+    }
   }
   shared_prefetch_ = count;
   resume_consumers();
@@ -189,6 +194,15 @@ Result<void> Subscriptions::check_consumer(const metadata::QueueDef& def,
   return {};
 }
 
+void Subscriptions::count_in_census(Subscription& consumer) const {
+  const metadata::QueueDef& def = consumer.queue_->def();
+  const auto declaration = consumer.census_entry_
+                               ? consumer.census_entry_->habit().declaration
+                               : caller_.connection()->declarations().find(def.name);
+  consumer.census_entry_ =
+      caller_.broker().habit_census.add(def, {declaration, shared_prefetch_ != 0});
+}
+
 Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec spec,
                                       std::unique_ptr<Subscription> sink,
                                       std::function<void(const Result<void>&)> done) {
@@ -225,6 +239,7 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
   consumer.no_ack_ = spec.no_ack;
   consumer.type_ = queue->def().type;
   consumer.shared_limit_ = shared_prefetch_ != 0 && !spec.no_ack;
+  count_in_census(consumer);
   consumers_.emplace(spec.tag, std::move(sink));  // added early, so that release() finds it
   caller_.note_consumers(consumers_.size());
   auto subscribed = [this, alive = caller_.alive(), queue, tag = spec.tag, acks = !spec.no_ack,

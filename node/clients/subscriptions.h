@@ -90,6 +90,7 @@ class Subscription : public ConsumerSink {
   bool awaits_memory_{false};    // takes nothing until it is resumed
   std::uint32_t timed_out_{0};   // deliveries that have gone back, and are not settled yet
   ConsumerTimeout timeout_;
+  std::unique_ptr<HabitCensus::Entry> census_entry_;  // null after the consumer's end
 };
 
 /// Owner: the object that owns the Caller. Callbacks run synchronously or later, but never after
@@ -242,6 +243,7 @@ class Subscriptions final {
   }
   void ask_queue(const std::shared_ptr<QueueEndpoint>& queue, bool no_ack,
                  std::function<void(const Result<Got>&)> done);
+  void count_in_census(Subscription& consumer) const;
   bool has_unacked_room() { return unacked_room_.admits(unacked_.size() - settled_inside_); }
   Result<void> check_consumer(const metadata::QueueDef& def, ConsumerSpec& spec) const;
   Result<void> check_stream_consumer(const metadata::QueueDef& def, const ConsumerSpec& spec) const;

@@ -215,6 +215,7 @@ void Subscriptions::trim_unacked() {
 }
 
 void Subscriptions::retire(std::unique_ptr<Subscription> consumer) {
+  consumer->census_entry_.reset();
   if (retired_.size() >= retired_look_) {
     std::set<HolderId> holding;
     for (const Unacked& u : unacked_)

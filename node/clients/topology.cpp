@@ -7,6 +7,7 @@
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/deletion/plain_deletion.h"
+#include "node/broker/memory/object_costs.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/owners/local_owners.h"
@@ -34,6 +35,17 @@ Requester requester_of(const Caller& caller, RequestKind kind, const Operation& 
     return (has_given_up && has_given_up()) || (watched != nullptr && watched->has_hung_up());
   };
   return caller.actor(has_left).requester;
+}
+
+/// The connection's consumers of the queue will repeat the declaration when they reconnect.
+void remember_declaration(const Caller& caller, const metadata::QueueDef& queue,
+                          const metadata::QueueDef& requested) {
+  ClientSession* connection = caller.connection();
+  if (connection == nullptr || requested.exclusive) return;
+  const auto accepted =
+      accepted_declaration(queue, requested, caller.broker().catalogue().cluster());
+  if (connection->declarations().note(requested.name, accepted))
+    count_objects(*connection, RecentDeclarations::kEntryCost);
 }
 
 }  // namespace
@@ -281,6 +293,7 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
   def.level = level_of_new_queue(def.level, caller_.broker().catalogue().cluster());
   const auto existing = may_declare_queue(caller_.broker(), caller_.asker(), def, queue.generated);
   if (!existing) return fail_or_retry(existing.error(), operation, done, again);
+  remember_declaration(caller_, *existing ? (*existing)->def() : def, def);
   if (*existing) {
     (*existing)->touched();
     if (wait_for_leaders_verdict(**existing, queue, done, operation)) return;

@@ -184,6 +184,9 @@ actions:
     arguments: '`name`, or `pattern` `after`; `type` `set` `remove` `end_former` `force` `dry_run`'
     result: '{name, verdict, changes, ended_former, risks, notes, [reason], [other_way]}; with a pattern {queues, [next]},
       which holds up to 64 such reports and the `after` of the next call'
+  member_consumer_habits:
+    arguments: '`vhost` `name`'
+    result: '[{consumers, global_prefetch, [arguments], [type]}] for the consumers of that queue on this node; `arguments` is the digest of what their connection declared'
   member_refused_declaration:
     arguments: '`vhost` `subject`'
     result: '{node, age_ms, error, command, advice} of the last declaration of that queue that this node refused, or {}'
@@ -401,6 +404,9 @@ actions:
   list_unroutable:
     arguments: '`exchange` `limit`'
     result: rows {time, node, vhost, exchange, routing_key, count, outcome, user, connection, queue}, likewise
+  list_policy_ties:
+    arguments: '`vhosts`'
+    result: rows {kind, vhost, name, reason} of queues and exchanges, 20 at most for each kind; {kind, unnamed} counts the rest
   list_queue_problems:
     arguments: '`vhosts`'
     result: rows {kind, vhost, name, reason}, 20 at most for each kind and node; {kind, unnamed} counts the rest

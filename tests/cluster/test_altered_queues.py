@@ -70,6 +70,20 @@ def test_every_node_explains_a_declaration_that_one_has_refused(bed: Bed) -> Non
     until(lambda: explains("n1") and explains("n2"), "both nodes name the command")
 
 
+@case(3, oracle=False)
+def test_a_consumer_on_any_node_keeps_the_former_arguments_from_ending(bed: Bed) -> None:
+    declare(bed, "n1", OLD)
+    worker = bed.channel("n3")
+    worker.basic_qos(prefetch_count=4, global_qos=True)
+    worker.basic_consume("jobs", print)
+    bed.ctl("n1", "alter_queue", "jobs", *TO_NEW, "--force")
+    until(lambda: definition(bed, "n2")["former_arguments"][0]["last_used_ms"], "the use is recorded")
+    shows(bed.ctl("n2", "alter_queue", "jobs", "--end-former", code=65).text,
+          "1 consumer on rabbit@n3 would be refused after a reconnect")
+    worker.connection.close()
+    bed.ctl("n2", "alter_queue", "jobs", "--end-former")
+
+
 # At level 4.2 the two types differ in their priorities, so the queue also begins a new term.
 @case(3, oracle=False, weight=4, long={"killed_before", "level_4_2"},
       table={"killed_after": ("3.10", False), "killed_before": ("3.10", True), "level_4_2": ("4.2", False)})

@@ -11,6 +11,11 @@
 
 namespace warren::broker {
 
+/// What the nodes know of the consumers that need the former arguments, in full sentences.
+struct FormerUsers {
+  std::vector<std::string> risks{}, notes{};
+};
+
 struct Alteration {
   FieldTable set{};  ///< `x-queue-type` changes the type
   std::vector<std::string> remove{};
@@ -19,6 +24,7 @@ struct Alteration {
   bool ends_former{false};
   bool force{false};
   bool dry_run{false};
+  FormerUsers former_users{};  ///< looked for only if the former arguments end
 };
 
 struct ArgumentChange {

@@ -266,6 +266,9 @@ class AlterationPlanner {
   void weigh_risks() {
     plan_.risks = risks_of_alteration(before_, after_, context_);
     add_consequences(before_, context_, plan_);
+    for (const std::string& risk : request_.former_users.risks)
+      plan_.risks.push_back({metadata::risk::kRefuses, risk});
+    std::ranges::copy(request_.former_users.notes, std::back_inserter(plan_.notes));
     plan_.verdict = Verdict::allowed;
     if (plan_.risks.empty()) return;
     const std::string harm = risk_kinds_text(kinds_of_risks(plan_.risks));

@@ -83,18 +83,21 @@ void advise_on_refusal(const Broker& broker, const metadata::QueueDef& queue,
 
 void Redeclarations::note_accepted(Broker& broker, const metadata::QueueDef& queue,
                                    const metadata::QueueDef& requested) {
-  constexpr std::size_t kProposedMax = 4'096;
   if (queue.former.empty()) return;
   // Only the catalogue has the current times of use.
   const metadata::QueueDef* listed = broker.catalogue().find_queue(queue.uid);
   const auto* former = listed == nullptr
                            ? nullptr
                            : find_used_former(*listed, requested, broker.catalogue().cluster());
+  if (former != nullptr) note_use(broker, queue.uid, *former);
+}
+
+void Redeclarations::note_use(Broker& broker, metadata::QueueUid queue,
+                              const metadata::FormerArguments& former) {
+  constexpr std::size_t kProposedMax = 4'096;
   const Millis now = broker.wall_ms();
-  if (former == nullptr ||
-      (former->last_used_ms != 0 && now - former->last_used_ms < kRedeclarationPeriodMs))
-    return;
-  const std::pair key(queue.uid, former->replaced_ms);
+  if (former.last_used_ms != 0 && now - former.last_used_ms < kRedeclarationPeriodMs) return;
+  const std::pair key(queue, former.replaced_ms);
   if (proposed_uses_->size() >= kProposedMax || !proposed_uses_->insert(key).second) return;
   broker.apply(metadata::NoteFormerUse{key.first, key.second, now},
                [proposed = proposed_uses_, key](const Result<void>&) { proposed->erase(key); });

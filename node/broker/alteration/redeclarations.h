@@ -29,8 +29,9 @@ struct RefusedDeclaration {
 
 class Redeclarations {
  public:
-  /// Records the use of former arguments in the metadata, at most once a minute for each set. The
-  /// declaration does not wait for that.
+  /// Records the use of former arguments in the metadata, at most once a minute for each set.
+  void note_use(Broker& broker, metadata::QueueUid queue, const metadata::FormerArguments& former);
+  /// The same, if the declaration needs former arguments. It does not wait for the record.
   void note_accepted(Broker& broker, const metadata::QueueDef& queue,
                      const metadata::QueueDef& requested);
   /// Logs how to resolve the refusal, and remembers it for a limited number of queues.

@@ -13,6 +13,7 @@
 #include "node/broker/alteration/alter_queue.h"
 #include "node/broker/definitions/admission.h"
 #include "node/control/alteration/alteration_json.h"
+#include "node/control/alteration/former_users.h"
 #include "node/control/alteration/refused_declarations.h"
 
 namespace warren::server {
@@ -39,10 +40,9 @@ void audit_alteration(const AdminCall& call, const std::string& name,
       .write(call.node.log(), call.sink->caller());
 }
 
-/// Calls `then` once with the queue's report, possibly before it returns.
-void alter_and_audit(const AdminCall& call, const metadata::QueueDef& queue,
-                     const broker::Alteration& request,
-                     std::function<void(Result<json::object>)> then) {
+void carry_out_and_audit(const AdminCall& call, const metadata::QueueDef& queue,
+                         const broker::Alteration& request,
+                         std::function<void(Result<json::object>)> then) {
   broker::alter_queue(call.broker(), queue.uid, request, call.sink->caller().for_events(),
                       [call, name = queue.name, dry_run = request.dry_run,
                        then = std::move(then)](const Result<broker::AlterationPlan>& plan) {
@@ -52,6 +52,22 @@ void alter_and_audit(const AdminCall& call, const metadata::QueueDef& queue,
                         report["name"] = name;
                         then(std::move(report));
                       });
+}
+
+/// Calls `then` once with the queue's report, possibly before it returns.
+void alter_and_audit(const AdminCall& call, const metadata::QueueDef& queue,
+                     const broker::Alteration& request,
+                     std::function<void(Result<json::object>)> then) {
+  find_former_users(
+      call, queue, request,
+      [call, uid = queue.uid, revision = queue.revision,
+       then = std::move(then)](const broker::Alteration& informed) {
+        const metadata::QueueDef* now = call.broker().catalogue().find_queue(uid);
+        if (now == nullptr) return then(make_error(Errc::not_found, "the queue has been deleted"));
+        if (now->revision != revision)
+          return then(make_error(Errc::conflict, "the queue has been altered meanwhile"));
+        carry_out_and_audit(call, *now, informed, then);
+      });
 }
 
 /// Alters the next queues that match a pattern, in the order of their names. Their changes are
@@ -156,6 +172,7 @@ void alter_queues(AdminCall& call) {
 
 void add_alteration_methods(AdminTable& table) {
   table["alter_queue"] = {Needs::app_and_vhost, alter_queues, Effect::changes_unless_dry_run};
+  table["member_consumer_habits"] = reading(Needs::app, member_consumer_habits);
   table["member_refused_declaration"] = reading(Needs::app, member_refused_declaration);
 }
 
