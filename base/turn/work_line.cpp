@@ -3,7 +3,17 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/turn/bound.h"
+
 namespace warren {
+namespace {
+
+/// The allowance of a job. The shares of a lane and of a turn follow it.
+constexpr Bound<WorkUnits> kJobSlice{"slice of work", kSliceOfWork, kMicrosecondOfWork};
+
+WorkUnits turn_allowance() { return WorkLine::kTurn / kSliceOfWork * kJobSlice; }
+
+}  // namespace
 
 WorkLine::WorkLine(std::function<void()> want_turn) : want_turn_(std::move(want_turn)) {
   serve(WorkLane::tasks, [this] { return run_next_task(); });
@@ -28,13 +38,13 @@ bool WorkLine::run_next_task() {
 
 /// Returns whether the lane has jobs left. Each job pays a minimum, so that a turn always ends.
 bool WorkLine::visit(Lane& lane) {
-  const WorkUnits share_end = budget_.spent() + kSliceOfWork - std::exchange(lane.debt, 0);
+  const WorkUnits share_end = budget_.spent() + kJobSlice - std::exchange(lane.debt, 0);
   while (budget_.spent() < share_end) {
     budget_.pay(kMicrosecondOfWork);
-    budget_.grant(kSliceOfWork);
+    budget_.grant(kJobSlice);
     if (!lane.next_job()) return false;
   }
-  lane.debt = std::clamp<WorkUnits>(budget_.spent() - share_end, 0, kTurn);
+  lane.debt = std::clamp<WorkUnits>(budget_.spent() - share_end, 0, turn_allowance());
   return true;
 }
 
@@ -46,7 +56,7 @@ void WorkLine::run_turn() {
   }
   if (!is_behind_) next_lane_ = 0;
   is_running_ = true;
-  while (awake_ != 0 && budget_.spent() < begin + kTurn) {
+  while (awake_ != 0 && budget_.spent() < begin + turn_allowance()) {
     const unsigned ahead = awake_ >> next_lane_ << next_lane_;
     const auto lane = static_cast<unsigned>(std::countr_zero(ahead != 0 ? ahead : awake_));
     if (!visit(lanes_[lane])) awake_ &= ~(1U << lane);
@@ -55,7 +65,7 @@ void WorkLine::run_turn() {
   is_running_ = false;
   is_behind_ = awake_ != 0;
   longest_turn_ = std::max(longest_turn_, budget_.spent() - begin);
-  budget_.grant(kTurn);
+  budget_.grant(turn_allowance());
   if (is_behind_) want_turn_();
 }
 

@@ -1,6 +1,7 @@
 // What the catalogue's changes do to the queues and routers of this node.
 
 #include "base/feature_list.h"
+#include "base/turn/bound.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/owners/local_owners.h"
@@ -17,7 +18,7 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::size_t kPoliciesAtOnce = 100;  // objects that get their settings in one turn
+constexpr Bound<std::size_t> kPoliciesAtOnce{"applied policies", 100, 1};  // objects that get their settings in one turn
 
 }  // namespace
 

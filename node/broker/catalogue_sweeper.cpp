@@ -4,6 +4,7 @@
 #include <iterator>
 #include <variant>
 
+#include "base/turn/bound.h"
 #include "node/broker/broker.h"
 
 namespace warren::broker {
@@ -12,7 +13,7 @@ namespace {
 
 constexpr WorkUnits kSweptPartCost = 4 * kMicrosecondOfWork;
 /// Logged commands have an allowance of their own, so that busy clients cannot starve them.
-constexpr std::int64_t kAppliedPartsPerTurn = 1'024;
+constexpr Bound<std::int64_t> kAppliedPartsPerTurn{"applied parts", 1'024, 4};
 
 bool adds_objects(const metadata::Command& command) {
   return std::holds_alternative<metadata::DeclareQueue>(command) ||

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "node/broker/broker.h"
 #include "node/broker/fairness/fair_admission.h"
 #include "node/broker/quotas/quotas.h"
@@ -150,10 +151,10 @@ void FlowControl::begin_turn() {
   copies_ = bytes_ = 0;
   if (!waiting_.empty() && has_room()) broker_.env().want_turn();
   // A few clients are enough to fill a turn, and waking more would be wasted work.
-  constexpr std::size_t kAtOnce = 16;
+  static constexpr Bound<std::size_t> kAtOnce{"released publishers", 16, 1};
   next_turn_.insert(next_turn_.end(), served_.begin(), served_.end());
   served_.clear();
-  const auto count = static_cast<std::ptrdiff_t>(std::min(kAtOnce, next_turn_.size()));
+  const auto count = static_cast<std::ptrdiff_t>(std::min<std::size_t>(kAtOnce, next_turn_.size()));
   const std::vector<std::uint64_t> now(next_turn_.begin(), next_turn_.begin() + count);
   next_turn_.erase(next_turn_.begin(), next_turn_.begin() + count);
   for (const std::uint64_t id : now)

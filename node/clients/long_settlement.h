@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "base/turn/bound.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {
@@ -16,7 +17,7 @@ class Subscriptions;
 /// ones. Invariant: a settlement that has begun is completed, even if its channel ends.
 class LongSettlement {
  public:
-  static constexpr std::size_t kSettledAtOnce = 16'384;
+  static constexpr Bound<std::size_t> kSettledAtOnce{"settled at once", 16'384, 1};
 
   struct Request {
     std::uint64_t first{0}, last{0};  ///< delivery tags

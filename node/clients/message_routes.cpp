@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/error_cause.h"
+#include "base/turn/bound.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/publish_holds.h"
 #include "node/broker/routing/mqtt_bindings.h"
@@ -111,7 +112,7 @@ metadata::QueueUid MessageWriter::find_held() const {
 }
 
 void MessageWriter::make_room_for_routes() {
-  constexpr std::size_t kTargetsMost = 4096;
+  static constexpr Bound<std::size_t> kTargetsMost{"remembered targets", 4096, 1};
   if (targets_.size() <= kTargetsMost) return;
   if (batch_) flush_batch();
   cached_ = {};

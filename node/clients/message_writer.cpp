@@ -7,6 +7,7 @@
 
 #include "base/feature_list.h"
 #include "base/free_pages.h"
+#include "base/turn/bound.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/delivery_headers.h"
 #include "node/broker/fairness/fair_admission.h"
@@ -21,7 +22,7 @@ namespace {
 
 /// A batch with this many messages and queues is handed over early while publishers compete,
 /// because each queue costs the cluster far more than a small message does.
-constexpr std::size_t kManyQueues = 64;
+constexpr Bound<std::size_t> kManyQueues{"many queues", 64, 2};
 
 /// Whether the logs of several queues share records of this total size instead of copying them.
 bool is_shared(const Broker& broker, std::size_t bytes) {

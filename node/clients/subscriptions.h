@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/turn/bound.h"
 #include "node/clients/caller.h"
 #include "node/clients/consumer_timeout.h"
 #include "node/clients/long_settlement.h"
@@ -197,7 +198,7 @@ class Subscriptions final {
   friend class LongSettlement;
   friend class Subscription;
 
-  static constexpr std::size_t kFewConsumers = 256;
+  static constexpr Bound<std::size_t> kFewConsumers{"few consumers", 256, 0};
 
   struct Unacked {
     std::uint64_t tag;

@@ -56,13 +56,13 @@ void Subscriptions::settle_between(std::uint64_t first, std::uint64_t last, Sett
 }
 
 std::optional<std::uint64_t> Subscriptions::end_of_long_settlement(std::uint64_t tag) const {
-  constexpr std::size_t kSettledAtOnce = LongSettlement::kSettledAtOnce;
-  if (unacked_.size() <= kSettledAtOnce || transactional_) return std::nullopt;
+  const std::size_t at_once = LongSettlement::kSettledAtOnce;
+  if (unacked_.size() <= at_once || transactional_) return std::nullopt;
   if (tag == 0) return unacked_.back().tag;
   const std::size_t at = unacked_from(tag);
   const bool is_known =
       at < unacked_.size() && unacked_[at].tag == tag && unacked_[at].queue != nullptr;
-  return is_known && at >= kSettledAtOnce ? std::optional(tag) : std::nullopt;
+  return is_known && at >= at_once ? std::optional(tag) : std::nullopt;
 }
 
 void Subscriptions::settle_of(HolderId holder, std::size_t from, std::size_t end, Settle how) {

@@ -1,5 +1,6 @@
 #include "node/queues/wide_runs.h"
 
+#include "base/turn/bound.h"
 #include "node/queues/letter_run.h"
 #include "node/queues/queues.h"
 
@@ -7,7 +8,8 @@ namespace warren::broker {
 
 /// The journal must write a removal and its dead letters in one batch.
 bool WideRuns::may_wait(const LetterRun& run) const {
-  constexpr std::size_t kNarrowRun = 1'024, kMostParts = 100'000;
+  static constexpr Bound<std::size_t> kNarrowRun{"narrow run", 1'024, 1};
+  constexpr std::size_t kMostParts = 100'000;
   if (run.parts().size() <= kNarrowRun || parts_ >= kMostParts) return false;
   const auto source = queues_.served(run.source());
   return source && (source->def().moves() || !source->def().outlasts_clients());

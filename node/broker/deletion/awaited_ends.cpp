@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "node/broker/broker.h"
 
 namespace warren::broker {
@@ -10,7 +11,7 @@ namespace {
 /// The queue's own wait ends when its dead letters stop moving, so this limit only guards against a
 /// defect.
 constexpr Debts::Kind kEndsOfUnusedQueues{"deletions of auto-delete queues", 600'000};
-constexpr std::size_t kEndsAskedAtOnce = 128;
+constexpr Bound<std::size_t> kEndsAskedAtOnce{"awaited ends", 128, 1};
 constexpr WorkUnits kEndQuestionCost = 2 * kMicrosecondOfWork;
 
 }  // namespace

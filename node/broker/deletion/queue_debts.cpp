@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/memory/memory_account.h"
+#include "base/turn/bound.h"
 #include "base/turn/debts.h"
 #include "node/broker/broker.h"
 #include "node/broker/publish_holds.h"
@@ -22,7 +23,7 @@ constexpr Debts::Kind kOwedHeldLetters{"held dead letters", Debts::kEndless};
 
 constexpr int kLetterSyncs = 4;
 constexpr Millis kLetterReviewMs = 20;
-constexpr std::size_t kWaitsPerTurn = 64;
+constexpr Bound<std::size_t> kWaitsPerTurn{"reviewed queue debts", 64, 1};
 constexpr std::uint64_t kLetterWaitBytes = 1'024;  // an estimate, with the request in `done`
 
 }  // namespace
@@ -156,7 +157,7 @@ void QueueDebts::review_some() {
   const Millis now = broker_.steady_ms();
   const bool is_due = now >= due_;
   if (is_due) due_ = now + kLetterReviewMs;
-  for (std::size_t left = std::min(waits_.size(), kWaitsPerTurn); left > 0; --left) {
+  for (std::size_t left = std::min<std::size_t>(waits_.size(), kWaitsPerTurn); left > 0; --left) {
     std::unique_ptr<Wait> wait = std::move(waits_.front());
     waits_.pop_front();
     const auto queue = wait->queue.lock();

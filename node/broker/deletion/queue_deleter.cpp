@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/audit.h"
+#include "base/turn/bound.h"
 #include "node/broker/broker.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
@@ -16,7 +17,7 @@ namespace {
 constexpr Millis kAgainMs = 1'000;
 constexpr Millis kWaitMs = 1'000;  // the longest wait without a majority
 constexpr int kEndSyncs = 6;       // two changes of the metadata
-constexpr std::size_t kQueuesPerDeletion = 256;
+constexpr Bound<std::size_t> kQueuesPerDeletion{"queues of a deletion", 256, 1};
 constexpr WorkUnits kQueueEndCost = 10 * kMicrosecondOfWork;
 
 /// A node that was frozen or cut off serves a queue until it hears of the next leader.

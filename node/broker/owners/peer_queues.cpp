@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "base/feature_list.h"
+#include "base/turn/bound.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
 #include "node/broker/owners/local_owners.h"
@@ -13,7 +14,7 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::size_t kForgottenPerSlice = 16;
+constexpr Bound<std::size_t> kForgottenPerSlice{"forgotten peer queues", 16, 1};
 /// A node whose ticks are this far apart has been paused.
 constexpr Millis kPausedTickMs = 2'000;
 /// The other members open their sessions within this time after an absence.

@@ -8,6 +8,7 @@
 #include <memory>
 #include <span>
 
+#include "base/turn/bound.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {
@@ -48,7 +49,7 @@ class FanOuts {
 
  private:
   /// A batch for so many queues never waits.
-  static constexpr std::size_t kNarrow = 128;
+  static constexpr Bound<std::size_t> kNarrow{"narrow fan-out", 128, 1};
 
   struct FanOut;
   /// The records of one batch for one queue.

@@ -238,9 +238,9 @@ void Consumers::settle(broker::Settle how) {
 /// Returns false if the deliveries are few. Later frames must not wait for the slices, because
 /// the client may close its socket behind them.
 bool Consumers::settle_in_slices(Consumer& consumer, std::uint64_t tag, broker::Settle how) {
-  constexpr std::size_t kFew = broker::LongSettlement::kSettledAtOnce;
+  const std::size_t few = broker::LongSettlement::kSettledAtOnce;
   auto& waiting = consumer.unacknowledged;
-  if (waiting.size() <= kFew || tag < waiting[kFew] || !std::ranges::binary_search(waiting, tag))
+  if (waiting.size() <= few || tag < waiting[few] || !std::ranges::binary_search(waiting, tag))
     return false;
   subscriptions_.long_settlement().start({waiting.front(), tag, how, consumer.holder()},
                                          [this] { finish_settlement(); });

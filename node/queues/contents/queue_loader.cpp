@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "node/queues/queue/delays/stored_route.h"
 #include "node/queues/queue/keys/stored_keys.h"
 
@@ -10,7 +11,7 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::size_t kMessagesPerLoadedRecord = 2048;
+constexpr Bound<std::size_t> kMessagesPerLoadedRecord{"messages of a load", 2048, 1};
 constexpr std::size_t kMirrorRemovalsPerStep = 1024;
 constexpr std::size_t kMirrorRunCost = 64;  // reading a run costs about as much as so many removals
 

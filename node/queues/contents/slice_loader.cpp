@@ -3,6 +3,7 @@
 #include <array>
 #include <string>
 
+#include "base/turn/bound.h"
 #include "node/queues/contents/queue_loader.h"
 #include "node/queues/contents/stream_loader.h"
 
@@ -10,7 +11,7 @@ namespace warren::broker {
 
 namespace {
 
-constexpr int kRecordsLoadedPerStep = 32;
+constexpr Bound<int> kRecordsLoadedPerStep{"records of a load", 32, 1};
 constexpr std::array<RecordRef, 1> kReceiptRecords{};
 
 /// A batch of one persistent message, which is never enqueued.

@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "cluster/replica/reads/entry_loader.h"
 
 namespace warren::broker {
 
 namespace {
 
-constexpr int kRunsReadPerStep = 16;
+constexpr Bound<int> kRunsReadPerStep{"runs of a read", 16, 1};
 constexpr std::size_t kBytesReadPerStep = 128 << 10;
 
 ContentsSlice::Returned returned_for_slice(Position p, const codec::Returns& returns) {

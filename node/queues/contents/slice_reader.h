@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/turn/bound.h"
 #include "node/message/contents_slice.h"
 #include "node/queues/contents/contents_source.h"
 #include "node/queues/contents/copied_routes.h"
@@ -36,7 +37,7 @@ struct ReadOutcome {
 class SliceReader {
  public:
   /// The live ranges, and the returned messages, that one slice lists below `from`.
-  static constexpr std::size_t kWindowRanges = 4096;
+  static constexpr Bound<std::size_t> kWindowRanges{"ranges of a window", 4096, 1};
 
   explicit SliceReader(const ReadRequest& request);
 

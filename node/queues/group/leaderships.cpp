@@ -5,6 +5,8 @@
 #include <span>
 #include <utility>
 
+#include "base/turn/bound.h"
+
 namespace warren::broker {
 
 namespace {
@@ -140,11 +142,11 @@ void Leaderships::serve(metadata::QueueUid uid, Led& led) {
 /// node's consumers can subscribe and get the same messages again.
 void Leaderships::admit_attached(metadata::QueueUid uid, Led& led) {
   constexpr WorkUnits kHoldingCost = 500;
-  constexpr std::uint64_t kAssuredHoldings = 256;
+  static constexpr Bound<std::uint64_t> kAssuredHoldings{"assured holdings", 256, 1};
   for (; !led.late.empty(); led.late.erase(led.late.begin())) {
     auto& [member, applied] = *led.late.begin();
     const Attachment& attachment = led.attached.at(member);
-    const std::size_t most = std::max(kAssuredHoldings, work_.budget().room_for(kHoldingCost));
+    const std::size_t most = std::max<std::uint64_t>(kAssuredHoldings, work_.budget().room_for(kHoldingCost));
     const std::size_t count = std::min(attachment.holdings.size() - applied, most);
     work_.budget().pay(static_cast<WorkUnits>(count) * kHoldingCost);
     led.queue->reclaim(member, std::span(attachment.holdings).subspan(applied, count));

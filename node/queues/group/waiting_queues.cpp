@@ -2,10 +2,12 @@
 
 #include <vector>
 
+#include "base/turn/bound.h"
+
 namespace warren::broker {
 
 namespace {
-constexpr std::size_t kQueuesPerTurn = 256;
+constexpr Bound<std::size_t> kQueuesPerTurn{"admitted queues", 256, 1};
 // A queue without a leader asks again after this time.
 constexpr Millis kPlaceMs = 1'000;
 // While others wait, the answer is probably on its way, and more queues would lengthen that way.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/turn/bound.h"
+
 namespace warren::broker {
 
 namespace {
@@ -10,7 +12,7 @@ using ConsumerState = ClientConsumer::State;
 
 /// A leader commits an acknowledgement, or is deposed, long before this has passed.
 constexpr Millis kSettledKeptMs = 3'000;
-constexpr std::size_t kCancelledInSlice = 512;
+constexpr Bound<std::size_t> kCancelledInSlice{"cancelled consumers", 512, 1};
 constexpr Millis kDrainPeriodMs = 5'000, kDrainCheckMs = 50;
 
 }  // namespace

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/turn/bound.h"
+
 namespace warren::queue_logs {
 
 std::shared_ptr<broker::BacklogSource> BacklogScheduler::due_queue(metadata::QueueUid uid) const {
@@ -46,9 +48,9 @@ void BacklogScheduler::tick() {
 }
 
 void BacklogScheduler::turn(std::uint64_t bytes_in_flight) {
-  constexpr std::uint64_t kInFlightBytesMax = 4 << 20;
-  constexpr std::int64_t kSliceBytes = 512 << 10;
-  constexpr std::size_t kQueuesPerTurn = 32;
+  static constexpr Bound<std::uint64_t> kInFlightBytesMax{"backlog in flight", 4 << 20, 1024};
+  static constexpr Bound<std::int64_t> kSliceBytes{"backlog slice", 512 << 10, 1024};
+  static constexpr Bound<std::size_t> kQueuesPerTurn{"backlog queues", 32, 1};
   if (queues_.empty()) return;
   if (!std::exchange(has_ticked_, false) &&
       (bytes_in_flight >= kInFlightBytesMax || reported_ != Obstacle::none))
@@ -56,7 +58,7 @@ void BacklogScheduler::turn(std::uint64_t bytes_in_flight) {
   const Obstacle now = links_.obstacle();
   if (std::exchange(reported_, now) != now) report(now);
   broker::BacklogAllowance allowance{kSliceBytes};
-  for (auto n = std::min(kQueuesPerTurn, queues_.size()); n > 0 && allowance.bytes > 0; --n) {
+  for (auto n = std::min<std::size_t>(kQueuesPerTurn, queues_.size()); n > 0 && allowance.bytes > 0; --n) {
     auto next = queues_.upper_bound(visited_);
     if (next == queues_.end()) next = queues_.begin();
     visited_ = next->first;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/feature_list.h"
+#include "base/turn/bound.h"
 #include "node/queues/logs/all_copies.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/group_members.h"
@@ -22,7 +23,7 @@ namespace warren::queue_logs {
 /// Collects the queue's records for its group. Indexes are assigned before the records are
 /// proposed, so nothing else may append to the group while records are pending here.
 class QueueGroups::Log final : public broker::QueueLog {
-  static constexpr std::uint64_t kLazyMost = 64 << 10;  // limit for pending lazy records
+  static constexpr Bound<std::uint64_t> kLazyMost{"lazy records", 64 << 10, 64};  // limit for pending lazy records
 
  public:
   Log(QueueGroups& all, metadata::QueueUid uid, std::uint64_t term, broker::LogIndex last)

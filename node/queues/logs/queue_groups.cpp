@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "cluster/membership/votes.h"
 #include "cluster/replica/machine_replay.h"
 #include "cluster/replica/pacer.h"
@@ -240,7 +241,7 @@ void QueueGroups::begin_copy(metadata::QueueUid uid) {
 }
 
 void QueueGroups::before_turn() {
-  constexpr int kCopiesPerTurn = 128;
+  static constexpr Bound<int> kCopiesPerTurn{"created copies", 128, 1};
   if (replica_ == nullptr) return;
   if (!unneeded_.bodies.empty()) cool_down();
   if (!unneeded_.ledgers.empty()) forget_left();

@@ -2,12 +2,14 @@
 
 #include <utility>
 
+#include "base/turn/bound.h"
+
 namespace warren::broker::pipe {
 
 namespace {
 
 constexpr std::size_t kReplayEntries = 256, kReplayBytes = std::size_t{256} << 10U;
-constexpr std::size_t kGapsPerSlice = 16;
+constexpr Bound<std::size_t> kGapsPerSlice{"replayed gaps", 16, 1};
 
 }  // namespace
 

@@ -1,4 +1,5 @@
 // ClientSide: consumers of the peer's queues, and what they hold.
+#include "base/turn/bound.h"
 #include "node/queues/pipe/client_side.h"
 
 #include <algorithm>
@@ -11,8 +12,8 @@ namespace warren::broker::pipe {
 namespace {
 
 /// Positions in one operation; the home node takes no more than kPositionsMax.
-constexpr std::size_t kPositionsTogether = 1 << 16;
-static_assert(kPositionsTogether <= kPositionsMax);
+constexpr Bound<std::size_t> kPositionsTogether{"positions of a frame", 1 << 16, 1};
+static_assert(kPositionsTogether.shipped() <= kPositionsMax);
 
 }  // namespace
 
@@ -129,7 +130,7 @@ void ClientSide::settle(metadata::QueueUid uid, HolderId holder, std::span<const
   if (!reachable_) return;
   if (holder == kNodeHolder) holder = EarlierHome(*this).holder_of_repeated(is_rejection(how));
   while (!positions.empty()) {
-    const auto part = positions.first(std::min(positions.size(), kPositionsTogether));
+    const auto part = positions.first(std::min<std::size_t>(positions.size(), kPositionsTogether));
     positions = positions.subspan(part.size());
     Out out = op(headers.empty() ? Op::settle : Op::settle_with);
     out.num(uid);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/home_side.h"
 
@@ -69,7 +70,7 @@ void HomeSide::resume(HolderId holder, const HomeConsumer& consumer) {
 /// the starved consumers take turns in sending one small message each.
 void HomeSide::resume_starved() {
   constexpr Millis kBetweenReliefsMs = 100;
-  constexpr std::size_t kRelievedAtOnce = 128;
+  static constexpr Bound<std::size_t> kRelievedAtOnce{"relieved consumers", 128, 1};
   if (starved_.holders.empty() || link_.retained_bytes() < peer_memory_.link_window / 2) {
     starved_.relief_due = 0;
     for (const HolderId holder : std::exchange(starved_.holders, {}))
@@ -80,7 +81,7 @@ void HomeSide::resume_starved() {
   const Millis now = host_.pipe_now();
   if (now < starved_.relief_due || std::exchange(starved_.relief_due, now + kBetweenReliefsMs) == 0)
     return;
-  for (std::size_t left = std::min(starved_.holders.size(), kRelievedAtOnce); left > 0; --left) {
+  for (std::size_t left = std::min<std::size_t>(starved_.holders.size(), kRelievedAtOnce); left > 0; --left) {
     const auto next = starved_.holders.upper_bound(starved_.relieved_last);
     starved_.relieved_last =
         starved_.holders.extract(next == starved_.holders.end() ? starved_.holders.begin() : next)

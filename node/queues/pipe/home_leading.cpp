@@ -1,6 +1,7 @@
 // The announcements of the queues that this node leads, and the attachments that answer them.
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/home_side.h"
 
@@ -9,7 +10,7 @@ namespace warren::broker::pipe {
 /// The next part goes when the peer has taken the last one. The peer asks for the queues that it
 /// needs sooner.
 void HomeSide::announce_some() {
-  constexpr std::size_t kAtOnce = 1'024;
+  static constexpr Bound<std::size_t> kAtOnce{"announced leaders", 1'024, 1};
   const auto led = host_.local_queues().led(announcing_->told, kAtOnce);
   for (const auto& [uid, term] : led) tell_leads(uid, term);
   announcing_ = led.size() < kAtOnce

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "node/queues/queue/faults/fault_boundary.h"
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
@@ -199,7 +200,7 @@ bool Dispatcher::deliver_stretch(std::uint64_t most) {
     return false;
   }
   // The first delivery of a turn to a connection costs far more than a further one.
-  constexpr std::size_t kManyConsumers = 128;
+  static constexpr Bound<std::size_t> kManyConsumers{"many consumers", 128, 1};
   Position end = std::min({head.end, run->end(), limit});
   end = head.first + std::min(end - head.first, most);
   if (consumers_.size() > kManyConsumers) end = std::min(end, head.first + kManyConsumers);

@@ -1,4 +1,5 @@
 // How a ledger comes back: checkpoint rows, then the records behind them.
+#include "base/turn/bound.h"
 #include "node/queues/queue/ledger.h"
 
 #include "base/free_memory.h"
@@ -103,8 +104,8 @@ constexpr std::uint64_t kRunsPerPiece = 7;  // the further cost of a piece and i
 
 /// A short record is applied whatever the budget says.
 std::uint64_t runs_to_replay(const TurnBudget& budget) {
-  constexpr std::uint64_t kAssuredRuns = 8;
-  return std::max(kAssuredRuns, budget.room_for(kReplayedRunCost));
+  static constexpr Bound<std::uint64_t> kAssuredRuns{"assured replay", 8, 1};
+  return std::max<std::uint64_t>(kAssuredRuns, budget.room_for(kReplayedRunCost));
 }
 
 /// Returns the number of runs that are left.

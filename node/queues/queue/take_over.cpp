@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
@@ -223,8 +224,8 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
   if (!std::exchange(begun_, true)) restore_sums(state);
   const IntervalSet& live = state.ledger.recorded().live;
   constexpr WorkUnits kStepCost = 250;          // of a holding or a range
-  constexpr std::uint64_t kAssuredSteps = 256;  // so that a usual queue is served at once
-  const std::size_t most = std::max(kAssuredSteps, state.host.turn_budget().room_for(kStepCost));
+  static constexpr Bound<std::uint64_t> kAssuredSteps{"assured take-over", 256, 1};  // so that a usual queue is served at once
+  const std::size_t most = std::max<std::uint64_t>(kAssuredSteps, state.host.turn_budget().room_for(kStepCost));
   std::size_t steps = 0;
   std::vector<Position> settled;
   for (; looked_at_ < holdings_.size() && steps < most; ++looked_at_, ++steps) {

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "base/turn/bound.h"
 #include "node/queues/stream/stream_index.h"
 
 namespace warren::broker {
@@ -11,7 +12,7 @@ namespace warren::broker {
 class LogRelease {
  public:
   /// A release is due after this many entries without messages, or earlier if the index is large.
-  static constexpr std::uint64_t kLeastEntries = 256;
+  static constexpr Bound<std::uint64_t> kLeastEntries{"released entries", 256, 1};
   /// The interval at which an idle stream tries a due release again.
   static constexpr Millis kRetryMs = 1'000;
 

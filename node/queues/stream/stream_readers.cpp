@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/turn/bound.h"
+
 namespace warren::broker {
 
 namespace {
 
 constexpr std::size_t kCacheBytes = 8 << 20;
-constexpr std::size_t kShareBytes = 64 << 10;  // for one reader before the next gets its turn
+constexpr Bound<std::size_t> kShareBytes{"share of a reader", 64 << 10, 64};  // for one reader before the next gets its turn
 constexpr std::size_t kMessageCost = 256;      // the minimum cost of a delivery, and of a visit
 
 /// A large record is sent from its block without a copy.

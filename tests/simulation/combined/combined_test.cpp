@@ -15,6 +15,8 @@ std::string report(std::uint64_t seed, const Plan& plan, const Outcome& outcome)
   for (const auto& [invariant, story] : outcome.verdict.violations)
     text += fmt::format("seed {} broke {}: {}\n", seed, invariant, story);
   text += describe(plan);
+  for (const auto& [name, value] : outcome.small_bounds)
+    text += fmt::format("\n  the bound '{}' is {}", name, value);
   for (const Fault& fault : outcome.history.faults)
     text += fmt::format("\n  {} of {} from {} to {}", name_of(fault.kind), fault.nodes,
                         time_text(fault.span.begin), time_text(fault.span.end));
@@ -34,6 +36,7 @@ TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
     totals["all declarations of altered queues"] += outcome.history.declarations.size();
     totals["all changes of policies"] += outcome.history.policy_changes.size();
     totals["all tenures of temporary queues"] += outcome.history.tenures.size();
+    totals["all small bounds"] += outcome.small_bounds.size();
     totals["all finished backups"] += outcome.history.backups.size();
     for (const Alteration& alteration : outcome.history.alterations)
       if (alteration.succeeded_at != kNever) ++totals["all completed alterations"];

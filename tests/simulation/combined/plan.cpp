@@ -214,6 +214,7 @@ Plan draw_plan(Prng& prng) {
   draw_exchange_variants(prng, plan);
   draw_neutral_settings(prng, plan);
   draw_backups(prng, plan);
+  if (prng.chance(1, 2)) plan.bounds_seed = prng.next();
   return plan;
 }
 

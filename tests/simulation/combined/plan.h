@@ -94,6 +94,7 @@ struct Plan {
   bool has_multiple_faults{false};   ///< A fault may hit several nodes, or coincide with another.
   bool changes_policies{false}, empties_a_node{false};
   std::uint64_t alteration_seed{0};
+  std::uint64_t bounds_seed{0};  ///< 0 keeps the shipped bounds
   metadata::CompatLevel level{metadata::CompatLevel::v3_10};
 
   const QueuePlan& plan_of(QueueId queue) const;

@@ -11,6 +11,7 @@
 #include "tests/simulation/combined/planned_changes.h"
 #include "tests/simulation/combined/queue_alterer.h"
 #include "tests/simulation/combined/queue_versions.h"
+#include "tests/simulation/combined/small_bounds.h"
 #include "tests/simulation/whole_nodes/amqp_client.h"
 #include "tests/simulation/whole_nodes/operator.h"
 
@@ -43,6 +44,7 @@ class Run {
   void install_cluster() {
     const Layout& layout = plan_.layout;
     site_.settings.queues.rebalance_after_ms = 2'000;
+    if (plan_.bounds_seed != 0) site_.adjust_queues = SmallBounds::shrink;
     for (int spare = 0; spare < layout.spares; ++spare)
       site_.machine(layout.nodes + spare).is_spare = true;
     if (layout.has_ram_node)
@@ -156,11 +158,13 @@ Outcome run_plan(World& world, const Plan& plan) {
   Outcome outcome;
   outcome.history.queues = plan.queues;
   outcome.history.has_quorum_priorities = plan.level >= metadata::CompatLevel::v4_2;
+  const SmallBounds bounds(plan.bounds_seed);
   try {
     outcome.verdict = Run(world, plan, outcome.history).play();
   } catch (const Violation& violation) {
     outcome.verdict.violations.emplace(violation.invariant, violation.text);
   }
+  outcome.small_bounds = bounds.shrunk();
   return outcome;
 }
 

@@ -26,12 +26,18 @@ App::App(Machine& machine, server::AppIdentity identity)
       server::broker_options(settings, identity_, config::memory_sizes(settings, memory));
   options.node_name = machine.name;  // All machines share the settings.
   options.parts_freed_at_once = 4;   // Small deletions are swept too.
+  if (machine.site.adjust_queues) {
+    machine.site.adjust_queues(options.queue);
+    options.queues_memory = options.queue.resident_bytes_max;
+    pages_ = std::make_unique<Pages>(loop_, machine.site.world.prng,
+                                     [this](auto uid) { return broker().queues().queue(uid); });
+  }
   const auto in_background = [this](const std::function<void()>& work, std::function<void()> done) {
     work();
     loop_.after(machine_.site.world.prng.between(1, 300), std::move(done));
   };
   const server::NodeCore::Links links{*this,     loop_,        machine,      settings,
-                                      identity_, machine.disc, machine.disc, nullptr};
+                                      identity_, machine.disc, machine.disc, pages_.get()};
   core_ = std::make_unique<server::NodeCore>(links, memory, std::move(options), in_background);
 }
 

@@ -6,6 +6,7 @@
 
 #include "node/app/core/node_core.h"
 #include "node/net/running_clock.h"
+#include "tests/simulation/whole_nodes/pages.h"
 #include "tests/simulation/whole_nodes/site.h"
 
 namespace warren::simulation::whole_nodes {
@@ -64,6 +65,7 @@ class App final : private server::NodeShell {
   ProcessLoop loop_;
   mutable server::RunningClock running_;
   std::uint64_t timers_set_{0};
+  std::unique_ptr<Pages> pages_;
   std::unique_ptr<server::NodeCore> core_;
   std::unique_ptr<Client> client_;
 };

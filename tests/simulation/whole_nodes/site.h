@@ -12,6 +12,7 @@
 #include "cluster/transport/peers/lane_codec.h"
 #include "node/config/protection_settings.h"
 #include "node/config/settings.h"
+#include "node/queues/queue/options.h"
 #include "tests/simulation/disc.h"
 #include "tests/simulation/lanes.h"
 #include "tests/simulation/network.h"
@@ -96,6 +97,8 @@ class Site {
   config::ProtectionSettings protection{config::make_protection_settings(config::Config())};
   lifecycle::Options lifecycle_options;
   membership::OperationsOptions operations_options;
+  /// If this is set, it changes the options of each node, and the nodes page messages out.
+  std::function<void(broker::QueueOptions&)> adjust_queues;
   bool is_idle{false};                      ///< The nodes' own clients publish nothing.
   ClientConnections* connections{nullptr};  ///< null unless a world has set it
 

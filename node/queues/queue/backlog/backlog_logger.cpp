@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "node/queues/queue/keys/stored_keys.h"
 
 namespace warren::broker {
@@ -76,7 +77,7 @@ bool BacklogLogger::log_below(Position end, BacklogAllowance& allowance) {
 }
 
 void BacklogLogger::request_pages(BacklogAllowance& allowance) {
-  constexpr std::uint64_t kRunsAhead = 256;
+  static constexpr Bound<std::uint64_t> kRunsAhead{"backlog read-ahead", 256, 1};
   const RunTable& runs = ledger_.runs();
   const std::uint64_t end = std::min(hint_ + kRunsAhead, runs.end_id());
   std::size_t bytes = 0;

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/turn/bound.h"
+
 namespace warren::broker {
 
 class QueueHost;
@@ -19,7 +21,7 @@ class Remains {
   /// Empties the container. Its elements must not refer to their queue.
   template <class Container>
   void take(Container& container) {
-    constexpr std::size_t kFreedAtOnce = 64;
+    static constexpr Bound<std::size_t> kFreedAtOnce{"freed at once", 64, 0};
     if (container.size() <= kFreedAtOnce) return container.clear();
     parts_.emplace_back(
         [kept = std::make_shared<Container>(std::exchange(container, {}))](std::size_t most) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
@@ -72,12 +73,12 @@ void PendingPurges::answer_all() {
 
 bool PendingPurges::measure() {
   constexpr WorkUnits kMeasureCost = 250;
-  constexpr std::uint64_t kAssuredMessages = 256;
+  static constexpr Bound<std::uint64_t> kAssuredMessages{"assured purge", 256, 1};
   const auto add_size = [this](const Delivery& shown) {
     measured_.insert(shown.position, shown.position + 1);
     measured_bytes_ += shown.message.body_size();
   };
-  auto left = std::max(kAssuredMessages, state_.host.turn_budget().room_for(kMeasureCost));
+  auto left = std::max<std::uint64_t>(kAssuredMessages, state_.host.turn_budget().room_for(kMeasureCost));
   for (Position p = 0; measured_.count() < state_.withheld.count() && left > 0;) {
     p = state_.withheld.next_from(p).first;
     if (const Range known = measured_.next_from(p); known.first == p) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/turn/bound.h"
 #include "node/message/group_key.h"
 
 namespace warren::broker {
@@ -11,7 +12,7 @@ namespace {
 
 /// A step is about the work of reading one key.
 constexpr WorkUnits kKeyStepCost = 400;
-constexpr Position kKeysAtOnce = 64;
+constexpr Bound<Position> kKeysAtOnce{"read keys", 64, 1};
 
 }  // namespace
 
@@ -58,7 +59,7 @@ void MessageGroups::note_ready(Range range) {
 
 bool MessageGroups::take_steps(std::size_t steps) {
   // A pump makes progress even if the queue's other work has used the budget.
-  constexpr std::size_t kAssuredSteps = 256;
+  static constexpr Bound<std::size_t> kAssuredSteps{"assured key steps", 256, 1};
   if (steps_ >= kAssuredSteps && !state_.has_time()) return false;
   state_.pay(static_cast<WorkUnits>(steps) * kKeyStepCost);
   steps_ += steps;

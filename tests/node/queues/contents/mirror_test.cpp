@@ -57,7 +57,7 @@ TEST_F(MirrorTest, ASliceThatOverlapsAnUnansweredLoadRemovesWhatHasGoneSince) {
 }
 
 TEST_F(MirrorTest, MoreGapsThanOneSliceListsAreFollowedInSeveral) {
-  constexpr int kCount = 2 * SliceReader::kWindowRanges + 100;
+  constexpr int kCount = 2 * SliceReader::kWindowRanges.shipped() + 100;
   source_.publish(numbered(kCount));
   expect_in_step();
   source_.consume();
