@@ -1,7 +1,7 @@
 // A run from seed to verdict, and shrinking a failing one.
-#include "tests/simulation/cluster.h"
-#include "tests/simulation/members.h"
-#include "tests/simulation/queues.h"
+#include "tests/simulation/raft/cluster.h"
+#include "tests/simulation/members/members.h"
+#include "tests/simulation/queues/queues.h"
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 // queues.
 #include <gtest/gtest.h>
 
-#include "tests/simulation/cluster.h"
+#include "tests/simulation/raft/cluster.h"
 
 namespace warren::simulation {
 namespace {

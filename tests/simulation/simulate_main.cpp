@@ -7,7 +7,7 @@
 // With --step 6 all seeds have the same plot, with --all each seed is of the next kind.
 
 #include "cluster/raft/mutant.h"
-#include "tests/simulation/cluster.h"
+#include "tests/simulation/raft/cluster.h"
 
 #include <chrono>
 #include <cstdio>

@@ -1,6 +1,6 @@
 // The shipped core under random faults: thirty simulated hours, or what three minutes of all cores allow.
 // WARREN_LONG=1 runs ten minutes, however many hours that makes.
-#include "tests/simulation/cluster.h"
+#include "tests/simulation/raft/cluster.h"
 #include "tests/support/seeds.h"
 
 #include <gtest/gtest.h>

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/simulation/protocol_clients.h"
+#include "tests/simulation/queues/protocol_clients.h"
 #include "tests/simulation/whole_nodes/site.h"
 
 namespace warren::simulation::combined {

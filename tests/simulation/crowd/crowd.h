@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "cluster/metadata/catalogue.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 
 namespace warren::simulation {
 

@@ -13,7 +13,7 @@
 
 #include "storage/api/committer.h"
 #include "storage/memory/memory_store.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 
 namespace warren::simulation {
 

@@ -7,7 +7,7 @@
 
 #include "node/broker/broker.h"
 #include "node/queues/queue/delays/delayed_search.h"
-#include "tests/simulation/queue_contents.h"
+#include "tests/simulation/queues/queue_contents.h"
 
 namespace warren::simulation {
 

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "cluster/raft/mutant.h"
-#include "tests/simulation/cluster.h"
+#include "tests/simulation/raft/cluster.h"
 #include "tests/support/seeds.h"
 
 namespace warren::simulation {

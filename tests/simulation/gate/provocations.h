@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/prng.h"
-#include "tests/simulation/faults.h"
+#include "tests/simulation/world/faults.h"
 
 namespace warren::simulation {
 

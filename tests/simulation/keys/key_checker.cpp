@@ -1,6 +1,6 @@
 #include "tests/simulation/keys/key_checker.h"
 
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 
 namespace warren::simulation {
 

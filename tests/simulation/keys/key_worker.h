@@ -9,7 +9,7 @@
 
 #include "node/broker/broker.h"
 #include "tests/simulation/keys/key_checker.h"
-#include "tests/simulation/queue_truth.h"
+#include "tests/simulation/queues/queue_truth.h"
 
 namespace warren::simulation {
 

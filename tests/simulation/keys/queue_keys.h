@@ -5,7 +5,7 @@
 #include <deque>
 
 #include "tests/simulation/keys/key_worker.h"
-#include "tests/simulation/queues.h"
+#include "tests/simulation/queues/queues.h"
 
 namespace warren::simulation {
 

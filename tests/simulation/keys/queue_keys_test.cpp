@@ -1,8 +1,8 @@
 // Message groups under faults, and the proof that each of their checks can fail.
 #include <gtest/gtest.h>
 
-#include "tests/simulation/cluster.h"
 #include "tests/simulation/keys/key_checker.h"
+#include "tests/simulation/raft/cluster.h"
 
 namespace warren::simulation {
 namespace {

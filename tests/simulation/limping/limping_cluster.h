@@ -13,8 +13,8 @@
 #include "base/defaults/replication.h"
 #include "cluster/replica/health/health_monitor.h"
 #include "cluster/replica/replica_node.h"
-#include "tests/simulation/disc.h"
-#include "tests/simulation/network.h"
+#include "tests/simulation/world/disc.h"
+#include "tests/simulation/world/network.h"
 
 namespace warren::simulation {
 

@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 
 namespace warren::simulation {
 

@@ -6,9 +6,9 @@
 
 #include "node/protocols/amqp10/connection.h"
 #include "node/wire/amqp10/message/conversion.h"
-#include "tests/simulation/cluster.h"
 #include "tests/simulation/protocols/amqp10_roles.h"
 #include "tests/simulation/protocols/worlds.h"
+#include "tests/simulation/raft/cluster.h"
 
 namespace warren::simulation {
 namespace {

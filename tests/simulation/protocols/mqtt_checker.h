@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 
 namespace warren::simulation {
 

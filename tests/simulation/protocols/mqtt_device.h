@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "node/wire/mqtt/packets.h"
-#include "tests/simulation/protocol_clients.h"
 #include "tests/simulation/protocols/mqtt_checker.h"
+#include "tests/simulation/queues/protocol_clients.h"
 
 namespace warren::simulation {
 

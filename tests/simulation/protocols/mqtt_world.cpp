@@ -3,9 +3,9 @@
 
 #include "node/protocols/mqtt/mqtt.h"
 #include "node/protocols/mqtt/state/sessions.h"
-#include "tests/simulation/cluster.h"
 #include "tests/simulation/protocols/mqtt_device.h"
 #include "tests/simulation/protocols/worlds.h"
+#include "tests/simulation/raft/cluster.h"
 
 namespace warren::simulation {
 namespace {

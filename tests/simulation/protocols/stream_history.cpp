@@ -2,7 +2,7 @@
 
 #include <iterator>
 
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 
 namespace warren::simulation {
 

@@ -4,10 +4,10 @@
 
 #include "node/broker/broker.h"
 #include "node/protocols/stream/stream_protocol.h"
-#include "tests/simulation/cluster.h"
 #include "tests/simulation/protocols/stream_reader.h"
 #include "tests/simulation/protocols/stream_writer.h"
 #include "tests/simulation/protocols/worlds.h"
+#include "tests/simulation/raft/cluster.h"
 
 namespace warren::simulation {
 namespace {

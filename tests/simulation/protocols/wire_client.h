@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "tests/simulation/protocol_clients.h"
+#include "tests/simulation/queues/protocol_clients.h"
 
 namespace warren::simulation {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "cluster/metadata/compat_level.h"
-#include "tests/simulation/protocol_clients.h"
+#include "tests/simulation/queues/protocol_clients.h"
 
 namespace warren::simulation {
 

@@ -18,8 +18,8 @@
 #include "node/queues/logs/copy_machine.h"
 #include "node/queues/logs/queue_repair.h"
 #include "storage/disc/disc_store_impl.h"
-#include "tests/simulation/lossy_files.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/lossy_files.h"
+#include "tests/simulation/world/world.h"
 #include "tests/storage/store_support.h"
 
 namespace warren::shared_copies {

@@ -12,7 +12,7 @@
 #include "node/broker/broker.h"
 #include "node/queues/contents/contents_jobs.h"
 #include "tests/node/broker/standalone_env.h"
-#include "tests/simulation/disc.h"
+#include "tests/simulation/world/disc.h"
 
 namespace warren::simulation::sites {
 

@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <functional>
 
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 #include "tests/support/seeds.h"
 
 namespace warren::simulation::sites {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "tests/simulation/lanes.h"
 #include "tests/simulation/standby/cluster_node.h"
+#include "tests/simulation/world/lanes.h"
 
 namespace warren::simulation::sites {
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/turn/work_line.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 
 namespace warren::simulation {
 

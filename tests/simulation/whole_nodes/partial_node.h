@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "cluster/lifecycle/host.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 
 namespace warren::simulation {
 

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "base/scheduler.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 
 namespace warren::simulation::whole_nodes {
 

@@ -13,12 +13,12 @@
 #include "node/config/protection_settings.h"
 #include "node/config/settings.h"
 #include "node/queues/queue/options.h"
-#include "tests/simulation/disc.h"
-#include "tests/simulation/lanes.h"
-#include "tests/simulation/network.h"
 #include "tests/simulation/whole_nodes/client.h"
 #include "tests/simulation/whole_nodes/client_connections.h"
 #include "tests/simulation/whole_nodes/process_loop.h"
+#include "tests/simulation/world/disc.h"
+#include "tests/simulation/world/lanes.h"
+#include "tests/simulation/world/network.h"
 
 namespace warren::simulation::whole_nodes {
 

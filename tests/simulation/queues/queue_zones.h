@@ -1,0 +1,34 @@
+#pragma once
+// Five hosts in three zones. They get their tags while the queues exist already, so the shipped
+// queue groups have to move copies; then whole zones are cut off.
+
+#include <string>
+#include <vector>
+
+#include "tests/simulation/queues/queues.h"
+
+namespace warren::simulation {
+
+class Queues::Zones {
+ public:
+  Zones(Queues& all, std::uint64_t seed);
+
+  /// Cuts a zone off for `host_lost`, and answers false for other faults. After one of those, no
+  /// time limit is checked any more.
+  bool inject(const Fault& fault);
+  /// Names a queue that has most of its votes in one zone; "" when there is none.
+  std::string pending() const;
+
+ private:
+  static int zone_of_slot(int slot) { return slot / 2; }
+  /// The largest number of these nodes that one zone has.
+  static std::size_t most_in_a_zone(const std::vector<NodeId>& nodes);
+  void tag(const Host& host);
+  void expect_leaders_outside(int zone);
+
+  Queues& all_;
+  bool rough_{false};   ///< other faults than cuts of zones have come
+  Micros whole_at_{0};  ///< when the last cut ends
+};
+
+}  // namespace warren::simulation
