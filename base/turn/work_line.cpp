@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 
 namespace warren {
 namespace {

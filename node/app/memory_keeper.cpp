@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/free_pages.h"
+#include "base/memory/free_pages.h"
 #include "cluster/replica/views/replica_memory.h"
 #include "node/app/app_identity.h"
 #include "node/app/app_options.h"

@@ -1,7 +1,7 @@
 // What the catalogue's changes do to the queues and routers of this node.
 
 #include "base/feature_list.h"
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/owners/local_owners.h"

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <variant>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/broker/broker.h"
 
 namespace warren::broker {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/broker/broker.h"
 #include "node/broker/fairness/fair_admission.h"
 #include "node/broker/quotas/quotas.h"

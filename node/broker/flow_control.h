@@ -10,7 +10,7 @@
 #include <memory>
 #include <vector>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/broker/client.h"
 
 namespace warren::broker {

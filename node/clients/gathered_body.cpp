@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "base/free_pages.h"
+#include "base/memory/free_pages.h"
 
 namespace warren::broker {
 

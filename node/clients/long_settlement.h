@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {

@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/bound.h"
 #include "base/error_cause.h"
-#include "base/turn/bound.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/publish_holds.h"
 #include "node/broker/routing/mqtt_bindings.h"

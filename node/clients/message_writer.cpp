@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bound.h"
 #include "base/feature_list.h"
-#include "base/free_pages.h"
-#include "base/turn/bound.h"
+#include "base/memory/free_pages.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/delivery_headers.h"
 #include "node/broker/fairness/fair_admission.h"

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/clients/caller.h"
 #include "node/clients/consumer_timeout.h"
 #include "node/clients/long_settlement.h"

@@ -1,6 +1,6 @@
 #include "node/queues/wide_runs.h"
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/letter_run.h"
 #include "node/queues/queues.h"
 

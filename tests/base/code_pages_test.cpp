@@ -6,7 +6,7 @@
 #include <array>
 #include <cstddef>
 
-#include "base/free_pages.h"
+#include "base/memory/free_pages.h"
 
 namespace warren {
 namespace {

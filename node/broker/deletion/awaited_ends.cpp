@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/broker/broker.h"
 
 namespace warren::broker {

@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/bound.h"
 #include "base/memory/memory_account.h"
-#include "base/turn/bound.h"
 #include "base/turn/debts.h"
 #include "node/broker/broker.h"
 #include "node/broker/publish_holds.h"

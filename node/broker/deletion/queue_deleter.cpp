@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/audit.h"
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/broker/broker.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"

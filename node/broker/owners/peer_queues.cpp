@@ -3,8 +3,8 @@
 #include <utility>
 #include <variant>
 
+#include "base/bound.h"
 #include "base/feature_list.h"
-#include "base/turn/bound.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
 #include "node/broker/owners/local_owners.h"

@@ -8,7 +8,7 @@
 #include <memory>
 #include <span>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {

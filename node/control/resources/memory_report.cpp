@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/free_pages.h"
+#include "base/memory/free_pages.h"
 #include "base/memory/node_memory.h"
 #include "cluster/metadata/walk.h"
 #include "cluster/replica/views/replica_memory.h"

@@ -3,7 +3,7 @@
 #include <array>
 #include <string>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/contents/queue_loader.h"
 #include "node/queues/contents/stream_loader.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "cluster/replica/reads/entry_loader.h"
 
 namespace warren::broker {

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/message/contents_slice.h"
 #include "node/queues/contents/contents_source.h"
 #include "node/queues/contents/copied_routes.h"

@@ -5,7 +5,7 @@
 #include <span>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 
 namespace warren::broker {
 

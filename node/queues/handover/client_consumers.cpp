@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 
 namespace warren::broker {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 
 namespace warren::queue_logs {
 
@@ -58,7 +58,8 @@ void BacklogScheduler::turn(std::uint64_t bytes_in_flight) {
   const Obstacle now = links_.obstacle();
   if (std::exchange(reported_, now) != now) report(now);
   broker::BacklogAllowance allowance{kSliceBytes};
-  for (auto n = std::min<std::size_t>(kQueuesPerTurn, queues_.size()); n > 0 && allowance.bytes > 0; --n) {
+  for (auto n = std::min<std::size_t>(kQueuesPerTurn, queues_.size()); n > 0 && allowance.bytes > 0;
+       --n) {
     auto next = queues_.upper_bound(visited_);
     if (next == queues_.end()) next = queues_.begin();
     visited_ = next->first;

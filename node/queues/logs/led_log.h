@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/bound.h"
 #include "base/feature_list.h"
-#include "base/turn/bound.h"
 #include "node/queues/logs/all_copies.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/group_members.h"
@@ -23,7 +23,8 @@ namespace warren::queue_logs {
 /// Collects the queue's records for its group. Indexes are assigned before the records are
 /// proposed, so nothing else may append to the group while records are pending here.
 class QueueGroups::Log final : public broker::QueueLog {
-  static constexpr Bound<std::uint64_t> kLazyMost{"lazy records", 64 << 10, 64};  // limit for pending lazy records
+  /// Lazy records of more than this size are written at once.
+  static constexpr Bound<std::uint64_t> kLazyMost{"lazy records", 64 << 10, 64};
 
  public:
   Log(QueueGroups& all, metadata::QueueUid uid, std::uint64_t term, broker::LogIndex last)

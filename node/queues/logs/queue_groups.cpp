@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "cluster/membership/votes.h"
 #include "cluster/replica/machine_replay.h"
 #include "cluster/replica/pacer.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 
 namespace warren::broker::pipe {
 

@@ -1,5 +1,5 @@
 // ClientSide: consumers of the peer's queues, and what they hold.
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/pipe/client_side.h"
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/home_side.h"
 
@@ -81,7 +81,8 @@ void HomeSide::resume_starved() {
   const Millis now = host_.pipe_now();
   if (now < starved_.relief_due || std::exchange(starved_.relief_due, now + kBetweenReliefsMs) == 0)
     return;
-  for (std::size_t left = std::min<std::size_t>(starved_.holders.size(), kRelievedAtOnce); left > 0; --left) {
+  for (std::size_t left = std::min<std::size_t>(starved_.holders.size(), kRelievedAtOnce); left > 0;
+       --left) {
     const auto next = starved_.holders.upper_bound(starved_.relieved_last);
     starved_.relieved_last =
         starved_.holders.extract(next == starved_.holders.end() ? starved_.holders.begin() : next)

@@ -1,7 +1,7 @@
 // The announcements of the queues that this node leads, and the attachments that answer them.
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/home_side.h"
 

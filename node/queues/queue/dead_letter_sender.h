@@ -12,8 +12,8 @@
 #include <span>
 #include <vector>
 
+#include "base/bound.h"
 #include "base/lazy_container.h"
-#include "base/turn/bound.h"
 #include "node/queues/queue/dead_letter_backlog.h"
 #include "node/queues/queue/due_index.h"
 #include "node/queues/queue/queue_state.h"
@@ -104,11 +104,13 @@ class DeadLetterSender {
   void check_invariants() const;
 
  private:
-  static constexpr Bound<std::uint32_t> kKeptWindow{"kept letters", 32, 1};  ///< under way with at-least-once
+  /// This many letters may be under way with at-least-once.
+  static constexpr Bound<std::uint32_t> kKeptWindow{"kept letters", 32, 1};
   /// The same with the default strategy.
   static constexpr Bound<std::size_t> kMostUnderWay{"letters under way", 16'384, 4};
-  static constexpr Bound<std::size_t> kDyingListed{"listed letters", 1024, 2};  ///< further ones go into the backlog
-  static constexpr Millis kFirstRetry = 1'000;       ///< doubled each time, up to 64 s
+  /// Further dying messages go into the backlog.
+  static constexpr Bound<std::size_t> kDyingListed{"listed letters", 1024, 2};
+  static constexpr Millis kFirstRetry = 1'000;  ///< doubled each time, up to 64 s
   static constexpr LogIndex kNotLogged = ~LogIndex{0};
 
   struct Dying {

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/message/copy_record.h"
 #include "node/queues/queue/delays/stored_route.h"
 
@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::uint64_t kWindow = Transfers::kKept;  // in flight; a new leader would resend them
 constexpr WorkUnits kDueMessageCost = 3'000, kForgottenKeyCost = 1'500, kStoredStopCost = 30;
-constexpr Bound<std::size_t> kReadAhead{"due messages", 64, 1};  // due messages whose bodies are read together
+/// The due messages whose bodies are read together.
+constexpr Bound<std::size_t> kReadAhead{"due messages", 64, 1};
 constexpr Millis kClockCheck = 10'000;  // the wall clock may be set
 constexpr Millis kClockLead = 5'000;    // by which a former leader's clock may have been ahead
 

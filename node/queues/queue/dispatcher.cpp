@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/queue/faults/fault_boundary.h"
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"

@@ -1,5 +1,5 @@
 // How a ledger comes back: checkpoint rows, then the records behind them.
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/queue/ledger.h"
 
 #include "base/free_memory.h"

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
@@ -223,9 +223,11 @@ void TakeOver::forget(HolderId first, HolderId end) {
 bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Holders& holders) {
   if (!std::exchange(begun_, true)) restore_sums(state);
   const IntervalSet& live = state.ledger.recorded().live;
-  constexpr WorkUnits kStepCost = 250;          // of a holding or a range
-  static constexpr Bound<std::uint64_t> kAssuredSteps{"assured take-over", 256, 1};  // so that a usual queue is served at once
-  const std::size_t most = std::max<std::uint64_t>(kAssuredSteps, state.host.turn_budget().room_for(kStepCost));
+  constexpr WorkUnits kStepCost = 250;  // of a holding or a range
+  /// These steps let a usual queue be served at once.
+  static constexpr Bound<std::uint64_t> kAssuredSteps{"assured take-over", 256, 1};
+  const std::size_t most =
+      std::max<std::uint64_t>(kAssuredSteps, state.host.turn_budget().room_for(kStepCost));
   std::size_t steps = 0;
   std::vector<Position> settled;
   for (; looked_at_ < holdings_.size() && steps < most; ++looked_at_, ++steps) {

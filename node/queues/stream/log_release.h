@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/stream/stream_index.h"
 
 namespace warren::broker {

@@ -3,15 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 
 namespace warren::broker {
 
 namespace {
 
 constexpr std::size_t kCacheBytes = 8 << 20;
-constexpr Bound<std::size_t> kShareBytes{"share of a reader", 64 << 10, 64};  // for one reader before the next gets its turn
-constexpr std::size_t kMessageCost = 256;      // the minimum cost of a delivery, and of a visit
+/// One reader gets this much before the next has its turn.
+constexpr Bound<std::size_t> kShareBytes{"share of a reader", 64 << 10, 64};
+constexpr std::size_t kMessageCost = 256;  // the minimum cost of a delivery, and of a visit
 
 /// A large record is sent from its block without a copy.
 WorkUnits work_of_bytes(std::size_t bytes) {

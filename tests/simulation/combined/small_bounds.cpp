@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/bound.h"
 #include "base/crc32c.h"
 #include "base/prng.h"
-#include "base/turn/bound.h"
 
 namespace warren::simulation::combined {
 namespace {

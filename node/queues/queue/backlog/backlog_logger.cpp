@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/queue/keys/stored_keys.h"
 
 namespace warren::broker {

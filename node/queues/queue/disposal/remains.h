@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 
 namespace warren::broker {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
@@ -78,7 +78,8 @@ bool PendingPurges::measure() {
     measured_.insert(shown.position, shown.position + 1);
     measured_bytes_ += shown.message.body_size();
   };
-  auto left = std::max<std::uint64_t>(kAssuredMessages, state_.host.turn_budget().room_for(kMeasureCost));
+  auto left =
+      std::max<std::uint64_t>(kAssuredMessages, state_.host.turn_budget().room_for(kMeasureCost));
   for (Position p = 0; measured_.count() < state_.withheld.count() && left > 0;) {
     p = state_.withheld.next_from(p).first;
     if (const Range known = measured_.next_from(p); known.first == p) {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/turn/bound.h"
+#include "base/bound.h"
 #include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
@@ -11,7 +11,8 @@ namespace {
 
 constexpr WorkUnits kReturnCost = 400;
 constexpr WorkUnits kCountedReturnCost = 1'500;  // including the replay of its count
-constexpr Bound<std::size_t> kReturnsAtOnce{"assured returns", 16, 1};       // of each call, whatever the budget says
+/// Each call makes this many returns, whatever the budget says.
+constexpr Bound<std::size_t> kReturnsAtOnce{"assured returns", 16, 1};
 
 }  // namespace
 

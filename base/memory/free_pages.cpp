@@ -1,4 +1,4 @@
-#include "base/free_pages.h"
+#include "base/memory/free_pages.h"
 
 #include <sys/mman.h>
 #include <sys/prctl.h>
