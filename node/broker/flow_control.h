@@ -23,7 +23,7 @@ class QueueEndpoint;
 class FlowControl {
  public:
   /// Tens of milliseconds of work. With a wide fan-out, a few packets produce millions of copies.
-  static constexpr Bound<std::size_t> kCopiesPerTurn{"copies of a turn", 32'768, 4};
+  static constexpr Bound<std::size_t> kCopiesPerTurn{"copies of a turn", 32'768, 8};
   /// About a millisecond of copying and checksums.
   static constexpr std::uint64_t kBytesPerTurn = 4 << 20;
 
