@@ -25,10 +25,10 @@
 namespace warren::broker {
 
 Broker::Broker(BrokerEnv& env, BrokerOptions options)
-    : env_(env),
+    : policy_choices(catalogue_, env.log()),
+      env_(env),
       options_(std::move(options)),
       access_(catalogue_, options_.access),
-      policies_(env.log()),
       queues_({*this, env, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory, memory(), turn_.work}) {}
 
 void Broker::change_options(BrokerOptions now) {

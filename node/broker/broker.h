@@ -26,7 +26,7 @@
 #include "node/broker/message_counts.h"
 #include "node/broker/oversight/unroutable_keys.h"
 #include "node/queues/pipe/pipes.h"
-#include "node/broker/policies/policy_index.h"
+#include "node/broker/policies/policy_choices.h"
 #include "node/queues/queue/queue_stores.h"
 #include "node/queues/queues.h"
 #include "node/broker/queue_exchange_counts.h"
@@ -175,11 +175,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   }
   /// The policies in force for a queue or exchange (names, merged definition: policy.h). Looked for once after each
   /// change of policies.
-  AppliedPolicies policies_for(const metadata::QueueDef& def) const;
-  AppliedPolicies policies_for(const metadata::ExchangeDef& def) const;
-  /// The policies that tie with those. A queue without a tie is looked at once after each change of policies.
-  std::vector<PolicyTie> policy_ties(const metadata::QueueDef& def) const;
-  std::vector<PolicyTie> policy_ties(const metadata::ExchangeDef& def) const;
+  AppliedPolicies policies_for(const metadata::QueueDef& def) const { return policy_choices.of(def); }
+  AppliedPolicies policies_for(const metadata::ExchangeDef& def) const { return policy_choices.of(def); }
   /// How long a consumer of this queue may keep a delivery: what the queue or its policy says, else what the
   /// node does; 0 = for ever. Stays right until policy_epoch() changes.
   Millis consumer_timeout(const metadata::QueueDef& def) const;
@@ -248,6 +245,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   RemovalWatches removal_watches;
   NewTermWaits new_term_waits{*this};
   HabitCensus habit_census{*this};
+  mutable PolicyChoices policy_choices;
 
  private:
   friend class PeerQueues;  // applies what other members decide about their own queues
@@ -342,12 +340,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   BrokerOptions options_;
   metadata::Catalogue catalogue_;
   access::Access access_;
-  mutable PolicyIndex policies_;
-  struct KnownPolicies {
-    AppliedPolicies chosen;
-    bool may_tie{true};
-  };
-  mutable std::map<metadata::QueueUid, KnownPolicies> applied_;  // a cache: right for this epoch
   std::map<std::string, std::shared_ptr<VhostRuntime>, std::less<>> vhosts_;
   HoldingExchanges holding_{*this, env_};
   Alarms alarms_{*this};  // before the queues, which report their sizes to the end

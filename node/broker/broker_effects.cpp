@@ -1,7 +1,7 @@
 // What the catalogue's changes do to the queues and routers of this node.
 
-#include "base/feature_list.h"
 #include "base/bound.h"
+#include "base/feature_list.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/owners/local_owners.h"
@@ -18,7 +18,8 @@ namespace warren::broker {
 
 namespace {
 
-constexpr Bound<std::size_t> kPoliciesAtOnce{"applied policies", 100, 1};  // objects that get their settings in one turn
+/// This many objects get their settings in one turn.
+constexpr Bound<std::size_t> kPoliciesAtOnce{"applied policies", 100, 1};
 
 }  // namespace
 
@@ -31,8 +32,8 @@ Result<metadata::Applied> Broker::change(const metadata::Command& command, bool 
   auto told = tell ? events_.of_command(command) : decltype(events_.of_command(command)){};
   const metadata::Allowance allowance{sweeper_.parts_at_once(), told.author ? metadata::Author(*told.author) : std::nullopt};
   auto applied = own ? metadata::NodeLocalQueues(catalogue_).apply(command, allowance) : catalogue_.apply(command, allowance);
-  if (applied && applied->changed) policies_.note(command, catalogue_);
-  if (booting_) applied_.clear();
+  if (applied && applied->changed) policy_choices.note(command);
+  if (booting_) policy_choices.forget_all();
   if (!applied || booting_) return applied;
   if (!own && std::holds_alternative<metadata::DeclareQueue>(command)) clients_.owners().peer_queues.note_replaced(applied->effects);
   sweeper_.after(command, *applied);
@@ -49,8 +50,7 @@ void Broker::replace(metadata::Catalogue next) {
   (void)sweeper_.take_rows();  // They belong to the former catalogue.
   metadata::NodeLocalQueues(next).keep(catalogue_, options_.self);
   std::swap(catalogue_, next);
-  applied_.clear();  // they lay in the former one
-  policies_.clear();
+  policy_choices.reset();
   if (booting_) return;
   removal_watches.on_snapshot();
   const auto effects = catalogue_.difference(next);
@@ -113,7 +113,7 @@ void Broker::on(const metadata::QueuePut& effect) {
   if (const auto known = queues_.endpoint(effect.def->uid); !known) {
     appear(effect.def);
   } else if (known->def().revision != effect.def->revision) {
-    applied_.erase(effect.def->uid);  // Another policy may apply to its new type.
+    policy_choices.forget(effect.def->uid);  // Another policy may apply to its new type.
     ++policy_epoch_;
     habit_census.watch(effect.def);
   }
@@ -135,7 +135,7 @@ void Broker::on(const metadata::QueueDeleted& effect) {
     def.delays ? vhost->router.set_delay(def.name, 0) : vhost->router.drop_queue(def.name);
   if (def.delays) holding_.queues_may_be_missing();
   if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_deleted;
-  applied_.erase(def.uid);
+  policy_choices.forget(def.uid);
   totals.queue_exchanges.forget_queue(def.uid);
   queue_deleter_.gone(def.uid);
   if (def.exclusive) clients_.exclusive_queue_deleted(def);
@@ -157,7 +157,7 @@ void Broker::on(const metadata::BindingDeleted& effect) {
 void Broker::on(const metadata::PoliciesChanged& effect) {
   ++policy_epoch_;
   // Its entries name policies that may be gone. Letting go of many takes a while.
-  auto old = std::make_shared<decltype(applied_)>(std::exchange(applied_, {}));
+  auto old = std::make_shared<PolicyChoices::ByQueue>(policy_choices.forget_all());
   if (old->size() > kPoliciesAtOnce)
     env_.in_slices("policies", [old] {
       for (std::size_t i = 0; i < kPoliciesAtOnce && !old->empty(); ++i) old->erase(old->begin());
@@ -246,35 +246,6 @@ void Broker::on(const metadata::MembersChanged&) {
     runtime->knows_delays = has_delays;
     on(metadata::PoliciesChanged{name});
   }
-}
-
-AppliedPolicies Broker::policies_for(const metadata::QueueDef& def) const {
-  const auto* vhost = catalogue_.find_vhost(def.vhost);
-  if (vhost == nullptr || def.delays || (vhost->policies.empty() && vhost->operator_policies.empty())) return {};
-  if (def.uid == 0) return policies_.choose(*vhost, def);  // not declared yet
-  const auto known = applied_.find(def.uid);
-  if (known != applied_.end()) return known->second.chosen;
-  return applied_.emplace(def.uid, KnownPolicies{policies_.choose(*vhost, def)}).first->second.chosen;
-}
-
-AppliedPolicies Broker::policies_for(const metadata::ExchangeDef& def) const {
-  const auto* vhost = catalogue_.find_vhost(def.vhost);
-  return vhost == nullptr ? AppliedPolicies{} : policies_.choose(*vhost, def);
-}
-
-std::vector<PolicyTie> Broker::policy_ties(const metadata::QueueDef& def) const {
-  const AppliedPolicies chosen = policies_for(def);
-  const auto* vhost = catalogue_.find_vhost(def.vhost);
-  const auto known = applied_.find(def.uid);
-  if (vhost == nullptr || known == applied_.end() || !known->second.may_tie) return {};
-  auto ties = policies_.find_ties(*vhost, def, chosen);
-  known->second.may_tie = !ties.empty();
-  return ties;
-}
-
-std::vector<PolicyTie> Broker::policy_ties(const metadata::ExchangeDef& def) const {
-  const auto* vhost = catalogue_.find_vhost(def.vhost);
-  return vhost == nullptr ? std::vector<PolicyTie>() : policies_.find_ties(*vhost, def, policies_for(def));
 }
 
 QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {

@@ -204,7 +204,7 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
     notes += "\n" + one.text;
     is_sound = is_sound && one.reason == membership::Reason::slow;
   }
-  const auto ties = call.broker().policy_ties(queue.def());
+  const auto ties = call.broker().policy_choices.ties_of(queue.def());
   for (const broker::PolicyTie& tie : ties) notes += "\n" + broker::describe_tie(tie);
   if (!ties.empty()) notes += "\nmerge the policies that tie, or give them different priorities";
   const char* const verdict = ties.empty() ? "; no problem found" : "; its policies tie";

@@ -50,7 +50,7 @@ class PolicyTieWalk {
 
   template <class Definition>
   void check(Tally& tally, const Definition& def) {
-    const std::vector<broker::PolicyTie> ties = call_.broker().policy_ties(def);
+    const std::vector<broker::PolicyTie> ties = call_.broker().policy_choices.ties_of(def);
     if (ties.empty()) return;
     const broker::PolicyTie& first = ties.front();
     if (tally.named == kNamedPerKind ||
