@@ -100,7 +100,7 @@ inline constexpr QueueArgument kRows[] = {
     // A policy with it applies to queues of every type.
     {"x-queue-version",                 kClassic,    kVersion,  {kClassic},    kNobody, risk::kNone,
      {"queue-version", kEvery, kVersion, "queue-version value", Operators::decide}},
-    {"x-single-active-consumer",        kNotStream,  kBoolean,  {kNotStream},  kArgument, risk::kOrder},
+    {"x-single-active-consumer",        kNotStream,  kBoolean,  {kNotStream},  kArgument, risk::kOrder | risk::kRefuses},
     // This argument selects the type, so it is read first and compared together with the type.
     {"x-queue-type",                    kEvery,      kAny,      {kEvery},      kArgument, risk::kAll},
     {"x-quorum-initial-group-size",     kQuorum,     kSize,     {kQuorum},     kArgument, risk::kFailover},

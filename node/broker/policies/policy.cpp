@@ -312,7 +312,7 @@ CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& polici
     bare.type = queue.type;
     const CopyWishes least = wished_copies(bare, {bare, {nullptr, policies.operator_policy}});
     const bool has_more = out.on_all_nodes || out.copies > least.copies;
-    if (least.on_all_nodes || !least.nodes.empty() || (least.copies && !has_more)) out = least;
+    if (least.on_all_nodes || (least.copies && !has_more)) out = least;
   }
   // All legacy values for spreading leaders mean `balanced`.
   const std::string locator = queue_locator(queue, policies);

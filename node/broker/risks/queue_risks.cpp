@@ -270,7 +270,7 @@ constexpr RiskRule kRiskRules[] = {
     {judge_single_active, {"x-single-active-consumer"}},
     {judge_group_key, {"x-group-by"}},
     {judge_group_window, {"x-group-window"}},
-    {judge_auto_ack, {"x-group-by"}},
+    {judge_auto_ack, {"x-group-by", "x-single-active-consumer"}},
     {judge_requeue_end, {"x-requeue-to"}},
     {judge_retry, {"x-delayed-retry-type", "x-delayed-retry-min", "x-delayed-retry-max"}},
     {judge_consumer_timeout, {"x-consumer-timeout"}},

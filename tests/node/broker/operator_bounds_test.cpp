@@ -137,6 +137,12 @@ TEST_F(OperatorBoundsTest, AStricterValueOfTheUserStays) {
   EXPECT_EQ(settings.consumer_timeout_ms, 5);
 }
 
+TEST_F(OperatorBoundsTest, AShortListOfNodesTakesNoCopyFromAQueueThatAsksForMore) {
+  const auto operators = policy_of(R"("ha-mode":"nodes","ha-params":["a"])", true);
+  const auto queue = samples::queue_of(Type::classic, R"("x-replicas":3)");
+  EXPECT_EQ(effective_copies(queue, {nullptr, &operators}).copies, 3);
+}
+
 TEST_F(OperatorBoundsTest, NoChangeOfTypeLeavesAKey) {
   metadata::Catalogue catalogue;
   ASSERT_TRUE(catalogue.apply(metadata::PutCluster{
