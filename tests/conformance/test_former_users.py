@@ -69,3 +69,11 @@ def test_force_ends_former_arguments_that_a_consumer_uses(env):
     start_worker(jobs, OLD)
     has(jobs.alter("jobs --set x-max-length=20 --end-former --force"), DECLARES)
     jobs.expect_inequivalence(OLD)
+
+
+@case(**OURS)
+def test_a_consumer_stays_known_after_a_change_that_no_declaration_must_repeat(env):
+    jobs = Jobs(env, OLD)
+    start_worker(jobs, OLD)
+    jobs.alter("jobs --set x-queue-leader-locator=balanced")
+    has(jobs.alter("jobs --set x-max-length=20 --end-former", 65), DECLARES)

@@ -16,19 +16,19 @@ constexpr std::string_view kDeclaredType = "x-queue-type";
 
 /// Covers the arguments that a declaration must repeat, apart from the type. Their order and the
 /// widths of their numbers do not matter. Nodes send each other the result, so it must not change.
-std::uint32_t digest_of_arguments(const FieldTable& arguments) {
+std::uint32_t digest_of_arguments(metadata::QueueType type, const FieldTable& arguments) {
   std::uint32_t digest = 0;
   for (const auto& [name, value] : arguments)
     if (const auto* row = metadata::find_queue_argument(name);
-        row != nullptr && row->compared.types != 0 && name != kDeclaredType)
+        row != nullptr && includes(row->compared.types, type) && name != kDeclaredType)
       digest += crc32c(0, name + '=' + metadata::print_argument(value)) * (crc32c(0, name) | 1U);
   return digest;
 }
 
 const FieldTable* find_declared_arguments(const metadata::QueueDef& queue, std::uint32_t digest) {
-  if (digest_of_arguments(queue.arguments) == digest) return &queue.arguments;
+  if (digest_of_arguments(queue.type, queue.arguments) == digest) return &queue.arguments;
   for (const metadata::FormerArguments& former : queue.former)
-    if (digest_of_arguments(former.arguments) == digest) return &former.arguments;
+    if (digest_of_arguments(former.type, former.arguments) == digest) return &former.arguments;
   return nullptr;
 }
 
@@ -61,7 +61,8 @@ AcceptedDeclaration accepted_declaration(const metadata::QueueDef& queue,
   const auto* former =
       queue.former.empty() ? nullptr : metadata::find_used_former(queue, requested, cluster);
   return {
-      digest_of_arguments(former == nullptr ? queue.arguments : former->arguments),
+      former == nullptr ? digest_of_arguments(queue.type, queue.arguments)
+                        : digest_of_arguments(former->type, former->arguments),
       metadata::parse_queue_type(text_argument(requested.arguments, kDeclaredType).value_or(""))};
 }
 

@@ -66,7 +66,7 @@ TEST_F(OutageWaitTest, OtherChannelsGoOnAndLaterFramesKeepTheirOrder) {
   env_.majority = true;
   pass(kLimitMs);
   EXPECT_EQ(ready("q"), 1U);
-  EXPECT_EQ(client.session().memory.objects.bytes(), memory);
+  EXPECT_EQ(client.session().memory.objects.bytes(), memory + RecentDeclarations::kEntryCost);
 }
 
 TEST_F(OutageWaitTest, TheConnectionIsClosedAtTheLimit) {
