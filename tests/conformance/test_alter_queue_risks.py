@@ -67,4 +67,5 @@ def test_message_groups_need_force_only_beside_a_consumer_without_acknowledgemen
 def test_the_advice_for_a_refused_declaration_leaves_out_values_without_effect(env):
     jobs = Jobs(env, {"x-max-length": 10})
     jobs.expect_inequivalence({"x-max-length": 20, "x-consumer-timeout": "5m"})
-    has(env.ctl("explain", "queue", "jobs", "-p", jobs.vhost, check=False).out, "jobs --set x-max-length=20\n")
+    explained = env.ctl("explain", "queue", "jobs", "-p", jobs.vhost, check=False)
+    has(explained.out, "jobs --set x-max-length=20\n")

@@ -51,6 +51,7 @@ def test_a_dry_run_changes_nothing(env):
     document = json.dumps({"queues": [{"name": name}]})
     path = f"/api/definitions/{vhost}"
     said = json.loads(ask(env.node, "POST", path + "?dry_run=true", document)[1])
+    eq(said.pop("policy_effects")["groups"], [])
     eq(said, {"ok": True, "total": 1,
               "changes": [{"action": "create", "kind": "queue", "name": name, "vhost": vhost}]})
     eq(get(env.node, f"/api/queues/{vhost}"), [])

@@ -74,9 +74,11 @@ def test_the_routes_obey_a_dry_run_and_keep_their_statuses(env, kind):
     eq(env.http("PUT", path, {**policy, "dry_run": True})[0], 400)
     eq(env.http("PUT", path + "?dry_run=true", {**policy, "pattern": "("})[0], 400)
     eq(env.http("DELETE", path + "?dry_run=true")[0], 404)
+    eq(env.http("POST", path + "/preview", policy), (200, answer))
     eq(site.policies(kind), before)
     eq([env.http("PUT", path, policy)[0] for _ in range(2)], [201, 204])
     eq(losses(env.http("DELETE", path + "?dry_run=true")[1]), [(["jobs"], ["max-unacked", "max-length"])])
+    eq(losses(env.http("POST", path + "/preview", {})[1]), [(["jobs"], ["max-unacked", "max-length"])])
     eq(env.http("DELETE", path)[0], 204)
 
 
@@ -96,3 +98,9 @@ def test_an_import_names_the_keys_that_its_policies_take_away(env):
         for text in (preview, env.ctl("import_definitions", file.name).err):
             has(text, "Lost keys: dead-letter-exchange")
     eq(site.policies(), ["letters", "pace"])
+
+
+@case(**OURS)
+def test_a_dry_run_without_a_node_still_checks_the_command_line(env):
+    done = env.ctl("-n", "absent@localhost", "set_policy", "p", "", json.dumps(PACE), "--dry-run")
+    has(done.err, "the effects are unknown")

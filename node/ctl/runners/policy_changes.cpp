@@ -82,9 +82,20 @@ void print_import_preview(Context& context, const json::value& preview) {
     context.world.out << "Would make " << more << " more changes\n";
 }
 
+/// Scripts use --dry-run to check a command line where no node runs.
+bool ends_without_node(Context& context, const Invocation& invocation) {
+  constexpr Millis kPatienceMs = 5'000;
+  if (!invocation.flag("dry_run") || try_connect(context, invocation, kPatienceMs)) return false;
+  if (!invocation.globals.quiet && !invocation.globals.silent)
+    context.world.out << "Dry run: nothing was done.\n";
+  context.world.err << "Warning: the node cannot be reached, so the effects are unknown.\n";
+  return true;
+}
+
 }  // namespace
 
 int run_change_policy(Context& context, const Invocation& invocation) {
+  if (ends_without_node(context, invocation)) return kExitOk;
   Invocation complete = invocation;
   if (complete.args.contains("pattern")) {
     complete.args.emplace("priority", 0);
@@ -103,6 +114,7 @@ int run_change_policy(Context& context, const Invocation& invocation) {
 
 int run_import_with_report(Context& context, const Invocation& invocation,
                            const std::string& banner, json::object args) {
+  if (ends_without_node(context, invocation)) return kExitOk;
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   Command command = *invocation.command;
   command.banner = banner;

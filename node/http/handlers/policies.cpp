@@ -50,9 +50,11 @@ void get(const CallRef& call) {
                         {"definition", parsed_json(p->definition)}, {"priority", p->priority}});
 }
 
-/// Runs the control method and then `answer`. A dry run is answered with its preview.
+/// Runs the control method and then `answer`. A dry run and the route of a preview, which is the only
+/// POST, are answered with the preview.
 void change_policy(const CallRef& call, const char* method, json::object args, std::function<void()> answer) {
-  if (!call->request.flag("dry_run")) return call->run(method, args, std::move(answer));
+  if (call->request.method != "POST" && !call->request.flag("dry_run"))
+    return call->run(method, args, std::move(answer));
   args["change"] = method;
   call->pass_on("preview_policy", args);
 }
@@ -83,8 +85,16 @@ void remove(const CallRef& call) {
                 {{"vhost", call->at("vhost")}, {"name", call->at("name")}}, [call] { call->no_content(); });
 }
 
+template <bool is_operator>
+void preview(const CallRef& call) {
+  json::object body;
+  if (call->read_body(body)) body.empty() ? remove<is_operator>(call) : put<is_operator>(call);
+}
+
 }  // namespace
 
+void preview_policy(const CallRef& call) { preview<false>(call); }
+void preview_operator_policy(const CallRef& call) { preview<true>(call); }
 void list_policies(const CallRef& call) { list<false>(call); }
 void get_policy(const CallRef& call) { get<false>(call); }
 void put_policy(const CallRef& call) { put<false>(call); }

@@ -267,10 +267,15 @@ handlers:
         query: [dry_run]
         statuses: {200: "The answer is the [preview](../operate/policies.md#see-what-a-change-does) of a dry run."}
     delete_policy: {summary: Deletes a policy, <<: *previews_policy}
+    preview_policy: &policy_preview
+      summary: Shows what a policy, or its deletion, would change
+      body: PolicyDraft
+      returns: object
     list_operator_policies: {summary: Lists operator policies, returns: list of Policy}
     get_operator_policy: {summary: Shows an operator policy, returns: Policy}
     put_operator_policy: {summary: Sets an operator policy, body: Policy, returns: created or updated, <<: *previews_policy}
     delete_operator_policy: {summary: Deletes an operator policy, <<: *previews_policy}
+    preview_operator_policy: {<<: *policy_preview, summary: "Shows what an operator policy, or its deletion, would change"}
     list_parameters: {summary: Lists runtime parameters, returns: list of Parameter}
     get_parameter: {summary: Shows a runtime parameter, returns: Parameter}
     put_parameter:
@@ -531,6 +536,11 @@ objects:
     definition: required object. The keys and their values, such as `max-length`.
     priority: integer. The matching policy with the highest priority applies. The default is 0.
     apply-to: string. The kind of object, such as `queues`, `exchanges` or `all`.
+  PolicyDraft:
+    pattern: string. These are the fields of a policy. A body without any field stands for its deletion.
+    definition: object. The keys and their values.
+    priority: integer. The priority of the policy.
+    apply-to: string. The kind of object.
   Publication:
     routing_key: required string. The routing key.
     payload: required string. The body.

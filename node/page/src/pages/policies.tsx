@@ -1,7 +1,7 @@
 /** The list of policies, and a form that previews which queues a pattern matches. */
 
 import { useEffect, useState } from "preact/hooks";
-import { path, put, remove, requestText } from "../api";
+import { path, post, put, remove, requestText } from "../api";
 import { readArguments, writeArguments } from "../arguments";
 import { count, table, visible } from "../format";
 import { useLive } from "../live";
@@ -20,7 +20,7 @@ type Kind = "policies" | "operator-policies";
 
 async function confirmDeletion(kind: Kind, policy: Policy, done: () => void) {
   const address = `/${kind}${path(policy.vhost, policy.name)}`;
-  const about = await remove<PolicyPreview>(`${address}?dry_run=true`).then(
+  const about = await post<PolicyPreview>(`${address}/preview`).then(
     (preview) => warningsOf(preview.policy_effects),
     (error: Error) => `The effect on the queues is unknown: ${error.message}`,
   );
@@ -123,7 +123,7 @@ function requestOf(typed: Partial<Typed>) {
 
 async function previewOf(typed: Partial<Typed>, signal?: AbortSignal) {
   const { address, body } = requestOf(typed);
-  return requestText<PolicyPreview>("PUT", `${address}?dry_run=true`, JSON.stringify(body), signal);
+  return requestText<PolicyPreview>("POST", `${address}/preview`, JSON.stringify(body), signal);
 }
 
 const TYPING_PAUSE_MS = 400;
@@ -221,7 +221,10 @@ export function Policies() {
     });
   const save = async (answers: Record<string, string>) => {
     const { address, body } = requestOf(answers);
-    const warnings = warningsOf((await previewOf(answers)).policy_effects);
+    const warnings = await previewOf(answers).then(
+      (preview) => warningsOf(preview.policy_effects),
+      () => "Its effect on the queues is unknown.",
+    );
     await put(address, body);
     policies.again();
     operators.again();

@@ -669,6 +669,8 @@ TEST(TableTest, EveryRowOfTheCommandTableIsWellFormed) {
       if (command->name == "send_back_dead_letters" && option.name == "dry-run") continue;
       // Its dry run shows the changes and their risks.
       if (command->name == "alter_queue" && option.name == "dry-run") continue;
+      // Their dry runs show which queues would lose which keys.
+      if ((command->name.ends_with("_policy") || command->name == "import_definitions") && option.name == "dry-run") continue;
       // Without --vhost a backup has all vhosts, not "/", and its dry run shows a plan.
       if (command->name == "backup" && (option.name == "vhost" || option.name == "dry-run")) continue;
       // Without --vhost a migration has all vhosts too.
