@@ -231,6 +231,7 @@ void Lifecycle::app_stopped() {
 membership::NodeBrief Lifecycle::brief() const {
   membership::NodeBrief brief;
   brief.node_id = membership::to_hex(env_.state().node_id);
+  brief.sequence = ++briefs_made_;
   brief.running = host_.serves();
   brief.stops = host_.app_stops();
   brief.lost_entries = lost_members_.lost_here();

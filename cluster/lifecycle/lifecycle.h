@@ -86,6 +86,7 @@ class Lifecycle {
                              host_.options().forget_ram_nodes_after_ms != 0};
   bool started_{false};
   std::uint64_t starts_{0};
+  mutable std::uint64_t briefs_made_{0};
 };
 
 }  // namespace warren::lifecycle

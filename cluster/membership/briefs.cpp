@@ -20,8 +20,20 @@ std::vector<std::uint64_t> Briefs::due(Millis now) {
 
 void Briefs::put(std::uint64_t member, NodeBrief brief, Millis now) {
   const auto found = members_.find(member);
-  if (found != members_.end()) found->second = {std::move(brief), now, true, false, now + kRefresh};
+  if (found == members_.end()) return;
+  if (is_overtaken(brief, found->second, now)) {
+    found->second.asked = false;
+    return;
+  }
+  found->second = {std::move(brief), now, true, false, now + kRefresh};
   collect_lost();
+}
+
+/// No call waits for longer than kRefresh. The limit keeps a brief of a former process from hiding
+/// those of the next one.
+bool Briefs::is_overtaken(const NodeBrief& brief, const Member& member, Millis now) {
+  return member.known && now - member.at < kRefresh && brief.started_ms == member.brief.started_ms &&
+         brief.sequence < member.brief.sequence;
 }
 
 void Briefs::missed(std::uint64_t member, Millis now) {

@@ -28,6 +28,7 @@ class Briefs {
   /// Connected members to ask now. Each is listed once, until put() or missed().
   std::vector<std::uint64_t> due(Millis now);
   /// An answer, also to a question that due() did not ask for. Nothing for a member that is not connected.
+  /// A brief that a later one has overtaken is ignored.
   void put(std::uint64_t member, NodeBrief brief, Millis now);
   void missed(std::uint64_t member, Millis now);
   /// The last answer since the member is connected; null when there is none or it is old.
@@ -45,6 +46,7 @@ class Briefs {
     bool asked{false};
     Millis ask_at{0};
   };
+  static bool is_overtaken(const NodeBrief& brief, const Member& member, Millis now);
   void collect_lost();
 
   std::map<std::uint64_t, Member> members_;

@@ -32,6 +32,25 @@ TEST(BriefsTest, BriefsGiveReasonsUntilTheirSenderDisconnects) {
   EXPECT_EQ(briefs.reported_standing(9, kNow), Standing{Reason::lost_entries});
 }
 
+TEST(BriefsTest, ALateAnswerDoesNotBringAnOldStandingBack) {
+  Briefs briefs;
+  briefs.up(7);
+  const auto put = [&](std::int64_t started_ms, std::uint64_t sequence, bool rests, Millis at) {
+    NodeBrief brief;
+    brief.started_ms = started_ms;
+    brief.sequence = sequence;
+    brief.in_maintenance = rests;
+    briefs.put(7, *brief_from_json(to_json(brief)), at);
+    return briefs.reported_standing(7, at).has(Reason::maintenance);
+  };
+  EXPECT_EQ(briefs.due(kNow), Ids{7});
+  EXPECT_TRUE(put(1, 9, true, kNow));
+  EXPECT_TRUE(put(1, 8, false, kNow + 1));
+  EXPECT_EQ(briefs.due(kNow + Briefs::kRefresh), Ids{7});
+  EXPECT_FALSE(put(2, 0, false, kNow + 2)) << "a new process counts anew";
+  EXPECT_TRUE(put(2, 0, true, kNow + 3)) << "an earlier release has no order";
+}
+
 TEST(BriefsTest, AskedAsSoonAsConnectedAndNotTwiceAtOnce) {
   Briefs briefs;
   EXPECT_EQ(briefs.due(kNow), Ids{});
