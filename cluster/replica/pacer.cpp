@@ -265,7 +265,10 @@ void Pacer::forget_leader(Group& group, Millis delay, Millis now) {
   links_.touch(group);
 }
 
+/// The only member of a Raft group has no successor, and would lose the state that its machine
+/// keeps in memory. It therefore stays the leader.
 void Pacer::step_down(Group& group, Millis now) {
+  if (group.core().role() == raft::Role::leader && group.core().config().single()) return;
   const bool follows = group.core().role() == raft::Role::follower;
   group.core().tick(now, raft::Core::Timers::hold);
   group.core().step_down(stand_back_ms_);

@@ -80,7 +80,8 @@ class Pacer {
   /// owner is going to repeat the call.
   std::function<bool(storage::GroupUid, raft::NodeId)> defers_transfer{
       [](storage::GroupUid, raft::NodeId) { return false; }};
-  /// While `ms` is not 0, all groups give up their leaderships, and stand back until `ms` later.
+  /// While `ms` is not 0, all groups with other members give up their leaderships, and stand back
+  /// until `ms` later.
   void stand_back(Millis ms) { stand_back_ms_ = ms; }
 
   /// While the node is not permitted to lead, its paced groups start no election.

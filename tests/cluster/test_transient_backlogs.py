@@ -3,6 +3,7 @@
 import pika
 from harness import case, check, eq, until
 from test_previous_release import previous_programs
+from test_slow_discs import begin, slow_down
 
 
 def fill(channel, queue, count, size=0):
@@ -82,3 +83,15 @@ def test_a_transient_backlog_moves_to_the_previous_release(bed):
           "the previous release leads")
     bed.ctl("n1", "stop_app")
     eq(bed.drain("n2", "jobs"), sent)
+
+
+@case(3, start=False, oracle=False, weight=10, steady=False)
+def test_transient_messages_of_a_lone_copy_survive_a_disc_that_hangs(bed):
+    begin(bed)
+    set_copies(bed, 1)
+    channel = bed.channel("n1", confirm=True)
+    sent = fill(channel, "jobs", 20)
+    slow_down(bed, 4000, "n1")
+    channel.basic_publish("", "jobs", "late", pika.BasicProperties(delivery_mode=2))
+    slow_down(bed, 0, "n1")
+    eq(bed.drain("n1", "jobs"), [*sent, "late"])

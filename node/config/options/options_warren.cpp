@@ -21,7 +21,7 @@ const std::vector<OptionSpec>& warren_options() {
        .min = 100,
        .max = 600000,
        .unit = "ms",
-       .doc = "A node whose disc completes no write for this long gives up its leaderships."},
+       .doc = "A node whose disc completes no write for this long gives up the leadership of all queues that have other copies."},
       {.key = "warren.fsync_transfer",
        .type = duration,
        .default_text = number_default<defaults::kFsyncTransferMs>(),
