@@ -292,6 +292,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.due_ms(queue, message); }
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.key_of(queue, message); }
   bool holds_queues() const override { return alarms_.has_holds(); }
+  bool has_other_members() const override { return catalogue_.members().size() > 1; }
   bool keeps_held_letters(metadata::QueueUid uid) const override;
   void fed_held_queue(metadata::QueueUid source, metadata::QueueUid target) override;
   void size_changed(metadata::QueueUid uid) override;

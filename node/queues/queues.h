@@ -171,6 +171,7 @@ class Queues final : public QueueHost,
     return dead_letters_.awaits_metadata(queue.def(), exchange);
   }
   bool holds_queues() const override { return links_.owner.holds_queues(); }
+  bool has_other_members() const override { return links_.owner.has_other_members(); }
   bool keeps_held_letters(metadata::QueueUid uid) const override {
     return links_.owner.keeps_held_letters(uid);
   }

@@ -42,6 +42,7 @@ class QueuesOwner {
   virtual MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const = 0;
   /// As QueueHost::holds_queues.
   virtual bool holds_queues() const = 0;
+  virtual bool has_other_members() const = 0;
   /// As QueueHost::keeps_held_letters.
   virtual bool keeps_held_letters(metadata::QueueUid uid) const = 0;
   /// `source` has sent a held queue a dead letter that it could not keep.

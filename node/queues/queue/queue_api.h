@@ -462,7 +462,7 @@ class QueueHost : public PeerView {
   /// Publishes a dead message to the queue's dead-letter exchange (routing, x-death, cycles are the
   /// host's business). Called before the message is removed, in the same loop turn.
   virtual void dead_letter(QueueEndpoint& queue, const Delivery& message, DeathReason reason) = 0;
-  /// The same for a message that is in the queue's log. True: a crash could lose the dead letter, so the queue keeps the
+  /// The same for a message that the queue can keep. True: a crash or an outage could lose the dead letter, so the queue keeps the
   /// message until Queue::on_dead_letter, which never comes inside this call.
   virtual bool dead_letter_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) = 0;
   /// The host may collect dead letters until this call, or until the end of the turn. It may publish to the calling queue.
@@ -472,6 +472,8 @@ class QueueHost : public PeerView {
   virtual bool takes_dead_letters(QueueEndpoint&) = 0;
   /// Whether the publishers of some queue are held back, so that a dead letter may have to wait.
   virtual bool holds_queues() const = 0;
+  /// Whether the cluster has other nodes, so that the target of a dead letter can be down.
+  virtual bool has_other_members() const { return false; }
   /// Whether the queue still keeps dead letters that have had to wait for a hold, which may have ended.
   virtual bool keeps_held_letters(metadata::QueueUid) const { return false; }
   /// The node is about to hand the queue over or to stop: messages that the queue keeps for others stay. A pump comes when that ends.

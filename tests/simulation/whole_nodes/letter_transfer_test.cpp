@@ -42,11 +42,11 @@ class LetterTransferTest : public ::testing::Test {
 
   broker::Broker& broker_of(int slot) const { return site_.machine(slot).app()->broker(); }
   replica::ReplicaNode& first_replica() const { return site_.machine(0).app()->group().replica(); }
-  void let_messages_expire(const std::string& strategy) {
-    const std::string definition =
-        R"({"message-ttl":1000,"dead-letter-exchange":"","dead-letter-routing-key":"dead",)"
-        R"("dead-letter-strategy":")" +
-        strategy + R"("})";
+  void let_messages_expire(const std::string& strategy, Millis ttl = 1'000) {
+    const std::string definition = R"({"message-ttl":)" + std::to_string(ttl) +
+                                   R"(,"dead-letter-exchange":"","dead-letter-routing-key":"dead",)"
+                                   R"("dead-letter-strategy":")" +
+                                   strategy + R"("})";
     admin_.apply("liveness", site_.machine(0),
                  metadata::PutPolicy{{"/", "expiry", "^source$", "queues", definition}});
   }
@@ -88,6 +88,26 @@ TEST_F(LetterTransferTest, ATransferWaitsForTheDeadLettersUnderWay) {
   site_.run_for(1'000);
   EXPECT_EQ(broker_of(0).queues().leader_of(source_), site_.machine(1).id().value);
   EXPECT_EQ(arrived_letters(), 50U);
+}
+
+TEST_F(LetterTransferTest, TransientLettersOfALoneCopyWaitForATargetWithoutAMajority) {
+  admin_.apply(
+      "liveness", site_.machine(0),
+      metadata::PutPolicy{{"/", "lone", "^source$", "queues", R"({"replicas":1})", 0, true}});
+  let_messages_expire("at-most-once", 20'000);
+  ASSERT_TRUE(site_.run_until(30'000, [this] {
+    const raft::Core* core = first_replica().core(source_);
+    return core != nullptr && core->config().single();
+  }));
+  const SourcePublisher publisher(site_.machine(0), 50, /*is_persistent=*/false);
+  site_.run_for(500);
+  for (const int slot : {1, 2}) site_.machine(slot).processor.stall(40'000'000);
+  site_.run_for(120'000);
+  std::uint64_t arrived = 0;
+  for (const int slot : {0, 1, 2})
+    if (const auto served = broker_of(slot).queues().served(dead_))
+      arrived += served->stats().ready;
+  EXPECT_EQ(arrived, 50U);
 }
 
 /// The second machine deletes the source while it has more dead letters than it may send at once.
