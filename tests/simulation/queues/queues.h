@@ -275,6 +275,7 @@ class Queues {
   void stop_as_planned(Host& host, Micros away);
   void ask_whether_it_rests(Host& at, Host& other);
   void say_that_it_rests(Host& host);
+  std::size_t stale_votes(const Host& host);
   void end_as_planned(Host& host, Micros away, std::size_t left);
   bool somebody_stays(const Host& host, QueueUid uid) const;
 

@@ -95,6 +95,22 @@ bool Queues::somebody_stays(const Host& host, QueueUid uid) const {
   });
 }
 
+/// The queues without a leader in which the host has lost its vote while it was away. It cannot
+/// learn that, and therefore still tries to hand the vote over.
+std::size_t Queues::stale_votes(const Host& host) {
+  std::size_t count = 0;
+  host.broker->catalogue().find_vhost("/")->each_queue([&](const metadata::QueueDef& def) {
+    const raft::Core* own = host.replica->core(def.uid);
+    if (own == nullptr || !own->config().is_voter(host.id) || leader_of(def.uid) != nullptr) return;
+    count += std::ranges::any_of(hosts_, [&](const auto& other) {
+      const raft::Core* core = other->up() ? other->replica->core(def.uid) : nullptr;
+      return core != nullptr && core->log().last_index() > own->log().last_index() &&
+             !core->config().is_voter(host.id);
+    });
+  });
+  return count;
+}
+
 /// As App::stop and finish_stop.
 void Queues::end_as_planned(Host& host, Micros away, std::size_t left) {
   std::vector<QueueUid> go_on;
@@ -103,9 +119,12 @@ void Queues::end_as_planned(Host& host, Micros away, std::size_t left) {
   // Only a cluster without other faults is sure to take the votes over.
   if (!planned_ && !(witness_ && witness_->expects_hand_over())) go_on.clear();
   // Over a long way the copies of those who were away may not be ready in time.
-  if (left != 0 && go_on.size() == 2 && network_.distance_us == 0)
-    throw Violation{"votes-are-taken",
-                    fmt::format("n{} ends with {} votes that nobody took", host.id.value, left)};
+  if (left > stale_votes(host) && go_on.size() == 2 && network_.distance_us == 0) {
+    std::string text = fmt::format("n{} ends with {} votes that nobody took", host.id.value, left);
+    host.broker->catalogue().find_vhost("/")->each_queue(
+        [&](const metadata::QueueDef& def) { text += "\n  " + describe(def.uid); });
+    throw Violation{"votes-are-taken", text};
+  }
   if (left != 0) go_on.clear();
   on(host, [&host] {
     host.groups->hand_leaders_over();
