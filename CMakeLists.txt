@@ -14,6 +14,7 @@ set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 option(WARREN_WERROR "Treat warnings as errors, as tests/run does" OFF)
 option(WARREN_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(WARREN_SANITIZE_THREADS "Build with ThreadSanitizer" OFF)
+option(WARREN_COVERAGE "Count the executed lines of the queues, the broker and the clients (needs clang)" OFF)
 option(WARREN_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/deploy/cmake)

@@ -22,6 +22,11 @@ if(WARREN_SANITIZE_THREADS)
   target_compile_options(warren_flags INTERFACE -fsanitize=thread -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
   target_link_options(warren_flags INTERFACE -fsanitize=thread)
 endif()
+if(WARREN_COVERAGE)
+  target_compile_options(warren_flags INTERFACE -fprofile-instr-generate -fcoverage-mapping
+    -fprofile-list=${CMAKE_SOURCE_DIR}/tests/simulation/combined/reach_sources.txt)
+  target_link_options(warren_flags INTERFACE -fprofile-instr-generate)
+endif()
 if(WARREN_FUZZ)
   target_compile_options(warren_flags INTERFACE -fsanitize=fuzzer-no-link,address,undefined
     -fno-sanitize-recover=undefined -O1 -Wno-error)  # another compiler has other warnings

@@ -17,7 +17,8 @@ SHORT_RUN_FOLDERS = ("tests/storage", "tests/cluster/raft", "tests/cluster/repli
 # All jobs of the short run, with their arguments. It also gives the changed files to clang-tidy.
 SHORT_RUN = {"tests/cluster": ["--guarantees"], "tests/conformance": [], "tests/clients": [],
              "tests/lint": [], "tests/tidy": [], "tests/support": [],
-             **{name: [] for name in SHORT_RUN_PROGRAMS}}
+             **{name: [] for name in SHORT_RUN_PROGRAMS},
+             "combined_simulation_test": ["--gtest_filter=-*.TheFurtherSeeds*"]}
 
 # `--abridged`, which CI gives, adds these arguments to the full run.
 ABRIDGED = {"tests/cluster": ["--abridged"], "tests/lint/clang_tidy": ["--abridged"]}

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Builds with sanitizers, each in a folder beside the ordinary build. Sourced after deploy/lib/build.sh.
+# Builds with sanitizers or counters, each in a folder beside the ordinary build. Sourced after deploy/lib/build.sh.
 
 # Whether the compiler is installed together with the runtime of libFuzzer.
 can_fuzz() {
@@ -38,5 +38,13 @@ build_with_tsan() {
   local build_dir=$1
   say "configuring (build folder: $build_dir)"
   configure -DWARREN_SANITIZE_THREADS=ON
+  build "${@:2}"
+}
+
+# build_with_coverage FOLDER TARGET...: counters for the lines that the stage `reach` reports.
+build_with_coverage() {
+  local build_dir=$1
+  install_packages clang-19 libclang-rt-19-dev llvm-19
+  CXX=clang++-19 configure_quick -DWARREN_COVERAGE=ON
   build "${@:2}"
 }

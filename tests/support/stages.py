@@ -36,7 +36,7 @@ LOSSLESS = ("C3_(kill_9|sigstop|copies_of_a_killed|consumers_see)|CLU_16_blip|"
 # These suites start nodes, and take their programs from WARREN_TEST_BIN.
 NODE_SUITES = ("conformance", "clients", "cluster", "docs", "docs/errors", "docs/recipes", "migration",
                "monitoring")
-SUITE_COMMANDS = ("run", "unoptimised")
+SUITE_COMMANDS = ("run", "unoptimised", "reach")
 
 # The sanitizers of Debian 12 cannot place their shadow memory if addresses are too random.
 FIXED_ADDRESSES = ("/usr/bin/setarch", "-R")
@@ -132,6 +132,10 @@ def unoptimised(build):
     yield Job("unoptimised", [TESTS / "bench/unoptimised", "--bin", build / "bin", "--sources"])
 
 
+def reach(build):
+    yield Job("reach", [TESTS / "simulation/combined/reach", f"{build}-reach"])
+
+
 def fresh(_build):
     yield Job("fresh", [TESTS / "install/fresh_root"])
 
@@ -139,4 +143,5 @@ def fresh(_build):
 # The stage `suites` is the ordinary run with its long tests, and belongs to runner.py.
 JOBS = {"asan": asan, "tsan": tsan, "fuzz": fuzz, "seeds": seeds, "applications": applications,
         "fresh": fresh, "upgrade": on_clusters("upgrade"), "soak": on_clusters("soak"),
-        "memory": on_clusters("memory"), "stalls": stalls, "packaged": packaged, "unoptimised": unoptimised}
+        "memory": on_clusters("memory"), "stalls": stalls, "packaged": packaged, "unoptimised": unoptimised,
+        "reach": reach}

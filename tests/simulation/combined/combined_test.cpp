@@ -2,6 +2,8 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
+#include <numeric>
+
 #include "tests/simulation/combined/run.h"
 #include "tests/simulation/standby/seeds.h"
 #include "tests/simulation/whole_nodes/operator.h"
@@ -23,9 +25,11 @@ std::string report(std::uint64_t seed, const Plan& plan, const Outcome& outcome)
   return text;
 }
 
-TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
+constexpr std::uint64_t kSeedsOfShortRun = 20, kSeedsOfFullRun = 300;
+
+void check_seeds(const std::vector<std::uint64_t>& seeds) {
   std::map<std::string, std::size_t> totals;
-  sites::run_seeds(6, 100, [&](World& world, std::uint64_t seed) {
+  const sites::SeedRun check = [&](World& world, std::uint64_t seed) {
     const Plan plan = draw_plan(world.prng);
     const Outcome outcome = run_plan(world, plan);
     if (!outcome.verdict.violations.empty()) ADD_FAILURE() << report(seed, plan, outcome);
@@ -41,8 +45,17 @@ TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) {
     for (const Alteration& alteration : outcome.history.alterations)
       if (alteration.succeeded_at != kNever) ++totals["all completed alterations"];
     for (const auto& [reason, count] : outcome.verdict.reasons) totals[reason] += count;
-  });
+  };
+  for (const std::uint64_t seed : seeds) sites::run_seed(seed, check);
   for (const auto& [name, count] : totals) fmt::print("{:>8} {}\n", count, name);
+}
+
+TEST(CombinedSimulation, EachSeedKeepsTheGuarantees) { check_seeds(test_seeds(kSeedsOfShortRun)); }
+
+TEST(CombinedSimulation, TheFurtherSeedsOfTheFullRunKeepTheGuarantees) {
+  std::vector<std::uint64_t> seeds(kSeedsOfFullRun - kSeedsOfShortRun);
+  std::iota(seeds.begin(), seeds.end(), kSeedsOfShortRun + 1);
+  check_seeds(seeds);
 }
 
 TEST(CombinedSimulation, AQueueThatIsTakenOutOfServiceFailsTheRun) {

@@ -41,6 +41,14 @@ Reason lost_with_tenant(const Evidence& evidence, QueueId queue, MessageId id) {
   return "no consumer kept its queue";
 }
 
+/// Whether the queue cannot reach any target for longer than its end waits for dead letters.
+bool cuts_only_copy_off(const Evidence& evidence, const Fault& fault, QueueId queue) {
+  constexpr Micros kLetterPatience = 10 * kSecond;
+  return (fault.kind == Fault::Kind::isolation || fault.kind == Fault::Kind::deafness) &&
+         fault.span.length() + kTransit >= kLetterPatience &&
+         evidence.hits_only_copy(fault, queue, fault.span);
+}
+
 /// A message that expires before its queue becomes a dead letter, however late the node notices it.
 Reason lost_with_expiry(const Evidence& evidence, QueueId queue, const Message& message) {
   const Span arrival = evidence.arrival_of(message);
@@ -53,7 +61,7 @@ Reason lost_with_expiry(const Evidence& evidence, QueueId queue, const Message& 
   if (std::ranges::none_of(evidence.history.requests, keeps_queue)) return "queue expired";
   const QueueId target = evidence.history.queues[queue].dead_letter_queue.value_or(queue);
   for (const Fault* fault : evidence.faults_during({arrival.begin, expired_at + kTransit}))
-    if (evidence.may_cost_majority(*fault, target))
+    if (evidence.may_cost_majority(*fault, target) || cuts_only_copy_off(evidence, *fault, queue))
       return "dead letter of an expired queue whose target was unavailable";
   return nullptr;
 }
