@@ -43,10 +43,11 @@ def test_a_queue_that_is_out_of_service_returns_whole_beside_the_previous_releas
         send(channel, "orders", body)
     bed.await_copies(CURRENT)
     move_leaders(bed, CURRENT)
-    fail(bed, CURRENT, "orders")
+    for host in (THIRD, CURRENT):
+        fail(bed, host, "orders", "--local")
     send(channel, "other", "fine")
     eq(bed.drain(PREVIOUS, "other"), ["fine"])
-    bed.ctl(CURRENT, "retry_queue", "orders", code=None)
+    bed.ctl(CURRENT, "retry_queue", "orders")
     eq(until(lambda: bed.drain(PREVIOUS, "orders"), "the queue is back"), numbers(20))
 
 

@@ -22,7 +22,7 @@ NODES = [f"case{number}@localhost" for number in (1, 2, 3)]
 # Just after the archives of each release were made. Their MQTT session lasts a day.
 RECORDED_S = {"0.2.0": 1_798_358_400, "0.3.0": 1_798_358_400, "0.4.0": 1_798_634_400, "0.5.0": 1_798_782_900,
               "0.6.0": 1_798_887_600, "0.7.0": 1_798_999_500}
-MOVED_S = {"0.6.0": RECORDED_S["0.6.0"], "0.7.0": 1_799_057_000}
+MOVED_S = {"0.6.0": RECORDED_S["0.6.0"], "0.7.0": 1_799_058_100}
 WITH_PROTOCOLS = {release: release for release in ("0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")}
 ONE_HOST = {"count": 1, "start": False, "oracle": False, "weight": 10}
 DAY_S = 86_400
