@@ -53,7 +53,9 @@ def test_short_run_has_the_unit_tests_of_storage_consensus_and_queues(_):
               if any(pathlib.PurePath(folder).is_relative_to(top)
                      for folder in program.source_folders for top in plan.SHORT_RUN_FOLDERS)]
     assert sorted(wanted) == sorted(plan.SHORT_RUN_PROGRAMS), set(wanted) ^ set(plan.SHORT_RUN_PROGRAMS)
-    assert all(plan.arguments(name, full=False) == [] for name in wanted)
+    filters = {name: plan.arguments(name, full=False) for name in wanted}
+    assert filters.pop("combined_simulation_test") == plan.without("*.TheFurtherSeeds*")
+    assert all(words == [] for words in filters.values())
 
 
 def test_plan_names_only_suites_that_exist(_):

@@ -129,6 +129,7 @@ TEST_P(DeliveryGateTest, AnAcknowledgementVisitsFewOfManyConsumers) {
   begin({0, 2'000}, 0, transient);
   for (HolderId holder = 1; holder <= 2'000; ++holder) consume(holder);
   std::vector<Message> messages;
+  messages.reserve(2'001);
   for (int n = 0; n < 2'001; ++n)
     messages.push_back({"", true, 0, kNoExpiration, std::to_string(n)});
   publish(messages);

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "node/message/properties.h"
+#include "tests/simulation/combined/checker/evidence.h"
 #include "tests/simulation/combined/clients/amqp_client.h"
 #include "tests/simulation/combined/clients/roles.h"
 
