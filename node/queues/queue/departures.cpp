@@ -229,7 +229,9 @@ std::vector<RecordRef> Departures::admit_restored(PublishBatch& batch, std::span
 
 bool Departures::lacks_room_for_restored(std::uint64_t count, std::uint64_t bytes) const {
   const Tally delivered = RestoredMessages::unacknowledged(dispatcher_);
-  return over_length(count + delivered.count, bytes + delivered.bytes);
+  // The size of the withheld messages is not known.
+  if (!state_.withheld.empty() && state_.settings->max_length_bytes) return true;
+  return over_length(count + delivered.count + state_.withheld.count(), bytes + delivered.bytes);
 }
 
 RestoredMessages& Departures::restored(RestoreMark mark) {

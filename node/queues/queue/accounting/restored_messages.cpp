@@ -1,6 +1,7 @@
 #include "node/queues/queue/accounting/restored_messages.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "node/queues/queue/dispatcher.h"
 
@@ -18,14 +19,28 @@ void RestoredMessages::forget_departed() {
   marked_.erase(0, lowest);
 }
 
+/// Skips each range of marked messages at once, because a consumer may hold very many of them.
+bool RestoredMessages::has_unmarked(const HeldRing& held) const {
+  constexpr Position kNone = ~Position{0};
+  Position next = held.empty() ? kNone : held.lowest();
+  while (next != kNone && marked_.contains(next))
+    held.each_from(marked_.next_from(std::exchange(next, kNone)).end, [&](const Held& one) {
+      next = std::min<Position>(next, one.position);
+      return false;
+    });
+  return next != kNone;
+}
+
 bool RestoredMessages::has_live_delivery() const {
-  bool is_found = false;
-  const auto check = [&](const Held& held) {
-    is_found = is_found || !marked_.contains(held.position);
-  };
+  constexpr WorkUnits kHolderCost = 60;
+  if (!state_.withheld.empty() || !state_.retries.empty()) return true;
+  state_.pay(std::ssize(dispatcher_.holders_) * kHolderCost);
   for (const auto& [id, holder] : dispatcher_.holders_)
-    if (!is_found) holder.held.each(check);
-  dispatcher_.returns_.each_in(0, state_.ledger.next(), check);
+    if (has_unmarked(holder.held)) return true;
+  bool is_found = false;
+  dispatcher_.returns_.each_in(0, state_.ledger.next(), [&](const Held& held) {
+    is_found = is_found || !marked_.contains(held.position);
+  });
   return is_found;
 }
 

@@ -10,10 +10,11 @@
 namespace warren::broker {
 
 class Dispatcher;
+class HeldRing;
 
 /// The records have the marks. This class only remembers what it has seen of them, so a new leader
 /// comes to the same result by reading its ready messages. An unacknowledged message counts as live
-/// unless its mark has been seen.
+/// unless its mark has been seen, and so does every message that is withheld or awaits a retry.
 class RestoredMessages {
  public:
   enum class Live : std::uint8_t { none, some, unknown };
@@ -36,6 +37,7 @@ class RestoredMessages {
 
  private:
   void forget_departed();
+  bool has_unmarked(const HeldRing& held) const;
   bool has_live_delivery() const;
 
   QueueState& state_;

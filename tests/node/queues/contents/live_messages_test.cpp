@@ -76,6 +76,16 @@ TEST(LiveMessagesTest, ARestoreLeavesRoomForALiveMessageThatIsRequeued) {
   EXPECT_EQ(full.bodies(), (Bodies{"live", "r1", "r2"}));
 }
 
+TEST(LiveMessagesTest, ARestoreLeavesRoomForALiveMessageThatANewLeaderWithholds) {
+  QueueSettings settings;
+  settings.max_length = 3;
+  Site full(metadata::QueueType::quorum, settings);
+  full.publish({{"live"}});
+  full.consume(1);
+  full.lead({.missing = {2}});
+  EXPECT_EQ(refused_letters(full, {{"r1"}, {"r2"}, {"r3"}}), 1U);
+}
+
 TEST(LiveMessagesTest, AConsumerThatHoldsOnlyRestoredMessagesStopsNoRestore) {
   QueueSettings settings;
   settings.max_length = 2;

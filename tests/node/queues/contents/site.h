@@ -48,7 +48,7 @@ class Site final : private QueueLog {
   }
 
   /// Another leader takes over, and the records that were not committed are lost.
-  void lead() {
+  void lead(const NodeReports& reports = {}) {
     if (queue) queue->on_deposed();
     records.resize(committed_);
     ++term_;
@@ -58,7 +58,7 @@ class Site final : private QueueLog {
     else
       queue = std::make_unique<Queue>(def_, settings_, host, log(),
                                       machine_.queue().lead(term_, committed_), budget_, options_);
-    while (!queue->take_over()) {
+    while (!queue->take_over({}, reports)) {
     }
   }
   void apply_settings(const QueueSettings& settings) {
