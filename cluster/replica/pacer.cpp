@@ -265,10 +265,11 @@ void Pacer::forget_leader(Group& group, Millis delay, Millis now) {
   links_.touch(group);
 }
 
-/// The only member of a Raft group has no successor, and would lose the state that its machine
-/// keeps in memory. It therefore stays the leader.
 void Pacer::step_down(Group& group, Millis now) {
-  if (group.core().role() == raft::Role::leader && group.core().config().single()) return;
+  if (const raft::Config& config = group.core().config();
+      group.core().role() == raft::Role::leader && config.voters.size() == 1 && !config.joint() &&
+      (config.single() || has_unlogged_state(group.uid())))
+    return;  // No other member could take over.
   const bool follows = group.core().role() == raft::Role::follower;
   group.core().tick(now, raft::Core::Timers::hold);
   group.core().step_down(stand_back_ms_);

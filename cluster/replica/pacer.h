@@ -80,8 +80,11 @@ class Pacer {
   /// owner is going to repeat the call.
   std::function<bool(storage::GroupUid, raft::NodeId)> defers_transfer{
       [](storage::GroupUid, raft::NodeId) { return false; }};
-  /// While `ms` is not 0, all groups with other members give up their leaderships, and stand back
-  /// until `ms` later.
+  /// Whether the group's leader has state that is in no log, and that would end with its term.
+  std::function<bool(storage::GroupUid)> has_unlogged_state{
+      [](storage::GroupUid) { return false; }};
+  /// While `ms` is not 0, the groups give up their leaderships, and stand back until `ms` later.
+  /// The only member of a group stays its leader, and so does an only voter with unlogged state.
   void stand_back(Millis ms) { stand_back_ms_ = ms; }
 
   /// While the node is not permitted to lead, its paced groups start no election.

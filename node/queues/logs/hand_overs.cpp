@@ -13,6 +13,10 @@ namespace warren::queue_logs {
 HandOvers::HandOvers(Links links) : links_(std::move(links)) {
   replica::Pacer& pacer = links_.replica.pacer();
   pacer.defers_transfer = std::bind_front(&HandOvers::defer, this);
+  pacer.has_unlogged_state = [this](metadata::QueueUid uid) {
+    const auto queue = links_.queue(uid);
+    return queue && queue->has_unlogged_backlog();
+  };
   pacer.before_transfer = [this](metadata::QueueUid uid) {
     if (const auto queue = links_.queue(uid)) queue->close_delivery_window();
     links_.propose(uid);

@@ -210,6 +210,21 @@ TEST(TransientBacklogTest, ADrainWaitsForABacklogThatADiscAlarmDelays) {
   });
 }
 
+TEST(TransientBacklogTest, ADiscThatHangsDuringAMoveLosesNothing) {
+  run_planned_move([](BacklogSite& site, std::uint64_t) {
+    site.set_disc_alarm(true);
+    site.set_copies(3);
+    ASSERT_TRUE(site.run_until(30'000, [&site] {
+      return !site.machine(0).app()->group().replica().core(site.uid)->config().single();
+    }));
+    site.machine(0).disc.stall(5'000'000);
+    site.run_for(6'000);
+    EXPECT_TRUE(site.has_unlogged_backlog());
+    site.set_disc_alarm(false);
+    site.machine(0).app()->maintenance().drain(0);
+  });
+}
+
 TEST(TransientBacklogTest, ACrashDuringTheLoggingLosesOnlyTransientMessages) {
   sites::run_seeds(2, 30, [](World& world, std::uint64_t) {
     BacklogSite site(world);
