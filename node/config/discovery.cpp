@@ -67,6 +67,7 @@ std::string_view known_discovery(std::string_view name) {
     name.remove_prefix(kModule.size());
   if (name == "classic_config" || name == "classic" || name == "config") return "classic_config";
   if (name == "dns") return "dns";
+  if (name == "program") return "program";
   if (name == "k8s" || name == "kubernetes") return "k8s";
   return {};
 }

@@ -13,8 +13,8 @@
 
 namespace warren::config {
 
-/// Maps any alias of a discovery backend to classic_config, dns or k8s. Returns an empty name for
-/// other backends.
+/// Maps any alias of a discovery backend to classic_config, dns, k8s or program. Returns an empty
+/// name for other backends.
 std::string_view known_discovery(std::string_view name);
 
 /// Lists the pods of a Kubernetes StatefulSet by their ordinals: `rabbit@broker-0`,

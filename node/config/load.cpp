@@ -412,9 +412,12 @@ Result<void> Loader::check_discovery() const {
     const bool can_ask = out_.has_value("cluster_formation.target_cluster_size_hint");
     return pods || can_ask ? Result<void>() : pods.error();
   }
+  if (constexpr const char* kCommand = "cluster_formation.program.command"; known == "program" && out_.get_string(kCommand).empty())
+    return make_error(Errc::invalid_argument, fmt::format("{}: the peer discovery 'program' needs {}", origin_of(kKey), kCommand));
   if (!known.empty()) return {};
   return make_error(Errc::unsupported,
-                    fmt::format("{}: there is no peer discovery '{}' here. Known are classic_config, dns and k8s",
+                    fmt::format("{}: there is no peer discovery '{}' here. Known are classic_config, dns, k8s and program. "
+                                "docs/operate/clustering.md#discovery-by-a-program has programs for AWS and Consul",
                                 origin_of(kKey), backend));
 }
 

@@ -2,13 +2,16 @@
 
 #include <fmt/format.h>
 
+#include <functional>
 #include <utility>
 #include <vector>
 
 #include "cluster/lifecycle/lifecycle.h"
+#include "cluster/membership/peer_list.h"
 #include "cluster/transport/sockets/resolver.h"
 #include "node/runtime/kubernetes.h"
 #include "node/runtime/node.h"
+#include "node/runtime/shell_command.h"
 
 namespace warren::server {
 
@@ -50,8 +53,7 @@ void PeerDiscovery::form(membership::Done done) {
   };
   if (env_.state().founded())
     return node_.cluster().lifecycle().older_cluster_watch().before_start(formed);
-  if (settings.discovery == "dns" || settings.discovery == "k8s")
-    return operations_.form(dns_peers(), type, formed);
+  if (const auto source = growing_peers()) return operations_.form(*source, type, formed);
   if (!settings.in_kubernetes) return operations_.form(settings.peers, type, formed);
   // The order of the pods is kept, because it names the founder.
   const auto pods = [this](const membership::PeerSource::Found& found) { discover(found); };
@@ -67,47 +69,72 @@ void PeerDiscovery::on_asked_by(const std::string& name) {
 }
 
 void PeerDiscovery::discover(const membership::PeerSource::Found& found) {
-  const std::string& how = node_.settings().cluster.discovery;
-  if (how == "dns" || how == "k8s") return dns_peers().find(found);
+  if (const auto source = growing_peers()) return source->find(found);
   found(node_.settings().cluster.peers);
 }
 
-membership::PeerSource PeerDiscovery::dns_peers() {
-  membership::PeerSource source;
-  source.grows = true;
-  source.size_hint = static_cast<std::size_t>(node_.settings().cluster.size_hint);
-  source.find = [this](const membership::PeerSource::Found& found) {
-    const std::string seed = node_.settings().cluster.dns_hostname;
-    const bool by_dns = node_.settings().cluster.discovery == "dns";
-    if (by_dns && seed.empty())
-      return found(make_error(Errc::invalid_argument,
-                              "cluster_formation.peer_discovery_backend is dns, but "
-                              "cluster_formation.dns.hostname is not set"));
-    std::weak_ptr<char> alive = alive_;
-    const auto job = [this, alive, seed, by_dns,
-                      kubernetes = config::kubernetes_settings(node_.config()), found,
-                      &loop = node_.loop()] {
-      std::vector<std::string> nameless;
-      auto hosts =
-          by_dns ? hosts_behind(seed, nameless) : ask_kubernetes(kubernetes, kKubernetesMs);
-      loop.post(
-          [this, alive, by_dns, found, hosts = std::move(hosts), nameless = std::move(nameless)] {
-            if (alive.expired()) return;
-            node_.loop().refresh();
-            for (const auto& text : nameless)
-              if (news_of_round(text)) env_.warn("peer discovery: " + text);
-            if (!hosts) {
-              if (!by_dns && news_of_round("event: " + hosts.error().text))
-                tell_pod_event(hosts.error().text, true);
-              return found(hosts.error());
-            }
-            found(membership::peers_on_hosts(*hosts, env_.self_name()));
-          });
-    };
-    if (!workers_.run(job))
-      found(make_error(Errc::unavailable, "too many look-ups of names are under way"));
+std::optional<membership::PeerSource> PeerDiscovery::growing_peers() {
+  const auto& settings = node_.settings().cluster;
+  if (settings.discovery == "classic_config") return std::nullopt;
+  const auto find =
+      settings.discovery == "program" ? &PeerDiscovery::ask_program : &PeerDiscovery::look_up_hosts;
+  return membership::PeerSource{std::bind_front(find, this), true,
+                                static_cast<std::size_t>(settings.size_hint)};
+}
+
+/// The program may need the credentials of a cloud, but not those of the broker.
+void PeerDiscovery::ask_program(const membership::PeerSource::Found& found) {
+  const auto is_brokers_secret = [](std::string_view variable) {
+    return variable.starts_with("RABBITMQ_") && is_secret_variable(variable);
   };
-  return source;
+  const std::string self = env_.self_name();
+  const ShellCommand command{node_.config().get_string("cluster_formation.program.command"),
+                             {{"WARREN_NODE", self}},
+                             is_brokers_secret};
+  const auto job = [this, alive = std::weak_ptr(alive_), command, self, found, &loop = node_.loop(),
+                    limit_ms = node_.config().get_int("cluster_formation.program.timeout")] {
+    const Result<std::string> output = output_of_shell(command, limit_ms);
+    auto names = output ? membership::peers_in_list(*output, self) : output.error();
+    if (!names) names = make_error(Errc::unavailable, "the program " + names.error().text);
+    loop.post([this, alive, found, names = std::move(names)] {
+      if (alive.expired()) return;
+      node_.loop().refresh();
+      found(names);
+    });
+  };
+  if (!workers_.run(job))
+    found(make_error(Errc::unavailable, "too many look-ups of names are under way"));
+}
+
+void PeerDiscovery::look_up_hosts(const membership::PeerSource::Found& found) {
+  const std::string seed = node_.settings().cluster.dns_hostname;
+  const bool by_dns = node_.settings().cluster.discovery == "dns";
+  if (by_dns && seed.empty())
+    return found(make_error(Errc::invalid_argument,
+                            "cluster_formation.peer_discovery_backend is dns, but "
+                            "cluster_formation.dns.hostname is not set"));
+  std::weak_ptr<char> alive = alive_;
+  const auto job = [this, alive, seed, by_dns,
+                    kubernetes = config::kubernetes_settings(node_.config()), found,
+                    &loop = node_.loop()] {
+    std::vector<std::string> nameless;
+    auto hosts = by_dns ? hosts_behind(seed, nameless) : ask_kubernetes(kubernetes, kKubernetesMs);
+    loop.post(
+        [this, alive, by_dns, found, hosts = std::move(hosts), nameless = std::move(nameless)] {
+          if (alive.expired()) return;
+          node_.loop().refresh();
+          for (const auto& text : nameless)
+            if (news_of_round(text)) env_.warn("peer discovery: " + text);
+          if (!hosts) {
+            if (!by_dns && news_of_round("event: " + hosts.error().text))
+              tell_pod_event(hosts.error().text, true);
+            return found(hosts.error());
+          }
+          found(membership::peers_on_hosts(*hosts, env_.self_name()));
+        });
+  };
+  if (!workers_.run(job))
+    found(make_error(Errc::unavailable, "too many look-ups of names are under way"));
 }
 
 /// Posts an event for `kubectl get events` if this node uses Kubernetes for discovery. Nothing

@@ -1,8 +1,10 @@
 #pragma once
-// Finds the peers of a first start: in the configuration, in DNS or through Kubernetes. Look-ups
-// block, so they run on other threads. cluster/membership/discovery.h decides what the names mean.
+// Finds the peers of a first start: in the configuration, in DNS, through Kubernetes or from an
+// operator's program. Look-ups block, so they run on other threads. cluster/membership/discovery.h
+// decides what the names mean.
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "cluster/membership/operations.h"
@@ -27,7 +29,10 @@ class PeerDiscovery {
   void discover(const membership::PeerSource::Found& found);
 
  private:
-  membership::PeerSource dns_peers();
+  /// The source of a backend whose list grows while the nodes start, or nothing for a fixed list.
+  std::optional<membership::PeerSource> growing_peers();
+  void look_up_hosts(const membership::PeerSource::Found& found);
+  void ask_program(const membership::PeerSource::Found& found);
   void tell_pod_event(std::string message, bool warning);
   bool news_of_round(const std::string& text);
 

@@ -20,10 +20,11 @@ TEST_F(HonestStartTest, AnUnknownPeerDiscoveryStopsTheStart) {
   const std::string key = "cluster_formation.peer_discovery_backend = ";
   for (const char* name : {"foo", "consul", "rabbit_peer_discovery_etcd", "aws", "dns2"}) {
     const std::string text = refusal(key + name + "\n");
-    EXPECT_TRUE(contains(text, name) && contains(text, "classic_config, dns and k8s") &&
-                contains(text, "rabbitmq.conf:1"))
+    EXPECT_TRUE(contains(text, name) && contains(text, "classic_config, dns, k8s and program") &&
+                contains(text, "programs for AWS and Consul") && contains(text, "rabbitmq.conf:1"))
         << text;
   }
+  EXPECT_TRUE(contains(refusal(key + "program\n"), "needs cluster_formation.program.command"));
   files.add("/etc/rabbitmq/advanced.config",
             "[{rabbit, [{cluster_formation, [{peer_discovery_backend, foo}]}]}].");
   conf("");
