@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "cluster/metadata/freshness.h"
+#include "cluster/metadata/leases/freshness.h"
 #include "node/access/identity.h"
 #include "node/access/remote_backend.h"
 #include "node/access/sasl.h"

@@ -2,7 +2,7 @@
 
 #include "base/feature_list.h"
 #include "cluster/membership/majority.h"
-#include "cluster/metadata/leases.h"
+#include "cluster/metadata/leases/leases.h"
 #include "cluster/metadata/sweep.h"
 #include "cluster/replica/pacer.h"
 #include "cluster/replica/views/replica_memory.h"

@@ -6,7 +6,7 @@
 #include "base/scheduler.h"
 #include "cluster/membership/member_table.h"
 #include "cluster/metadata/fence.h"
-#include "cluster/metadata/freshness_gate.h"
+#include "cluster/metadata/leases/freshness_gate.h"
 #include "cluster/metadata/proposer.h"
 #include "cluster/replica/replica_node.h"
 #include "cluster/replica/rollback_guard.h"

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "base/clock.h"
-#include "cluster/metadata/freshness.h"
+#include "cluster/metadata/leases/freshness.h"
 
 namespace warren::broker {
 

@@ -1,5 +1,5 @@
 // When a node holds a lease on the catalogue, and how long a change waits for other nodes' leases.
-#include "cluster/metadata/leases.h"
+#include "cluster/metadata/leases/leases.h"
 
 #include <tuple>
 

@@ -3,7 +3,7 @@
 // shipped, put together as a real node does it, and the clients who are connected to this node.
 
 #include "cluster/metadata/fence.h"
-#include "cluster/metadata/leases.h"
+#include "cluster/metadata/leases/leases.h"
 #include "cluster/metadata/proposer.h"
 #include "cluster/replica/replica_node.h"
 #include "tests/simulation/metadata/metadata_keeper.h"

@@ -1,6 +1,6 @@
-#include "cluster/metadata/freshness_gate.h"
+#include "cluster/metadata/leases/freshness_gate.h"
 
-#include "cluster/metadata/leases.h"
+#include "cluster/metadata/leases/leases.h"
 
 namespace warren::metadata {
 

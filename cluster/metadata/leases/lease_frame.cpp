@@ -1,4 +1,4 @@
-#include "cluster/metadata/lease_frame.h"
+#include "cluster/metadata/leases/lease_frame.h"
 
 #include "base/bytes.h"
 

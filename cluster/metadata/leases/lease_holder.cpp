@@ -1,4 +1,4 @@
-#include "cluster/metadata/lease_holder.h"
+#include "cluster/metadata/leases/lease_holder.h"
 
 #include <algorithm>
 

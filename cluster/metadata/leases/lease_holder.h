@@ -5,7 +5,7 @@
 #include <map>
 #include <vector>
 
-#include "cluster/metadata/lease_frame.h"
+#include "cluster/metadata/leases/lease_frame.h"
 #include "cluster/raft/config.h"
 
 namespace warren::metadata {

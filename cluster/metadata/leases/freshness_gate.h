@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "cluster/metadata/freshness.h"
+#include "cluster/metadata/leases/freshness.h"
 
 namespace warren::metadata {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/metadata/lease_holder.h"
+#include "cluster/metadata/leases/lease_holder.h"
 #include "cluster/raft/core.h"
 
 namespace warren::metadata {

@@ -1,4 +1,4 @@
-#include "cluster/metadata/leases.h"
+#include "cluster/metadata/leases/leases.h"
 
 #include <algorithm>
 #include <limits>
