@@ -91,6 +91,7 @@
   FLAG(quorum_queue, required, "replicated queues")                                                \
   FLAG(quotas, stable,                                                                             \
        "virtual hosts and users may have limits on publish rates, stored bytes and MQTT state")    \
+  FLAG(rabbitmq_hashes, stable, "new hash exchanges choose the same queues as RabbitMQ")           \
   FLAG(replicated_classic_queues, stable,                                                          \
        "durable classic queues have a copy on several disc nodes")                                 \
   FLAG(replicated_queues, stable, "quorum queues have a copy on several disc nodes")               \

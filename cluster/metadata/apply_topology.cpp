@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "cluster/metadata/applier.h"
 #include "cluster/metadata/equivalence.h"
+#include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/own.h"
 #include "cluster/metadata/sweep.h"
 #include "cluster/raft/mutant.h"
@@ -60,6 +61,21 @@ auto find_binding_of(Vhost& vhost, const std::string& name, bool is_queue) {
   const auto to = vhost.bindings.find({at->source, at->destination, at->to_queue, at->routing_key, at->arguments});
   WARREN_ASSERT(to != vhost.bindings.end());
   return to;
+}
+
+/// Returns the wanted rank if it is free, and otherwise the one behind the last binding. Each node
+/// sweeps the bindings of deleted objects at its own pace, so these must not count.
+std::uint64_t free_rank(const Catalogue& catalogue, const Vhost& vhost, const BindingDef& def) {
+  std::uint64_t highest = 0;
+  bool is_free = def.rank != 0;
+  for (auto at = vhost.bindings.lower_bound({def.source, "", false, "", ""});
+       at != vhost.bindings.end() && at->first.source == def.source; ++at) {
+    const std::uint64_t rank = at->second.rank;
+    if ((rank <= highest && rank != def.rank) || is_deleted(catalogue, at->second)) continue;
+    highest = std::max(highest, rank);
+    is_free = is_free && rank != def.rank;
+  }
+  return is_free ? def.rank : highest + 1;
 }
 
 Result<void> check_alteration(const QueueDef& queue, const AlterQueue& command) {
@@ -361,11 +377,13 @@ Result<void> Applier::bind(const Bind& command) {
   if (auto ok = check_table("the binding to", asked.destination, asked.arguments); !ok) return ok;
   BindingDef def = normalised(asked);
   BindingKey key = binding_key(def);
-  if ((*vhost)->bindings.contains(key)) {
+  if (const auto known = (*vhost)->bindings.find(key); known != (*vhost)->bindings.end()) {
     // It may have been one to a queue of a member's own.
-    if (const auto* queue = c_.find_queue(def.vhost, def.destination); def.to_queue && queue->uid >= kOwnUids) put_row(def);
+    if (const auto* queue = c_.find_queue(def.vhost, def.destination); def.to_queue && queue->uid >= kOwnUids)
+      put_row(known->second);
     return {};
   }
+  def.rank = ranks_bindings((*vhost)->exchanges.at(def.source)) ? free_rank(c_, **vhost, def) : 0;
   if (!is_own(c_, def)) put_row(def);
   effect(BindingPut{def});
   index_binding(**vhost, std::move(key), std::move(def));

@@ -2,6 +2,7 @@
 
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/group_arguments.h"
+#include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/inert.h"
 
 #include <fmt/format.h>
@@ -147,6 +148,10 @@ std::optional<std::string> find_inequivalence(const ExchangeDef& existing,
   if (auto text = compare_argument("alternate-exchange", place, existing.arguments,
                                    requested.arguments))
     return text;
+  if (const auto wanted = requested_hash_algorithm(requested);
+      wanted && *wanted != existing.hash_algorithm)
+    return differs(kHashAlgorithmArgument, place, std::string_view(hash_algorithm_name(*wanted)),
+                   std::string_view(hash_algorithm_name(existing.hash_algorithm)));
   if (existing.type == "x-delayed-message")
     return compare_argument("x-delayed-type", place, existing.arguments, requested.arguments);
   return std::nullopt;

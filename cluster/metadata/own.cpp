@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "cluster/metadata/applier.h"
+#include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/sweep.h"
 
 namespace warren::metadata {
@@ -18,6 +19,10 @@ Error needs_agreement() {
 }
 
 }  // namespace
+
+bool needs_agreed_bindings(const ExchangeDef& source) {
+  return source.auto_delete || ranks_bindings(source);
+}
 
 Result<void> Applier::own(const DeclareQueue& command) {
   const QueueDef& def = command.def;
@@ -36,7 +41,7 @@ Result<void> Applier::own(const DeclareQueue& command) {
 
 Result<void> Applier::own(const Bind& command) {
   const ExchangeDef* source = c_.find_exchange(command.def.vhost, command.def.source);
-  if (!is_own(c_, command.def) || (source != nullptr && source->auto_delete))
+  if (!is_own(c_, command.def) || (source != nullptr && needs_agreed_bindings(*source)))
     return needs_agreement();
   return bind(command);
 }

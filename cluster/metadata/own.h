@@ -44,4 +44,8 @@ class NodeLocalQueues {
   Catalogue& c_;
 };
 
+/// Whether all members must agree on the bindings of the exchange, even on those to node-local
+/// queues. An auto-delete exchange ends with its last binding, and a hash ring needs one order.
+bool needs_agreed_bindings(const ExchangeDef& source);
+
 }  // namespace warren::metadata

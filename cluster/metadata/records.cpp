@@ -104,9 +104,11 @@ void write(const ExchangeDef& from, pb::Exchange& to) {
   to.set_internal(from.internal);
   to.set_arguments(from.arguments.encode());
   to.set_user(from.user);
+  to.set_hashes_like_rabbitmq(from.hash_algorithm == HashAlgorithm::rabbitmq);
 }
 
 bool read(const pb::Exchange& from, ExchangeDef& to) {
+  to.hash_algorithm = from.hashes_like_rabbitmq() ? HashAlgorithm::rabbitmq : HashAlgorithm::warren;
   to.vhost = from.vhost();
   to.name = from.name();
   to.type = from.type();
@@ -221,6 +223,7 @@ void write(const BindingDef& from, pb::Binding& to) {
   to.set_destination(from.destination);
   to.set_to_exchange(!from.to_queue);
   to.set_routing_key(from.routing_key);
+  to.set_rank(from.rank);
   to.set_arguments(from.arguments.encode());
 }
 
@@ -230,6 +233,7 @@ bool read(const pb::Binding& from, BindingDef& to) {
   to.destination = from.destination();
   to.to_queue = !from.to_exchange();
   to.routing_key = from.routing_key();
+  to.rank = from.rank();
   return read_table(from.arguments(), to.arguments);
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/metadata/applier.h"
+#include "cluster/metadata/hash_exchange.h"
 
 namespace warren::metadata {
 
@@ -64,6 +65,7 @@ class ObstacleSearch {
   Found operator()(const DeleteQueue& c) const { return of_queue(c.vhost, c.name); }
   Found operator()(const Bind& c) const {
     if (const Found found = of_exchange(c.def.vhost, c.def.source)) return found;
+    if (const Found found = of_ranks(c.def.vhost, c.def.source)) return found;
     return c.def.to_queue ? of_queue(c.def.vhost, c.def.destination)
                           : of_exchange(c.def.vhost, c.def.destination);
   }
@@ -126,6 +128,18 @@ class ObstacleSearch {
     if (vhost == nullptr) return {};
     const auto at = vhost->queues.find(name);
     return at == vhost->queues.end() ? Found() : of_uid(at->second->uid);
+  }
+
+  /// The rank of a new binding depends on the others, and one to an auto-delete exchange may end in
+  /// the sweep.
+  Found of_ranks(const std::string& vhost_name, const std::string& source) const {
+    const Vhost* vhost = swept(vhost_name);
+    const ExchangeDef* exchange = catalogue_.find_exchange(vhost_name, source);
+    if (vhost == nullptr || exchange == nullptr || !ranks_bindings(*exchange)) return {};
+    for (auto at = vhost->bindings.lower_bound({source, "", false, "", ""});
+         at != vhost->bindings.end() && at->first.source == source; ++at)
+      if (!at->first.to_queue && of_exchange(vhost_name, at->first.destination)) return Obstacle{};
+    return {};
   }
 
   /// There is no obstacle if the exchange has no logged binding, or if its first one will stay.

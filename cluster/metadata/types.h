@@ -53,6 +53,9 @@ struct TopicPermissionDef {
   bool operator==(const TopicPermissionDef&) const = default;
 };
 
+/// How a hash exchange chooses a queue. Releases before 0.8.0 had only the first algorithm.
+enum class HashAlgorithm : std::uint8_t { warren, rabbitmq };
+
 struct ExchangeDef {
   std::string vhost, name;
   std::string type;  ///< direct, fanout, topic, headers, x-...
@@ -61,6 +64,7 @@ struct ExchangeDef {
   bool internal{false};
   FieldTable arguments;
   std::string user;  ///< who declared it
+  HashAlgorithm hash_algorithm{HashAlgorithm::warren};
   bool operator==(const ExchangeDef&) const = default;
 };
 
@@ -123,6 +127,9 @@ struct BindingDef {
   bool to_queue{true};      ///< false: destination is an exchange
   std::string routing_key;
   FieldTable arguments;
+  /// The place among the bindings of a source that ranks_bindings(), and otherwise 0. It is no part
+  /// of the binding's identity. A Bind with 0 or a taken rank puts a new binding last.
+  std::uint64_t rank{0};
   bool operator==(const BindingDef&) const = default;
 };
 

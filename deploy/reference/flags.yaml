@@ -46,6 +46,7 @@ notes:
   queue_safeguards: See [protected queues](../operate/policies.md#protected-queues).
   quotas: See [quotas](../operate/quotas.md).
   requeue_to: See [returned messages](../develop/consuming.md#the-order-of-returned-messages).
+  rabbitmq_hashes: See [hash exchanges](../develop/exchanges.md#hash-exchanges).
   restore_marks: See [live messages](../operate/backup.md#a-restore-never-removes-live-messages).
   shared_bodies: See [a message in many queues](bodies-on-disc.md#a-message-in-many-queues).
   standby: See [standby clusters](../operate/standby.md).

@@ -82,13 +82,14 @@ void Broker::decide(metadata::Command command, std::function<void(Result<void>)>
   }
   if (const auto* bind = std::get_if<metadata::Bind>(&command)) {
     const auto* source = catalogue_.find_exchange(bind->def.vhost, bind->def.source);
-    if (source != nullptr && source->auto_delete) return have_agreed(*bind, std::move(done));
+    if (source != nullptr && metadata::needs_agreed_bindings(*source))
+      return have_agreed(*bind, std::move(done));
   }
   if (auto made = change(command, true, true); !made) return done(made.error());
   pipes_.tell_own(encode_command(command), false, [done = std::move(done)](bool) { done({}); });
 }
 
-/// An auto-delete exchange ends with its last binding, so all members must agree on its bindings.
+/// All members must agree on this binding.
 /// The queue and its bindings are therefore written to the log first. All later commands for the
 /// queue also go through the log, after those that the other nodes have already received.
 void Broker::have_agreed(const metadata::Bind& bind, std::function<void(Result<void>)> done) {

@@ -11,6 +11,7 @@
 #include "node/broker/obeyed_settings.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/broker/owners/local_owners.h"
+#include "node/broker/routing/exchange_types.h"
 #include "node/clients/client_session.h"
 #include "node/clients/stranded_queue.h"
 
@@ -150,7 +151,10 @@ void Topology::declare_exchange(const metadata::ExchangeDef& def, const Done<boo
   const auto exists = may_declare_exchange(caller_.broker(), caller_.asker(), def);
   if (!exists) return fail_or_retry(exists.error(), operation, done, again);
   if (*exists) return done(false);
-  apply(metadata::DeclareExchange{def}, operation, as_made(done), again);
+  metadata::DeclareExchange declare{def};
+  declare.def.hash_algorithm =
+      routing::new_hash_algorithm(def, caller_.broker().catalogue().cluster().flags);
+  apply(declare, operation, as_made(done), again);
 }
 
 void Topology::delete_exchange(const std::string& name, bool if_unused, const Done<>& done,

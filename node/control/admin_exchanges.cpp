@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/walk.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/routing/holding.h"
@@ -47,6 +48,8 @@ json::object exchange_row(const AdminCall& call, const metadata::ExchangeDef& de
                    {"arguments", table_json(def.arguments)},
                    {"policy", policy == nullptr ? "" : policy->name},
                    {"user_who_performed_action", def.user}};
+  if (is_hash_exchange(def))
+    row[metadata::kHashAlgorithmField] = hash_algorithm_name(def.hash_algorithm);
   // The queue of an exchange that deduplicates holds its keys too, so its length is not the number
   // of delayed messages.
   const auto holding = broker::routing::holding_of(def);

@@ -6,6 +6,7 @@
 
 #include "base/error_cause.h"
 #include "base/feature_list.h"
+#include "cluster/metadata/hash_exchange.h"
 #include "cluster/metadata/walk.h"
 #include "node/broker/attribution.h"
 #include "node/broker/client.h"
@@ -25,13 +26,14 @@ namespace {
 void list_bindings(AdminCall& call) {
   const auto row = [](const AdminCall& call, const std::string& source,
                       const std::string& destination, bool to_queue, const std::string& key,
-                      json::array arguments) {
+                      json::array arguments, std::uint64_t rank = 0) {
     call.sink->row({{"source_name", source},
                     {"source_kind", "exchange"},
                     {"destination_name", destination},
                     {"destination_kind", to_queue ? "queue" : "exchange"},
                     {"routing_key", key},
                     {"arguments", std::move(arguments)},
+                    {metadata::kRankField, rank},
                     {"vhost", call.vhost()}});
   };
   call.in_slices("list_bindings", [row, implicit = true, queues = metadata::Walk<std::string>(),
@@ -48,7 +50,7 @@ void list_bindings(AdminCall& call) {
     return bindings.some(vhost->bindings, 1, [&](const auto&, const auto& def) {
       if (is_deleted(call.broker().catalogue(), def)) return;
       row(call, def.source, def.destination, def.to_queue, def.routing_key,
-          table_json(def.arguments));
+          table_json(def.arguments), def.rank);
     });
   });
 }

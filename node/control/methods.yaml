@@ -25,7 +25,7 @@ listings:
   list_exchanges:
     arguments: '`name` (only this one)'
     result: name type durable auto_delete internal arguments policy user_who_performed_action messages_delayed +
-      vhost
+      vhost hash_algorithm
   list_delayed:
     result: vhost name messages_delayed, of exchanges whose delayed messages this node keeps as their leader
   list_delayed_messages:
@@ -39,7 +39,7 @@ listings:
     result: '{"handled", "too_late", "found", "messages", "next", "total", "until"}, or {"postponed"} if nothing
       was done; a step of those three methods'
   list_bindings:
-    result: source_name source_kind destination_name destination_kind routing_key arguments + vhost (with the implicit
+    result: source_name source_kind destination_name destination_kind routing_key arguments + vhost rank (with the implicit
       default-exchange ones)
   list_connections:
     arguments: 'sessions_of: the row of the connection of that name also has `sessions`. select{vhosts[] user connection}:

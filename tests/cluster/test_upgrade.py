@@ -69,6 +69,7 @@ def test_CLU_25_flags_of_one_release(bed):
         "named_bodies", "native_messages", "node_health", "node_zones", "offset_origins", "offset_times",
         "paced_recovery", "partial_snapshots",
         "paused_queues", "policy_texts", "publisher_fences", "purge_ids", "queue_safeguards", "quotas",
+        "rabbitmq_hashes",
         "replicated_classic_queues", "replicated_queues", "replicated_streams", "requeue_to", "restore_marks",
         "shared_bodies", "standby", "stored_keys", "stream_compaction", "stream_protocol", "witness"])
     for which in ("quorum_queue", "all"):

@@ -83,6 +83,10 @@ class Admission {
     if ((holding.by_argument || own_header) && !catalogue_.has_flag(Feature::extended_arguments))
       return needs_flag(
           fmt::format("delay or deduplication by the arguments of exchange '{}'", def.name));
+    if (def.hash_algorithm == metadata::HashAlgorithm::rabbitmq &&
+        !catalogue_.has_flag(Feature::rabbitmq_hashes))
+      return needs_flag(fmt::format("the hash algorithm rabbitmq of exchange '{}'", def.name),
+                        Feature::rabbitmq_hashes);
     if (auto known = check_inert(def.name, def.arguments); !known) return known;
     return check_size("arguments of exchange", def.name, def.arguments);
   }
@@ -134,10 +138,10 @@ class Admission {
     return make_error(Errc::invalid_argument,
                       fmt::format("the name '{}' is reserved for 'rabbitmqctl migrate'", name));
   }
-  static Error needs_flag(const std::string& what) {
+  static Error needs_flag(const std::string& what, Feature flag = Feature::extended_arguments) {
     return make_error(Errc::invalid_argument,
                       fmt::format("{} needs the feature flag {}, which is not enabled", what,
-                                  feature_name(Feature::extended_arguments)));
+                                  feature_name(flag)));
   }
   static Error too_large(std::string_view what, std::string_view name) {
     return make_error(Errc::invalid_argument,

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cluster/metadata/balancing_record.h"
 #include "cluster/metadata/group_arguments.h"
+#include "cluster/metadata/hash_exchange.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/former_arguments.h"
 #include "node/broker/definitions/json_values.h"
@@ -282,6 +283,8 @@ std::optional<json::object> DefinitionsExport::exchange(const metadata::Exchange
   out["durable"] = def.durable;
   out["auto_delete"] = def.auto_delete;
   out["internal"] = def.internal;
+  if (is_hash_exchange(def))
+    out[metadata::kHashAlgorithmField] = hash_algorithm_name(def.hash_algorithm);
   out["arguments"] = table_to_json(def.arguments);
   return out;
 }
@@ -298,6 +301,7 @@ std::optional<json::object> DefinitionsExport::binding(const metadata::BindingDe
   out["destination_type"] = def.to_queue ? "queue" : "exchange";
   put_name(out, "routing_key", def.routing_key);
   out["arguments"] = table_to_json(def.arguments);
+  if (def.rank != 0) out[metadata::kRankField] = def.rank;
   return out;
 }
 

@@ -3,6 +3,7 @@
 #include "cluster/metadata/balancing_record.h"
 #include "cluster/metadata/equivalence.h"
 #include "cluster/metadata/group_arguments.h"
+#include "cluster/metadata/hash_exchange.h"
 #include "node/access/access.h"
 #include "node/access/patterns.h"
 #include "node/broker/definitions/admission.h"
@@ -42,6 +43,9 @@ constexpr const char* kImported = "imported_definition_hash_value";
 
 /// The most objects that the warnings of an import name.
 constexpr std::size_t kWarnedObjectsMax = 20;
+
+/// Every JSON reader keeps such a number exactly.
+constexpr std::int64_t kRankMax = std::int64_t{1} << 53;
 
 /// RabbitMQ 4 names a queue type by its module in some places, and no type by "undefined".
 std::string plain_queue_type(std::string word) {
@@ -324,7 +328,33 @@ class Importer {
     if (auto ok = routing::validate_exchange(def); !ok) return named(fields, ok.error());
     if (auto ok = validate_exchange_arguments(without_inert_mark(def)); !ok) return named(fields, ok.error());
     if (auto ok = check_count(fields, def.arguments); !ok) return ok;
+    if (auto ok = take_hash_algorithm(fields, def); !ok) return ok;
     return emit(fields, metadata::DeclareExchange{std::move(def)});
+  }
+
+  Result<void> take_hash_algorithm(const Fields& fields, metadata::ExchangeDef& def) {
+    if (!is_hash_exchange(def)) return {};
+    const auto usual = routing::new_hash_algorithm(def, work_.cluster().flags);
+    const bool is_named = fields.find(metadata::kHashAlgorithmField) != nullptr || requested_hash_algorithm(def);
+    const bool keeps_former = !is_named && may_be_own_export(document_, "exchanges");
+    std::string name;
+    WARREN_TAKE(name, fields.text(metadata::kHashAlgorithmField,
+                                  hash_algorithm_name(keeps_former ? metadata::HashAlgorithm::warren : usual)));
+    const auto algorithm = metadata::parse_hash_algorithm(name);
+    if (!algorithm) return fields.wrong("hash_algorithm must be rabbitmq or warren");
+    def.hash_algorithm = *algorithm;
+    if (is_named || !options_.left_out || options_.left_out->size() >= kWarnedObjectsMax) return {};
+    if (usual != *algorithm)
+      options_.left_out->push_back(fmt::format(
+          "{} chooses queues as releases before 0.8.0 did; it chooses RabbitMQ's if it has "
+          "\"hash_algorithm\": \"rabbitmq\" when it is first imported",
+          fields.what()));
+    else if (ranks_bindings(def) && level_of_document(document_))
+      options_.left_out->push_back(fmt::format(
+          "{} chooses queues by the order of its bindings, and RabbitMQ does not export that order; compare "
+          "'rabbitmq-diagnostics consistent_hash_exchange_ring_state' there with the ranks in 'list_bindings'",
+          fields.what()));
+    return {};
   }
 
   Result<void> queue(Fields& fields) {
@@ -397,6 +427,10 @@ class Importer {
     def.to_queue = kind == "queue";
     WARREN_TAKE(def.routing_key, fields.text("routing_key", ""));
     if (auto ok = arguments(fields, def.arguments); !ok) return ok;
+    std::int64_t rank = 0;
+    WARREN_TAKE(rank, fields.integer(metadata::kRankField, 0));
+    if (rank < 0 || rank > kRankMax) return fields.wrong(fmt::format("rank must be between 0 and {}", kRankMax));
+    def.rank = static_cast<std::uint64_t>(rank);
     if (def.source.empty()) return {};  // implicit: every queue has it
     const auto* source = work_.find_exchange(def.vhost, def.source);
     const bool reaches = def.to_queue

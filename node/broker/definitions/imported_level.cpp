@@ -28,6 +28,15 @@ bool is_unused_cluster(const metadata::Catalogue& catalogue) {
          });
 }
 
+/// Only the export of one virtual host has a version, and objects without a virtual host.
+bool is_export_of_vhost(const boost::json::object& document, std::string_view section) {
+  const boost::json::value* objects = document.if_contains(section);
+  if (!document.contains("rabbit_version") || objects == nullptr || !objects->is_array())
+    return false;
+  const boost::json::value* first = objects->get_array().if_contains(0);
+  return first != nullptr && first->is_object() && !first->get_object().contains("vhost");
+}
+
 const char* difference(CompatLevel source, CompatLevel own) {
   if (own == CompatLevel::v3_10) return "lack the default delivery limit and priorities";
   if (source == CompatLevel::v3_10) return "get the default delivery limit and priorities";
@@ -82,12 +91,14 @@ bool predates_message_groups(const boost::json::object& document) {
     constexpr std::string_view kEarlier[] = {"0.1.", "0.2.", "0.3.", "0.4.", "0.5."};
     return std::ranges::count(kEarlier, version.substr(0, 4)) != 0;
   }
-  // Only the export of one virtual host has this field, and queues without a virtual host.
-  const boost::json::value* queues = document.if_contains("queues");
-  if (!document.contains("rabbit_version") || queues == nullptr || !queues->is_array())
-    return false;
-  const boost::json::value* first = queues->get_array().if_contains(0);
-  return first != nullptr && first->is_object() && !first->get_object().contains("vhost");
+  return is_export_of_vhost(document, "queues");
+}
+
+bool may_be_own_export(const boost::json::object& document, std::string_view section) {
+  if (document.contains("product_name")) return header_text(document, "product_name") == "Warren";
+  const auto level = level_of_document(document);
+  return level && header_text(document, "rabbit_version") == rabbitmq_version(*level) &&
+         is_export_of_vhost(document, section);
 }
 
 }  // namespace warren::broker

@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "cluster/metadata/catalogue.h"
 
@@ -28,5 +29,9 @@ std::optional<metadata::CompatLevel> level_of_document(const boost::json::object
 /// Whether the document may be an export of a release that ignored the arguments for message
 /// groups. The export of one virtual host names no release, so it always may.
 bool predates_message_groups(const boost::json::object& document);
+
+/// Whether Warren may have exported the document, which has objects in the list `section`. Its
+/// export of one virtual host looks like that of the RabbitMQ whose version it names.
+bool may_be_own_export(const boost::json::object& document, std::string_view section);
 
 }  // namespace warren::broker

@@ -1,9 +1,11 @@
 #include "node/broker/routing/exchange_types.h"
 
 #include "base/feature_list.h"
+#include "cluster/metadata/hash_exchange.h"
 #include "node/broker/routing/direct.h"
 #include "node/broker/routing/fanout.h"
 #include "node/broker/routing/federation_upstream.h"
+#include "node/broker/routing/hash_ring.h"
 #include "node/broker/routing/hashing.h"
 #include "node/broker/routing/headers.h"
 #include "node/broker/routing/holding.h"
@@ -21,10 +23,7 @@ Error refused(std::string text) { return make_error(Errc::invalid_argument, std:
 
 /// The type that decides about routing: behind a delayed exchange stands another one.
 std::string_view routing_type(const metadata::ExchangeDef& def) {
-  if (def.type == kDeduplicatingType) return "fanout";
-  if (def.type != kDelayedType) return def.type;
-  const FieldValue* inner = def.arguments.find("x-delayed-type");
-  return inner == nullptr ? std::string_view{} : inner->as_string().value_or("");
+  return def.type == kDeduplicatingType ? "fanout" : metadata::inner_type(def);
 }
 
 /// Keeps nothing and routes nowhere: exchanges of a type that this version does not know.
@@ -106,11 +105,22 @@ Result<void> validate_exchange(const metadata::ExchangeDef& def) {
       type == kFederationUpstreamType && (hops == nullptr || !hops->as_int()))
     return refused("Argument x-max-hops must be an integer");
   if (auto valid = validate_holding(def); !valid) return valid;
+  if (metadata::is_hash_exchange(def) && !metadata::requested_hash_algorithm(def) &&
+      def.arguments.find(metadata::kHashAlgorithmArgument) != nullptr)
+    return refused("Invalid argument, 'x-hash-algorithm' must be rabbitmq or warren");
   return type == "x-consistent-hash" ? validate_hash(def) : Result<void>{};
 }
 
+metadata::HashAlgorithm new_hash_algorithm(const metadata::ExchangeDef& def,
+                                           std::span<const std::string> flags) {
+  using enum metadata::HashAlgorithm;
+  const bool is_available =
+      metadata::is_hash_exchange(def) && has_feature(flags, Feature::rabbitmq_hashes);
+  return metadata::requested_hash_algorithm(def).value_or(is_available ? rabbitmq : warren);
+}
+
 bool same_routing(const metadata::ExchangeDef& a, const metadata::ExchangeDef& b) {
-  if (a.type != b.type) return false;
+  if (a.type != b.type || a.hash_algorithm != b.hash_algorithm) return false;
   for (const char* name : {"x-delayed-type", "hash-header", "hash-property", "x-max-hops",
                            "x-downstream-name", "x-downstream-vhost"}) {
     const FieldValue* x = a.arguments.find(name);
@@ -143,8 +153,9 @@ std::unique_ptr<Matcher> make_matcher(const metadata::ExchangeDef& def) {
   if (type == "fanout") return std::make_unique<FanoutMatcher>();
   if (type == "topic") return std::make_unique<TopicExchangeMatcher>();
   if (type == "headers") return std::make_unique<HeadersMatcher>();
+  if (metadata::ranks_bindings(def)) return std::make_unique<HashRingMatcher>(def);
   if (type == "x-consistent-hash") return std::make_unique<ConsistentHashMatcher>(def);
-  if (type == "x-modulus-hash") return std::make_unique<ModulusHashMatcher>();
+  if (type == "x-modulus-hash") return std::make_unique<ModulusHashMatcher>(def.hash_algorithm);
   if (type == "x-random") return std::make_unique<RandomMatcher>(false);
   if (type == "x-local-random") return std::make_unique<RandomMatcher>(true);
   if (type == kFederationUpstreamType) return std::make_unique<FederationUpstreamMatcher>(def);

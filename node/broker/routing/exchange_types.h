@@ -33,6 +33,10 @@ std::optional<Feature> flag_of_type(std::string_view type);
 ///         hash-property, x-delayed-type (DLY-1), x-cache-size and x-cache-ttl (QUE-37).
 Result<void> validate_exchange(const metadata::ExchangeDef& def);
 
+/// The algorithm of an exchange that is created now, in a cluster with these feature flags.
+metadata::HashAlgorithm new_hash_algorithm(const metadata::ExchangeDef& def,
+                                           std::span<const std::string> flags);
+
 /// True when bindings mean the same under both definitions: same type, and the same of those
 /// arguments that the type gives a meaning to.
 bool same_routing(const metadata::ExchangeDef& a, const metadata::ExchangeDef& b);

@@ -2,6 +2,7 @@
 
 #include "node/message/properties.h"
 #include "node/broker/routing/header_fields.h"
+#include "node/broker/routing/rabbitmq_hash.h"
 #include "node/broker/routing/stable_hash.h"
 
 #include <bit>
@@ -60,13 +61,13 @@ std::optional<std::uint64_t> hash_weight(std::string_view key) {
   return weight;
 }
 
-ConsistentHashMatcher::ConsistentHashMatcher(const metadata::ExchangeDef& def) {
+HashedPart::HashedPart(const metadata::ExchangeDef& def) {
   const auto text = [&](std::string_view name) {
     const FieldValue* value = def.arguments.find(name);
     return value == nullptr ? std::string{} : std::string(value->as_string().value_or(""));
   };
-  header_ = text("hash-header");
-  property_ = text("hash-property");
+  header = text("hash-header");
+  property = text("hash-property");
 }
 
 void ConsistentHashMatcher::rebuild(DestId dest, std::uint64_t name_hash) {
@@ -101,18 +102,18 @@ bool ConsistentHashMatcher::remove(const BindingRef& b) {
 }
 
 std::uint64_t ConsistentHashMatcher::input_hash(const RouteInput& input) const {
-  if (!header_.empty()) {
+  if (!hashed_.header.empty()) {
     std::vector<HeaderField> fields;
     read_fields(input.headers, fields);
     for (const HeaderField& field : fields)
-      if (field.name == header_) return value_hash(field);
+      if (field.name == hashed_.header) return value_hash(field);
     return 0;
   }
-  if (!property_.empty()) {
+  if (!hashed_.property.empty()) {
     amqp::PropertiesScan scan;
     if (!amqp::scan_properties(input.properties, scan)) return 0;
-    if (property_ == "message_id") return stable_hash(scan.message_id);
-    if (property_ == "correlation_id") return stable_hash(scan.correlation_id);
+    if (hashed_.property == "message_id") return stable_hash(scan.message_id);
+    if (hashed_.property == "correlation_id") return stable_hash(scan.correlation_id);
     return stable_mix(scan.timestamp);
   }
   return stable_hash(input.key);
@@ -161,7 +162,10 @@ void ModulusHashMatcher::route(const RouteInput& input, Matches& out) {
     for (const auto& [dest, unused] : bindings_) order_.push_back(dest.second);
   if (order_.empty()) return;
   // A deleted queue keeps its bindings until they are swept. The next queue stands in for it.
-  const std::size_t first = stable_hash(input.key) % order_.size();
+  const std::uint64_t hash = algorithm_ == metadata::HashAlgorithm::rabbitmq
+                                 ? rabbitmq_hash::of_keys(input.key, input.extra_keys)
+                                 : stable_hash(input.key);
+  const std::size_t first = hash % order_.size();
   for (std::size_t n = 0; n < order_.size(); ++n)
     if (const DestId dest = order_[(first + n) % order_.size()]; out.present(dest)) return out.add(dest);
 }

@@ -27,6 +27,7 @@ struct BindingRef {
   std::string_view key;
   std::uint32_t args;              ///< number of the encoded arguments; 0 = none
   const FieldTable& arguments;
+  std::uint64_t rank{0};           ///< as BindingDef::rank
 };
 
 /// The message's side.

@@ -277,7 +277,7 @@ void VhostRouter::bind(const metadata::BindingDef& def) {
   const DestId dest = t_->acquire(def.to_queue ? t_->queue_names : t_->exchange_names,
                                   def.destination);
   const std::uint32_t args = t_->acquire_arguments(def.arguments);
-  if (!x->matcher->add({dest, def.destination, def.routing_key, args, def.arguments})) {
+  if (!x->matcher->add({dest, def.destination, def.routing_key, args, def.arguments, def.rank})) {
     t_->release(dest);
     t_->release_arguments(args);
     return;

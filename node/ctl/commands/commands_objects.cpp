@@ -60,7 +60,7 @@ const Command kTable[] = {
      .flags = kApp | kVhost | kRows,
      .banner = "Listing exchanges for vhost {vhost} ...",
      .columns = "name type=atom durable=bool auto_delete=bool internal=bool arguments=table policy "
-                "user_who_performed_action vhost messages_delayed",
+                "user_who_performed_action vhost messages_delayed hash_algorithm",
      .default_columns = "name type",
      .old_banner = "Listing exchanges ..."},
     {.name = "list_bindings",
@@ -71,7 +71,7 @@ const Command kTable[] = {
      .flags = kApp | kVhost | kRows,
      .banner = "Listing bindings for vhost {vhost}...",
      .columns = "source_name source_kind=atom destination_name destination_kind=atom routing_key "
-                "arguments=table vhost",
+                "arguments=table vhost rank",
      .default_columns =
          "source_name source_kind destination_name destination_kind routing_key arguments",
      .old_banner = "Listing bindings ..."},

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cluster/metadata/group_arguments.h"
+#include "cluster/metadata/hash_exchange.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/imported_level.h"
 #include "node/broker/definitions/json_values.h"
@@ -162,6 +163,16 @@ bool has_upstreams(const json::object& document) {
   });
 }
 
+std::map<ObjectName, bool> hash_exchanges_in(const json::object& definitions) {
+  std::map<ObjectName, bool> found;
+  for (const json::value& item : array_in(definitions, "exchanges"))
+    if (const json::object& row = object_of(item); row.contains(metadata::kHashAlgorithmField))
+      found[{text_in(row, "vhost"), text_in(row, "name")}] =
+          metadata::parse_hash_algorithm(text_in(row, metadata::kHashAlgorithmField)) ==
+          metadata::HashAlgorithm::rabbitmq;
+  return found;
+}
+
 std::vector<Definition> movable_definitions(const json::object& document) {
   const bool federates = has_upstreams(document);
   std::vector<Definition> all;
@@ -213,6 +224,8 @@ std::string import_text(std::vector<Definition> definitions, const Estate& estat
 std::string export_text(Definition definition) {
   definition.value.erase("compat_level");
   definition.value.erase(metadata::kObeysGroupingField);
+  definition.value.erase(metadata::kHashAlgorithmField);
+  definition.value.erase(metadata::kRankField);
   if (json::value* arguments = definition.value.if_contains("arguments");
       arguments != nullptr && arguments->is_object() && definition.section == "queues")
     arguments->get_object().erase(kRequeueArgument);

@@ -2,6 +2,7 @@
 // Chooses the definitions that move, and compares those of the two brokers. Pure.
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -43,6 +44,9 @@ std::string import_text(std::vector<Definition> definitions, const Estate& estat
 /// A document with one object of this cluster, without the fields that only Warren knows.
 std::string export_text(Definition definition);
 metadata::CompatLevel level_of(const Estate& estate);
+
+/// The hash exchanges in this cluster's definitions, and whether each has the algorithm `rabbitmq`.
+std::map<ObjectName, bool> hash_exchanges_in(const json::object& definitions);
 
 struct Comparison {
   std::vector<Definition> only_old, only_here;

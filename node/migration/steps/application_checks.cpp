@@ -15,10 +15,18 @@ namespace {
 
 constexpr std::size_t kNamedObjectsMax = 5000;
 
-std::string_view change_of_exchange(std::string_view type) {
-  if (type == "x-consistent-hash" || type == "x-modulus-hash")
-    return "sends most keys to another queue here; to keep their order, move its consumers first, "
-           "then stop all its publishers, and start them here when its queues are empty";
+std::string_view change_of_exchange(std::string_view type, bool hashes_alike,
+                                    const Estate& estate) {
+  if ((type == "x-consistent-hash" || type == "x-modulus-hash") && !hashes_alike)
+    return "sends most keys to another queue here, unless it is created anew after the feature "
+           "flag rabbitmq_hashes has been enabled";
+  if (type == "x-consistent-hash")
+    return "chooses queues by the order of its bindings, which the migration cannot read from the "
+           "old broker; before its publishers change over, bind its queues here in the order that "
+           "'rabbitmq-diagnostics consistent_hash_exchange_ring_state' prints there";
+  if (type == "x-modulus-hash" && level_of(estate) < metadata::CompatLevel::v4_3)
+    return "numbers its queues by name here, and the migration cannot read how the old broker "
+           "numbers them; keys may reach other queues";
   if (type == "x-local-random")
     return "chooses among the queues of a node, and the queues have other nodes here";
   if (type == "x-message-deduplication")
@@ -56,8 +64,9 @@ void check_header_binding(const Definition& binding, Sentences& found) {
 
 }  // namespace
 
-Sentences find_changed_routes(const Estate& estate) {
+Sentences find_changed_routes(const Estate& estate, const Target& target) {
   Sentences found(kNamedObjectsMax);
+  const auto hashes_here = hash_exchanges_in(target.comparison->here);
   std::set<ObjectName> by_headers;
   for (const Definition& definition : movable_definitions(estate.definitions)) {
     const json::object& row = definition.value;
@@ -66,7 +75,11 @@ Sentences find_changed_routes(const Estate& estate) {
       if (type == "x-delayed-message")
         type = text_in(object_in(row, "arguments"), "x-delayed-type");
       if (type == "headers") by_headers.insert({text_in(row, "vhost"), text_in(row, "name")});
-      if (const std::string_view change = change_of_exchange(type); !change.empty())
+      const auto here = hashes_here.find({text_in(row, "vhost"), text_in(row, "name")});
+      const bool hashes_alike =
+          here == hashes_here.end() ? target.has_rabbitmq_hashes : here->second;
+      if (const std::string_view change = change_of_exchange(type, hashes_alike, estate);
+          !change.empty())
         found.add(fmt::format("{} ({}) {}", definition.identity, type, change));
     } else if (definition.section == "bindings") {
       const std::string source = text_in(row, "source");

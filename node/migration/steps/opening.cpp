@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/error_cause.h"
+#include "base/feature_list.h"
 #include "node/access/passwords.h"
 #include "node/broker/routing/stable_hash.h"
 #include "node/migration/mqtt/old_mqtt.h"
@@ -216,6 +217,7 @@ bool Opening::takes_level() const {
 
 void Opening::assess() {
   target_.capacity = env_.capacity();
+  target_.has_rabbitmq_hashes = env_.catalogue().has_flag(Feature::rabbitmq_hashes);
   target_.level = takes_level() ? level_of(*estate_) : env_.catalogue().cluster().level;
   if (env_.catalogue().queue_count() == 0 && has_stray_guest(env_.catalogue(), *estate_))
     findings_.differences.add("the user 'guest' is deleted here, because the old broker has none");

@@ -253,7 +253,7 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
           {"gradual", record.gradual},
           {"drained",
            to_json_array((record.gradual ? Sentences() : find_drained_queues(estate)).all())},
-          {"routes", to_json_array(find_changed_routes(estate).all())},
+          {"routes", to_json_array(find_changed_routes(estate, target).all())},
           {"exclusive", to_json_array(find_exclusive_uses(estate).all())},
           {"blockers", to_json_array(findings.blockers.all())},
           {"conflicts", to_json_array(target.choice->conflicts.all())},

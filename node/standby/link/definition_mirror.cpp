@@ -164,7 +164,8 @@ void DefinitionMirror::compare(const Command& local) {
                                            metadata::encode_command(local) == wanted.command;
   if (same)
     wanted.pass = pass_;
-  else if (queue != nullptr || std::holds_alternative<metadata::DeclareExchange>(local))
+  else if (queue != nullptr || std::holds_alternative<metadata::DeclareExchange>(local) ||
+           std::holds_alternative<metadata::Bind>(local))
     plan_removal(local);  // the other objects are replaced in place
 }
 

@@ -63,10 +63,12 @@ bool has_greeted_with(const Hello& peer, Feature flag) {
   return std::ranges::count(peer.flags, feature_name(flag)) != 0;
 }
 
-/// The feature flags that change the bytes of slices, and that the standby lacked at its greeting.
+/// The feature flags that change the bytes of slices or definitions, and that the standby lacked at
+/// its greeting.
 std::vector<Feature> slice_flags_missing_on(const Hello& peer) {
   std::vector<Feature> missing;
-  for (const Feature flag : {Feature::copied_routes, Feature::restore_marks})
+  for (const Feature flag :
+       {Feature::copied_routes, Feature::rabbitmq_hashes, Feature::restore_marks})
     if (!has_greeted_with(peer, flag)) missing.push_back(flag);
   return missing;
 }

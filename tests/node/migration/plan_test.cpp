@@ -146,6 +146,9 @@ TEST_F(PlanTest, HashExchangesAndInexactHeaderBindingsAreNamedAsChangedRoutes) {
   EXPECT_THAT(planned("routes"),
               ElementsAre(HasSubstr("'ring'"), HasSubstr("'late'"),
                           HasSubstr("no value of 'price'"), HasSubstr("any value of 'id'")));
+  EXPECT_THAT(planned("routes").at(0), HasSubstr("cannot read"));
+  target_.has_rabbitmq_hashes = false;
+  EXPECT_THAT(planned("routes").at(0), HasSubstr("rabbitmq_hashes"));
 }
 
 TEST_F(PlanTest, EachRightThatBothBrokersCouldGrantIsNamed) {

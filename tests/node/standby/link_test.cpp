@@ -244,6 +244,32 @@ TEST(StandbyLink, TheLagStaysBelowASecondWithARoundTripOf100Ms) {
   });
 }
 
+TEST(StandbyLink, AStandbyHasTheOrderOfAHashRingAlsoAfterAQueueIsBoundAgain) {
+  Sites sites(1);
+  metadata::DeclareExchange ring;
+  ring.def.vhost = "/";
+  ring.def.name = "ring";
+  ring.def.type = "x-consistent-hash";
+  ring.def.hash_algorithm = metadata::HashAlgorithm::rabbitmq;
+  sites.a.must(ring);
+  const auto to = [](const char* queue) {
+    return metadata::BindingDef{"/", "ring", queue, true, "1", {}};
+  };
+  const auto ranks_on_standby = [&sites] {
+    sites.run(3000);
+    std::map<std::string, std::uint64_t> ranks;
+    for (const auto& binding : sites.b.catalogue().bindings_from("/", "ring"))
+      ranks[binding.destination] = binding.rank;
+    return ranks;
+  };
+  for (const char* queue : {"out", "in"}) sites.a.must(metadata::Bind{to(queue)});
+  using testing::Pair;
+  EXPECT_THAT(ranks_on_standby(), testing::ElementsAre(Pair("in", 2), Pair("out", 1)));
+  sites.a.must(metadata::Unbind{to("out")});
+  sites.a.must(metadata::Bind{to("out")});
+  EXPECT_THAT(ranks_on_standby(), testing::ElementsAre(Pair("in", 2), Pair("out", 3)));
+}
+
 TEST(StandbyLink, AQueueThatLostTheEndOfItsLogIsCopiedAnew) {
   Sites sites(1);
   for (const char* body : {"one", "two", "three"}) sites.a.queue("in").publish(body);
@@ -579,7 +605,7 @@ TEST(StandbyLink, AConnectedStandbyReportsThatItLacksTheFlagForAnAlteration) {
 }
 
 TEST(StandbyLink, AConnectedStandbyGetsNoMessagesWhileItLacksAFlagThatChangesSlices) {
-  for (const std::string name : {"copied_routes", "restore_marks"}) {
+  for (const std::string name : {"copied_routes", "rabbitmq_hashes", "restore_marks"}) {
     Sites sites(1);
     const metadata::PutCluster flag{{"", "", {name}}};
     sites.a.must(flag);
