@@ -15,6 +15,14 @@ Result<std::shared_ptr<CertificateWatcher>> CertificateWatcher::start(boost::asi
                                                                       Logger& log) {
   std::shared_ptr<CertificateWatcher> watcher(new CertificateWatcher(io, std::move(options), log));
   auto context = make_listed_context(watcher->options_);
+  if (!context && watcher->options_.revocation.check != RevocationCheck::none) {
+    // A failed download must not keep the node from starting.
+    TlsOptions lenient = watcher->options_;
+    lenient.revocation.skips_unusable = true;
+    const Error fault = std::exchange(context, make_listed_context(lenient)).error();
+    if (context)
+      log.warning(LogArea::general, "a TLS port starts without some lists: {}", fault.text);
+  }
   if (!context) return context.error();
   watcher->context_ = std::move(*context);
   watcher->wait();
@@ -22,7 +30,8 @@ Result<std::shared_ptr<CertificateWatcher>> CertificateWatcher::start(boost::asi
 }
 
 std::string CertificateWatcher::file_times() const {
-  return modification_times({options_.cert_file, options_.key_file, options_.ca_file});
+  return modification_times({options_.cert_file, options_.key_file, options_.ca_file}) +
+         revocation_times(options_.revocation);
 }
 
 void CertificateWatcher::wait() {
@@ -59,8 +68,9 @@ void CertificateWatcher::take(Files files) {
                         "the certificate's files have changed and cannot be used: {}",
                         context.error().text);
   context_ = std::move(*context);
-  log_.info(LogArea::general, "new TLS connections get the renewed certificate in {}",
-            options_.cert_file);
+  log_.info(LogArea::general, "new TLS connections get the renewed certificate in {}{}",
+            options_.cert_file,
+            options_.revocation.paths.empty() ? "" : ", and the current revocation lists");
 }
 
 }  // namespace warren::net

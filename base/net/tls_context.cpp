@@ -156,6 +156,9 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make(const TlsOptions& options) 
     if (auto done = check_files(options); !done) return done.error();
     if (auto done = load_own_certificate(raw, options); !done) return done.error();
     if (auto done = load_authorities(raw, options); !done) return done.error();
+    if (options.verify_peer)
+      if (auto done = load_revocation_lists(SSL_CTX_get_cert_store(raw), options.revocation); !done)
+        return done.error();
   }
   if (auto done = limit_versions_and_ciphers(raw, options); !done) return done.error();
   set_rules(raw, options);

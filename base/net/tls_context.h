@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/net/revocation_lists.h"
 #include "base/result.h"
 
 struct ssl_st;
@@ -39,6 +40,7 @@ struct TlsOptions {
   std::string application_protocol;  ///< offered by a client with ALPN
   /// Both sides prove a PresharedKey, and no certificate is trusted or offered.
   bool preshared{false};
+  RevocationOptions revocation{};  ///< has no effect without `verify_peer`
 };
 
 struct PresharedKey {

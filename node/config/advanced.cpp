@@ -256,6 +256,8 @@ class Translator {
       } else if (key.ends_with(".linger") && value.is_tuple(2)) {
         line(key + ".on", value.items[0]);
         line(key + ".timeout", value.items[1]);
+      } else if (key == "ssl_options.crl_cache") {
+        if (auto done = revocation_sources(value); !done) return done;
       } else if (key.ends_with(".eccs")) {
         return wrong(item, key + " is not supported. Set Groups in OpenSSL's configuration (OPENSSL_CONF) instead");
       } else if (key.ends_with(".ip") && find_option(key) != nullptr) {
@@ -268,6 +270,23 @@ class Translator {
         return make_error(Errc::unsupported, fmt::format("{}:{}: this server does not read {} = {}", file_, item.line,
                                                          key, value_unless_secret(key, value)));
       }
+    }
+    return true;
+  }
+
+  Result<bool> revocation_sources(const Term& cache) {
+    const bool is_known = cache.is_tuple(2) && cache.items[1].is_tuple(2) && cache.items[1].items[1].is_list() &&
+                          (cache.items[0].text == "ssl_crl_hash_dir" || cache.items[0].text == "ssl_crl_cache");
+    const std::string form = "ssl_options.crl_cache must be {ssl_crl_hash_dir, {internal, [{dir, Folder}]}}";
+    if (!is_known) return wrong(cache, form);
+    out_.replaces.insert(out_.replaces.end(), {"ssl_options.crl_sources.$num", "ssl_options.crl_sources.$num.path"});
+    int number = 0;
+    for (const Term& source : cache.items[1].items[1].items) {
+      const auto text = source.is_tuple(2) ? text_of_term(source.items[1]) : std::nullopt;
+      if (!text) return wrong(source, form);
+      const std::string key = fmt::format("ssl_options.crl_sources.{}", ++number);
+      line(key, source.items[0]);
+      if (source.items[0].text == "dir") line(key + ".path", *text, source.line);
     }
     return true;
   }

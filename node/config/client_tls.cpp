@@ -52,7 +52,7 @@ std::string apply_client_tls(std::string_view name, const std::string& value, Cl
     tls.depth = static_cast<int>(*depth);
   } else if (name == "crl_check") {
     if (value != "false" && value != "best_effort")
-      return "certificate revocation lists are not read. Limit the trusted certificates with "
+      return "outgoing connections read no revocation lists. Limit the trusted certificates with "
              "cacertfile";
   } else if (std::ranges::find(kClientTlsWithoutEffect, name) == kClientTlsWithoutEffect.end()) {
     return "this option of TLS is not supported. Use cacertfile, certfile, keyfile, password, "

@@ -1,8 +1,33 @@
 #include "node/config/listener_tls.h"
 
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
 #include <vector>
 
 namespace warren::config {
+
+Result<void> check_revocation_settings(const Config& config) {
+  if (config.get_string("ssl_options.crl_check") == "false") return {};
+  const auto refusal = [](const std::string& text) { return make_error(Errc::unsupported, text); };
+  using NamedEntry = std::pair<std::string, Entry>;
+  const std::vector<NamedEntry> paths = config.get_all("ssl_options.crl_sources.$num.path");
+  for (const auto& [number, source] : config.get_all("ssl_options.crl_sources.$num")) {
+    if (source.text != "dir")
+      return refusal(fmt::format(
+          "{}: {}: the node downloads no revocation lists. Let a timer download them into a "
+          "folder, and name that as a source of the kind dir",
+          source.origin.text(), source.key));
+    if (std::ranges::count(paths, number + ".path", &NamedEntry::first) == 0)
+      return refusal(fmt::format("{}: {} needs {}.path, which is not set", source.origin.text(),
+                                 source.key, source.key));
+  }
+  if (!paths.empty()) return {};
+  return refusal(
+      "ssl_options.crl_check needs revocation lists. Set ssl_options.crl_sources.0 = dir, and name "
+      "their folder in ssl_options.crl_sources.0.path");
+}
 
 TlsSettings listener_tls(const Config& config, const std::string& prefix) {
   const bool inherits = prefix != "ssl_options." && config.get_string(prefix + "certfile").empty();
@@ -34,6 +59,13 @@ TlsSettings listener_tls(const Config& config, const std::string& prefix) {
   take_flag("honor_cipher_order", out.honor_cipher_order);
   take_list("versions.$num", out.versions);
   take_list("ciphers.$num", out.ciphers);
+  if (const std::string check = config.get_string("ssl_options.crl_check"); check != "false") {
+    // The other ports may have other authorities, so they demand no current list.
+    out.crl_check = prefix == "ssl_options." ? check : "best_effort";
+    out.crl_paths.clear();
+    for (const auto& [number, path] : config.get_all("ssl_options.crl_sources.$num.path"))
+      out.crl_paths.push_back(path.text);
+  }
   return out;
 }
 

@@ -18,4 +18,7 @@ TlsSettings listener_tls(const Config& config, const std::string& prefix);
 /// The same for a protocol as `rabbitmq-diagnostics listeners` names it; nothing if it has no TLS.
 std::optional<TlsSettings> tls_of_protocol(const Config& config, std::string_view protocol);
 
+/// Errors: unsupported if `ssl_options.crl_check` asks for lists that have no source in files.
+Result<void> check_revocation_settings(const Config& config);
+
 }  // namespace warren::config

@@ -17,6 +17,7 @@
 #include "node/config/formats/values.h"
 #include "node/config/image_variables.h"
 #include "node/config/legacy_listener.h"
+#include "node/config/listener_tls.h"
 #include "node/config/login_settings.h"
 #include "node/config/oauth_settings.h"
 #include "node/config/plugins.h"
@@ -64,7 +65,7 @@ class Loader {
   std::string listeners_given() const;
   Result<void> apply_log_levels(const std::string& spec, const Origin& origin);
   std::vector<std::string> further_files() const;
-  Result<void> check() const;
+  Result<void> check();
   void check_variables();
   Result<void> check_discovery() const;
   Result<void> check_plugins();
@@ -324,7 +325,7 @@ std::string Loader::origin_of(std::string_view key) const {
 }
 
 /// Refuses values that are right each by itself and wrong together.
-Result<void> Loader::check() const {
+Result<void> Loader::check() {
   const auto wrong = [](std::string text) {
     return make_error(Errc::invalid_argument, std::move(text));
   };
@@ -378,7 +379,13 @@ Result<void> Loader::check() const {
     return wrong(fmt::format("{} = true needs ssl_options.verify = verify_peer",
                              origin_of("ssl_options.fail_if_no_peer_cert")));
   }
-  return {};
+  const bool checks_lists = out_.get_string("ssl_options.crl_check") != "false";
+  if (checks_lists && out_.get_string("ssl_options.verify") == "verify_none")
+    out_.warn(origin_of("ssl_options.crl_check") +
+              " does not apply to AMQP, MQTT, STOMP and stream clients without ssl_options.verify = verify_peer");
+  if (const std::string source = first_given(out_, "ssl_options.crl_sources."); !source.empty() && !checks_lists)
+    no_effect(origin_of(source) + ". Revocation lists are read only with ssl_options.crl_check");
+  return check_revocation_settings(out_);
 }
 
 void Loader::no_effect(std::string line) {

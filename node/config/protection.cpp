@@ -56,8 +56,9 @@ std::string fault_of_tls_option(std::string_view prefix, std::string_view name,
     return {};
   if (name.starts_with("crl_"))
     return fmt::format(
-        "certificate revocation lists are not read. Limit the trusted certificates with "
-        "{}cacertfile",
+        "{}. Remove the setting, or limit the trusted certificates with {}cacertfile",
+        client ? "outgoing connections read no revocation lists"
+               : "this port takes its revocation lists from ssl_options.crl_check",
         prefix);
   return fmt::format(
       "this option of TLS is not supported. Use {}certfile, keyfile, cacertfile, verify, versions "

@@ -34,6 +34,8 @@ struct TlsSettings {
   std::vector<std::string> versions;  ///< tlsv1.2, tlsv1.3; empty: both
   std::vector<std::string> ciphers;   ///< empty: OpenSSL's choice
   bool honor_cipher_order{defaults::kTlsHonorCipherOrder};
+  std::string crl_check;  ///< true, peer or best_effort; empty if no lists are read
+  std::vector<std::string> crl_paths;
   bool operator==(const TlsSettings&) const = default;
 };
 

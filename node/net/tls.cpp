@@ -38,6 +38,12 @@ std::string time_text(const ASN1_TIME* time) {
   return text;
 }
 
+net::RevocationCheck revocation_check_of(std::string_view word) {
+  using enum net::RevocationCheck;
+  if (word.empty()) return none;
+  return word == "best_effort" ? best_effort : word == "peer" ? peer : chain;
+}
+
 }  // namespace
 
 net::TlsOptions listener_tls_options(const config::TlsSettings& settings) {
@@ -53,7 +59,8 @@ net::TlsOptions listener_tls_options(const config::TlsSettings& settings) {
           .versions = settings.versions,
           .ciphers = settings.ciphers,
           .honor_cipher_order = settings.honor_cipher_order,
-          .many_connections = true};
+          .many_connections = true,
+          .revocation = {revocation_check_of(settings.crl_check), settings.crl_paths}};
 }
 
 TlsFacts connection_facts(const TlsFilter& tls) {

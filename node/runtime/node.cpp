@@ -156,7 +156,7 @@ Result<void> Node::prepare() {
   transport::ControlServerOptions& options = *port_options;
   cookie_ = options.cookies.front();
 
-  if (auto set_up = set_up_link_encryption(config_.env(), *log_); !set_up) return set_up;
+  if (auto set_up = set_up_link_encryption(config_.env(), settings_.tls, *log_); !set_up) return set_up;
   if (auto same = check_host_not_renamed(config_.env(), !settings_.definitions.empty(), *log_); !same) return same;
   if (auto loaded = load_identity(); !loaded) return loaded;
   control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);

@@ -21,6 +21,7 @@
 #include "cluster/transport/sockets/inter_node_acceptor.h"
 #include "cluster/transport/sockets/grpc_common.h"
 #include "cluster/transport/sockets/node_registry.h"
+#include "cluster/transport/sockets/peer_revocation.h"
 #include "cluster/transport/sockets/renewal_status.h"
 #include "cluster/transport/sockets/tls.h"
 #include "proto/control.grpc.pb.h"
@@ -92,7 +93,11 @@ class ControlService final : public control::v1::Control::CallbackService {
     const std::string address = peer_address(context->peer());
     const PeerIdentity client = from_proto(request->client());
     const Wire wire = wire_of(context->auth_context().get());
-    const Result<> allowed = check_wire(client, address, wire);
+    Result<> allowed = check_revocation(*context);
+    if (allowed)
+      allowed = check_wire(client, address, wire);
+    else if (check_identity(client))
+      sessions_.note_refusal(client.node_name, address, allowed.error());
     const Result<HelloAnswer> answer =
         allowed ? sessions_.hello(address, client, request->nonce(), wire) : allowed.error();
     if (!answer) {
@@ -133,6 +138,7 @@ class ControlService final : public control::v1::Control::CallbackService {
     const Result<PeerIdentity> peer = sessions_.authorise(session, counter, header(*context, kProofKey),
                                                           request->method(), proved_part(*request));
     if (!peer) return refuse(to_status(peer.error()));
+    if (const Result<> valid = check_revocation(*context); !valid) return refuse(to_status(valid.error()));
     StreamSink::Permission permission = clear_text_permission(session, *peer, *context);
     if (const Result<> allowed = permission ? permission() : Result<>(); !allowed)
       return refuse(to_status(allowed.error()));
@@ -353,6 +359,7 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
     return make_error(Errc::io, fmt::format("gRPC does not start on {}", where));
   impl_->port = *bound;
   RenewalStatus::of_process().log_to(&impl_->log);
+  PeerRevocation::of_process().log_to(&impl_->log);
   impl_->door->start(std::move(acceptors), peer_hooks_of(chosen.modules));
   return impl_->port;
 }
@@ -360,6 +367,7 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
 void ControlServer::stop(Millis grace_ms) {
   if (impl_->server == nullptr) return;
   RenewalStatus::of_process().log_to(nullptr);
+  PeerRevocation::of_process().log_to(nullptr);
   impl_->door->stop();
   impl_->service->close();
   impl_->server->Shutdown(std::chrono::system_clock::now() + std::chrono::milliseconds(grace_ms));

@@ -11,6 +11,7 @@
 #include "cluster/transport/sockets/grpc_common.h"
 #include "cluster/transport/peers/peer_link.h"
 #include "cluster/transport/auth/session_table.h"
+#include "cluster/transport/sockets/tls.h"
 #include "proto/transport.grpc.pb.h"
 
 namespace warren::transport {
@@ -137,6 +138,7 @@ class PeerModule final : public RpcModule,
         sessions_->authorise(asked.session_id, asked.number, header(context, kProofKey, kProofBytes),
                              kStreamMethod, asked.open_bytes);
     if (!peer) return peer.error();
+    if (Result<> valid = check_revocation(context); !valid) return valid;
     asked.terms = sessions_->hold(asked.session_id);
     if (!asked.terms) return make_error(Errc::unavailable, "the session expired meanwhile");
     asked.peer = std::move(*peer);

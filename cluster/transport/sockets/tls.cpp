@@ -7,6 +7,7 @@
 
 #include "cluster/transport/sockets/encryption.h"
 #include "cluster/transport/sockets/node_certificate.h"
+#include "cluster/transport/sockets/peer_revocation.h"
 #include "cluster/transport/sockets/tls_files.h"
 
 namespace warren::transport {
@@ -21,7 +22,11 @@ class PinVerifier final : public tls::ExternalCertificateVerifier {
   bool Verify(tls::TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)>,
               grpc::Status* verdict) override {
     const grpc::string_ref pem = request->peer_cert();
-    if (!pin_->accept(certificate_digest(std::string_view(pem.data(), pem.size()))))
+    const grpc::string_ref chain = request->peer_cert_full_chain();
+    if (PeerRevocation::of_process().is_revoked(std::string(pem.begin(), pem.end()) +
+                                                std::string(chain.begin(), chain.end())))
+      *verdict = {grpc::StatusCode::UNAUTHENTICATED, "the node's TLS certificate is revoked"};
+    else if (!pin_->accept(certificate_digest(std::string_view(pem.data(), pem.size()))))
       *verdict = {grpc::StatusCode::UNAUTHENTICATED, "the node's TLS certificate has changed"};
     return true;  // the verdict is complete
   }
@@ -86,6 +91,17 @@ Wire wire_of(const grpc::AuthContext* context) {
   if (context == nullptr) return Wire::clear;
   const auto kinds = context->FindPropertyValues(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME);
   return !kinds.empty() && kinds.front() == GRPC_SSL_TRANSPORT_SECURITY_TYPE ? Wire::tls : Wire::clear;
+}
+
+Result<> check_revocation(const grpc::CallbackServerContext& call) {
+  if (!PeerRevocation::of_process().has_lists()) return {};
+  const auto context = call.auth_context();
+  if (context == nullptr) return {};
+  std::string chain;
+  for (const char* part : {GRPC_X509_PEM_CERT_PROPERTY_NAME, GRPC_X509_PEM_CERT_CHAIN_PROPERTY_NAME})
+    for (const grpc::string_ref& pem : context->FindPropertyValues(part)) chain.append(pem.data(), pem.size());
+  if (!PeerRevocation::of_process().is_revoked(chain)) return {};
+  return make_error(Errc::unsupported, "the caller's TLS certificate is revoked");
 }
 
 }  // namespace warren::transport

@@ -4,11 +4,13 @@
 
 #include <memory>
 
+#include "base/result.h"
 #include "cluster/transport/auth/encryption_policy.h"
 #include "cluster/transport/sockets/certificate_pin.h"
 
 namespace grpc {
 class AuthContext;
+class CallbackServerContext;
 class ChannelCredentials;
 class ServerCredentials;
 }  // namespace grpc
@@ -20,5 +22,8 @@ std::shared_ptr<grpc::ChannelCredentials> channel_credentials(Wire wire, std::sh
 std::shared_ptr<grpc::ServerCredentials> server_credentials(Wire wire);
 /// The kind of connection on which a call has arrived.
 Wire wire_of(const grpc::AuthContext* context);
+/// Errors: unsupported if the caller's certificate is revoked. gRPC's own check knows no lists that
+/// change, and a session outlasts its connection, so each call is checked.
+Result<> check_revocation(const grpc::CallbackServerContext& call);
 
 }  // namespace warren::transport

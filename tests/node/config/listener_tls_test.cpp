@@ -46,5 +46,24 @@ TEST_F(ListenerTlsTest, AListenerWithItsOwnCertificateInheritsNothing) {
   EXPECT_TRUE(tls_for("https/prometheus", "prometheus.ssl.certfile = /own\n") == own);
 }
 
+TEST_F(ListenerTlsTest, OnlyThePortsOfSslOptionsDemandACurrentRevocationList) {
+  const std::string source =
+      "ssl_options.crl_sources.0 = dir\nssl_options.crl_sources.0.path = /lists\n";
+  const std::string lines = source + "ssl_options.crl_check = true\n";
+  EXPECT_EQ(tls_for("mqtt/ssl", lines).crl_check, "true");
+  EXPECT_EQ(tls_for("https/web-mqtt", lines).crl_paths, std::vector<std::string>{"/lists"});
+  const TlsSettings own = tls_for("https/web-stomp", lines + "web_stomp.ssl.certfile = /own\n");
+  EXPECT_EQ(own.crl_check, "best_effort");
+  EXPECT_EQ(own.crl_paths, std::vector<std::string>{"/lists"});
+  EXPECT_EQ(tls_for("amqp/ssl", source).crl_check, "");
+}
+
+TEST_F(ListenerTlsTest, ACheckWithoutListsInFilesIsRefused) {
+  const std::string check = "ssl_options.crl_check = best_effort\n";
+  EXPECT_TRUE(contains(refusal(check), "needs revocation lists"));
+  EXPECT_TRUE(contains(refusal(check + "ssl_options.crl_sources.0 = http\n"), "downloads no"));
+  EXPECT_TRUE(contains(refusal(check + "ssl_options.crl_sources.0 = dir\n"), "0.path"));
+}
+
 }  // namespace
 }  // namespace warren::config

@@ -11,6 +11,7 @@
 #include <sstream>
 
 #include "node/config/discovery.h"
+#include "node/config/listener_tls.h"
 #include "node/config/page_login_settings.h"
 #include "node/config/protection_settings.h"
 
@@ -95,8 +96,10 @@ std::set<std::string> options_that_are_asked_for() {
   EXPECT_TRUE(config.set("management.tcp.ip", "::1", {OriginKind::command, "test"}));
   for (const char* key : {"management.ssl.certfile", "prometheus.ssl.certfile"})
     EXPECT_TRUE(config.set(key, "/own", {OriginKind::command, "test"}));
+  EXPECT_TRUE(config.set("ssl_options.crl_check", "peer", {OriginKind::command, "test"}));
   std::set<std::string> keys;
   config.record_reads(keys);
+  EXPECT_FALSE(check_revocation_settings(config));
   make_protection_settings(config);
   make_page_login_settings(config);
   make_settings(config);
