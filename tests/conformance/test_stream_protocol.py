@@ -224,6 +224,56 @@ def test_many_frames_in_any_pieces_to_a_reader_that_is_behind(site):
     eq(got == bodies, True)
 
 
+def small_frame(publisher, id, body, filter_value=None):
+    before = b"" if filter_value is None else text(filter_value)
+    return frame(wire.PUBLISH, struct.pack("!BIQ", publisher, 1, id) + before + sized(message(body)),
+                 1 if filter_value is None else 2)
+
+
+def chunks_of(client, stream, count, **more):
+    """The bodies in each chunk of a new subscription, up to `count` messages."""
+    client.subscribe(0, stream, credit=count, **more)
+    chunks = []
+    while sum(map(len, chunks)) < count:
+        chunks.append(client.chunk().bodies())
+    return chunks
+
+
+@rule(tls=True)
+def test_frames_that_arrive_together_are_joined_for_each_stream(site):
+    client, bodies = site.filled(), [str(number).ljust(100) for number in range(3000)]
+    eq([client.create("t"), client.declare(1, "t", "r")], [1, 1])
+    client.sock.sendall(b"".join(small_frame(0, id, body) + small_frame(1, id, body)
+                                 + small_frame(1, id, "again") for id, body in enumerate(bodies)))
+    eq(sorted(client.confirms(9000)) == sorted(list(range(3000)) * 3), True)
+    for stream in ("s", "t"):
+        chunks = chunks_of(site.client(), stream, len(bodies))
+        eq([body for chunk in chunks for body in chunk] == bodies, True)
+        assert len(chunks) < 300, [len(chunk) for chunk in chunks]
+
+
+@rule()
+def test_joined_frames_keep_their_order_their_filters_and_their_place_before_a_command(site):
+    client = site.filled()
+    eq(client.declare(1, "s", "r"), 1)
+    sent = [(0, "a", "red"), (0, "b", "red"), (0, "c", "blue"), (0, "d", None), (0, "e", "red"),
+            (1, "f", "red"), (0, "g", "red"), (1, "h", "red")]
+    frames = [small_frame(publisher, id, body, value) for id, (publisher, body, value) in enumerate(sent)]
+    client.sock.sendall(b"".join(frames) + frame(wire.DELETE_PUBLISHER, struct.pack("!IB", 99, 1)))
+    chunks = chunks_of(site.client(), "s", 6, properties={"filter.0": "red"})
+    eq([body for chunk in chunks for body in chunk], list("abefgh"))
+
+
+@rule()
+def test_a_sub_entry_stays_alone_in_its_chunk(site):
+    client = site.filled()
+    entries = [sized(message("a")), *(wire.sub_entry([message(body)]) for body in "bc"), sized(message("d"))]
+    client.sock.sendall(b"".join(frame(wire.PUBLISH, struct.pack("!BIQ", 0, 1, id) + entry)
+                                 for id, entry in enumerate(entries)))
+    client.subscribe(0, "s")
+    eq([client.chunk().data for _ in entries], entries)
+
+
 @rule()
 def test_a_repeated_publishing_id_is_stored_once(site):
     first, second = site.filled(), site.client()

@@ -116,7 +116,7 @@ Result<void> Publishers::publish(std::string_view frame, Millis arrived_ms) {
     entries_.push_back({entry.publishing_id, std::nullopt, entry.bytes, entry.records});
     if (!entry.filter_value.empty()) entries_.back().filter_value = entry.filter_value;
   }
-  if (!entries_.empty()) store(found->second, arrived_ms);
+  if (!entries_.empty()) join(found->second, arrived_ms);
   if (known) found->second.errored += static_cast<std::int64_t>(too_large.size() + not_open.size());
   refuse(frame_.publisher, Code::precondition_failed, too_large);
   refuse(frame_.publisher, exists ? Code::stream_not_available : Code::publisher_does_not_exist,
@@ -146,31 +146,43 @@ void Publishers::resend_held() {
   if (std::exchange(held_bytes_, context_.held_bytes()) != 0) context_.session.touch();
 }
 
-void Publishers::store(Publisher& publisher, Millis arrived_ms) {
-  const auto count = static_cast<std::uint32_t>(entries_.size());
-  const auto number = publisher.first_frame + static_cast<std::uint32_t>(publisher.frames.size());
-  publisher.frames.push_back({count, SentFrame::State::waiting, context_.broker().steady_ms()});
-  for (const PublishedEntry& entry : entries_) publisher.ids.push_back(entry.id);
-  publisher.published += count;
-  unanswered_ += count;
-  std::uint64_t stored_bytes = 0;
-  for (const PublishedEntry& entry : entries_) stored_bytes += sizeof entry.id + entry.bytes.size();
-  auto charge =
-      broker::charge_published(context_.caller, *publisher.handle->link().queue, stored_bytes);
-  publisher.handle->publish(
-      publisher.reference, entries_,
-      [this, serial = publisher.serial, number, charge = std::move(charge)](bool stored) mutable {
-        charge.reset();
-        answered(serial, number, stored);
-      },
-      context_.broker().steady_ms() - arrived_ms);
-  if (publisher.handle->held_bytes() != 0) held_bytes_ = context_.held_bytes();
-  broker::count_published(context_.caller, *publisher.handle->link().queue, count);
+void Publishers::join(const Publisher& publisher, Millis arrived_ms) {
+  const JoinedFrames::Frame frame{frame_.publisher, publisher.handle->link().queue->def().uid,
+                                  arrived_ms, entries_};
+  if (!joined_.has_room_for(frame)) store_joined();
+  joined_.add(frame);
   // The number of records is only a claim, so a sub-entry counts as at most one message a byte.
   if (context_.broker().flow().limits_rates())
     for (const PublishedEntry& entry : entries_)
       context_.caller.charge_rate(std::min<std::uint64_t>(entry.records, entry.bytes.size()),
                                   entry.bytes.size());
+}
+
+void Publishers::store_joined() {
+  for (const JoinedFrames::Run& run : joined_.take()) store(publishers_.at(run.publisher), run);
+}
+
+void Publishers::store(Publisher& publisher, const JoinedFrames::Run& run) {
+  const auto count = static_cast<std::uint32_t>(run.entries.size());
+  const auto number = publisher.first_frame + static_cast<std::uint32_t>(publisher.frames.size());
+  publisher.frames.push_back({count, SentFrame::State::waiting, context_.broker().steady_ms()});
+  for (const PublishedEntry& entry : run.entries) publisher.ids.push_back(entry.id);
+  publisher.published += count;
+  unanswered_ += count;
+  std::uint64_t stored_bytes = 0;
+  for (const PublishedEntry& entry : run.entries)
+    stored_bytes += sizeof entry.id + entry.bytes.size();
+  auto charge =
+      broker::charge_published(context_.caller, *publisher.handle->link().queue, stored_bytes);
+  publisher.handle->publish(
+      publisher.reference, run.entries,
+      [this, serial = publisher.serial, number, charge = std::move(charge)](bool stored) mutable {
+        charge.reset();
+        answered(serial, number, stored);
+      },
+      context_.broker().steady_ms() - run.arrived_ms);
+  if (publisher.handle->held_bytes() != 0) held_bytes_ = context_.held_bytes();
+  broker::count_published(context_.caller, *publisher.handle->link().queue, count);
 }
 
 void Publishers::answered(std::uint32_t serial, std::uint32_t frame, bool stored) {
@@ -243,6 +255,7 @@ void Publishers::find_lost(bool check_permissions, StreamNames& lost) const {
 }
 
 void Publishers::drop(const StreamNames& lost) {
+  store_joined();
   lost_some_ = false;
   write_answers();
   std::erase_if(publishers_, [&](const auto& entry) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "node/clients/confirms.h"
+#include "node/protocols/stream/access/joined_frames.h"
 #include "node/protocols/stream/context.h"
 
 namespace warren::stream_protocol {
@@ -19,7 +20,7 @@ namespace warren::stream_protocol {
 /// of a publisher with a reference never gets an error.
 class Publishers {
  public:
-  explicit Publishers(Context& context) : context_(context) {}
+  Publishers(Context& context, std::size_t frame_max) : context_(context), joined_(frame_max) {}
   ~Publishers();
   Publishers(const Publishers&) = delete;
   Publishers& operator=(const Publishers&) = delete;
@@ -28,8 +29,11 @@ class Publishers {
   void declare();
   void remove();
   /// `arrived_ms` is the earliest steady time at which the frame may have reached this node.
+  /// Requires: `frame` stays valid until store_joined(), which comes before any other command.
   /// Errors: invalid_argument, if the frame is malformed.
   Result<void> publish(std::string_view frame, Millis arrived_ms);
+  /// Hands the messages that publish() has taken to their streams.
+  void store_joined();
   /// The uid of a publisher's stream; 0 if there is no such publisher.
   metadata::QueueUid stream_of(std::uint8_t publisher) const;
   /// Sends the confirms and errors that are ready.
@@ -75,7 +79,8 @@ class Publishers {
   void add(const Stream& stream);
   void refuse(std::uint8_t publisher, Code code, const std::vector<std::uint64_t>& ids);
   void close_unanswered(std::string reason);
-  void store(Publisher& publisher, Millis arrived_ms);
+  void join(const Publisher& publisher, Millis arrived_ms);
+  void store(Publisher& publisher, const JoinedFrames::Run& run);
   void answered(std::uint32_t serial, std::uint32_t frame, bool stored);
   void write_answers(Publisher& publisher);
   void forget(const Publisher& publisher);
@@ -86,6 +91,7 @@ class Publishers {
   std::uint32_t declared_{0};
   std::bitset<256> named_ids_;  // Declared with a reference, and not deleted by the client.
   std::size_t unanswered_{0}, held_bytes_{0};
+  JoinedFrames joined_;
   std::string close_reason_;
   bool any_ready_{false}, lost_some_{false}, is_fenced_{false}, resend_is_due_{false};
   stream_wire::Publish frame_;  // These two are kept for their memory.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <list>
 #include <utility>
 
 #include "base/text.h"
@@ -52,7 +53,7 @@ struct Session::Parts {
   Parts(Session& session, OpenCommands& commands)
       : context(session, session.options_, commands),
         admin(context),
-        publishers(context),
+        publishers(context, session.frame_max_),
         consumers(context),
         queries(context) {}
 
@@ -106,6 +107,8 @@ std::size_t Session::on_bytes(std::string_view bytes, Millis now) {
   }
   if (awaits_review) recheck();  // A Publish frame does not check its permission.
   while (!paused() && !finished() && output_.size() <= output_max() && read_frame(bytes)) continue;
+  store_joined();
+  std::string().swap(completed_);
   left_bytes_ = !bytes.empty();
   if (left_bytes_ || paused()) input_age_.stop_reading(broker().steady_ms());
   if (input_age_.is_behind() && !paused()) touch();
@@ -151,8 +154,8 @@ bool Session::read_frame(std::string_view& bytes) {
   bytes.remove_prefix(taken);
   if (taken < missing) return false;
   admission().end_body();
-  const std::string frame = std::exchange(partial_, {});
-  on_frame(std::string_view(frame).substr(kSizeBytes));
+  completed_ = std::exchange(partial_, {});
+  on_frame(std::string_view(completed_).substr(kSizeBytes));
   return true;
 }
 
@@ -175,6 +178,7 @@ bool Session::read_part(std::string_view& bytes) {
   admission().end_body();
   if (splitter_->is_done()) splitter_.reset();
   on_frame(*part);
+  store_joined();
   return true;
 }
 
@@ -203,11 +207,18 @@ void Session::on_frame(std::string_view frame) {
 }
 
 void Session::handle_held_frames() {
+  std::list<HeldFrames::Frame> taken;
   while (state_ == State::running && !parts_->publishers.full() && !parts_->queries.full()) {
-    const auto frame = parts_->held.take();
-    if (!frame) return;
-    handle(frame->bytes, frame->arrived_ms);
+    auto frame = parts_->held.take();
+    if (!frame) break;
+    taken.push_back(std::move(*frame));
+    handle(taken.back().bytes, taken.back().arrived_ms);
   }
+  store_joined();
+}
+
+void Session::store_joined() {
+  if (state_ == State::running) parts_->publishers.store_joined();
 }
 
 void Session::handle(std::string_view frame, Millis arrived_ms) {
@@ -217,6 +228,7 @@ void Session::handle(std::string_view frame, Millis arrived_ms) {
       send_close(Code::unknown_frame, taken.error().text);
     return;
   }
+  store_joined();
   broker().flow().count_bytes(kCommandCostBytes + frame.size());
   commands_.begin(frame);
   auto command = stream_wire::decode_command(commands_.current().frame);
@@ -394,6 +406,7 @@ void Session::respond_and_shut(Code code, LogLevel level, const std::string& why
 /// The connection ends when the client has answered. `why` is logged.
 void Session::send_close(Code code, const std::string& why) {
   if (state_ >= State::closing) return;
+  store_joined();
   std::string_view reason = code == Code::frame_too_large ? "frame too large" : "unknown frame";
   if (code == Code::internal_error) reason = why;
   respond(std::move(FrameWriter::command(Key::close).u32(1).code(code).text(reason)));
@@ -413,6 +426,7 @@ void Session::refuse_frame(Code code, const std::string& why) {
 }
 
 void Session::shut(LogLevel level, const std::string& why) {
+  store_joined();
   const State before = std::exchange(state_, State::closed);
   if (before == State::closed) return;
   if (before == State::running) {

@@ -54,6 +54,8 @@ class Session final : public broker::ClientSession {
   void on_frame(std::string_view frame);
   void handle(std::string_view frame, Millis arrived_ms);
   void handle_held_frames();
+  /// Call this before the bytes of a handled frame go away.
+  void store_joined();
   void dispatch_before_open();
   void dispatch(Millis arrived_ms);
   void authenticate();
@@ -69,7 +71,8 @@ class Session final : public broker::ClientSession {
   const broker::StreamProtocolOptions& options_;
   OutputBuffer output_;
   State state_{State::connected};
-  std::string partial_;  // the beginning of a frame that has passed the gate, with its size
+  std::string partial_;    // the beginning of a frame that has passed the gate, with its size
+  std::string completed_;  // the former `partial_`, until on_bytes() has stored its messages
   std::unique_ptr<stream_wire::PublishSplitter> splitter_;  // instead, for a large Publish frame
   InputAge input_age_;
   Millis arrived_ms_{0};    // of the frame that is being read

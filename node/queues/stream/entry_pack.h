@@ -1,5 +1,5 @@
 #pragma once
-// A pack is one record that holds the entries of a Publish frame of the stream protocol, unparsed.
+// A pack is one record that holds the entries of Publish frames of the stream protocol, unparsed.
 // It takes as many positions as its entries have records. The bytes are described in README.md.
 
 #include <cstdint>
