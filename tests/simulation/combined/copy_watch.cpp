@@ -13,7 +13,7 @@ void extend_to(std::vector<Span>& spans, Micros now) {
   spans.back().end = now;
 }
 
-void record_copies(const Machine& machine, const metadata::QueueDef& def, Queue& queue) {
+void record_copies_of(const Machine& machine, const metadata::QueueDef& def, Queue& queue) {
   const Micros now = machine.site.world.now();
   if (def.replicas.size() < 3) extend_to(queue.few_copies, now);
   if (def.replicas.size() > 1) return;
@@ -26,11 +26,15 @@ void record_copies(const Machine& machine, const metadata::QueueDef& def, Queue&
 
 void watch_copies(Site& site, History& history) {
   site.world.after(kCopyWatchPeriod, [&site, &history] { watch_copies(site, history); });
+  record_copies(site, history);
+}
+
+void record_copies(Site& site, History& history) {
   for (const Machine* machine : site.machines()) {
     if (machine->app() == nullptr) continue;
     for (Queue& queue : history.queues)
       if (const auto* def = machine->app()->broker().catalogue().find_queue("/", queue.name))
-        record_copies(*machine, *def, queue);
+        record_copies_of(*machine, *def, queue);
   }
 }
 

@@ -7,5 +7,8 @@ namespace warren::simulation::combined {
 
 /// Reads the catalogues of all nodes ten times a second until the run ends.
 void watch_copies(Site& site, History& history);
+/// Reads them once. A fault needs this at its beginning, because a node that it ends cannot be
+/// read later.
+void record_copies(Site& site, History& history);
 
 }  // namespace warren::simulation::combined

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "tests/simulation/combined/copy_watch.h"
 #include "tests/simulation/whole_nodes/operator.h"
 #include "tests/simulation/whole_nodes/process.h"
 
@@ -68,6 +69,7 @@ void FaultInjector::begin_fault(Micros ends_at) {
   const Fault::Kind kind = pick(site_.world.prng, plan_.faults);
   const Fault fault{kind, choose_nodes(kind), {site_.world.now(), ends_at}};
   site_.world.trace("fault: {} of {}", name_of(kind), fault.nodes);
+  record_copies(site_, scene_.history);
   scene_.history.faults.push_back(fault);
   for (const int slot : fault.nodes) afflict(site_.machine(slot), fault);
   for (const auto& client : clients_)
