@@ -127,15 +127,15 @@ func confirms() {
 	with(func(_ *amqp.Connection, channel *amqp.Channel) {
 		queue(channel, "go.confirms", true, nil)
 		must(channel.Confirm(false))
-		waiting := []*amqp.DeferredConfirmation{}
+		// Version 1.5.0 registers a DeferredConfirmation after it has sent the message, and never
+		// completes it if the confirm comes first. NotifyPublish has no such race.
+		confirmed := channel.NotifyPublish(make(chan amqp.Confirmation, 300))
 		for i := 0; i < 300; i++ {
-			one, err := channel.PublishWithDeferredConfirmWithContext(background, "", "go.confirms", false, false,
-				amqp.Publishing{Body: []byte(fmt.Sprint(i)), DeliveryMode: amqp.Persistent})
-			must(err)
-			waiting = append(waiting, one)
+			must(channel.PublishWithContext(background, "", "go.confirms", false, false,
+				amqp.Publishing{Body: []byte(fmt.Sprint(i)), DeliveryMode: amqp.Persistent}))
 		}
-		for _, one := range waiting {
-			check(one.Wait(), "nacked")
+		for tag := uint64(1); tag <= 300; tag++ {
+			equal(<-confirmed, amqp.Confirmation{DeliveryTag: tag, Ack: true}, "confirm")
 		}
 		got, err := channel.Consume("go.confirms", "", false, false, false, false, nil)
 		must(err)
