@@ -17,7 +17,9 @@ constexpr int kClientTicks = 10;   // ticks (0.5 s) to wait for connection.close
 constexpr int kLastTurns = 1'000;  // enough for a pump of each queue, but not for a long expiry
 
 constexpr Millis kTransitPatienceMs = 3'000;
-constexpr Millis kBacklogPatienceMs = 10'000;  // outlasts an election, and several slow syncs
+/// Outlasts an election, and the ten or so syncs for which a commit can wait on a slow disc while
+/// the store begins a new log file.
+constexpr Millis kBacklogPatienceMs = 20'000;
 
 // These three do not change the exit status. A durable queue sends its dead letters again later.
 constexpr Debts::Kind kOpenConnections{"open connections", Debts::kEndless};
