@@ -114,10 +114,7 @@ class Admission {
   Result<void> check_quotas(const std::map<std::string, std::int64_t>& limits) const {
     for (const auto& [name, value] : limits)
       if (access::needs_quotas_flag(name) && !catalogue_.has_flag(Feature::quotas))
-        return make_error(
-            Errc::invalid_argument,
-            fmt::format("the limit {} needs the feature flag {}, which is not enabled", name,
-                        feature_name(Feature::quotas)));
+        return needs_flag("the limit " + name, Feature::quotas);
     return {};
   }
   /// A member of an earlier release would ignore the mark.

@@ -161,11 +161,11 @@ void ModulusHashMatcher::route(const RouteInput& input, Matches& out) {
   if (order_.empty())  // made when it is needed: many changes in a row cost one pass
     for (const auto& [dest, unused] : bindings_) order_.push_back(dest.second);
   if (order_.empty()) return;
-  // A deleted queue keeps its bindings until they are swept. The next queue stands in for it.
   const std::uint64_t hash = algorithm_ == metadata::HashAlgorithm::rabbitmq
                                  ? rabbitmq_hash::of_keys(input.key, input.extra_keys)
                                  : stable_hash(input.key);
   const std::size_t first = hash % order_.size();
+  // A deleted queue keeps its bindings until they are swept. The next queue stands in for it.
   for (std::size_t n = 0; n < order_.size(); ++n)
     if (const DestId dest = order_[(first + n) % order_.size()]; out.present(dest)) return out.add(dest);
 }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/lenient_values.h"
+#include "cluster/metadata/hash_exchange.h"
 #include "node/broker/routing/delay.h"
 #include "node/broker/routing/exchange_types.h"
 
@@ -32,12 +33,6 @@ std::optional<std::int64_t> cache_number(const FieldTable& arguments, std::strin
 Error invalid_holding_argument(std::string_view name, std::string_view expected) {
   return make_error(Errc::invalid_argument,
                     fmt::format("Invalid argument, '{}' must be {}", name, expected));
-}
-
-std::string_view type_behind_delay(const metadata::ExchangeDef& def) {
-  const FieldValue* inner = def.arguments.find("x-delayed-type");
-  if (def.type != kDelayedType || inner == nullptr) return def.type;
-  return inner->as_string().value_or("");
 }
 
 }  // namespace
@@ -91,8 +86,8 @@ Result<void> validate_holding(const metadata::ExchangeDef& def) {
 Result<metadata::ExchangeDef> comparable_declare(const metadata::ExchangeDef& existing,
                                                  metadata::ExchangeDef requested) {
   const Holding has = holding_of(existing), wanted = holding_of(requested);
-  if (has.delays && wanted.delays && type_behind_delay(existing) == type_behind_delay(requested)) {
-    requested.arguments.set("x-delayed-type", std::string(type_behind_delay(existing)));
+  if (has.delays && wanted.delays && inner_type(existing) == inner_type(requested)) {
+    requested.arguments.set("x-delayed-type", std::string(inner_type(existing)));
     requested.type = existing.type;
   }
   const bool lacks_delay = wanted.delays && !has.delays;
