@@ -27,7 +27,7 @@ void put_ahead(QueueState& state, Position p) {
 }  // namespace
 
 QueueLoader::QueueLoader(Queue& queue, LoadRequest request)
-    : SliceLoader(std::move(request)), queue_(queue), state_(queue_.dispatcher_.state_) {}
+    : SliceLoader(std::move(request)), queue_(queue), state_(queue_.dispatcher_.state()) {}
 
 Result<ContentsStep> QueueLoader::check_queue() {
   queue_.update_settings();  // A promotion may have ended the queue's time as a mirror.
@@ -70,7 +70,7 @@ Result<void> QueueLoader::check_mirror() {
   const Ledger& ledger = state_.ledger;
   if (!ledger.is_copy() || ledger.next() != loaded() ||
       state_.ready.count() != ledger.logged_tally().count ||
-      queue_.dispatcher_.enqueuer_.indexes_ != nullptr)
+      queue_.dispatcher_.enqueuer().indexes_ != nullptr)
     return diverged("it has been used for other messages");
   return {};
 }
@@ -224,15 +224,16 @@ std::vector<std::uint8_t> QueueLoader::make_ready(const Batch& loaded, Position 
 void QueueLoader::set_aside(Position p, const codec::Returns& returns, const MessageView& m) {
   const ReadyIndex::Head ready = *state_.ready.next_from(p);
   state_.ready.take(ready);
-  if (!returns.dead()) return state_.retries.add(p, returns.until, ready.level);
+  const Held held = state_.held_of(m, p, ready.level, true);
+  if (!returns.dead()) return state_.unready.retry(held, returns.until, MessageState::ready);
   state_.ready_bytes -= m.body_size();
-  queue_.dispatcher_.dead_letters().keep(
-      state_.held_of(m, p, ready.level, true),
-      returns.beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected);
+  state_.unready.dead_letters().keep(
+      held, returns.beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected,
+      MessageState::ready);
 }
 
 Result<void> QueueLoader::check_room(std::uint64_t count, std::uint64_t bytes) {
-  Departures& departures = queue_.dispatcher_.departures_;
+  Departures& departures = queue_.dispatcher_.departures();
   if (!request_.protects || state_.settings->overflow != Overflow::drop_head ||
       !departures.lacks_room_for_restored(count, bytes))
     return {};
@@ -270,11 +271,11 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
     else
       put_ahead(state_, p);
   }
-  Enqueuer& enqueuer = queue_.dispatcher_.enqueuer_;
+  Enqueuer& enqueuer = queue_.dispatcher_.enqueuer();
   if (enqueuer.indexes_) enqueuer.note_run(*loaded.batch, loaded.records, first);
   if (request_.restore_mark != 0 &&
       (state_.settings->max_length || state_.settings->max_length_bytes))
-    queue_.dispatcher_.departures_.restored(request_.restore_mark).note({first, ledger.next()});
+    queue_.dispatcher_.departures().restored(request_.restore_mark).note({first, ledger.next()});
   outcome_.added += loaded.records.size();
   state_.history().account.received += loaded.records.size();
   changed();
@@ -283,7 +284,7 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
 
 std::uint64_t QueueLoader::count_leaving(Position end) {
   if (state_.settings->passive) return 0;
-  if (const DelaySchedule* delayed = queue_.dispatcher_.enqueuer_.delayed()) {
+  if (const DelaySchedule* delayed = queue_.dispatcher_.enqueuer().delayed()) {
     if (!delayed->is_current()) return state_.ready.count() + 1;
     for (const DelayStage stage : {DelayStage::routing, DelayStage::released, DelayStage::waiting})
       if (const DelayIndex::Entry* first = delayed->index().first_in(stage);
@@ -293,13 +294,12 @@ std::uint64_t QueueLoader::count_leaving(Position end) {
     return 0;
   }
   if (!state_.settings->dead_letter_exchange) return 0;
-  std::vector<Range> dying;
-  queue_.dispatcher_.dead_letters().positions_in(0, end, dying);
   std::uint64_t count = 0;
-  for (const Range& range : dying) count += range.end - range.first;
+  state_.unready.each_in<MessageState::dying>(
+      {0, end}, [&](const Whereabouts& found) { count += found.range.end - found.range.first; });
   const auto lowest = state_.ready.next_from(0);
   if (lowest && lowest->first < end &&
-      (state_.wants_pump || queue_.dispatcher_.departures_.is_behind()))
+      (state_.wants_pump || queue_.dispatcher_.departures().is_behind()))
     count += std::min(state_.ready.count(), end - lowest->first);
   return count;
 }
@@ -313,7 +313,7 @@ std::uint64_t QueueLoader::confirm(PublishBatch& batch, std::span<const RecordRe
   outcome_.end = ledger.next();
   if (request_.leaving_below != 0) outcome_.leaving = count_leaving(request_.leaving_below);
   // The keys that an exchange remembers cannot be purged, so they must not prevent a restore.
-  const DelaySchedule* delayed = queue_.dispatcher_.enqueuer_.delayed();
+  const DelaySchedule* delayed = queue_.dispatcher_.enqueuer().delayed();
   return delayed != nullptr && delayed->is_current() ? delayed->index().size()
                                                      : stats.ready + stats.unacked;
 }

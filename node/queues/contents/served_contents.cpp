@@ -32,20 +32,20 @@ bool ServedContents::has_unlogged(const Queue& queue) {
 }
 
 bool ServedContents::has_refused_dead_letters(Queue& queue) {
-  return queue.dispatcher_.dead_letters().next_retry() != kNeverDue;
+  return queue.dispatcher_.unready().dead_letters().next_retry() != kNeverDue;
 }
 
 OwedLetters ServedContents::owed_letters(Queue& queue) {
   QueueState& state = queue.dispatcher_.state();
   if (queue.over() || !makes_dead_letters(*state.settings) || queue.ledger_.failed()) return {};
   OwedLetters owed;
-  const ReturnBacklog& returns = queue.dispatcher_.returns();
+  const ReturnBacklog& returns = queue.dispatcher_.unready().returns();
   if (queue.take_over_ || !returns.empty())
     owed.settlements = std::max<std::uint64_t>(1, returns.returning() + returns.rejected());
-  if (queue.dispatcher_.departures_.may_have_due_messages()) owed.may_be_due = state.ready.count();
+  if (queue.dispatcher_.departures().may_have_due_messages()) owed.may_be_due = state.ready.count();
   owed.is_behind = state.departures_behind;
-  owed.span = queue.dispatcher_.dead_letters().pending_span();
-  owed.dying = queue.dispatcher_.dead_letters().count();
+  owed.span = queue.dispatcher_.unready().dead_letters().pending_span();
+  owed.dying = queue.dispatcher_.unready().dead_letters().count();
   if (state.kept_history) owed.sent = state.kept_history->account.dead_lettered.sum();
   return owed;
 }
@@ -56,8 +56,8 @@ void ServedContents::doubt_departures(Queue& queue) {
 
 std::uint64_t ServedContents::unsent_letters(Queue& queue) {
   if (queue.over() || !makes_dead_letters(*queue.dispatcher_.state().settings)) return 0;
-  const DeadLetterSender& letters = queue.dispatcher_.dead_letters();
-  const std::uint64_t all = queue.dispatcher_.returns().rejected() + letters.count();
+  const DeadLetterSender& letters = queue.dispatcher_.unready().dead_letters();
+  const std::uint64_t all = queue.dispatcher_.unready().returns().rejected() + letters.count();
   return letters.at_least_once() ? all : all - letters.under_way();
 }
 

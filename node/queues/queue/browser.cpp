@@ -5,6 +5,7 @@
 #include <map>
 
 #include "node/message/group_key.h"
+#include "node/queues/queue/delivery/checkout.h"
 #include "node/queues/queue/dispatcher.h"
 #include "node/queues/queue/keys/message_groups.h"
 
@@ -16,11 +17,10 @@ MessageGroups* groups_of(Dispatcher* dispatcher) {
   return dispatcher == nullptr ? nullptr : dispatcher->state().groups.get();
 }
 
-void add_consumer(const Dispatcher& dispatcher, KeyReport& key) {
-  const auto holder = dispatcher.holders().find(key.holder);
-  if (key.unacknowledged != 0 && holder != dispatcher.holders().end() &&
-      holder->second.consumer != nullptr)
-    key.consumer = holder->second.consumer->spec;
+void add_consumer(Dispatcher& dispatcher, KeyReport& key) {
+  const Holder* const holder = dispatcher.unready().holders().find(key.holder);
+  if (key.unacknowledged != 0 && holder != nullptr && holder->consumer != nullptr)
+    key.consumer = holder->consumer->spec;
 }
 
 }  // namespace
@@ -32,7 +32,7 @@ Peeked Browser::peek(std::uint64_t n, const Show& show) {
   Peeked peeked = Peeked::none;
   if (n != 0 && n <= std::min(dispatcher_->depth().ready, ready.count())) {
     const ReadyIndex::Head at = ready.nth(n);
-    peeked = dispatcher_->show(at.first, at.returned, show);
+    peeked = show_message(dispatcher_->state(), at.first, at.returned, show);
   }
   after_();
   return peeked;
@@ -42,7 +42,8 @@ Peeked Browser::look(Position from, const Show& show) {
   if (dispatcher_ == nullptr) return Peeked::none;
   dispatcher_->catch_up();
   const auto at = dispatcher_->state().ready.next_from(from);
-  const Peeked looked = at ? dispatcher_->show(at->first, at->returned, show) : Peeked::none;
+  const Peeked looked =
+      at ? show_message(dispatcher_->state(), at->first, at->returned, show) : Peeked::none;
   after_();
   return looked;
 }
@@ -56,7 +57,7 @@ std::optional<Position> Browser::next_ready(Position from) const {
 std::vector<HeldBy> Browser::held_from(Position from, std::size_t most) const {
   if (dispatcher_ == nullptr) return {};
   std::map<Position, HeldBy> first;
-  for (const auto& [id, holder] : dispatcher_->holders())
+  for (const auto& [id, holder] : dispatcher_->unready().holders().all())
     holder.held.each_from(from, [&, id = id, &holder = holder](const Held& held) {
       if (first.size() == most && held.position > first.rbegin()->first) return false;
       first[held.position] = {held.position, id,
@@ -72,12 +73,11 @@ std::vector<HeldBy> Browser::held_from(Position from, std::size_t most) const {
 
 Peeked Browser::look_at_held(const HeldBy& held, const Show& show) {
   if (dispatcher_ == nullptr) return Peeked::none;
-  const auto holder = dispatcher_->holders().find(held.holder);
+  const Holder* const holder = dispatcher_->unready().holders().find(held.holder);
   bool there = false;
-  if (holder != dispatcher_->holders().end())
-    holder->second.held.each_in(held.position, held.position + 1,
-                                [&](const Held&) { there = true; });
-  return there ? dispatcher_->show(held.position, false, show) : Peeked::none;
+  if (holder != nullptr)
+    holder->held.each_in(held.position, held.position + 1, [&](const Held&) { there = true; });
+  return there ? show_message(dispatcher_->state(), held.position, false, show) : Peeked::none;
 }
 
 Peeked Browser::take(HolderId holder, Position p, const Show& taken) {
@@ -115,8 +115,9 @@ bool Browser::report_look_ahead(LookAheadReport& report) const {
   const KeySchedule& schedule = groups->schedule();
   QueueStats stats;
   dispatcher_->fill(stats);
-  const std::uint64_t unread =
-      stats.ready + stats.unacked - dispatcher_->dead_letters().count() - schedule.messages();
+  const std::uint64_t unread = stats.ready + stats.unacked -
+                               dispatcher_->unready().count<MessageState::dying>() -
+                               schedule.messages();
   report = {schedule.keys(), schedule.messages(), unread, unread != 0 && groups->is_full(),
             schedule.likely_largest()};
   report.has_free = schedule.has_free_offer();

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/queues/queue/keys/message_groups.h"
+#include "node/queues/queue/unready/unready_messages.h"
 
 namespace warren::broker {
 namespace {
@@ -36,9 +36,9 @@ bool DeadLetterSender::awaits_metadata() const {
   return true;
 }
 
-void DeadLetterSender::bury(const Held& held, DeathReason reason) {
+void DeadLetterSender::bury(const Held& held, DeathReason reason, MessageState from) {
   state_.pay(kBurialCost);
-  if (state_.groups) state_.groups->note_gone(held);
+  state_.unready.note_move(held, from, kState);
   const Position p = held.position;
   // A policy that this node lacks may give the queue a dead-letter exchange.
   if (!state_.settings->dead_letter_exchange && !at_least_once() &&
@@ -48,7 +48,7 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason) {
   }
   const bool behind_others = state_.leads && unsent() != 0;  // which may wait for the group
   const Run* run = at_least_once() || behind_others ? nullptr : open_to_send(held);
-  run != nullptr ? send_once({held, reason}, *run) : keep(held, reason);
+  run != nullptr ? send_once({held, reason}, *run) : add_unsent(held, reason);
   // Only deaths caused by clients are recorded. The next leader can detect expiry and overflow by
   // itself.
   const bool by_client = reason == DeathReason::rejected || reason == DeathReason::delivery_limit;
@@ -93,8 +93,12 @@ void DeadLetterSender::send_once(Dying dying, const Run& run) {
   dying.asked ? add_dying(dying) : take_out(dying.held, dying.reason);
 }
 
-void DeadLetterSender::keep(const Held& held, DeathReason reason) {
-  if (state_.groups) state_.groups->note_gone(held);
+void DeadLetterSender::keep(const Held& held, DeathReason reason, MessageState from) {
+  state_.unready.note_move(held, from, kState);
+  add_unsent(held, reason);
+}
+
+void DeadLetterSender::add_unsent(const Held& held, DeathReason reason) {
   if (state_.settings->delays) return add_dying({held, reason});
   state_.wants_pump = true;
   Letters& all = letters();
@@ -326,17 +330,6 @@ std::optional<Range> DeadLetterSender::pending_span() const {
       return Range{std::min(span.first, position),
                    std::max(span.end, letters_->dying.rbegin()->first + 1)};
   return span.end == 0 ? std::nullopt : std::optional(span);
-}
-
-void DeadLetterSender::positions_in(Position first, Position end, std::vector<Range>& out) const {
-  if (!letters_) return;
-  const auto& dying = letters_->dying;
-  for (auto it = dying.lower_bound(first); it != dying.end() && it->first < end; ++it) {
-    if (out.empty() || out.back().end != it->first) out.push_back({it->first, it->first});
-    ++out.back().end;
-  }
-  if (letters_->backlog)
-    letters_->backlog->each(first, end, [&](const Range& r) { out.push_back(r); });
 }
 
 void DeadLetterSender::add_to(Tally& logged, Tally& persistent) const {

@@ -1,6 +1,6 @@
 #pragma once
 // Sends a queue's dead letters, and keeps each message until its dead letter is safe.
-// Owned by the queue's Dispatcher.
+// Owned by UnreadyMessages.
 
 #include <boost/container/deque.hpp>
 #include <cstddef>
@@ -17,6 +17,7 @@
 #include "node/queues/queue/dead_letter_backlog.h"
 #include "node/queues/queue/due_index.h"
 #include "node/queues/queue/queue_state.h"
+#include "node/queues/queue/unready/message_state.h"
 
 namespace warren::broker {
 
@@ -26,12 +27,14 @@ namespace warren::broker {
 /// these two, since DelaySchedule decides when it is sent again.
 class DeadLetterSender {
  public:
+  static constexpr MessageState kState = MessageState::dying;
+
   explicit DeadLetterSender(QueueState& state) : state_(state) {}
 
-  /// Drops or dead-letters a message that is neither ready nor held any more.
-  void bury(const Held& held, DeathReason reason);
+  /// Drops or dead-letters a message that the caller has taken out of its place.
+  void bury(const Held& held, DeathReason reason, MessageState from);
   /// Keeps such a message as dying, and sends nothing in this call.
-  void keep(const Held& held, DeathReason reason);
+  void keep(const Held& held, DeathReason reason, MessageState from);
   /// False while too many dead letters are under way to begin another one.
   bool has_room() const {
     return !state_.settings->dead_letter_exchange || at_least_once() ||
@@ -92,8 +95,19 @@ class DeadLetterSender {
   std::optional<Range> pending_span() const;
   /// Does not look into the backlog.
   bool lists(Position p) const { return letters_ && letters_->dying.contains(p); }
-  /// Appends the positions in [first, end), in no order.
-  void positions_in(Position first, Position end, std::vector<Range>& out) const;
+  template <class F>
+  void each_in(Range range, const F& f) const {
+    if (!letters_) return;
+    const auto& dying = letters_->dying;
+    for (auto at = dying.lower_bound(range.first); at != dying.end() && at->first < range.end;) {
+      Range piece{at->first, at->first};
+      for (; at != dying.end() && at->first == piece.end && piece.end < range.end; ++at)
+        ++piece.end;
+      f({piece, kState});
+    }
+    if (letters_->backlog)
+      letters_->backlog->each(range.first, range.end, [&f](const Range& r) { f({r, kState}); });
+  }
   void add_to(Tally& logged, Tally& persistent) const;
   /// Notes that the messages from `first` on, whose bodies have these sizes, have been logged.
   void set_logged(Position first, std::span<const std::uint32_t> body_sizes);
@@ -151,6 +165,7 @@ class DeadLetterSender {
   void take_out(const Held& held, DeathReason reason);
   const Run* open_to_send(const Held& held);
   void send_once(Dying dying, const Run& run);
+  void add_unsent(const Held& held, DeathReason reason);
   void add_dying(const Dying& dying);
   Dying forget_dying(std::map<Position, Dying>::iterator it);
   void refill_from_backlog();

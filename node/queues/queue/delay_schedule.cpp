@@ -135,7 +135,7 @@ bool DelaySchedule::send_due(Position p) {
     const Held held = state_.held_of(m, p, 0, run->logged());
     state_.ready.take(*state_.ready.next_from(p));
     state_.ready_bytes -= held.body_bytes;
-    sender_.keep(held, DeathReason::expired);
+    sender_.keep(held, DeathReason::expired, MessageState::ready);
     if (state_.settings->remembers != 0) remember(m);
   }
   lines_.begin_attempt(p);

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "node/queues/queue/unready/unready_messages.h"
+
 namespace warren::broker {
 
 namespace {
@@ -104,7 +106,7 @@ Millis Departures::next_expiry(Millis now) const {
 }
 
 bool Departures::over_length(std::uint64_t extra_count, std::uint64_t extra_bytes) const {
-  extra_count += state_.retries.size();  // messages awaiting a retry count towards the length
+  extra_count += state_.unready.count<MessageState::retrying>();  // messages awaiting a retry count towards the length
   if (dead_letters_.at_least_once() &&
       state_.settings->overflow != Overflow::drop_head) {  // dropping would free no room
     extra_count += dead_letters_.count();
@@ -112,7 +114,7 @@ bool Departures::over_length(std::uint64_t extra_count, std::uint64_t extra_byte
   }
   // The size of the withheld messages is not known, and clients may hold them.
   const bool knows_bytes =
-      state_.withheld.empty() || state_.settings->overflow != Overflow::drop_head;
+      state_.unready.count<MessageState::withheld>() == 0 || state_.settings->overflow != Overflow::drop_head;
   return exceeds(state_.ready.count() + extra_count, state_.settings->max_length) ||
          (knows_bytes &&
  exceeds(state_.ready_bytes + extra_bytes, state_.settings->max_length_bytes));
@@ -138,7 +140,7 @@ Departures::Step Departures::enforce_length() {
 
 Departures::Returning Departures::returning(const Consumers& consumers) const {
   Returning together;
-  together.limited = !state_.quorum && state_.withheld.empty() && state_.settings->overflow == Overflow::drop_head &&
+  together.limited = !state_.quorum && state_.unready.count<MessageState::withheld>() == 0 && state_.settings->overflow == Overflow::drop_head &&
                      (state_.settings->max_length || state_.settings->max_length_bytes);
   if (!together.limited || state_.groups) return together;
   together.awaited.count = consumers.capacity(std::min(state_.ready.count(), state_.gate.room()));
@@ -150,7 +152,7 @@ Departures::Returning Departures::returning(const Consumers& consumers) const {
 /// Their sizes are known without reading bodies from disc.
 void Departures::drop_beyond_length(Returning& together) {
   const auto beyond = [&] {
-    return exceeds(state_.ready.count() + state_.retries.size() - together.awaited.count,
+    return exceeds(state_.ready.count() + state_.unready.count<MessageState::retrying>() - together.awaited.count,
                    state_.settings->max_length) ||
            exceeds(state_.ready_bytes - together.awaited.bytes, state_.settings->max_length_bytes);
   };
@@ -167,8 +169,8 @@ void Departures::drop_beyond_length(Returning& together) {
       return;  // other heads are dropped at the end of the turn
     state_.ready.consume(head, 1);
     state_.ready_bytes -= found->body_bytes;
-    state_.settings->dead_letter_exchange ? dead_letters_.keep(*found, DeathReason::maxlen)
-                                          : dead_letters_.bury(*found, DeathReason::maxlen);
+    state_.settings->dead_letter_exchange ? dead_letters_.keep(*found, DeathReason::maxlen, MessageState::ready)
+                                          : dead_letters_.bury(*found, DeathReason::maxlen, MessageState::ready);
   }
   state_.wants_pump = true;
 }
@@ -180,7 +182,7 @@ void Departures::bury_ready(const ReadyIndex::Head& at, const Run& run, const Cu
   // The message leaves the ready set first, because dead-lettering may publish to this same queue.
   state_.ready.take(at);
   state_.ready_bytes -= held.body_bytes;
-  dead_letters_.bury(held, reason);
+  dead_letters_.bury(held, reason, MessageState::ready);
 }
 
 std::vector<RecordRef> Departures::admit(PublishBatch& batch, std::span<const RecordRef> records,
@@ -228,20 +230,20 @@ std::vector<RecordRef> Departures::admit_restored(PublishBatch& batch, std::span
 }
 
 bool Departures::lacks_room_for_restored(std::uint64_t count, std::uint64_t bytes) const {
-  const Tally delivered = RestoredMessages::unacknowledged(dispatcher_);
+  const Tally delivered = state_.unready.unacknowledged();
   // The size of the withheld messages is not known.
-  if (!state_.withheld.empty() && state_.settings->max_length_bytes) return true;
-  return over_length(count + delivered.count + state_.withheld.count(), bytes + delivered.bytes);
+  if (state_.unready.count<MessageState::withheld>() != 0 && state_.settings->max_length_bytes) return true;
+  return over_length(count + delivered.count + state_.unready.count<MessageState::withheld>(), bytes + delivered.bytes);
 }
 
 RestoredMessages& Departures::restored(RestoreMark mark) {
-  if (!restored_ || restored_->mark() != mark) restored_ = std::make_unique<RestoredMessages>(state_, dispatcher_, mark);
+  if (!restored_ || restored_->mark() != mark) restored_ = std::make_unique<RestoredMessages>(state_, mark);
   return *restored_;
 }
 
 void Departures::pump_restored() {
   if (!restored_) [[likely]] return;
-  const bool is_empty = state_.ready.empty() && RestoredMessages::unacknowledged(dispatcher_).count == 0;
+  const bool is_empty = state_.ready.empty() && state_.unready.unacknowledged().count == 0;
   is_empty ? restored_.reset() : restored_->pump();
 }
 

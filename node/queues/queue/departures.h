@@ -25,8 +25,8 @@ class Departures {
   /// `waits`: for a body, or for room for dead letters. `bound`: the turn's share is used up.
   enum class Step { done, waits, bound };
 
-  Departures(QueueState& state, DeadLetterSender& dead_letters, const Dispatcher& dispatcher)
-      : state_(state), dead_letters_(dead_letters), dispatcher_(dispatcher) {}
+  Departures(QueueState& state, DeadLetterSender& dead_letters)
+      : state_(state), dead_letters_(dead_letters) {}
 
   /// Lets the first message of `at` die. The cursor is on it.
   void bury_ready(const ReadyIndex::Head& at, const Run& run, const Cursor& cursor,
@@ -89,7 +89,6 @@ class Departures {
 
   QueueState& state_;
   DeadLetterSender& dead_letters_;
-  const Dispatcher& dispatcher_;
   Position fresh_from_{1};  ///< lower positions arrived in earlier turns
   Millis head_expiry_{kNeverDue};
   /// By level, the last head and its expiry. The bodies of all heads need not fit in memory at

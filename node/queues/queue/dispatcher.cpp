@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "node/queues/queue/delivery/checkout.h"
 #include "node/queues/queue/faults/fault_boundary.h"
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
@@ -13,12 +14,8 @@ namespace warren::broker {
 
 Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settings, QueueHost& host,
                        Ledger& ledger, QueueEndpoint& queue)
-    : state_(def, settings, host, ledger, queue),
-      dead_letters_(state_),
-      departures_(state_, dead_letters_, *this),
-      enqueuer_(state_, departures_, dead_letters_),
-      consumers_(settings->single_active, state_.quorum, state_.weighted || state_.ranked),
-      last_used_(host.steady_ms()) {
+    : state_(def, settings, host, ledger, queue, unready_),
+      consumers_(settings->single_active, state_.quorum, state_.weighted || state_.ranked) {
   configure_deliveries();
 }
 
@@ -45,7 +42,7 @@ void Dispatcher::reconcile_groups() {
 
 void Dispatcher::configure_deliveries() {
   reconcile_groups();
-  state_.gate.configure(state_, unacked_);
+  state_.gate.configure(state_, unready_.unacknowledged());
   consumers_.set_balanced(state_.groups || state_.gate.has_limits(), state_.groups.get());
 }
 
@@ -58,18 +55,10 @@ void Dispatcher::recovered(const IntervalSet& live) {
   state_.wants_pump = true;
 }
 
-TakeOver::Holders Dispatcher::holder_calls() {
-  return {[this](HolderId id, const Held& held) {
-            hold(id, held);
-            if (state_.groups) state_.groups->note_claimed(held.position, {MessageGroups::Place::Kind::held, id});
-          },
-          [this](HolderId id, std::span<const Position> positions) { settle(id, positions, Settle::ack); }};
-}
-
 bool Dispatcher::take_over(TakeOver& rest) {
   state_.leads = true;
   if (!rest.begun() && awaited().expect(rest.reports())) rest.withhold_unclaimed();
-  if (!rest.step(state_, dead_letters_, holder_calls())) return false;
+  if (!rest.step(state_)) return false;
   state_.gate.note_new_leader();
   if (state_.groups) state_.groups->restart();
   enqueuer_.begin_reading();
@@ -79,26 +68,14 @@ bool Dispatcher::take_over(TakeOver& rest) {
 
 // ---- consumers ----------------------------------------------------------------------------------
 
-Holder& Dispatcher::holder_of(HolderId id) {
-  Holder& holder = holders_[id];
-  holder.id = id;
-  return holder;
-}
-
-void Dispatcher::drop_holder_if_idle(HolderId id) {
-  const auto it = holders_.find(id);
-  if (it != holders_.end() && it->second.consumer == nullptr && it->second.held.empty())
-    holders_.erase(it);
-}
-
 QueueError Dispatcher::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   const bool is_shut_out = shuts_out(spec);
   if (awaited_ && (spec.again || !is_shut_out)) awaited().note_subscription(spec);
   if (is_shut_out) return why_shut_out();
-  Holder& holder = holder_of(spec.holder);
+  Holder& holder = unready_.holders().find_or_add(spec.holder);
   if (holder.consumer != nullptr) return QueueError::in_use;
   state_.had_consumer = true;
-  last_used_ = state_.host.steady_ms();
+  lifetime_.note_use();
   consumers_.add(std::move(spec), sink, holder);
   if (awaited_) awaited_->reconcile();
   state_.window.consumers_changed();
@@ -107,13 +84,13 @@ QueueError Dispatcher::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   return QueueError::none;
 }
 
-void Dispatcher::unsubscribe(HolderId id) {
-  catch_up();
-  const auto it = holders_.find(id);
-  const auto consumer = it == holders_.end() ? nullptr : consumers_.remove(it->second);
+void Dispatcher::detach_consumer(HolderId id, bool cancelled) {
+  if (cancelled) catch_up();
+  const Holder* const holder = unready_.holders().find(id);
+  const auto consumer = holder == nullptr ? nullptr : consumers_.remove(*holder);
   if (!consumer) return;
-  drop_holder_if_idle(id);
-  consumer_left(*consumer, true);
+  unready_.holders().drop_if_idle(id);
+  consumer_left(*consumer, cancelled);
 }
 
 void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
@@ -122,62 +99,24 @@ void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
   const std::size_t searched = state_.settings->single_active && state_.quorum ? consumers_.size() : 0;
   state_.host.turn_budget().pay(kConsumerEndCost + 20 * static_cast<WorkUnits>(searched));
   state_.gate.end_reservation(consumer);
-  last_used_ = state_.host.steady_ms();
+  lifetime_.note_use();
   state_.window.consumers_changed();
   if (state_.leads && consumers_.empty())
     consumers_.note_former({
         consumer.spec.tag, consumer.spec.channel_name, cancelled, state_.host.wall_ms()});
   if (consumers_.empty()) state_.ledger.pager().set_active(false);
   state_.wants_pump = true;  // for the next single active consumer and the expiry timer
-  end_if_unused();
+  lifetime_.end_if_unused();
 }
 
 void Dispatcher::resume(HolderId id) {
-  const auto it = holders_.find(id);
-  if (it == holders_.end() || it->second.consumer == nullptr) return;
-  if (!consumers_.renew(*it->second.consumer)) return;
-  state_.gate.end_reservation(*it->second.consumer);
+  const Holder* const holder = unready_.holders().find(id);
+  if (holder == nullptr || holder->consumer == nullptr || !consumers_.renew(*holder->consumer)) return;
+  state_.gate.end_reservation(*holder->consumer);
   if (!state_.ready.empty()) state_.wants_pump = true;
 }
 
 // ---- delivering ---------------------------------------------------------------------------------
-
-Delivery Dispatcher::Choice::delivery(HolderId holder, const BlockRef& block) const {
-  Delivery d{holder, at.first, message, &block, at.returned};
-  d.log_entry = run->entry_of_offsets();
-  d.log_offset = static_cast<std::uint32_t>(message.body().data() - block->data()) - run->base;
-  return d;
-}
-
-/// Keeps a large body while the leader has no lease. Reading it again can outlast the next lease,
-/// so it would never be in memory when it may be delivered.
-Dispatcher::Choice Dispatcher::wait_for(const Run* run) {
-  constexpr std::size_t kLargeBytes = 4 << 20;
-  if (run != nullptr && run->bytes >= kLargeBytes && !state_.ledger.may_leave())
-    state_.ledger.pager().set_spared(true);
-  state_.waits = true;
-  return {.waits = true};
-}
-
-Dispatcher::Choice Dispatcher::choose_head() {
-  const ReadyIndex::Head head = state_.ready.head();
-  Cursor& cursor = state_.cursor_of(head.level);
-  const Run* run = state_.ledger.open(cursor, head.first);
-  if (run == nullptr || state_.window.open(state_, nullptr, *run, head) <= head.first)
-    return wait_for(run);
-  return {head, run, MessageView(run->block->data() + run->base + cursor.offset)};
-}
-
-Held Dispatcher::check_out(const Choice& choice) {
-  const Held held =
-      state_.held_of(choice.message, choice.at.first, choice.at.level, choice.run->logged());
-  state_.ready.take(choice.at);
-  state_.ready_bytes -= held.body_bytes;
-  state_.window.note_delivered(1);
-  state_.gate.note_delivered(1);
-  if (choice.at.returned) ++state_.counters().redeliver;
-  return held;
-}
 
 namespace {
 
@@ -196,7 +135,7 @@ bool Dispatcher::deliver_stretch(std::uint64_t most) {
   state_.ledger.pager().read_ahead();
   const Position limit = run == nullptr ? 0 : state_.window.open(state_, &consumers_, *run, head);
   if (limit <= head.first) {
-    wait_for(run);
+    wait_for_run(state_, run);
     return false;
   }
   // The first delivery of a turn to a connection costs far more than a further one.
@@ -251,8 +190,7 @@ bool Dispatcher::deliver_stretch(std::uint64_t most) {
       Held held = state_.held_of(m, p, head.level, logged);
       held.auto_ack = c->spec.no_ack;
       with_ack += c->spec.no_ack ? 0 : 1;
-      c->holder->hold(held, state_.now_steady);
-      unacked_.hold(held);
+      unready_.deliver(*c->holder, held);
     }
     consumers_.served(*c);
     ++p;
@@ -283,17 +221,15 @@ bool Dispatcher::deliver_stretch(std::uint64_t most) {
 bool Dispatcher::pump() {
   state_.wants_pump = false;
   state_.waits = false;
-  TurnBudget& budget = state_.host.turn_budget();
   if (state_.groups) state_.groups->begin_turn();
-  if (purged_ && !purged_->release_some(state_.ledger, budget)) purged_.reset();
-  if (state_.ready.is_sorting()) state_.ready.sort_some(budget);
+  if (state_.ready.is_sorting()) state_.ready.sort_some(state_.host.turn_budget());
   state_.now_wall = state_.host.wall_ms();
   state_.now_steady = state_.host.steady_ms();
-  returns_.pump();
+  const bool is_purging = unready_.carry_on();
   if (awaited_) awaited_->reconcile();
-  if (awaited_ && returns_.empty()) awaited_->purges().advance();
+  if (awaited_ && !unready_.is_settling()) awaited_->purges().advance();
   if (awaited_ && awaited_->empty()) awaited_.reset();
-  state_.had_its_turn = is_reordering() || purged_ != nullptr;
+  state_.had_its_turn = is_reordering() || is_purging;
   state_.wants_pump |= state_.had_its_turn;
   if (state_.ledger.failed()) return gets_.serve(), false;
   const bool all_read = enqueuer_.read_backlog(*this);
@@ -305,16 +241,14 @@ bool Dispatcher::pump() {
     delayed->charge_memory();
     return state_.wants_pump;
   }
-  if (!state_.retries.empty() && !state_.retries.wake(state_.now_wall, state_.ready, budget, state_.groups.get()))
-    state_.had_its_turn = true;
+  unready_.wake_due();
   bool bound = false;
-  if (dead_letters_.count() != 0) dead_letters_.pump();
   departures_.pump_restored();
   if (departures_.ttl_active()) bound |= departures_.expire_heads() == Step::bound;
   if (!gets_.empty()) gets_.serve();  // consumers had their turn before these began to wait
   const bool awaited = !bound && (deliver_ready() || !gets_.empty());
   Step dropping = Step::done, expiring = Step::done;
-  if (!expects_consumers()) {
+  if (!lifetime_.expects_consumers()) {
     if (departures_.over_length(0, 0) &&
         (!awaited || (state_.groups && KeyedDelivery(*this).is_head_blocked())))
       dropping = departures_.enforce_length();
@@ -322,7 +256,7 @@ bool Dispatcher::pump() {
   }
   if (departures_.ttl_active()) {
     expiring = departures_.expire_heads();
-    if (state_.waiting_count() == 0 && unacked_.count == 0 && dead_letters_.count() == 0)
+    if (unready_.waiting_count() + unready_.unacknowledged().count + unready_.count<MessageState::dying>() == 0)
       state_.ledger.no_expiration();
   }
   bound |= dropping == Step::bound || expiring == Step::bound;
@@ -367,17 +301,8 @@ void Dispatcher::catch_up() {
 }
 
 void Dispatcher::on_dead_letter(Position p, bool accepted) {
-  if (!dead_letters_.on_answer(p, accepted)) return;
+  if (!unready_.dead_letters().on_answer(p, accepted)) return;
   if (DelaySchedule* delayed = enqueuer_.delayed()) delayed->on_answer(p, accepted);
-}
-
-void Dispatcher::hold(HolderId id, const Held& held) {
-  Holder& holder = holder_of(id);
-  holder.hold(held, state_.host.steady_ms());
-  if (consumers_.is_balanced() && holder.consumer != nullptr && holder.consumer->listed)
-    consumers_.served(*holder.consumer);
-  unacked_.hold(held);
-  if (state_.groups) state_.groups->note_moved(held.position, {MessageGroups::Place::Kind::held, id});
 }
 
 Peeked Dispatcher::take(HolderId id, Position p,
@@ -396,7 +321,7 @@ Peeked Dispatcher::take(HolderId id, Position p,
   state_.ready.take(*at);
   state_.ready_bytes -= held.body_bytes;
   ++state_.counters().get;
-  hold(id, held);
+  unready_.hold(id, held, MessageState::ready);
   state_.wants_pump = true;
   taken(CountedDelivery({id, p, m, &block, at->returned}, state_.ledger.failures(p)));
   return Peeked::shown;
@@ -406,34 +331,13 @@ Peeked Dispatcher::take(HolderId id, Position p,
 
 void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle how,
                         std::string_view headers) {
-  const auto it = holders_.find(id);
-  if (it == holders_.end()) return;
-  Holder& holder = it->second;
+  Holder* const found = unready_.holders().find(id);
+  if (found == nullptr) return;
+  Holder& holder = *found;
   holder.idle_since = state_.host.steady_ms();
-  if (how != Settle::ack) returns_.settle(holder.held, std::exchange(positions, {}), how, headers);
-  Range acked;  // consecutive messages are removed together
-  std::uint64_t acked_bytes = 0;
-  bool acked_logged = false;
-  for (const Position p : positions) {
-    const std::optional<Held> held = holder.held.take(p);
-    if (!held) continue;
-    unacked_.let_go(*held);
-    if (state_.groups) state_.groups->note_gone(*held);
-    QueueCounters& counters = state_.counters();
-    ++(!held->auto_ack ? counters.ack : held->by_get ? counters.get_no_ack : counters.deliver_no_ack);
-    if (held->persistent) state_.persistent.sub(1, held->body_bytes);
-    if (acked.end != p || acked_logged != held->logged) {
-      state_.ledger.remove_range(acked.first, acked.end, acked_bytes);
-      acked.first = p;
-      acked_bytes = 0;
-      acked_logged = held->logged;
-    }
-    acked.end = p + 1;
-    acked_bytes += held->body_bytes;
-  }
-  state_.ledger.remove_range(acked.first, acked.end, acked_bytes);
+  how == Settle::ack ? unready_.acknowledge(holder, positions) : unready_.give_back(holder, positions, how, headers);
   if (holder.consumer == nullptr) {
-    if (holder.held.empty()) holders_.erase(it);
+    unready_.holders().drop_if_idle(id);
   } else {
     consumers_.renew(*holder.consumer);
     state_.gate.note_settled(*holder.consumer, consumers_);
@@ -444,13 +348,11 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
 
 void Dispatcher::release(HolderId id, Settle how) {
   gets_.forget(id, id + 1);
-  const auto it = holders_.find(id);
-  if (it == holders_.end()) return;
-  const auto consumer = consumers_.remove(it->second);
+  const Holder* const holder = unready_.holders().find(id);
+  if (holder == nullptr) return;
+  const auto consumer = consumers_.remove(*holder);
   // The node of a consumer without acknowledgements has settled all that the client has seen.
-  returns_.release(std::move(it->second.held), consumer && consumer->spec.no_ack ? Settle::unseen : how);
-  holders_.erase(it);
-  holders_.rest();
+  unready_.release(id, consumer && consumer->spec.no_ack ? Settle::unseen : how);
   state_.wants_pump = true;
   if (consumer) consumer_left(*consumer, false);
 }
@@ -459,45 +361,18 @@ void Dispatcher::release_range(HolderId first, HolderId end) {
   if (awaited_) awaited_->give_up_place(first, end);
   state_.wants_pump = true;
   gets_.forget(first, end);
-  std::vector<HolderId> ids;
-  for (auto it = holders_.lower_bound(first); it != holders_.end() && it->first < end; ++it)
-    ids.push_back(it->first);
   const bool fails = state_.tells_failures && end == first + 1;
-  for (const HolderId id : ids) release(id, fails ? Settle::failed : Settle::requeue);
+  while (const Holder* holder = unready_.holders().first_in(first, end))
+    release(holder->id, fails ? Settle::failed : Settle::requeue);
 }
 
 std::uint64_t Dispatcher::purge(const Origin& id) {
   catch_up();
-  returns_.finish();
+  unready_.finish_settlements();
   const auto measured = awaited_ ? awaited_->purges().withheld_tally() : std::nullopt;
   if (!measured) release_withheld(state_);
-  const Tally withheld = measured.value_or(Tally{});
-  const std::uint64_t removed = state_.ready.count() + state_.retries.size();
   state_.wants_pump = true;
-  if (removed == 0) {
-    state_.ledger.purge({}, state_.ledger.logged_tally(), {id, 0});
-    return 0;
-  }
-  Tally logged = unacked_.logged;
-  std::vector<Range> pieces;
-  state_.persistent = unacked_.persistent;
-  for (Tally* sum : {&logged, &state_.persistent}) sum->add(withheld.count, withheld.bytes);
-  state_.withheld.each([&](const Range& range) { pieces.push_back(range); });
-  dead_letters_.positions_in(0, ~Position{0}, pieces);
-  dead_letters_.add_to(logged, state_.persistent);
-  StayingPositions positions;
-  for (const auto& [holder_id, holder] : holders_)
-    holder.held.each([&](const Held& held) { positions.add(held.position); });
-  const std::vector<Range> stay = positions.joined_with(std::move(pieces));
-  if (removed > unacked_.count) state_.ledger.repeats().keep_only(stay, state_.host);
-  state_.ledger.purge(stay, logged, {id, removed});
-  if (!purged_) purged_ = std::make_unique<PurgedMessages>();
-  purged_->take_from(state_);
-  state_.ready_bytes = withheld.bytes;
-  if (state_.groups) state_.groups->restart();
-  if (state_.ledger.log() != nullptr && !state_.ledger.is_copy())
-    for (TurnBudget unlimited; purged_->release_some(state_.ledger, unlimited);) continue;
-  return removed;
+  return unready_.purge(id, measured.value_or(Tally{}));
 }
 
 void Dispatcher::close(QueueError why) {
@@ -515,21 +390,13 @@ void Dispatcher::close(QueueError why) {
 }
 
 void Dispatcher::dispose(Remains& remains) {
-  if (unacked_.count != 0)
-    for (auto& [id, holder] : holders_) holder.held.dispose(remains);
-  if (!holders_.empty()) remains.take(holders_.own());
-  returns_.dispose(remains);
-  dead_letters_.dispose(remains);
+  unready_.dispose(remains);
   state_.ready.dispose(remains);
-  state_.retries.dispose(remains);
-  state_.withheld.dispose(remains);
   if (DelaySchedule* delayed = enqueuer_.delayed()) delayed->dispose(remains);
-  if (purged_) purged_->dispose(remains);
   remains.free_in_steps(state_.host);
   if (state_.groups) state_.groups->restart();
-  purged_.reset();
   if (awaited_) awaited_->purges().answer_all();
-  returns_.notify();
+  unready_.notify_settled();
 }
 
 }  // namespace warren::broker

@@ -8,55 +8,23 @@
 
 namespace warren::broker {
 
-namespace {
-
-/// The memory of many holders is estimated, because a walk through them would take too long.
-std::uint64_t memory_of_holders(const std::map<HolderId, Holder>& holders, std::uint64_t unacked) {
-  constexpr std::size_t kMeasuredMax = 64;
-  std::uint64_t bytes = holders.size() * sizeof(Holder);
-  if (holders.size() > kMeasuredMax) return bytes + unacked * sizeof(Held);
-  for (const auto& [id, holder] : holders) bytes += holder.held.memory_bytes();
-  return bytes;
-}
-
-}  // namespace
-
 // ---- timers -------------------------------------------------------------------------------------
 
 Millis Dispatcher::next_timer() {
   const Millis now = state_.host.steady_ms();
   Millis at = std::min(departures_.next_expiry(now), state_.gate.next_due(consumers_));
-  if (state_.settings->expires_ms && consumer_count() == 0)
-    at = std::min(at, std::max(last_used_, expiry_told_) + *state_.settings->expires_ms);
   if (awaited_) at = std::min(at, awaited_->next_due());
-  at = std::min({at, dead_letters_.next_retry(), consumers_.next_review(now).value_or(at)});
+  at = std::min({at, lifetime_.next_due(), unready_.next_due(), consumers_.next_review(now).value_or(at)});
   if (const DelaySchedule* delayed = enqueuer_.delayed()) at = std::min(at, delayed->next_due(now));
-  if (!state_.retries.empty() && !state_.had_its_turn)
-    at = std::min(at, now + std::max<Millis>(0, state_.retries.next_due() - state_.host.wall_ms()));
   return at == kNeverDue ? 0 : std::max<Millis>(at, 1);
 }
 
-void Dispatcher::on_timer() {
-  const Millis now = state_.host.steady_ms();
-  if (state_.settings->expires_ms && consumer_count() == 0 &&
-      now >= std::max(last_used_, expiry_told_) + *state_.settings->expires_ms) {
-    expiry_told_ = now;  // once per period
-    state_.host.want_delete(state_.queue, "unused for longer than x-expires");
-  }
-}
-
 void Dispatcher::settings_changed(bool new_lease) {
-  if (new_lease) last_used_ = state_.host.steady_ms();
+  if (new_lease) lifetime_.note_use();
   departures_.forget_expiries();
   configure_deliveries();
   state_.wants_pump = true;
-  dead_letters_.retry_now();
-}
-
-bool Dispatcher::expects_consumers() const { return awaited_ && awaited_->expects_consumers(); }
-
-std::uint64_t Dispatcher::consumer_count() const {
-  return consumers_.size() + (awaited_ ? awaited_->consumer_count() : 0);
+  unready_.dead_letters().retry_now();
 }
 
 /// An exclusive consumer excludes all others, including those that are expected to resubscribe.
@@ -76,65 +44,30 @@ QueueError Dispatcher::why_shut_out() const {
   return will_pass ? QueueError::consumer_silent : QueueError::exclusive_use;
 }
 
-void Dispatcher::end_if_unused() {
-  if (state_.auto_delete && state_.had_consumer && consumer_count() == 0 &&
-      !state_.settings->passive && !state_.settings->inert)
-    state_.host.want_delete(state_.queue, "last consumer of an auto-delete queue gone");
-}
-
-bool Dispatcher::life_is_over() const {
-  if (consumer_count() != 0 || expects_consumers() || state_.settings->passive) return false;
-  if (state_.auto_delete && state_.had_consumer) return !state_.settings->inert;
-  return state_.settings->expires_ms && !dead_letters_.is_held_up() &&
-         state_.host.steady_ms() >= last_used_ + *state_.settings->expires_ms;
-}
-
-void Dispatcher::touched() {
-  // A hold can keep the dead letters of an auto-delete queue for hours, and a declaration does not
-  // wait for them, even while they leave after the hold. The declared queue must then last as a new
-  // one would.
-  if (state_.auto_delete && dead_letters_.count() != 0 && life_is_over() &&
-      (state_.host.holds_queues() || state_.host.keeps_held_letters(state_.queue.def().uid)))
-    state_.forget_consumer();
-  if (!state_.quorum) last_used_ = state_.host.steady_ms();
-}
-
 // ---- listings -----------------------------------------------------------------------------------
 
 QueueDepth Dispatcher::depth() const {
-  std::uint64_t ready = state_.waiting_count() + returns_.returning();
+  std::uint64_t ready = unready_.waiting_count() + unready_.returns().returning();
   // Messages over the limit are dropped at the end of this turn, so they are not counted now.
   if (state_.settings->overflow == Overflow::drop_head && state_.settings->max_length &&
       *state_.settings->max_length >= 0)
     ready = std::min(ready, static_cast<std::uint64_t>(*state_.settings->max_length));
-  return {ready, consumer_count()};
-}
-
-Peeked Dispatcher::show(Position p, bool returned,
-                        const std::function<void(const Delivery&)>& show) {
-  if (state_.ledger.failed()) return Peeked::none;
-  const Run* run = state_.ledger.open(state_.side, p);
-  state_.ledger.pager().set_spared(run == nullptr);
-  if (run == nullptr) return Peeked::reading;
-  const BlockRef block = run->block;
-  const MessageView message(block->data() + run->base + state_.side.offset);
-  show(CountedDelivery({0, p, message, &block, returned}, state_.ledger.failures(p)));
-  state_.ledger.pager().looked_at(state_.side.run_id);
-  return Peeked::shown;
+  return {ready, lifetime_.consumer_count()};
 }
 
 void Dispatcher::fill(QueueStats& stats) {
-  stats.ready = state_.waiting_count();
-  stats.unacked = unacked_.count + dead_letters_.count();
+  const Unacknowledged& unacked = unready_.unacknowledged();
+  stats.ready = unready_.waiting_count();
+  stats.unacked = unacked.count + unready_.count<MessageState::dying>();
   stats.ready_bytes = state_.ready_bytes;
-  stats.unacked_bytes = unacked_.bytes + dead_letters_.bytes();
+  stats.unacked_bytes = unacked.bytes + unready_.dead_letters().bytes();
   stats.persistent = state_.persistent.count;
   stats.persistent_bytes = state_.persistent.bytes;
   const std::uint64_t ram = state_.ledger.pager().resident_messages();
   stats.ready_ram = std::min(stats.ready, ram);
   stats.unacked_ram = std::min(stats.unacked, ram - stats.ready_ram);
   stats.bytes_ram = state_.ledger.pager().resident_bytes();
-  stats.pinned_bytes = unacked_.logged.bytes;
+  stats.pinned_bytes = unacked.logged.bytes;
   stats.consumers = consumers_.size();
   stats.has_priorities = stats.ready + stats.unacked != 0 && state_.ledger.runs().may_have_priorities();
   if (state_.gate.is_paused()) stats.state = "paused";
@@ -155,20 +88,16 @@ void Dispatcher::fill(QueueStats& stats) {
     }
   }
   stats.memory_bytes = sizeof *this + state_.ready.memory_bytes() + state_.ledger.memory_bytes() +
-                       dead_letters_.memory_bytes() + state_.retries.memory_bytes() +
-                       returns_.memory_bytes();
+                       unready_.memory_bytes();
   if (const DelaySchedule* delayed = enqueuer_.delayed())
     stats.memory_bytes += delayed->memory_bytes();
   if (state_.groups) stats.memory_bytes += state_.groups->schedule().memory_bytes();
-  stats.memory_bytes += memory_of_holders(holders_, unacked_.count);
 }
 
 void Dispatcher::shrink() {
   state_.window.shrink(state_, consumers_);
   state_.ready.shrink();
-  for (auto& [id, holder] : holders_) holder.held.shrink();
-  holders_.rest();
-  dead_letters_.shrink();
+  unready_.shrink();
 }
 
 std::optional<std::uint64_t> timestamp_property(std::string_view props) {
@@ -205,45 +134,26 @@ std::optional<std::uint64_t> timestamp_property(std::string_view props) {
 // ---- what lives ---------------------------------------------------------------------------------
 
 void Dispatcher::live_in(Position first, Position end, std::vector<Range>& out) {
-  const auto add = [&](Position p) {
-    if (!out.empty() && out.back().end == p) {
-      out.back().end = p + 1;
-    } else {
-      out.push_back({p, p + 1});
-    }
-  };
   state_.ready.each_in(first, end, [&](const Range& r) { out.push_back(r); });
-  dead_letters_.positions_in(first, end, out);
-  state_.retries.each_in(first, end, add);
-  state_.withheld.each(first, end, [&](const Range& r) { out.push_back(r); });
-  returns_.each_in(first, end, [&](const Held& held) { add(held.position); });
-  for (const auto& [id, holder] : holders_)
-    holder.held.each_in(first, end, [&](const Held& held) { add(held.position); });
+  unready_.each_in({first, end}, [&](const Whereabouts& found) {
+    if (out.empty() || out.back().end != found.range.first) out.push_back(found.range);
+    out.back().end = found.range.end;
+  });
 }
 
 void Dispatcher::check_invariants() const {
   state_.ready.check_invariants();
   state_.ledger.check_invariants();
+  unready_.check_invariants();
   IntervalSet live;
-  const auto add = [&](Position first, Position end) {
-    live.each(first, end, [](const Range&) { WARREN_ASSERT(false); });
-    live.insert(first, end);
+  const auto add = [&](const Range& range) {
+    live.each(range.first, range.end, [](const Range&) { WARREN_ASSERT(false); });
+    live.insert(range.first, range.end);
   };
-  state_.ready.each([&](unsigned, const Range& r, bool) { add(r.first, r.end); });
-  state_.retries.each_in(0, ~Position{0}, [&](Position p) { add(p, p + 1); });
-  state_.withheld.each([&](const Range& r) { add(r.first, r.end); });
-  Unacknowledged unacked;
-  const auto add_held = [&](const Held& held) {
-    add(held.position, held.position + 1);
-    unacked.hold(held);
-  };
-  returns_.each_in(0, ~Position{0}, add_held);
-  for (const auto& [id, holder] : holders_) {
-    holder.held.check_invariants();
-    WARREN_ASSERT(holder.consumer != nullptr || !holder.held.empty());
-    if (holder.consumer != nullptr) WARREN_ASSERT(holder.consumer->holder == &holder);
-    holder.held.each(add_held);
-  }
+  const auto add_found = [&](const Whereabouts& found) { add(found.range); };
+  using enum MessageState;
+  state_.ready.each([&](unsigned, const Range& r, bool) { add(r); });
+  unready_.each_in<held, returning, retrying, withheld>(UnreadyMessages::kAllPositions, add_found);
   if (state_.groups) {
     std::uint64_t read = 0;
     live.each(0, state_.groups->first_unread(), [&](const Range& r) { read += r.end - r.first; });
@@ -252,24 +162,16 @@ void Dispatcher::check_invariants() const {
       read += live.contains(*p) ? 1 : 0;
     WARREN_ASSERT(read == schedule.messages());
   }
-  dead_letters_.check_invariants();
-  std::vector<Range> dying;
-  dead_letters_.positions_in(0, ~Position{0}, dying);
-  for (const Range& r : dying) add(r.first, r.end);
-  const auto same = [](const Tally& a, const Tally& b) {
-    return a.count == b.count && a.bytes == b.bytes;
-  };
-  WARREN_ASSERT(same(unacked, unacked_) && same(unacked.logged, unacked_.logged) &&
-                same(unacked.persistent, unacked_.persistent) && unacked.automatic == unacked_.automatic);
-  WARREN_ASSERT(state_.waiting_count() != 0 || state_.ready_bytes == 0);
+  unready_.each_in<dying>(UnreadyMessages::kAllPositions, add_found);
   const RunTable& runs = state_.ledger.runs();
   std::uint64_t total = 0;
   for (std::uint64_t id = runs.front_id(); id < runs.end_id(); ++id) {
     const Run& run = runs.at(id);
-    std::uint64_t n = 0, purged = 0;
+    std::uint64_t n = 0, removed = 0;
     live.each(run.first, run.end(), [&](const Range& r) { n += r.end - r.first; });
-    if (purged_) purged = purged_->count_in({run.first, run.end()});
-    WARREN_ASSERT(n <= run.live && (run.logged() || n + purged == run.live));
+    unready_.each_in<purged>({run.first, run.end()},
+                             [&](const Whereabouts& found) { removed += found.range.end - found.range.first; });
+    WARREN_ASSERT(n <= run.live && (run.logged() || n + removed == run.live));
     total += n;
   }
   WARREN_ASSERT(total == live.count());

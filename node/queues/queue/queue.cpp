@@ -60,7 +60,7 @@ void Queue::note_change() {
 }
 
 void Queue::after() {
-  dispatcher_.dead_letters().flush();
+  dispatcher_.unready().dead_letters().flush();
   note_change();
   if (over() || use_ == Use::wants_pump || !dispatcher_.state().wants_pump) return;
   use_ = Use::wants_pump;
@@ -157,7 +157,7 @@ QueueError Queue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
 
 void Queue::unsubscribe(HolderId holder) {
   update_settings();
-  change([&] { dispatcher_.unsubscribe(holder); });
+  change([&] { dispatcher_.detach_consumer(holder, true); });
   if (over()) guard([&] { dispatcher_.consumers().forget(holder, holder + 1); });
 }
 
@@ -181,11 +181,7 @@ void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult
 
 void Queue::settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers) {
   update_settings();
-  change([&] {
-    dispatcher_.settle(holder, positions, how, headers);
-    if (holder % kHoldersPerSession == kNodeHolder && dispatcher_.awaits_nodes())
-      dispatcher_.awaited().note_repeated_returns(positions);
-  });
+  change([&] { dispatcher_.settle(holder, positions, how, headers); });
 }
 
 /// Answers that a queue's end gives may close channels, before their consumers hear of it.
@@ -206,8 +202,8 @@ void Queue::purge(const PendingRequest& request, std::function<void(Asked<std::u
 void Queue::purge_when_ready(const PendingRequest& request, std::function<void(Asked<std::uint64_t>)> done) {
   if (over()) return done({0, why_deposed()});
   if (settings_->passive) return done({0, QueueError::unsupported});
-  if (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty())
-    return returns.when_empty([this, request, done = std::move(done)] {
+  if (UnreadyMessages& unready = dispatcher_.unready(); unready.is_settling())
+    return unready.when_settled([this, request, done = std::move(done)] {
       !over() && request.is_abandoned() ? done({0, QueueError::expired}) : purge_when_ready(request, done);
     });
   const auto answer = [this, request, done = std::move(done)](std::optional<std::uint64_t> count) {
@@ -219,7 +215,7 @@ void Queue::purge_when_ready(const PendingRequest& request, std::function<void(A
     after();
     over() ? on_durable(why_deposed()) : when_durable(on_durable);
   };
-  if (dispatcher_.state().withheld.empty()) return answer(purge_once(dispatcher_, request.id()));
+  if (dispatcher_.unready().withheld().empty()) return answer(purge_once(dispatcher_, request.id()));
   dispatcher_.awaited().purges().add(request, answer);
   after();
 }
@@ -230,8 +226,8 @@ void Queue::ask_settled(std::function<void(Asked<bool>)> done) {
 
 void Queue::answer_when_settled(std::function<void(Asked<bool>)> done) {
   if (over()) return done({true, why_deposed()});
-  if (ReturnBacklog& returns = dispatcher_.returns(); !returns.empty())
-    return returns.when_empty([this, done = std::move(done)] { answer_when_settled(done); });
+  if (UnreadyMessages& unready = dispatcher_.unready(); unready.is_settling())
+    return unready.when_settled([this, done = std::move(done)] { answer_when_settled(done); });
   when_durable([done = std::move(done)](QueueError error) { done({true, error}); });
 }
 
@@ -262,7 +258,7 @@ QueueDepth Queue::depth() const {
   QueueDepth depth;
   run([&] {
     dispatcher_.catch_up();
-    dispatcher_.dead_letters().flush();
+    dispatcher_.unready().dead_letters().flush();
     depth = dispatcher_.depth();
   });
   return depth;
@@ -300,7 +296,7 @@ std::vector<ConsumerInfo> Queue::consumers_after(std::uint64_t& cursor, std::siz
 }
 
 void Queue::touched() {
-  run([&] { dispatcher_.touched(); });
+  run([&] { dispatcher_.lifetime().note_declaration(); });
 }
 
 void Queue::pump() {
@@ -312,12 +308,12 @@ void Queue::pump() {
 void Queue::pump_running() {
   idle_since_ = host_.wall_ms();
   dispatcher_.pump();
-  dispatcher_.dead_letters().flush();
+  dispatcher_.unready().dead_letters().flush();
   if (over()) return;
   publish_held_up();
-  dispatcher_.returns().notify();
+  dispatcher_.unready().notify_settled();
   if (over()) return;
-  dispatcher_.dead_letters().flush_refusals();
+  dispatcher_.unready().dead_letters().flush_refusals();
   // A new leader would publish again what this one has not logged as gone.
   if (settings_->delays && ledger_.has_pending()) ledger_.hurry();
   ledger_.end_turn(dispatcher_, dispatcher_.reader_run());
@@ -335,7 +331,7 @@ void Queue::on_timer() {
   update_settings();
   timer_at_ = 0;
   run([&] {
-    dispatcher_.on_timer();
+    dispatcher_.lifetime().on_timer();
     dispatcher_.ask_pump();
     pump();
   });
@@ -349,7 +345,7 @@ void Queue::on_durable(LogIndex up_to) {
   change([&] {
     if (auto& logger = dispatcher_.state().backlog_logger; logger && logger->on_durable()) logger.reset();
     ledger_.trim(dispatcher_.reader_run());
-    dispatcher_.dead_letters().send_refusals(up_to);
+    dispatcher_.unready().dead_letters().send_refusals(up_to);
     dispatcher_.on_progress();
   });
 }
@@ -461,7 +457,7 @@ void Queue::on_dead_letter(Position position, bool accepted) {
 
 bool awaits_dead_letters(ServedQueue& served) {
   auto* const queue = dynamic_cast<Queue*>(&served);
-  return queue != nullptr && !queue->over() && queue->dispatcher_.dead_letters().delays_hand_over();
+  return queue != nullptr && !queue->over() && queue->dispatcher_.unready().dead_letters().delays_hand_over();
 }
 
 TargetLines* target_lines_of(Queue& queue) {
@@ -471,7 +467,7 @@ TargetLines* target_lines_of(Queue& queue) {
 
 void Queue::retry_dead_letters() {
   change([&] {
-    dispatcher_.dead_letters().retry_now();
+    dispatcher_.unready().dead_letters().retry_now();
     dispatcher_.ask_pump();
   });
 }
@@ -487,7 +483,7 @@ void Queue::apply_settings(QueueSettings settings) {
   const bool new_lease = settings.expires_ms != settings_->expires_ms;
   settings_ = KeptSettings(std::move(settings));
   change([&] {
-    dispatcher_.enqueuer().settings_changed(dispatcher_.dead_letters());
+    dispatcher_.enqueuer().settings_changed(dispatcher_.unready().dead_letters());
     dispatcher_.settings_changed(new_lease);
   });
 }
@@ -595,18 +591,18 @@ void Queue::suspend_node(std::uint64_t member, HolderId first) {
 }
 
 void Queue::resume_node(std::uint64_t member, const Subscribers& subscribers) {
-  if (dispatcher_.awaits_nodes()) change([&] { dispatcher_.awaited().resume(member, subscribers); });
+  if (dispatcher_.awaited_if_any() != nullptr) change([&] { dispatcher_.awaited().resume(member, subscribers); });
 }
 
 void Queue::forget_node(std::uint64_t member) {
-  if (dispatcher_.awaits_nodes()) change([&] { dispatcher_.awaited().note_ended(member); });
+  if (dispatcher_.awaited_if_any() != nullptr) change([&] { dispatcher_.awaited().note_ended(member); });
 }
 
 void Queue::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
   if (over() || settings_->passive || holdings.empty()) return;
   change([&] {
     // Only a ready message can be reclaimed, and these may still be on their way back.
-    dispatcher_.returns().finish();
+    dispatcher_.unready().finish_settlements();
     dispatcher_.awaited().reclaim(member, holdings);
   });
 }

@@ -55,7 +55,7 @@ class Queue final : public ServedQueue {
   /// Null while there are consumers, or when none has left since this member serves the queue.
   const FormerConsumer* former_consumer() const { return dispatcher_.consumers().former(); }
   /// The number of messages that are kept until the dead letter targets have them.
-  std::uint64_t dead_letters() const { return dispatcher_.dead_letters().count(); }
+  std::uint64_t dead_letters() const { return dispatcher_.unready().count<MessageState::dying>(); }
   bool looked_at() override {
     changed_ = false;
     return true;
@@ -82,7 +82,7 @@ class Queue final : public ServedQueue {
   void apply_settings(QueueSettings settings) override;
   bool life_is_over() const override {
     update_settings();
-    return !has_failed() && dispatcher_.life_is_over();
+    return !has_failed() && dispatcher_.lifetime().is_over();
   }
   void close() override { closed_ = true; }
   void on_deleted() override;

@@ -48,11 +48,13 @@ CountedDelivery::CountedDelivery(const Delivery& plain, const codec::Returns& re
 }
 
 QueueState::QueueState(const metadata::QueueDef& def, const KeptSettings& kept_settings,
-                       QueueHost& queue_host, Ledger& queue_ledger, QueueEndpoint& endpoint)
+                       QueueHost& queue_host, Ledger& queue_ledger, QueueEndpoint& endpoint,
+                       UnreadyMessages& unready_messages)
     : settings(kept_settings),
       host(queue_host),
       ledger(queue_ledger),
       queue(endpoint),
+      unready(unready_messages),
       quorum(def.type == metadata::QueueType::quorum),
       weighted(quorum && def.level == metadata::CompatLevel::v4_2),
       ranked(quorum && def.level >= metadata::CompatLevel::v4_3),
@@ -98,9 +100,7 @@ QueueState::ReturnVerdict QueueState::count_return(Position p, Settle how,
   return {false, until};
 }
 
-void QueueState::requeue_to_back(const Held& held) {
-  const Position p = held.position;
-  ready.put_behind(held.level, p, ledger.next());
+void QueueState::log_place_at_back(Position p) {
   if (logs_marks())
     ledger.set_failures(p, {.count = ledger.failures(p).count, .before = ledger.next()});
 }

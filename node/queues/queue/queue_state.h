@@ -17,12 +17,12 @@
 #include "node/queues/queue/ledger.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queue/ready_index.h"
-#include "node/queues/queue/retry_delays.h"
 
 namespace warren::broker {
 
 class BacklogLogger;
 class MessageGroups;
+class UnreadyMessages;
 
 /// The delivery of a message with the counts of its returns. If consumers have added headers, it
 /// owns a copy of the record that has them.
@@ -42,7 +42,8 @@ inline constexpr Millis kNeverDue = INT64_MAX;
 
 struct QueueState {
   QueueState(const metadata::QueueDef& def, const KeptSettings& kept_settings,
-             QueueHost& queue_host, Ledger& queue_ledger, QueueEndpoint& endpoint);
+             QueueHost& queue_host, Ledger& queue_ledger, QueueEndpoint& endpoint,
+             UnreadyMessages& unready_messages);
   ~QueueState();
 
   /// Adds the records to the ledger as one run, and makes them ready. `last`: no later run of the
@@ -82,13 +83,15 @@ struct QueueState {
   unsigned level_at(const Run& run, Position p) const {
     return level_of(run.level_of(static_cast<std::uint32_t>(p - run.first)));
   }
+  unsigned level_at(Position p) const {
+    const RunTable& runs = ledger.runs();
+    return level_at(runs.at(runs.find(p, runs.end_id())), p);
+  }
   /// Returns the priority that the ledger stores for an arriving message.
   std::uint8_t kept_priority(const MessageView& m) const {
     if (ranked) return ranked_priority(m);
     return weighted ? m.priority() : static_cast<std::uint8_t>(level_of(m.priority()));
   }
-  /// The messages that count as ready, although some of them cannot be delivered yet.
-  std::uint64_t waiting_count() const { return ready.count() + retries.size() + withheld.count(); }
   ReadyIndex empty_index() const;
   /// The reader of a level. The reference lasts until the next call.
   Cursor& cursor_of(unsigned level) {
@@ -111,8 +114,8 @@ struct QueueState {
   /// Counts a return in the ledger, unless the message dies. Call after note_settlement(), with the
   /// same arguments.
   ReturnVerdict count_return(Position p, Settle how, std::string_view headers);
-  /// Makes a returned message ready behind all others of its level, and logs that place.
-  void requeue_to_back(const Held& held);
+  /// Logs that a returned message goes behind all others of its level.
+  void log_place_at_back(Position p);
   bool logs_marks() const { return ledger.log() != nullptr && ledger.log()->takes_marks(); }
   /// Lets the next leaders of an auto-delete queue know that it has had a consumer.
   void log_had_consumer();
@@ -134,6 +137,7 @@ struct QueueState {
   QueueHost& host;
   Ledger& ledger;
   QueueEndpoint& queue;
+  UnreadyMessages& unready;
   bool quorum : 1;
   bool weighted : 1;        ///< a quorum queue of level 4.2, which has a normal and a high priority
   bool ranked : 1;          ///< a quorum queue of level 4.3, which has 32 strict priorities
@@ -149,22 +153,20 @@ struct QueueState {
   bool has_unflushed_letters : 1 {false};  ///< see QueueHost::flush_dead_letters
   bool awaits_new_term : 1 {false};        ///< see Redefinition
   bool is_expiring : 1 {false};            ///< Departures::expire_heads has not finished
+  bool withholds : 1 {false};              ///< a node that has not reported may hold messages
   std::uint8_t top_level;                  ///< the highest priority level
   std::uint32_t late_arrivals{0};          ///< see Departures::note_arrivals
   Millis now_wall{0};                      ///< of this turn
   Millis now_steady{0};
 
   ReadyIndex ready;
-  RetryDelays retries;
-  IntervalSet
-      withheld;  ///< a former leader may have delivered these to a node that has not reported
   std::unique_ptr<MessageGroups> groups;          ///< null unless the queue groups its messages
   std::unique_ptr<BacklogLogger> backlog_logger;  ///< null unless a backlog is being logged
   DeliveryGate gate{settings->paused};
   DeliveryWindow window;
   std::vector<Cursor> cursors;   ///< see cursor_of()
   Cursor side;                   ///< for messages that are not at a head
-  std::uint64_t ready_bytes{0};  ///< the bodies in `ready`, `retries` and `withheld`
+  std::uint64_t ready_bytes{0};  ///< of the ready, retrying and withheld messages
   Tally persistent;
   const Millis served_since{host.wall_ms()};
   std::unique_ptr<QueueHistory> kept_history;  ///< null: nothing has happened

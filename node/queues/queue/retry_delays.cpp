@@ -22,17 +22,33 @@ void RetryDelays::add(Position p, Millis until, unsigned level) {
   stretches.emplace_hint(next, p, Stretch{p + 1, until, static_cast<std::uint8_t>(level)});
 }
 
+void RetryDelays::take(Range range) {
+  auto& [index, stretches, messages] = *waiting_;
+  messages -= range.end - range.first;
+  if (messages == 0) return waiting_.reset();
+  const auto found = std::prev(stretches.upper_bound(range.first));
+  if (range.end < found->second.end) {
+    index.push({found->second.until, range.end});
+    stretches.emplace(range.end, found->second);
+  }
+  found->second.end = range.first;
+  if (found->first == range.first) stretches.erase(found);
+}
+
 bool RetryDelays::wake(Millis now, ReadyIndex& ready, TurnBudget& budget, MessageGroups* groups) {
   constexpr WorkUnits kWakeCost = 500;
   auto& [index, stretches, messages] = *waiting_;
   for (; !index.empty() && index.front().at <= now; budget.pay(kWakeCost)) {
     if (!budget.has_room()) return false;
-    const auto due = stretches.extract(index.pop().position);
+    const DueIndex::Entry entry = index.pop();
+    const auto found = stretches.find(entry.position);
+    if (found == stretches.end() || found->second.until != entry.at) continue;
+    const auto due = stretches.extract(found);
     ready.put_back(due.mapped().level, Range{due.key(), due.mapped().end});
     if (groups != nullptr) groups->note_ready({due.key(), due.mapped().end});
     messages -= due.mapped().end - due.key();
   }
-  if (index.empty()) waiting_.reset();
+  if (messages == 0) waiting_.reset();
   return true;
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Returned messages that wait for their next delivery. Owned by a queue's QueueState.
+// Returned messages that wait for their next delivery. Owned by UnreadyMessages.
 
 #include <algorithm>
 #include <cstddef>
@@ -9,6 +9,7 @@
 
 #include "node/queues/queue/due_index.h"
 #include "node/queues/queue/ready_index.h"
+#include "node/queues/queue/unready/message_state.h"
 
 namespace warren::broker {
 
@@ -17,9 +18,13 @@ class MessageGroups;
 /// Takes one pointer while no message waits. All times are wall times.
 class RetryDelays {
  public:
+  static constexpr MessageState kState = MessageState::retrying;
+
   bool empty() const { return !waiting_; }
-  std::uint64_t size() const { return waiting_ ? waiting_->messages : 0; }
+  std::uint64_t count() const { return waiting_ ? waiting_->messages : 0; }
   void add(Position p, Millis until, unsigned level);
+  /// Requires: the range is a part of one that each_in() has reported.
+  void take(Range range);
   /// Makes due messages ready within the budget, and tells `groups` unless it is null. Returns
   /// false when more are due.
   /// Requires: !empty().
@@ -30,15 +35,16 @@ class RetryDelays {
   }
   /// Requires: !empty().
   Millis next_due() const { return waiting_->index.front().at; }
-  /// Calls `f(Position)` for each message in [first, end), ascending.
   template <class F>
-  void each_in(Position first, Position end, const F& f) const {
+  void each_in(Range range, const F& f) const {
     if (!waiting_) return;
     const auto& all = waiting_->stretches;
-    auto it = all.upper_bound(first);
+    auto it = all.upper_bound(range.first);
     if (it != all.begin()) --it;
-    for (; it != all.end() && it->first < end; ++it)
-      for (Position p = std::max(first, it->first); p < std::min(end, it->second.end); ++p) f(p);
+    for (; it != all.end() && it->first < range.end; ++it) {
+      const Range piece{std::max(range.first, it->first), std::min(range.end, it->second.end)};
+      if (piece.first < piece.end) f({piece, kState, 0, it->second.until});
+    }
   }
   std::size_t memory_bytes() const;
 
@@ -50,7 +56,7 @@ class RetryDelays {
     std::uint8_t level;
   };
   struct Waiting {
-    DueIndex index;  ///< has the first position of each stretch
+    DueIndex index;  ///< has the first position of each stretch, and of some former ones
     std::map<Position, Stretch> stretches;
     std::uint64_t messages{0};
   };

@@ -5,15 +5,17 @@
 #include <utility>
 
 #include "base/bound.h"
-#include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
 
 namespace {
 
-unsigned logged_level_of(const QueueState& state, Position p) {
-  const RunTable& runs = state.ledger.runs();
-  return state.level_at(runs.at(runs.find(p, runs.end_id())), p);
+Held logged_message(const QueueState& state, Position p) {
+  Held held{};
+  held.position = p;
+  held.level = state.level_at(p);
+  held.persistent = held.logged = true;
+  return held;
 }
 
 void restore_sums(QueueState& state) {
@@ -39,7 +41,7 @@ void make_ready(QueueState& state, Range range, Delivered delivered = Delivered:
     const Position mark = std::max(marks.of(level), of_any_level);
     const Position split = delivered == Delivered::release ? end : std::clamp(mark, first, end);
     if (delivered == Delivered::withhold)
-      state.withheld.insert(first, split);
+      state.unready.withhold({first, split});
     else if (first < split)
       state.ready.recover(level, Range{first, split});
     if (split < end) state.ready.push(level, split, end);
@@ -67,7 +69,7 @@ void note_at_back(RequeuedStretches& stretches, Position before, Position p) {
 void restore_at_back(QueueState& state, RequeuedStretches& stretches) {
   auto stretch = stretches.extract(stretches.begin());
   const auto [before, p] = stretch.key();
-  state.ready.put_behind(logged_level_of(state, p), p, std::min(before, state.ledger.next()));
+  state.ready.put_behind(state.level_at(p), p, std::min(before, state.ledger.next()));
   if (++stretch.key().second < stretch.mapped()) stretches.insert(std::move(stretch));
 }
 
@@ -79,42 +81,14 @@ bool keep_their_places(const QueueState& state, const codec::Returns& returns) {
 }
 
 /// Resumes a dead letter that the former leader was keeping for its targets.
-void die_again(QueueState& state, DeadLetterSender& dead_letters, Position p,
-               const codec::Returns& mark) {
-  Held held{};
-  held.position = p;
+void die_again(QueueState& state, Position p, const codec::Returns& mark) {
+  Held held = logged_message(state, p);
   held.body_bytes =
       static_cast<std::uint32_t>(std::min<std::uint64_t>(mark.dead_bytes(), state.ready_bytes));
-  held.persistent = held.logged = true;
   state.ready_bytes -= held.body_bytes;
-  dead_letters.keep(held,
-                    mark.beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected);
-}
-
-/// Takes a claimed message out of the sum of ready bytes. The last message takes all remaining
-/// bytes, so that a wrong size from another node does not stay in the sums.
-Held check_out(QueueState& state, const Holding& holding, bool is_last) {
-  Held held{};
-  held.position = holding.position;
-  held.level = logged_level_of(state, holding.position);
-  held.body_bytes = static_cast<std::uint32_t>(
-      is_last ? state.ready_bytes : std::min<std::uint64_t>(holding.body_bytes, state.ready_bytes));
-  held.persistent = held.logged = true;
-  held.is_claimed_return = holding.claim == Claim::returned;
-  state.ready_bytes -= held.body_bytes;
-  return held;
-}
-
-/// The former leader may have delivered the message after a return that it did not commit. It may
-/// also have committed the failure of a rejection, which the client's node is going to repeat.
-void restore_counts(QueueState& state, const Holding& holding) {
-  if (holding.is_acknowledged() || holding.counts == Holding::kUnknownCounts) return;
-  const std::uint32_t logged = state.ledger.failures(holding.position).count;
-  const bool is_repeated =
-      holding.claim == Claim::rejected &&
-      ReturnCounts::decode(logged).returns == ReturnCounts::decode(holding.counts).returns;
-  if (logged < holding.counts || (logged > holding.counts && is_repeated))
-    state.ledger.set_failures(holding.position, {holding.counts, 0});
+  state.unready.dead_letters().keep(
+      held, mark.beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected,
+      MessageState::unplaced);
 }
 
 void place_messages(QueueState& state, const IntervalSet& live, Delivered delivered) {
@@ -129,22 +103,21 @@ void place_messages(QueueState& state, const IntervalSet& live, Delivered delive
     const codec::Returns& returns = run->returns;
     if (keep_their_places(state, returns)) continue;
     ready.erase(run->first, run->end());
-    const bool waits = delivered == Delivered::recover && returns.until > state.host.wall_ms();
-    for (Position p = run->first; p < run->end(); ++p)
-      if (waits)
-        state.retries.add(p, returns.until, logged_level_of(state, p));
-      else if (returns.before != 0 && live.contains(p))
-        note_at_back(at_back, returns.before, p);
-      else if (live.contains(p))
-        state.ready.put_back(logged_level_of(state, p), p);
+    const bool waits = !returns.dead() && returns.until > state.host.wall_ms();
+    const MessageState from =
+        delivered == Delivered::release ? MessageState::withheld : MessageState::unplaced;
+    live.each(run->first, run->end(), [&](const Range& piece) {
+      for (Position p = piece.first; p < piece.end; ++p)
+        if (waits)
+          state.unready.retry(logged_message(state, p), returns.until, from);
+        else if (returns.before != 0)
+          note_at_back(at_back, returns.before, p);
+        else
+          state.ready.put_back(state.level_at(p), p);
+    });
   }
   while (!at_back.empty()) restore_at_back(state, at_back);
   ready.each([&](const Range& range) { make_ready(state, range, delivered); });
-}
-
-bool waits_for_redelivery(const QueueState& state, Position p) {
-  const auto at = state.ready.next_from(p);
-  return at && at->first == p && at->returned && !at->behind;
 }
 
 }  // namespace
@@ -155,62 +128,9 @@ void restore_messages(QueueState& state, const IntervalSet& live) {
 }
 
 void release_withheld(QueueState& state) {
-  if (state.withheld.empty()) return;
-  if (state.groups)
-    state.withheld.each([&](const Range& range) { state.groups->note_ready(range); });
-  place_messages(state, std::exchange(state.withheld, {}), Delivered::release);
+  if (state.unready.withheld().empty()) return;
+  place_messages(state, state.unready.take_withheld(), Delivered::release);
   state.wants_pump = true;
-}
-
-void withhold_returned(QueueState& state, std::span<const Position> positions) {
-  IntervalSet taken;
-  for (const Position p : positions)
-    if (state.ledger.recorded().live.contains(p) && waits_for_redelivery(state, p)) {
-      taken.insert(p, p + 1);
-      if (state.groups) state.groups->note_claimed(p, {MessageGroups::Place::Kind::withheld});
-    }
-  taken.each([&](const Range& range) { state.withheld.insert(range.first, range.end); });
-  state.ready.take_returned(taken);
-}
-
-bool is_known_return(const QueueState& state, const Holding& holding) {
-  if (holding.claim != Claim::returned) return false;
-  const codec::Returns logged = state.ledger.failures(holding.position);
-  return logged.count > holding.counts || logged.dead();
-}
-
-void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
-                        const TakeOver::Holders& holders, const TakeClaimedReturn& take_return) {
-  const bool is_transient = state.ledger.log() == nullptr;
-  if (!is_transient && !state.ledger.is_copy()) return;
-  IntervalSet taken;
-  std::vector<Position> settled;
-  for (const Holding& holding : holdings) {
-    const Position p = holding.position;
-    if (taken.contains(p) || (!is_transient && !state.ledger.recorded().live.contains(p))) continue;
-    // Before such a gap, a lost copy may have had another message at this position.
-    if (state.ledger.next() - p >= kLostLead) continue;
-    std::optional<Held> held;
-    if (state.withheld.contains(p)) {
-      restore_counts(state, holding);
-      if (is_known_return(state, holding)) continue;
-      state.withheld.erase(p, p + 1);
-    } else if (holding.claim == Claim::returned) {
-      continue;
-    } else if (waits_for_redelivery(state, p)) {
-      taken.insert(p, p + 1);
-    } else {
-      held = take_return(p);
-      if (!held) continue;
-      restore_counts(state, holding);
-    }
-    if (!held) held = check_out(state, holding, taken.count() == state.waiting_count());
-    held->persistent = held->logged = !is_transient;
-    holders.hold(holding.holder, *held);
-    if (holding.is_acknowledged()) settled.push_back(p);
-  }
-  state.ready.take_returned(taken);
-  if (!settled.empty()) holders.acknowledge(kNodeHolder, settled);
 }
 
 void TakeOver::forget(HolderId first, HolderId end) {
@@ -220,31 +140,53 @@ void TakeOver::forget(HolderId first, HolderId end) {
                 [&](const Holding& one) { return one.holder >= first && one.holder < end; });
 }
 
-bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Holders& holders) {
+bool TakeOver::step(QueueState& state) {
   if (!std::exchange(begun_, true)) restore_sums(state);
-  const IntervalSet& live = state.ledger.recorded().live;
   constexpr WorkUnits kStepCost = 250;  // of a holding or a range
   /// These steps let a usual queue be served at once.
   static constexpr Bound<std::uint64_t> kAssuredSteps{"assured take-over", 256, 1};
   const std::size_t most =
       std::max<std::uint64_t>(kAssuredSteps, state.host.turn_budget().room_for(kStepCost));
+  std::size_t steps = grant_claims(state, most);
+  steps += place_returned(state, most - steps);
+  steps += place_others(state, most - steps);
+  state.pay(static_cast<WorkUnits>(steps) * kStepCost);
+  return steps < most;
+}
+
+std::size_t TakeOver::grant_claims(QueueState& state, std::size_t most) {
+  const IntervalSet& live = state.ledger.recorded().live;
+  Claims claims(state);
   std::size_t steps = 0;
-  std::vector<Position> settled;
   for (; looked_at_ < holdings_.size() && steps < most; ++looked_at_, ++steps) {
     const Holding& holding = holdings_[looked_at_];
     state.ledger.skip(holding.position);
-    if (live.contains(holding.position) && !not_ready_.contains(holding.position))
-      restore_counts(state, holding);
-    if (holding.claim == Claim::returned)
-      returns_.push_back(holding);
-    else
-      hold_again(state, holding, holders);
-    if (holding.is_acknowledged()) settled.push_back(holding.position);
+    if (!live.contains(holding.position)) continue;
+    if (!not_ready_.contains(holding.position))
+      claims.restore_counts(holding);
+    else if (holding.is_acknowledged())
+      claims.acknowledge_granted(holding.position);
+    holding.claim == Claim::returned ? returns_.push_back(holding)
+                                     : hold_again(state, claims, holding);
   }
-  if (!settled.empty()) holders.acknowledge(kNodeHolder, settled);
-  for (; !returns_.empty() && steps < most; returns_.pop_back(), ++steps) {
-    if (!is_known_return(state, returns_.back())) hold_again(state, returns_.back(), holders);
-  }
+  for (; !returns_.empty() && steps < most; returns_.pop_back(), ++steps)
+    if (!claims.is_known_return(returns_.back())) hold_again(state, claims, returns_.back());
+  claims.finish();
+  return steps;
+}
+
+/// Restores a delivery of the former leader that a client still holds. Settled deliveries are
+/// ignored.
+void TakeOver::hold_again(QueueState& state, Claims& claims, const Holding& holding) {
+  const IntervalSet& live = state.ledger.recorded().live;
+  const Position p = holding.position;
+  if (!live.contains(p) || not_ready_.contains(p)) return;
+  not_ready_.insert(p, p + 1);
+  claims.grant_unplaced(holding, not_ready_.count() == live.count());
+}
+
+std::size_t TakeOver::place_returned(QueueState& state, std::size_t most) {
+  std::size_t steps = 0;
   for (; steps < most; ++steps) {
     const auto run = state.ledger.returned().next_from(returned_ + 1);
     if (!run) break;
@@ -256,17 +198,23 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
     const bool due = returns.until <= state.host.wall_ms();
     not_ready_.insert(p, p + 1);
     if (returns.dead())
-      die_again(state, dead_letters, p, returns);
+      die_again(state, p, returns);
     else if (due && withholds_)
-      state.withheld.insert(p, p + 1);
+      state.unready.withhold({p, p + 1});
     else if (returns.before != 0)
       note_at_back(at_back_, returns.before, p);
     else if (due)
-      state.ready.put_back(logged_level_of(state, p), p);
+      state.ready.put_back(state.level_at(p), p);
     else
-      state.retries.add(p, returns.until, logged_level_of(state, p));
+      state.unready.retry(logged_message(state, p), returns.until, MessageState::unplaced);
   }
   for (; !at_back_.empty() && steps < most; ++steps) restore_at_back(state, at_back_);
+  return steps;
+}
+
+std::size_t TakeOver::place_others(QueueState& state, std::size_t most) {
+  const IntervalSet& live = state.ledger.recorded().live;
+  std::size_t steps = 0;
   for (; steps < most; ++steps) {
     Range piece = live.next_from(next_);
     if (state.top_level != 0 && piece.end - piece.first > most - steps)
@@ -282,18 +230,7 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
     make_ready(state, piece, withholds_ ? Delivered::withhold : Delivered::recover);
     if (state.top_level != 0) steps += piece.end - piece.first - 1;  // message by message
   }
-  state.pay(static_cast<WorkUnits>(steps) * kStepCost);
-  return steps < most;
-}
-
-/// Restores a delivery of the former leader that a client still holds. Settled deliveries are
-/// ignored.
-void TakeOver::hold_again(QueueState& state, const Holding& holding, const Holders& holders) {
-  const IntervalSet& live = state.ledger.recorded().live;
-  const Position p = holding.position;
-  if (!live.contains(p) || not_ready_.contains(p)) return;
-  not_ready_.insert(p, p + 1);
-  holders.hold(holding.holder, check_out(state, holding, not_ready_.count() == live.count()));
+  return steps;
 }
 
 }  // namespace warren::broker

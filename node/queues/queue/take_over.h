@@ -3,15 +3,11 @@
 // leader.
 
 #include <cstddef>
-#include <functional>
 #include <map>
-#include <optional>
-#include <span>
 #include <utility>
 #include <vector>
 
-#include "node/queues/queue/dead_letter_sender.h"
-#include "node/queues/queue/queue_state.h"
+#include "node/queues/queue/grace/claims.h"
 
 namespace warren::broker {
 
@@ -26,12 +22,6 @@ void restore_messages(QueueState& state, const IntervalSet& live);
 /// Owned by the Queue until the last step.
 class TakeOver {
  public:
-  /// The calls that give a delivery of the former leader back to its holder.
-  struct Holders {
-    std::function<void(HolderId, const Held&)> hold;
-    std::function<void(HolderId, std::span<const Position>)> acknowledge;
-  };
-
   TakeOver(std::vector<Holding> holdings, NodeReports reports)
       : holdings_(std::move(holdings)), reports_(std::move(reports)) {}
 
@@ -40,12 +30,16 @@ class TakeOver {
   void withhold_unclaimed() { withholds_ = true; }
   bool begun() const { return begun_; }
   /// Returns true when every message has its place.
-  bool step(QueueState& state, DeadLetterSender& dead_letters, const Holders& holders);
+  bool step(QueueState& state);
   /// The holders in [first, end) are gone.
   void forget(HolderId first, HolderId end);
 
  private:
-  void hold_again(QueueState& state, const Holding& holding, const Holders& holders);
+  /// These three return the number of steps that they have taken, which is at most `most`.
+  std::size_t grant_claims(QueueState& state, std::size_t most);
+  std::size_t place_returned(QueueState& state, std::size_t most);
+  std::size_t place_others(QueueState& state, std::size_t most);
+  void hold_again(QueueState& state, Claims& claims, const Holding& holding);
 
   std::vector<Holding> holdings_;
   NodeReports reports_;
@@ -61,18 +55,5 @@ class TakeOver {
 
 /// Makes the withheld messages ready, in the places that a take-over would have given them.
 void release_withheld(QueueState& state);
-
-/// Withholds those of the messages that have been returned and are ready.
-void withhold_returned(QueueState& state, std::span<const Position> positions);
-
-/// Whether the holding is a return that the queue has already carried out.
-bool is_known_return(const QueueState& state, const Holding& holding);
-
-/// Takes a message from the node that has claimed it as a return; nothing if there is no such node.
-using TakeClaimedReturn = std::function<std::optional<Held>(Position)>;
-
-/// Gives withheld and returned messages back to their holders. See ServedQueue::reclaim.
-void reclaim_deliveries(QueueState& state, std::span<const Holding> holdings,
-                        const TakeOver::Holders& holders, const TakeClaimedReturn& take_return);
 
 }  // namespace warren::broker

@@ -70,14 +70,12 @@ bool QueueWatch::review(ReviewReads& reads) {
 
 Position QueueWatch::oldest_position() const {
   constexpr Position kNone = ~Position{0};
-  const auto ready = state_.ready.empty() ? std::nullopt : state_.ready.next_from(0);
-  Position oldest = ready ? ready->first : kNone;
-  if (!state_.withheld.empty()) oldest = std::min(oldest, state_.withheld.front().first);
-  for (const auto& [id, holder] : dispatcher_.holders())
-    if (!holder.held.empty()) oldest = std::min(oldest, holder.held.lowest());
+  const auto first_ready = state_.ready.empty() ? std::nullopt : state_.ready.next_from(0);
+  using enum MessageState;
+  Position oldest =
+      std::min(first_ready ? first_ready->first : kNone, state_.unready.lowest<withheld, held>());
   // The other places have no index by position. The messages of a run have arrived together.
-  if (!state_.retries.empty() || dispatcher_.dead_letters().count() != 0 ||
-      !dispatcher_.returns().empty())
+  if (state_.unready.count<retrying, dying, returning>() != 0)
     if (const Run* run = first_live_run(state_.ledger.runs());
         run != nullptr && run->end() <= oldest)
       oldest = run->first;
@@ -205,7 +203,7 @@ bool QueueWatch::is_live(Position p) const {
 
 const Holder* QueueWatch::longest_idle_holder() const {
   const Holder* longest = nullptr;
-  for (const auto& [id, holder] : dispatcher_.holders())
+  for (const auto& [id, holder] : state_.unready.holders().all())
     if (!holder.held.empty() && (longest == nullptr || holder.idle_since < longest->idle_since))
       longest = &holder;
   return longest;

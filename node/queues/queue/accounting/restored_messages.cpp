@@ -3,20 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/queues/queue/dispatcher.h"
+#include "node/queues/queue/unready/unready_messages.h"
 
 namespace warren::broker {
 
-Tally RestoredMessages::unacknowledged(const Dispatcher& dispatcher) { return dispatcher.unacked_; }
-
 void RestoredMessages::forget_departed() {
   const auto first_ready = state_.ready.next_from(0);
-  Position lowest = first_ready ? first_ready->first : state_.ledger.next();
-  for (const auto& [id, holder] : dispatcher_.holders_)
-    if (!holder.held.empty()) lowest = std::min(lowest, holder.held.lowest());
-  dispatcher_.returns_.each_in(
-      0, lowest, [&](const Held& held) { lowest = std::min(lowest, Position{held.position}); });
-  marked_.erase(0, lowest);
+  marked_.erase(0, std::min(first_ready ? first_ready->first : state_.ledger.next(),
+                            state_.unready.lowest<MessageState::held, MessageState::returning>()));
 }
 
 /// Skips each range of marked messages at once, because a consumer may hold very many of them.
@@ -33,14 +27,16 @@ bool RestoredMessages::has_unmarked(const HeldRing& held) const {
 
 bool RestoredMessages::has_live_delivery() const {
   constexpr WorkUnits kHolderCost = 60;
-  if (!state_.withheld.empty() || !state_.retries.empty()) return true;
-  state_.pay(std::ssize(dispatcher_.holders_) * kHolderCost);
-  for (const auto& [id, holder] : dispatcher_.holders_)
+  const UnreadyMessages& unready = state_.unready;
+  if (unready.count<MessageState::withheld, MessageState::retrying>() != 0) return true;
+  state_.pay(std::ssize(unready.holders().all()) * kHolderCost);
+  for (const auto& [id, holder] : unready.holders().all())
     if (has_unmarked(holder.held)) return true;
   bool is_found = false;
-  dispatcher_.returns_.each_in(0, state_.ledger.next(), [&](const Held& held) {
-    is_found = is_found || !marked_.contains(held.position);
-  });
+  unready.each_in<MessageState::returning>(
+      UnreadyMessages::kAllPositions, [&](const Whereabouts& found) {
+        is_found = is_found || !marked_.contains(found.range.first);
+      });
   return is_found;
 }
 

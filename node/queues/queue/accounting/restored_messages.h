@@ -9,7 +9,6 @@
 
 namespace warren::broker {
 
-class Dispatcher;
 class HeldRing;
 
 /// The records have the marks. This class only remembers what it has seen of them, so a new leader
@@ -19,11 +18,7 @@ class RestoredMessages {
  public:
   enum class Live : std::uint8_t { none, some, unknown };
 
-  RestoredMessages(QueueState& state, const Dispatcher& dispatcher, RestoreMark mark)
-      : state_(state), dispatcher_(dispatcher), mark_(mark) {}
-
-  /// The deliveries that a client may still requeue.
-  static Tally unacknowledged(const Dispatcher& dispatcher);
+  RestoredMessages(QueueState& state, RestoreMark mark) : state_(state), mark_(mark) {}
 
   RestoreMark mark() const { return mark_; }
   /// These new messages have the mark.
@@ -41,7 +36,6 @@ class RestoredMessages {
   bool has_live_delivery() const;
 
   QueueState& state_;
-  const Dispatcher& dispatcher_;
   const RestoreMark mark_;
   IntervalSet marked_;
   Position live_{0};  ///< the last message that was found to lack the mark

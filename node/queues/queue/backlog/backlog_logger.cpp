@@ -102,7 +102,7 @@ bool BacklogLogger::log_run(std::uint64_t run_id, BacklogAllowance& allowance) {
     live.clear();
     queue_.live_in(run.first, run.end(), live);
     if (count_positions(live) != run.live) return false;
-    allowance.bytes -= kCostOfLook * std::ssize(queue_.holders());
+    allowance.bytes -= kCostOfLook * std::ssize(queue_.unready().holders().all());
   }
   live = sorted_and_joined(std::move(live));
 
@@ -123,7 +123,7 @@ bool BacklogLogger::log_run(std::uint64_t run_id, BacklogAllowance& allowance) {
       ledger_.append_backlog(run_id, records, std::move(live), body_bytes, watermark,
                              keys_to_store(queue_.state(), *run.block, records));
   queue_.state().persistent.add(run.live, body_bytes);
-  if (!are_all_ready) update_unready(run.first, body_sizes);
+  if (!are_all_ready) queue_.unready().set_logged(run.first, body_sizes);
 
   const std::int64_t cost = cost_of_logging(run);
   uncommitted_.push_back({index, run.first, cost});
@@ -142,18 +142,6 @@ Position BacklogLogger::delivered_end(const std::vector<Range>& live) const {
       if (!is_ready || ready->returned) end = p;
     }
   return end;
-}
-
-/// A message that is held or dying remembers whether it is logged.
-void BacklogLogger::update_unready(Position first, std::span<const std::uint32_t> body_sizes) {
-  const Range range{first, first + body_sizes.size()};
-  const auto count = [&unacked = queue_.unacked_](const Held& held) {
-    unacked.logged.add(1, held.body_bytes);
-    unacked.persistent.add(1, held.body_bytes);
-  };
-  for (auto& [id, holder] : queue_.holders_) holder.held.set_logged(range, count);
-  queue_.returns().set_logged(range, count);
-  queue_.dead_letters().set_logged(first, body_sizes);
 }
 
 }  // namespace warren::broker

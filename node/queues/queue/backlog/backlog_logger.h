@@ -43,7 +43,6 @@ class BacklogLogger {
   void request_pages(BacklogAllowance& allowance);
   /// The end of the last of these messages that has been delivered; 0 if none has.
   Position delivered_end(const std::vector<Range>& live) const;
-  void update_unready(Position first, std::span<const std::uint32_t> body_sizes);
 
   Dispatcher& queue_;
   Ledger& ledger_;

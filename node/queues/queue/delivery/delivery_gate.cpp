@@ -7,6 +7,7 @@
 #include "node/queues/queue/delivery/reserved_places.h"
 #include "node/queues/queue/queue_state.h"
 #include "node/queues/queue/returns/return_backlog.h"
+#include "node/queues/queue/unready/unready_messages.h"
 
 namespace warren::broker {
 
@@ -30,7 +31,8 @@ struct DeliveryGate::Limits {
   /// acknowledgements are not awaited, because a client's node collects them for a while.
   std::uint64_t unacked_room() const {
     if (pace.max_unacked == 0) return kUnlimited;
-    const std::uint64_t in_work = unacked.count - unacked.automatic + state.withheld.count();
+    const std::uint64_t in_work =
+        unacked.count - unacked.automatic + state.unready.withheld().count();
     return pace.max_unacked - std::min(pace.max_unacked, in_work);
   }
   bool is_rate_scarce(Millis time) const {

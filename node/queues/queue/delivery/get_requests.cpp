@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/delivery/checkout.h"
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
 #include "node/queues/queue/keys/keyed_delivery.h"
@@ -12,7 +13,7 @@ namespace warren::broker {
 void GetRequests::add(Request get) {
   const QueueState& state = queue_.state();
   queue_.catch_up();
-  queue_.last_used_ = state.host.steady_ms();
+  queue_.lifetime().note_use();
   if (state.settings->single_active && state.quorum) {
     // RabbitMQ refuses this for quorum queues only.
     GetResult refused;
@@ -46,21 +47,23 @@ std::list<GetRequests::Request> GetRequests::take_all() { return std::exchange(w
 bool GetRequests::try_answer(Request& get) {
   using Step = Departures::Step;
   QueueState& state = queue_.state();
-  Departures& departures = queue_.departures_;
+  Departures& departures = queue_.departures();
   if (!get.has_checked_length && departures.enforce_length() == Step::bound) return false;
   get.has_checked_length = true;
-  if (queue_.awaited_ && queue_.awaited_->delays_deliveries()) return false;
+  if (const AwaitedNodes* awaited = queue_.awaited_if_any();
+      awaited && awaited->delays_deliveries())
+    return false;
   GetResult result;
   // A message with a TTL of 0 can go only to a consumer, never to basic.get.
-  if (departures.ttl_active() && queue_.consumers_.next() == nullptr) departures.end_grace();
+  if (departures.ttl_active() && queue_.consumers().next() == nullptr) departures.end_grace();
   if (departures.ttl_active() && !state.ledger.failed() && departures.expire_heads() != Step::done)
     return false;  // the head now may be delivered
-  Dispatcher::Choice choice;
+  Choice choice;
   // No client waits for a message that cannot be read. Neither does it wait for the gate, because
   // its channel could acknowledge nothing meanwhile.
   if (!state.ready.empty() && !state.ledger.failed() && state.gate.admits_get()) {
     RosterKeeper(queue_).enter_holder(get.holder);
-    choice = state.groups ? KeyedDelivery(queue_).choose_for_get(get.holder) : queue_.choose_head();
+    choice = state.groups ? KeyedDelivery(queue_).choose_for_get(get.holder) : choose_head(state);
   }
   if (choice.waits) return false;
   if (choice.run == nullptr) {
@@ -73,11 +76,11 @@ bool GetRequests::try_answer(Request& get) {
   const BlockRef block = choice.run->block;
   const CountedDelivery d(choice.delivery(get.holder, block),
                           state.ledger.failures(choice.at.first));
-  Held held = queue_.check_out(choice);
+  Held held = check_out(state, choice);
   held.auto_ack = get.no_ack;
   held.by_get = true;
   if (!get.no_ack) ++state.counters().get;
-  queue_.hold(get.holder, held);
+  state.unready.hold(get.holder, held, MessageState::ready);
   result.delivery = d;
   if (departures.ttl_active())
     departures.expire_heads();  // expired messages are not counted as remaining

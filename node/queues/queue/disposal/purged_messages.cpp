@@ -6,42 +6,30 @@
 
 namespace warren::broker {
 
-void PurgedMessages::take_from(QueueState& state) {
-  purges_.push_back(
-      {std::exchange(state.ready, state.empty_index()), std::exchange(state.retries, {})});
-}
-
 bool PurgedMessages::release_some(Ledger& ledger, TurnBudget& budget) {
   constexpr WorkUnits kReleaseCost = 120;
   // Half of the slice stays for the queue's other work.
   std::size_t left = budget.room_for(2 * kReleaseCost);
   for (; !purges_.empty(); purges_.pop_front()) {
-    auto& [ready, retries] = purges_.front();
-    while (!ready.empty() || !retries.empty()) {
+    auto& [ready, delayed] = purges_.front();
+    while (!ready.empty() || !delayed.empty()) {
       if (left == 0 || !budget.has_room()) return true;
-      if (ready.empty()) retries.wake(kNeverDue, ready, budget);
+      if (ready.empty()) delayed.wake(kNeverDue, ready, budget);
+      if (ready.empty()) continue;
       const std::size_t before = left--;
       const ReadyIndex::Head head = ready.head();
       ready.consume(head, ledger.discard({head.first, head.end}, left) - head.first);
       budget.pay(static_cast<WorkUnits>(before - left) * kReleaseCost);
     }
   }
+  purges_.rest();
   return false;
-}
-
-std::uint64_t PurgedMessages::count_in(Range range) const {
-  std::uint64_t count = 0;
-  for (const Purge& purge : purges_) {
-    purge.ready.each_in(range.first, range.end, [&](const Range& r) { count += r.end - r.first; });
-    purge.retries.each_in(range.first, range.end, [&](Position /*position*/) { ++count; });
-  }
-  return count;
 }
 
 void PurgedMessages::dispose(Remains& remains) {
   for (; !purges_.empty(); purges_.pop_front()) {
     purges_.front().ready.dispose(remains);
-    purges_.front().retries.dispose(remains);
+    purges_.front().delayed.dispose(remains);
   }
 }
 

@@ -1,33 +1,46 @@
 #pragma once
 // The messages that a purge has removed, and whose memory the ledger still has to release. Owned by
-// a queue's Dispatcher.
+// UnreadyMessages.
 
 #include <array>
 #include <cstdint>
 #include <list>
 #include <map>
+#include <utility>
 #include <vector>
 
+#include "base/lazy_container.h"
 #include "node/queues/queue/queue_state.h"
+#include "node/queues/queue/retry_delays.h"
 
 namespace warren::broker {
 
 class PurgedMessages {
  public:
-  /// Takes the queue's ready messages, and those that wait for a retry.
-  void take_from(QueueState& state);
+  static constexpr MessageState kState = MessageState::purged;
+
+  bool empty() const { return purges_.empty(); }
+  void add(ReadyIndex ready, RetryDelays delayed) {
+    purges_.push_back({std::move(ready), std::move(delayed)});
+  }
   /// Returns true if messages are left.
   bool release_some(Ledger& ledger, TurnBudget& budget);
-  std::uint64_t count_in(Range range) const;
+  template <class F>
+  void each_in(Range range, const F& f) const {
+    for (const Purge& purge : purges_) {
+      purge.ready.each_in(range.first, range.end, [&](const Range& piece) { f({piece, kState}); });
+      purge.delayed.each_in(range, [&](const Whereabouts& found) { f({found.range, kState}); });
+    }
+  }
   void dispose(Remains& remains);
 
  private:
   struct Purge {
     ReadyIndex ready;
-    RetryDelays retries;
+    RetryDelays delayed;
   };
 
-  std::list<Purge> purges_;
+  LazyContainer<std::list<Purge>> purges_;
 };
 
 /// Collects the positions that a purge leaves, in any order. Consumers that take turns hold no

@@ -1,9 +1,9 @@
 #include "node/queues/queue/grace/awaited_nodes.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
+#include "node/queues/queue/grace/claims.h"
 #include "node/queues/queue/grace/roster_keeper.h"
 
 namespace warren::broker {
@@ -72,90 +72,41 @@ bool AwaitedNodes::expect(const NodeReports& reports) {
   if (state_.auto_delete && state_.had_consumer)
     reconnects_until_ = now() + (logged.had_consumer ? kClientReconnectMs : kResubscribeMs);
   proof_until_ = now() + kProofOfEndMs;
-  return withholds();
+  return state_.withholds = withholds();
 }
 
 void AwaitedNodes::suspend(std::uint64_t member, HolderId first, bool is_taking_over) {
   const HolderId end = first + kHoldersPerSession;
-  queue_.gets_.forget(first, end);
-  auto at = queue_.holders_.lower_bound(first);
-  const auto is_of_session = [&] { return at != queue_.holders_.end() && at->first < end; };
+  queue_.gets().forget(first, end);
+  HolderTable& holders = state_.unready.holders();
+  Holder* holder = holders.first_in(first, end);
   const auto known = nodes_.find(member);
   const bool had_reported = known != nodes_.end() && known->second.phase < Phase::absent;
-  if (!is_of_session() && !had_reported && !is_taking_over) return;
+  if (holder == nullptr && !had_reported && !is_taking_over) return;
   Node& node = nodes_[member];
   node.phase = Phase::absent;
   node.since = silent_since(member);
   node.sessions.push_back(first);
-  while (is_of_session()) {
-    const Holder& holder = (at++)->second;
-    if (holder.consumer == nullptr) continue;
-    ++node.consumers.count;
-    ++node.consumers.again;
-    if (has_sole_place(state_, *holder.consumer)) set_place(node, kUnknownHolder);
-    const auto consumer = queue_.consumers_.remove(holder);
-    queue_.drop_holder_if_idle(holder.id);
-    queue_.consumer_left(*consumer, false);
-  }
-}
-
-/// Moves a message from a holder of an ended session to the holder that claims it.
-bool AwaitedNodes::move_holding(const Node& node, const Holding& holding) {
-  const HolderId named = holding.holder % kHoldersPerSession;
-  // A settlement does not say which holder has made it.
-  const bool is_settled = holding.is_settled();
-  for (const HolderId session : node.sessions) {
-    const HolderId first = is_settled ? session : session + named;
-    const HolderId end = first + (is_settled ? kHoldersPerSession : 1);
-    for (auto at = queue_.holders_.lower_bound(first);
-         at != queue_.holders_.end() && at->first < end; ++at) {
-      auto held = at->second.held.take(holding.position);
-      if (!held) continue;
-      held->is_claimed_return = held->is_claimed_return && holding.claim == Claim::returned;
-      queue_.drop_holder_if_idle(at->first);
-      queue_.unacked_.let_go(*held);
-      queue_.hold(holding.holder, *held);
-      return true;
+  while (holder != nullptr) {
+    const HolderId id = holder->id;
+    if (holder->consumer != nullptr) {
+      ++node.consumers.count;
+      ++node.consumers.again;
+      if (has_sole_place(state_, *holder->consumer)) set_place(node, kUnknownHolder);
+      queue_.detach_consumer(id, false);
     }
+    holder = holders.first_in(id + 1, end);
   }
-  return false;
-}
-
-/// Claimed returns are kept by node holders, so only the first holder of each session is searched.
-std::optional<Held> AwaitedNodes::take_claimed_return(Position p) {
-  auto& holders = queue_.holders_;
-  const auto next_session = [&holders](auto at) {
-    const HolderId last = at->first | (kHoldersPerSession - 1);
-    return at->first == last ? std::next(at) : holders.lower_bound(last);
-  };
-  for (auto at = holders.begin(); at != holders.end(); at = next_session(at)) {
-    std::optional<Held> held;
-    at->second.held.each_in(p, p + 1, [&held](const Held& one) { held = one; });
-    if (!held || !held->is_claimed_return) continue;
-    at->second.held.take(p);
-    queue_.drop_holder_if_idle(at->first);
-    queue_.unacked_.let_go(*held);
-    held->is_claimed_return = false;
-    return held;
-  }
-  return std::nullopt;
 }
 
 void AwaitedNodes::reclaim(std::uint64_t member, std::span<const Holding> holdings) {
   const auto node = nodes_.find(member);
-  std::vector<Holding> others;
-  std::vector<Position> acknowledged;
-  for (const Holding& holding : holdings) {
-    if (node == nodes_.end() || is_known_return(state_, holding) ||
-        !move_holding(node->second, holding))
-      others.push_back(holding);
-    else if (holding.is_acknowledged())
-      acknowledged.push_back(holding.position);
-  }
-  queue_.settle(kNodeHolder, acknowledged, Settle::ack);
-  reclaim_deliveries(state_, others, queue_.holder_calls(),
-                     [this](Position p) { return take_claimed_return(p); });
-  purges_.note_claims(others);
+  Claims claims(state_);
+  for (const Holding& holding : holdings)
+    claims.grant_late(holding,
+                      node == nodes_.end() ? std::span<const HolderId>() : node->second.sessions);
+  claims.finish();
+  purges_.note_claims(holdings);
 }
 
 void AwaitedNodes::resume(std::uint64_t member, const Subscribers& subscribers) {
@@ -183,12 +134,6 @@ void AwaitedNodes::note_ended(std::uint64_t member) {
   found->second.has_ended = true;
 }
 
-void AwaitedNodes::note_repeated_returns(std::span<const Position> positions) {
-  if (!withholds()) return;
-  for (ReturnBacklog& returns = queue_.returns(); !returns.empty();) returns.pump();
-  withhold_returned(state_, positions);
-}
-
 void AwaitedNodes::note_subscription(const ConsumerSpec& spec) {
   reconnects_until_ = 0;
   const auto found = nodes_.find(state_.host.member_of(spec.holder).value_or(0));
@@ -205,7 +150,7 @@ void AwaitedNodes::note_subscription(const ConsumerSpec& spec) {
 void AwaitedNodes::set_place(Node& node, HolderId holder) {
   for (auto& [member, other] : nodes_) other.consumers.active = 0;
   node.consumers.active = holder;
-  holder != 0 ? queue_.consumers_.expect(holder) : queue_.consumers_.give_up(0, ~HolderId{0});
+  holder != 0 ? queue_.consumers().expect(holder) : queue_.consumers().give_up(0, ~HolderId{0});
 }
 
 void AwaitedNodes::give_up_place(HolderId first, HolderId end) {
@@ -217,12 +162,10 @@ void AwaitedNodes::give_up_place(HolderId first, HolderId end) {
 
 void AwaitedNodes::release_messages(Node& node, Settle how) {
   node.may_hold_withheld = false;
-  auto& holders = queue_.holders_;
   for (const HolderId first : std::exchange(node.sessions, {}))
-    for (auto at = holders.lower_bound(first);
-         at != holders.end() && at->first < first + kHoldersPerSession;
-         at = holders.lower_bound(first))
-      queue_.release(at->first, how);
+    while (const Holder* holder =
+               state_.unready.holders().first_in(first, first + kHoldersPerSession))
+      queue_.release(holder->id, how);
 }
 
 Millis AwaitedNodes::due_of(const Node& node) const {
@@ -234,7 +177,7 @@ Millis AwaitedNodes::due_of(const Node& node) const {
 }
 
 bool AwaitedNodes::advance(std::uint64_t member, Node& node) {
-  const auto& present = queue_.consumers_.all();
+  const auto& present = queue_.consumers().all();
   const bool is_displaced =
       node.phase >= Phase::absent && !present.empty() && (*present.rbegin())->spec.is_sole;
   const bool has_nothing =
@@ -262,21 +205,22 @@ void AwaitedNodes::reconcile() {
       continue;
     }
     at = nodes_.erase(at);
-    queue_.last_used_ = now();
+    queue_.lifetime().note_use();
     has_lost_users = true;
   }
-  if (!withholds()) {
+  state_.withholds = withholds();
+  if (!state_.withholds) {
     purges_.remove_withheld();
     release_withheld(state_);
   }
-  if (has_lost_users && !expects_consumers()) queue_.end_if_unused();
+  if (has_lost_users && !expects_consumers()) queue_.lifetime().end_if_unused();
 }
 
 // ---- questions ----------------------------------------------------------------------------------
 
 Millis AwaitedNodes::next_due() const {
   Millis due = reconnects_until_ != 0 ? reconnects_until_ : kNeverDue;
-  if (!state_.withheld.empty() && now() < proof_until_) due = std::min(due, proof_until_);
+  if (!state_.unready.withheld().empty() && now() < proof_until_) due = std::min(due, proof_until_);
   for (const auto& [member, node] : nodes_) due = std::min(due, due_of(node));
   return due;
 }
@@ -317,8 +261,8 @@ bool AwaitedNodes::shuts_out(const ConsumerSpec& spec) const {
 }
 
 bool AwaitedNodes::delays_deliveries() const {
-  if (state_.withheld.empty()) return false;
-  const auto& present = queue_.consumers_.all();
+  if (state_.unready.withheld().empty()) return false;
+  const auto& present = queue_.consumers().all();
   if (state_.settings->single_active ||
       (!present.empty() && has_sole_place(state_, **present.begin())))
     return true;

@@ -28,9 +28,6 @@ class AwaitedNodes {
   void resume(std::uint64_t member, const Subscribers& subscribers);
   void note_ended(std::uint64_t member);
 
-  /// A node has repeated these returns. The former leader may have passed the messages on to an
-  /// awaited node.
-  void note_repeated_returns(std::span<const Position> positions);
   void note_subscription(const ConsumerSpec& spec);
   /// The expected active consumer does not return if its holder is in [first, end).
   void give_up_place(HolderId first, HolderId end);
@@ -80,8 +77,6 @@ class AwaitedNodes {
   bool advance(std::uint64_t member, Node& node);
   void set_place(Node& node, HolderId holder);
   void release_messages(Node& node, Settle how);
-  bool move_holding(const Node& node, const Holding& holding);
-  std::optional<Held> take_claimed_return(Position p);
 
   Dispatcher& queue_;
   QueueState& state_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "node/queues/queue/delivery/checkout.h"
 #include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
@@ -16,7 +17,7 @@ void read_withheld_ahead(QueueState& state, Position from) {
   const RunTable& runs = state.ledger.runs();
   std::uint64_t id = 0, bytes = 0;
   for (int n = 0; n < kRunsAhead && bytes < state.ledger.options().read_ahead_bytes; ++n) {
-    const Range next = state.withheld.next_from(from);
+    const Range next = state.unready.withheld().next_from(from);
     if (next.end == 0) return;
     id = runs.find(next.first, id);
     if (!runs.at(id).block) state.ledger.pager().request(id);
@@ -48,7 +49,7 @@ void PendingPurges::advance() {
   // Purges act in their order, so these are all behind `last_acted_`.
   std::erase_if(purges_, [this](const Purge& purge) {
     if (purge.removed || !purge.caller.has_gone()) return false;
-    queue_.returns().when_empty([done = purge.done] { done(std::nullopt); });
+    state_.unready.when_settled([done = purge.done] { done(std::nullopt); });
     return true;
   });
   for (std::size_t at = 0; at < purges_.size(); ++at) {
@@ -58,7 +59,7 @@ void PendingPurges::advance() {
     if (!state_.ledger.repeats().producers().purged_by(purge.id)) last_acted_ = at;
     purge.removed = purge_once(queue_, purge.id);
   }
-  if (state_.withheld.empty()) answer_all();
+  if (state_.unready.count<MessageState::withheld>() == 0) answer_all();
 }
 
 void PendingPurges::answer_all() {
@@ -67,7 +68,7 @@ void PendingPurges::answer_all() {
     const auto logged = state_.ledger.repeats().producers().purged_by(purge.id);
     const std::uint64_t removed = std::max(purge.removed.value_or(0), logged.value_or(0));
     // An answer may call the queue, so it joins those that the queue gives after its pump.
-    queue_.returns().when_empty([done = purge.done, removed] { done(removed); });
+    state_.unready.when_settled([done = purge.done, removed] { done(removed); });
   }
 }
 
@@ -80,11 +81,11 @@ bool PendingPurges::measure() {
   };
   auto left =
       std::max<std::uint64_t>(kAssuredMessages, state_.host.turn_budget().room_for(kMeasureCost));
-  for (Position p = 0; measured_.count() < state_.withheld.count() && left > 0;) {
-    p = state_.withheld.next_from(p).first;
+  for (Position p = 0; measured_.count() < state_.unready.withheld().count() && left > 0;) {
+    p = state_.unready.withheld().next_from(p).first;
     if (const Range known = measured_.next_from(p); known.first == p) {
       p = known.end;
-    } else if (queue_.show(p, true, add_size) == Peeked::shown) {
+    } else if (show_message(state_, p, true, add_size) == Peeked::shown) {
       --left;
       state_.pay(kMeasureCost);
     } else {
@@ -98,14 +99,14 @@ bool PendingPurges::measure() {
 }
 
 std::optional<Tally> PendingPurges::withheld_tally() const {
-  if (measured_.count() != state_.withheld.count()) return std::nullopt;
+  if (measured_.count() != state_.unready.withheld().count()) return std::nullopt;
   return Tally{measured_.count(), measured_bytes_};
 }
 
 void PendingPurges::note_claims(std::span<const Holding> holdings) {
   for (const Holding& holding : holdings) {
     const Position p = holding.position;
-    if (!measured_.contains(p) || state_.withheld.contains(p)) continue;
+    if (!measured_.contains(p) || state_.unready.withheld().contains(p)) continue;
     measured_.erase(p, p + 1);
     measured_bytes_ -= std::min<std::uint64_t>(measured_bytes_, holding.body_bytes);
   }
@@ -118,7 +119,7 @@ void PendingPurges::remove_withheld() {
   if (spares_withheld_ || !last_acted_ || unclaimed.empty()) return;
   std::vector<Range> stay{{0, 0}};
   unclaimed.each([&](const Range& range) {
-    state_.withheld.erase(range.first, range.end);
+    state_.unready.take({range, MessageState::withheld});
     stay.back().end = range.first;
     stay.push_back({range.end, state_.ledger.next()});
   });

@@ -18,7 +18,7 @@ bool RosterKeeper::is_logged() const {
 Roster RosterKeeper::current() const {
   Roster roster;
   const std::uint64_t self = state_.host.member_of(0).value_or(0);
-  for (const auto& consumer : queue_.consumers_.all()) {
+  for (const auto& consumer : queue_.consumers().all()) {
     std::uint8_t& roles = roster[consumer->spec.node != 0 ? consumer->spec.node : self];
     roles |= kHasConsumers;
     if (!consumer->waiting) roles |= kMayHoldMessages;
@@ -27,11 +27,11 @@ Roster RosterKeeper::current() const {
   const auto add_holder = [&](HolderId holder) {
     if (const auto member = state_.host.member_of(holder)) roster[*member] |= kMayHoldMessages;
   };
-  for (const auto& [id, holder] : queue_.holders_)
+  for (const auto& [id, holder] : state_.unready.holders().all())
     if (!holder.held.empty() && (holder.consumer == nullptr || holder.consumer->waiting))
       add_holder(id);
-  for (const auto& get : queue_.gets_.waiting()) add_holder(get.holder);
-  if (queue_.awaited_) queue_.awaited_->add_roles(roster);
+  for (const auto& get : queue_.gets().waiting()) add_holder(get.holder);
+  if (const AwaitedNodes* awaited = queue_.awaited_if_any()) awaited->add_roles(roster);
   return roster;
 }
 
@@ -44,7 +44,7 @@ void RosterKeeper::replace(Roster roster) {
 
 /// An ordinary consumer of an empty queue has nothing to lose, so it causes no write.
 void RosterKeeper::enter_consumers() {
-  Consumers& consumers = queue_.consumers_;
+  Consumers& consumers = queue_.consumers();
   if (consumers.empty()) return;
   const bool matters = !state_.ready.empty() || state_.auto_delete || state_.settings->expires_ms ||
                        state_.settings->single_active || consumers.oldest().spec.exclusive;
@@ -67,7 +67,7 @@ void RosterKeeper::enter_holder(HolderId holder) {
 void RosterKeeper::enter_all() {
   if (state_.ledger.failed() || state_.settings->passive) return;
   enter_consumers();
-  for (const auto& [id, holder] : queue_.holders_)
+  for (const auto& [id, holder] : state_.unready.holders().all())
     if (!holder.held.empty()) enter_holder(id);
 }
 

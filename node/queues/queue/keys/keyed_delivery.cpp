@@ -3,7 +3,7 @@
 namespace warren::broker {
 
 bool KeyedDelivery::deliver() {
-  Consumers& consumers = queue_.consumers_;
+  Consumers& consumers = queue_.consumers();
   if (state_.ready.empty() || !has_admitted_consumer()) return false;
   if (!groups_.prepare()) return true;
   state_.ledger.pager().read_ahead();
@@ -23,7 +23,7 @@ bool KeyedDelivery::deliver() {
 
 /// Whether the gate lets a message out to the consumer whose turn it is.
 bool KeyedDelivery::has_admitted_consumer() {
-  const Consumer* const next = queue_.consumers_.next();
+  const Consumer* const next = queue_.consumers().next();
   return next != nullptr && state_.gate.room_for(*next) != 0;
 }
 
@@ -49,7 +49,7 @@ KeyedDelivery::Reading KeyedDelivery::read_until_free_offer() {
 /// key that is its owner's only work, unless the window would also use up the queue's pace.
 /// Requires: the owner can take a message.
 bool KeyedDelivery::should_drain(const Consumer& owner, const KeySchedule::Offer& offer) {
-  const Consumer& next = *queue_.consumers_.next();
+  const Consumer& next = *queue_.consumers().next();
   return next.spec.priority > owner.spec.priority ||
          (next.holder->held.empty() && owner.holder->held.size() > offer.held) ||
          (next.load < owner.load && state_.gate.is_scarce());
@@ -57,8 +57,8 @@ bool KeyedDelivery::should_drain(const Consumer& owner, const KeySchedule::Offer
 
 KeyedDelivery::Refill KeyedDelivery::refill_windows(HolderId owner) {
   if (!groups_.take_steps(1)) return Refill::waits;
-  const auto holder = queue_.holders().find(owner);
-  Consumer* const consumer = holder == queue_.holders().end() ? nullptr : holder->second.consumer;
+  const Holder* const holder = state_.unready.holders().find(owner);
+  Consumer* const consumer = holder == nullptr ? nullptr : holder->consumer;
   while (consumer != nullptr && consumer->listed && consumer->sink->can_take()) {
     const auto offer = groups_.schedule().next_for(owner);
     if (!offer) break;
@@ -86,18 +86,18 @@ bool KeyedDelivery::serve_owners() {
 }
 
 /// Has no message if the offered one has expired. Requires: there is an offer for the holder.
-Dispatcher::Choice KeyedDelivery::open_offer(HolderId holder) {
+Choice KeyedDelivery::open_offer(HolderId holder) {
   if (!groups_.take_steps(2)) return {.waits = true};
   const KeySchedule::Offer offer = *groups_.schedule().next_for(holder);
   const ReadyIndex::Head at = state_.ready.locate(offer.position, offer.level);
   Cursor& cursor = state_.cursors[0];
   const Run* const run = groups_.bodies().open(cursor, at.first, ScatteredReads::Neighbours::few);
   if (run == nullptr || state_.window.open_at(state_, *run, at) <= at.first)
-    return queue_.wait_for(run);
+    return wait_for_run(state_, run);
   const MessageView message(run->block->data() + run->base + cursor.offset);
-  Departures& departures = queue_.departures_;
+  Departures& departures = queue_.departures();
   if (!departures.ttl_active() || !departures.expired(message, at.first)) return {at, run, message};
-  if (!queue_.dead_letters_.has_room()) return {.waits = true};
+  if (!state_.unready.dead_letters().has_room()) return {.waits = true};
   departures.bury_ready(at, *run, cursor, DeathReason::expired);
   return {};
 }
@@ -106,7 +106,7 @@ Dispatcher::Choice KeyedDelivery::open_offer(HolderId holder) {
 bool KeyedDelivery::serve(Consumer& consumer) {
   if (state_.gate.room_for(consumer) == 0) return false;
   const ConsumerSpec& spec = consumer.spec;
-  const Dispatcher::Choice choice = open_offer(spec.holder);
+  const Choice choice = open_offer(spec.holder);
   if (choice.run == nullptr) return !choice.waits;
   const std::size_t bytes = choice.message.record_size();
   if (bytes >= ConsumerSink::kSmallBytes &&
@@ -117,29 +117,29 @@ bool KeyedDelivery::serve(Consumer& consumer) {
     consumer.sink->deliver(CountedDelivery(delivery, state_.ledger.failures(choice.at.first)));
   else
     consumer.sink->deliver(delivery);
-  Held held = queue_.check_out(choice);
+  Held held = check_out(state_, choice);
   held.auto_ack = spec.no_ack;
-  groups_.note_moved(held.position, {MessageGroups::Place::Kind::held, spec.holder});
   if (spec.removes_on_delivery()) {
     ++state_.counters().deliver_no_ack;
-    groups_.note_gone(held);
+    // Its key waits for the commit of the removal, as after an acknowledgement.
+    state_.unready.note_move(held, MessageState::ready, MessageState::held, spec.holder);
+    state_.unready.note_move(held, MessageState::held, MessageState::gone);
     state_.take_out(held);
   } else {
     if (!spec.no_ack) ++state_.counters().deliver;
-    consumer.holder->hold(held, state_.now_steady);
-    queue_.unacked_.hold(held);
+    state_.unready.deliver(*consumer.holder, held);
   }
-  queue_.consumers_.served(consumer);
+  queue_.consumers().served(consumer);
   return true;
 }
 
-Dispatcher::Choice KeyedDelivery::choose_for_get(HolderId holder) {
+Choice KeyedDelivery::choose_for_get(HolderId holder) {
   if (!groups_.prepare()) return {.waits = true};
   for (;;) {
     const bool has_own = groups_.schedule().has_own_offer(holder);
     const Reading reading = has_own ? Reading::advanced : read_until_free_offer();
     if (reading == Reading::advanced || groups_.schedule().has_own_offer(holder)) {
-      const Dispatcher::Choice choice = open_offer(holder);
+      const Choice choice = open_offer(holder);
       if (choice.run != nullptr || choice.waits) return choice;
       continue;
     }

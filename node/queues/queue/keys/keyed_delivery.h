@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "node/queues/queue/delivery/checkout.h"
 #include "node/queues/queue/keys/message_groups.h"
 
 namespace warren::broker {
@@ -17,7 +18,7 @@ class KeyedDelivery {
   /// Returns true if a consumer waits for a message to be read or committed.
   bool deliver();
   /// The message for a basic.get.
-  Dispatcher::Choice choose_for_get(HolderId holder);
+  Choice choose_for_get(HolderId holder);
   /// Whether the first ready message waits for its key, so that no consumer is about to get it.
   bool is_head_blocked() const;
 
@@ -28,7 +29,7 @@ class KeyedDelivery {
   bool has_admitted_consumer();
   bool has_unread_priority() const;
   Reading read_until_free_offer();
-  Dispatcher::Choice open_offer(HolderId holder);
+  Choice open_offer(HolderId holder);
   bool should_drain(const Consumer& owner, const KeySchedule::Offer& offer);
   Refill refill_windows(HolderId owner);
   bool serve_owners();

@@ -85,7 +85,7 @@ void MessageGroups::end_turn() {
   note_appended();
   if (is_up_to_date && schedule_->awaits_commit()) hurry_commit();
   if (state_.ledger.failed()) wanted_end_ = 0;
-  while (is_reading_all() && queue_.returns().empty()) {
+  while (is_reading_all() && !state_.unready.is_settling()) {
     const Reading reading = read_more();
     if (reading == Reading::waits) break;
     if (reading == Reading::ended) wanted_end_ = 0;
@@ -142,7 +142,7 @@ void MessageGroups::hurry_commit() {
 
 Position MessageGroups::first_held(Position from) const {
   Position first = kNowhere;
-  for (const auto& [id, holder] : queue_.holders())
+  for (const auto& [id, holder] : state_.unready.holders().all())
     holder.held.each_from(from, [&first](const Held& held) {
       first = std::min<Position>(first, held.position);
       return false;
@@ -152,7 +152,7 @@ Position MessageGroups::first_held(Position from) const {
 
 /// Held messages are read wherever they are, because a former leader may have looked further ahead.
 bool MessageGroups::read_deliveries() {
-  while (state_.withheld.next_from(first_unread_).end != 0 && !is_full())
+  while (state_.unready.withheld().next_from(first_unread_).end != 0 && !is_full())
     if (read_more() == Reading::waits) return false;
   for (;;) {
     first_unread_delivery_ = first_held(std::max(first_unread_delivery_, first_unread_));
@@ -185,19 +185,15 @@ void MessageGroups::list_stretches(Range range) {
     ready += r.end - r.first;
   });
   if (ready != range.end - range.first) {
-    const auto holders = static_cast<WorkUnits>(queue_.holders().size());
+    const auto holders = static_cast<WorkUnits>(state_.unready.holders().all().size());
     state_.pay(std::min(holders * kKeyStepCost / 8, kSliceOfWork / 4));
-    state_.withheld.each(range.first, range.end, [&](const Range& r) {
-      stretches_.push_back({r, {Kind::withheld}});
-    });
-    state_.retries.each_in(range.first, range.end, [&](Position p) {
-      stretches_.push_back({{p, p + 1}, {Kind::retrying}});
-    });
-    for (const auto& holder : queue_.holders())
-      holder.second.held.each_in(range.first, range.end, [&](const Held& held) {
-        const Position p = held.position;
-        stretches_.push_back({{p, p + 1}, {Kind::held, holder.first}});
-      });
+    state_.unready.each_in<MessageState::held, MessageState::retrying, MessageState::withheld>(
+        range, [&](const Whereabouts& found) {
+          const Kind kind = found.state == MessageState::held       ? Kind::held
+                            : found.state == MessageState::retrying ? Kind::retrying
+                                                                    : Kind::withheld;
+          stretches_.push_back({found.range, {kind, found.owner}});
+        });
   }
   std::ranges::sort(stretches_, {}, [](const Stretch& stretch) { return stretch.range.first; });
 }
@@ -257,7 +253,7 @@ bool MessageGroups::review() {
   constexpr Millis kUnusedMs = 60'000;
   if (state_.host.steady_ms() - last_used_ >= kUnusedMs && !is_reading_all()) {
     bodies_.drop_all();
-    if (first_unread_ != 1 && queue_.holders().empty()) restart();
+    if (first_unread_ != 1 && state_.unready.holders().all().empty()) restart();
   }
   return queue_.consumers().any_listed() && state_.gate.is_open() && !state_.ready.empty() &&
          first_unread_ < state_.ledger.next() && !is_full();

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/bound.h"
-#include "node/queues/queue/keys/message_groups.h"
+#include "node/queues/queue/unready/unready_messages.h"
 
 namespace warren::broker {
 namespace {
@@ -78,23 +78,35 @@ void ReturnBacklog::carry_out(Departures::Returning& together, const Held& held,
                               std::string_view headers) {
   const Position p = held.position;
   state_.pay(state_.counts_returns() ? kCountedReturnCost : kReturnCost);
-  unacknowledged_.let_go(held);
+  UnreadyMessages& unready = state_.unready;
   state_.note_settlement(p, how, headers);
-  if (is_rejection(how)) return dead_letters_.bury(held, DeathReason::rejected);
+  if (is_rejection(how)) return unready.dead_letters().bury(held, DeathReason::rejected, kState);
   const auto [beyond_limit, until] = state_.count_return(p, how, headers);
-  if (beyond_limit) return dead_letters_.bury(held, DeathReason::delivery_limit);
+  if (beyond_limit) return unready.dead_letters().bury(held, DeathReason::delivery_limit, kState);
   state_.ready_bytes += held.body_bytes;
   state_.wants_pump = true;
   if (until == 0 && how != Settle::unseen) note_return(p);
-  if (until != 0)
-    state_.retries.add(p, until, held.level);
-  else if (together.to_back)
-    state_.requeue_to_back(held);
-  else
-    state_.ready.put_back(held.level, p);
-  using Kind = MessageGroups::Place::Kind;
-  if (state_.groups) state_.groups->note_moved(p, {until != 0 ? Kind::retrying : Kind::ready});
+  if (until == 0 && together.to_back) state_.log_place_at_back(p);
+  // The former leader may have passed a reported return on to a node that has not reported yet.
+  if (held.is_claimed_return && state_.withholds) {
+    unready.withhold({p, p + 1});
+    return unready.note_move(held, kState, MessageState::withheld);
+  }
+  until != 0 ? unready.retry(held, until, kState) : make_ready(held, together.to_back);
   if (together.limited) together.messages.push_back(held);
+}
+
+void ReturnBacklog::make_ready(const Held& held, bool to_back) {
+  to_back ? state_.ready.put_behind(held.level, held.position, state_.ledger.next())
+          : state_.ready.put_back(held.level, Position{held.position});
+  state_.unready.note_move(held, kState, MessageState::ready);
+}
+
+Position ReturnBacklog::lowest() const {
+  Position lowest = ~Position{0};
+  for (const Settlement& settlement : waiting_)
+    if (!settlement.held.empty()) lowest = std::min(lowest, settlement.held.lowest());
+  return lowest;
 }
 
 void ReturnBacklog::note_return(Position p) {

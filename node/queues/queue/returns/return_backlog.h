@@ -1,6 +1,6 @@
 #pragma once
-// Carries out the returns and rejections of consumers, within the budget of a turn. Owned by a
-// queue's Dispatcher.
+// Carries out the returns and rejections of consumers, within the budget of a turn. Owned by
+// UnreadyMessages.
 
 #include <cstddef>
 #include <cstdint>
@@ -13,6 +13,7 @@
 
 #include "base/lazy_container.h"
 #include "node/queues/queue/departures.h"
+#include "node/queues/queue/unready/message_state.h"
 
 namespace warren::broker {
 
@@ -40,13 +41,10 @@ struct Unacknowledged : Tally {
 /// unacknowledged. The queue must deliver nothing meanwhile, or later messages would overtake them.
 class ReturnBacklog {
  public:
-  ReturnBacklog(QueueState& state, Departures& departures, DeadLetterSender& dead_letters,
-                const Consumers& consumers, Unacknowledged& unacknowledged)
-      : state_(state),
-        departures_(departures),
-        dead_letters_(dead_letters),
-        consumers_(consumers),
-        unacknowledged_(unacknowledged) {}
+  static constexpr MessageState kState = MessageState::returning;
+
+  ReturnBacklog(QueueState& state, Departures& departures, const Consumers& consumers)
+      : state_(state), departures_(departures), consumers_(consumers) {}
 
   /// Takes the messages out of `from`. Requires: `how` is not Settle::ack.
   void settle(HeldRing& from, std::span<const Position> positions, Settle how,
@@ -63,14 +61,23 @@ class ReturnBacklog {
   }
 
   bool empty() const { return waiting_.empty(); }
+  std::uint64_t count() const { return returning() + rejected(); }
   /// The waiting messages that are not rejected.
   std::uint64_t returning() const;
   std::uint64_t rejected() const;
-  /// Calls `f(Held)` for the waiting messages in [first, end), in any order.
   template <class F>
-  void each_in(Position first, Position end, const F& f) const {
-    for (const Settlement& settlement : waiting_) settlement.held.each_in(first, end, f);
+  void each_delivery(Range range, const F& f) const {
+    for (const Settlement& settlement : waiting_)
+      settlement.held.each_in(range.first, range.end, f);
   }
+  template <class F>
+  void each_in(Range range, const F& f) const {
+    each_delivery(range, [&f](const Held& held) {
+      const Position p = held.position;
+      f({{p, p + 1}, kState});
+    });
+  }
+  Position lowest() const;
   /// As HeldRing::set_logged.
   template <class F>
   void set_logged(Range range, const F& f) {
@@ -94,14 +101,13 @@ class ReturnBacklog {
   void go_on();
   void carry_out(Departures::Returning& together, const Held& held, Settle how,
                  std::string_view headers);
+  void make_ready(const Held& held, bool to_back);
   void note_return(Position p);
   bool may_go_on(std::size_t done_in_call);
 
   QueueState& state_;
   Departures& departures_;
-  DeadLetterSender& dead_letters_;
   const Consumers& consumers_;
-  Unacknowledged& unacknowledged_;
   LazyContainer<std::list<Settlement>> waiting_;
   LazyContainer<std::vector<std::function<void()>>> observers_;
 };
