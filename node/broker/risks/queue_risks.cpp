@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -252,7 +253,9 @@ FoundRisk judge_protection(const JudgedState& before, const JudgedState& after) 
 
 struct RiskRule {
   FoundRisk (*judge)(const JudgedState& before, const JudgedState& after);
-  std::string_view arguments[3];  ///< the rows that it judges; none if only policies have the key
+  /// The rows that it judges; none if only policies have the key. These are no string views,
+  /// because g++ 12 cannot read the omitted elements of such an array at compile time.
+  std::array<const char*, 3> arguments{};
 };
 
 constexpr RiskRule kRiskRules[] = {
@@ -285,7 +288,8 @@ consteval bool risk_rules_match_table() {
   for (const metadata::QueueArgument& row : metadata::queue_arguments()) {
     bool has_rule = false;
     for (const RiskRule& rule : kRiskRules)
-      has_rule = has_rule || std::ranges::count(rule.arguments, row.name) != 0;
+      for (const char* name : rule.arguments)
+        has_rule = has_rule || (name != nullptr && row.name == name);
     if (has_rule != (row.risks != risk::kNone)) return false;
   }
   return true;
