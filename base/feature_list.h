@@ -10,6 +10,8 @@
 // The list is sorted by name. The required flags are those of RabbitMQ 3.10, which tools look for.
 #define WARREN_FEATURES(FLAG)                                                                      \
   FLAG(altered_queues, stable, "the arguments and the type of a queue may change in place")        \
+  FLAG(atomic_transfers, stable,                                                                   \
+       "a dead letter is stored once through a failover, and a transaction is atomic")             \
   FLAG(body_references, stable,                                                                    \
        "a node is sent a reference in the place of a message body that it has")                    \
   FLAG(body_tables, stable,                                                                        \

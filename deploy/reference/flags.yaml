@@ -13,9 +13,11 @@ released:
           queue_safeguards, requeue_to]
   0.6.0: [consumer_grace, delayed_release, message_groups, stream_compaction]
   0.7.0: [altered_queues, delivery_pace, logged_backlogs, offset_times, partial_snapshots, purge_ids, stored_keys]
+  0.8.0: [atomic_transfers]
 
 # Optional sentences that follow a flag's own description.
 notes:
+  atomic_transfers: See [exactly once](../develop/exactly-once.md).
   body_references: See [bodies between nodes](bodies-on-disc.md#bodies-between-nodes).
   body_tables: See [a backlog](bodies-on-disc.md#a-backlog).
   compat_level: See [the compatibility level](../operate/compatibility-level.md). This flag also enables the exchange type `x-federation-upstream`, and the annotations of a `modified` outcome.

@@ -26,9 +26,10 @@ RestoreMark restore_mark_in(const Departure& way) {
 }  // namespace
 
 void DeadLetters::collect(const metadata::QueueDef& source, LetterStrategy strategy,
-                          Position position, const Departure& way, bool has_failed) {
+                          const Delivery& message, const Departure& way, bool has_failed) {
   while (open_ && (open_->source() != source.uid || open_->strategy() != strategy ||
-                   open_->restore_mark() != restore_mark_in(way) || !open_->has_room_for(way)))
+                   open_->restore_mark() != restore_mark_in(way) ||
+                   !open_->has_room_for(way, message.ticket)))
     flush();
   if (!open_) {
     open_ =
@@ -36,7 +37,7 @@ void DeadLetters::collect(const metadata::QueueDef& source, LetterStrategy strat
     owner_.want_turn();
   }
   const auto parts_before = std::ssize(open_->parts());
-  open_->add({position, has_failed}, way);
+  open_->add({message.position, has_failed}, way, message.ticket);
   under_way_ += way.targets.size();
   if (open_->is_movable()) of_movable_ += way.targets.size();
   if (strategy == LetterStrategy::unawaited) unawaited_ += way.targets.size();
@@ -66,7 +67,7 @@ void DeadLetters::flush() {
 void DeadLetters::send(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   const Departure way = owner_.depart(queue, message, reason, true);
   for (const auto target : way.held) owner_.fed_held_queue(queue.def().uid, target);
-  collect(queue.def(), LetterStrategy::unawaited, message.position, way);
+  collect(queue.def(), LetterStrategy::unawaited, message, way);
 }
 
 bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
@@ -81,11 +82,11 @@ bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, De
   };
   if (way.held.empty() && restore_mark_in(way) == 0 && std::ranges::none_of(way.targets, awaited)) {
     forget_reached(key);
-    collect(queue.def(), LetterStrategy::unawaited, message.position, way);
+    collect(queue.def(), LetterStrategy::unawaited, message, way);
     return false;
   }
   const bool is_held = leave_out_held(queue.def(), way);
-  collect(queue.def(), LetterStrategy::awaited, message.position, way, is_held);
+  collect(queue.def(), LetterStrategy::awaited, message, way, is_held);
   return true;
 }
 
@@ -98,7 +99,7 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   if (lacks_route) tell_kept(def, "they are routed to no queue");
   const bool must_wait = def.delays ? leave_out_waiting(def, message.position, way, reached_some)
                                     : leave_out_held(def, way);
-  collect(def, LetterStrategy::kept, message.position, way, lacks_route || must_wait);
+  collect(def, LetterStrategy::kept, message, way, lacks_route || must_wait);
 }
 
 bool DeadLetters::leave_out_held(const metadata::QueueDef& source, Departure& way) {
@@ -190,6 +191,15 @@ bool DeadLetters::awaits_metadata(const metadata::QueueDef& source, const std::s
 bool DeadLetters::holds_back(const metadata::QueueDef& def) const {
   const bool is_leaving = holds_all_ || (is_movable(def) && holds_back());
   return (is_leaving && !owner_.awaits_letters_of(def.uid)) || wide_runs_.has_run_of(def.uid);
+}
+
+bool DeadLetters::may_repeat(metadata::QueueUid source) const {
+  const auto is_unrecognised = [source](const RunRef& run) {
+    return run && run->source() == source && !run->is_recognised();
+  };
+  return is_unrecognised(open_) || std::ranges::any_of(answered_, is_unrecognised) ||
+         std::any_of(sent_.lower_bound({source, 0}), sent_.lower_bound({source + 1, 0}),
+                     [&](const auto& entry) { return is_unrecognised(entry.second); });
 }
 
 void DeadLetters::follow_freshness() {
@@ -314,8 +324,8 @@ void DeadLetters::retry_held(const std::function<bool(metadata::QueueUid)>& is_h
   if (!released_.empty()) owner_.want_turn();
 }
 
-/// Forgets the queue's dead letters in flight. The next leader sends them again, and a much later
-/// copy from this node would no longer be recognised as a duplicate. With the default strategy, the
+/// Forgets the queue's dead letters in flight. The next leader sends them again, and a target
+/// might not recognise a much later copy from this node. With the default strategy, the
 /// dead letters of a deleted queue are still delivered.
 void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   if (open_ && open_->source() == queue) flush();

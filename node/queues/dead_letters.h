@@ -72,6 +72,9 @@ class DeadLetters {
   /// Those under way that their source has already removed, so that nobody can send them again.
   std::size_t unawaited() const { return unawaited_; }
 
+  /// As QueueHost::may_repeat_letters.
+  bool may_repeat(metadata::QueueUid source) const;
+
   /// As QueueHost::awaits_metadata.
   bool awaits_metadata(const metadata::QueueDef& source, const std::string* exchange);
   /// Passes those queues to take_waiting() when the node's lease has changed. Call once per turn.
@@ -90,7 +93,7 @@ class DeadLetters {
   using RunRef = std::shared_ptr<LetterRun>;
 
   /// `has_failed` says that the dead letter must be sent again, whatever these targets answer.
-  void collect(const metadata::QueueDef& source, LetterStrategy strategy, Position position,
+  void collect(const metadata::QueueDef& source, LetterStrategy strategy, const Delivery& message,
                const Departure& way, bool has_failed = false);
   /// Returns true if it has removed a target.
   bool leave_out_held(const metadata::QueueDef& source, Departure& way);

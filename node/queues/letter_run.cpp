@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "node/queues/queue/once/transfer_numbers.h"
+
 namespace warren::broker {
 namespace {
 
@@ -29,13 +31,20 @@ std::uint64_t line_of(const metadata::QueueDef& target, const Departure& way) {
   return hash ^ (target.delays ? 1U : 0U) ^ (has_died ? 2U : 0U);
 }
 
-bool LetterRun::has_room_for(const Departure& way) const {
+bool LetterRun::has_room_for(const Departure& way, const TransferTicket* ticket) const {
   constexpr std::size_t kMostLetters = 512, kMostBytes = 128 << 10;
-  return letters_.size() < kMostLetters &&
+  const std::uint64_t tenure = ticket == nullptr ? 0 : ticket->id.tenure;
+  return letters_.size() < kMostLetters && tenure == (terms_ ? terms_->transfer->tenure : 0) &&
          bytes_ + (way.block ? way.block->size() : 0) <= kMostBytes;
 }
 
-void LetterRun::add(Letter letter, const Departure& way) {
+void LetterRun::add(Letter letter, const Departure& way, const TransferTicket* ticket) {
+  if (ticket != nullptr) {
+    if (!terms_)
+      terms_ = std::make_shared<PublishTerms>(
+          PublishTerms{ticket->numbers->describe(ticket->id.tenure)});
+    terms_->transfer->numbers.push_back(ticket->id.number);
+  }
   const RecordRef record{static_cast<std::uint32_t>(letters_.size()),
                          static_cast<std::uint32_t>(bytes_)};
   letters_.push_back(letter);
@@ -45,6 +54,7 @@ void LetterRun::add(Letter letter, const Departure& way) {
   for (const auto& target : way.targets) {
     Part& part = parts_.try_emplace(parts_.end(), target->def().uid)->second;
     if (!part.target) part = {target, {}, nullptr, line_of(target->def(), way)};
+    has_stream_ |= target->def().type == metadata::QueueType::stream;
     part.records.push_back(record);
   }
 }
@@ -67,6 +77,7 @@ void LetterRun::seal(const Settled& settled) {
     part.batch.reset(new PublishBatch(std::make_shared<DeadLetterReceipt>(
         [settled, target = uid, count = part.records.size()] { settled(target, count); })));
     part.batch->block = block;
+    part.batch->terms = terms_;
     part.batch->count = static_cast<std::uint32_t>(letters_.size());
   }
 }

@@ -48,8 +48,12 @@ class LetterRun {
   const std::vector<Letter>& letters() const { return letters_; }
   const std::map<metadata::QueueUid, Part>& parts() const { return parts_; }
 
-  bool has_room_for(const Departure& way) const;
-  void add(Letter letter, const Departure& way);
+  /// Whether its targets recognise these letters if the next leader sends them again.
+  bool is_recognised() const { return terms_ != nullptr && !has_stream_; }
+
+  /// `ticket` is null for a letter without a number.
+  bool has_room_for(const Departure& way, const TransferTicket* ticket) const;
+  void add(Letter letter, const Departure& way, const TransferTicket* ticket);
   /// Ends the collection. `settled` is called once for each target, possibly after the run's end.
   void seal(const Settled& settled);
   /// The part that publish_next() sends; null after the last one. Requires: seal().
@@ -68,6 +72,8 @@ class LetterRun {
   LetterStrategy strategy_;
   bool is_movable_;
   RestoreMark restore_mark_;
+  bool has_stream_{false};
+  std::shared_ptr<PublishTerms> terms_;  ///< null unless the letters have numbers
   std::vector<Letter> letters_;
   std::vector<BlockRef> records_;
   std::size_t bytes_{0};

@@ -69,6 +69,7 @@ bool Queues::is_standby() const { return links_.owner.site_role() == metadata::S
 bool Queues::refuses_client(const PublishBatch& batch, std::span<const RecordRef> records) const {
   if (links_.owner.site_role() == metadata::SiteRole::primary) [[likely]]
     return false;
+  if (batch.terms && batch.terms->transfer) return false;
   return std::ranges::any_of(records, [&batch](const RecordRef& record) {
     const MessageView message(batch.block->data() + record.offset);
     return (message.flags() & (kDeadLettered | kHasSource)) == 0;

@@ -179,6 +179,12 @@ class Queues final : public QueueHost,
                         DeathReason reason) override {
     dead_letters_.send_kept(queue, message, reason);
   }
+  bool may_repeat_letters(metadata::QueueUid uid) const override {
+    return dead_letters_.may_repeat(uid);
+  }
+  bool is_deleted(metadata::QueueUid uid) const override {
+    return links_.owner.listed(uid) == nullptr && cluster().freshness().is_current;
+  }
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override {
     return links_.owner.due_ms(queue, message);
   }

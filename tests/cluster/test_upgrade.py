@@ -59,7 +59,8 @@ def test_CLU_25_flags_of_one_release(bed):
     check({"quorum_queue", "implicit_default_bindings", "user_limits"} <= {row["name"] for row in rows}, rows)
     eq({row["state"] for row in rows}, {"enabled"})
     eq([row["name"] for row in rows if row["stability"] != "required"],
-       ["altered_queues", "body_references", "body_tables", "compared_replicas", "compat_level", "compat_level_4_3",
+       ["altered_queues", "atomic_transfers",
+        "body_references", "body_tables", "compared_replicas", "compat_level", "compat_level_4_3",
         "connection_queues", "consumer_grace", "copied_routes", "copy_digests", "copy_repair",
         "data_stamps", "delayed_messages",
         "delayed_release", "delivery_marks", "delivery_pace",

@@ -16,7 +16,12 @@ constexpr std::size_t kBytesReadPerStep = 128 << 10;
 ContentsSlice::Returned returned_for_slice(Position p, const codec::Returns& returns) {
   using State = ContentsSlice::Returned::State;
   if (!returns.dead()) return {p, returns.count, returns.until, State::ready};
-  return {p, returns.count, 0, returns.beyond_limit() ? State::beyond_limit : State::rejected};
+  // A message that has expired or overflowed does so again where it is loaded.
+  switch (returns.death_reason()) {
+    case DeathReason::rejected: return {p, returns.count, 0, State::rejected};
+    case DeathReason::delivery_limit: return {p, returns.count, 0, State::beyond_limit};
+    default: return {p, returns.count, 0, State::ready};
+  }
 }
 
 Result<ContentsStep> waits_or_fails(const Error& error) {

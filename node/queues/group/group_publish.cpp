@@ -48,6 +48,7 @@ PublishBatchRef numbered_copy(const PublishBatch& original, Publisher& sender, c
   batch->block = original.block;
   batch->count = original.count;
   batch->is_unconfirmed = original.is_unconfirmed;
+  batch->terms = original.terms;
   batch->origin = {node.member, node.incarnation, sequence};
   return batch;
 }

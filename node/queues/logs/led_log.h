@@ -83,6 +83,11 @@ class QueueGroups::Log final : public broker::QueueLog {
     if (!takes_keys_) takes_keys_ = all_.owner_->catalogue().has_flag(Feature::stored_keys);
     return takes_keys_;
   }
+  bool takes_transfers() override {
+    if (!takes_transfers_)
+      takes_transfers_ = all_.owner_->catalogue().has_flag(Feature::atomic_transfers);
+    return takes_transfers_;
+  }
   bool takes_roster() override {
     if (shared_ && !takes_roster_)
       takes_roster_ = takes_marks() && all_.owner_->catalogue().has_flag(Feature::consumer_grace);
@@ -182,7 +187,7 @@ class QueueGroups::Log final : public broker::QueueLog {
   broker::LogIndex last_;
   std::uint64_t bytes_{0};
   bool shared_{true};
-  bool takes_marks_{false}, takes_roster_{false}, takes_keys_{false};
+  bool takes_marks_{false}, takes_roster_{false}, takes_keys_{false}, takes_transfers_{false};
   bool needs_all_copies_{false};  ///< cached for `policy_epoch_`
   std::uint64_t policy_epoch_{0};
 };

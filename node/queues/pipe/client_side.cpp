@@ -6,6 +6,7 @@
 
 #include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/part_records.h"
+#include "node/queues/pipe/terms_wire.h"
 
 namespace warren::broker::pipe {
 
@@ -25,7 +26,7 @@ void count_if_transient(const PublishBatch& batch, const PublishPart& part) {
 }  // namespace
 
 Out ClientSide::op(Op op) {
-  if (link_.full() && !is_publish(op) && op != Op::same_block) link_.cut();
+  if (link_.full() && !is_publish(op) && op != Op::same_block && op != Op::terms) link_.cut();
   if (link_.out().empty()) host_.want_pipe_turn();
   Out out(link_.out());
   out.u8(static_cast<std::uint8_t>(op));
@@ -89,6 +90,10 @@ void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool w
     }
     last_written_ = entry.id;
     last_cut_ = link_.cuts();
+    if (entry.batch->terms) [[unlikely]] {
+      Out terms = op(Op::terms);
+      put_terms(terms, *entry.batch->terms);
+    }
   }
   const std::uint64_t sequence = entry.batch->origin.sequence;
   const Op sequenced = entry.batch->is_unconfirmed ? EarlierHome(*this).adapt(Op::publish_unconfirmed) : Op::publish_next;

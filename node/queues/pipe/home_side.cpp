@@ -7,6 +7,7 @@
 #include "node/message/added_headers.h"
 #include "node/queues/pipe/earlier_releases.h"
 #include "node/queues/pipe/publish_part.h"
+#include "node/queues/pipe/terms_wire.h"
 
 namespace warren::broker::pipe {
 
@@ -138,6 +139,12 @@ bool HomeSide::on_block(In& in, bool same) {
   open_ = batch.get();
   pending_.emplace(id, std::move(batch));
   return true;
+}
+
+bool HomeSide::on_terms(In& in) {
+  auto terms = std::make_shared<const PublishTerms>(take_terms(in));
+  if (open_ != nullptr) open_->batch().terms = std::move(terms);
+  return in.ok() && (open_ != nullptr || repeated_ != 0);
 }
 
 bool HomeSide::on_publish(In& in, Op op) {
@@ -450,6 +457,7 @@ void HomeSide::end_queue(std::uint64_t request, metadata::QueueUid uid, Question
 bool HomeSide::on_op(Op op, In& in) {
   if (is_publish(op)) return on_publish(in, op);
   if (op == Op::block || op == Op::same_block) return on_block(in, op == Op::same_block);
+  if (op == Op::terms) return on_terms(in);
   finish_batch();
   switch (op) {
     case Op::subscribe: return on_subscribe(in);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/queues/queue/once/transfer_numbers.h"
 #include "node/queues/queue/unready/unready_messages.h"
 
 namespace warren::broker {
@@ -20,10 +21,36 @@ void DeadLetterSender::count_death(DeathReason reason) {
   ++deaths[reason];
 }
 
-void DeadLetterSender::take_out(const Held& held, DeathReason reason) {
+void DeadLetterSender::take_out(const Dying& dying) {
   MessageAccount& account = state_.history().account;
-  ++(state_.settings->dead_letter_exchange ? account.dead_lettered : account.discarded)[reason];
-  state_.take_out(held);
+  ++(state_.settings->dead_letter_exchange ? account.dead_lettered
+                                           : account.discarded)[dying.reason];
+  state_.take_out(dying.held);
+  if (dying.transfer) state_.transfer_numbers().finish(dying.transfer);
+}
+
+bool DeadLetterSender::is_numbered(const Held& held) const {
+  return held.logged && state_.settings->dead_letter_exchange && state_.numbers_transfers();
+}
+
+/// Logs the death with the number of its transfer, unless a leader has done so before.
+void DeadLetterSender::decide(Dying& dying) {
+  const Position p = dying.held.position;
+  codec::Returns mark = state_.ledger.failures(p);
+  if (!mark.is_decided()) {
+    if (!is_numbered(dying.held)) return;
+    mark = codec::Returns::of_death(mark.count, dying.reason, dying.held.body_bytes);
+  }
+  dying.transfer = state_.transfer_numbers().decide(p, std::move(mark));
+}
+
+/// The next leader must find the decision, or it could deliver the message or number it anew.
+bool DeadLetterSender::awaits_decision(Dying& dying) {
+  if (!dying.transfer) decide(dying);
+  if (!dying.transfer ||
+      state_.transfer_numbers().is_committed(dying.held.position, dying.transfer))
+    return false;
+  return state_.waits = letters_->awaits_commit = true;
 }
 
 bool DeadLetterSender::awaits_metadata() const {
@@ -44,19 +71,20 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason, MessageState f
   if (!state_.settings->dead_letter_exchange && !at_least_once() &&
       (unsent() >= kMostUnderWay || !awaits_metadata())) {
     count_death(reason);
-    return take_out(held, reason);
+    return take_out({held, reason});
   }
   const bool behind_others = state_.leads && unsent() != 0;  // which may wait for the group
-  const Run* run = at_least_once() || behind_others ? nullptr : open_to_send(held);
-  run != nullptr ? send_once({held, reason}, *run) : add_unsent(held, reason);
-  // Only deaths caused by clients are recorded. The next leader can detect expiry and overflow by
-  // itself.
+  const bool is_kept = at_least_once() || behind_others || is_numbered(held);
+  const Run* run = is_kept ? nullptr : open_to_send(held);
+  // Without numbers, only deaths caused by clients are recorded. The next leader can detect expiry
+  // and overflow by itself.
   const bool by_client = reason == DeathReason::rejected || reason == DeathReason::delivery_limit;
-  if (state_.leads && (state_.settings->marks_dead || state_.groups) && by_client &&
-      (at_least_once() || lists(p)))
-    state_.ledger.set_failures(
-        p, codec::Returns::of_dead(state_.ledger.failures(p).count,
-                                   reason == DeathReason::delivery_limit, held.body_bytes));
+  const bool takes_mark =
+      state_.settings->marks_dead || state_.groups || state_.numbers_transfers();
+  run != nullptr ? send_once({held, reason}, *run) : add_unsent(held, reason);
+  if (state_.leads && takes_mark && by_client && (at_least_once() || lists(p)))
+    if (const codec::Returns mark = state_.ledger.failures(p); !mark.is_decided())
+      state_.ledger.set_failures(p, codec::Returns::of_death(mark.count, reason, held.body_bytes));
 }
 
 /// The run of a message whose dead letter may be sent now, with the side cursor on it; else
@@ -73,13 +101,15 @@ const Run* DeadLetterSender::open_to_send(const Held& held) {
 }
 
 /// Sends a dead letter with the default strategy. A logged message stays until its dead letter is
-/// equally durable, so a crash in between duplicates it.
+/// equally durable.
 void DeadLetterSender::send_once(Dying dying, const Run& run) {
   const Position p = dying.held.position;
   const BlockRef block = run.block;
   const MessageView m(block->data() + run.base + state_.side.offset);
-  const CountedDelivery d({0, p, m, &block, true}, state_.ledger.failures(p),
-                          CountedDelivery::Use::dead_letter);
+  CountedDelivery d({0, p, m, &block, true}, state_.ledger.failures(p),
+                    CountedDelivery::Use::dead_letter);
+  const TransferTicket ticket{dying.transfer, state_.numbers.get()};
+  if (dying.transfer) d.ticket = &ticket;
   const bool again = std::exchange(dying.sent_once, true);
   if (!again) count_death(dying.reason);
   const bool may_wait = dying.held.logged || again || m.restore_mark() != 0 ||
@@ -90,7 +120,7 @@ void DeadLetterSender::send_once(Dying dying, const Run& run) {
   else if (state_.settings->dead_letter_exchange)
     state_.host.dead_letter(state_.queue, d, dying.reason);
   state_.has_unflushed_letters = true;
-  dying.asked ? add_dying(dying) : take_out(dying.held, dying.reason);
+  dying.asked ? add_dying(dying) : take_out(dying);
 }
 
 void DeadLetterSender::keep(const Held& held, DeathReason reason, MessageState from) {
@@ -109,8 +139,14 @@ void DeadLetterSender::add_unsent(const Held& held, DeathReason reason) {
       return all.backlog->add(held, reason);
     }
   }
-  add_dying({held, reason});
-  all.unsent.insert(Position{held.position});
+  list_unsent({held, reason});
+}
+
+/// The decision is made now, so that many letters share its commit.
+void DeadLetterSender::list_unsent(Dying dying) {
+  decide(dying);
+  add_dying(dying);
+  letters_->unsent.insert(letters_->unsent.end(), Position{dying.held.position});
 }
 
 void DeadLetterSender::add_dying(const Dying& dying) {
@@ -134,6 +170,7 @@ void DeadLetterSender::pump() {
   }
   if (letters_->backlog) refill_from_backlog();
   at_least_once() ? send_window() : send_in_order();
+  if (std::exchange(letters_->awaits_commit, false)) state_.ledger.hurry();
 }
 
 /// The backlog stores only positions, so the other details are read from each message.
@@ -150,9 +187,8 @@ void DeadLetterSender::refill_from_backlog() {
         state_.held_of(MessageView(run->block->data() + run->base + state_.side.offset),
                        next->position, 0, run->logged());
     letters_->backlog->take(*next, held);
-    add_dying({held, next->reason, false, next->failed_times,
-               next->failed_times != 0 && !at_least_once()});
-    letters_->unsent.insert(next->position);
+    list_unsent({held, next->reason, false, next->failed_times,
+                 next->failed_times != 0 && !at_least_once()});
   }
   if (letters_->backlog->all().count == 0) letters_->backlog.reset();
 }
@@ -168,7 +204,9 @@ void DeadLetterSender::send_window() {
        at != letters_->unsent.end() && letters_->asked + waiting < kKeptWindow;) {
     const Position p = *at;
     const Run* run = state_.ledger.open(state_.side, p);
-    if (run == nullptr || !state_.ledger.may_leave(*run)) {  // another leader may have delivered it
+    // Without the lease, another leader may have delivered it.
+    if (awaits_decision(letters_->dying.at(p)) || run == nullptr ||
+        !state_.ledger.may_leave(*run)) {
       state_.waits = true;
       ++waiting;
       ++at;
@@ -190,7 +228,7 @@ void DeadLetterSender::send_in_order() {
   while (!waiting.empty() && state_.has_time()) {
     if (!state_.host.takes_dead_letters(state_.queue)) return;
     const auto it = letters_->dying.find(*waiting.begin());
-    const Run* run = open_to_send(it->second.held);
+    const Run* run = awaits_decision(it->second) ? nullptr : open_to_send(it->second.held);
     if (run == nullptr) break;
     waiting.erase(waiting.begin());
     send_once(forget_dying(it), *run);
@@ -212,7 +250,7 @@ bool DeadLetterSender::on_answer(Position p, bool accepted) {
   if (accepted) {
     const Dying gone = forget_dying(it);
     if (!gone.sent_once) ++state_.counters().dead_letter_confirmed;
-    take_out(gone.held, gone.reason);
+    take_out(gone);
     return true;
   }
   Dying& dying = it->second;
@@ -234,8 +272,11 @@ bool DeadLetterSender::on_answer(Position p, bool accepted) {
   return true;
 }
 
-void DeadLetterSender::send_kept(const Delivery& delivery) {
+void DeadLetterSender::send_kept(Delivery delivery, TransferId transfer) {
   Dying& dying = letters_->dying.at(delivery.position);
+  if (transfer) dying.transfer = transfer;
+  const TransferTicket ticket{dying.transfer, state_.numbers.get()};
+  if (dying.transfer) delivery.ticket = &ticket;
   dying.asked = true;
   ++letters_->asked;
   state_.host.dead_letter_kept(state_.queue, delivery, dying.reason);
@@ -257,7 +298,7 @@ bool DeadLetterSender::is_paused() const {
 bool DeadLetterSender::delays_hand_over() {
   constexpr Millis kPatienceMs = 1'500, kNextAttemptMs = 10'000;
   if (!letters_ || state_.settings->delays) return false;
-  if (under_way() == 0) {
+  if (under_way() == 0 || !state_.host.may_repeat_letters(state_.queue.def().uid)) {
     if (state_.ledger.has_pending()) state_.ledger.hurry();
     return false;
   }

@@ -56,15 +56,16 @@ class DeadLetterSender {
     state_.has_unflushed_letters = false;
     state_.host.flush_dead_letters();
   }
-  /// Gives a kept message to the host, which answers with on_answer().
-  void send_kept(const Delivery& delivery);
+  /// Gives a kept message to the host, which answers with on_answer(). A delayed message brings
+  /// the number of its transfer along.
+  void send_kept(Delivery delivery, TransferId transfer = {});
   /// Returns false if no answer was awaited. The caller has to send a refused delayed message
   /// again.
   bool on_answer(Position p, bool accepted);
   /// Ends the waits of refused dead letters, which may have another route by now.
   void retry_now();
-  /// Returns true while a planned change of leader should wait for dead letters that are under way.
-  /// No further ones are sent meanwhile.
+  /// Returns true while a planned change of leader should wait for dead letters that it would
+  /// repeat. No further ones are sent meanwhile.
   bool delays_hand_over();
   /// The steady time of the next retry, or kNeverDue.
   Millis next_retry() const;
@@ -133,6 +134,7 @@ class DeadLetterSender {
     bool asked{false};             ///< the host has it and will answer
     std::uint8_t failed_times{0};  ///< saturates
     bool sent_once{false};         ///< it is counted as a dead letter of the default strategy
+    TransferId transfer{};
   };
   /// The dead letter of a publish that was refused while the leadership was in doubt. It waits,
   /// because the next leader may accept the publish.
@@ -149,7 +151,8 @@ class DeadLetterSender {
     std::unique_ptr<DueIndex> retry;             ///< by steady time; null: none
     std::unique_ptr<DeadLetterBacklog> backlog;  ///< null: none
     LazyContainer<boost::container::deque<Refusal>> refusals;
-    Millis paused_until{0};  ///< steady; see delays_hand_over()
+    bool awaits_commit{false};  ///< of a decision, during a pump
+    Millis paused_until{0};     ///< steady; see delays_hand_over()
   };
 
   Letters& letters() {
@@ -162,10 +165,14 @@ class DeadLetterSender {
   }
   bool is_paused() const;
   void count_death(DeathReason reason);
-  void take_out(const Held& held, DeathReason reason);
+  void take_out(const Dying& dying);
+  bool is_numbered(const Held& held) const;
+  void decide(Dying& dying);
+  bool awaits_decision(Dying& dying);
   const Run* open_to_send(const Held& held);
   void send_once(Dying dying, const Run& run);
   void add_unsent(const Held& held, DeathReason reason);
+  void list_unsent(Dying dying);
   void add_dying(const Dying& dying);
   Dying forget_dying(std::map<Position, Dying>::iterator it);
   void refill_from_backlog();

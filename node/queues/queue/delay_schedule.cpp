@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <cstring>
+#include <ranges>
 #include <utility>
 
 #include "base/bound.h"
 #include "node/message/copy_record.h"
 #include "node/queues/queue/delays/stored_route.h"
+#include "node/queues/queue/once/transfer_numbers.h"
 
 namespace warren::broker {
 
@@ -16,6 +18,7 @@ constexpr std::uint64_t kWindow = Transfers::kKept;  // in flight; a new leader 
 constexpr WorkUnits kDueMessageCost = 3'000, kForgottenKeyCost = 1'500, kStoredStopCost = 30;
 /// The due messages whose bodies are read together.
 constexpr Bound<std::size_t> kReadAhead{"due messages", 64, 1};
+constexpr Bound<std::size_t> kDecidedAhead{"decided due messages", 512, 1};
 constexpr Millis kClockCheck = 10'000;  // the wall clock may be set
 constexpr Millis kClockLead = 5'000;    // by which a former leader's clock may have been ahead
 
@@ -68,7 +71,14 @@ std::optional<Position> DelaySchedule::take_next_due() {
   const DelayPlace place = next->place;
   move_to(DelayStage::routing, place);
   lines_.add(place.position(), place.due_ms(), state_.ledger.failures(place.position()).headers);
+  decide(place.position());
   return place.position();
+}
+
+/// Returns the number of the message's transfer, which is logged if it is new.
+TransferId DelaySchedule::decide(Position p) {
+  if (!state_.numbers_transfers() || !state_.ledger.logged(p)) return {};
+  return state_.transfer_numbers().decide(p, state_.ledger.failures(p));
 }
 
 void DelaySchedule::on_answer(Position p, bool accepted) {
@@ -105,12 +115,13 @@ void DelaySchedule::pump() {
 bool DelaySchedule::send_next() {
   const auto wait_for = [this](const auto& positions) {
     state_.waits = true;
-    for (const Position p : positions) read_ahead(p);
+    for (const Position p : positions | std::views::take(std::size_t{kReadAhead})) read_ahead(p);
     return false;
   };
   if (const auto again = lines_.next(state_.now_steady, 1); !again.empty())
     return send_due(again.front()) || wait_for(lines_.next(state_.now_steady, kReadAhead));
-  while (due_.size() < kReadAhead) {
+  // The messages that are due together share the commit of their decisions.
+  while (due_.size() < (state_.numbers_transfers() ? kDecidedAhead : kReadAhead)) {
     const std::optional<Position> next = take_next_due();
     if (!next) break;
     due_.push_back(*next);
@@ -122,13 +133,18 @@ bool DelaySchedule::send_next() {
 }
 
 /// Returns false if the body is not in memory, if this node's bindings or leadership are in doubt,
-/// or if the leadership is about to move.
+/// if the leadership is about to move, or if the decision has not been committed.
 bool DelaySchedule::send_due(Position p) {
   const bool again = sender_.lists(p);  // a queue had refused it
   const Run* run = reader_.open(p);
   if (run == nullptr || !state_.ledger.may_leave(*run) || state_.host.holds_back(state_.queue) ||
       sender_.awaits_metadata())
     return false;
+  const TransferId transfer = decide(p);
+  if (transfer && !state_.transfer_numbers().is_committed(p, transfer)) {
+    state_.ledger.hurry();
+    return false;
+  }
   const BlockRef block = run->block;
   const MessageView m(block->data() + run->base + state_.side.offset);
   if (!again) {
@@ -139,7 +155,7 @@ bool DelaySchedule::send_due(Position p) {
     if (state_.settings->remembers != 0) remember(m);
   }
   lines_.begin_attempt(p);
-  sender_.send_kept({0, p, m, &block, false, 0});
+  sender_.send_kept({0, p, m, &block, false, 0}, transfer);
   return true;
 }
 
@@ -189,7 +205,8 @@ std::optional<MessageView> DelaySchedule::open(Position p) {
 bool DelaySchedule::cancel(DelayPlace place) {
   const Position p = place.position();
   if (place.stage() != DelayStage::waiting || place.due_ms() <= state_.host.wall_ms() ||
-      (p < inherited_end_ && place.due_ms() <= inherited_at_ms_ + kClockLead))
+      (p < inherited_end_ && place.due_ms() <= inherited_at_ms_ + kClockLead) ||
+      state_.ledger.failures(p).is_decided())
     return false;
   Held held{};
   held.position = p;
@@ -206,7 +223,9 @@ bool DelaySchedule::cancel(DelayPlace place) {
 bool DelaySchedule::release(DelayPlace place) {
   if (place.stage() == DelayStage::released) return true;
   if (place.stage() == DelayStage::routing || place.due_ms() <= state_.host.wall_ms()) return false;
-  state_.ledger.set_failures(place.position(), {.count = 1});
+  codec::Returns returns = state_.ledger.failures(place.position());
+  returns.count = 1;
+  state_.ledger.set_failures(place.position(), std::move(returns));
   move_to(DelayStage::released, place);
   state_.wants_pump = true;
   return true;

@@ -93,6 +93,7 @@ class DelaySchedule {
 
  private:
   std::optional<Position> take_next_due();
+  TransferId decide(Position p);
   void move_to(DelayStage stage, DelayPlace place);
   bool send_next();
   bool send_due(Position p);

@@ -1,6 +1,9 @@
 #include "node/queues/queue/enqueuer.h"
 
 #include <algorithm>
+#include <optional>
+
+#include "node/queues/queue/once/transfer_intake.h"
 
 namespace warren::broker {
 
@@ -28,12 +31,16 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
                            const Consumers& consumers, bool awaited) {
   if (came_again(batch, records)) [[unlikely]]
     return as_safe_as_all();
-  std::vector<RecordRef> admitted, fresh;
+  std::vector<RecordRef> left;
   const std::size_t came = records.size();
-  if (indexes_ && state_.settings->deduplicates)
-    records = fresh = indexes_->deduplicator.without_duplicates(batch, records);
+  if (batch.terms && batch.terms->transfer) [[unlikely]]
+    records = left = without_received(state_, *batch.terms->transfer, records);
+  if (indexes_ && state_.settings->deduplicates) {
+    const std::size_t before = records.size();
+    records = left = indexes_->deduplicator.without_duplicates(batch, records);
+    state_.history().account.duplicates += before - records.size();
+  }
   const bool duplicates = records.size() != came;
-  if (duplicates) state_.history().account.duplicates += came - records.size();
   const bool is_limited = state_.settings->max_length || state_.settings->max_length_bytes;
   const bool drops = state_.settings->overflow == Overflow::drop_head;
   // All records of a batch have the same mark.
@@ -41,16 +48,38 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
       is_limited && drops && !records.empty()
           ? MessageView(batch.block->data() + records.front().offset).restore_mark()
           : 0;
-  if (is_limited && (!drops || mark != 0)) {
-    admitted = drops ? departures_.admit_restored(batch, records, mark)
-                     : departures_.admit(batch, records, consumers);
-    if (batch.origin.sequence != 0 && admitted.size() != records.size())
-      state_.ledger.repeats().producers().refused(batch.origin);
-    state_.history().account.refused += records.size() - admitted.size();
-    if (admitted.empty()) note_refusal(batch, records);
-    records = admitted;
-  }
+  if (is_limited && (!drops || mark != 0)) records = left = admit(batch, records, consumers, mark);
   if (state_.had_its_turn) departures_.note_arrivals(records.size());
+  LogIndex index = append(batch, records, consumers, mark);
+  if (awaited || departures_.ttl_active() || departures_.over_length(0, 0) ||
+      state_.ledger.pager().wants_whole_runs())
+    state_.wants_pump = true;
+  if (state_.settings->overflow == Overflow::reject_publish_dlx)
+    index = std::max(index, departures_.log_refusals());
+  return duplicates ? as_safe_as_all() : index;
+}
+
+std::vector<RecordRef> Enqueuer::admit(PublishBatch& batch, std::span<const RecordRef> records,
+                                       const Consumers& consumers, RestoreMark mark) {
+  std::vector<RecordRef> admitted = mark != 0 ? departures_.admit_restored(batch, records, mark)
+                                              : departures_.admit(batch, records, consumers);
+  if (batch.origin.sequence != 0 && admitted.size() != records.size())
+    state_.ledger.repeats().producers().refused(batch.origin);
+  state_.history().account.refused += records.size() - admitted.size();
+  if (admitted.empty()) note_refusal(batch, records);
+  return admitted;
+}
+
+codec::RecordAnnex Enqueuer::annex_for(const PublishBatch& batch,
+                                       std::span<const RecordRef> records) {
+  codec::RecordAnnex annex;
+  if (batch.terms && batch.terms->transfer)
+    annex.receipt = receipt_for(state_, *batch.terms->transfer, records);
+  return annex;
+}
+
+LogIndex Enqueuer::append(PublishBatch& batch, std::span<const RecordRef> records,
+                          const Consumers& consumers, RestoreMark mark) {
   LogIndex index = 0;
   state_.counters().publish += records.size();
   while (!records.empty()) {
@@ -58,18 +87,17 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
     const Position first = state_.ledger.next();
     const bool last = !state_.ledger.logs_any(batch, records.subspan(n));
     const std::uint64_t deliverable = state_.window.room_for(state_, consumers, n);
-    const LogIndex at = state_.add_run(batch, records.first(n), deliverable, last);
+    std::optional<codec::RecordAnnex> annex;
+    if (batch.terms || indexes_) [[unlikely]]
+      annex = annex_for(batch, records.first(n));
+    const LogIndex at = state_.add_run(batch, records.first(n), deliverable, last,
+                                       annex && !annex->empty() ? &*annex : nullptr);
     if (at != 0) index = at;
     if (indexes_) note_run(batch, records.first(n), first);
     if (mark != 0) departures_.restored(mark).note({first, first + n});
     records = records.subspan(n);
   }
-  if (awaited || departures_.ttl_active() || departures_.over_length(0, 0) ||
-      state_.ledger.pager().wants_whole_runs())
-    state_.wants_pump = true;
-  if (state_.settings->overflow == Overflow::reject_publish_dlx)
-    index = std::max(index, departures_.log_refusals());
-  return duplicates ? as_safe_as_all() : index;
+  return index;
 }
 
 /// A delayed message arrives in a batch of its own. The former leader of its source queue may

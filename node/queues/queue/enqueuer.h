@@ -57,6 +57,11 @@ class Enqueuer {
   };
 
   void make_indexes(DeadLetterSender& dead_letters);
+  std::vector<RecordRef> admit(PublishBatch& batch, std::span<const RecordRef> records,
+                               const Consumers& consumers, RestoreMark mark);
+  codec::RecordAnnex annex_for(const PublishBatch& batch, std::span<const RecordRef> records);
+  LogIndex append(PublishBatch& batch, std::span<const RecordRef> records,
+                  const Consumers& consumers, RestoreMark mark);
   bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;
   LogIndex as_safe_as_all();
   void note(const MessageView& m, Position p);

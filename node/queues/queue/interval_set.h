@@ -128,6 +128,11 @@ class IntervalSet {
   void each(F&& f) const {
     for (const auto& [first, end] : *ranges_) f(Range{first, end});
   }
+  /// Calls `f(Range)` for the last `most` ranges, descending.
+  template <class F>
+  void each_from_last(std::size_t most, F&& f) const {
+    for (auto at = (*ranges_).rbegin(); at != (*ranges_).rend() && most > 0; ++at, --most) f(Range{at->first, at->second});
+  }
 
  private:
   LazyContainer<std::map<Position, Position>> ranges_;  // most sets of most queues are empty

@@ -109,7 +109,7 @@ bool Ledger::logs_any(const PublishBatch& batch, std::span<const RecordRef> reco
 
 LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> records,
                         const Scan& scan, std::vector<std::uint8_t> levels, std::uint64_t deliverable, const Origin& origin,
-                        const codec::ReturnedMessages& counts, std::string_view keys) {
+                        const codec::ReturnedMessages& counts, std::string_view keys, const codec::RecordAnnex* annex) {
   WARREN_ASSERT(!records.empty() && records.size() <= Run::kMaxCount);
   const bool logged = log_ != nullptr && (scan.persistent.count != 0 || logs_all() || origin.incarnation == Producers::kLoad);
   Run run;
@@ -135,7 +135,8 @@ LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> re
   if (copy_ && logged) levels = scan.priority ? levels_of(*batch.block, records, scan.ranked) : std::vector<std::uint8_t>();
   if (!levels.empty()) extra_of(run).levels = std::move(levels);
   if (scan.priority) runs_.note_priorities(run);
-  if (scan.source) [[unlikely]]
+  if (annex != nullptr && annex->receipt) repeats_.received().add(*annex->receipt);
+  if (scan.source && codec::lists_sources(annex)) [[unlikely]]
     for (const RecordRef& ref : records) repeats_.note(MessageView(batch.block->data() + ref.offset));
   next_ += count;
   any_expiration_ |= scan.expiration;
@@ -152,8 +153,9 @@ LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> re
     const Position watermark = deliverable == 0 ? 0 : run.first + deliverable;
     const std::uint64_t refused = origin.sequence == 0 ? 0 : repeats_.producers().logged(origin);
     if (!keys.empty()) extra_of(run).keys = keys;
-    index = append_record(codec::encode_enqueue(run.first, count, watermark, origin, refused, counts, scan.ranked, keys),
-                          {run.block->data() + run.base, scan.record_bytes}, run.block);
+    std::string head = codec::encode_enqueue(run.first, count, watermark, origin, refused, counts, scan.ranked, keys);
+    if (annex != nullptr) codec::add_annex(head, *annex);
+    index = append_record(std::move(head), {run.block->data() + run.base, scan.record_bytes}, run.block);
     run.index = index;
     marks_.raise(index, DeliveryMarks::kAll, watermark);
     logged_.add(count, scan.bodies.bytes);
@@ -410,7 +412,7 @@ void Ledger::write_checkpoint(LiveSource& live) {
   if (log_ == nullptr || copy_) return;
   flush_removed();
   Rows rows = rows_of(dirty_, &live);
-  add_transfers(rows);
+  add_changed_rows(repeats_.transfers(), repeats_.received_if_any(), rows);
   covers_ = last_index_;
   dirty_.clear();
   dirty_last_ = ~std::uint64_t{0};
@@ -464,14 +466,15 @@ bool Ledger::rest() {
   if (!copy_) return false;
   copy_->unrecorded.rest();
   if (copy_->appended.empty() || copy_->appended.back().index <= recorded_->index) copy_->appended.clear();
-  return !led_ && runs_.empty() && dirty_.empty() && !recorded_->unfinished && recorded_->transfers.empty();
+  return !led_ && runs_.empty() && dirty_.empty() && !recorded_->unfinished && recorded_->transfers.empty() &&
+         !recorded_->received.has_changed();
 }
 
 std::size_t Ledger::memory_bytes() const {
   return sizeof *this + runs_.memory_bytes() + pager_.resident_bytes() +
          removed_.capacity() * sizeof(Range) + returned().memory_bytes() + waiting_.memory_bytes() +
          marks_.memory_bytes() + repeats_.memory_bytes() +
-         (recorded_ ? recorded_->transfers.memory_bytes() : 0);
+         (recorded_ ? recorded_->transfers.memory_bytes() + recorded_->received.memory_bytes() : 0);
 }
 
 void Ledger::check_invariants() const {

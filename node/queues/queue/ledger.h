@@ -82,8 +82,13 @@ struct Recorded {
   ReturnTable failures;
   Producers producers;
   Transfers transfers;
+  ReceivedTransfers received;
   std::uint64_t hint{0};  ///< run of the last record read
 };
+
+/// Adds the rows of the state that detects repeated transfers, if they have changed. Either may be null.
+void add_changed_rows(Transfers* transfers, ReceivedTransfers* received,
+                      std::vector<std::pair<std::string, std::optional<std::string>>>& rows);
 
 /// A ledger has two uses. For a queue on a single node, it reads its records once, at startup. For
 /// a replica, it keeps applying committed records (`Recorded`), and while this member leads, the
@@ -111,10 +116,11 @@ class Ledger {
   /// Adds one run of at most Run::kMaxCount records. A consumer may get the first `deliverable` of
   /// them before anything else is logged. `origin` is given with the last run of a batch. Returns
   /// the index to wait for; 0 = none. The run of a load is always logged, with its `counts`.
-  /// A logged run stores `keys` (see RunExtra).
+  /// A logged run stores `keys` (see RunExtra) and `annex`.
   LogIndex append(const PublishBatch& batch, std::span<const RecordRef> records, const Scan& scan,
                   std::vector<std::uint8_t> levels, std::uint64_t deliverable,
-                  const Origin& origin = {}, const codec::ReturnedMessages& counts = {}, std::string_view keys = {});
+                  const Origin& origin = {}, const codec::ReturnedMessages& counts = {}, std::string_view keys = {},
+                  const codec::RecordAnnex* annex = nullptr);
   Position next() const { return next_; }
   /// The number of these records that fit into one run.
   std::size_t one_run(const PublishBatch& batch, std::span<const RecordRef> records) const;
@@ -301,7 +307,6 @@ class Ledger {
   void touch_chunk(LogIndex index);
   /// If `live` is null, the rows come from the committed state.
   Rows rows_of(const std::set<std::uint64_t>& which, LiveSource* live) const;
-  void add_transfers(Rows& rows);
   void write_checkpoint(LiveSource& live);
   codec::EntryRow row_of(const Run& run, LiveSource* live) const;
   /// Whether the run belongs in a checkpoint.

@@ -39,7 +39,7 @@ void Ledger::lead(const Owner& owner, std::function<void()> overruled) {
   copy_->overruled = std::move(overruled);
   pager_.use_pages(owner.pages);
   pager_.change_owner(&owner.log, owner.options, owner.budget);
-  repeats_ = {recorded_->producers, recorded_->transfers};
+  repeats_ = {recorded_->producers, recorded_->transfers, recorded_->received};
   serve(*recorded_);
 }
 
@@ -102,7 +102,7 @@ void Ledger::revive(Range range) {
 
 Ledger::Rows Ledger::changed_rows() {
   Rows rows = rows_of(dirty_, nullptr);
-  add_transfers(rows);
+  add_changed_rows(&recorded_->transfers, &recorded_->received, rows);
   dirty_.clear();
   dirty_last_ = ~std::uint64_t{0};
   return rows;
@@ -116,6 +116,8 @@ std::vector<std::pair<std::string, std::string>> Ledger::all_rows() const {
     out.emplace_back(std::move(key), std::move(*value));
   if (!recorded_->transfers.empty())
     out.emplace_back(codec::transfers_key(), recorded_->transfers.encode());
+  if (!recorded_->received.empty())
+    out.emplace_back(codec::receipts_key(), recorded_->received.encode());
   return out;
 }
 

@@ -35,6 +35,8 @@ Result<void> Ledger::restore(const std::vector<std::pair<std::string, std::strin
       if (auto restored = r.producers.restore(row.second); !restored) return restored;
     } else if (row.first == codec::transfers_key()) {
       if (auto restored = r.transfers.restore(row.second); !restored) return restored;
+    } else if (row.first == codec::receipts_key()) {
+      if (auto restored = r.received.restore(row.second); !restored) return restored;
     } else if (!row.first.empty() && row.first[0] == 'c') {
       chunks.push_back(&row);
     } else {
@@ -237,7 +239,7 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
       extra.transients.push_back({i, static_cast<std::uint32_t>(m.body_size())});
     const auto level = head->ranked ? ranked_priority(m) : static_cast<std::uint8_t>(std::min<unsigned>(m.priority(), levels - 1));
     leveled |= level != 0;
-    r.transfers.note(m);
+    if (codec::lists_sources(head->annex.get())) r.transfers.note(m);
     extra.levels.push_back(level);
     rest.remove_prefix(m.record_size());
   }
@@ -247,6 +249,7 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   if (leveled || !extra.transients.empty() || !extra.keys.empty())
     run.extra = std::make_unique<RunExtra>(std::move(extra));
   if (head->origin.sequence != 0) r.producers.replay(head->origin, head->refused);
+  if (head->annex && head->annex->receipt) r.received.add(*head->annex->receipt);
   if (!head->producers.empty())
     if (auto restored = r.producers.restore(head->producers); !restored) return restored;
   for (const codec::ReturnedRun& returned : head->counts) {
@@ -334,7 +337,7 @@ IntervalSet Ledger::recovered() {
   serve(r);
   pager_.start_cold();
   failures_ = std::move(r.failures);
-  repeats_ = {std::move(r.producers), std::move(r.transfers)};
+  repeats_ = {std::move(r.producers), std::move(r.transfers), std::move(r.received)};
   IntervalSet live = std::move(r.live);
   recorded_.reset();
   return live;

@@ -103,11 +103,11 @@ Ledger::Rows Ledger::rows_of(const std::set<std::uint64_t>& which, LiveSource* l
   return rows;
 }
 
-/// The row can be long, so it is written only when it has changed.
-void Ledger::add_transfers(Rows& rows) {
-  Transfers* transfers = copy_ ? &recorded_->transfers : repeats_.transfers();
+void add_changed_rows(Transfers* transfers, ReceivedTransfers* received, Ledger::Rows& rows) {
   if (transfers != nullptr && transfers->take_changed())
     rows.emplace_back(codec::transfers_key(), transfers->encode());
+  if (received != nullptr && received->take_changed())
+    rows.emplace_back(codec::receipts_key(), received->encode());
 }
 
 std::vector<LogIndex> Ledger::live_indexes(std::uint32_t from_bytes) const {

@@ -21,6 +21,8 @@ std::string head(Kind kind) {
 constexpr std::uint8_t kRanked = 0x40;
 /// Likewise, if its head ends with the keys of the messages; needs the feature flag stored_keys.
 constexpr std::uint8_t kKeyed = 0x20;
+/// Likewise, if a RecordAnnex follows the keys.
+constexpr std::uint8_t kAnnexed = 0x10;
 
 void add_keys(std::string& record_head, std::string_view keys) {
   if (keys.empty()) return;
@@ -79,7 +81,12 @@ constexpr std::uint64_t kReturnsInFull = ~std::uint64_t{0};
 /// Likewise: Returns::before follows, and then the rest in either form.
 constexpr std::uint64_t kReturnsAtBack = kReturnsInFull - 1;
 
+/// Likewise: the tenure and the offset of a transfer follow, and then the rest in any of the other forms.
+constexpr std::uint64_t kReturnsTransferred = kReturnsInFull - 2;
+
 void put_returns(std::string& out, const Returns& returns) {
+  if (returns.tenure != 0)
+    for (const std::uint64_t v : {kReturnsTransferred, returns.tenure, 0 - returns.number_offset}) put(out, v);
   if (returns.before != 0) {
     put(out, kReturnsAtBack);
     put(out, returns.before);
@@ -100,12 +107,21 @@ Returns take_rest_of_returns(ByteReader& in, std::uint64_t packed) {
   return {static_cast<std::uint32_t>(count), static_cast<Millis>(until), std::string(in.bytes(bytes))};
 }
 
-Returns take_returns(ByteReader& in) {
-  if (const std::uint64_t first = take(in); first != kReturnsAtBack) return take_rest_of_returns(in, first);
+Returns take_placed_returns(ByteReader& in, std::uint64_t first) {
+  if (first != kReturnsAtBack) return take_rest_of_returns(in, first);
   const Position before = take(in);
   if (before >= kPositionLimit) in.fail();
   Returns returns = take_rest_of_returns(in, take(in));
   returns.before = before;
+  return returns;
+}
+
+Returns take_returns(ByteReader& in) {
+  if (const std::uint64_t first = take(in); first != kReturnsTransferred) return take_placed_returns(in, first);
+  const std::uint64_t tenure = take(in), distance = take(in);
+  Returns returns = take_placed_returns(in, take(in));
+  returns.tenure = tenure;
+  returns.number_offset = 0 - distance;
   return returns;
 }
 
@@ -143,6 +159,37 @@ ReturnedMessages take_counts(ByteReader& in, Position from) {
       out.push_back({from, std::move(returns)});
   }
   return out;
+}
+
+enum AnnexFlags : std::uint8_t { kHasReceipt = 1, kKnownAnnexFlags = 1 };
+
+void put_receipt(std::string& out, const TransferReceipt& receipt) {
+  for (const std::uint64_t v : {receipt.source, receipt.tenure, receipt.oldest_tenure, receipt.numbers.size()}) put(out, v);
+  for (const NumberRange& range : receipt.numbers) {
+    put(out, range.first);
+    put(out, range.end - range.first);
+  }
+  put(out, receipt.forgotten.size());
+  for (const std::uint64_t source : receipt.forgotten) put(out, source);
+}
+
+TransferReceipt take_receipt(ByteReader& in) {
+  TransferReceipt receipt{take(in), take(in), take(in)};
+  for (std::uint64_t left = take(in); left > 0 && in.ok(); --left) {
+    const std::uint64_t first = take(in), end = first + take(in);
+    if (end <= first) in.fail();
+    receipt.numbers.push_back({first, end});
+  }
+  for (std::uint64_t left = take(in); left > 0 && in.ok(); --left) receipt.forgotten.push_back(take(in));
+  return receipt;
+}
+
+RecordAnnex take_annex(ByteReader& in) {
+  RecordAnnex annex;
+  const std::uint64_t flags = take(in);
+  if (flags > kKnownAnnexFlags) in.fail();
+  if ((flags & kHasReceipt) != 0) annex.receipt = take_receipt(in);
+  return annex;
 }
 
 enum HeadFlags : std::uint8_t { kAnyExpiration = 1, kFurtherMarks = 2 };
@@ -194,6 +241,12 @@ std::string encode_enqueue(Position first, std::uint32_t count, Position waterma
   return out;
 }
 
+void add_annex(std::string& record_head, const RecordAnnex& annex) {
+  record_head[1] = static_cast<char>(record_head[1] | kAnnexed);
+  put(record_head, annex.receipt ? kHasReceipt : 0);
+  if (annex.receipt) put_receipt(record_head, *annex.receipt);
+}
+
 std::string encode_backlog(const Enqueue& backlog) {
   std::string out = head(Kind::backlog);
   put(out, backlog.first);
@@ -241,7 +294,7 @@ Result<Kind> kind_of(std::string_view record) {
   if (static_cast<std::uint8_t>(record[0]) != kVersion)
     return make_error(Errc::unsupported, "queue log: record of an unknown version");
   const auto kind = static_cast<std::uint8_t>(record[1]);
-  if (const auto plain = static_cast<Kind>(kind & ~(kRanked | kKeyed)); has_messages(plain)) return plain;
+  if (const auto plain = static_cast<Kind>(kind & ~(kRanked | kKeyed | kAnnexed)); has_messages(plain)) return plain;
   if (static_cast<Kind>(kind) == Kind::marks) return Kind::marks;
   if (kind < 1 || kind > static_cast<std::uint8_t>(Kind::sequenced))
     return make_error(Errc::unsupported, "queue log: record of an unknown kind");
@@ -255,7 +308,7 @@ Result<Enqueue> decode_enqueue(std::string_view record) {
   const std::uint64_t count = take(in);
   out.watermark = take(in);
   const auto byte = static_cast<std::uint8_t>(record.size() > 1 ? record[1] : 0);
-  const auto kind = static_cast<Kind>(byte & ~(kRanked | kKeyed));
+  const auto kind = static_cast<Kind>(byte & ~(kRanked | kKeyed | kAnnexed));
   out.ranked = (byte & kRanked) != 0;
   const bool loaded = kind == Kind::loaded;
   if (loaded || kind == Kind::sequenced) {
@@ -272,6 +325,7 @@ Result<Enqueue> decode_enqueue(std::string_view record) {
     if (out.live.empty() || out.live.back().end > out.first + count) in.fail();
   }
   if ((byte & kKeyed) != 0) out.keys = in.bytes(take(in));
+  if ((byte & kAnnexed) != 0) out.annex = std::make_shared<RecordAnnex>(take_annex(in));
   if (!out.counts.empty() && out.counts.back().end() > out.first + count) in.fail();
   if (!in.ok() || count == 0 || count > Run::kMaxCount || out.first == 0 ||
       out.first + count >= kPositionLimit || out.watermark >= kPositionLimit)

@@ -3,11 +3,14 @@
 // Numbers are LEB128 varints. Decoders take bytes from disc or peers: they validate, never assert.
 
 #include "base/result.h"
+#include "node/queues/queue/accounting/queue_report.h"
 #include "node/queues/queue/delivery/delivery_marks.h"
 #include "node/queues/queue/interval_set.h"
+#include "node/queues/queue/once/record_annex.h"
 #include "node/queues/queue/run_table.h"
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -58,7 +61,18 @@ struct Returns {
   Millis until{0};         ///< wall time before which it is not delivered again; 0 = it may be at once
   std::string headers{};   ///< encoded pairs that consumers have added; needs the feature flag compat_level
   Position before{0};      ///< if it went to the back, the position of the next new message; needs the flag delivery_marks
+  /// Of a message whose transfer is decided; these two need the flag atomic_transfers. The number is kept as its distance
+  /// from the position, so that neighbours are equal.
+  std::uint64_t tenure{0}, number_offset{0};
   bool operator==(const Returns&) const = default;
+
+  TransferId transfer_at(Position p) const { return tenure == 0 ? TransferId{} : TransferId{tenure, p + number_offset}; }
+  void set_transfer(Position p, TransferId id) {
+    tenure = id.tenure;
+    number_offset = id.number - p;
+  }
+  /// Whether the log has decided the message's fate, so that no client can claim it.
+  bool is_decided() const { return tenure != 0; }
 
   /// Takes the earlier headers if there are no new ones, or if `returned` messages are too many for a further one with headers.
   void keep_headers_of(const Returns& earlier, std::size_t returned) {
@@ -70,10 +84,21 @@ struct Returns {
   static Returns of_dead(std::uint32_t count, bool beyond_limit, std::uint32_t body_bytes) {
     return {count, kDead | (beyond_limit ? kBeyondLimit : 0) | body_bytes};
   }
+  /// A reason other than these two needs the feature flag atomic_transfers.
+  static Returns of_death(std::uint32_t count, DeathReason reason, std::uint32_t body_bytes) {
+    Returns mark = of_dead(count, reason == DeathReason::delivery_limit, body_bytes);
+    mark.until |= reason == DeathReason::expired ? kExpired : reason == DeathReason::maxlen ? kDropped : 0;
+    return mark;
+  }
+  DeathReason death_reason() const {
+    if ((until & (kExpired | kDropped)) != 0) return (until & kExpired) != 0 ? DeathReason::expired : DeathReason::maxlen;
+    return beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected;
+  }
   bool dead() const { return (until & kDead) != 0; }
   bool beyond_limit() const { return (until & kBeyondLimit) != 0; }
   std::uint32_t dead_bytes() const { return static_cast<std::uint32_t>(until); }
   static constexpr Millis kDead = Millis{1} << 43, kBeyondLimit = Millis{1} << 32;
+  static constexpr Millis kExpired = Millis{1} << 33, kDropped = Millis{1} << 34;
 };
 /// Neighbours with equal returns. The log lists each of them.
 struct ReturnedRun {
@@ -100,6 +125,7 @@ struct Enqueue {
   std::vector<Range> live{};  ///< only of a backlog: the messages that are still in the queue, ascending
   std::string producers{};    ///< only of a backlog: empty, or Producers::encode()
   std::string keys{};         ///< as RunExtra::keys; needs the feature flag stored_keys
+  std::shared_ptr<const RecordAnnex> annex{};  ///< null if the record has none
 };
 struct Returned {
   ReturnedMessages counts;
@@ -109,6 +135,8 @@ struct Returned {
 std::string encode_enqueue(Position first, std::uint32_t count, Position watermark, const Origin& origin = {},
                            std::uint64_t refused = 0, const ReturnedMessages& counts = {}, bool ranked = false,
                            std::string_view keys = {});
+/// Appends an annex to the head of a record with messages.
+void add_annex(std::string& record_head, const RecordAnnex& annex);
 /// Ignores the origin. Requires: `backlog.live` is not empty.
 std::string encode_backlog(const Enqueue& backlog);
 std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges,
@@ -158,6 +186,7 @@ struct EntryRow {
 inline std::string head_key() { return "h"; }
 inline std::string producers_key() { return "p"; }
 inline std::string transfers_key() { return "t"; }
+inline std::string receipts_key() { return "r"; }
 std::string chunk_key(std::uint64_t chunk);
 std::string encode_head_row(const HeadRow& row);
 Result<HeadRow> decode_head_row(std::string_view value);

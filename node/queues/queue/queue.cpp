@@ -9,6 +9,7 @@
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
 #include "node/queues/queue/keys/message_groups.h"
+#include "node/queues/queue/once/transfer_numbers.h"
 
 namespace warren::broker {
 
@@ -317,6 +318,7 @@ void Queue::pump_running() {
   // A new leader would publish again what this one has not logged as gone.
   if (settings_->delays && ledger_.has_pending()) ledger_.hurry();
   ledger_.end_turn(dispatcher_, dispatcher_.reader_run());
+  if (const auto& numbers = dispatcher_.state().numbers) numbers->end_turn();
   if (const auto& groups = dispatcher_.state().groups) groups->end_turn();
   ledger_.pager().end_turn();
   const Millis at = settings_->passive ? 0 : dispatcher_.next_timer();

@@ -47,6 +47,8 @@ inline constexpr HolderId kHoldersPerSession = HolderId{1} << 40;
 /// Stands for a node itself. It holds the claimed rejections and returns until the node has repeated them.
 inline constexpr HolderId kNodeHolder = 0;
 
+struct TransferTicket;
+
 struct Delivery {
   HolderId holder{};
   Position position{};
@@ -57,6 +59,7 @@ struct Delivery {
   std::uint32_t failed_count{0};    ///< those of the returns that were failures (Settle::failed)
   std::uint32_t log_offset{0};      ///< of the body, from the first message of its log entry
   std::uint64_t log_entry{0};       ///< 0 = the body is in no log entry, or its place is not known
+  const TransferTicket* ticket{nullptr};  ///< of a numbered dead letter, during the call of the host
 };
 
 /// A consumer's membership in a group of the stream protocol.
@@ -395,6 +398,8 @@ class QueueLog {
   virtual bool takes_roster() { return false; }
   /// Whether every copy can read codec::Enqueue::keys.
   virtual bool takes_keys() { return false; }
+  /// Whether every copy can read a codec::RecordAnnex, and every node can read PublishTerms.
+  virtual bool takes_transfers() { return false; }
   /// The last committed entry that every member has stored; nothing unless every copy of a stream can read a release.
   virtual std::optional<LogIndex> releasable() const { return std::nullopt; }
   /// Whether this member is passing its leadership to another one.
@@ -484,6 +489,10 @@ class QueueHost : public PeerView {
   /// The same as dead_letter for a queue that keeps the message until all that it was routed to have it: answered,
   /// never inside this call, by Queue::on_dead_letter.
   virtual void dead_letter_kept(QueueEndpoint&, const Delivery&, DeathReason) = 0;
+  /// Whether the next leader would store some of the queue's dead letters in flight a second time.
+  virtual bool may_repeat_letters(metadata::QueueUid) const { return true; }
+  /// Whether this node has current metadata without the queue. A declaration may still be on its way for the time of a lease.
+  virtual bool is_deleted(metadata::QueueUid) const { return false; }
   /// The wall time at which a delayed message is to leave a queue that delays (QueueSettings). It goes as a dead letter
   /// that is kept: through the exchange that held it back.
   virtual Millis due_ms(const QueueEndpoint&, const MessageView&) const = 0;

@@ -7,6 +7,7 @@
 #include "node/message/added_headers.h"
 #include "node/queues/queue/backlog/backlog_logger.h"
 #include "node/queues/queue/keys/message_groups.h"
+#include "node/queues/queue/once/transfer_numbers.h"
 
 namespace warren::broker {
 namespace {
@@ -105,6 +106,12 @@ void QueueState::log_place_at_back(Position p) {
     ledger.set_failures(p, {.count = ledger.failures(p).count, .before = ledger.next()});
 }
 
+TransferNumbers& QueueState::transfer_numbers() {
+  if (!numbers)
+    numbers = std::make_unique<TransferNumbers>(queue.def().uid, ledger, host.wall_ms());
+  return *numbers;
+}
+
 void QueueState::log_had_consumer() {
   if (ledger.marks().latest().had_consumer || settings->inert || !logs_marks()) return;
   DeliveryMarks marks = ledger.marks().latest();
@@ -127,7 +134,8 @@ bool QueueState::accepts_former_consumers() const {
 }
 
 LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> records,
-                             std::uint64_t deliverable, bool last) {
+                             std::uint64_t deliverable, bool last,
+                             const codec::RecordAnnex* annex) {
   // A queue that has just become a quorum queue logs the priorities as its next term reads them.
   const bool logs_ranks = ranked || (quorum && tells_failures && top_level == 0);
   const Scan scan = scan_records(*batch.block, records, logs_ranks);
@@ -154,7 +162,7 @@ LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> rec
                                ? keys_to_store(*this, *batch.block, records)
                                : std::string();
   const LogIndex at = ledger.append(batch, records, scan, std::move(levels), deliverable,
-                                    last ? batch.origin : Origin{}, {}, keys);
+                                    last ? batch.origin : Origin{}, {}, keys, annex);
   if (at != 0) {
     const Tally& kept = all_kept ? scan.bodies : scan.persistent;
     persistent.add(kept.count, kept.bytes);

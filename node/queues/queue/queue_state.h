@@ -22,6 +22,7 @@ namespace warren::broker {
 
 class BacklogLogger;
 class MessageGroups;
+class TransferNumbers;
 class UnreadyMessages;
 
 /// The delivery of a message with the counts of its returns. If consumers have added headers, it
@@ -49,7 +50,7 @@ struct QueueState {
   /// Adds the records to the ledger as one run, and makes them ready. `last`: no later run of the
   /// batch is logged. Returns the log index to wait for, 0 = none. See Ledger::append.
   LogIndex add_run(PublishBatch& batch, std::span<const RecordRef> records,
-                   std::uint64_t deliverable, bool last);
+                   std::uint64_t deliverable, bool last, const codec::RecordAnnex* annex = nullptr);
   /// Whether the queue may begin another item of a long pass. If not, it gets a later turn.
   bool has_time() {
     if (host.turn_budget().has_room()) return true;
@@ -117,6 +118,11 @@ struct QueueState {
   /// Logs that a returned message goes behind all others of its level.
   void log_place_at_back(Position p);
   bool logs_marks() const { return ledger.log() != nullptr && ledger.log()->takes_marks(); }
+  /// Whether the queue logs and numbers its decisions to pass logged messages on.
+  bool numbers_transfers() const {
+    return leads && ledger.log() != nullptr && ledger.log()->takes_transfers();
+  }
+  TransferNumbers& transfer_numbers();
   /// Lets the next leaders of an auto-delete queue know that it has had a consumer.
   void log_had_consumer();
   /// Makes an auto-delete queue last as if it had never had a consumer, also under later leaders.
@@ -162,6 +168,7 @@ struct QueueState {
   ReadyIndex ready;
   std::unique_ptr<MessageGroups> groups;          ///< null unless the queue groups its messages
   std::unique_ptr<BacklogLogger> backlog_logger;  ///< null unless a backlog is being logged
+  std::unique_ptr<TransferNumbers> numbers;       ///< null until the first transfer
   DeliveryGate gate{settings->paused};
   DeliveryWindow window;
   std::vector<Cursor> cursors;   ///< see cursor_of()

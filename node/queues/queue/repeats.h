@@ -9,6 +9,7 @@
 
 #include "node/queues/queue/deduplication_keys.h"
 #include "node/queues/queue/delays/transfer_gaps.h"
+#include "node/queues/queue/once/received_transfers.h"
 #include "node/queues/queue/producers.h"
 #include "node/queues/queue/transfers.h"
 
@@ -19,7 +20,9 @@ class Repeats {
  public:
   Repeats() = default;
   /// Starts from the state recorded in the log.
-  Repeats(Producers producers, Transfers transfers) : producers_(std::move(producers)) {
+  Repeats(Producers producers, Transfers transfers, ReceivedTransfers received)
+      : producers_(std::move(producers)) {
+    if (!received.empty()) few().received = std::move(received);
     if (!transfers.empty()) few().transfers = std::move(transfers);
   }
 
@@ -35,6 +38,9 @@ class Repeats {
   void note(const MessageView& message) { few().transfers.note(message); }
   /// Null: no message came from a delayed exchange.
   Transfers* transfers() { return few_ ? &few_->transfers : nullptr; }
+  /// The numbered transfers that the queue has taken. The first call allocates them.
+  ReceivedTransfers& received() { return few().received; }
+  ReceivedTransfers* received_if_any() { return few_ ? &few_->received : nullptr; }
   TransferGaps& gaps() { return few().gaps; }
 
   /// The keys of a deduplicating queue. The first call allocates them.
@@ -53,7 +59,9 @@ class Repeats {
   }
 
   std::size_t memory_bytes() const {
-    return few_ ? few_->keys.memory_bytes() + few_->transfers.memory_bytes() : 0;
+    return few_ ? few_->keys.memory_bytes() + few_->transfers.memory_bytes() +
+                      few_->received.memory_bytes()
+                : 0;
   }
 
  private:
@@ -61,6 +69,7 @@ class Repeats {
     DeduplicationKeys keys;
     Transfers transfers;
     TransferGaps gaps;
+    ReceivedTransfers received;
   };
   Few& few() {
     if (!few_) few_ = std::make_unique<Few>();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bound.h"
+#include "node/queues/queue/once/transfer_numbers.h"
 
 namespace warren::broker {
 
@@ -86,9 +87,7 @@ void die_again(QueueState& state, Position p, const codec::Returns& mark) {
   held.body_bytes =
       static_cast<std::uint32_t>(std::min<std::uint64_t>(mark.dead_bytes(), state.ready_bytes));
   state.ready_bytes -= held.body_bytes;
-  state.unready.dead_letters().keep(
-      held, mark.beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected,
-      MessageState::unplaced);
+  state.unready.dead_letters().keep(held, mark.death_reason(), MessageState::unplaced);
 }
 
 void place_messages(QueueState& state, const IntervalSet& live, Delivered delivered) {
@@ -161,7 +160,8 @@ std::size_t TakeOver::grant_claims(QueueState& state, std::size_t most) {
   for (; looked_at_ < holdings_.size() && steps < most; ++looked_at_, ++steps) {
     const Holding& holding = holdings_[looked_at_];
     state.ledger.skip(holding.position);
-    if (!live.contains(holding.position)) continue;
+    if (!live.contains(holding.position) || state.ledger.failures(holding.position).is_decided())
+      continue;
     if (!not_ready_.contains(holding.position))
       claims.restore_counts(holding);
     else if (holding.is_acknowledged())
@@ -194,6 +194,7 @@ std::size_t TakeOver::place_returned(QueueState& state, std::size_t most) {
     const codec::Returns& returns = run->returns;
     const bool in_place = keep_their_places(state, returns);
     returned_ = in_place ? run->end() - 1 : p;
+    if (returns.tenure != 0) state.transfer_numbers().inherit({p, returns, returned_ + 1 - p});
     if (in_place || not_ready_.contains(p)) continue;
     const bool due = returns.until <= state.host.wall_ms();
     not_ready_.insert(p, p + 1);

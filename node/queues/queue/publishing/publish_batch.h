@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
+#include "node/queues/queue/publishing/publish_terms.h"
 
 namespace warren::broker {
 
@@ -129,9 +130,10 @@ class PublishBatch {
   std::uint64_t client{0};  ///< with a watcher: the connection that has published it
   std::shared_ptr<OrderGuard> order_guard;  ///< set if a client awaits its confirm
   Origin origin;
-  std::vector<std::uint32_t> rejected;  ///< record numbers [0, count) that some queue refused
-  std::vector<Refusal> refusals;        ///< of those, where the queue and the reason are known
-  std::vector<ExchangeRun> exchanges;   ///< only in the batches of a MessageWriter
+  std::shared_ptr<const PublishTerms> terms;  ///< null for an ordinary publish
+  std::vector<std::uint32_t> rejected;        ///< record numbers [0, count) that some queue refused
+  std::vector<Refusal> refusals;       ///< of those, where the queue and the reason are known
+  std::vector<ExchangeRun> exchanges;  ///< only in the batches of a MessageWriter
   std::shared_ptr<void> charge;  ///< counts the batch against its publisher until it is settled
 
   /// One more answer to wait for. The channel itself holds one until it has routed everything.

@@ -17,7 +17,8 @@ std::uint16_t place_in_return_page(Position page, Position p) {
 }
 
 bool has_only_count(const codec::Returns& returns) {
-  return returns.until == 0 && returns.before == 0 && returns.headers.empty();
+  return returns.until == 0 && returns.before == 0 && returns.tenure == 0 &&
+         returns.headers.empty();
 }
 
 }  // namespace

@@ -1,0 +1,110 @@
+#include "node/queues/queue/once/received_transfers.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "node/queues/queue/varint.h"
+
+namespace warren::broker {
+namespace {
+
+constexpr std::uint8_t kReceiptsVersion = 1;
+
+}  // namespace
+
+bool ReceivedTransfers::contains(metadata::QueueUid source, TransferId id) const {
+  const auto found = (*numbers_).find({source, id.tenure});
+  return found != numbers_.end() && found->second.contains(id.number);
+}
+
+void ReceivedTransfers::forget(metadata::QueueUid source, std::uint64_t end, std::size_t kept) {
+  auto& all = numbers_.own();
+  auto at = all.lower_bound({source, 0});
+  for (auto count = static_cast<std::size_t>(std::distance(at, all.lower_bound({source, end})));
+       count > kept; --count) {
+    ranges_ -= static_cast<std::uint32_t>(at->second.range_count());
+    at = all.erase(at);
+  }
+}
+
+void ReceivedTransfers::add(const codec::TransferReceipt& receipt) {
+  has_changed_ = true;
+  for (const metadata::QueueUid source : receipt.forgotten) forget(source, ~std::uint64_t{0}, 0);
+  const auto [entry, is_new] = numbers_.own().try_emplace({receipt.source, receipt.tenure});
+  IntervalSet& numbers = entry->second;
+  ranges_ -= static_cast<std::uint32_t>(numbers.range_count());
+  for (const NumberRange& range : receipt.numbers) {
+    numbers.erase(range.first, range.end);
+    numbers.insert(range.first, range.end);
+  }
+  while (numbers.range_count() > kRangesKept)
+    numbers.erase(numbers.front().first, numbers.front().end);
+  ranges_ += static_cast<std::uint32_t>(numbers.range_count());
+  if (is_new)
+    forget(receipt.source, std::min(receipt.oldest_tenure, receipt.tenure), kEndedTenuresKept);
+}
+
+/// The search begins at a place that depends on the tenure, so it reaches all entries in time.
+std::vector<metadata::QueueUid> ReceivedTransfers::find_deleted(
+    const Transfer& transfer, const std::function<bool(metadata::QueueUid)>& is_deleted) const {
+  static constexpr Bound<std::size_t> kFewSources{"few sources", 64, 1};
+  constexpr int kExamined = 8;
+  const auto& all = *numbers_;
+  std::vector<metadata::QueueUid> deleted;
+  if (all.size() < kFewSources || all.contains({transfer.source, transfer.tenure})) return deleted;
+  const metadata::QueueUid lowest = all.begin()->first.first, highest = all.rbegin()->first.first;
+  const std::uint64_t scattered = (transfer.tenure ^ transfer.source) * 0x9E3779B97F4A7C15ULL;
+  auto at = all.lower_bound({lowest + (scattered >> 16) % (highest - lowest + 1), 0});
+  for (int n = 0; n < kExamined; ++n) {
+    if (at == all.end()) at = all.begin();
+    const metadata::QueueUid source = at->first.first;
+    if (source != transfer.source && is_deleted(source)) deleted.push_back(source);
+    at = all.lower_bound({source + 1, 0});
+  }
+  return deleted;
+}
+
+std::size_t ReceivedTransfers::memory_bytes() const {
+  constexpr std::size_t kEntryBytes = 112, kRangeBytes = 48;
+  return numbers_.size() * kEntryBytes + ranges_ * kRangeBytes;
+}
+
+std::string ReceivedTransfers::encode() const {
+  std::string out(1, static_cast<char>(kReceiptsVersion));
+  put_varint(out, numbers_.size());
+  for (const auto& [key, numbers] : numbers_) {
+    put_varint(out, key.first);
+    put_varint(out, key.second);
+    put_varint(out, numbers.range_count());
+    std::uint64_t end = 0;
+    numbers.each([&](const Range& range) {
+      put_varint(out, range.first - end);
+      put_varint(out, range.end - range.first);
+      end = range.end;
+    });
+  }
+  return out;
+}
+
+Result<void> ReceivedTransfers::restore(std::string_view row) {
+  ByteReader in(row);
+  if (in.u8() != kReceiptsVersion)
+    return make_error(Errc::unsupported, "queue checkpoint: receipts' row of an unknown version");
+  for (std::uint64_t entries = take_varint(in); entries > 0 && in.ok(); --entries) {
+    const metadata::QueueUid source = take_varint(in);
+    IntervalSet& numbers = numbers_.own()[{source, take_varint(in)}];
+    if (!numbers.empty()) in.fail();
+    std::uint64_t end = 0;
+    for (std::uint64_t ranges = take_varint(in); ranges > 0 && in.ok(); --ranges) {
+      const std::uint64_t first = end + take_varint(in), before = end;
+      end = first + take_varint(in);
+      first < before || end <= first ? in.fail() : numbers.insert(first, end);
+    }
+    ranges_ += static_cast<std::uint32_t>(numbers.range_count());
+  }
+  if (!in.ok() || !in.at_end())
+    return make_error(Errc::corruption, "queue checkpoint: damaged receipts' row");
+  return {};
+}
+
+}  // namespace warren::broker

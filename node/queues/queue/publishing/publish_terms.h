@@ -1,0 +1,45 @@
+#pragma once
+// The conditions that make a publish more than a list of messages. ../once/README.md describes
+// them.
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "cluster/metadata/types.h"
+
+namespace warren::broker {
+
+/// Names a decision of a queue to pass a message on. The log has it before the message leaves.
+struct TransferId {
+  std::uint64_t tenure{0};  ///< names the leadership that has decided; 0 = there is no decision
+  std::uint64_t number{0};  ///< counts from 1 within the tenure
+
+  explicit operator bool() const { return tenure != 0; }
+  bool operator==(const TransferId&) const = default;
+};
+
+/// The numbers [first, end).
+struct NumberRange {
+  std::uint64_t first{0}, end{0};
+  bool operator==(const NumberRange&) const = default;
+};
+
+/// Tells a target which decisions of a source the records of a batch carry out.
+struct Transfer {
+  metadata::QueueUid source{0};
+  std::uint64_t tenure{0};
+  std::uint64_t oldest_tenure{0};        ///< no earlier one has transfers left
+  std::vector<NumberRange> finished{};   ///< some numbers that the source will never send again
+  std::vector<std::uint64_t> numbers{};  ///< by record number, or a single one for all records
+
+  std::uint64_t number_of(std::uint32_t record) const {
+    return record < numbers.size() ? numbers[record] : numbers.back();
+  }
+};
+
+struct PublishTerms {
+  std::optional<Transfer> transfer{};
+};
+
+}  // namespace warren::broker
