@@ -47,6 +47,7 @@ struct ProtocolCounts {
   std::array<MessageCounts, kMqttQos0Queues + 1> by_queue_type;  ///< deliveries and their settling
   SizeCounts sizes;
   std::uint64_t published_with_confirms{0};
+  std::uint64_t atomic_commits{0}, other_commits{0};  ///< transactions that are not empty
   std::uint64_t dropped{0};  ///< deliveries that were given up because the client does not read
   std::uint64_t publishers{0}, consumers{0};
 };

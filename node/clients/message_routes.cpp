@@ -13,6 +13,7 @@
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/clients/message_writer.h"
 #include "node/message/conversion.h"
+#include "node/queues/atomic_commit.h"
 
 namespace warren::broker {
 
@@ -246,6 +247,24 @@ void MessageWriter::leave_out_deleted() {
 
 /// Returns the originally routed queues that still exist. The default exchange routes by name, so
 /// its queue may have been declared since.
+bool MessageWriter::has_only_replicated_targets() const {
+  return std::ranges::all_of(route_->targets, [](const Target* target) {
+    return AtomicCommit::takes_part(target->queue->def());
+  });
+}
+
+bool MessageWriter::find_targets(const KeptPublish& kept,
+                                 std::vector<metadata::QueueUid>& targets) {
+  const Route route = route_of(kept);
+  targets.clear();
+  for (const Target* target : route.targets) targets.push_back(target->queue->def().uid);
+  // As in hand_to_nobody(), the cluster may have a queue for a message that would be dropped.
+  const bool is_dropped =
+      targets.empty() && route.reply_token.empty() && kept.unroutable == IfUnroutable::drop;
+  return !route.unreachable &&
+         !(is_dropped && (route.unsure || caller_.broker().env().lacks_majority()));
+}
+
 MessageWriter::Route MessageWriter::route_of(const KeptPublish& kept) {
   const MessageView message(kept.block->data());
   if (message.exchange().empty() && kept.reply_token.empty()) {

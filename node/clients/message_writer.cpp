@@ -332,7 +332,9 @@ KeptPublish MessageWriter::keep() {
 }
 
 void MessageWriter::publish_kept(KeptPublishes& messages,
-                                 const std::function<void(MessageView)>& returned) {
+                                 const std::function<void(MessageView)>& returned,
+                                 bool are_stored) {
+  only_counts_ = are_stored;
   batch_.reset();  // at most scratch space of kept publishes
   const auto arrival = static_cast<std::uint64_t>(caller_.broker().wall_ms());
   std::uint64_t bytes = 0, copies = 0;
@@ -355,7 +357,8 @@ void MessageWriter::publish_kept(KeptPublishes& messages,
       std::memcpy(batch_->block->append(size), kept.block->data(), size);
     }
     batch_->in_tx = true;
-    set_arrival(batch_->block->data() + open_.offset, arrival);
+    batch_->first_seq = 0;
+    if (!are_stored) set_arrival(batch_->block->data() + open_.offset, arrival);
     if (hand_over(own_route_) == Outcome::returned) returned(finished());
     const std::size_t queues = std::max<std::size_t>(own_route_.targets.size(), 1);
     bytes += is_shared(caller_.broker(), size) ? size : size * queues;
@@ -363,6 +366,7 @@ void MessageWriter::publish_kept(KeptPublishes& messages,
     messages.pop_front();
   }
   flush();
+  only_counts_ = false;
 }
 
 // ---- batches ------------------------------------------------------------------------------------
@@ -436,7 +440,7 @@ void MessageWriter::flush_batch() {
 /// Returns the number of records that went to durable queues.
 std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch, BatchCost& cost) {
   std::uint64_t logged = 0;
-  const bool awaits_confirm = !batch.is_abandoned() && !batch.is_unconfirmed;
+  const bool awaits_confirm = !batch.is_abandoned() && !batch.is_unconfirmed && !only_counts_;
   const bool is_late = awaits_confirm && order().is_input_late(caller_);
   if (awaits_confirm) batch.order_guard = outage_.order;
   FlowControl& flow = caller_.broker().flow();
@@ -453,12 +457,12 @@ std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch, BatchCost& cost
     t->listed = false;
     batch.queue_types |= static_cast<std::uint8_t>(1U << static_cast<unsigned>(def.type));
     if (def.durable) logged += t->records.size();
-    const bool is_deferred = flow.fan_outs().defer(source, def, t->records);
+    const bool is_deferred = !only_counts_ && flow.fan_outs().defer(source, def, t->records);
     if (!is_deferred) count_published(caller_.broker(), batch, def, t->records, t->counted);
     const std::uint32_t pending = batch.pending();
     if (is_late && outage_.order->protects(def)) [[unlikely]]
       outage_.order->refuse(batch, t->records, def);
-    else if (!is_deferred)
+    else if (!is_deferred && !only_counts_)
       t->queue->publish(batch, t->records);
     if (is_deferred ? def.durable || elsewhere : batch.pending() > pending)
       cost.add_queue(caller_.broker(), def, t->records.size());

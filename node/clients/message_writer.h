@@ -125,6 +125,8 @@ class MessageWriter final {
   Result<void> route_again() {
     return route(std::string(exchange_), std::string(key_), unroutable_, std::string(topic_));
   }
+  /// Whether the queues of the route can take part in an atomic commit. Requires: has_route().
+  bool has_only_replicated_targets() const;
   bool has_route() const { return route_ != nullptr; }
 
   /// `props` are encoded as in AMQP 0-9-1. Requires: has_route().
@@ -163,8 +165,13 @@ class MessageWriter final {
   /// Call instead of finish() in a transaction. Removes the message from the batch and returns it.
   KeptPublish keep();
   /// Takes messages from the front of `messages`, up to the budget of one turn, and publishes and
-  /// flushes them. `returned` is called for each message that is returned to the client.
-  void publish_kept(KeptPublishes& messages, const std::function<void(MessageView)>& returned);
+  /// flushes them. `returned` is called for each message that is returned to the client. If
+  /// the queues have the messages already, `are_stored` leaves out nothing but the publishing.
+  void publish_kept(KeptPublishes& messages, const std::function<void(MessageView)>& returned,
+                    bool are_stored);
+  /// Lists the available queues of a kept message. Returns false if it has others, or if its route
+  /// is in doubt.
+  bool find_targets(const KeptPublish& kept, std::vector<metadata::QueueUid>& targets);
 
   /// Hands the complete messages to their queues.
   void flush() {
@@ -271,6 +278,7 @@ class MessageWriter final {
   std::string exchange_, key_, topic_;
   IfUnroutable unroutable_{IfUnroutable::drop};
   bool enforces_holds_{true};
+  bool only_counts_{false};      // during publish_kept() for stored messages
   bool doubts_bindings_{false};  // as waits_for_bindings() last found
   Route own_route_;              // of a message whose route may not be cached
   const Route* route_{nullptr};

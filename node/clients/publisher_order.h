@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <span>
 
 #include "node/queues/queue/queue_api.h"
@@ -14,7 +15,8 @@ class Broker;
 class Caller;
 
 /// Owner: a MessageWriter and its batches, which may outlive the connection.
-class PublisherOrder final : public OrderGuard {
+class PublisherOrder final : public OrderGuard,
+                             public std::enable_shared_from_this<PublisherOrder> {
  public:
   explicit PublisherOrder(const Caller& caller);
 

@@ -166,8 +166,9 @@ class Subscriptions final {
   /// Whether release() takes a consumer from an auto-delete queue. Visits all consumers.
   bool may_end_queues() const;
 
-  /// From here on settlements are kept until settle_kept() or forget_kept().
-  void begin_transactions() { transactional_ = true; }
+  /// While this is set, settlements are kept until settle_kept() or forget_kept().
+  void set_transactional(bool is_transactional) { transactional_ = is_transactional; }
+  bool is_transactional() const { return transactional_; }
   /// The number of deliveries that the kept settlements concern.
   std::size_t kept_count() const { return kept_count_; }
   /// An unavailable queue that a kept settlement concerns, or null.
@@ -197,6 +198,7 @@ class Subscriptions final {
   friend class AbandonedConsumers;
   friend class LongSettlement;
   friend class Subscription;
+  friend class TransactionCommit;
 
   static constexpr Bound<std::size_t> kFewConsumers{"few consumers", 256, 0};
 
@@ -255,6 +257,7 @@ class Subscriptions final {
   void leave(Subscription& consumer, std::function<void()> then);
 
   // Defined in subscriptions_settle.cpp.
+  Settle settlement_in(const metadata::QueueDef& def, Settle how) const;
   std::size_t unacked_from(std::uint64_t tag) const;
   void settle_range(std::size_t from, std::size_t to, Settle how, std::uint32_t kept = 0,
                     std::string_view headers = {});

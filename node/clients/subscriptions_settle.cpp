@@ -12,23 +12,35 @@
 namespace warren::broker {
 namespace {
 
-/// Only quorum queues add headers. Below level 4.3, only they count failed deliveries, and only if
-/// the protocol reports those at every level. Earlier releases do neither.
+/// Below level 4.3, only quorum queues count failed deliveries and add headers, and only if the
+/// protocol reports those at every level. Earlier releases do neither.
+bool tells_failures(const metadata::QueueDef& def, const Broker& broker,
+                    bool fails_at_every_level) {
+  return (def.level >= metadata::CompatLevel::v4_3 && !is_stream(def)) ||
+         (def.type == metadata::QueueType::quorum && fails_at_every_level &&
+          broker.catalogue().has_flag(Feature::compat_level));
+}
+
+Settle without_failure(Settle how) { return is_rejection(how) ? Settle::reject : Settle::requeue; }
+
 void settle_in(QueueEndpoint& queue, const Broker& broker, HolderId holder,
                std::span<const Position> positions, Settle how, std::string_view headers,
                bool fails_at_every_level) {
   const bool failed = how == Settle::failed || how == Settle::failed_reject;
   if (!failed && headers.empty()) return queue.settle(holder, positions, how);
   const metadata::QueueDef& def = queue.def();
-  const bool quorum = def.type == metadata::QueueType::quorum;
-  if (def.level >= metadata::CompatLevel::v4_3 && !is_stream(def))
-    return queue.settle(holder, positions, how, quorum ? headers : std::string_view());
-  if (quorum && fails_at_every_level && broker.catalogue().has_flag(Feature::compat_level))
-    return queue.settle(holder, positions, how, headers);
-  queue.settle(holder, positions, is_rejection(how) ? Settle::reject : Settle::requeue);
+  if (!tells_failures(def, broker, fails_at_every_level))
+    return queue.settle(holder, positions, without_failure(how));
+  queue.settle(holder, positions, how, def.type == metadata::QueueType::quorum ? headers : "");
 }
 
 }  // namespace
+
+Settle Subscriptions::settlement_in(const metadata::QueueDef& def, Settle how) const {
+  return how == Settle::ack || tells_failures(def, caller_.broker(), fails_at_every_level_)
+             ? how
+             : without_failure(how);
+}
 
 bool Subscriptions::settle(std::uint64_t tag, bool multiple, Settle how) {
   std::size_t from = 0, to = unacked_.size();

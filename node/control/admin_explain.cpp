@@ -199,6 +199,8 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
     notes += "\nit ignores x-requeue-to, because its message groups return a message to the front";
   if (facts.groups && facts.groups->look_ahead.tally.without_key != 0 && !facts.groups->look_ahead.tally.suggests_mistake())
     notes += "\n" + missing_key_text(facts.groups->look_ahead);
+  if (stats.waiting_commits != 0)
+    why.reasons.push_back(fmt::format("{} committed transactions wait here for a target queue that is unavailable; their deliveries count as unacknowledged", stats.waiting_commits));
   bool is_sound = why.reasons.empty() && discs.warning.empty();
   for (const auto& one : impaired_copies(call, queue.def().uid)) {
     notes += "\n" + one.text;

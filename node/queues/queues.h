@@ -185,6 +185,10 @@ class Queues final : public QueueHost,
   bool is_deleted(metadata::QueueUid uid) const override {
     return links_.owner.listed(uid) == nullptr && cluster().freshness().is_current;
   }
+  std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid uid) const override {
+    return endpoint(uid);
+  }
+  void count_commits(std::int64_t more) override { dead_letters_.count_commits(more); }
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override {
     return links_.owner.due_ms(queue, message);
   }

@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "base/feature_list.h"
 #include "node/broker/broker.h"
 #include "node/broker/obeyed_settings.h"
+#include "node/queues/atomic_commit.h"
 
 namespace warren::broker {
 namespace {
@@ -66,10 +68,14 @@ struct PlainDeletion {
 
 }  // namespace
 
-bool may_await_letters(const Broker& broker, metadata::QueueUid uid) {
+bool may_await_letters(Broker& broker, metadata::QueueUid uid) {
   const metadata::QueueDef* const def = broker.catalogue().find_queue(uid);
-  return def != nullptr &&
-         obeyed_settings(broker, *def, broker.policies_for(*def)).dead_letter_exchange;
+  if (def == nullptr) return false;
+  // Only the leader knows whether it has commits that their targets still lack.
+  if (AtomicCommit::takes_part(*def) && broker.catalogue().has_flag(Feature::atomic_transfers) &&
+      (!broker.queues().served(uid) || broker.queue_deleter().debts().owes_letters(uid)))
+    return true;
+  return obeyed_settings(broker, *def, broker.policies_for(*def)).dead_letter_exchange.has_value();
 }
 
 void propose_deletion(Broker& broker, const std::shared_ptr<QueueEndpoint>& queue,

@@ -8,7 +8,7 @@
 namespace warren::broker {
 
 /// Whether the queue has a dead-letter exchange, so that its deletion may take a while.
-bool may_await_letters(const Broker& broker, metadata::QueueUid uid);
+bool may_await_letters(Broker& broker, metadata::QueueUid uid);
 
 /// Asks for the queue's depth, waits for its dead letters, and proposes the deletion. The condition
 /// is not checked at the moment of the deletion, so a caller passes one only if the queue's node

@@ -17,6 +17,7 @@ namespace {
 
 constexpr Millis kLetterPatienceMs = 10'000;  // outlasts an election in the target's Raft group
 constexpr Debts::Kind kOwedSettlements{"waiting settlements", Debts::kEndless};
+constexpr Debts::Kind kOwedCommits{"unfinished commits", Debts::kEndless};
 constexpr Debts::Kind kOwedDepartures{"messages that may be due", kLetterPatienceMs};
 constexpr Debts::Kind kOwedLetters{"unsent dead letters", kLetterPatienceMs};
 constexpr Debts::Kind kOwedHeldLetters{"held dead letters", Debts::kEndless};
@@ -37,8 +38,10 @@ class QueueDebts::Wait {
         done(std::move(done)),
         broker_(broker),
         cause_(cause),
+        commits_end_(queue.lock()->next_position()),
         charge_(broker.memory().account(MemoryUse::connections), kLetterWaitBytes) {
     debts_.add(kOwedSettlements, [this] { return settlements_; });
+    debts_.add(kOwedCommits, [this] { return commits_; });
     debts_.add(kOwedDepartures, [this] { return departures_; });
     debts_.add(kOwedLetters, [this] { return letters_; });
     debts_.add(kOwedHeldLetters, [this] { return held_; });
@@ -73,6 +76,8 @@ class QueueDebts::Wait {
   void measure(Queue& source) {
     const OwedLetters owed = ServedContents::owed_letters(source);
     if (cause_ == Cause::unused) held_ = broker_.alarms().holds().held_letters(uid);
+    commits_ = ServedContents::owed_commits(source, commits_end_);
+    if (commits_ != 0) return;  // They may reject deliveries, whose dead letters are awaited next.
     dying_ = owed.span ? owed.dying : 0;
     if (!end_) measure_first_phase(source, owed);
     if (settlements_ + departures_ == 0) measure_letters(owed);
@@ -111,11 +116,12 @@ class QueueDebts::Wait {
 
   Broker& broker_;
   const Cause cause_;
+  const std::uint64_t commits_end_;
   MemoryCharge charge_;
   Debts debts_;
   Debts::List given_up_;
   std::uint64_t settlements_{1};  ///< They are measured until they are 0, and come first.
-  std::uint64_t departures_{0}, held_{0}, dying_{0};
+  std::uint64_t commits_{0}, departures_{0}, held_{0}, dying_{0};
   std::uint64_t letters_{0};               ///< in positions
   std::uint64_t sent_with_departures_{0};  ///< OwedLetters::sent, if all messages were due
   std::optional<std::uint64_t> end_;       ///< of the awaited positions; set in the second phase
@@ -130,6 +136,7 @@ bool QueueDebts::owes_letters(metadata::QueueUid uid, Cause cause) const {
   const auto queue = broker_.queues().queue(uid);
   if (!queue) return false;
   if (cause == Cause::unused && broker_.alarms().holds().held_letters(uid) != 0) return true;
+  if (ServedContents::owed_commits(*queue, queue->next_position()) != 0) return true;
   const OwedLetters owed = ServedContents::owed_letters(*queue);
   if (owed.settlements != 0 || owed.may_be_due != 0) return true;
   if (!owed.span) return false;

@@ -15,7 +15,8 @@ namespace warren::broker {
 
 class Broker;
 
-/// A wait has two phases. The queue first carries out its waiting settlements, and removes the
+/// A wait begins with the commits that the queue has decided, however long their targets take. It
+/// then has two phases. The queue first carries out its waiting settlements, and removes the
 /// messages that have expired or exceed its length limit. It then sends the dead letters that it
 /// has at that moment. Later deaths of newer messages do not prolong the wait.
 /// A letter that has been refused is not awaited, and neither is work that has stopped moving,

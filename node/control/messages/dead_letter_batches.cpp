@@ -1,6 +1,7 @@
 #include "node/control/messages/dead_letter_batches.h"
 
 #include <algorithm>
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <map>
@@ -9,6 +10,7 @@
 
 #include "base/feature_list.h"
 #include "node/broker/definitions/admission.h"
+#include "node/clients/transaction_commit.h"
 #include "node/control/messages/arrival.h"
 #include "node/control/messages/last_death.h"
 #include "node/control/messages/queue_work.h"
@@ -153,8 +155,42 @@ class LetterSending final : public LetterWork {
                                     ? std::optional(source)
                                     : std::nullopt);
     });
-    if (record) publish(*target, std::move(record));
+    const bool is_atomic = broker.catalogue().has_flag(Feature::atomic_transfers) &&
+                           broker::AtomicCommit::takes_part(queue.def()) &&
+                           broker::AtomicCommit::takes_part(target->def());
+    if (record)
+      is_atomic ? commit(target->def().uid, std::move(record))
+                : publish(*target, std::move(record));
     return taken != broker::Peeked::reading;
+  }
+
+  /// The message leaves its queue and reaches the target in one commit.
+  void commit(metadata::QueueUid target, BlockRef block) {
+    const auto commit = broker::make_atomic_commit(call_.broker());
+    call_.broker().flow().count_bytes(block->size());
+    commit->add(std::move(block), {&target, 1});
+    commit->settle(queue_.lock(), {{holder_, broker::Settle::ack, {position()}}}, true);
+    expect_answer(nullptr);
+    commit->start(
+        [this, self = shared_from_this(), index = at_, target](broker::CommitResult result) {
+          const auto settle_now = [this, self, index, target, result] {
+            using enum broker::CommitResult;
+            settle(index, target,
+                   result == stored ? Arrival::stored
+                   : result == full ? Arrival::refused
+                                    : Arrival::unreachable);
+            if (result == unknown) outcomes_[index] = LetterOutcome::unconfirmed;
+          };
+          // The queue that answers must not be called.
+          boost::asio::post(call_.node.loop().io(), settle_now);
+        });
+  }
+
+  /// `batch` is null for a commit.
+  void expect_answer(const broker::PublishBatchRef& batch) {
+    outcomes_[at_] = LetterOutcome::unconfirmed;
+    if (unconfirmed_.empty()) watch_queue();
+    unconfirmed_.emplace(at_, batch);
   }
 
   void publish(broker::QueueEndpoint& target, BlockRef block) {
@@ -167,9 +203,7 @@ class LetterSending final : public LetterWork {
     call_.broker().flow().count_bytes(block->size());
     batch->block = std::move(block);
     batch->count = 1;
-    outcomes_[at_] = LetterOutcome::unconfirmed;
-    if (unconfirmed_.empty()) watch_queue();
-    unconfirmed_.emplace(at_, batch);
+    expect_answer(batch);
     const broker::RecordRef record{0, 0};
     batch->expect();
     target.publish(*batch, {&record, 1});
@@ -186,6 +220,7 @@ class LetterSending final : public LetterWork {
     if (!stored) refusing_.insert(target);
     call_.broker().queues().faults().guard(
         uid_, [&] { queue->browser().settle(holder_, positions_[index], stored); });
+    call_.node.loop().want_turn();
   }
 
   /// Notices the loss of the queue after the call has ended.
@@ -202,7 +237,8 @@ class LetterSending final : public LetterWork {
   /// The next leader sends these messages again, and a target would not recognise a much later
   /// copy.
   void on_queue_lost() override {
-    for (const auto& [index, batch] : std::exchange(unconfirmed_, {})) batch->withdrawn = true;
+    for (const auto& [index, batch] : std::exchange(unconfirmed_, {}))
+      if (batch) batch->withdrawn = true;
   }
 
   bool answer(broker::Queue& queue) override {

@@ -496,6 +496,12 @@ void put_own(MetricsText& text, server::Node& node) {
   put_quotas(text, node.app()->broker());
   put_holds(text, node.app()->broker());
   put_progress(text, last.queues, node.loop().wall_ms());
+  text.family("warren_commits_total", counter, "Transactions that clients have asked to commit");
+  for (const auto& [protocol, counts] : protocol_counts(node))
+    for (const bool is_atomic : {true, false})
+      if (protocol == "amqp091" || counts.atomic_commits + counts.other_commits != 0)
+        text.series(labels({{"protocol", protocol}, {"atomic", is_atomic ? "true" : "false"}}),
+                    number(is_atomic ? counts.atomic_commits : counts.other_commits));
   text.family("warren_confirm_seconds", histogram, "From a publish to its confirm; exact to 4 ms");
   for (std::size_t i = 0; i < broker.totals.confirm_times.size(); ++i)
     text.durations(labels({{"queue_type", kQueueTypes[i]}}), broker.totals.confirm_times[i]);

@@ -220,7 +220,7 @@ void Channel::flush_confirms() {
   if (!std::exchange(calls_.flush_due, false) || calls_.closed()) return;
   // A transaction has no confirms. The frames that waited for its commit may have closed this
   // channel.
-  if (!publisher_.transaction().continue_commit()) publisher_.confirms().flush();
+  if (!publisher_.transaction().commit().continue_commit()) publisher_.confirms().flush();
 }
 
 ChannelInfo Channel::info() const {

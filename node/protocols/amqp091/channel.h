@@ -30,7 +30,7 @@ class Channel final : public amqp::ChannelHandler {
   bool delays_close() const override {
     return topology_.has_unawaited() || calls_.session().debts.has_work();
   }
-  bool refuses_commands() const override { return publisher_.transaction().publishing(); }
+  bool refuses_commands() const override { return publisher_.transaction().commit().publishing(); }
   void on_turn_end() override;
   bool prepare_close() override;
   void on_closed() override;

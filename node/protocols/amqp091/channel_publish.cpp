@@ -34,11 +34,9 @@ bool may_keep_route(ChannelCalls& channel, MessageWriter& writer, std::string_vi
 ChannelPublisher::ChannelPublisher(ChannelCalls& channel, ChannelDeliveries& deliveries)
     : channel_(channel),
       confirms_(channel),
-      transaction_(channel, deliveries.subscriptions(),
-                   [this](KeptPublishes& messages) {
-                     writer_.publish_kept(messages, [this](MessageView message) {
-                       if (!channel_.closed()) return_unroutable(message);
-                     });
+      transaction_(channel, deliveries.subscriptions(), writer_,
+                   [this](MessageView message) {
+                     if (!channel_.closed()) return_unroutable(message);
                    }),
       writer_(channel, *this) {
   writer_.use_reply_token(deliveries.reply_token());

@@ -53,10 +53,10 @@ class ChannelPublisher final : public BatchPublisher {
 
   // ---- BatchPublisher
   void on_dispatched(const PublishBatchRef& batch) override {
-    batch->in_tx ? transaction_.await(batch) : confirms_.await(batch);
+    batch->in_tx ? transaction_.commit().await(batch) : confirms_.await(batch);
   }
   void on_settled(PublishBatch& batch) override {
-    batch.in_tx ? transaction_.settled(batch) : confirms_.settled(batch);
+    batch.in_tx ? transaction_.commit().settled(batch) : confirms_.settled(batch);
   }
 
  private:

@@ -223,7 +223,9 @@ void Consumers::settle(broker::Settle how) {
   // The deliveries of a subscription that has ended can still be settled, one by one.
   const bool cumulative =
       found != by_tag_.end() && found->second->request.mode == AckMode::cumulative;
-  if (cumulative && settle_in_slices(*found->second, *tag, how)) return;
+  if (cumulative && !subscriptions_.is_transactional() &&
+      settle_in_slices(*found->second, *tag, how))
+    return;
   if (cumulative ? settle_through(*found->second, *tag, how)
                  : subscriptions_.settle(*tag, false, how))
     return connection_.complete();

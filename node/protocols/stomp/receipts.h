@@ -11,6 +11,7 @@
 
 #include "node/clients/confirms.h"
 #include "node/clients/message_writer.h"
+#include "node/clients/transaction_commit.h"
 #include "node/protocols/stomp/connection.h"
 
 namespace warren::stomp {
@@ -43,8 +44,14 @@ class Receipts final : public broker::BatchPublisher {
   std::size_t batches() const { return confirms_.batches(); }
   void abandon();
 
-  void on_dispatched(const broker::PublishBatchRef& batch) override { confirms_.await(batch); }
-  void on_settled(broker::PublishBatch&) override { caller_.connection()->touch(); }
+  /// The batches of a transaction are reported to `commit`.
+  void use_commit(broker::TransactionCommit& commit) { commit_ = &commit; }
+  void on_dispatched(const broker::PublishBatchRef& batch) override {
+    batch->in_tx ? commit_->await(batch) : confirms_.await(batch);
+  }
+  void on_settled(broker::PublishBatch& batch) override {
+    batch.in_tx ? commit_->settled(batch) : caller_.connection()->touch();
+  }
 
  private:
   static constexpr std::size_t kWaitingBytesMax = 1 << 20;
@@ -60,6 +67,7 @@ class Receipts final : public broker::BatchPublisher {
   Connection& connection_;
   broker::Caller& caller_;
   broker::Confirms confirms_;
+  broker::TransactionCommit* commit_{nullptr};
   std::deque<Waiting> waiting_;
   std::size_t waiting_bytes_{0};
   std::uint64_t sent_{0}, confirmed_{0};

@@ -20,10 +20,16 @@ Sender::Sender(Connection& connection, broker::Caller& caller, DestinationQueues
   writer_.number_messages();  // A later frame's receipt covers a message that asked for none.
 }
 
+void Sender::begin_keeping() {
+  if (!kept_) kept_ = std::make_unique<KeptCommit>(caller_, consumers_.subscriptions(), writer_);
+  receipts_.use_commit(kept_->running());
+  kept_->begin();
+}
+
 void Sender::on_send(bool is_awaited, std::size_t transaction_bytes) {
   transaction_bytes_ = transaction_bytes;
   const Frame& frame = connection_.frame();
-  writer_.set_unconfirmed(!is_awaited && frame.find("receipt") == nullptr);
+  writer_.set_unconfirmed(!is_awaited && !is_keeping() && frame.find("receipt") == nullptr);
   auto destination = destination_of(frame, connection_.options().default_topic_exchange);
   if (!destination) return connection_.refuse(destination.error());
   auto properties = properties_of(frame);
@@ -71,9 +77,13 @@ void Sender::publish(broker::Attempt attempt) {
     return connection_.refuse(refusal_of(final_error(caller_, begun.error(), attempt)));
   }
   const auto finish = [this] {
-    writer_.finish();
+    if (is_keeping()) {
+      kept_->keep(writer_.keep());
+    } else {
+      writer_.finish();
+      receipts_.count_message();
+    }
     properties_.headers.reset();
-    receipts_.count_message();
     connection_.complete();
   };
   if (body.size() >= broker::GatheredBody::kLargeBytes &&

@@ -2,10 +2,12 @@
 // Turns SEND frames into calls of MessageWriter.
 
 #include <functional>
+#include <memory>
 
 #include "node/clients/message_writer.h"
 #include "node/protocols/stomp/commit_check.h"
 #include "node/protocols/stomp/consumers.h"
+#include "node/protocols/stomp/kept_commit.h"
 #include "node/protocols/stomp/receipts.h"
 
 namespace warren::stomp {
@@ -23,6 +25,11 @@ class Sender {
   /// when the question should be asked again.
   bool waits_before_body(std::function<void()> go_on);
   CommitCheck& commit_check() { return commit_check_; }
+  /// Null until begin_keeping() has been called.
+  KeptCommit* kept_commit() { return kept_.get(); }
+  bool is_keeping() const { return kept_ && kept_->is_keeping(); }
+  /// The following messages and settlements belong to one commit.
+  void begin_keeping();
   broker::MessageWriter& writer() { return writer_; }
   const broker::MessageWriter& writer() const { return writer_; }
 
@@ -39,6 +46,7 @@ class Sender {
   Destination destination_;           // of the current frame
   amqp::BasicProperties properties_;  // likewise
   CommitCheck commit_check_{connection_, caller_, writer_};
+  std::unique_ptr<KeptCommit> kept_;
   std::size_t transaction_bytes_{0};
 };
 

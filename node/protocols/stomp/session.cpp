@@ -198,7 +198,8 @@ void Session::dispatch(bool committed) {
     const auto refusal = channel_->transactions.begin(frame_);
     return refusal ? refuse(*refusal) : complete();
   }
-  if (command == "COMMIT" || command == "ABORT") return committed ? complete() : end_transaction();
+  if (command == "COMMIT" || command == "ABORT")
+    return committed ? finish_commit() : end_transaction();
   if (command != "DISCONNECT")
     return refuse({"Bad command", fmt::format("Could not interpret command {}\n",
                                               in_quotes(printable(command.substr(0, 64))))});
@@ -215,7 +216,10 @@ void Session::end_frame() {
 }
 
 void Session::complete_then(std::function<void()> then) {
-  if (const std::string* receipt = frame_.find("receipt"))
+  const std::string* receipt = frame_.find("receipt");
+  if (receipt != nullptr && frame_.command == "SEND" && channel_->sender.is_keeping())
+    channel_->sender.kept_commit()->keep_receipt(*receipt);
+  else if (receipt != nullptr)
     channel_->receipts.add(*receipt, frame_.command == "SEND", std::move(then));
   else if (then)
     then();
@@ -258,9 +262,22 @@ void Session::end_transaction() {
   frames.splice(frames.end(), acknowledgements);
   frames.emplace_back(frame_).borrowed_body = {};  // for its receipt
   committed_ = std::move(frames);
-  if (awaits_messages(committed_))
-    channel_->sender.commit_check().begin(committed_, channel_->transactions.ended_bytes());
+  channel_->sender.commit_check().begin(committed_, channel_->transactions.ended_bytes(),
+                                        awaits_messages(committed_));
   end_frame();
+}
+
+void Session::finish_commit() {
+  if (!channel_->sender.is_keeping()) return complete();
+  KeptCommit& kept = *channel_->sender.kept_commit();
+  kept.commit([this, &kept](broker::TransactionCommit::Outcome outcome) {
+    const std::vector<std::string> receipts = kept.take_receipts();
+    if (outcome != broker::TransactionCommit::Outcome::done)
+      return fail({"Message refused", broker::failure_text(outcome), true},
+                  receipts.empty() ? frame_.find("receipt") : &receipts.front());
+    for (const std::string& id : receipts) channel_->receipts.add(id, false, {});
+    complete();
+  });
 }
 
 /// An ACK or NACK waits until the earlier messages are stored. If one is refused, the connection
@@ -268,7 +285,9 @@ void Session::end_transaction() {
 bool Session::may_apply(const Frame& committed) {
   if (committed.command == "SEND")
     return admission().buffered_message() == broker::WaitReason::none;
-  return (committed.command == "COMMIT" || channel_->receipts.unconfirmed() == 0) &&
+  // A kept commit must not overtake the earlier messages.
+  return ((committed.command == "COMMIT" && !channel_->sender.is_keeping()) ||
+          channel_->receipts.unconfirmed() == 0) &&
          admission().command() == broker::WaitReason::none;
 }
 
@@ -282,6 +301,7 @@ void Session::apply_committed() {
       check.step([this] { end_frame(); });
       continue;
     }
+    if (channel_->sender.commit_check().take_atomic()) channel_->sender.begin_keeping();
     frame_ = std::move(committed_.front());
     committed_.pop_front();
     broker().flow().count_bytes(frame_.body().size() + kFrameCostBytes);
@@ -355,6 +375,8 @@ void Session::resume_deliveries() {
 }
 
 void Session::flush() {
+  if (KeptCommit* kept = channel_ ? channel_->sender.kept_commit() : nullptr)
+    kept->running().continue_commit();
   apply_committed();
   if (channel_ && state_ <= State::draining) {
     channel_->sender.writer().flush();
@@ -390,6 +412,7 @@ void Session::drain(std::string last_frame, LogLevel level, std::string why) {
   if (!was_running) return;
   channel_->caller.close();
   channel_->sender.writer().flush();
+  if (KeptCommit* kept = channel_->sender.kept_commit()) kept->running().abandon();
   channel_->consumers.subscriptions().release();
   channel_->queues.abandon_subscription();
   channel_->transactions.clear();

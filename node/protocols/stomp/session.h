@@ -73,6 +73,7 @@ class Session final : public broker::ClientSession, private Connection {
   void end_frame();
   void end_transaction();
   void apply_committed();
+  void finish_commit();
   bool may_apply(const Frame& committed);
   void connect(bool implicit);
   void open(const ConnectRequest& request, bool implicit);

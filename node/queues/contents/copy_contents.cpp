@@ -23,10 +23,23 @@ class LedgerContents final : public ContentsSource {
   ContentsSummary summary() override {
     const Recorded& now = recorded();
     return {false, now.live.empty() ? now.next : now.live.front().first, now.next,
-            now.marks.delivered_below(), now.tally.count};
+            now.marks.delivered_below(), now.tally.count - now.parcels.count()};
   }
-  Range live_from(Position from) override { return recorded().live.next_from(from); }
-  Position last_live_below(Position end) override { return recorded().live.last_below(end); }
+  /// Parcels are left out. A copy keeps the deliveries that they settle instead.
+  Range live_from(Position from) override {
+    const Recorded& now = recorded();
+    for (;;) {
+      const Range live = now.live.next_from(from), parcel = now.parcels.next_from(live.first);
+      if (live.end == 0 || parcel.end == 0 || parcel.first >= live.end) return live;
+      if (parcel.first > live.first) return {live.first, parcel.first};
+      from = parcel.end;
+    }
+  }
+  Position last_live_below(Position end) override {
+    Position last = recorded().live.last_below(end);
+    while (recorded().parcels.contains(last)) last = recorded().live.last_below(last);
+    return last;
+  }
   const Returned& returned() override { return recorded().failures; }
 
   Result<StoredRun> run_of(Position p, LogIndex) override {

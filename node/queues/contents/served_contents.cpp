@@ -50,6 +50,12 @@ OwedLetters ServedContents::owed_letters(Queue& queue) {
   return owed;
 }
 
+std::uint64_t ServedContents::owed_commits(Queue& queue, Position end) {
+  return queue.over() || queue.ledger_.failed()
+             ? 0
+             : queue.dispatcher_.unready().outbox().decided_below(end);
+}
+
 void ServedContents::doubt_departures(Queue& queue) {
   queue.dispatcher_.state().departures_behind = true;
 }
@@ -105,14 +111,15 @@ void ServedContents::free_bodies(Queue& queue, std::span<const Position> positio
 
 ContentsSummary ServedContents::summary() {
   const Ledger& ledger = queue_.ledger_;
+  const std::uint64_t logged =
+      ledger.logged_tally().count - queue_.dispatcher_.unready().count<MessageState::forwarding>();
   ContentsSummary summary{false, 1, ledger.next(), ledger.marks().latest().delivered_below(),
-                          ledger.logged_tally().count};
+                          logged};
   if (only_durable_) return summary;
   const QueueStats stats = queue_.stats();
   summary.messages = stats.ready + stats.unacked;
   // No watermark covers the deliveries of messages that are not logged.
-  if (summary.messages != ledger.logged_tally().count &&
-      stats.counters.deliver + stats.counters.get != 0)
+  if (summary.messages != logged && stats.counters.deliver + stats.counters.get != 0)
     summary.delivered_below = summary.end;
   return summary;
 }

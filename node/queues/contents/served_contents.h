@@ -43,6 +43,8 @@ class ServedContents final : public ContentsSource {
   /// Whether the queue keeps dead letters that have failed to arrive and wait for another attempt.
   static bool has_refused_dead_letters(Queue& queue);
   static OwedLetters owed_letters(Queue& queue);
+  /// The commits that were decided below `end`, and have not reached all their targets.
+  static std::uint64_t owed_commits(Queue& queue, Position end);
   /// Sets OwedLetters::is_behind. A pump must follow.
   static void doubt_departures(Queue& queue);
   /// The number of dead letters that would not go on without their queue.

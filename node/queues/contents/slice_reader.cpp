@@ -16,6 +16,7 @@ constexpr std::size_t kBytesReadPerStep = 128 << 10;
 ContentsSlice::Returned returned_for_slice(Position p, const codec::Returns& returns) {
   using State = ContentsSlice::Returned::State;
   if (!returns.dead()) return {p, returns.count, returns.until, State::ready};
+  if (returns.is_committed()) return {p, returns.count, 0, State::ready};
   // A message that has expired or overflowed does so again where it is loaded.
   switch (returns.death_reason()) {
     case DeathReason::rejected: return {p, returns.count, 0, State::rejected};
@@ -83,7 +84,7 @@ void SliceReader::describe_window(ContentsSource& source) {
 
 void SliceReader::add_returned(ContentsSource& source, Range range) {
   for (const codec::ReturnedRun& run : source.returned().runs_in(range))
-    for (Position p = run.first; p < run.end(); ++p) {
+    for (Position p = run.first; p < run.end() && !run.returns.is_parcel(); ++p) {
       slice_.returned.push_back(returned_for_slice(p, run.returns));
       if (request_.find_target) routes_.add(p, run.returns.headers, request_.find_target);
     }

@@ -26,7 +26,9 @@ std::vector<RecordRef> reject_oversized(const metadata::QueueDef& queue, Publish
   // A delayed message was accepted before its MessageSource was added, hence the allowance.
   constexpr std::size_t kMost = kCopiedRecordMax + sizeof(MessageSource);
   std::vector<RecordRef> taken(records.begin(), records.end());
-  if (batch.block->size() <= kMost || queue.type == metadata::QueueType::classic) return taken;
+  if (batch.block->size() <= kMost || queue.type == metadata::QueueType::classic ||
+      (batch.terms && batch.terms->commit))
+    return taken;
   std::erase_if(taken, [&batch](const RecordRef& record) {
     const bool large = MessageView(batch.block->data() + record.offset).record_size() > kMost;
     if (large) batch.reject(record.number);

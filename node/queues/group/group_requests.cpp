@@ -51,6 +51,10 @@ void GroupQueue::request(HolderId holder, const LeaderRequest& request, const On
     if (ClientConsumer* member = consumers().find(holder)) member->step_down(*step_down);
     return;
   }
+  if (const auto* hand_over = std::get_if<HandOver>(&request)) {
+    if (!deleted_) consumers().hand_over(holder, *hand_over);
+    return;
+  }
   send_to_leader<LeaderReply>(
       PendingRequest(RequestKind::question), holder,
       [this, holder, request](const auto& on_answer) {

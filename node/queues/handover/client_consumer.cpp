@@ -140,6 +140,12 @@ void ClientConsumer::end(QueueError why) {
   if (was_subscribed) on_answer ? on_answer(why) : sink->cancelled();
 }
 
+void ClientConsumer::hand_over(std::span<const Position> positions, ClientConsumer& heir) {
+  if (heir.held_.empty()) heir.ages_ = ages_;
+  for (const Position position : positions)
+    if (const auto held = held_.take(position)) heir.held_.add(*held);
+}
+
 HeldRing ClientConsumer::release() {
   give_back();
   return std::move(held_);

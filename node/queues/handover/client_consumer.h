@@ -39,6 +39,8 @@ class ClientConsumer final : public ConsumerSink {
   Holding hold(const Delivery& delivery);
   void settle(std::span<const Position> positions, Settle how, std::string_view headers);
   void step_down(const StepDown& request);
+  /// Moves deliveries to a holder that has no subscription.
+  void hand_over(std::span<const Position> positions, ClientConsumer& heir);
   /// The client has gone. Returns the deliveries that it held.
   HeldRing release();
 

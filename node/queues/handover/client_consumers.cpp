@@ -102,6 +102,15 @@ void ClientConsumers::release(HolderId holder) {
     tell_leader([holder](QueueEndpoint& leader) { leader.release(holder); });
 }
 
+void ClientConsumers::hand_over(HolderId holder, const HandOver& request) {
+  ClientConsumer* const leaving = find(holder);
+  if (leaving == nullptr) return;
+  leaving->hand_over(request.positions, consumer_of(request.heir));
+  drop_if_idle(holder);
+  drop_if_idle(request.heir);
+  tell_leader([holder, request](QueueEndpoint& leader) { leader.request(holder, request, {}); });
+}
+
 // ---- settlements --------------------------------------------------------------------------------
 
 void ClientConsumers::tell_leader(LeaderCall call) {

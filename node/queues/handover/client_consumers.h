@@ -26,6 +26,7 @@ class ClientConsumers {
   /// Requires: the leader serves.
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done);
   void release(HolderId holder);
+  void hand_over(HolderId holder, const HandOver& request);
   /// Returns whether a leader may have ignored a settlement since the previous call.
   bool take_doubt() { return std::exchange(is_in_doubt_, false); }
 

@@ -26,6 +26,7 @@ std::uint64_t digest_of(const broker::Recorded& queue) {
   for (const auto& [member, roles] : queue.marks.roster)
     digest = digest_with(digest, {member, roles});
   if (!queue.received.empty()) digest = digest_with(digest, {queue.received.range_count()});
+  if (!queue.parcels.empty()) digest = digest_with(digest, {queue.parcels.count()});
   broker::Range range = queue.live.next_from(0);
   for (int n = 0; n < kOldest && range.end != 0; ++n, range = queue.live.next_from(range.end))
     digest = digest_with(digest, {range.first, range.end});

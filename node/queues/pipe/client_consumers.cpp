@@ -116,7 +116,8 @@ void ClientSide::send_request(metadata::QueueUid uid, HolderId holder, const Lea
   if (!reachable_) return done ? done({QueueError::home_down}) : void();
   if (EarlierHome(*this).send_request(uid, holder, asked, done)) return;
   const std::uint64_t id = !done ? 0 : request(uid, holder, [done](QueueError error, In& in, const BlockRef&) {
-    done({error, in.u8() != 0, std::string(in.text())});
+    const std::uint8_t flags = in.u8();
+    done({error, (flags & 1) != 0, std::string(in.text()), (flags & 2) != 0});
   });
   Out out = op(Op::request);
   out.num(id);

@@ -142,7 +142,7 @@ bool HomeSide::on_block(In& in, bool same) {
 }
 
 bool HomeSide::on_terms(In& in) {
-  auto terms = std::make_shared<const PublishTerms>(take_terms(in));
+  auto terms = std::make_shared<const PublishTerms>(take_terms(in, base_));
   if (open_ != nullptr) open_->batch().terms = std::move(terms);
   return in.ok() && (open_ != nullptr || repeated_ != 0);
 }
@@ -363,7 +363,7 @@ bool HomeSide::on_request(In& in) {
     if (session != session_ || id == 0) return;
     std::string value;
     Out out(value);
-    out.u8(reply.is_at_end ? 1 : 0);
+    out.u8((reply.is_at_end ? 1 : 0) | (reply.has_room ? 2 : 0));
     out.text(reply.facts);
     answer(id, reply.error, value);
   };

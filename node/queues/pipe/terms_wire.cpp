@@ -5,7 +5,8 @@
 namespace warren::broker::pipe {
 namespace {
 
-enum TermsFlags : std::uint8_t { kHasTransfer = 1 };
+enum TermsFlags : std::uint8_t { kHasTransfer = 1, kHasCommit = 2 };
+enum PieceFlags : std::uint8_t { kPieceDecides = 1, kPieceIsByOperator = 2 };
 /// A number stays far below this, so that a range around it cannot wrap.
 constexpr std::uint64_t kTransferNumberMax = std::uint64_t{1} << 62;
 
@@ -33,17 +34,50 @@ Transfer take_transfer(In& in) {
   return transfer;
 }
 
+void put_piece(Out& out, const CommitPiece& piece) {
+  out.fixed(piece.commit);
+  out.num(piece.index);
+  out.u8((piece.decides ? kPieceDecides : 0) | (piece.is_by_operator ? kPieceIsByOperator : 0));
+  out.num(piece.heir);
+  out.num(piece.settlements.size());
+  for (const auto& [holder, how, positions] : piece.settlements) {
+    out.num(holder);
+    out.num(static_cast<std::uint64_t>(how));
+    put_positions(out, positions);
+  }
+}
+
+CommitPiece take_piece(In& in, HolderId first_holder) {
+  CommitPiece piece{in.fixed(), static_cast<std::uint32_t>(in.num(UINT32_MAX))};
+  const std::uint8_t flags = in.u8();
+  piece.decides = (flags & kPieceDecides) != 0;
+  piece.is_by_operator = (flags & kPieceIsByOperator) != 0;
+  piece.heir = first_holder + in.num(kHoldersPerSession - 1);
+  for (std::uint64_t left = in.num(in.remaining()); left > 0 && in.ok(); --left)
+    piece.settlements.push_back(
+        {first_holder + in.num(kHoldersPerSession - 1),
+         static_cast<Settle>(in.num(static_cast<std::uint64_t>(Settle::failed_reject))),
+         take_positions(in)});
+  if (piece.commit == 0) in.fail();
+  return piece;
+}
+
 }  // namespace
 
 void put_terms(Out& out, const PublishTerms& terms) {
-  out.u8(terms.transfer ? kHasTransfer : 0);
+  out.u8((terms.transfer ? kHasTransfer : 0) | (terms.commit ? kHasCommit : 0));
+  out.num(static_cast<std::uint64_t>(terms.limits));
   if (terms.transfer) put_transfer(out, *terms.transfer);
+  if (terms.commit) put_piece(out, *terms.commit);
 }
 
-PublishTerms take_terms(In& in) {
+PublishTerms take_terms(In& in, HolderId first_holder) {
+  using Limits = PublishTerms::Limits;
   PublishTerms terms;
   const std::uint8_t flags = in.u8();
+  terms.limits = static_cast<Limits>(in.num(static_cast<std::uint64_t>(Limits::waived)));
   if ((flags & kHasTransfer) != 0) terms.transfer = take_transfer(in);
+  if ((flags & kHasCommit) != 0) terms.commit = take_piece(in, first_holder);
   return terms;
 }
 

@@ -6,6 +6,7 @@
 namespace warren::broker::pipe {
 
 void put_terms(Out& out, const PublishTerms& terms);
-PublishTerms take_terms(In& in);
+/// The holders of the session begin at `first_holder`.
+PublishTerms take_terms(In& in, HolderId first_holder);
 
 }  // namespace warren::broker::pipe

@@ -227,6 +227,12 @@ void put_request(Out& out, const LeaderRequest& request) {
     put_positions(out, place->held);
   } else if (const auto* step_down = std::get_if<StepDown>(&request)) {
     put_positions(out, step_down->notices);
+  } else if (const auto* room = std::get_if<RoomQuery>(&request)) {
+    out.num(room->count);
+    out.num(room->body_bytes);
+  } else if (const auto* hand_over = std::get_if<HandOver>(&request)) {
+    out.num(hand_over->heir);
+    put_positions(out, hand_over->positions);
   }
 }
 
@@ -235,6 +241,8 @@ LeaderRequest take_request(In& in) {
   if (index == 1) return EndQuery{};
   if (index == 2) return PlaceReport{std::string(in.text()), take_positions(in)};
   if (index == 3) return StepDown{take_positions(in)};
+  if (index == 4) return RoomQuery{in.num(), in.num()};
+  if (index == 5) return HandOver{in.num(kHoldersPerSession - 1), take_positions(in)};
   const std::uint8_t flags = in.u8();
   FactsQuery query{.sets_fence = (flags & 2) != 0};
   if ((flags & 1) != 0) query.reference.emplace(in.text());

@@ -37,7 +37,7 @@ bool DeadLetterSender::is_numbered(const Held& held) const {
 void DeadLetterSender::decide(Dying& dying) {
   const Position p = dying.held.position;
   codec::Returns mark = state_.ledger.failures(p);
-  if (!mark.is_decided()) {
+  if (mark.tenure == 0) {
     if (!is_numbered(dying.held)) return;
     mark = codec::Returns::of_death(mark.count, dying.reason, dying.held.body_bytes);
   }
@@ -83,7 +83,7 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason, MessageState f
       state_.settings->marks_dead || state_.groups || state_.numbers_transfers();
   run != nullptr ? send_once({held, reason}, *run) : add_unsent(held, reason);
   if (state_.leads && takes_mark && by_client && (at_least_once() || lists(p)))
-    if (const codec::Returns mark = state_.ledger.failures(p); !mark.is_decided())
+    if (const codec::Returns mark = state_.ledger.failures(p); mark.tenure == 0)
       state_.ledger.set_failures(p, codec::Returns::of_death(mark.count, reason, held.body_bytes));
 }
 

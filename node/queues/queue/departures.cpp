@@ -216,6 +216,16 @@ std::vector<RecordRef> Departures::admit(PublishBatch& batch, std::span<const Re
   return admitted;
 }
 
+bool Departures::has_room_for(const Tally& messages, const Consumers& consumers) const {
+  const QueueSettings& settings = *state_.settings;
+  if (settings.overflow == Overflow::drop_head) return true;
+  const std::uint64_t all = state_.ready.count() + messages.count;
+  const std::uint64_t taken = state_.groups ? 0 : consumers.capacity(std::min(all, state_.gate.room()));
+  if (taken < all) return !over_length(messages.count - taken, 0) && !over_length(0, messages.bytes);
+  return state_.quorum ||
+         (!exceeds(1, settings.max_length) && !exceeds(messages.bytes / messages.count, settings.max_length_bytes));
+}
+
 std::vector<RecordRef> Departures::admit_restored(PublishBatch& batch, std::span<const RecordRef> records,
                                                   RestoreMark mark) {
   std::size_t fitting = 0;

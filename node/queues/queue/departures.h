@@ -61,7 +61,9 @@ class Departures {
   /// Returns the records that the limits admit, and rejects the others in the batch.
   std::vector<RecordRef> admit(PublishBatch& batch, std::span<const RecordRef> records,
                                const Consumers& consumers);
-  /// The same for the messages of a restore, in a queue that drops its oldest messages. They may
+  /// Whether the limits admit all of so many messages.
+  bool has_room_for(const Tally& messages, const Consumers& consumers) const;
+  /// As admit(), for the messages of a restore, in a queue that drops its oldest messages. They may
   /// push out each other, but no live ones.
   std::vector<RecordRef> admit_restored(PublishBatch& batch, std::span<const RecordRef> records,
                                         RestoreMark mark);

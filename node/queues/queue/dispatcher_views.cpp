@@ -11,6 +11,10 @@ namespace warren::broker {
 // ---- timers -------------------------------------------------------------------------------------
 
 Millis Dispatcher::next_timer() {
+  if (state_.settings->passive) {  // It only finishes the commits that it has decided before.
+    const Millis at = unready_.outbox().next_due();
+    return at == kNeverDue ? 0 : std::max<Millis>(at, 1);
+  }
   const Millis now = state_.host.steady_ms();
   Millis at = std::min(departures_.next_expiry(now), state_.gate.next_due(consumers_));
   if (awaited_) at = std::min(at, awaited_->next_due());
@@ -68,6 +72,8 @@ void Dispatcher::fill(QueueStats& stats) {
   stats.unacked_ram = std::min(stats.unacked, ram - stats.ready_ram);
   stats.bytes_ram = state_.ledger.pager().resident_bytes();
   stats.pinned_bytes = unacked.logged.bytes;
+  stats.waiting_commits = unready_.outbox().waiting_commits();
+  stats.parcel_bytes = unready_.outbox().bytes();
   stats.consumers = consumers_.size();
   stats.has_priorities = stats.ready + stats.unacked != 0 && state_.ledger.runs().may_have_priorities();
   if (state_.gate.is_paused()) stats.state = "paused";
@@ -136,6 +142,7 @@ std::optional<std::uint64_t> timestamp_property(std::string_view props) {
 void Dispatcher::live_in(Position first, Position end, std::vector<Range>& out) {
   state_.ready.each_in(first, end, [&](const Range& r) { out.push_back(r); });
   unready_.each_in({first, end}, [&](const Whereabouts& found) {
+    if (found.state == MessageState::forwarding) return;  // It is no message of this queue.
     if (out.empty() || out.back().end != found.range.first) out.push_back(found.range);
     out.back().end = found.range.end;
   });
@@ -162,7 +169,7 @@ void Dispatcher::check_invariants() const {
       read += live.contains(*p) ? 1 : 0;
     WARREN_ASSERT(read == schedule.messages());
   }
-  unready_.each_in<dying>(UnreadyMessages::kAllPositions, add_found);
+  unready_.each_in<dying, forwarding>(UnreadyMessages::kAllPositions, add_found);
   const RunTable& runs = state_.ledger.runs();
   std::uint64_t total = 0;
   for (std::uint64_t id = runs.front_id(); id < runs.end_id(); ++id) {

@@ -61,8 +61,17 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
 
 std::vector<RecordRef> Enqueuer::admit(PublishBatch& batch, std::span<const RecordRef> records,
                                        const Consumers& consumers, RestoreMark mark) {
-  std::vector<RecordRef> admitted = mark != 0 ? departures_.admit_restored(batch, records, mark)
-                                              : departures_.admit(batch, records, consumers);
+  using Limits = PublishTerms::Limits;
+  const Limits limits = batch.terms ? batch.terms->limits : Limits::each;
+  std::vector<RecordRef> admitted;
+  if (limits == Limits::each)
+    admitted = mark != 0 ? departures_.admit_restored(batch, records, mark)
+                         : departures_.admit(batch, records, consumers);
+  else if (limits == Limits::waived || records.empty() ||
+           departures_.has_room_for(scan_records(*batch.block, records).bodies, consumers))
+    admitted.assign(records.begin(), records.end());
+  else
+    batch.reject(records, state_.queue.def().uid, RefusalReason::maxlen);
   if (batch.origin.sequence != 0 && admitted.size() != records.size())
     state_.ledger.repeats().producers().refused(batch.origin);
   state_.history().account.refused += records.size() - admitted.size();
@@ -75,6 +84,8 @@ codec::RecordAnnex Enqueuer::annex_for(const PublishBatch& batch,
   codec::RecordAnnex annex;
   if (batch.terms && batch.terms->transfer)
     annex.receipt = receipt_for(state_, *batch.terms->transfer, records);
+  if (annex.receipt)
+    annex.receipt->is_of_commit = batch.terms->limits == PublishTerms::Limits::waived;
   return annex;
 }
 

@@ -95,7 +95,7 @@ std::vector<std::uint8_t> levels_of(const Block& block, std::span<const RecordRe
 /// What is logged and what is not cannot be in one run, unless the rest is dropped when the log is read again.
 std::size_t Ledger::one_run(const PublishBatch& batch, std::span<const RecordRef> records) const {
   const std::size_t most = std::min<std::size_t>(records.size(), Run::kMaxCount);
-  if (!copy_ || logs_all()) return most;
+  if (!copy_ || logs_all() || (batch.terms && batch.terms->limits != PublishTerms::Limits::each)) return most;
   std::size_t n = 1;
   while (n < most && persistent(*batch.block, records[n]) == persistent(*batch.block, records[0])) ++n;
   return n;
@@ -154,7 +154,11 @@ LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> re
     const std::uint64_t refused = origin.sequence == 0 ? 0 : repeats_.producers().logged(origin);
     if (!keys.empty()) extra_of(run).keys = keys;
     std::string head = codec::encode_enqueue(run.first, count, watermark, origin, refused, counts, scan.ranked, keys);
-    if (annex != nullptr) codec::add_annex(head, *annex);
+    if (annex != nullptr) {
+      codec::add_annex(head, *annex);
+      if (!annex->marks.empty()) flush_counted();  // An earlier return must not override a mark.
+      for (const codec::ReturnedRun& mark : annex->marks) failures_.set(mark.range(), mark.returns);
+    }
     index = append_record(std::move(head), {run.block->data() + run.base, scan.record_bytes}, run.block);
     run.index = index;
     marks_.raise(index, DeliveryMarks::kAll, watermark);

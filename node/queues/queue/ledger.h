@@ -80,10 +80,16 @@ struct Recorded {
   Tally tally;  ///< of the live messages
   IntervalSet live;
   ReturnTable failures;
+  IntervalSet parcels;  ///< the live positions that are no messages of this queue
   Producers producers;
   Transfers transfers;
   ReceivedTransfers received;
   std::uint64_t hint{0};  ///< run of the last record read
+
+  void set_returns(Range range, const codec::Returns& returns) {
+    failures.set(range, returns);
+    if (returns.is_parcel() && !parcels.contains(range.first)) parcels.insert(range.first, range.end);
+  }
 };
 
 /// Adds the rows of the state that detects repeated transfers, if they have changed. Either may be null.
@@ -326,6 +332,7 @@ class Ledger {
   const Appended* appended_at(LogIndex index);
   Result<void> replay_enqueue(LogIndex index, std::string_view record, unsigned levels,
                               std::string_view messages, std::uint64_t omitted);
+  void replay_returns(const codec::ReturnedMessages& runs);
   bool replay_remove(const codec::Remove& remove, TurnBudget& budget);
   std::uint64_t forget_recovered(Range piece, bool purged);
 

@@ -88,7 +88,7 @@ Result<void> Ledger::restore_chunk(std::string_view value) {
       run.extra->keys = std::move(e.keys);
     }
     for (const codec::ReturnedRun& returned : e.counts)
-      r.failures.set(returned.range(), returned.returns);
+      r.set_returns(returned.range(), returned.returns);
     r.index = e.index;
     if (e.first >= r.next)
       runs_.push(std::move(run));
@@ -157,15 +157,7 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
     case codec::Kind::returned: {
       auto returned = codec::decode_returned(record);
       if (!returned) return returned.error();
-      for (const codec::ReturnedRun& run : returned->counts)
-        r.live.each(run.first, run.end(), [&](Range piece) {
-          r.failures.set(piece, run.returns);
-          failures_.erase_equal(piece, run.returns);
-          for (auto id = runs_.find(piece.first, r.hint);
-               runs_.valid(id) && runs_.at(id).first < piece.end;
-               id = runs_.find(runs_.at(id).end(), id))
-            touch_chunk(runs_.at(id).index);
-        });
+      replay_returns(returned->counts);
       return {};
     }
     case codec::Kind::watermark: {
@@ -190,6 +182,18 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
       break;  // kind_of() refuses them
   }
   return damaged("unknown kind");
+}
+
+void Ledger::replay_returns(const codec::ReturnedMessages& runs) {
+  Recorded& r = recording();
+  for (const codec::ReturnedRun& run : runs)
+    r.live.each(run.first, run.end(), [&](Range piece) {
+      r.set_returns(piece, run.returns);
+      failures_.erase_equal(piece, run.returns);
+      for (auto id = runs_.find(piece.first, r.hint); runs_.valid(id) && runs_.at(id).first < piece.end;
+           id = runs_.find(runs_.at(id).end(), id))
+        touch_chunk(runs_.at(id).index);
+    });
 }
 
 /// Nothing when the record has to be read.
@@ -261,6 +265,7 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   r.next = std::max(r.next, all.end);
   r.marks.raise(DeliveryMarks::kAll, head->watermark);
   touch_chunk(index);
+  if (head->annex) replay_returns(head->annex->marks);
   if (!led_) {
     if (is_backlog) return runs_.insert(std::move(run)) ? Result<void>{} : damaged("positions go back");
     runs_.push(std::move(run));
@@ -298,6 +303,7 @@ std::uint64_t Ledger::forget_recovered(Range piece, bool purged) {
   std::uint64_t looked_at = 0;
   r.tally.count -= piece.end - piece.first;
   if (!r.failures.empty()) r.failures.erase(piece);
+  if (!r.parcels.empty()) r.parcels.erase(piece.first, piece.end);
   for (Position p = piece.first; p < piece.end; ++looked_at) {
     const std::uint64_t id = runs_.find(p, recorded_->hint);
     recorded_->hint = id;

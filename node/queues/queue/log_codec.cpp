@@ -161,7 +161,7 @@ ReturnedMessages take_counts(ByteReader& in, Position from) {
   return out;
 }
 
-enum AnnexFlags : std::uint8_t { kHasReceipt = 1, kKnownAnnexFlags = 1 };
+enum AnnexFlags : std::uint8_t { kHasReceipt = 1, kReceiptIsOfCommit = 2, kHasMarks = 4, kKnownAnnexFlags = 7 };
 
 void put_receipt(std::string& out, const TransferReceipt& receipt) {
   for (const std::uint64_t v : {receipt.source, receipt.tenure, receipt.oldest_tenure, receipt.numbers.size()}) put(out, v);
@@ -189,6 +189,8 @@ RecordAnnex take_annex(ByteReader& in) {
   const std::uint64_t flags = take(in);
   if (flags > kKnownAnnexFlags) in.fail();
   if ((flags & kHasReceipt) != 0) annex.receipt = take_receipt(in);
+  if (annex.receipt) annex.receipt->is_of_commit = (flags & kReceiptIsOfCommit) != 0;
+  if ((flags & kHasMarks) != 0) annex.marks = take_counts(in, 0);
   return annex;
 }
 
@@ -226,6 +228,14 @@ void take_further_marks(ByteReader& in, DeliveryMarks& marks) {
 
 }  // namespace
 
+Returns Returns::of_parcel(std::uint64_t commit, std::uint32_t body_bytes, bool decides) {
+  Returns mark{0, kDead | kParcel | (decides ? kDecides : 0) | body_bytes};
+  ByteWriter(mark.headers).u64(commit);
+  return mark;
+}
+
+std::uint64_t Returns::commit_id() const { return ByteReader(headers).u64(); }
+
 std::string encode_enqueue(Position first, std::uint32_t count, Position watermark, const Origin& origin,
                            std::uint64_t refused, const ReturnedMessages& counts, bool ranked, std::string_view keys) {
   const bool loaded = origin.incarnation == Producers::kLoad;
@@ -243,8 +253,10 @@ std::string encode_enqueue(Position first, std::uint32_t count, Position waterma
 
 void add_annex(std::string& record_head, const RecordAnnex& annex) {
   record_head[1] = static_cast<char>(record_head[1] | kAnnexed);
-  put(record_head, annex.receipt ? kHasReceipt : 0);
+  put(record_head, (annex.receipt ? kHasReceipt : 0) | (annex.receipt && annex.receipt->is_of_commit ? kReceiptIsOfCommit : 0) |
+                       (annex.marks.empty() ? 0 : kHasMarks));
   if (annex.receipt) put_receipt(record_head, *annex.receipt);
+  if (!annex.marks.empty()) put_counts(record_head, annex.marks, 0);
 }
 
 std::string encode_backlog(const Enqueue& backlog) {

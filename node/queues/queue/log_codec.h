@@ -6,11 +6,12 @@
 #include "node/queues/queue/accounting/queue_report.h"
 #include "node/queues/queue/delivery/delivery_marks.h"
 #include "node/queues/queue/interval_set.h"
-#include "node/queues/queue/once/record_annex.h"
+#include "node/queues/queue/publishing/publish_terms.h"
 #include "node/queues/queue/run_table.h"
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -72,7 +73,7 @@ struct Returns {
     number_offset = id.number - p;
   }
   /// Whether the log has decided the message's fate, so that no client can claim it.
-  bool is_decided() const { return tenure != 0; }
+  bool is_decided() const { return tenure != 0 || is_committed(); }
 
   /// Takes the earlier headers if there are no new ones, or if `returned` messages are too many for a further one with headers.
   void keep_headers_of(const Returns& earlier, std::size_t returned) {
@@ -94,11 +95,24 @@ struct Returns {
     if ((until & (kExpired | kDropped)) != 0) return (until & kExpired) != 0 ? DeathReason::expired : DeathReason::maxlen;
     return beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected;
   }
+  /// A delivery that the parcel at the position `before` settles. `how` is a Settle.
+  static Returns of_commit(Returns earlier, std::uint8_t how, std::uint32_t body_bytes, Position parcel) {
+    return {earlier.count, kDead | kCommitted | Millis{how} << kSettlementShift | body_bytes, std::move(earlier.headers), parcel};
+  }
+  bool is_committed() const { return dead() && (until & kCommitted) != 0; }
+  std::uint8_t committed_settlement() const { return static_cast<std::uint8_t>(until >> kSettlementShift & 7); }
+  /// A parcel has the id of its commit in the place of the headers.
+  static Returns of_parcel(std::uint64_t commit, std::uint32_t body_bytes, bool decides);
+  bool is_parcel() const { return dead() && (until & kParcel) != 0; }
+  bool decides_commit() const { return (until & kDecides) != 0; }
+  std::uint64_t commit_id() const;
   bool dead() const { return (until & kDead) != 0; }
   bool beyond_limit() const { return (until & kBeyondLimit) != 0; }
   std::uint32_t dead_bytes() const { return static_cast<std::uint32_t>(until); }
   static constexpr Millis kDead = Millis{1} << 43, kBeyondLimit = Millis{1} << 32;
-  static constexpr Millis kExpired = Millis{1} << 33, kDropped = Millis{1} << 34;
+  static constexpr Millis kExpired = Millis{1} << 33, kDropped = Millis{1} << 34, kCommitted = Millis{1} << 35;
+  static constexpr Millis kParcel = Millis{1} << 39, kDecides = Millis{1} << 40;
+  static constexpr unsigned kSettlementShift = 36;
 };
 /// Neighbours with equal returns. The log lists each of them.
 struct ReturnedRun {
@@ -112,6 +126,28 @@ struct ReturnedRun {
 /// Ascending. In a record, a run may begin with the last message of the one before, and then
 /// overrides it.
 using ReturnedMessages = std::vector<ReturnedRun>;
+/// The transfers that the messages of a record complete.
+struct TransferReceipt {
+  metadata::QueueUid source{0};
+  std::uint64_t tenure{0};
+  std::uint64_t oldest_tenure{0};
+  std::vector<NumberRange> numbers{};           ///< these, and those that the source has finished
+  std::vector<metadata::QueueUid> forgotten{};  ///< deleted sources
+  bool is_of_commit{false};
+};
+
+/// What a record with messages may say besides them; needs the feature flag atomic_transfers.
+struct RecordAnnex {
+  std::optional<TransferReceipt> receipt{};
+  ReturnedMessages marks{};  ///< of the record's parcel, and of the deliveries that it settles
+
+  bool empty() const { return !receipt && marks.empty(); }
+};
+
+/// Whether the MessageSource of a record's messages goes into the window of Transfers. A receipt
+/// makes that unnecessary, except for the count of the dead letters that a commit has sent back.
+inline bool lists_sources(const RecordAnnex* annex) { return annex == nullptr || !annex->receipt || annex->receipt->is_of_commit; }
+
 /// Messages [first, first + count); their records follow the head back to back.
 struct Enqueue {
   Position first{0};

@@ -9,6 +9,7 @@
 #include "node/queues/queue/grace/awaited_nodes.h"
 #include "node/queues/queue/grace/roster_keeper.h"
 #include "node/queues/queue/keys/message_groups.h"
+#include "node/queues/queue/once/commit_intake.h"
 #include "node/queues/queue/once/transfer_numbers.h"
 
 namespace warren::broker {
@@ -89,7 +90,8 @@ Queue::Intake Queue::take(PublishBatch& batch, std::span<const RecordRef> record
     batch.answered();
     return Intake::answered;
   }
-  const LogIndex index = dispatcher_.publish(batch, records);
+  const LogIndex index = batch.terms && batch.terms->commit ? CommitIntake(dispatcher_).take(batch, records)
+                                                            : dispatcher_.publish(batch, records);
   if (has_failed()) return Intake::interrupted;  // The queue has been its own dead-letter target.
   if (index == 0) {
     batch.answered();
@@ -101,7 +103,7 @@ Queue::Intake Queue::take(PublishBatch& batch, std::span<const RecordRef> record
 
 /// A batch with an origin is sent again to the next leader.
 void Queue::refuse(PublishBatch& batch, std::span<const RecordRef> records) {
-  if (has_failed() && batch.origin.sequence == 0)
+  if ((has_failed() && batch.origin.sequence == 0) || (!deposed() && batch.terms && batch.terms->commit))
     batch.reject(records, def_->uid, RefusalReason::outage);
   else
     batch.lost |= deposed();
@@ -111,7 +113,12 @@ void Queue::refuse(PublishBatch& batch, std::span<const RecordRef> records) {
 /// Answers what a former leader has taken or refused, and what comes out of turn.
 bool Queue::came_before(PublishBatch& batch, std::span<const RecordRef> records) {
   if (WARREN_MUTANT(20)) return false;
-  switch (ledger_.repeats().producers().look(batch.origin)) {
+  Producers::Verdict verdict = ledger_.repeats().producers().look(batch.origin);
+  // A repeated commit is recognised before its deliveries are looked for, because they are settled already.
+  if ((verdict == Producers::Verdict::known || verdict == Producers::Verdict::doubtful) && batch.terms &&
+      batch.terms->commit && batch.terms->commit->decides && dispatcher_.unready().outbox().await(batch.terms->commit->commit, batch))
+    verdict = Producers::Verdict::known;
+  switch (verdict) {
     case Producers::Verdict::fresh: return false;
     case Producers::Verdict::known: ledger_.answer_at(ledger_.last_index(), batch, records); return true;
     case Producers::Verdict::doubtful:
@@ -183,6 +190,18 @@ void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult
 void Queue::settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers) {
   update_settings();
   change([&] { dispatcher_.settle(holder, positions, how, headers); });
+}
+
+void Queue::request(HolderId holder, const LeaderRequest& request, const OnReply& done) {
+  update_settings();
+  LeaderReply reply{QueueError::unsupported};
+  if (const auto* room = std::get_if<RoomQuery>(&request))
+    change([&] {
+      reply = {.has_room = room->count == 0 || dispatcher_.departures().has_room_for({room->count, room->body_bytes}, dispatcher_.consumers())};
+    });
+  if (const auto* hand_over = std::get_if<HandOver>(&request))
+    change([&] { CommitIntake(dispatcher_).hand_over(holder, *hand_over); });
+  if (done) done(over() ? LeaderReply{over_} : reply);
 }
 
 /// Answers that a queue's end gives may close channels, before their consumers hear of it.
@@ -310,6 +329,7 @@ void Queue::pump_running() {
   idle_since_ = host_.wall_ms();
   dispatcher_.pump();
   dispatcher_.unready().dead_letters().flush();
+  if (!over()) dispatcher_.unready().outbox().flush();
   if (over()) return;
   publish_held_up();
   dispatcher_.unready().notify_settled();
@@ -321,7 +341,7 @@ void Queue::pump_running() {
   if (const auto& numbers = dispatcher_.state().numbers) numbers->end_turn();
   if (const auto& groups = dispatcher_.state().groups) groups->end_turn();
   ledger_.pager().end_turn();
-  const Millis at = settings_->passive ? 0 : dispatcher_.next_timer();
+  const Millis at = dispatcher_.next_timer();
   if (at != 0 && (timer_at_ == 0 || at < timer_at_)) {
     timer_at_ = at;
     host_.want_timer(*this, at);
@@ -438,7 +458,8 @@ std::uint64_t Queue::unwritten_messages() const {
     return logger && logger->awaits_commit() ? 1 : 0;
   }
   const QueueStats now = stats();
-  const std::uint64_t all = now.ready + now.unacked, logged = ledger_.logged_tally().count;
+  const std::uint64_t all = now.ready + now.unacked + dispatcher_.unready().count<MessageState::forwarding>();
+  const std::uint64_t logged = ledger_.logged_tally().count;
   return all > logged ? all - logged : 1;
 }
 

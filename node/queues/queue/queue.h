@@ -116,6 +116,7 @@ class Queue final : public ServedQueue {
   friend bool awaits_dead_letters(ServedQueue& served);
   friend TargetLines* target_lines_of(Queue& queue);
 
+  void request(HolderId holder, const LeaderRequest& request, const OnReply& done) override;
   void suspend_node(std::uint64_t member, HolderId first) override;
   void reclaim(std::uint64_t member, std::span<const Holding> holdings) override;
   void resume_node(std::uint64_t member, const Subscribers& subscribers) override;

@@ -267,7 +267,8 @@ struct QueueStats : QueueFigures {
   Millis idle_since{0};
   QueueCounters counters;
   bool has_priorities{false};  ///< it may hold messages that were published with a priority
-  // These three are not sent through a pipe.
+  // These are not sent through a pipe.
+  std::uint64_t waiting_commits{0}, parcel_bytes{0};  ///< see CommitOutbox
   MessageAccount account;
   QueueProgress progress;
   StallEvidence stall;
@@ -309,12 +310,22 @@ struct PlaceReport {
 struct StepDown {
   std::vector<std::uint64_t> notices;  ///< the numbers of its RoleNotices
 };
-using LeaderRequest = std::variant<FactsQuery, EndQuery, PlaceReport, StepDown>;
+/// Asks whether a queue's length limits admit these messages now. This request and the next need the flag atomic_transfers.
+struct RoomQuery {
+  std::uint64_t count{0}, body_bytes{0};
+};
+/// Moves deliveries of a client that is leaving to the holder of its unfinished commit. It has no answer.
+struct HandOver {
+  HolderId heir{0};
+  std::vector<Position> positions{};
+};
+using LeaderRequest = std::variant<FactsQuery, EndQuery, PlaceReport, StepDown, RoomQuery, HandOver>;
 
 struct LeaderReply {
   QueueError error{QueueError::none};
   bool is_at_end{false};  ///< answers an EndQuery
   std::string facts{};    ///< answers a FactsQuery
+  bool has_room{false};   ///< answers a RoomQuery
 };
 using OnReply = std::function<void(const LeaderReply&)>;
 
@@ -347,7 +358,7 @@ class QueueEndpoint {
   /// One message for basic.get, to be settled under `holder`; `done` may be called at once.
   /// With `no_ack`, the caller acknowledges it on behalf of its client, and only the counters differ.
   virtual void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) = 0;
-  /// Only a stream answers these. release(holder) withdraws the request. `done` is empty if it has no answer.
+  /// A queue answers the last two kinds, and a stream the others. release(holder) withdraws the request. `done` is empty if it has no answer.
   virtual void request(HolderId /*holder*/, const LeaderRequest&, const OnReply& done) {
     if (done) done({QueueError::unsupported});
   }
@@ -493,6 +504,10 @@ class QueueHost : public PeerView {
   virtual bool may_repeat_letters(metadata::QueueUid) const { return true; }
   /// Whether this node has current metadata without the queue. A declaration may still be on its way for the time of a lease.
   virtual bool is_deleted(metadata::QueueUid) const { return false; }
+  /// The endpoint of a queue on any node; null if this node knows no such queue.
+  virtual std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid) const { return nullptr; }
+  /// So many more, or fewer, commits are decided and have not reached all their targets.
+  virtual void count_commits(std::int64_t) {}
   /// The wall time at which a delayed message is to leave a queue that delays (QueueSettings). It goes as a dead letter
   /// that is kept: through the exchange that held it back.
   virtual Millis due_ms(const QueueEndpoint&, const MessageView&) const = 0;

@@ -77,16 +77,22 @@ void restore_at_back(QueueState& state, RequeuedStretches& stretches) {
 /// Whether the messages are ready in the place that their positions give them. With strict
 /// priorities, a returned message stays ahead of those with a higher one.
 bool keep_their_places(const QueueState& state, const codec::Returns& returns) {
+  if (returns.is_parcel()) return false;
   if (state.settings->delays) return true;  // the count marks a release
   return returns.until <= state.host.wall_ms() && !state.ranked && returns.before == 0;
 }
 
-/// Resumes a dead letter that the former leader was keeping for its targets.
-void die_again(QueueState& state, Position p, const codec::Returns& mark) {
+/// Resumes a dead letter or a commit that the former leader has not finished.
+void resume_departure(QueueState& state, Position p, const codec::Returns& mark) {
+  if (mark.is_parcel()) return state.unready.outbox().inherit_parcel(p, mark);
   Held held = logged_message(state, p);
   held.body_bytes =
       static_cast<std::uint32_t>(std::min<std::uint64_t>(mark.dead_bytes(), state.ready_bytes));
   state.ready_bytes -= held.body_bytes;
+  if (mark.is_committed()) {
+    state.unready.hold(kCommitHolder, held, MessageState::unplaced);
+    return state.unready.outbox().inherit_delivery(p, mark);
+  }
   state.unready.dead_letters().keep(held, mark.death_reason(), MessageState::unplaced);
 }
 
@@ -199,7 +205,7 @@ std::size_t TakeOver::place_returned(QueueState& state, std::size_t most) {
     const bool due = returns.until <= state.host.wall_ms();
     not_ready_.insert(p, p + 1);
     if (returns.dead())
-      die_again(state, p, returns);
+      resume_departure(state, p, returns);
     else if (due && withholds_)
       state.unready.withhold({p, p + 1});
     else if (returns.before != 0)

@@ -14,7 +14,7 @@
 #include "base/lazy_container.h"
 #include "base/result.h"
 #include "node/queues/queue/interval_set.h"
-#include "node/queues/queue/once/record_annex.h"
+#include "node/queues/queue/log_codec.h"
 
 namespace warren::broker {
 

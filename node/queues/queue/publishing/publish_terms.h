@@ -38,8 +38,33 @@ struct Transfer {
   }
 };
 
+enum class Settle : std::uint8_t;
+
+/// Deliveries that one holder settles alike.
+struct CommitSettlement {
+  std::uint64_t holder{0};
+  Settle how{};
+  std::vector<std::uint64_t> positions{};
+};
+
+/// A part of a transaction. Its batch has one record, which is a parcel.
+struct CommitPiece {
+  std::uint64_t commit{0};  ///< the id of the transaction; never 0
+  std::uint32_t index{0};
+  bool decides{false};  ///< it is the last piece
+  bool is_by_operator{false};
+  std::uint64_t heir{0};  ///< this holder has the deliveries if their client has left
+  std::vector<CommitSettlement> settlements{};
+};
+
 struct PublishTerms {
+  /// How the length limits that refuse publishes apply. Unless they apply to each message, the
+  /// messages are stored in one record.
+  enum class Limits : std::uint8_t { each, all_or_none, waived };
+
   std::optional<Transfer> transfer{};
+  std::optional<CommitPiece> commit{};
+  Limits limits{Limits::each};
 };
 
 }  // namespace warren::broker

@@ -9,6 +9,7 @@
 
 #include "node/queues/queue/dead_letter_sender.h"
 #include "node/queues/queue/disposal/purged_messages.h"
+#include "node/queues/queue/once/commit_outbox.h"
 #include "node/queues/queue/retry_delays.h"
 #include "node/queues/queue/returns/return_backlog.h"
 #include "node/queues/queue/unready/holder_table.h"
@@ -60,6 +61,7 @@ class MessagePlaces {
   const HolderTable& holders() const { return holders_; }
   const IntervalSet& withheld() const { return withheld_.positions; }
   DeadLetterSender& dead_letters() { return dead_letters_; }
+  CommitOutbox& outbox() { return outbox_; }
   const ReturnBacklog& returns() const { return returns_; }
 
   std::size_t memory_bytes() const;
@@ -69,7 +71,10 @@ class MessagePlaces {
 
  protected:
   MessagePlaces(QueueState& state, Departures& departures, const Consumers& consumers)
-      : state_(state), dead_letters_(state), returns_(state, departures, consumers) {}
+      : state_(state),
+        dead_letters_(state),
+        returns_(state, departures, consumers),
+        outbox_(state) {}
 
   template <MessageState... States, class Self, class F>
   static void each_place(Self& self, const F& f) {
@@ -84,6 +89,7 @@ class MessagePlaces {
     visit(self.retries_);
     visit(self.withheld_);
     visit(self.dead_letters_);
+    visit(self.outbox_);
     visit(self.purged_);
   }
   /// As each_place(), but also visits the purged messages.
@@ -100,6 +106,7 @@ class MessagePlaces {
   WithheldMessages withheld_;
   DeadLetterSender dead_letters_;
   ReturnBacklog returns_;
+  CommitOutbox outbox_;
   PurgedMessages purged_;
 };
 

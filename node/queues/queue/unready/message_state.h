@@ -10,14 +10,15 @@
 namespace warren::broker {
 
 enum class MessageState : std::uint8_t {
-  unplaced,   ///< only the log has it, because the queue is starting or being taken over
-  ready,      ///< it is in the ReadyIndex
-  held,       ///< a client has it, and has not settled it
-  returning,  ///< its return or rejection waits for a turn
-  retrying,   ///< it waits for the end of a retry delay
-  withheld,   ///< a former leader may have delivered it to a node that has not reported
-  dying,      ///< its dead letter has not arrived
-  purged,     ///< it has left, but its memory has not been released
+  unplaced,    ///< only the log has it, because the queue is starting or being taken over
+  ready,       ///< it is in the ReadyIndex
+  held,        ///< a client has it, and has not settled it
+  returning,   ///< its return or rejection waits for a turn
+  retrying,    ///< it waits for the end of a retry delay
+  withheld,    ///< a former leader may have delivered it to a node that has not reported
+  dying,       ///< its dead letter has not arrived
+  forwarding,  ///< it is a parcel, whose messages have not reached their targets
+  purged,      ///< it has left, but its memory has not been released
   gone,
 };
 
@@ -25,13 +26,14 @@ constexpr bool is_legal_move(MessageState from, MessageState to) {
   using enum MessageState;
   const auto is_one_of = [to](auto... states) { return ((to == states) || ...); };
   switch (from) {
-    case unplaced: return is_one_of(ready, held, retrying, withheld, dying);
+    case unplaced: return is_one_of(ready, held, retrying, withheld, dying, forwarding);
     case ready: return is_one_of(held, retrying, dying, purged, gone);
     case held: return is_one_of(held, returning, gone);
     case returning: return is_one_of(ready, retrying, withheld, dying);
     case retrying: return is_one_of(ready, held, purged);
     case withheld: return is_one_of(ready, held, retrying, gone);
     case dying:
+    case forwarding:
     case purged: return to == gone;
     case gone: break;
   }

@@ -1,0 +1,235 @@
+#include "node/queues/atomic_commit.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "base/bound.h"
+#include "node/queues/queues.h"
+
+namespace warren::broker {
+namespace {
+
+// A piece has at most this much, or one larger message.
+constexpr std::size_t kPieceBytesMax = 512 << 10;
+constexpr Bound<std::size_t> kPieceCopiesMax{"copies of a commit's piece", 4'096, 2};
+constexpr Bound<std::size_t> kPieceDeliveriesMax{"deliveries of a commit's piece", 2'048, 1};
+
+/// The finalizer of SplitMix64. It is a bijection, so the commits of one process never collide.
+std::uint64_t scramble(std::uint64_t value) {
+  value = (value ^ (value >> 30)) * 0xBF58476D1CE4E5B9ULL;
+  value = (value ^ (value >> 27)) * 0x94D049BB133111EBULL;
+  return value ^ (value >> 31);
+}
+
+std::uint64_t commit_id(const Origin& node, HolderId heir) {
+  return std::max<std::uint64_t>(1, scramble(scramble(node.member) + node.incarnation) + heir);
+}
+
+}  // namespace
+
+class AtomicCommit::Receipt final : public Publisher {
+ public:
+  explicit Receipt(std::shared_ptr<AtomicCommit> commit) : commit_(std::move(commit)) {}
+  void on_settled(PublishBatch& batch) override { commit_->on_answer(batch); }
+
+ private:
+  std::shared_ptr<AtomicCommit> commit_;
+};
+
+void AtomicCommit::add(BlockRef block, std::span<const metadata::QueueUid> targets) {
+  const std::size_t body_bytes = MessageView(block->data()).body_size();
+  for (const metadata::QueueUid uid : targets) {
+    Load& load = targets_[uid];
+    ++load.count;
+    load.body_bytes += body_bytes;
+  }
+  const bool is_alike =
+      !messages_.empty() && std::ranges::equal(*messages_.back().targets, targets);
+  messages_.push_back({std::move(block), is_alike
+                                             ? messages_.back().targets
+                                             : std::make_shared<std::vector<metadata::QueueUid>>(
+                                                   targets.begin(), targets.end())});
+}
+
+void AtomicCommit::settle(const std::shared_ptr<QueueEndpoint>& source,
+                          std::vector<CommitSettlement> settlements, bool is_by_operator) {
+  source_ = source;
+  settlements_ = std::move(settlements);
+  is_by_operator_ = is_by_operator;
+}
+
+metadata::QueueUid AtomicCommit::protected_target() const {
+  if (!guard_) return 0;
+  for (const auto& [uid, load] : targets_)
+    if (const auto target = links_.queues.endpoint(uid); target && guard_->protects(target->def()))
+      return uid;
+  return 0;
+}
+
+std::size_t AtomicCommit::end_of_piece() const {
+  std::size_t end = sent_.messages;
+  for (std::size_t bytes = 0, copies = 0; end < messages_.size(); ++end) {
+    bytes += messages_[end].block->size();
+    copies += messages_[end].targets->size();
+    if (end != sent_.messages && (bytes > kPieceBytesMax || copies > kPieceCopiesMax)) break;
+  }
+  return end;
+}
+
+/// The guard judges a late batch by its queue, so a protected target is preferred as the anchor.
+void AtomicCommit::start(Done done) {
+  done_ = std::move(done);
+  if (!settlements_.empty()) {
+    anchor_ = source_;
+    return ask_for_room();
+  }
+  const metadata::QueueUid guarded = targets_.size() == 1 ? 0 : protected_target();
+  const auto target = links_.queues.endpoint(guarded != 0 ? guarded : targets_.begin()->first);
+  if (!target) return finish(CommitResult::unavailable);
+  anchor_ = target;
+  targets_.size() == 1 && end_of_piece() == messages_.size() ? send_whole(*target) : ask_for_room();
+}
+
+// ---- before the decision ------------------------------------------------------------------------
+
+void AtomicCommit::ask_for_room() {
+  unanswered_rooms_ = 1;
+  for (const auto& [uid, load] : targets_) {
+    const auto target = links_.queues.endpoint(uid);
+    if (!target) continue;
+    const QueueSettings settings = links_.settings_for(target->def());
+    if (settings.overflow == Overflow::drop_head ||
+        (!settings.max_length && !settings.max_length_bytes))
+      continue;
+    ++unanswered_rooms_;
+    target->request(
+        kNodeHolder, RoomQuery{load.count, load.body_bytes},
+        [self = shared_from_this()](const LeaderReply& reply) { self->on_room(reply); });
+  }
+  if (--unanswered_rooms_ == 0) send_piece();
+}
+
+void AtomicCommit::on_room(const LeaderReply& reply) {
+  if (reply.error == QueueError::none && !reply.has_room) room_ = CommitResult::full;
+  if (reply.error != QueueError::none && reply.error != QueueError::gone &&
+      room_ == CommitResult::stored)
+    room_ = CommitResult::unavailable;
+  if (--unanswered_rooms_ == 0) later(&AtomicCommit::send_piece);
+}
+
+// ---- the pieces ---------------------------------------------------------------------------------
+
+/// One record of one queue is atomic by itself, and takes one round.
+void AtomicCommit::send_whole(QueueEndpoint& target) {
+  std::size_t bytes = 0;
+  std::vector<RecordRef> records;
+  records.reserve(messages_.size());
+  for (const RoutedMessage& message : messages_) {
+    records.push_back(
+        {static_cast<std::uint32_t>(records.size()), static_cast<std::uint32_t>(bytes)});
+    bytes += message.block->size();
+  }
+  const bool is_alone = messages_.size() == 1;
+  BlockRef block = is_alone ? messages_.front().block : Block::make(bytes, kEntryFront);
+  if (!is_alone)
+    for (const RoutedMessage& message : messages_)
+      std::memcpy(block->append(message.block->size()), message.block->data(),
+                  message.block->size());
+  for (const RecordRef& record : records)
+    set_arrival(block->data() + record.offset, static_cast<std::uint64_t>(links_.clock.wall_ms()));
+  has_sent_decision_ = true;
+  send(target, std::move(block), records, {.limits = PublishTerms::Limits::all_or_none});
+}
+
+std::vector<CommitSettlement> AtomicCommit::take_settlements() {
+  std::vector<CommitSettlement> part;
+  for (std::size_t room = kPieceDeliveriesMax;
+       room > 0 && sent_.settlements < settlements_.size();) {
+    const auto& [holder, how, all] = settlements_[sent_.settlements];
+    const auto rest = std::span(all).subspan(sent_.positions);
+    const auto positions = rest.first(std::min(room, rest.size()));
+    part.push_back({holder, how, {positions.begin(), positions.end()}});
+    room -= positions.size();
+    sent_.positions += positions.size();
+    if (sent_.positions != all.size()) continue;
+    sent_.positions = 0;
+    ++sent_.settlements;
+  }
+  return part;
+}
+
+/// The settlements go with the last pieces, so an interrupted commit rarely holds deliveries up.
+void AtomicCommit::send_piece() {
+  if (room_ != CommitResult::stored) return finish(room_);
+  const auto anchor = anchor_.lock();
+  if (!anchor || !links_.queues.endpoint(anchor->def().uid))
+    return finish(CommitResult::unavailable);
+  const std::size_t first = std::exchange(sent_.messages, end_of_piece());
+  BlockRef block = pack_parcel(std::span(messages_).subspan(first, sent_.messages - first),
+                               links_.clock.wall_ms());
+  links_.work.budget().pay(kMicrosecondOfWork + std::ssize(block->bytes()) / 4);
+  for (std::size_t n = first; n < sent_.messages; ++n) messages_[n].block.reset();
+  CommitPiece piece{commit_id(links_.node, links_.heir), sent_.pieces++, false, is_by_operator_,
+                    links_.heir};
+  if (sent_.messages == messages_.size()) piece.settlements = take_settlements();
+  has_sent_decision_ = piece.decides =
+      sent_.messages == messages_.size() && sent_.settlements == settlements_.size();
+  const RecordRef record{0, 0};
+  send(*anchor, std::move(block), {&record, 1}, {.commit = std::move(piece)});
+}
+
+void AtomicCommit::send(QueueEndpoint& queue, BlockRef block, std::span<const RecordRef> records,
+                        PublishTerms terms) {
+  const PublishBatchRef batch(new PublishBatch(std::make_shared<Receipt>(shared_from_this())));
+  batch->block = std::move(block);
+  batch->count = static_cast<std::uint32_t>(records.size());
+  batch->terms = std::make_shared<const PublishTerms>(std::move(terms));
+  batch->begun_ms = links_.clock.steady_ms();
+  if (has_sent_decision_) batch->order_guard = guard_;
+  batch->expect();
+  queue.publish(*batch, records);
+  batch->answered();
+}
+
+/// Only a refusal with one of two reasons is certain. Any other may follow a lost answer.
+void AtomicCommit::on_answer(const PublishBatch& batch) {
+  if (batch.rejected.empty() && !batch.lost)
+    return has_sent_decision_ ? finish(CommitResult::stored) : later(&AtomicCommit::send_piece);
+  for (const Refusal& refusal : batch.refusals) {
+    if (refusal.reason == RefusalReason::maxlen) return finish(CommitResult::full);
+    if (refusal.reason == RefusalReason::not_held) return finish(CommitResult::not_held);
+  }
+  finish(has_sent_decision_ ? CommitResult::unknown : CommitResult::unavailable);
+}
+
+/// A queue that is giving its answer must not be called.
+void AtomicCommit::later(void (AtomicCommit::*step)()) {
+  links_.work.add([self = shared_from_this(), step] {
+    ((*self).*step)();
+    return false;
+  });
+}
+
+// ---- the end ------------------------------------------------------------------------------------
+
+void AtomicCommit::hand_over() {
+  done_ = nullptr;
+  const auto source = source_.lock();
+  if (!source || has_ended_) return;
+  is_handed_over_ = true;
+  for (const auto& [holder, how, positions] : settlements_)
+    source->request(holder, HandOver{links_.heir, positions}, {});
+}
+
+void AtomicCommit::release_heir() {
+  if (const auto source = source_.lock()) source->release(links_.heir);
+}
+
+void AtomicCommit::finish(CommitResult result) {
+  has_ended_ = true;
+  if (is_handed_over_) later(&AtomicCommit::release_heir);
+  if (done_) std::exchange(done_, nullptr)(result);
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,106 @@
+#pragma once
+// One transaction on its way from a client's node to the queues, which takes effect whole or not at
+// all. queue/once/README.md describes the steps. Pure. Owner: the broker's thread.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "base/turn/work_line.h"
+#include "node/queues/queue/once/parcel.h"
+#include "node/queues/queue/queue_api.h"
+
+namespace warren::broker {
+
+class Queues;
+
+enum class CommitResult : std::uint8_t {
+  stored,       ///< every target has its messages, and the settlements are final
+  full,         ///< nothing was committed, because a target has no room
+  not_held,     ///< nothing was committed, because a delivery has gone back to its queue
+  unavailable,  ///< nothing was committed, because a queue is unavailable
+  unknown,      ///< all or nothing was committed
+};
+
+/// The object owns itself from start() until the result is known, so it may outlive its client.
+/// Requires: the feature flag atomic_transfers.
+class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
+ public:
+  struct Links {
+    Queues& queues;
+    WorkLine& work;
+    const Clock& clock;
+    std::function<QueueSettings(const metadata::QueueDef&)> settings_for;
+    HolderId heir;  ///< a holder that nothing else uses; it also makes the commit's id unique
+    Origin node;
+  };
+  using Done = std::function<void(CommitResult)>;
+
+  explicit AtomicCommit(Links links) : links_(std::move(links)) {}
+
+  /// Whether the queue can be a target, or the source of the settled deliveries.
+  static bool takes_part(const metadata::QueueDef& def) {
+    return def.moves() && def.type != metadata::QueueType::stream;
+  }
+
+  /// `block` has one record. `targets` is not empty.
+  void add(BlockRef block, std::span<const metadata::QueueUid> targets);
+  void settle(const std::shared_ptr<QueueEndpoint>& source,
+              std::vector<CommitSettlement> settlements, bool is_by_operator = false);
+  /// For a commit without settlements, as PublishBatch::order_guard.
+  void guard_order(std::shared_ptr<OrderGuard> guard) { guard_ = std::move(guard); }
+  bool empty() const { return messages_.empty() && settlements_.empty(); }
+  /// Whether the guard protects the order in some target.
+  bool is_order_protected() const { return protected_target() != 0; }
+
+  /// `done` may be called at once, or from within a queue, which it must not call.
+  /// Requires: !empty().
+  void start(Done done);
+  /// The client is leaving, and its holders are about to be released. The commit keeps its
+  /// deliveries until it has ended. `done` is not called any more.
+  void hand_over();
+
+ private:
+  class Receipt;
+  struct Load {
+    std::uint64_t count{0}, body_bytes{0};
+  };
+
+  metadata::QueueUid protected_target() const;
+  /// The end of the messages that the next piece holds.
+  std::size_t end_of_piece() const;
+  void ask_for_room();
+  void on_room(const LeaderReply& reply);
+  void send_whole(QueueEndpoint& target);
+  void send_piece();
+  std::vector<CommitSettlement> take_settlements();
+  void send(QueueEndpoint& queue, BlockRef block, std::span<const RecordRef> records,
+            PublishTerms terms);
+  void on_answer(const PublishBatch& batch);
+  void later(void (AtomicCommit::*step)());
+  void finish(CommitResult result);
+  void release_heir();
+
+  const Links links_;
+  std::vector<RoutedMessage> messages_;
+  std::map<metadata::QueueUid, Load> targets_;
+  std::weak_ptr<QueueEndpoint> source_;  // The queues own the batches that own this object.
+  std::vector<CommitSettlement> settlements_;
+  std::shared_ptr<OrderGuard> guard_;
+  std::weak_ptr<QueueEndpoint> anchor_;
+  Done done_;
+  /// How far the pieces have come.
+  struct Sent {
+    std::uint32_t pieces{0};
+    std::size_t messages{0}, settlements{0}, positions{0};
+  } sent_;
+  std::size_t unanswered_rooms_{0};
+  CommitResult room_{CommitResult::stored};
+  bool is_by_operator_{false}, has_sent_decision_{false}, is_handed_over_{false}, has_ended_{false};
+};
+
+}  // namespace warren::broker

@@ -1,0 +1,82 @@
+#include "node/queues/queue/once/parcel.h"
+
+#include <string>
+#include <string_view>
+
+#include "node/queues/queue/varint.h"
+
+namespace warren::broker {
+namespace {
+
+constexpr std::uint8_t kParcelVersion = 1;
+
+std::string encode_routes(std::span<const RoutedMessage> messages) {
+  std::string routes(1, static_cast<char>(kParcelVersion));
+  put_varint(routes, messages.size());
+  for (std::size_t first = 0, end = 0; first < messages.size(); first = end) {
+    const auto& targets = messages[first].targets;
+    while (end < messages.size() && messages[end].targets == targets) ++end;
+    put_varint(routes, end - first);
+    put_varint(routes, targets->size());
+    for (const metadata::QueueUid uid : *targets) put_varint(routes, uid);
+  }
+  return routes;
+}
+
+/// Lists the records of each target by their numbers. Their offsets are not known yet.
+void take_routes(ByteReader& in, OpenParcel& parcel) {
+  const std::uint64_t count = take_varint(in);
+  if (count > in.remaining() / sizeof(RecordHeader)) in.fail();
+  while (in.ok() && parcel.count < count) {
+    const std::uint64_t alike = take_varint(in);
+    if (alike == 0 || alike > count - parcel.count) return in.fail();
+    for (std::uint64_t left = take_varint(in); left > 0 && in.ok(); --left) {
+      std::vector<RecordRef>& part = parcel.parts[take_varint(in)];
+      for (std::uint32_t n = 0; n < alike; ++n) part.push_back({parcel.count + n, 0});
+    }
+    parcel.count += static_cast<std::uint32_t>(alike);
+  }
+}
+
+}  // namespace
+
+BlockRef pack_parcel(std::span<const RoutedMessage> messages, Millis wall_ms) {
+  constexpr std::string_view kNoProperties{"\0\0", 2};
+  const std::string routes = encode_routes(messages);
+  std::size_t bytes = routes.size();
+  for (const RoutedMessage& message : messages) bytes += message.block->size();
+  RecordHeader header{};
+  header.body_size = static_cast<std::uint32_t>(bytes);
+  header.flags = kPersistent;
+  header.timestamp_ms = static_cast<std::uint64_t>(wall_ms);
+  header.expiration_ms = kNoExpiration;
+  BlockRef block = Block::make(record_bytes(0, 0, kNoProperties.size(), bytes), kEntryFront);
+  char* at = append_record(*block, header, "", "", kNoProperties);
+  at += routes.copy(at, routes.size());
+  for (const RoutedMessage& message : messages)
+    at += message.block->bytes().copy(at, message.block->size());
+  return block;
+}
+
+std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms) {
+  ByteReader in(parcel.body());
+  OpenParcel open;
+  if (in.u8() != kParcelVersion) return std::nullopt;
+  take_routes(in, open);
+  if (!in.ok()) return std::nullopt;
+  if (open.count == 0) return open;
+  open.block = Block::copy_of(in.bytes(in.remaining()), kEntryFront);
+  std::vector<std::uint32_t> offsets;
+  offsets.reserve(open.count);
+  for (std::size_t at = 0; offsets.size() < open.count;
+       at += MessageView(open.block->data() + at).record_size()) {
+    if (!MessageView::valid(open.block->bytes().substr(at))) return std::nullopt;
+    set_arrival(open.block->data() + at, static_cast<std::uint64_t>(wall_ms));
+    offsets.push_back(static_cast<std::uint32_t>(at));
+  }
+  for (auto& [target, records] : open.parts)
+    for (RecordRef& record : records) record.offset = offsets[record.number];
+  return open;
+}
+
+}  // namespace warren::broker

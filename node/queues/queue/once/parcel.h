@@ -1,0 +1,35 @@
+#pragma once
+// A parcel is a hidden message whose body holds some messages of a transaction, with their targets.
+// ../formats.md describes the bytes. Pure.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "node/queues/queue/publishing/publish_batch.h"
+
+namespace warren::broker {
+
+/// A message of a transaction.
+struct RoutedMessage {
+  BlockRef block;  ///< with one record
+  /// Consecutive messages with the same targets share the list.
+  std::shared_ptr<const std::vector<metadata::QueueUid>> targets;
+};
+
+/// Returns a block whose only record is the parcel.
+BlockRef pack_parcel(std::span<const RoutedMessage> messages, Millis wall_ms);
+
+struct OpenParcel {
+  BlockRef block;  ///< has the messages, which arrive now; null if there are none
+  std::uint32_t count{0};
+  std::map<metadata::QueueUid, std::vector<RecordRef>> parts;  ///< by target
+};
+/// Returns nothing if the parcel is malformed.
+std::optional<OpenParcel> open_parcel(const MessageView& parcel, Millis wall_ms);
+
+}  // namespace warren::broker
