@@ -34,6 +34,8 @@
   FLAG(copy_repair, stable, "a damaged copy of a queue is repaired from the other copies")         \
   FLAG(data_stamps, stable,                                                                        \
        "a node whose data went back in time is detected before it leads or votes")                 \
+  FLAG(deduplication_window, stable,                                                               \
+       "a queue may drop the publishes that are repeated within a time")                           \
   FLAG(delayed_messages, stable, "exchanges of type x-delayed-message hold messages back")         \
   FLAG(delayed_release, stable, "a delayed message may be released before it is due")              \
   FLAG(delivery_marks, stable,                                                                     \

@@ -27,6 +27,7 @@ constexpr std::array<UseFacts, kMemoryUses> kUses{{
     {"resident_bodies", 8},
     {"message_groups", 8, 80},
     {"delayed_messages", 64},
+    {"fingerprints", 12, 80},
     {"absent_nodes", 4},
     {"catch_ups", 4},
     {"listings", 8},

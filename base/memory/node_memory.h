@@ -24,6 +24,7 @@ enum class MemoryUse : std::uint8_t {
   resident_bodies,   ///< bodies that queues and streams keep in memory
   message_groups,    ///< the keys of the messages that queues look at ahead of their consumers
   delayed_messages,  ///< the indexes of exchanges that delay or deduplicate
+  fingerprints,      ///< of the publishes in the deduplication windows of queues
   absent_nodes,      ///< messages that are kept for nodes that are away
   catch_ups,         ///< log entries and snapshots for copies that are behind
   listings,          ///< answers for the tools and the HTTP API

@@ -124,6 +124,8 @@ inline constexpr QueueArgument kRows[] = {
     {"x-message-deduplication",         kNotStream,  kSwitch,   {},            kArgument, risk::kDrops,
      {"x-message-deduplication", kNotStream, kBoolean, "deduplication switch"}},
     {"x-deduplication-header",          kEvery,      kText,     {},            kArgument, risk::kDrops},
+    {"x-deduplication-window",          kNotStream,  kExpiry,   {},            kArgument, risk::kDrops,
+     {"deduplication-window", kNotStream, kSize, "deduplication window in milliseconds", Operators::decide}},
     {"x-delayed-retry-type",            kNotStream,  kRetry,    {},            kArgument, risk::kOrder,
      {"delayed-retry-type", kNotStream, kRetry, "delayed retry type", Operators::decide}},
     {"x-delayed-retry-min",             kNotStream,  kCount,    {},            kArgument, risk::kOrder,

@@ -13,7 +13,7 @@ released:
           queue_safeguards, requeue_to]
   0.6.0: [consumer_grace, delayed_release, message_groups, stream_compaction]
   0.7.0: [altered_queues, delivery_pace, logged_backlogs, offset_times, partial_snapshots, purge_ids, stored_keys]
-  0.8.0: [atomic_transfers]
+  0.8.0: [atomic_transfers, deduplication_window]
 
 # Optional sentences that follow a flag's own description.
 notes:
@@ -30,6 +30,7 @@ notes:
   delayed_messages: See [delayed messages](../develop/exchanges.md#delayed-messages).
   delayed_release: See [cancelling delayed messages](../develop/exchanges.md#cancelling-delayed-messages).
   delivery_marks: See [redelivered messages](../develop/consuming.md#the-flag-redelivered).
+  deduplication_window: See [exactly once](../develop/exactly-once.md).
   delivery_pace: See [pacing a queue](../develop/consuming.md#pace-a-queue).
   encrypted_links: See [encryption between nodes](../operate/cluster-encryption.md).
   inert_queues: See [inert queues](../operate/backup.md#inert-queues).

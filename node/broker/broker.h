@@ -25,6 +25,7 @@
 #include "node/broker/login_counts.h"
 #include "node/broker/message_counts.h"
 #include "node/broker/oversight/unroutable_keys.h"
+#include "node/broker/publish_fingerprint.h"
 #include "node/queues/pipe/pipes.h"
 #include "node/broker/policies/policy_choices.h"
 #include "node/queues/queue/queue_stores.h"
@@ -298,6 +299,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void size_changed(metadata::QueueUid uid) override;
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
+  MessageKey fingerprint_of(const MessageView& message) const override { return publish_fingerprint(message); }
   bool awaits_letters_of(metadata::QueueUid uid) const override { return queue_deleter_.debts().is_awaited(uid); }
   void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }
   std::vector<std::uint64_t> member_ids() const override;

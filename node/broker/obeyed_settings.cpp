@@ -40,6 +40,7 @@ QueueSettings active_settings(const metadata::Catalogue& catalogue, const metada
         ends_with_session(def, catalogue) ? std::nullopt : effective_settings(def, {}).expires_ms;
   settings.deduplicates =
       settings.deduplicates && catalogue.has_flag(Feature::message_deduplication);
+  if (!catalogue.has_flag(Feature::deduplication_window)) settings.deduplication_window_ms = 0;
   // An older member could read neither the time of a retry nor the mark of a dead letter.
   if (!catalogue.has_flag(Feature::delayed_messages)) settings.retry.reset();
   settings.marks_dead =

@@ -159,6 +159,7 @@ Result<void> MessageWriter::open_record(std::string_view props) {
   open_.at = append_record(*batch_->block, header, exchange_, key_, props, now - front);
   open_.end = open_.at + (now - front);
   open_.writing = true;
+  batch_->has_ids |= !checked_.scan().message_id.empty();
   return {};
 }
 
@@ -356,7 +357,7 @@ void MessageWriter::publish_kept(KeptPublishes& messages,
       open_.offset = static_cast<std::uint32_t>(batch_->block->size());
       std::memcpy(batch_->block->append(size), kept.block->data(), size);
     }
-    batch_->in_tx = true;
+    batch_->in_tx = batch_->has_ids = true;
     batch_->first_seq = 0;
     if (!are_stored) set_arrival(batch_->block->data() + open_.offset, arrival);
     if (hand_over(own_route_) == Outcome::returned) returned(finished());
@@ -398,6 +399,7 @@ void MessageWriter::flush_batch() {
     const auto done = static_cast<std::size_t>(open_.at - record);
     const std::size_t whole = MessageView(record).record_size();
     batch_ = open_batch(Block::make(kBlockMax, kEntryFront));
+    batch_->has_ids = batch->has_ids;
     char* at = batch_->block->append(whole);
     std::memcpy(at, record, done);
     batch->block->shrink_to(std::exchange(open_.offset, 0));
@@ -443,6 +445,7 @@ std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch, BatchCost& cost
   const bool awaits_confirm = !batch.is_abandoned() && !batch.is_unconfirmed && !only_counts_;
   const bool is_late = awaits_confirm && order().is_input_late(caller_);
   if (awaits_confirm) batch.order_guard = outage_.order;
+  if (batch.has_ids) batch.publisher_tag = order().current_tag();
   FlowControl& flow = caller_.broker().flow();
   // Late input is judged at once.
   const FanOuts::Source source{batch, is_late ? 1 : dirty_.size(), caller_.connection(),

@@ -2,9 +2,11 @@
 
 #include <utility>
 
+#include "base/feature_list.h"
 #include "base/text.h"
 #include "cluster/metadata/session_queues.h"
 #include "node/broker/obeyed_settings.h"
+#include "node/broker/routing/stable_hash.h"
 #include "node/clients/caller.h"
 
 namespace warren::broker {
@@ -49,6 +51,16 @@ bool PublisherOrder::has_publisher_left() const {
 
 bool PublisherOrder::may_publisher_have_moved() const {
   return is_resumable_ && !broker_.env().freshness().is_current;
+}
+
+std::uint32_t PublisherOrder::current_tag() {
+  if (tag != 0 || connection_ == 0 || !broker_.catalogue().has_flag(Feature::deduplication_window))
+    return tag;
+  const std::uint64_t node =
+      routing::stable_mix(broker_.options().self) + broker_.pipes().incarnation();
+  return tag = static_cast<std::uint32_t>(
+                   routing::stable_mix(routing::stable_mix(node) + broker_.next_holder())) |
+               1U;
 }
 
 void PublisherOrder::refuse(PublishBatch& batch, std::span<const RecordRef> records,

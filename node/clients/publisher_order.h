@@ -28,6 +28,9 @@ class PublisherOrder final : public OrderGuard,
   /// Whether the messages that the caller publishes now are late already.
   bool is_input_late(const Caller& caller) const;
 
+  /// The value for PublishBatch::publisher_tag.
+  std::uint32_t current_tag();
+
   bool protects(const metadata::QueueDef& queue) const override;
   bool has_publisher_left() const override;
   bool may_publisher_have_moved() const override;

@@ -106,10 +106,12 @@ bool TransactionCommit::take_settlements() {
       settlements.back().positions.push_back(one.position);
     }
   }
-  if (source)
+  if (source) {
     atomic_->settle(source, std::move(settlements));
-  else
-    atomic_->guard_order(links_.writer.order().shared_from_this());
+  } else {
+    PublisherOrder& order = links_.writer.order();
+    atomic_->set_publisher(order.shared_from_this(), order.current_tag());
+  }
   return true;
 }
 

@@ -51,8 +51,11 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   void add(BlockRef block, std::span<const metadata::QueueUid> targets);
   void settle(const std::shared_ptr<QueueEndpoint>& source,
               std::vector<CommitSettlement> settlements, bool is_by_operator = false);
-  /// For a commit without settlements, as PublishBatch::order_guard.
-  void guard_order(std::shared_ptr<OrderGuard> guard) { guard_ = std::move(guard); }
+  /// For a commit without settlements, as PublishBatch::order_guard and publisher_tag.
+  void set_publisher(std::shared_ptr<OrderGuard> guard, std::uint32_t tag) {
+    guard_ = std::move(guard);
+    publisher_tag_ = tag;
+  }
   bool empty() const { return messages_.empty() && settlements_.empty(); }
   /// Whether the guard protects the order in some target.
   bool is_order_protected() const { return protected_target() != 0; }
@@ -91,6 +94,7 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   std::weak_ptr<QueueEndpoint> source_;  // The queues own the batches that own this object.
   std::vector<CommitSettlement> settlements_;
   std::shared_ptr<OrderGuard> guard_;
+  std::uint32_t publisher_tag_{0};
   std::weak_ptr<QueueEndpoint> anchor_;
   Done done_;
   /// How far the pieces have come.

@@ -195,6 +195,9 @@ class Queues final : public QueueHost,
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override {
     return links_.owner.key_of(queue, message);
   }
+  MessageKey fingerprint_of(const MessageView& message) const override {
+    return links_.owner.fingerprint_of(message);
+  }
   void want_delete(QueueEndpoint& queue, std::string_view) override {
     links_.owner.unused(queue.def().uid);
   }
@@ -208,6 +211,9 @@ class Queues final : public QueueHost,
   }
   MemoryAccount* message_groups_account() override {
     return &links_.node_memory.account(MemoryUse::message_groups);
+  }
+  MemoryAccount* fingerprints_account() override {
+    return &links_.node_memory.account(MemoryUse::fingerprints);
   }
   void free_in_steps(const std::function<bool()>& step) override;
   void post(const std::function<void()>& task) override;

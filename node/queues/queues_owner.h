@@ -37,9 +37,10 @@ class QueuesOwner {
   /// Routes a dead letter or a due delayed message. With `tell`, any obstacle is logged.
   virtual Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason,
                            bool tell) = 0;
-  /// As QueueHost::due_ms and key_of.
+  /// As QueueHost::due_ms, key_of and fingerprint_of.
   virtual Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const = 0;
   virtual MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const = 0;
+  virtual MessageKey fingerprint_of(const MessageView& message) const = 0;
   /// As QueueHost::holds_queues.
   virtual bool holds_queues() const = 0;
   virtual bool has_other_members() const = 0;

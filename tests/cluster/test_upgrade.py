@@ -62,7 +62,7 @@ def test_CLU_25_flags_of_one_release(bed):
        ["altered_queues", "atomic_transfers",
         "body_references", "body_tables", "compared_replicas", "compat_level", "compat_level_4_3",
         "connection_queues", "consumer_grace", "copied_routes", "copy_digests", "copy_repair",
-        "data_stamps", "delayed_messages",
+        "data_stamps", "deduplication_window", "delayed_messages",
         "delayed_release", "delivery_marks", "delivery_pace",
         "encrypted_links", "extended_arguments", "inert_queues", "local_owners", "log_terms", "logged_backlogs",
         "message_deduplication", "message_groups", "message_restore", "metadata_leases",

@@ -257,6 +257,8 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
   out.grouping = effective_grouping(queue, merged);
   out.requeues_to_back = !out.grouping && merged.word(queue_argument("x-requeue-to")) == "back";
   out.deduplicates = merged.boolean(queue_argument("x-message-deduplication")).value_or(false);
+  out.deduplication_window_ms =
+      std::clamp<std::int64_t>(merged.integer(queue_argument("x-deduplication-window")).value_or(0), 0, kExpiryMaxMs);
   const FieldValue* single = queue.arguments.find(queue_argument("x-single-active-consumer").name);
   out.single_active = single != nullptr && single->as_bool().value_or(false);
   // Quorum queues need reject-publish for at-least-once dead-lettering, as in RabbitMQ.

@@ -251,6 +251,7 @@ Result<void> check_policy_flags(const metadata::PolicyDef& policy,
       {"protected", Feature::queue_safeguards},
       {"stuck-after", Feature::queue_safeguards},
       {"group-by", Feature::message_groups},
+      {"deduplication-window", Feature::deduplication_window},
       {"max-delivery-rate", Feature::delivery_pace},
       {"max-unacked", Feature::delivery_pace},
       {"requeue-to", Feature::requeue_to}};

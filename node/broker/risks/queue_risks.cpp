@@ -144,6 +144,12 @@ FoundRisk judge_dead_letter_strategy(const JudgedState& before, const JudgedStat
                  risk::kDrops, "Dead letters that no target takes are no longer kept.");
 }
 
+FoundRisk judge_deduplication_window(const JudgedState& before, const JudgedState& after) {
+  const std::int64_t window = after.settings.deduplication_window_ms;
+  return risk_if(window > before.settings.deduplication_window_ms, risk::kDrops,
+                 "A publish is dropped if it repeats one of the last {} ms.", window);
+}
+
 FoundRisk judge_deduplication(const JudgedState& before, const JudgedState& after) {
   const std::string_view header = routing::key_header_of(after.queue.def.arguments);
   const bool is_as_before =
@@ -268,6 +274,7 @@ constexpr RiskRule kRiskRules[] = {
     {judge_dead_letter_route, {"x-dead-letter-exchange", "x-dead-letter-routing-key"}},
     {judge_dead_letter_strategy, {"x-dead-letter-strategy"}},
     {judge_deduplication, {"x-message-deduplication", "x-deduplication-header"}},
+    {judge_deduplication_window, {"x-deduplication-window"}},
     {judge_type, {"x-queue-type"}},
     {judge_priorities, {"x-max-priority"}},
     {judge_single_active, {"x-single-active-consumer"}},

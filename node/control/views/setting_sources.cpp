@@ -111,6 +111,9 @@ json::object message_settings(metadata::QueueType type, const broker::QueueSetti
     out["delivery-limit"] = setting_or_null(settings.delivery_limit);
   out["single-active-consumer"] = settings.single_active;
   out["message-deduplication"] = settings.deduplicates;
+  out["deduplication-window"] = nullptr;
+  if (settings.deduplication_window_ms != 0)
+    out["deduplication-window"] = settings.deduplication_window_ms;
   out["group-by"] = nullptr;
   out["group-window"] = nullptr;
   if (settings.grouping) {

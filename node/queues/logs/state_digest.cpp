@@ -27,6 +27,8 @@ std::uint64_t digest_of(const broker::Recorded& queue) {
     digest = digest_with(digest, {member, roles});
   if (!queue.received.empty()) digest = digest_with(digest, {queue.received.range_count()});
   if (!queue.parcels.empty()) digest = digest_with(digest, {queue.parcels.count()});
+  if (const std::size_t count = queue.fingerprints.size(); count != 0)
+    digest = digest_with(digest, {count, queue.fingerprints.at(count - 1).high});
   broker::Range range = queue.live.next_from(0);
   for (int n = 0; n < kOldest && range.end != 0; ++n, range = queue.live.next_from(range.end))
     digest = digest_with(digest, {range.first, range.end});

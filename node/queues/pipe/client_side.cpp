@@ -90,9 +90,9 @@ void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool w
     }
     last_written_ = entry.id;
     last_cut_ = link_.cuts();
-    if (entry.batch->terms) [[unlikely]] {
+    if (entry.batch->terms || entry.batch->publisher_tag != 0) {
       Out terms = op(Op::terms);
-      put_terms(terms, *entry.batch->terms);
+      put_terms(terms, *entry.batch);
     }
   }
   const std::uint64_t sequence = entry.batch->origin.sequence;

@@ -141,12 +141,6 @@ bool HomeSide::on_block(In& in, bool same) {
   return true;
 }
 
-bool HomeSide::on_terms(In& in) {
-  auto terms = std::make_shared<const PublishTerms>(take_terms(in, base_));
-  if (open_ != nullptr) open_->batch().terms = std::move(terms);
-  return in.ok() && (open_ != nullptr || repeated_ != 0);
-}
-
 bool HomeSide::on_publish(In& in, Op op) {
   const metadata::QueueUid uid = in.num();
   const std::uint64_t sequence = op == Op::publish ? 0 : in.num();
@@ -457,7 +451,11 @@ void HomeSide::end_queue(std::uint64_t request, metadata::QueueUid uid, Question
 bool HomeSide::on_op(Op op, In& in) {
   if (is_publish(op)) return on_publish(in, op);
   if (op == Op::block || op == Op::same_block) return on_block(in, op == Op::same_block);
-  if (op == Op::terms) return on_terms(in);
+  if (op == Op::terms) {
+    PublishBatch repeated(nullptr);
+    take_terms(in, base_, open_ != nullptr ? open_->batch() : repeated);
+    return in.ok();
+  }
   finish_batch();
   switch (op) {
     case Op::subscribe: return on_subscribe(in);

@@ -152,7 +152,6 @@ class HomeSide {
   bool take_holder(In& in, HolderId& holder) const;
   void finish_batch();
   bool on_block(In& in, bool same);
-  bool on_terms(In& in);
   bool on_publish(In& in, Op op);
   bool on_attach(In& in, Op op);
   /// Why there is no queue of that uid here.

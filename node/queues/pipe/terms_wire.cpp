@@ -1,11 +1,13 @@
 #include "node/queues/pipe/terms_wire.h"
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 
 namespace warren::broker::pipe {
 namespace {
 
-enum TermsFlags : std::uint8_t { kHasTransfer = 1, kHasCommit = 2 };
+enum TermsFlags : std::uint8_t { kHasTransfer = 1, kHasCommit = 2, kHasTerms = 4 };
 enum PieceFlags : std::uint8_t { kPieceDecides = 1, kPieceIsByOperator = 2 };
 /// A number stays far below this, so that a range around it cannot wrap.
 constexpr std::uint64_t kTransferNumberMax = std::uint64_t{1} << 62;
@@ -64,21 +66,26 @@ CommitPiece take_piece(In& in, HolderId first_holder) {
 
 }  // namespace
 
-void put_terms(Out& out, const PublishTerms& terms) {
-  out.u8((terms.transfer ? kHasTransfer : 0) | (terms.commit ? kHasCommit : 0));
+void put_terms(Out& out, const PublishBatch& batch) {
+  out.num(batch.publisher_tag);
+  if (!batch.terms) return out.u8(0);
+  const PublishTerms& terms = *batch.terms;
+  out.u8(kHasTerms | (terms.transfer ? kHasTransfer : 0) | (terms.commit ? kHasCommit : 0));
   out.num(static_cast<std::uint64_t>(terms.limits));
   if (terms.transfer) put_transfer(out, *terms.transfer);
   if (terms.commit) put_piece(out, *terms.commit);
 }
 
-PublishTerms take_terms(In& in, HolderId first_holder) {
+void take_terms(In& in, HolderId first_holder, PublishBatch& batch) {
   using Limits = PublishTerms::Limits;
-  PublishTerms terms;
+  batch.publisher_tag = static_cast<std::uint32_t>(in.num(UINT32_MAX));
   const std::uint8_t flags = in.u8();
-  terms.limits = static_cast<Limits>(in.num(static_cast<std::uint64_t>(Limits::waived)));
-  if ((flags & kHasTransfer) != 0) terms.transfer = take_transfer(in);
-  if ((flags & kHasCommit) != 0) terms.commit = take_piece(in, first_holder);
-  return terms;
+  if ((flags & kHasTerms) == 0) return;
+  auto terms = std::make_shared<PublishTerms>();
+  terms->limits = static_cast<Limits>(in.num(static_cast<std::uint64_t>(Limits::waived)));
+  if ((flags & kHasTransfer) != 0) terms->transfer = take_transfer(in);
+  if ((flags & kHasCommit) != 0) terms->commit = take_piece(in, first_holder);
+  batch.terms = std::move(terms);
 }
 
 }  // namespace warren::broker::pipe

@@ -5,8 +5,9 @@
 
 namespace warren::broker::pipe {
 
-void put_terms(Out& out, const PublishTerms& terms);
+/// Writes the batch's terms, which may be null, and its publisher's tag.
+void put_terms(Out& out, const PublishBatch& batch);
 /// The holders of the session begin at `first_holder`.
-PublishTerms take_terms(In& in, HolderId first_holder);
+void take_terms(In& in, HolderId first_holder, PublishBatch& batch);
 
 }  // namespace warren::broker::pipe

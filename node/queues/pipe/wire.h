@@ -121,7 +121,7 @@ enum class Op : std::uint8_t {
   request = 29,     ///< version 7: request or 0, uid, holder, LeaderRequest
   report = 45,      ///< version 7: uid, term, Attachment
   ask_until = 47,   ///< version 8: as ask, then a deadline (wall time), and the number of a purge or 0
-  terms = 48,       ///< PublishTerms of the preceding block; needs the feature flag atomic_transfers
+  terms = 48,       ///< terms_wire.h, for the preceding block; needs the feature flag atomic_transfers or deduplication_window
   // both ways
   reply = 20,       ///< token, record: a direct reply
   reply_known = 21, ///< request, token

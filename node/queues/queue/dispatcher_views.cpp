@@ -74,6 +74,7 @@ void Dispatcher::fill(QueueStats& stats) {
   stats.pinned_bytes = unacked.logged.bytes;
   stats.waiting_commits = unready_.outbox().waiting_commits();
   stats.parcel_bytes = unready_.outbox().bytes();
+  if (const RecentPublishes* window = enqueuer_.window()) stats.fingerprints = window->size();
   stats.consumers = consumers_.size();
   stats.has_priorities = stats.ready + stats.unacked != 0 && state_.ledger.runs().may_have_priorities();
   if (state_.gate.is_paused()) stats.state = "paused";

@@ -16,6 +16,7 @@ Enqueuer::Enqueuer(QueueState& state, Departures& departures, DeadLetterSender& 
 void Enqueuer::make_indexes(DeadLetterSender& dead_letters) {
   if (state_.settings->passive) return;
   indexes_ = std::make_unique<Indexes>(state_);
+  indexes_->has_keys = state_.settings->deduplicates;
   if (state_.settings->delays)
     indexes_->delayed = std::make_unique<DelaySchedule>(state_, dead_letters, indexes_->reader,
                                                         indexes_->deduplicator);
@@ -27,6 +28,14 @@ void Enqueuer::settings_changed(DeadLetterSender& dead_letters) {
   begin_reading();
 }
 
+void Enqueuer::begin_reading() {
+  if (!indexes_ && state_.needs_window() && !state_.settings->passive)
+    indexes_ = std::make_unique<Indexes>(state_);
+  if (!indexes_) return;
+  indexes_->has_keys = state_.settings->deduplicates;
+  if (state_.settings->deduplicates || state_.settings->delays) indexes_->reader.begin();
+}
+
 LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> records,
                            const Consumers& consumers, bool awaited) {
   if (came_again(batch, records)) [[unlikely]]
@@ -35,7 +44,8 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
   const std::size_t came = records.size();
   if (batch.terms && batch.terms->transfer) [[unlikely]]
     records = left = without_received(state_, *batch.terms->transfer, records);
-  if (indexes_ && state_.settings->deduplicates) {
+  if (indexes_ &&
+      (state_.settings->deduplicates || state_.settings->deduplication_window_ms != 0)) {
     const std::size_t before = records.size();
     records = left = indexes_->deduplicator.without_duplicates(batch, records);
     state_.history().account.duplicates += before - records.size();
@@ -86,6 +96,7 @@ codec::RecordAnnex Enqueuer::annex_for(const PublishBatch& batch,
     annex.receipt = receipt_for(state_, *batch.terms->transfer, records);
   if (annex.receipt)
     annex.receipt->is_of_commit = batch.terms->limits == PublishTerms::Limits::waived;
+  if (indexes_) annex.fingerprints = indexes_->deduplicator.remember(records);
   return annex;
 }
 
@@ -104,7 +115,8 @@ LogIndex Enqueuer::append(PublishBatch& batch, std::span<const RecordRef> record
     const LogIndex at = state_.add_run(batch, records.first(n), deliverable, last,
                                        annex && !annex->empty() ? &*annex : nullptr);
     if (at != 0) index = at;
-    if (indexes_) note_run(batch, records.first(n), first);
+    if (indexes_ && (indexes_->has_keys || indexes_->delayed))
+      note_run(batch, records.first(n), first);
     if (mark != 0) departures_.restored(mark).note({first, first + n});
     records = records.subspan(n);
   }
@@ -141,24 +153,34 @@ LogIndex Enqueuer::as_safe_as_all() {
 /// deduplication at any time; the next publish notices this and starts reading the keys of the
 /// queued messages.
 bool Enqueuer::holds_up(PublishBatch& batch, std::span<const RecordRef> records) {
-  if (!indexes_ && !state_.settings->deduplicates) [[likely]]
+  const QueueSettings& settings = *state_.settings;
+  const bool drops_duplicates = settings.deduplicates || settings.deduplication_window_ms != 0;
+  if (!indexes_ && !drops_duplicates) [[likely]]
     return false;
-  if (!indexes_) {
-    if (state_.settings->passive) return false;
-    indexes_ = std::make_unique<Indexes>(state_);
+  if (!indexes_ && settings.passive) return false;
+  if (!indexes_) indexes_ = std::make_unique<Indexes>(state_);
+  if (!settings.delays &&
+      std::exchange(indexes_->has_keys, settings.deduplicates) != settings.deduplicates &&
+      settings.deduplicates) {
     begin_reading();
     state_.wants_pump = true;
   }
   if (!indexes_->deduplicator.holds_up_any()) {
-    if (!state_.settings->deduplicates && !state_.settings->delays) indexes_.reset();
-    if (!state_.settings->deduplicates || indexes_->reader.done()) return false;
+    if (!drops_duplicates && !settings.delays && !state_.needs_window()) indexes_.reset();
+    if (!drops_duplicates || is_ready()) return false;
   }
   indexes_->deduplicator.hold_up(batch, records);
+  state_.wants_pump |= !state_.waits;
   return true;
 }
 
+bool Enqueuer::is_ready() {
+  const RecentPublishes* const window = indexes_->deduplicator.window();
+  return indexes_->reader.done() && (window == nullptr || window->is_loaded());
+}
+
 std::vector<HeldUpPublish> Enqueuer::take_held_up(bool all) {
-  if (!indexes_ || (!indexes_->reader.done() && !all)) return {};
+  if (!indexes_ || (!all && !is_ready())) return {};
   return indexes_->deduplicator.take_held_up();
 }
 
@@ -175,7 +197,10 @@ void Enqueuer::note_run(const PublishBatch& batch, std::span<const RecordRef> re
 }
 
 bool Enqueuer::read_some(LiveSource& source) {
-  return indexes_->reader.read(source, [this](const MessageView& m, Position p) { note(m, p); });
+  const bool has_window = indexes_->deduplicator.pump_window();
+  if (indexes_->reader.done()) return has_window;
+  return has_window &&
+         indexes_->reader.read(source, [this](const MessageView& m, Position p) { note(m, p); });
 }
 
 }  // namespace warren::broker

@@ -35,12 +35,13 @@ class Enqueuer {
   /// A delaying queue that is no longer passive begins to read its due times.
   void settings_changed(DeadLetterSender& dead_letters);
   /// The queue has messages from a log: their due times and keys have to be read.
-  void begin_reading() {
-    if (indexes_) indexes_->reader.begin();
-  }
-  /// Reads a bounded number of them. Returns true when all are known.
-  bool read_backlog(LiveSource& source) {
-    return !indexes_ || indexes_->reader.done() || read_some(source);
+  void begin_reading();
+  /// Reads a bounded number of them, and keeps the deduplication window up. Returns true when all
+  /// are known.
+  bool read_backlog(LiveSource& source) { return !indexes_ || read_some(source); }
+  /// Null unless the queue has a deduplication window.
+  const RecentPublishes* window() const {
+    return indexes_ ? indexes_->deduplicator.window_if_any() : nullptr;
   }
   /// Null unless the queue belongs to an exchange that holds messages back.
   DelaySchedule* delayed() const { return indexes_ ? indexes_->delayed.get() : nullptr; }
@@ -54,8 +55,10 @@ class Enqueuer {
     BacklogReader reader;
     Deduplicator deduplicator;
     std::unique_ptr<DelaySchedule> delayed;
+    bool has_keys{false};  ///< the reader has been told to read them
   };
 
+  bool is_ready();
   void make_indexes(DeadLetterSender& dead_letters);
   std::vector<RecordRef> admit(PublishBatch& batch, std::span<const RecordRef> records,
                                const Consumers& consumers, RestoreMark mark);

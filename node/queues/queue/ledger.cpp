@@ -471,14 +471,14 @@ bool Ledger::rest() {
   copy_->unrecorded.rest();
   if (copy_->appended.empty() || copy_->appended.back().index <= recorded_->index) copy_->appended.clear();
   return !led_ && runs_.empty() && dirty_.empty() && !recorded_->unfinished && recorded_->transfers.empty() &&
-         !recorded_->received.has_changed();
+         !recorded_->received.has_changed() && recorded_->fingerprints.is_blank();
 }
 
 std::size_t Ledger::memory_bytes() const {
   return sizeof *this + runs_.memory_bytes() + pager_.resident_bytes() +
          removed_.capacity() * sizeof(Range) + returned().memory_bytes() + waiting_.memory_bytes() +
          marks_.memory_bytes() + repeats_.memory_bytes() +
-         (recorded_ ? recorded_->transfers.memory_bytes() + recorded_->received.memory_bytes() : 0);
+         (recorded_ ? recorded_->transfers.memory_bytes() + recorded_->received.memory_bytes() + recorded_->fingerprints.memory_bytes() : 0);
 }
 
 void Ledger::check_invariants() const {

@@ -14,6 +14,7 @@
 
 #include "base/lazy_container.h"
 #include "node/queues/queue/log_codec.h"
+#include "node/queues/queue/once/fingerprint_log.h"
 #include "node/queues/queue/options.h"
 #include "node/queues/queue/pager.h"
 #include "node/queues/queue/producers.h"
@@ -84,6 +85,7 @@ struct Recorded {
   Producers producers;
   Transfers transfers;
   ReceivedTransfers received;
+  FingerprintLog fingerprints;
   std::uint64_t hint{0};  ///< run of the last record read
 
   void set_returns(Range range, const codec::Returns& returns) {
@@ -140,6 +142,8 @@ class Ledger {
   void answer_at(LogIndex index, PublishBatch& batch, std::span<const RecordRef> records = {});
   LogIndex last_index() const { return last_index_; }
   LogIndex durable() const { return durable_; }
+  /// Makes every copy forget so many of its oldest fingerprints. Returns the index of the record.
+  LogIndex forget_fingerprints(std::uint64_t count) { return last_index_ = log_->append_lazy(codec::encode_forget(count)); }
   /// The state that detects duplicates.
   Repeats& repeats() { return repeats_; }
 

@@ -103,6 +103,7 @@ void Ledger::revive(Range range) {
 Ledger::Rows Ledger::changed_rows() {
   Rows rows = rows_of(dirty_, nullptr);
   add_changed_rows(&recorded_->transfers, &recorded_->received, rows);
+  recorded_->fingerprints.add_changed_rows(rows);
   dirty_.clear();
   dirty_last_ = ~std::uint64_t{0};
   return rows;
@@ -118,6 +119,7 @@ std::vector<std::pair<std::string, std::string>> Ledger::all_rows() const {
     out.emplace_back(codec::transfers_key(), recorded_->transfers.encode());
   if (!recorded_->received.empty())
     out.emplace_back(codec::receipts_key(), recorded_->received.encode());
+  recorded_->fingerprints.add_all_rows(out);
   return out;
 }
 

@@ -37,7 +37,7 @@ Result<void> Ledger::restore(const std::vector<std::pair<std::string, std::strin
       if (auto restored = r.transfers.restore(row.second); !restored) return restored;
     } else if (row.first == codec::receipts_key()) {
       if (auto restored = r.received.restore(row.second); !restored) return restored;
-    } else if (!row.first.empty() && row.first[0] == 'c') {
+    } else if (!row.first.empty() && (row.first[0] == 'c' || row.first[0] == FingerprintLog::kRowPrefix)) {
       chunks.push_back(&row);
     } else {
       return damaged("unknown checkpoint row");
@@ -46,7 +46,7 @@ Result<void> Ledger::restore(const std::vector<std::pair<std::string, std::strin
   std::sort(chunks.begin(), chunks.end(),
             [](const auto* a, const auto* b) { return a->first < b->first; });
   for (const auto* row : chunks)
-    if (auto done = restore_chunk(row->second); !done) return done.error();
+    if (auto done = row->first[0] == 'c' ? restore_chunk(row->second) : r.fingerprints.restore(row->second); !done) return done.error();
   if (r.live.count() != head.live || r.next > head.next)
     return damaged("checkpoint rows disagree");
   covers_ = r.index = head.covers;
@@ -172,6 +172,11 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
       r.marks = std::move(*marks);
       return {};
     }
+    case codec::Kind::forget: {
+      const auto count = codec::decode_forget(record);
+      if (count) r.fingerprints.forget(*count);
+      return count ? Result<void>() : count.error();
+    }
     case codec::Kind::remove:
     case codec::Kind::settings:
       return {};
@@ -254,6 +259,7 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
     run.extra = std::make_unique<RunExtra>(std::move(extra));
   if (head->origin.sequence != 0) r.producers.replay(head->origin, head->refused);
   if (head->annex && head->annex->receipt) r.received.add(*head->annex->receipt);
+  if (head->annex) r.fingerprints.add(head->annex->fingerprints);
   if (!head->producers.empty())
     if (auto restored = r.producers.restore(head->producers); !restored) return restored;
   for (const codec::ReturnedRun& returned : head->counts) {

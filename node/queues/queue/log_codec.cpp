@@ -161,7 +161,7 @@ ReturnedMessages take_counts(ByteReader& in, Position from) {
   return out;
 }
 
-enum AnnexFlags : std::uint8_t { kHasReceipt = 1, kReceiptIsOfCommit = 2, kHasMarks = 4, kKnownAnnexFlags = 7 };
+enum AnnexFlags : std::uint8_t { kHasReceipt = 1, kReceiptIsOfCommit = 2, kHasMarks = 4, kHasFingerprints = 8, kKnownAnnexFlags = 15 };
 
 void put_receipt(std::string& out, const TransferReceipt& receipt) {
   for (const std::uint64_t v : {receipt.source, receipt.tenure, receipt.oldest_tenure, receipt.numbers.size()}) put(out, v);
@@ -191,6 +191,7 @@ RecordAnnex take_annex(ByteReader& in) {
   if ((flags & kHasReceipt) != 0) annex.receipt = take_receipt(in);
   if (annex.receipt) annex.receipt->is_of_commit = (flags & kReceiptIsOfCommit) != 0;
   if ((flags & kHasMarks) != 0) annex.marks = take_counts(in, 0);
+  if ((flags & kHasFingerprints) != 0) annex.fingerprints = take_fingerprints(in);
   return annex;
 }
 
@@ -228,6 +229,26 @@ void take_further_marks(ByteReader& in, DeliveryMarks& marks) {
 
 }  // namespace
 
+void put_fingerprints(std::string& out, std::span<const Fingerprint> fingerprints) {
+  put(out, fingerprints.size());
+  Millis before = 0;
+  for (const Fingerprint& fingerprint : fingerprints) {
+    ByteWriter bytes(out);
+    bytes.u64(fingerprint.high);
+    bytes.u32(fingerprint.low);
+    bytes.u32(fingerprint.publisher);
+    put(out, static_cast<std::uint64_t>(fingerprint.at - std::exchange(before, fingerprint.at)));
+  }
+}
+
+std::vector<Fingerprint> take_fingerprints(ByteReader& in) {
+  std::vector<Fingerprint> fingerprints;
+  std::uint64_t at = 0;
+  for (std::uint64_t left = take(in); left > 0 && in.ok(); --left)
+    fingerprints.push_back({in.u64(), in.u32(), in.u32(), static_cast<Millis>(at += take(in))});
+  return fingerprints;
+}
+
 Returns Returns::of_parcel(std::uint64_t commit, std::uint32_t body_bytes, bool decides) {
   Returns mark{0, kDead | kParcel | (decides ? kDecides : 0) | body_bytes};
   ByteWriter(mark.headers).u64(commit);
@@ -254,9 +275,10 @@ std::string encode_enqueue(Position first, std::uint32_t count, Position waterma
 void add_annex(std::string& record_head, const RecordAnnex& annex) {
   record_head[1] = static_cast<char>(record_head[1] | kAnnexed);
   put(record_head, (annex.receipt ? kHasReceipt : 0) | (annex.receipt && annex.receipt->is_of_commit ? kReceiptIsOfCommit : 0) |
-                       (annex.marks.empty() ? 0 : kHasMarks));
+                       (annex.marks.empty() ? 0 : kHasMarks) | (annex.fingerprints.empty() ? 0 : kHasFingerprints));
   if (annex.receipt) put_receipt(record_head, *annex.receipt);
   if (!annex.marks.empty()) put_counts(record_head, annex.marks, 0);
+  if (!annex.fingerprints.empty()) put_fingerprints(record_head, annex.fingerprints);
 }
 
 std::string encode_backlog(const Enqueue& backlog) {
@@ -294,6 +316,12 @@ std::string encode_watermark(Position watermark) {
   return out;
 }
 
+std::string encode_forget(std::uint64_t fingerprints) {
+  std::string out = head(Kind::forget);
+  put(out, fingerprints);
+  return out;
+}
+
 std::string encode_marks(const DeliveryMarks& marks) {
   std::string out = head(Kind::marks);
   put(out, marks.all);
@@ -307,7 +335,7 @@ Result<Kind> kind_of(std::string_view record) {
     return make_error(Errc::unsupported, "queue log: record of an unknown version");
   const auto kind = static_cast<std::uint8_t>(record[1]);
   if (const auto plain = static_cast<Kind>(kind & ~(kRanked | kKeyed | kAnnexed)); has_messages(plain)) return plain;
-  if (static_cast<Kind>(kind) == Kind::marks) return Kind::marks;
+  if (const auto plain = static_cast<Kind>(kind); plain == Kind::marks || plain == Kind::forget) return plain;
   if (kind < 1 || kind > static_cast<std::uint8_t>(Kind::sequenced))
     return make_error(Errc::unsupported, "queue log: record of an unknown kind");
   return static_cast<Kind>(kind);
@@ -369,6 +397,13 @@ Result<Position> decode_watermark(std::string_view record) {
   ByteReader in = body_of(record);
   const Position out = take(in);
   if (!in.ok() || !in.at_end() || out >= kPositionLimit) return damaged("watermark record");
+  return out;
+}
+
+Result<std::uint64_t> decode_forget(std::string_view record) {
+  ByteReader in = body_of(record);
+  const std::uint64_t out = take(in);
+  if (!in.ok() || !in.at_end()) return damaged("record of forgotten fingerprints");
   return out;
 }
 

@@ -2,6 +2,7 @@
 // The bytes of a queue's log records and checkpoint rows, version 1. Described in formats.md.
 // Numbers are LEB128 varints. Decoders take bytes from disc or peers: they validate, never assert.
 
+#include "base/bytes.h"
 #include "base/result.h"
 #include "node/queues/queue/accounting/queue_report.h"
 #include "node/queues/queue/delivery/delivery_marks.h"
@@ -12,6 +13,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -35,6 +37,7 @@ enum class Kind : std::uint8_t {
   loaded = 11,  ///< as sequenced, and the messages' failed deliveries; needs the feature flag message_restore
   marks = 12,   ///< replaces the DeliveryMarks; needs the feature flag delivery_marks
   backlog = 13,  ///< messages that the leader has held without a record; needs the feature flag logged_backlogs
+  forget = 14,   ///< the oldest fingerprints leave; needs the feature flag deduplication_window
 };
 
 /// Why messages left; kept for people who read logs, no behaviour depends on it.
@@ -136,12 +139,23 @@ struct TransferReceipt {
   bool is_of_commit{false};
 };
 
+/// Of a publish in a deduplication window.
+struct Fingerprint {
+  std::uint64_t high{0};
+  std::uint32_t low{0};
+  std::uint32_t publisher{0};  ///< see PublishBatch::publisher_tag
+  Millis at{0};                ///< wall time
+};
+void put_fingerprints(std::string& out, std::span<const Fingerprint> fingerprints);
+std::vector<Fingerprint> take_fingerprints(ByteReader& in);
+
 /// What a record with messages may say besides them; needs the feature flag atomic_transfers.
 struct RecordAnnex {
   std::optional<TransferReceipt> receipt{};
   ReturnedMessages marks{};  ///< of the record's parcel, and of the deliveries that it settles
+  std::vector<Fingerprint> fingerprints{};  ///< these need the feature flag deduplication_window instead
 
-  bool empty() const { return !receipt && marks.empty(); }
+  bool empty() const { return !receipt && marks.empty() && fingerprints.empty(); }
 };
 
 /// Whether the MessageSource of a record's messages goes into the window of Transfers. A receipt
@@ -179,6 +193,7 @@ std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<
                           const PurgeReceipt& receipt = {});
 std::string encode_returned(const ReturnedMessages& counts);
 std::string encode_watermark(Position watermark);
+std::string encode_forget(std::uint64_t fingerprints);
 std::string encode_marks(const DeliveryMarks& marks);
 
 inline bool has_messages(Kind kind) {
@@ -191,6 +206,7 @@ Result<Enqueue> decode_enqueue(std::string_view record);
 Result<Remove> decode_remove(std::string_view record);
 Result<Returned> decode_returned(std::string_view record);
 Result<Position> decode_watermark(std::string_view record);
+Result<std::uint64_t> decode_forget(std::string_view record);
 Result<DeliveryMarks> decode_marks(std::string_view record);
 
 // ---- checkpoint rows --------------------------------------------------------------------------

@@ -428,7 +428,9 @@ void Queue::review(ReviewReads& reads) {
   if (over() || take_over_) return;
   run([&] {
     if (ledger_.marks().is_durable()) RosterKeeper(dispatcher_).remove_departed();
-    if (const auto& groups = dispatcher_.state().groups; groups && groups->review()) {
+    const auto& groups = dispatcher_.state().groups;
+    const RecentPublishes* const window = dispatcher_.enqueuer().window();
+    if ((groups && groups->review()) || (window != nullptr && window->has_outdated())) {
       dispatcher_.ask_pump();
       after();
     }

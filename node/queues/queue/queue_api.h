@@ -269,6 +269,7 @@ struct QueueStats : QueueFigures {
   bool has_priorities{false};  ///< it may hold messages that were published with a priority
   // These are not sent through a pipe.
   std::uint64_t waiting_commits{0}, parcel_bytes{0};  ///< see CommitOutbox
+  std::uint64_t fingerprints{0};                      ///< in the deduplication window
   MessageAccount account;
   QueueProgress progress;
   StallEvidence stall;
@@ -513,6 +514,8 @@ class QueueHost : public PeerView {
   virtual Millis due_ms(const QueueEndpoint&, const MessageView&) const = 0;
   /// What makes a message equal to another for queues that deduplicate; MessageKey() = nothing.
   virtual MessageKey key_of(const QueueEndpoint&, const MessageView&) const = 0;
+  /// What makes a publish equal to another for the deduplication window; MessageKey() = nothing.
+  virtual MessageKey fingerprint_of(const MessageView&) const { return {}; }
   /// QueueStats may have changed. Told once; then not before Queue::looked_at().
   virtual void figures_changed(metadata::QueueUid) = 0;
   /// The queue's life is over: last consumer of an auto-delete queue went, or x-expires passed.
@@ -527,6 +530,8 @@ class QueueHost : public PeerView {
   virtual MemoryAccount* message_groups_account() = 0;
   /// The same for the index of delayed messages.
   virtual MemoryAccount* delayed_messages_account() = 0;
+  /// The same for the fingerprints of deduplication windows.
+  virtual MemoryAccount* fingerprints_account() { return nullptr; }
   /// Calls `step` until it returns false, once in each turn. It may outlive the queue.
   virtual void free_in_steps(const std::function<bool()>& step) = 0;
   /// Calls `task` in a later turn.

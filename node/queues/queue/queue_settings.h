@@ -83,6 +83,7 @@ struct QueueSettings {
   std::optional<Grouping> grouping;
   DeliveryPace pace{};
   bool deduplicates{false};   ///< takes no message with the key of another one that is in it
+  std::int64_t deduplication_window_ms{0};  ///< drops a repeated publish for so long; 0 = never
   std::int64_t remembers{0};  ///< keys of messages that have left it
   StreamRetention retention{};  ///< only of streams
   bool delays{false};  ///< holds messages back for a delayed exchange: QueueHost says until when

@@ -123,6 +123,11 @@ struct QueueState {
     return leads && ledger.log() != nullptr && ledger.log()->takes_transfers();
   }
   TransferNumbers& transfer_numbers();
+  /// Whether the queue has a deduplication window, or its log still has the fingerprints of one.
+  bool needs_window() const {
+    return settings->deduplication_window_ms != 0 ||
+           (leads && ledger.recorded().fingerprints.size() != 0);
+  }
   /// Lets the next leaders of an auto-delete queue know that it has had a consumer.
   void log_had_consumer();
   /// Makes an auto-delete queue last as if it had never had a consumer, also under later leaders.

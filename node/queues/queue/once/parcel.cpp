@@ -10,8 +10,9 @@ namespace {
 
 constexpr std::uint8_t kParcelVersion = 1;
 
-std::string encode_routes(std::span<const RoutedMessage> messages) {
+std::string encode_routes(std::span<const RoutedMessage> messages, std::uint32_t publisher_tag) {
   std::string routes(1, static_cast<char>(kParcelVersion));
+  put_varint(routes, publisher_tag);
   put_varint(routes, messages.size());
   for (std::size_t first = 0, end = 0; first < messages.size(); first = end) {
     const auto& targets = messages[first].targets;
@@ -25,6 +26,7 @@ std::string encode_routes(std::span<const RoutedMessage> messages) {
 
 /// Lists the records of each target by their numbers. Their offsets are not known yet.
 void take_routes(ByteReader& in, OpenParcel& parcel) {
+  parcel.publisher_tag = static_cast<std::uint32_t>(take_varint(in));
   const std::uint64_t count = take_varint(in);
   if (count > in.remaining() / sizeof(RecordHeader)) in.fail();
   while (in.ok() && parcel.count < count) {
@@ -40,9 +42,10 @@ void take_routes(ByteReader& in, OpenParcel& parcel) {
 
 }  // namespace
 
-BlockRef pack_parcel(std::span<const RoutedMessage> messages, Millis wall_ms) {
+BlockRef pack_parcel(std::span<const RoutedMessage> messages, std::uint32_t publisher_tag,
+                     Millis wall_ms) {
   constexpr std::string_view kNoProperties{"\0\0", 2};
-  const std::string routes = encode_routes(messages);
+  const std::string routes = encode_routes(messages, publisher_tag);
   std::size_t bytes = routes.size();
   for (const RoutedMessage& message : messages) bytes += message.block->size();
   RecordHeader header{};

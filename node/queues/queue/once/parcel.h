@@ -22,11 +22,13 @@ struct RoutedMessage {
 };
 
 /// Returns a block whose only record is the parcel.
-BlockRef pack_parcel(std::span<const RoutedMessage> messages, Millis wall_ms);
+BlockRef pack_parcel(std::span<const RoutedMessage> messages, std::uint32_t publisher_tag,
+                     Millis wall_ms);
 
 struct OpenParcel {
   BlockRef block;  ///< has the messages, which arrive now; null if there are none
   std::uint32_t count{0};
+  std::uint32_t publisher_tag{0};
   std::map<metadata::QueueUid, std::vector<RecordRef>> parts;  ///< by target
 };
 /// Returns nothing if the parcel is malformed.

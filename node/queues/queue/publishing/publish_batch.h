@@ -57,6 +57,9 @@ class OrderGuard {
   /// Whether the publisher may have sent the successors of a late batch through another node.
   enum class Verdict : std::uint8_t { in_order, unknown, overtaken };
 
+  /// As PublishBatch::publisher_tag. It is odd, and changes with each refusal.
+  std::uint32_t tag{0};
+
   virtual ~OrderGuard() = default;
   Verdict judge_late(const PublishBatch& batch) const;
   /// Whether the order of the publisher's messages in this queue is promised across a reconnect.
@@ -125,7 +128,11 @@ class PublishBatch {
   bool withdrawn{
       false};  ///< another node sends its messages instead: it is not sent to a new leader
   bool is_unconfirmed{false};  ///< its client has asked for no confirm
-  bool has_waited{false};      ///< the watcher was told that it waits
+  bool has_ids{false};         ///< some record has a message id
+  /// Is equal for the publishes of one channel between two refusals; 0 = unknown. It needs the
+  /// feature flag deduplication_window.
+  std::uint32_t publisher_tag{0};
+  bool has_waited{false};  ///< the watcher was told that it waits
   OutageWatcher* watcher{
       nullptr};  ///< if set, the batch waits for an unavailable queue instead of being refused
   std::uint64_t client{0};  ///< with a watcher: the connection that has published it
@@ -144,6 +151,7 @@ class PublishBatch {
   void answered() noexcept {
     if (--pending_ != 0) return;
     charge.reset();
+    if (!rejected.empty() && order_guard && order_guard->tag != 0) order_guard->tag += 2;
     if (watcher != nullptr) watcher->on_settled(*this);
     if (publisher_ != nullptr) publisher_->on_settled(*this);
   }
