@@ -42,6 +42,10 @@ void check_seeds(const std::vector<std::uint64_t>& seeds) {
     totals["all tenures of temporary queues"] += outcome.history.tenures.size();
     totals["all small bounds"] += outcome.small_bounds.size();
     totals["all finished backups"] += outcome.history.backups.size();
+    totals["all commits"] += outcome.history.commits.size();
+    for (const Commit& commit : outcome.history.commits)
+      if (commit.succeeded_at == kNever)
+        ++totals[commit.is_refused() ? "all refused commits" : "all commits without an answer"];
     for (const Alteration& alteration : outcome.history.alterations)
       if (alteration.succeeded_at != kNever) ++totals["all completed alterations"];
     for (const auto& [reason, count] : outcome.verdict.reasons) totals[reason] += count;

@@ -11,6 +11,7 @@
 #include "node/broker/policies/policy_keys.h"
 #include "node/broker/routing/exchange_types.h"
 #include "node/wire/amqp091/methods.h"
+#include "tests/simulation/combined/once_draw.h"
 #include "tests/simulation/combined/queue_versions.h"
 #include "tests/simulation/combined/run.h"
 
@@ -88,6 +89,11 @@ TEST_F(DrawTest, EachPolicyKeyIsDrawnInAValidPolicy) {
        {"federation-upstream-set", kOfFederation},
        {"federation-upstream-pattern", kOfFederation},
        {"protected", "It only refuses purges and deletions, and does not act on messages."}});
+}
+
+TEST_F(DrawTest, TheProductHasTheFlagsOnWhichTheDrawDepends) {
+  EXPECT_TRUE(product_has_flag(kAtomicTransfersFlag));
+  EXPECT_TRUE(product_has_flag(kDeduplicationWindowFlag));
 }
 
 TEST_F(DrawTest, EachExchangeTypeIsDrawn) {

@@ -55,14 +55,21 @@ void FaultInjector::afflict(Machine& machine, const Fault& fault) {
       return machine.app()->loop().defer([app = machine.app()] { app->maintenance().drain(0); });
     case isolation:
     case deafness:
+    case muteness:
     case cut_link:
       for (int other = 0; other < plan_.layout.nodes + plan_.layout.spares; ++other) {
         if (other == machine.slot || (fault.kind == cut_link && !fault.nodes.contains(other)))
           continue;
-        site_.network.cut_one_way(other, machine.slot);
-        if (fault.kind == isolation) site_.network.cut_one_way(machine.slot, other);
+        if (fault.kind != muteness) site_.network.cut_one_way(other, machine.slot);
+        if (fault.kind == isolation || fault.kind == muteness)
+          site_.network.cut_one_way(machine.slot, other);
       }
   }
+}
+
+void FaultInjector::hurry_clients() {
+  for (const auto& client : clients_)
+    if (client->machine() != nullptr) client->hurry();
 }
 
 void FaultInjector::begin_fault(Micros ends_at) {
@@ -76,12 +83,19 @@ void FaultInjector::begin_fault(Micros ends_at) {
     if (client->machine() != nullptr && fault.nodes.contains(client->machine()->slot) &&
         site_.world.prng.chance(2, 3))
       client->on_fault();
+  // A mute leader still takes returns and passes their messages on, but commits none of them.
+  if (kind == Fault::Kind::muteness) hurry_clients();
 }
 
 void FaultInjector::play_incident() {
   World& world = site_.world;
   std::vector<Fault>& faults = scene_.history.faults;
   const std::size_t first = faults.size();
+  if (world.prng.chance(1, 2)) {
+    hurry_clients();
+    world.run(world.now() +
+              world.prng.between(0, pick<Micros>(world.prng, {4'000, 10'000, 30'000})));
+  }
   const Micros longest = pick(world.prng, {1, 4, 10, 10, 16, 24}) * kSecond;
   const Micros ends_at = world.now() + world.prng.between(longest * 2 / 3, longest);
   begin_fault(ends_at);

@@ -69,6 +69,9 @@ void draw_queue_features(Prng& prng, const Flow& flow, QueuePlan& settings, Queu
   queue.has_priorities =
       queue.type != Queue::Type::quorum && !queue.is_altered && prng.chance(1, 4);
   if (!queue.has_auto_ack && prng.chance(1, 5)) queue.retry_delay = 2 * kSecond;
+  // A new leader finds such a returned message at its old place, until a node reports the return.
+  if (!queue.has_message_groups && prng.chance(1, 4))
+    settings.neutral_arguments["x-requeue-to"] = "back";
   settings.has_arguments_in_policy = !queue.is_altered && prng.chance(1, 4);
   settings.ends_former_arguments = queue.is_altered && prng.chance(1, 3);
   for (WorkerPlan& worker : settings.workers) {

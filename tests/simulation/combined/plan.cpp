@@ -4,14 +4,17 @@
 #include <array>
 #include <boost/json/serialize.hpp>
 
+#include "tests/simulation/combined/checker/evidence.h"
 #include "tests/simulation/combined/feature_draw.h"
 #include "tests/simulation/combined/neutral_settings.h"
+#include "tests/simulation/combined/once_draw.h"
 
 namespace warren::simulation::combined {
 namespace {
 
-constexpr std::array kFaultNames{"stall", "isolation",  "deafness", "cut link", "hung disc",
-                                 "crash", "power loss", "stop",     "drain",    "alarm"};
+constexpr std::array kFaultNames{"stall",    "isolation", "deafness", "muteness",
+                                 "cut link", "hung disc", "crash",    "power loss",
+                                 "stop",     "drain",     "alarm"};
 
 Queue draw_queue(Prng& prng, const Plan& plan, const Flow& flow) {
   using enum Queue::Type;
@@ -155,6 +158,9 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   text += kLifetimes.at(static_cast<std::size_t>(queue.lifetime));
   if (queue.has_priorities) text += ", priorities";
   if (queue.retry_delay != 0) text += ", delayed retries";
+  if (queue.deduplication_window != 0)
+    text += fmt::format(", a deduplication window of {}", time_text(queue.deduplication_window));
+  if (std::ranges::any_of(plan.workers, &WorkerPlan::uses_transactions)) text += ", commits";
   if (!plan.policy_limits.empty()) text += ", changing limits";
   if (plan.is_backed_up) text += ", backed up";
   if (plan.has_arguments_in_policy) text += ", arguments in a policy";
@@ -196,13 +202,14 @@ Plan draw_plan(Prng& prng) {
   Plan plan;
   plan.layout = pick<Layout>(prng, {{3}, {3}, {3}, {1, 2}, {1, 2}, {3, 1}, {5}, {3, 0, true}});
   plan.has_library_defaults = prng.chance(1, 3);
-  for (int flow = 0; flow < 3; ++flow) add_flow(prng, plan);
+  const bool has_commits = prng.chance(1, 3) && product_has_flag(kAtomicTransfersFlag);
+  for (int flow = has_commits ? 1 : 0; flow < 3; ++flow) add_flow(prng, plan);
   // A run with few kinds of fault has few reasons behind which a loss can hide.
   for (int kinds = pick(prng, {1, 1, 2, 2, 3, 6}); kinds > 0; --kinds) {
     using enum Fault::Kind;
     plan.faults.push_back(
-        pick(prng, {stall, stall, isolation, isolation, deafness, deafness, cut_link, hung_disc,
-                    crash, power_loss, stop, stop, drain, alarm}));
+        pick(prng, {stall, stall, isolation, isolation, deafness, deafness, muteness, cut_link,
+                    hung_disc, crash, power_loss, stop, stop, drain, alarm}));
   }
   plan.has_multiple_faults = prng.chance(1, 3);
   plan.changes_policies = prng.chance(1, 3);
@@ -212,6 +219,8 @@ Plan draw_plan(Prng& prng) {
   draw_alterations(prng, plan);
   draw_features(prng, plan);
   draw_exchange_variants(prng, plan);
+  if (has_commits) add_flow_with_commits(prng, plan);
+  draw_deduplication_windows(prng, plan);
   draw_neutral_settings(prng, plan);
   draw_backups(prng, plan);
   if (prng.chance(1, 2)) plan.bounds_seed = prng.next();

@@ -35,6 +35,7 @@ struct WorkerPlan {
   bool polls{false};           ///< It uses `basic.get`, and does not subscribe.
   bool closes_at_once{false};  ///< It often leaves right behind a settlement of all its jobs.
   bool uses_amqp10{false};
+  bool uses_transactions{false};  ///< It commits results together with its answers.
 };
 
 struct QueuePlan {
@@ -44,6 +45,7 @@ struct QueuePlan {
   std::vector<Request::Kind> requests{};  ///< Its owner sends these now and then.
   std::vector<Limits> policy_limits{};    ///< The operator gives it one of these now and then.
   bool is_backed_up{false};
+  bool has_window_in_policy{false};   ///< Otherwise an argument sets its deduplication window.
   bool ends_former_arguments{false};  ///< Some of its alterations do so.
   /// Each argument that has a policy key is given by the queue's policy instead.
   bool has_arguments_in_policy{false};
@@ -60,6 +62,7 @@ struct PublisherPlan {
   bool uses_transactions{false};  ///< A commit is its confirm.
   std::vector<std::optional<std::uint8_t>> priorities{std::nullopt};
   bool uses_amqp10{false};
+  bool sets_message_ids{false};  ///< It also repeats some confirmed messages on purpose.
 };
 
 /// An exchange with its publishers and queues.
@@ -72,6 +75,9 @@ struct Flow {
   Entry entry{Entry::same_exchange};
   std::vector<QueuePlan> queues;
   std::vector<PublisherPlan> publishers;
+  /// Commits publish to these queues, and seldom to the first queue of the flow, which has their
+  /// jobs. The first of them has no limit.
+  std::vector<QueueId> result_queues{};
 
   bool chooses_one_queue() const {
     return exchange_type.ends_with("-hash") || exchange_type.ends_with("-random");

@@ -37,6 +37,8 @@ boost::json::object modelled_arguments(const Plan& plan, QueueId id, int version
     arguments["x-delayed-retry-min"] = queue.retry_delay / 1'000;
     arguments["x-delayed-retry-max"] = queue.retry_delay / 1'000;
   }
+  if (queue.deduplication_window != 0 && !plan.plan_of(id).has_window_in_policy)
+    arguments["x-deduplication-window"] = queue.deduplication_window / 1'000;
   if (queue.lifetime == Queue::Lifetime::expiring) arguments["x-expires"] = kQueueExpiry / 1'000;
   if (version != 0) arguments["x-expires"] = 3'600'000 * version;
   if (queue.has_priorities) arguments["x-max-priority"] = 9;
@@ -93,6 +95,8 @@ boost::json::object queue_policy(const Plan& plan, QueueId queue, const Limits& 
   for (const auto& [name, value] : arguments)
     if (const std::string_view key = row_of_argument(name).policy.name; !key.empty())
       policy[key] = value;
+  if (settings.has_window_in_policy)
+    policy["deduplication-window"] = plan.queues[queue].deduplication_window / 1'000;
   if (limits.max_unacked != 0) policy["max-unacked"] = limits.max_unacked;
   if (limits.deliveries_per_second != 0) policy["max-delivery-rate"] = limits.deliveries_per_second;
   return policy;

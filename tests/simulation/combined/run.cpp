@@ -1,5 +1,6 @@
 #include "tests/simulation/combined/run.h"
 
+#include <algorithm>
 #include <deque>
 
 #include "node/protocols/mqtt/mqtt.h"
@@ -8,12 +9,14 @@
 #include "tests/simulation/combined/clients/roles.h"
 #include "tests/simulation/combined/copy_watch.h"
 #include "tests/simulation/combined/fault_injector.h"
+#include "tests/simulation/combined/once_draw.h"
 #include "tests/simulation/combined/planned_changes.h"
 #include "tests/simulation/combined/queue_alterer.h"
 #include "tests/simulation/combined/queue_versions.h"
 #include "tests/simulation/combined/small_bounds.h"
 #include "tests/simulation/whole_nodes/amqp_client.h"
 #include "tests/simulation/whole_nodes/operator.h"
+#include "tests/simulation/whole_nodes/process.h"
 
 namespace warren::simulation::combined {
 namespace {
@@ -60,6 +63,8 @@ class Run {
     metadata::PutCluster level;
     level.def.choose_level(plan_.level);
     admin_.apply("liveness", site_.machine(0), level);
+    const auto& flags = site_.machine(0).app()->broker().catalogue().cluster().flags;
+    scene_.history.has_atomic_transfers = std::ranges::count(flags, kAtomicTransfersFlag) != 0;
     for (QueueId id = 0; id < plan_.queues.size(); ++id)
       if (const auto definition = queue_policy(plan_, id); !definition.empty())
         admin_.apply("liveness", site_.machine(0), policy_command(plan_.queues[id], definition));
@@ -69,6 +74,7 @@ class Run {
     for (const Flow& flow : plan_.flows) {
       for (const PublisherPlan& publisher : flow.publishers)
         clients_.push_back(publisher_factory(publisher)(scene_, flow, publisher));
+      if (!flow.result_queues.empty()) clients_.push_back(make_committing_publisher(scene_, flow));
       for (const QueuePlan& queue : flow.queues) {
         if (plan_.queues[queue.id].type == Queue::Type::mqtt_session) {
           clients_.push_back(make_mqtt_subscriber(scene_, flow, queue));
@@ -158,6 +164,7 @@ Outcome run_plan(World& world, const Plan& plan) {
   Outcome outcome;
   outcome.history.queues = plan.queues;
   outcome.history.has_quorum_priorities = plan.level >= metadata::CompatLevel::v4_2;
+  outcome.history.began_with_one_node = plan.layout.nodes == 1;
   const SmallBounds bounds(plan.bounds_seed);
   try {
     outcome.verdict = Run(world, plan, outcome.history).play();

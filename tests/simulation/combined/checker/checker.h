@@ -24,16 +24,31 @@ void check_alterations(const Evidence& evidence, Verdict& verdict);
 void check_limits(const Evidence& evidence, Verdict& verdict);
 void check_backups(const Evidence& evidence, Verdict& verdict);
 void check_tenures(const Evidence& evidence, Verdict& verdict);
+void check_commits(const Evidence& evidence, Verdict& verdict);
+void check_dead_letters_are_final(const Evidence& evidence, Verdict& verdict);
+void check_windows(const Evidence& evidence, Verdict& verdict);
+
+/// Derives the effect of each commit, and rewrites its results and answers accordingly, so that the
+/// other rules apply to them.
+History with_commits_resolved(const History& recorded);
+/// The highest number of times that clients can have caused the message to enter the queue.
+std::size_t copies_sent(const Evidence& evidence, QueueId queue, MessageId message);
+/// The highest number of the message's publishes that a queue of its route may store.
+std::size_t publishes_stored(const Evidence& evidence, QueueId queue, const Message& message);
+/// Whether the broker must move this dead letter or delayed message into the queue exactly once.
+bool is_transferred_once(const Evidence& evidence, QueueId queue, const Message& message);
 
 /// The reason why an auto-delete, exclusive or expiring queue may have ended with the message.
 Reason lost_with_temporary_queue(const Evidence& evidence, QueueId queue, MessageId message);
 
 /// Requires: the faults have ended, and the workers have emptied all queues.
-inline Verdict check(const History& history) {
+inline Verdict check(const History& recorded) {
+  const History history = with_commits_resolved(recorded);
   const Evidence evidence(history);
   Verdict verdict;
   for (const auto rule : {check_losses, check_repetitions, check_order, check_service,
-                          check_alterations, check_limits, check_tenures, check_backups})
+                          check_alterations, check_limits, check_tenures, check_backups,
+                          check_commits, check_dead_letters_are_final, check_windows})
     rule(evidence, verdict);
   return verdict;
 }

@@ -37,7 +37,7 @@ Evidence::Evidence(const History& recorded)
 
 void Evidence::add_periods(const std::vector<PolicyChange>& changes) {
   // A change without an answer can still take effect when the cluster has recovered.
-  const auto ended_at = [this](const PolicyChange& change) {
+  const auto done_at = [this](const PolicyChange& change) {
     return change.succeeded_at != kNever ? change.succeeded_at : in_flight(change.sent_at).end;
   };
   // An answer does not wait for a node that a fault has silenced.
@@ -48,10 +48,10 @@ void Evidence::add_periods(const std::vector<PolicyChange>& changes) {
   for (const PolicyChange& change : changes) {
     LimitPeriod period{change.limits, {change.sent_at}, {obeyed_at(change)}};
     for (const PolicyChange& other : changes) {
-      if (&other == &change || other.queue != change.queue || ended_at(other) <= change.sent_at)
+      if (&other == &change || other.queue != change.queue || done_at(other) <= change.sent_at)
         continue;
       period.certain.end = std::min(period.certain.end, other.sent_at);
-      if (other.sent_at >= ended_at(change))
+      if (other.sent_at >= done_at(change))
         period.possible.end = std::min(period.possible.end, obeyed_at(other));
     }
     periods_[change.queue].push_back(period);
@@ -70,12 +70,32 @@ bool Evidence::may_refuse(QueueId queue, Span span) const {
   });
 }
 
-/// An exchange that deduplicates keeps the first publish, and routes it after the confirm.
-/// Otherwise the last publish counts.
+bool Evidence::may_be_unlogged(QueueId id, const Message& message) const {
+  const Queue& queue = history.queues[id];
+  if (message.is_persistent || (queue.type == Queue::Type::quorum && !queue.is_altered))
+    return false;
+  // A queue that has gained a copy needs a calm moment to log its backlog.
+  return std::ranges::any_of(queue.only_copy, [&](const auto& entry) {
+    return std::ranges::any_of(entry.second, [&](Span alone) {
+      return message.sent_at() <= in_flight(alone.end + kRecovery).end;
+    });
+  });
+}
+
+bool Evidence::has_window_for(QueueId queue, const Message& message) const {
+  return history.queues[queue].deduplication_window != 0 && !message.message_id.empty() &&
+         message.delay == 0;
+}
+
+/// An exchange that deduplicates keeps the first publish, and routes it after the confirm. A queue
+/// with a window may keep any publish. Otherwise the last one counts.
 Span Evidence::arrival_of(const Message& message) const {
   const Micros sent_at = message.publishes.back().sent_at;
   const Micros stored_at = message.wants_confirm ? message.confirmed_at() : in_flight(sent_at).end;
   if (message.is_deduplicated) return {message.sent_at(), in_flight(stored_at).end};
+  if (std::ranges::any_of(message.queues,
+                          [&](QueueId queue) { return has_window_for(queue, message); }))
+    return {message.sent_at(), stored_at};
   return {sent_at, message.delay == 0 ? stored_at : in_flight(stored_at + message.delay).end};
 }
 
@@ -98,6 +118,14 @@ const Backup* Evidence::restored_backup(QueueId queue) const {
 
 Micros Evidence::released_at(const Delivery& delivery) const {
   return std::min(delivery.answered_at, history.connections[delivery.connection].open.end);
+}
+
+Micros Evidence::settled_at(const Delivery& delivery) const {
+  return delivery.commit ? ended_at(history.commits[*delivery.commit]) : released_at(delivery);
+}
+
+Micros Evidence::ended_at(const Commit& commit) const {
+  return std::min(commit.succeeded_at, history.connections[commit.connection].open.end);
 }
 
 std::vector<const Fault*> Evidence::faults_during(Span span) const {
@@ -146,7 +174,7 @@ Micros Evidence::declared_again_at(QueueId queue, Micros time) const {
   // A node that has missed the removal answers from its own metadata, and declares nothing.
   const auto may_be_outdated = [&](const Request& request) {
     return std::ranges::any_of(history.faults, [&](const Fault& fault) {
-      return (fault.kind == Fault::Kind::isolation || fault.kind == Fault::Kind::deafness) &&
+      return fault.cuts_node_off() &&
              fault.nodes.contains(history.connections[request.connection].node) &&
              fault.span.contains({time, request.succeeded_at});
     });
@@ -209,6 +237,12 @@ Reason Evidence::reason_for_return(const Delivery& delivery, Micros time) const 
   const Connection& connection = history.connections[delivery.connection];
   if (delivery.answer == Delivery::Answer::requeued && delivery.answered_at <= time)
     return "returned by its worker";
+  if (delivery.commit) {
+    const Commit& commit = history.commits[*delivery.commit];
+    if (commit.decided_by < time) return nullptr;
+    if (commit.effect != Commit::Effect::whole && commit.sent_at <= time)
+      return "its commit may have failed";
+  }
   if (delivery.answer == Delivery::Answer::none && connection.open.end <= time + kClientLatency)
     return "unacknowledged when its connection ended";
   const Span unstored{delivery.at, std::min(time, in_flight(released_at(delivery)).end)};
@@ -247,6 +281,26 @@ std::string Evidence::describe(QueueId queue, MessageId id) const {
                         time_text(delivery->at), place(delivery->connection),
                         kAnswers.at(static_cast<std::size_t>(delivery->answer)),
                         time_text(released_at(*delivery)));
+  return text;
+}
+
+std::string Evidence::describe(const Commit& commit) const {
+  std::string text = fmt::format("\n  the commit on c{} (h{}) was sent {} and ended {} with ",
+                                 commit.connection, history.connections[commit.connection].node,
+                                 time_text(commit.sent_at), time_text(ended_at(commit)));
+  if (commit.succeeded_at != kNever)
+    text += "commit-ok";
+  else
+    text += commit.failure.empty() ? "no answer" : commit.failure;
+  for (const std::size_t index : commit.settled)
+    text += fmt::format("\n    it settles m{}", history.deliveries[index].message);
+  for (const MessageId id : commit.results) {
+    text += fmt::format("\n    it publishes m{}", id);
+    for (QueueId queue = 0; queue < history.queues.size(); ++queue)
+      if (const Deliveries seen = deliveries(queue, id); !seen.empty())
+        text += fmt::format(", which '{}' delivered {}", history.queues[queue].name,
+                            time_text(seen.front()->at));
+  }
   return text;
 }
 

@@ -18,6 +18,8 @@ using Deliveries = std::vector<const Delivery*>;
 inline constexpr Micros kTransit = kSecond;
 /// A cluster is healthy again this long after a fault.
 inline constexpr Micros kRecovery = 5 * kSecond;
+/// A calm cluster serves a client within this time.
+inline constexpr Micros kLongestWait = 4 * kSecond;
 /// A client's frame reaches its node within this time.
 inline constexpr Micros kClientLatency = 10'000;
 /// A cut has broken the simulated connections between nodes after this time.
@@ -43,6 +45,10 @@ class Evidence {
   const Backup* restored_backup(QueueId queue) const;
   /// The time at which the worker answered the delivery or lost its connection.
   Micros released_at(const Delivery& delivery) const;
+  /// The same, except that an answer in a transaction counts only when its commit has ended.
+  Micros settled_at(const Delivery& delivery) const;
+  /// The time at which the client got the answer to the commit or lost its connection.
+  Micros ended_at(const Commit& commit) const;
 
   /// The faults that last into the span, or from which the cluster is still recovering.
   std::vector<const Fault*> faults_during(Span span) const;
@@ -65,6 +71,10 @@ class Evidence {
   /// Whether one of the fault's nodes had the queue's only copy during the span.
   bool hits_only_copy(const Fault& fault, QueueId queue, Span span) const;
   bool may_cost_majority(const Fault& fault, QueueId queue) const;
+  /// Whether the message is transient, and may have met the queue while that had only one copy.
+  bool may_be_unlogged(QueueId queue, const Message& message) const;
+  /// Whether the queue drops repetitions of the message within a window.
+  bool has_window_for(QueueId queue, const Message& message) const;
   /// The time during which the message was routed and stored.
   Span arrival_of(const Message& message) const;
   /// The periods of the queue's arguments, and those of its policies.
@@ -76,6 +86,7 @@ class Evidence {
 
   /// Tells the message's story, for the text of a violation.
   std::string describe(QueueId queue, MessageId message) const;
+  std::string describe(const Commit& commit) const;
 
   const History& history;
 

@@ -25,6 +25,7 @@ inline constexpr Micros kQueueExpiry = 8 * kSecond;
 using QueueId = std::size_t;
 using MessageId = std::size_t;
 using ConnectionId = std::size_t;
+using CommitId = std::size_t;
 
 struct Span {
   Micros begin{0}, end{kNever};
@@ -53,6 +54,7 @@ struct Queue {
   bool has_priorities{false};              ///< It is a classic queue with `x-max-priority`.
   Micros retry_delay{0};                   ///< A returned message waits this long.
   std::optional<QueueId> restored_into{};  ///< This queue gets the messages of one of its backups.
+  Micros deduplication_window{0};
 };
 
 /// The limits that a policy or a version of the arguments gives to a queue. 0 means no limit.
@@ -80,7 +82,7 @@ struct Publish {
 };
 
 /// A key has one publisher. If that uses confirms, it sends the key's next message only when the
-/// previous one is confirmed.
+/// previous one is confirmed. The results of commits have keys of their own.
 struct Message {
   std::vector<QueueId> queues;  ///< those whose bindings match; none after a rollback
   std::vector<Publish> publishes{};
@@ -90,6 +92,9 @@ struct Message {
   bool is_deduplicated{false};  ///< by its exchange
   Micros delay{0};
   std::optional<std::uint8_t> priority{};
+  std::string
+      message_id{};  ///< Other messages may have the same one. It is empty if it is not set.
+  std::optional<CommitId> commit{};  ///< The message is a result of this commit.
 
   Micros sent_at() const { return publishes.front().sent_at; }
   Micros confirmed_at() const { return publishes.back().confirmed_at; }
@@ -105,7 +110,29 @@ struct Delivery {
   Answer answer{Answer::none};
   Micros answered_at{kNever};
   bool is_redelivered{false};
-  Micros work_began_at{kNever};  ///< Until then, the message was in the worker's buffer.
+  Micros work_began_at{kNever};      ///< Until then, the message was in the worker's buffer.
+  std::optional<CommitId> commit{};  ///< The answer is a part of this commit.
+
+  /// Whether the worker has asked for the removal of the message from its queue.
+  bool is_final() const { return answer == Answer::acknowledged || answer == Answer::rejected; }
+};
+
+/// A transaction that must be atomic. Its results are new messages, and no client repeats them.
+struct Commit {
+  enum class Effect : std::uint8_t { unknown, whole, nothing };
+
+  ConnectionId connection{0};
+  Micros sent_at{0}, succeeded_at{kNever};
+  std::vector<std::size_t> settled{};  ///< the indexes of deliveries
+  std::vector<MessageId> results{};
+  std::string failure{};  ///< the error that ended the wait for its answer
+
+  // The checker derives the remaining members.
+  Effect effect{Effect::unknown};
+  Micros decided_by{kNever};  ///< If its effect is whole, a client has seen that by this time.
+  bool may_meet_full_queue{false};
+
+  bool is_refused() const { return failure.starts_with("PRECONDITION_FAILED"); }
 };
 
 struct Request {
@@ -182,6 +209,7 @@ struct Fault {
     stall,
     isolation,
     deafness,  ///< The node hears no other node, but its own frames arrive.
+    muteness,  ///< No other node hears the node, but their frames reach it.
     cut_link,
     hung_disc,
     crash,
@@ -197,6 +225,9 @@ struct Fault {
   std::string given_up{};  ///< the work for which a stop has said that messages may be lost
 
   bool is_clean_stop() const { return kind == Kind::stop && given_up.empty(); }
+  bool cuts_node_off() const {
+    return kind == Kind::isolation || kind == Kind::deafness || kind == Kind::muteness;
+  }
   bool ends_process() const {
     return kind == Kind::crash || kind == Kind::power_loss || kind == Kind::stop;
   }
@@ -216,8 +247,11 @@ struct History {
   std::vector<EmptyPoll> empty_polls;
   std::vector<Tenure> tenures;
   std::vector<Backup> backups;
+  std::vector<Commit> commits;
   std::set<std::uint32_t> amqp_methods;  ///< the ids of those that clients have sent
   bool has_quorum_priorities{false};     ///< by the compatibility level
+  bool has_atomic_transfers{false};      ///< The cluster has the feature flag of this name.
+  bool began_with_one_node{false};
 };
 
 }  // namespace warren::simulation::combined

@@ -44,8 +44,7 @@ Reason lost_with_tenant(const Evidence& evidence, QueueId queue, MessageId id) {
 /// Whether the queue cannot reach any target for longer than its end waits for dead letters.
 bool cuts_only_copy_off(const Evidence& evidence, const Fault& fault, QueueId queue) {
   constexpr Micros kLetterPatience = 10 * kSecond;
-  return (fault.kind == Fault::Kind::isolation || fault.kind == Fault::Kind::deafness) &&
-         fault.span.length() + kTransit >= kLetterPatience &&
+  return fault.cuts_node_off() && fault.span.length() + kTransit >= kLetterPatience &&
          evidence.hits_only_copy(fault, queue, fault.span);
 }
 

@@ -6,25 +6,25 @@
 namespace warren::simulation::combined {
 namespace {
 
-/// The number of times that clients have caused the message to enter the queue.
-std::size_t copies_sent(const Evidence& evidence, QueueId queue, MessageId id) {
-  const Message& message = evidence.history.messages[id];
-  if (const Backup* backup = evidence.restored_backup(queue)) return backup->messages.count(id);
-  const auto source = evidence.dead_letter_source(queue);
-  if (!source && std::ranges::count(message.queues, queue) == 0) return 0;
-  if (!source) return message.is_deduplicated ? 1 : message.publishes.size();
-  if (evidence.may_drop(*source, {})) return copies_sent(evidence, *source, id);
-  return static_cast<std::size_t>(std::ranges::count(
-      evidence.deliveries(*source, id), Delivery::Answer::rejected, &Delivery::answer));
-}
-
 Reason doubled_by_broker(const Evidence& evidence, const Delivery& delivery) {
   const Message& message = evidence.history.messages[delivery.message];
   if (evidence.is_calm({message.sent_at(), delivery.at}) ||
-      evidence.restored_backup(delivery.queue))
+      evidence.restored_backup(delivery.queue) ||
+      is_transferred_once(evidence, delivery.queue, message))
     return nullptr;
   if (evidence.dead_letter_source(delivery.queue)) return "dead letter on its way in a fault";
   return message.delay != 0 ? "delayed message routed in a fault" : nullptr;
+}
+
+/// Names the most specific promise that a further copy of the message breaks.
+const char* invariant_against_copy(const Evidence& evidence, const Delivery& delivery) {
+  const Message& message = evidence.history.messages[delivery.message];
+  if (is_transferred_once(evidence, delivery.queue, message)) return "transfer-is-stored-once";
+  if (delivery.is_redelivered) return "repetition-has-a-reason";
+  if (message.commit) return "result-is-stored-once";
+  return evidence.has_window_for(delivery.queue, message) && message.publishes.size() > 1
+             ? "window-drops-repetition"
+             : "repetition-has-a-reason";
 }
 
 /// Each delivery needs a copy of its own, or an earlier delivery that may have returned.
@@ -46,7 +46,8 @@ void check_copies(const Evidence& evidence, QueueId queue, MessageId id, Verdict
     } else if (++used > 1) {
       reason = used <= copies ? "sent again by a client" : doubled_by_broker(evidence, *delivery);
       if (!reason)
-        verdict.violations.emplace("repetition-has-a-reason", evidence.describe(queue, id));
+        verdict.violations.emplace(invariant_against_copy(evidence, *delivery),
+                                   evidence.describe(queue, id));
     }
     earlier.push_back(delivery);
     if (reason) ++verdict.reasons[std::string("doubled: ") + reason];
@@ -79,6 +80,21 @@ void check_removal(const Evidence& evidence, const Request& request, Verdict& ve
 }
 
 }  // namespace
+
+std::size_t copies_sent(const Evidence& evidence, QueueId queue, MessageId id) {
+  const Message& message = evidence.history.messages[id];
+  if (const Backup* backup = evidence.restored_backup(queue)) return backup->messages.count(id);
+  const auto source = evidence.dead_letter_source(queue);
+  if (!source && std::ranges::count(message.queues, queue) == 0) return 0;
+  if (!source) return publishes_stored(evidence, queue, message);
+  const std::size_t in_source = copies_sent(evidence, *source, id);
+  if (evidence.may_drop(*source, {})) return in_source;
+  const auto rejections = static_cast<std::size_t>(std::ranges::count(
+      evidence.deliveries(*source, id), Delivery::Answer::rejected, &Delivery::answer));
+  // A copy dies only once, also if a worker has rejected it again after a lost rejection.
+  return is_transferred_once(evidence, queue, message) ? std::min(rejections, in_source)
+                                                       : rejections;
+}
 
 void check_repetitions(const Evidence& evidence, Verdict& verdict) {
   const History& history = evidence.history;

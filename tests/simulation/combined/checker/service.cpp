@@ -7,8 +7,6 @@
 namespace warren::simulation::combined {
 namespace {
 
-constexpr Micros kLongestWait = 4 * kSecond;
-
 struct IdleTime {
   ConnectionId worker;
   Span span;
@@ -27,7 +25,7 @@ std::vector<IdleTime> idle_times(const Evidence& evidence, QueueId queue) {
     for (const Delivery* delivery : evidence.deliveries(queue)) {
       if (delivery->connection != id) continue;
       note_until(delivery->at);
-      since = std::max(since, evidence.released_at(*delivery));
+      since = std::max(since, evidence.settled_at(*delivery));
     }
     note_until(connection.open.end);
   }
@@ -44,7 +42,8 @@ bool was_passed_over(const Evidence& evidence, ConnectionId worker, const Delive
   bool may_fill_window = false;
   for (const Delivery* other : evidence.deliveries(delivery.queue)) {
     const Span held{other->at, evidence.released_at(*other)};
-    if (other == &delivery || !held.overlaps(decision)) continue;
+    if (other == &delivery || !decision.overlaps({other->at, evidence.settled_at(*other)}))
+      continue;
     if (other->connection == worker) ++possibly_with_worker;
     if (other->connection != delivery.connection) continue;
     if (history.messages[other->message].key == history.messages[delivery.message].key)
@@ -107,7 +106,7 @@ void check_workers(const Evidence& evidence, QueueId queue, Verdict& verdict) {
     const Micros stored_at = message.wants_confirm ? message.confirmed_at() : message.sent_at();
     const Micros ready_at =
         std::max(free_at, stored_at + message.delay) + (delivery->is_redelivered ? retry_delay : 0);
-    free_at = std::max(free_at, evidence.released_at(*delivery));
+    free_at = std::max(free_at, evidence.settled_at(*delivery));
     for (const auto& [worker, span] : idle) {
       const Micros began_at = std::min(delivery->work_began_at, evidence.released_at(*delivery));
       const bool counts_buffer = has_groups && began_at - delivery->at > kLongestWait &&
@@ -170,7 +169,8 @@ void check_service(const Evidence& evidence, Verdict& verdict) {
       check_workers(evidence, id, verdict);
   for (const EmptyPoll& poll : history.empty_polls) check_poll(evidence, poll, verdict);
   for (MessageId id = 0; id < history.messages.size(); ++id)
-    if (history.messages[id].wants_confirm) check_confirms(evidence, id, verdict);
+    if (history.messages[id].wants_confirm && !history.messages[id].commit)
+      check_confirms(evidence, id, verdict);
 }
 
 }  // namespace warren::simulation::combined

@@ -22,6 +22,8 @@ class AmqpClient : public Client, private shovel::ClientHandler {
   void work_and_flush();
   /// Closes the socket right behind the frames that have been written.
   void leave_at_once();
+  /// Gets the error that is about to end the connection.
+  virtual void on_error(const std::string& /*why*/) {}
 
   std::optional<shovel::Client> amqp_;
 
@@ -37,7 +39,10 @@ class AmqpClient : public Client, private shovel::ClientHandler {
   void on_confirm(std::uint64_t, bool, bool) override {}
   void on_return(std::string_view) override {}
   void on_blocked(bool) override {}
-  void on_end(const std::string& why) override { hang_up(why); }
+  void on_end(const std::string& why) override {
+    on_error(why);
+    hang_up(why);
+  }
 };
 
 }  // namespace warren::simulation::combined

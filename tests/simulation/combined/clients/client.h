@@ -37,6 +37,8 @@ class Client {
   /// Tells the client that a fault has just begun at its node, which is a good moment for a
   /// request.
   virtual void on_fault() {}
+  /// Makes the client send its next publish, answer or commit now, so that a fault interrupts it.
+  virtual void hurry() {}
   /// Null without a connection.
   const Machine* machine() const { return socket_ ? &socket_->machine() : nullptr; }
   void hang_up(std::string_view why);

@@ -126,7 +126,11 @@ class LinkPublisher final : public LinkUser {
     if (message.priority) writer.ubyte(*message.priority);
     writer.end_fields(header);
     const auto properties = writer.described(kLinkProperties).begin_list();
-    writer.null().null().null().string(key).end_fields(properties);  // The subject is the key.
+    if (message.message_id.empty())
+      writer.null();
+    else
+      writer.string(message.message_id);
+    writer.null().null().string(key).end_fields(properties);  // The subject is the key.
     const auto headers = writer.described(kLinkApplicationProperties).begin_map();
     writer.string("key").string(key).end_map(headers);
     writer.described(kLinkData).binary(body_of(id));

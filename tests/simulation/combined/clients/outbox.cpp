@@ -19,6 +19,10 @@ void Outbox::make_message() {
   message.is_deduplicated = flow_.deduplicates();
   if (flow_.is_delayed()) message.delay = prng.between(1, 3'000) * 1'000;
   message.priority = pick(prng, plan_.priorities);
+  // A window must not drop a message that shares only its id with another one.
+  if (plan_.sets_message_ids && prng.chance(5, 6))
+    message.message_id =
+        prng.chance(1, 4) ? "shared" : std::to_string(scene_.history.messages.size());
   unsent_.insert(scene_.history.messages.size());
   scene_.history.messages.push_back(std::move(message));
 }
@@ -26,6 +30,9 @@ void Outbox::make_message() {
 std::optional<MessageId> Outbox::take_next(ConnectionId connection) {
   World& world = scene_.world;
   if (world.now() < next_at_) return std::nullopt;
+  while (!repetitions_.empty() &&
+         (repetitions_.begin()->first <= world.now() || scene_.phase != Phase::traffic))
+    unsent_.insert(repetitions_.extract(repetitions_.begin()).mapped());
   if (unsent_.empty() && scene_.phase == Phase::traffic) make_message();
   if (unsent_.empty()) return std::nullopt;
   const MessageId message = unsent_.extract(unsent_.begin()).value();
@@ -37,6 +44,16 @@ std::optional<MessageId> Outbox::take_next(ConnectionId connection) {
   return message;
 }
 
+void Outbox::on_confirmed(MessageId id) {
+  World& world = scene_.world;
+  Message& message = scene_.history.messages[id];
+  message.publishes.back().confirmed_at = world.now();
+  if (plan_.sets_message_ids && message.publishes.size() == 1 && world.prng.chance(1, 8))
+    repetitions_.emplace(world.now() + pick<Micros>(world.prng, {0, 2, 6, 15}) * kSecond, id);
+  else
+    busy_keys_.erase(message.key);
+}
+
 void Outbox::on_answer(std::uint64_t number, bool multiple, bool is_confirmed) {
   if (!multiple && !unanswered_.contains(number))
     throw Violation{"one-answer",
@@ -45,8 +62,7 @@ void Outbox::on_answer(std::uint64_t number, bool multiple, bool is_confirmed) {
        entry != unanswered_.end() && entry->first <= number; entry = unanswered_.erase(entry)) {
     Message& message = scene_.history.messages[entry->second];
     if (is_confirmed) {
-      message.publishes.back().confirmed_at = scene_.world.now();
-      busy_keys_.erase(message.key);
+      on_confirmed(entry->second);
     } else {
       message.publishes.back().refused_at = scene_.world.now();
       unsent_.insert(entry->second);

@@ -18,6 +18,11 @@ class Publisher final : public AmqpClient {
   bool is_done() const override { return outbox_.is_empty(); }
   bool wants_connection() const override { return scene_.phase == Phase::traffic || !is_done(); }
 
+  void hurry() override {
+    outbox_.hurry();
+    work_and_flush();
+  }
+
   void on_open() override {
     outbox_.on_new_connection();
     if (plan_.uses_transactions)
@@ -57,6 +62,7 @@ class Publisher final : public AmqpClient {
     amqp::BasicProperties properties;
     properties.delivery_mode = message.is_persistent ? 2 : 1;
     properties.priority = message.priority;
+    if (!message.message_id.empty()) properties.message_id = message.message_id;
     FieldTable& headers = properties.headers.emplace();
     headers.set("key", FieldValue(key));
     headers.set("x-deduplication-header", FieldValue(std::to_string(id)));

@@ -14,6 +14,8 @@ std::unique_ptr<Client> make_declarer(Scene& scene, QueueId queue);
 /// Declares an auto-delete or exclusive queue, consumes from it, leaves, and begins again.
 std::unique_ptr<Client> make_tenant(Scene& scene, QueueId queue);
 std::unique_ptr<Client> make_publisher(Scene& scene, const Flow& flow, const PublisherPlan& plan);
+/// Commits messages for the result queues of the flow, and repeats none of them.
+std::unique_ptr<Client> make_committing_publisher(Scene& scene, const Flow& flow);
 /// Does one job at a time, and keeps further deliveries in a buffer.
 std::unique_ptr<Client> make_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);
 std::unique_ptr<Client> make_amqp10_publisher(Scene& scene, const Flow& flow,

@@ -1,9 +1,11 @@
+#include <algorithm>
 #include <deque>
 #include <utility>
 
 #include "node/message/properties.h"
 #include "tests/simulation/combined/checker/evidence.h"
 #include "tests/simulation/combined/clients/amqp_client.h"
+#include "tests/simulation/combined/clients/committer.h"
 #include "tests/simulation/combined/clients/roles.h"
 
 namespace warren::simulation::combined {
@@ -16,7 +18,8 @@ class Worker final : public AmqpClient {
         queue_id_(queue),
         queue_(history_.queues[queue]),
         plan_(plan),
-        starts_at_(world_.now() + plan.starts_after) {}
+        starts_at_(world_.now() + plan.starts_after),
+        committer_(scene, scene.plan.flow_of(queue)) {}
 
  private:
   struct Job {
@@ -33,10 +36,23 @@ class Worker final : public AmqpClient {
            (scene_.phase == Phase::traffic && world_.now() >= starts_at_);
   }
 
+  void hurry() override {
+    is_hurried_ = true;
+    work_and_flush();
+    is_hurried_ = false;
+  }
+  void on_error(const std::string& why) override { committer_.on_error(why); }
+
   void on_open() override {
     jobs_.clear();
     polled_at_ = kNever;
     has_found_nothing_ = false;
+    committer_.on_new_connection();
+    if (!plan_.uses_transactions) return ask_for_jobs();
+    amqp_->call<amqp::TxSelectOk>(amqp::TxSelect{}, [this](const auto&) { ask_for_jobs(); });
+  }
+
+  void ask_for_jobs() {
     if (plan_.polls) return;
     if (queue_.has_auto_ack) return subscribe();
     connection().prefetch = plan_.prefetch;
@@ -93,13 +109,35 @@ class Worker final : public AmqpClient {
         const bool is_long = plan_.has_long_jobs && world_.prng.chance(1, 20);
         job_ends_at_ = began_at + (is_long ? kLongJob : world_.prng.between(0, plan_.job_time));
       }
-      if (scene_.phase == Phase::traffic && world_.now() < job_ends_at_) return;
+      if (scene_.phase == Phase::traffic && world_.now() < job_ends_at_ && !is_hurried_) return;
       const bool leaves =
           plan_.closes_at_once && scene_.phase == Phase::traffic && world_.prng.chance(1, 6);
+      if (plan_.uses_transactions) return commit(leaves);
       answer(leaves ? jobs_.size() : 1);
       if (leaves) return leave_at_once();
+      is_hurried_ = false;
     }
     if (plan_.polls) poll();
+  }
+
+  /// Commits an answer to each of the first jobs, together with new results.
+  void commit(bool leaves) {
+    Prng& prng = world_.prng;
+    if (committer_.is_pausing()) return;
+    if (scene_.phase == Phase::traffic && prng.chance(1, 30)) {
+      amqp_->send(amqp::BasicAck{jobs_.front().tag, false});
+      return committer_.roll_back(*amqp_, connection_id_);
+    }
+    std::vector<std::size_t> settled;
+    const std::size_t most = pick<std::size_t>(prng, {1, 1, 3, 50});
+    while (!jobs_.empty() && settled.size() < most) {
+      const std::size_t count =
+          prng.chance(1, 4) ? std::min(jobs_.size(), most - settled.size()) : 1;
+      for (std::size_t n = 0; n < count; ++n) settled.push_back(jobs_[n].delivery);
+      answer(count);
+    }
+    committer_.commit(*amqp_, connection_id_, std::move(settled));
+    if (leaves) leave_at_once();
   }
 
   /// Gives the same answer to the first `count` jobs, in one frame.
@@ -107,7 +145,7 @@ class Worker final : public AmqpClient {
     using enum Delivery::Answer;
     const std::uint64_t tag = jobs_[count - 1].tag;
     Delivery::Answer outcome = acknowledged;
-    if (scene_.phase == Phase::traffic && world_.prng.chance(1, 8))
+    if (scene_.phase == Phase::traffic && world_.prng.chance(1, is_hurried_ ? 2 : 8))
       outcome = !queue_.dead_letter_queue || world_.prng.chance(1, 3) ? requeued : rejected;
     if (outcome == acknowledged)
       amqp_->send(amqp::BasicAck{tag, count > 1});
@@ -122,12 +160,13 @@ class Worker final : public AmqpClient {
   const Queue& queue_;
   const WorkerPlan& plan_;
   const Micros starts_at_;
+  Committer committer_;
   std::deque<Job> jobs_;
   Micros job_ends_at_{0};
   std::int64_t next_offset_{0};
   Micros polled_at_{kNever};  ///< while a get awaits its answer
   Micros next_poll_at_{0};
-  bool has_found_nothing_{false};
+  bool has_found_nothing_{false}, is_hurried_{false};
 };
 
 }  // namespace

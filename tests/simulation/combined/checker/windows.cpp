@@ -1,0 +1,89 @@
+// A queue with a deduplication window drops the repetitions of a message, and nothing else.
+#include <algorithm>
+
+#include "tests/simulation/combined/checker/checker.h"
+
+namespace warren::simulation::combined {
+namespace {
+
+/// The time during which any publish of the message can have been stored.
+Span span_of_publishes(const Evidence& evidence, const Message& message) {
+  Span span{message.sent_at(), message.sent_at()};
+  for (const Publish& publish : message.publishes) {
+    const Micros given_up_at =
+        std::min(publish.refused_at, evidence.history.connections[publish.connection].open.end);
+    span.end =
+        std::max(span.end, publish.confirmed_at != kNever ? publish.confirmed_at
+                                                          : evidence.in_flight(given_up_at).end);
+  }
+  return span;
+}
+
+bool had_nack(const History& history, ConnectionId connection, Span span) {
+  return std::ranges::any_of(history.messages, [&](const Message& message) {
+    return std::ranges::any_of(message.publishes, [&](const Publish& publish) {
+      return publish.connection == connection &&
+             span.contains({publish.refused_at, publish.refused_at});
+    });
+  });
+}
+
+/// Whether the first two publishes were both confirmed, and the second is exempt from any window.
+bool is_repetition_owed(const Evidence& evidence, QueueId queue, const Message& message) {
+  const Publish &first = message.publishes[0], &second = message.publishes[1];
+  if (first.confirmed_at == kNever || second.confirmed_at == kNever) return false;
+  if (!evidence.has_window_for(queue, message)) return true;
+  const Span both{first.sent_at, second.confirmed_at};
+  // A queue forgets its fingerprints in generations, so one may last for two windows.
+  if (second.sent_at - first.confirmed_at >
+          2 * evidence.history.queues[queue].deduplication_window + kTransit &&
+      evidence.is_calm(both))
+    return true;
+  return first.connection == second.connection &&
+         !had_nack(evidence.history, first.connection, both);
+}
+
+/// Whether only a worker's answer can take the message out of the queue.
+bool keeps_each_copy(const Evidence& evidence, QueueId id, const Message& message) {
+  const Queue& queue = evidence.history.queues[id];
+  const auto removes = [id](const Request& request) {
+    return request.queue == id && request.kind != Request::Kind::declare;
+  };
+  return !message.goes_to_one_queue && !message.is_deduplicated && !queue.has_auto_ack &&
+         !evidence.may_be_unlogged(id, message) && !evidence.may_drop(id, {}) &&
+         !evidence.may_be_absent(id, {}) &&
+         std::ranges::none_of(evidence.history.requests, removes);
+}
+
+}  // namespace
+
+std::size_t publishes_stored(const Evidence& evidence, QueueId queue, const Message& message) {
+  if (message.is_deduplicated) return 1;
+  const std::vector<Publish>& publishes = message.publishes;
+  if (publishes.size() == 1 || !evidence.has_window_for(queue, message)) return publishes.size();
+  const Span span = span_of_publishes(evidence, message);
+  if (span.length() + kTransit > evidence.history.queues[queue].deduplication_window ||
+      evidence.may_be_absent(queue, span) || evidence.may_be_unlogged(queue, message))
+    return publishes.size();
+  // A channel that repeats a confirmed message does so on purpose.
+  std::size_t stored = 1;
+  for (std::size_t n = 1; n < publishes.size(); ++n)
+    if (publishes[n - 1].confirmed_at != kNever &&
+        publishes[n - 1].connection == publishes[n].connection)
+      ++stored;
+  return stored;
+}
+
+void check_windows(const Evidence& evidence, Verdict& verdict) {
+  for (MessageId id = 0; id < evidence.history.messages.size(); ++id) {
+    const Message& message = evidence.history.messages[id];
+    if (message.publishes.size() < 2) continue;
+    for (const QueueId queue : message.queues)
+      if (is_repetition_owed(evidence, queue, message) &&
+          keeps_each_copy(evidence, queue, message) &&
+          std::ranges::count_if(evidence.deliveries(queue, id), &Delivery::is_final) < 2)
+        verdict.violations.emplace("exempt-repetition-arrives", evidence.describe(queue, id));
+  }
+}
+
+}  // namespace warren::simulation::combined
