@@ -1,0 +1,122 @@
+"""A message that goes from one replicated queue to another is stored once, although a leader is killed."""
+
+import concurrent.futures
+import json
+
+from harness import case, until
+from jobs import (PLUGINS, QUORUM, await_lengths, await_rest, dead_letters_to, declare, each_once, fill,
+                  numbers, ready, wire)
+from test_dead_letters import AT_LEAST_ONCE
+from test_delayed import held
+from test_http import ask
+from test_shovels import runner
+
+COUNT = 10_000
+SEND_BACK = ("POST", "queues/%2F/source/send-back", {"all": True})
+
+
+def kill_amid(bed, begin, *victims):
+    """Calls `begin`, and kills the victims when the first message has reached the queue `target`."""
+    bed.await_copies("n1")
+    watcher = wire(bed, "n3")
+    bed.delay(5)  # Many messages are then on their way at any moment.
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        begun = pool.submit(begin)
+        until(lambda: ready(watcher, "target") or begun.done() and begun.exception(), "the first message",
+              pause=0.001)
+        bed.power_off(*victims)
+        if len(victims) > 1:
+            bed.start(*victims)
+    return begun
+
+
+def all_arrive_once(bed, node="n3", count=COUNT):
+    await_lengths(bed, node, source=0)
+    each_once(bed.drain(node, "target"), numbers(count), "the target")
+
+
+def declare_route(bed, arguments, count=COUNT):
+    """n1 leads the source of the dead letters, and n2 their target."""
+    declare(bed, "n2", "target")
+    declare(bed, "n1", "source", {**dead_letters_to("target"), **arguments})
+    fill(bed, "n1", "source", count)
+
+
+@case(weight=8, oracle=False, long={"at_least_once", "delivery_limit", "target"}, table={
+    "classic": ({}, ["n1"]), "at_least_once": (AT_LEAST_ONCE, ["n1"]),
+    "delivery_limit": ({**QUORUM, "x-delivery-limit": 0}, ["n1"]),
+    "target": (QUORUM, ["n2"]), "both": (QUORUM, ["n1", "n2"])})
+def test_rejected_messages_become_dead_letters_once_through_a_killed_leader(bed, row):
+    arguments, victims = row
+    count = 2 * COUNT
+    declare_route(bed, arguments, count)
+    worker = wire(bed, "n3")
+    consumer = worker.consume("source")
+    last = worker.deliveries(count)[-1].delivery_tag
+    worker.cancel(consumer)
+
+    def reject_all():
+        for tag in range(100, last + 1, 100):
+            worker.nack(tag, multiple=True, requeue="x-delivery-limit" in arguments)
+    kill_amid(bed, reject_all, *victims).result()
+    await_rest(bed, "n3")
+    each_once(bed.drain("n3", "target") + bed.drain("n3", "source"), numbers(count), "both queues")
+
+
+@case(weight=6, oracle=False, table={"expired": {"message-ttl": 1}, "maxlen": {"max-length": 0}})
+def test_dropped_messages_become_dead_letters_once_through_a_killed_leader(bed, policy):
+    declare_route(bed, {})
+    kill_amid(bed, lambda: bed.ctl("n3", "set_policy", "drop", "^source$", json.dumps(policy)), "n1").result()
+    all_arrive_once(bed)
+
+
+@case(weight=6, oracle=False, long={"both"}, table={"exchange": ["n1"], "both": ["n1", "n2"]})
+def test_due_messages_arrive_once_through_a_killed_leader(bed, victims):
+    declare(bed, "n2", "target")
+    channel = wire(bed, "n1")
+    channel.exchange("later", "x-delayed-message", {"x-delayed-type": "direct"}, durable=True)
+    channel.bind("target", "later", "target")
+    fill(bed, "n1", "target", COUNT, exchange="later", headers={"x-delay": 3_600_000})
+
+    def release():
+        bed.ctl("n3", "release_delayed_messages", "later", "--all", code=None)
+    kill_amid(bed, release, *victims).result()
+    release()  # The kill may have interrupted the first command.
+    until(lambda: held(bed, "n3") == 0, "no message waits", last=lambda: held(bed, "n3"))
+    each_once(bed.drain("n3", "target"), numbers(COUNT), "the target")
+
+
+@case(env=PLUGINS, weight=6, oracle=False, table={"source": "n3", "source_and_request": "n1"})
+def test_dead_letters_are_sent_back_once_through_a_kill_of_the_node_of_the(bed, asked):
+    declare(bed, "n2", "target")
+    declare(bed, "n1", "source", QUORUM)
+    death = {"queue": "target", "reason": "rejected", "exchange": "", "routing-keys": ["target"]}
+    fill(bed, "n1", "source", COUNT, headers={"x-death": [death]})
+    request = kill_amid(bed, lambda: ask(bed, asked, *SEND_BACK), "n1")
+    if asked == "n1":  # The operator repeats a request that got no answer.
+        await_rest(bed, "n3")
+        ask(bed, "n3", *SEND_BACK)
+    else:
+        request.result()
+    all_arrive_once(bed)
+
+
+@case(weight=8, oracle=False, table={"its_own_node": True, "another_node": False})
+def test_a_shovel_moves_each_message_once_when_its_sources_leader_dies_on(bed, is_own):
+    declare(bed, "n2", "target")
+    declare(bed, "n1", "source", QUORUM)
+    shovel = {"src-uri": "amqp://", "src-queue": "source", "dest-uri": "amqp://", "dest-queue": "target",
+              "ack-mode": "on-confirm", "src-prefetch-count": 200}
+    bed.ctl("n1", "set_parameter", "shovel", "move", json.dumps(shovel))
+    home = until(lambda: runner(bed, "n1"), "the shovel runs")
+    others = [host.name for host in bed if host.name != home]
+    victim, survivor = home if is_own else others[0], others[1]
+    bed.await_copies(victim)
+    until(lambda: bed.ctl(victim, "transfer_leadership", "source", bed[victim].node, tool="rabbitmq-queues"),
+          f"{victim} leads the source")
+    watcher = wire(bed, survivor)
+    bed.delay(5)
+    fill(bed, survivor, "source", COUNT // 2)
+    until(lambda: ready(watcher, "target"), "the first message", pause=0.001)
+    bed[victim].kill()
+    all_arrive_once(bed, survivor, COUNT // 2)
