@@ -173,6 +173,12 @@ def test_drill_doubles_no_job_on_a_noisy_host(bed):
     shows(text, r"^noisy-host n\d .* 0 +0.* 0 +ok$")
 
 
+@case(**NOTHING, weight=25, long=True, steady=False)
+def test_drill_gives_exactly_one_result_for_each_job(bed):
+    text = drill("--only", "exactly-once", "--hold", "2", "--no-times", "--bin", bed.bin)
+    shows(text, r"^exactly-once n\d .* 0 +0.* 0 +ok$")
+
+
 @case(**NOTHING, weight=15, long=True, steady=False)
 def test_drill_power_failure(bed):
     text = drill("--only", "power-failure", "--no-times", "--bin", bed.bin)

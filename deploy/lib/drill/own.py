@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+import exactly_once
 import faults
 import flipped_bit
 import hosts
@@ -310,6 +311,9 @@ class Cluster:
 
     def do_noisy_host(self, host: hosts.Host) -> None:
         noisy_host.play(self, host)
+
+    def do_exactly_once(self, host: hosts.Host) -> None:
+        exactly_once.play(self, host, (self.do_kill, self.do_cut, self.do_pause))
 
     def do_flipped_bit(self, host: hosts.Host) -> None:
         flipped_bit.play(self, host)

@@ -35,6 +35,7 @@ FAULTS = {fault.name: fault for fault in (
           "iptables -I OUTPUT -p tcp -m multiport --ports 25672 -j DROP",
           "iptables -D OUTPUT -p tcp -m multiport --ports 25672 -j DROP"),
     Fault("noisy-host", "it stalls twelve times for less than a second, and no job may run twice", 1000, ""),
+    Fault("exactly-once", "it is killed, cut off and stalled, and each job must give one result", 1000, ""),
     Fault("slow-disc", "each sync of its disc takes a second", 3000,
           f'systemctl set-property --runtime {SERVICE} IOWriteIOPSMax="{DATA} 5"',
           f'systemctl set-property --runtime {SERVICE} IOWriteIOPSMax=""', limps=True),

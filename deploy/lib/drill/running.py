@@ -2,7 +2,7 @@
 
 import argparse
 from collections.abc import Callable
-from typing import Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
 import hosts
 import pika
@@ -19,6 +19,9 @@ class Drill(Protocol):
 
     def dial(self, name: str) -> pika.BlockingConnection:
         """Connects to the node of a host."""
+
+    def ask(self, *words: str, on: str = "") -> Any:
+        """The answer of rabbitmqctl in JSON."""
 
     def until(self, probe: Callable[[], Found], trouble: str, timeout: float = 90) -> Found:
         """Polls until `probe` returns a true value, and returns it."""

@@ -91,7 +91,8 @@ class Cluster:
     def play(self, fault: Fault) -> None:
         """Tells the user what to break, and measures until it is repaired."""
         if not fault.do:
-            reasons = {"flipped-bit": "it damages data", "noisy-host": "it moves leaders between its stalls"}
+            reasons = {"flipped-bit": "it damages data", "noisy-host": "it moves leaders between its stalls",
+                       "exactly-once": "it moves leaders between its faults"}
             why = reasons.get(fault.name, "it needs a certain layout of nodes")
             note = f"{why}, so it is played only on a cluster of the drill's own"
             self.rows.append((Row(fault.name, note=note), None))
