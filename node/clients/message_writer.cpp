@@ -335,7 +335,6 @@ KeptPublish MessageWriter::keep() {
 void MessageWriter::publish_kept(KeptPublishes& messages,
                                  const std::function<void(MessageView)>& returned,
                                  bool are_stored) {
-  only_counts_ = are_stored;
   batch_.reset();  // at most scratch space of kept publishes
   const auto arrival = static_cast<std::uint64_t>(caller_.broker().wall_ms());
   std::uint64_t bytes = 0, copies = 0;
@@ -358,6 +357,7 @@ void MessageWriter::publish_kept(KeptPublishes& messages,
       std::memcpy(batch_->block->append(size), kept.block->data(), size);
     }
     batch_->in_tx = batch_->has_ids = true;
+    batch_->is_stored = are_stored;
     batch_->first_seq = 0;
     if (!are_stored) set_arrival(batch_->block->data() + open_.offset, arrival);
     if (hand_over(own_route_) == Outcome::returned) returned(finished());
@@ -367,7 +367,6 @@ void MessageWriter::publish_kept(KeptPublishes& messages,
     messages.pop_front();
   }
   flush();
-  only_counts_ = false;
 }
 
 // ---- batches ------------------------------------------------------------------------------------
@@ -442,7 +441,7 @@ void MessageWriter::flush_batch() {
 /// Returns the number of records that went to durable queues.
 std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch, BatchCost& cost) {
   std::uint64_t logged = 0;
-  const bool awaits_confirm = !batch.is_abandoned() && !batch.is_unconfirmed && !only_counts_;
+  const bool awaits_confirm = !batch.is_abandoned() && !batch.is_unconfirmed && !batch.is_stored;
   const bool is_late = awaits_confirm && order().is_input_late(caller_);
   if (awaits_confirm) batch.order_guard = outage_.order;
   if (batch.has_ids) batch.publisher_tag = order().current_tag();
@@ -460,12 +459,12 @@ std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch, BatchCost& cost
     t->listed = false;
     batch.queue_types |= static_cast<std::uint8_t>(1U << static_cast<unsigned>(def.type));
     if (def.durable) logged += t->records.size();
-    const bool is_deferred = !only_counts_ && flow.fan_outs().defer(source, def, t->records);
+    const bool is_deferred = !batch.is_stored && flow.fan_outs().defer(source, def, t->records);
     if (!is_deferred) count_published(caller_.broker(), batch, def, t->records, t->counted);
     const std::uint32_t pending = batch.pending();
     if (is_late && outage_.order->protects(def)) [[unlikely]]
       outage_.order->refuse(batch, t->records, def);
-    else if (!is_deferred && !only_counts_)
+    else if (!is_deferred && !batch.is_stored)
       t->queue->publish(batch, t->records);
     if (is_deferred ? def.durable || elsewhere : batch.pending() > pending)
       cost.add_queue(caller_.broker(), def, t->records.size());

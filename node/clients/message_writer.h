@@ -278,7 +278,6 @@ class MessageWriter final {
   std::string exchange_, key_, topic_;
   IfUnroutable unroutable_{IfUnroutable::drop};
   bool enforces_holds_{true};
-  bool only_counts_{false};      // during publish_kept() for stored messages
   bool doubts_bindings_{false};  // as waits_for_bindings() last found
   Route own_route_;              // of a message whose route may not be cached
   const Route* route_{nullptr};

@@ -72,9 +72,6 @@ class DeadLetters {
   /// Those under way that their source has already removed, so that nobody can send them again.
   std::size_t unawaited() const { return unawaited_; }
 
-  /// The decided commits of this node's queues that have not reached all their targets.
-  std::int64_t open_commits() const { return open_commits_; }
-  void count_commits(std::int64_t more) { open_commits_ += more; }
   /// As QueueHost::may_repeat_letters.
   bool may_repeat(metadata::QueueUid source) const;
 
@@ -140,7 +137,6 @@ class DeadLetters {
   std::map<std::pair<metadata::QueueUid, std::uint64_t>, IntervalSet> reached_;
   std::uint64_t last_run_{0};
   std::size_t under_way_{0}, of_movable_{0}, unawaited_{0};
-  std::int64_t open_commits_{0};
   bool holds_all_{false};
   Millis held_until_{0};
   std::map<metadata::QueueUid, Millis> told_;

@@ -188,7 +188,6 @@ class Queues final : public QueueHost,
   std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid uid) const override {
     return endpoint(uid);
   }
-  void count_commits(std::int64_t more) override { dead_letters_.count_commits(more); }
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override {
     return links_.owner.due_ms(queue, message);
   }

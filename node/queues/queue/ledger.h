@@ -88,6 +88,10 @@ struct Recorded {
   FingerprintLog fingerprints;
   std::uint64_t hint{0};  ///< run of the last record read
 
+  /// For the rows that are independent of the runs. Errors: corruption, unsupported.
+  Result<void> restore_row(std::string_view key, std::string_view value);
+  /// Takes all of an annex but its marks.
+  void note(const codec::RecordAnnex& annex);
   void set_returns(Range range, const codec::Returns& returns) {
     failures.set(range, returns);
     if (returns.is_parcel() && !parcels.contains(range.first)) parcels.insert(range.first, range.end);
@@ -142,8 +146,6 @@ class Ledger {
   void answer_at(LogIndex index, PublishBatch& batch, std::span<const RecordRef> records = {});
   LogIndex last_index() const { return last_index_; }
   LogIndex durable() const { return durable_; }
-  /// Makes every copy forget so many of its oldest fingerprints. Returns the index of the record.
-  LogIndex forget_fingerprints(std::uint64_t count) { return last_index_ = log_->append_lazy(codec::encode_forget(count)); }
   /// The state that detects duplicates.
   Repeats& repeats() { return repeats_; }
 

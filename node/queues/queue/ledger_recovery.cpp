@@ -17,6 +17,18 @@ Error damaged(const char* what) {
 
 }  // namespace
 
+Result<void> Recorded::restore_row(std::string_view key, std::string_view value) {
+  if (key == codec::producers_key()) return producers.restore(value);
+  if (key == codec::transfers_key()) return transfers.restore(value);
+  if (key == codec::receipts_key()) return received.restore(value);
+  return damaged("unknown checkpoint row");
+}
+
+void Recorded::note(const codec::RecordAnnex& annex) {
+  if (annex.receipt) received.add(*annex.receipt);
+  fingerprints.add(annex.fingerprints);
+}
+
 Recorded& Ledger::recording() {
   if (!recorded_) recorded_ = std::make_unique<Recorded>();
   return *recorded_;
@@ -31,16 +43,10 @@ Result<void> Ledger::restore(const std::vector<std::pair<std::string, std::strin
       auto decoded = codec::decode_head_row(row.second);
       if (!decoded) return decoded.error();
       head = *decoded;
-    } else if (row.first == codec::producers_key()) {
-      if (auto restored = r.producers.restore(row.second); !restored) return restored;
-    } else if (row.first == codec::transfers_key()) {
-      if (auto restored = r.transfers.restore(row.second); !restored) return restored;
-    } else if (row.first == codec::receipts_key()) {
-      if (auto restored = r.received.restore(row.second); !restored) return restored;
     } else if (!row.first.empty() && (row.first[0] == 'c' || row.first[0] == FingerprintLog::kRowPrefix)) {
       chunks.push_back(&row);
-    } else {
-      return damaged("unknown checkpoint row");
+    } else if (auto restored = r.restore_row(row.first, row.second); !restored) {
+      return restored;
     }
   }
   std::sort(chunks.begin(), chunks.end(),
@@ -172,11 +178,7 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
       r.marks = std::move(*marks);
       return {};
     }
-    case codec::Kind::forget: {
-      const auto count = codec::decode_forget(record);
-      if (count) r.fingerprints.forget(*count);
-      return count ? Result<void>() : count.error();
-    }
+    case codec::Kind::forget: return r.fingerprints.replay_forget(record);
     case codec::Kind::remove:
     case codec::Kind::settings:
       return {};
@@ -258,8 +260,7 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   if (leveled || !extra.transients.empty() || !extra.keys.empty())
     run.extra = std::make_unique<RunExtra>(std::move(extra));
   if (head->origin.sequence != 0) r.producers.replay(head->origin, head->refused);
-  if (head->annex && head->annex->receipt) r.received.add(*head->annex->receipt);
-  if (head->annex) r.fingerprints.add(head->annex->fingerprints);
+  if (head->annex) r.note(*head->annex);
   if (!head->producers.empty())
     if (auto restored = r.producers.restore(head->producers); !restored) return restored;
   for (const codec::ReturnedRun& returned : head->counts) {

@@ -457,8 +457,24 @@ struct MessageKey {
   auto operator<=>(const MessageKey&) const = default;
 };
 
+/// What a queue needs from its node to store messages once (once/README.md).
+class TransferHost {
+ public:
+  virtual ~TransferHost() = default;
+  /// Whether the next leader would store some of the queue's dead letters in flight a second time.
+  virtual bool may_repeat_letters(metadata::QueueUid) const { return true; }
+  /// Whether this node has current metadata without the queue. A declaration may still be on its way for the time of a lease.
+  virtual bool is_deleted(metadata::QueueUid) const { return false; }
+  /// The endpoint of a queue on any node; null if this node knows no such queue.
+  virtual std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid) const { return nullptr; }
+  /// What makes a publish equal to another for the deduplication window; MessageKey() = nothing.
+  virtual MessageKey fingerprint_of(const MessageView&) const { return {}; }
+  /// Counts the fingerprints of deduplication windows; null = they have no share of a budget. Outlives the queue.
+  virtual MemoryAccount* fingerprints_account() { return nullptr; }
+};
+
 /// What a queue needs from the node it lives on. Owner: the queue's thread.
-class QueueHost : public PeerView {
+class QueueHost : public PeerView, public TransferHost {
  public:
   virtual Millis wall_ms() const = 0;
   virtual Millis steady_ms() const = 0;
@@ -501,21 +517,11 @@ class QueueHost : public PeerView {
   /// The same as dead_letter for a queue that keeps the message until all that it was routed to have it: answered,
   /// never inside this call, by Queue::on_dead_letter.
   virtual void dead_letter_kept(QueueEndpoint&, const Delivery&, DeathReason) = 0;
-  /// Whether the next leader would store some of the queue's dead letters in flight a second time.
-  virtual bool may_repeat_letters(metadata::QueueUid) const { return true; }
-  /// Whether this node has current metadata without the queue. A declaration may still be on its way for the time of a lease.
-  virtual bool is_deleted(metadata::QueueUid) const { return false; }
-  /// The endpoint of a queue on any node; null if this node knows no such queue.
-  virtual std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid) const { return nullptr; }
-  /// So many more, or fewer, commits are decided and have not reached all their targets.
-  virtual void count_commits(std::int64_t) {}
   /// The wall time at which a delayed message is to leave a queue that delays (QueueSettings). It goes as a dead letter
   /// that is kept: through the exchange that held it back.
   virtual Millis due_ms(const QueueEndpoint&, const MessageView&) const = 0;
   /// What makes a message equal to another for queues that deduplicate; MessageKey() = nothing.
   virtual MessageKey key_of(const QueueEndpoint&, const MessageView&) const = 0;
-  /// What makes a publish equal to another for the deduplication window; MessageKey() = nothing.
-  virtual MessageKey fingerprint_of(const MessageView&) const { return {}; }
   /// QueueStats may have changed. Told once; then not before Queue::looked_at().
   virtual void figures_changed(metadata::QueueUid) = 0;
   /// The queue's life is over: last consumer of an auto-delete queue went, or x-expires passed.
@@ -530,8 +536,6 @@ class QueueHost : public PeerView {
   virtual MemoryAccount* message_groups_account() = 0;
   /// The same for the index of delayed messages.
   virtual MemoryAccount* delayed_messages_account() = 0;
-  /// The same for the fingerprints of deduplication windows.
-  virtual MemoryAccount* fingerprints_account() { return nullptr; }
   /// Calls `step` until it returns false, once in each turn. It may outlive the queue.
   virtual void free_in_steps(const std::function<bool()>& step) = 0;
   /// Calls `task` in a later turn.

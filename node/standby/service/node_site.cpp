@@ -39,6 +39,13 @@ bool all_queues_passive(broker::Broker& broker) {
   });
 }
 
+/// Whether a queue holds an atomic commit that has not reached all its targets.
+bool has_commits_under_way(const broker::Broker& broker) {
+  return std::ranges::any_of(broker.queues().served(), [](const auto& entry) {
+    return entry.second->stats().parcel_bytes != 0;
+  });
+}
+
 /// Queues that end with their consumers or their connection do not count.
 std::uint64_t transient_messages(const broker::Broker& broker) {
   std::uint64_t sum = 0;
@@ -166,7 +173,7 @@ json::object NodeSite::describe(bool count) {
   const bool quiet = count && site().passive() && !has_clients() && all_queues_passive(broker) &&
                      app_.queue_groups().bytes_in_flight() == 0 &&
                      broker.queues().dead_letters().under_way() == 0 &&
-                     broker.queues().dead_letters().open_commits() == 0;
+                     !has_commits_under_way(broker);
   return {{"port", port()},
           {"revision", site().revision},
           {"quiet", quiet},

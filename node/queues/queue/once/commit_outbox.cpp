@@ -44,7 +44,6 @@ void CommitOutbox::add(Position p, Parcel parcel, bool decides, LogIndex index) 
   all.staged.erase(id);
   commit.stage = Stage::decided;
   ++all.decided;
-  state_.host.count_commits(1);
   std::vector<ParcelCourier::Parcel> parcels;
   parcels.reserve(commit.parcels.size());
   for (const Position each : commit.parcels)
@@ -137,10 +136,7 @@ void CommitOutbox::remove_ended() {
     state_.ledger.remove_range(parcel.key(), parcel.key() + 1, parcel.mapped().bytes);
     state_.transfer_numbers().finish(parcel.mapped().transfer);
     if (commit->second.removed != commit->second.parcels.size()) continue;
-    if (has_arrived) {
-      --all.decided;
-      state_.host.count_commits(-1);
-    }
+    if (has_arrived) --all.decided;
     answer(commit->second, true);
     all.commits.erase(commit);
     all.ending.pop_front();
@@ -186,7 +182,6 @@ void CommitOutbox::close(QueueError why) {
   if (!all) return;
   const bool has_next_leader = why == QueueError::home_down;
   has_next_leader ? all->courier.withdraw() : all->courier.flush(true);
-  state_.host.count_commits(-static_cast<std::int64_t>(all->decided));
   for (const auto& [id, commit] : all->commits)
     for (const PublishBatchRef& batch : commit.waiting) {
       batch->lost |= has_next_leader;

@@ -46,13 +46,16 @@ void FingerprintLog::add(std::span<const codec::Fingerprint> fingerprints) {
 }
 
 /// The numbers begin at 0 again when none is left, because a restored copy cannot know them.
-void FingerprintLog::forget(std::size_t count) {
-  count = std::min(count, size());
-  if (count == 0) return;
+Result<void> FingerprintLog::replay_forget(std::string_view record) {
+  const auto wanted = codec::decode_forget(record);
+  if (!wanted) return wanted.error();
+  const std::size_t count = std::min<std::uint64_t>(*wanted, size());
+  if (count == 0) return {};
   touch(all_->first, all_->first + count);
   all_->entries.erase(all_->entries.begin(),
                       all_->entries.begin() + static_cast<std::ptrdiff_t>(count));
   all_->first = all_->entries.empty() ? 0 : all_->first + count;
+  return {};
 }
 
 std::optional<std::string> FingerprintLog::encode_row(std::uint64_t row) const {

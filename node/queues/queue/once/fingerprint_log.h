@@ -33,7 +33,8 @@ class FingerprintLog {
   std::size_t count_before(Millis time) const;
 
   void add(std::span<const codec::Fingerprint> fingerprints);
-  void forget(std::size_t count);
+  /// Applies a record of codec::Kind::forget. Errors: corruption.
+  Result<void> replay_forget(std::string_view record);
 
   /// Whether it has neither fingerprints nor rows that a checkpoint must erase.
   bool is_blank() const { return !all_; }

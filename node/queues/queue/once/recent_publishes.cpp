@@ -104,7 +104,7 @@ void RecentPublishes::trim_log() {
                        : std::max(ledger.recorded().fingerprints.count_before(window_start()),
                                   logged_count() - std::min(logged_count(), entries_.size()));
   if (due < std::min(kAssuredFingerprints, (logged_count() + 7) / 8)) return;
-  forgotten_at_ = ledger.forget_fingerprints(std::min(due, kForgottenAtOnce));
+  forgotten_at_ = ledger.log()->append_lazy(codec::encode_forget(std::min(due, kForgottenAtOnce)));
 }
 
 }  // namespace warren::broker

@@ -128,6 +128,7 @@ class PublishBatch {
   bool withdrawn{
       false};  ///< another node sends its messages instead: it is not sent to a new leader
   bool is_unconfirmed{false};  ///< its client has asked for no confirm
+  bool is_stored{false};       ///< by an atomic commit, so its messages are only counted
   bool has_ids{false};         ///< some record has a message id
   /// Is equal for the publishes of one channel between two refusals; 0 = unknown. It needs the
   /// feature flag deduplication_window.
