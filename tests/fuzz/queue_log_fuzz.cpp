@@ -56,6 +56,7 @@ void codec_is_stable(std::string_view bytes) {
         FUZZ_CHECK(again.has_value() && *again == *marks);
       }
       break;
+    case codec::Kind::forget: (void)codec::decode_forget(bytes); break;
     case codec::Kind::settings: break;
     case codec::Kind::piece:
     case codec::Kind::last_piece:
