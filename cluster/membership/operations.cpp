@@ -405,6 +405,7 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
     const LocalState& self = env_.state();
     std::string agrees, disagrees = said_no, gone_on, text = "no other member answers";
     bool both = false, unsure = false;
+    std::size_t agreeing_discs = 0, disagreeing = 0;
     std::vector<metadata::MemberDef> now;
     for (const auto& answer : answers) {
       text += fmt::format("; {}: {}", answer.name, answer.view ? "its broker is stopped" : answer.failure);
@@ -422,14 +423,18 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
       // Who hears of no leader may not have heard of us either; its word against ours would end a cluster of two.
       if (!lists_us(list)) {
         if (answer.view->led) disagrees = answer.name;
+        ++disagreeing;
         unsure = true;
         continue;
       }
       if (auto fit = flags_fit(own_flags(), answer.view->flags); !fit) return done(fit.error());
       if (answer.name == disagrees) disagrees.clear();
       agrees = answer.name;
+      agreeing_discs += answer.view->ram ? 0 : 1;
       now = list;
     }
+    // A member whose disc hangs stays behind for longer than these tries.
+    if (tries <= 1 && agreeing_discs > std::max<std::size_t>(disagreeing, 1)) disagrees.clear();
     // Where members differ one is behind: with this node's join, or with its dismissal.
     const bool differ = !agrees.empty() && !disagrees.empty();
     if (!disagrees.empty() && (!differ || tries <= 1)) return done(removal_error(self, env_.self_name(), disagrees));

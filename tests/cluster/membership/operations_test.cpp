@@ -496,6 +496,20 @@ TEST_F(OperationsTest, CLU_11_MembersThatDifferAreAskedAgain) {
   EXPECT_EQ(identifier(), "inconsistent_cluster") << "the member that knows of it has stopped";
 }
 
+TEST_F(OperationsTest, AMemberThatStaysBehindWithAJoinIsOutvoted) {
+  auto& list = world.lists[single("rabbit@n1").disc.cluster_id];
+  for (const char* name : {"rabbit@n2", "rabbit@n3"}) join(single(name), "rabbit@n1");
+  const auto without = list;
+  auto& four = single("rabbit@n4");
+  join(four, "rabbit@n1");
+  const auto with = list;
+  int answers = 0;
+  world.on_answer = [&](const std::string&) { list = ++answers % 3 == 1 ? without : with; };
+  four.operations.check_membership(keep());
+  world.run();
+  EXPECT_TRUE(outcome) << outcome.error().text;
+}
+
 /// Found by the soak of members (16279): a RAM node that lagged kept the only disc node from starting.
 TEST_F(OperationsTest, CLU_11_WhoHearsOfNoLeaderForgetsNobody) {
   auto& one = single("rabbit@n1");
