@@ -145,8 +145,9 @@ void DeadLetterSender::add_unsent(const Held& held, DeathReason reason) {
 /// The decision is made now, so that many letters share its commit.
 void DeadLetterSender::list_unsent(Dying dying) {
   decide(dying);
+  if (!at_least_once()) dying.rank = ++letters().last_rank;
   add_dying(dying);
-  letters_->unsent.insert(letters_->unsent.end(), Position{dying.held.position});
+  letters_->unsent.emplace_hint(letters_->unsent.end(), dying.rank, Position{dying.held.position});
 }
 
 void DeadLetterSender::add_dying(const Dying& dying) {
@@ -165,7 +166,7 @@ DeadLetterSender::Dying DeadLetterSender::forget_dying(std::map<Position, Dying>
 
 void DeadLetterSender::pump() {
   while (letters_->retry && letters_->retry->front().at <= state_.now_steady) {
-    letters_->unsent.insert(letters_->retry->pop().position);
+    list_again(letters_->retry->pop().position);
     if (letters_->retry->empty()) letters_->retry.reset();
   }
   if (letters_->backlog) refill_from_backlog();
@@ -202,7 +203,7 @@ void DeadLetterSender::send_window() {
   std::uint32_t waiting = 0;  // for their bodies
   for (auto at = letters_->unsent.begin();
        at != letters_->unsent.end() && letters_->asked + waiting < kKeptWindow;) {
-    const Position p = *at;
+    const Position p = at->second;
     const Run* run = state_.ledger.open(state_.side, p);
     // Without the lease, another leader may have delivered it.
     if (awaits_decision(letters_->dying.at(p)) || run == nullptr ||
@@ -220,14 +221,14 @@ void DeadLetterSender::send_window() {
   }
 }
 
-/// Sends dead letters with the default strategy, in queue order. While the first one waits, the
-/// following bodies are read ahead.
+/// Sends dead letters with the default strategy, in the order of their deaths. While the first one
+/// waits, the following bodies are read ahead.
 void DeadLetterSender::send_in_order() {
   auto& waiting = letters_->unsent;
   if (waiting.empty()) return;
   while (!waiting.empty() && state_.has_time()) {
     if (!state_.host.takes_dead_letters(state_.queue)) return;
-    const auto it = letters_->dying.find(*waiting.begin());
+    const auto it = letters_->dying.find(waiting.begin()->second);
     const Run* run = awaits_decision(it->second) ? nullptr : open_to_send(it->second.held);
     if (run == nullptr) break;
     waiting.erase(waiting.begin());
@@ -239,7 +240,7 @@ void DeadLetterSender::send_in_order() {
     state_.wants_pump = true;
   std::uint32_t left = state_.ledger.options().read_ahead_entries;
   for (auto at = waiting.begin(); at != waiting.end() && left > 0; ++at, --left)
-    state_.ledger.open(state_.side, *at);
+    state_.ledger.open(state_.side, at->second);
 }
 
 bool DeadLetterSender::on_answer(Position p, bool accepted) {
@@ -286,7 +287,7 @@ void DeadLetterSender::send_kept(Delivery delivery, TransferId transfer) {
 void DeadLetterSender::retry_now() {
   if (letters_ && letters_->backlog) letters_->backlog->hurry();
   if (!letters_ || !letters_->retry) return;
-  for (const auto& [at, p] : *letters_->retry) letters_->unsent.insert(p);
+  for (const auto& [at, p] : *letters_->retry) list_again(p);
   letters_->retry.reset();
 }
 
@@ -411,7 +412,7 @@ void DeadLetterSender::dispose(Remains& remains) {
 
 std::size_t DeadLetterSender::memory_bytes() const {
   if (!letters_) return 0;
-  constexpr std::size_t kTwoTreeNodes = sizeof(Dying) + 2 * sizeof(Position) + 10 * sizeof(void*);
+  constexpr std::size_t kTwoTreeNodes = sizeof(Dying) + 3 * sizeof(Position) + 10 * sizeof(void*);
   return letters_->dying.size() * kTwoTreeNodes +
          (letters_->backlog ? letters_->backlog->memory_bytes() : 0);
 }
@@ -426,7 +427,8 @@ void DeadLetterSender::check_invariants() const {
     body_bytes += dying.held.body_bytes;
   }
   WARREN_ASSERT(asked == all.asked && body_bytes == all.bytes);
-  std::set<Position> waiting = all.unsent;
+  std::set<Position> waiting;
+  for (const auto& [rank, position] : all.unsent) WARREN_ASSERT(waiting.insert(position).second);
   if (all.retry)
     for (const auto& [at, position] : *all.retry) WARREN_ASSERT(waiting.insert(position).second);
   WARREN_ASSERT(waiting.size() == (state_.settings->delays ? 0 : all.dying.size() - asked));

@@ -135,6 +135,7 @@ class DeadLetterSender {
     std::uint8_t failed_times{0};  ///< saturates
     bool sent_once{false};         ///< it is counted as a dead letter of the default strategy
     TransferId transfer{};
+    std::uint64_t rank{0};  ///< the order of the deaths with the default strategy; else 0
   };
   /// The dead letter of a publish that was refused while the leadership was in doubt. It waits,
   /// because the next leader may accept the publish.
@@ -145,9 +146,10 @@ class DeadLetterSender {
   };
   struct Letters {
     std::map<Position, Dying> dying;
-    std::uint64_t bytes{0};  ///< of `dying`
-    std::size_t asked{0};    ///< of `dying`
-    std::set<Position> unsent;
+    std::uint64_t bytes{0};                               ///< of `dying`
+    std::size_t asked{0};                                 ///< of `dying`
+    std::set<std::pair<std::uint64_t, Position>> unsent;  ///< by rank
+    std::uint64_t last_rank{0};
     std::unique_ptr<DueIndex> retry;             ///< by steady time; null: none
     std::unique_ptr<DeadLetterBacklog> backlog;  ///< null: none
     LazyContainer<boost::container::deque<Refusal>> refusals;
@@ -173,6 +175,7 @@ class DeadLetterSender {
   void send_once(Dying dying, const Run& run);
   void add_unsent(const Held& held, DeathReason reason);
   void list_unsent(Dying dying);
+  void list_again(Position p) { letters_->unsent.emplace(letters_->dying.at(p).rank, p); }
   void add_dying(const Dying& dying);
   Dying forget_dying(std::map<Position, Dying>::iterator it);
   void refill_from_backlog();
