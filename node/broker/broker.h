@@ -299,7 +299,9 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void size_changed(metadata::QueueUid uid) override;
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
-  MessageKey fingerprint_of(const MessageView& message) const override { return publish_fingerprint(message); }
+  MessageKey fingerprint_of(const MessageView& message, std::uint32_t tag) const override {
+    return publish_fingerprint(message, {(tag & kTagOfStomp) != 0, options().stamp_time.has_value(), options().stamp_node.has_value()});
+  }
   bool awaits_letters_of(metadata::QueueUid uid) const override { return queue_deleter_.debts().is_awaited(uid); }
   void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }
   std::vector<std::uint64_t> member_ids() const override;

@@ -1,9 +1,11 @@
 #include "node/broker/publish_fingerprint.h"
 
 #include <array>
+#include <string>
 #include <string_view>
 
 #include "node/broker/routing/stable_hash.h"
+#include "node/message/conversion.h"
 #include "node/message/properties.h"
 
 namespace warren::broker {
@@ -14,35 +16,75 @@ class FingerprintHash {
   void add(std::string_view bytes) {
     key_ = {routing::stable_hash(bytes, key_.high), routing::stable_hash(bytes, key_.low)};
   }
+  void add(std::uint64_t first, std::uint64_t second) {
+    const std::array<std::uint64_t, 2> numbers{first, second};
+    add({reinterpret_cast<const char*>(numbers.data()), sizeof numbers});
+  }
+  /// Some libraries encode a table in another order each time, so its entries are summed.
+  template <class Filter>
+  void add_table(std::string_view pairs, const Filter& is_compared) {
+    MessageKey sum;
+    for (amqp::RawPair pair; amqp::take_pair(pairs, pair);) {
+      if (!is_compared(pair.name)) continue;
+      FingerprintHash entry;
+      entry.add(pair.name);
+      entry.add_value(pair.value);
+      sum = {sum.high + entry.key_.high, sum.low + entry.key_.low};
+    }
+    add(sum.high, sum.low);
+  }
   MessageKey key() const { return key_; }
 
  private:
+  static bool is_any_name(std::string_view /*name*/) { return true; }
+
+  /// The nesting of a published table is limited.
+  void add_value(const amqp::RawValue& value) {
+    add({&value.tag, 1});
+    if (value.tag == 'F') return add_table(value.payload, is_any_name);
+    if (value.tag != 'A') return add(value.payload);
+    std::string_view rest = value.payload;
+    std::uint64_t count = 0;
+    for (amqp::RawValue element; amqp::take_value(rest, element); ++count) add_value(element);
+    add(count, 0);
+  }
+
   MessageKey key_{0x243F6A8885A308D3, 0x13198A2E03707344};
 };
 
-/// A node adds the first two, and a STOMP client chooses the others anew for each attempt.
-bool differs_between_attempts(std::string_view header) {
-  return header == "timestamp_in_ms" || header == "x-routed-by" || header == "receipt" ||
-         header == "transaction";
+/// Covers the parts of a native section that its conversion leaves out, in any order of its maps.
+std::uint64_t sum_of_bytes(std::string_view bytes) {
+  std::uint64_t sum = 0;
+  for (const char byte : bytes) sum += routing::stable_mix(static_cast<std::uint8_t>(byte) + 1U);
+  return sum;
+}
+
+bool has_header(std::string_view headers, std::string_view name) {
+  for (amqp::RawPair pair; amqp::take_pair(headers, pair);)
+    if (pair.name == name) return true;
+  return false;
 }
 
 }  // namespace
 
-MessageKey publish_fingerprint(const MessageView& message) {
+MessageKey publish_fingerprint(const MessageView& message, VaryingHeaders varying) {
+  const bool is_amqp10 = message.has_native() && message.native().format == NativeFormat::amqp10;
+  const std::string converted = is_amqp10 ? basic_properties(message) : std::string();
   amqp::PropertiesScan scan;
-  if (!amqp::scan_properties(message.props(), scan) || scan.message_id.empty()) return {};
+  if (!amqp::scan_properties(is_amqp10 ? converted : message.props(), scan)) return {};
+  // An id of AMQP 1.0 that is long or binary becomes a header.
+  if (scan.message_id.empty() && !(is_amqp10 && has_header(scan.headers, "x-message-id")))
+    return {};
   FingerprintHash hash;
   hash.add(message.body());
-  if (message.has_native()) hash.add(message.native().bytes);
-  bool is_stamped = false;
-  amqp::RawPair header;
-  for (std::string_view rest = scan.headers; amqp::take_pair(rest, header);) {
-    is_stamped |= header.name == "timestamp_in_ms";
-    if (!differs_between_attempts(header.name)) hash.add(header.bytes);
-  }
-  const std::array<std::uint64_t, 2> numbers{
-      is_stamped ? 0 : scan.timestamp, std::uint64_t{scan.delivery_mode} << 8 | scan.priority};
-  hash.add({reinterpret_cast<const char*>(numbers.data()), sizeof numbers});
+  hash.add_table(scan.headers, [varying](std::string_view name) {
+    return !(varying.of_stomp && (name == "receipt" || name == "transaction")) &&
+           !(varying.time_stamp && name == "timestamp_in_ms") &&
+           !(varying.node_stamp && name == "x-routed-by");
+  });
+  const bool is_stamped = varying.time_stamp && has_header(scan.headers, "timestamp_in_ms");
+  hash.add(is_stamped ? 0 : scan.timestamp, std::uint64_t{scan.delivery_mode} << 8 | scan.priority);
+  if (message.has_native()) hash.add(sum_of_bytes(message.native().bytes), 0);
   for (const std::string_view text :
        {message.exchange(), message.routing_key(), scan.content_type, scan.content_encoding,
         scan.correlation_id, scan.reply_to, scan.expiration, scan.type, scan.user_id, scan.app_id,

@@ -265,9 +265,10 @@ bool MessageWriter::find_targets(const KeptPublish& kept,
          !(is_dropped && (route.unsure || caller_.broker().env().lacks_majority()));
 }
 
-MessageWriter::Route MessageWriter::route_of(const KeptPublish& kept) {
+/// A stored message keeps the queues that its commit has found.
+MessageWriter::Route MessageWriter::route_of(const KeptPublish& kept, bool is_stored) {
   const MessageView message(kept.block->data());
-  if (message.exchange().empty() && kept.reply_token.empty()) {
+  if (message.exchange().empty() && kept.reply_token.empty() && !is_stored) {
     const std::vector<std::string_view> extra(kept.extra_keys.begin(), kept.extra_keys.end());
     Route route = make_route({}, message.routing_key(), extra, {}, {});
     route.unsure = kept.unreachable || kept.is_in_doubt;

@@ -207,6 +207,7 @@ void MessageWriter::add_native() {
   std::memcpy(record, &header, sizeof header);
   block.shrink_to(open_.offset + header.record_size);
   append_native(block, record, {open_.native_format, open_.native});
+  batch_->has_ids |= open_.native_format == NativeFormat::amqp10;
 }
 
 MessageWriter::Outcome MessageWriter::finish() {
@@ -344,7 +345,7 @@ void MessageWriter::publish_kept(KeptPublishes& messages,
     KeptPublish& kept = messages.front();
     const std::size_t size = MessageView(kept.block->data()).record_size();
     if (size >= kOwnBlockFrom) flush();
-    own_route_ = route_of(kept);
+    own_route_ = route_of(kept, are_stored);
     unroutable_ = kept.unroutable;
     if (size >= kOwnBlockFrom) {
       batch_ = open_batch(std::move(kept.block));

@@ -241,7 +241,7 @@ class MessageWriter final {
                    std::span<const std::string_view> extra, std::string_view headers,
                    std::string_view props);
   Result<void> route_by_properties(std::string_view props);
-  Route route_of(const KeptPublish& kept);
+  Route route_of(const KeptPublish& kept, bool is_stored = false);
   bool look_for_targets(const Attempt& attempt);
   void leave_out_deleted();
   bool needs_current_bindings(const Route& route) const;

@@ -22,7 +22,9 @@ const ClientSession* find_client_session(Broker& broker, std::uint64_t id) {
 
 PublisherOrder::PublisherOrder(const Caller& caller)
     : broker_(caller.broker()),
-      connection_(caller.connection() == nullptr ? 0 : caller.connection()->id()) {}
+      connection_(caller.connection() == nullptr ? 0 : caller.connection()->id()),
+      is_stomp_(connection_ != 0 &&
+                std::string_view(caller.connection()->protocol().label) == "stomp") {}
 
 void PublisherOrder::watch_request(std::function<bool()> has_left, bool has_given_up) {
   has_request_ended_ = std::move(has_left);
@@ -54,13 +56,14 @@ bool PublisherOrder::may_publisher_have_moved() const {
 }
 
 std::uint32_t PublisherOrder::current_tag() {
-  if (tag != 0 || connection_ == 0 || !broker_.catalogue().has_flag(Feature::deduplication_window))
-    return tag;
+  if (tag != 0 && !is_exempt_) return tag;
+  if (connection_ == 0 || !broker_.catalogue().has_flag(Feature::deduplication_window)) return 0;
+  if (is_exempt_) return kExemptTag;
   const std::uint64_t node =
       routing::stable_mix(broker_.options().self) + broker_.pipes().incarnation();
-  return tag = static_cast<std::uint32_t>(
-                   routing::stable_mix(routing::stable_mix(node) + broker_.next_holder())) |
-               1U;
+  const auto scattered = static_cast<std::uint32_t>(
+      routing::stable_mix(routing::stable_mix(node) + broker_.next_holder()));
+  return tag = (scattered & ~kTagOfStomp) | (is_stomp_ ? kTagOfStomp : 0U) | 1U;
 }
 
 void PublisherOrder::refuse(PublishBatch& batch, std::span<const RecordRef> records,

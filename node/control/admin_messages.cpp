@@ -186,6 +186,8 @@ class Move final : public QueueWork {
     const auto now = static_cast<std::uint64_t>(call_.broker().wall_ms());
     batch->block = broker::copy_record(delivery.message, {.timestamp_ms = now});
     batch->count = 1;
+    if (call_.broker().catalogue().has_flag(Feature::deduplication_window))
+      batch->publisher_tag = broker::kExemptTag;
     const broker::RecordRef record{0, 0};
     ++under_way_;
     batch->expect();

@@ -185,6 +185,10 @@ class Queues final : public QueueHost,
   bool is_deleted(metadata::QueueUid uid) const override {
     return links_.owner.listed(uid) == nullptr && cluster().freshness().is_current;
   }
+  /// The uids of the cluster ascend in the order of its log.
+  bool knows_later_queue(metadata::QueueUid uid) const override {
+    return groups_.upper_bound(uid) != groups_.end();
+  }
   std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid uid) const override {
     return endpoint(uid);
   }
@@ -194,8 +198,8 @@ class Queues final : public QueueHost,
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override {
     return links_.owner.key_of(queue, message);
   }
-  MessageKey fingerprint_of(const MessageView& message) const override {
-    return links_.owner.fingerprint_of(message);
+  MessageKey fingerprint_of(const MessageView& message, std::uint32_t tag) const override {
+    return links_.owner.fingerprint_of(message, tag);
   }
   void want_delete(QueueEndpoint& queue, std::string_view) override {
     links_.owner.unused(queue.def().uid);

@@ -40,7 +40,7 @@ class QueuesOwner {
   /// As QueueHost::due_ms, key_of and fingerprint_of.
   virtual Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const = 0;
   virtual MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const = 0;
-  virtual MessageKey fingerprint_of(const MessageView& message) const = 0;
+  virtual MessageKey fingerprint_of(const MessageView& message, std::uint32_t tag) const = 0;
   /// As QueueHost::holds_queues.
   virtual bool holds_queues() const = 0;
   virtual bool has_other_members() const = 0;

@@ -18,6 +18,7 @@ std::vector<RecordRef> Deduplicator::without_duplicates(const PublishBatch& batc
   fresh_.clear();
   // A transfer without a publisher comes from another queue, and is exact by its number.
   const bool has_window = state_.settings->deduplication_window_ms != 0 &&
+                          batch.publisher_tag != kExemptTag &&
                           !(batch.terms && batch.terms->transfer && batch.publisher_tag == 0);
   for (const RecordRef& record : records) {
     if (has_window && is_repetition(batch, record)) continue;
@@ -37,7 +38,7 @@ bool Deduplicator::is_repetition(const PublishBatch& batch, const RecordRef& rec
   constexpr WorkUnits kHashCost = 300, kHashedBytesPerUnit = 2;
   const MessageView message(batch.block->data() + record.offset);
   if ((message.flags() & (kDeadLettered | kHasSource)) != 0) return false;
-  const MessageKey key = state_.host.fingerprint_of(message);
+  const MessageKey key = state_.host.fingerprint_of(message, batch.publisher_tag);
   if (key == MessageKey()) return false;
   state_.pay(kHashCost + static_cast<WorkUnits>(message.record_size()) / kHashedBytesPerUnit);
   const codec::Fingerprint fingerprint{key.high, static_cast<std::uint32_t>(key.low),

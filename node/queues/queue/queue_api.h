@@ -465,10 +465,12 @@ class TransferHost {
   virtual bool may_repeat_letters(metadata::QueueUid) const { return true; }
   /// Whether this node has current metadata without the queue. A declaration may still be on its way for the time of a lease.
   virtual bool is_deleted(metadata::QueueUid) const { return false; }
+  /// Whether this node has applied a declaration that followed that of this queue.
+  virtual bool knows_later_queue(metadata::QueueUid) const { return false; }
   /// The endpoint of a queue on any node; null if this node knows no such queue.
   virtual std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid) const { return nullptr; }
   /// What makes a publish equal to another for the deduplication window; MessageKey() = nothing.
-  virtual MessageKey fingerprint_of(const MessageView&) const { return {}; }
+  virtual MessageKey fingerprint_of(const MessageView&, std::uint32_t /*publisher_tag*/) const { return {}; }
   /// Counts the fingerprints of deduplication windows; null = they have no share of a budget. Outlives the queue.
   virtual MemoryAccount* fingerprints_account() { return nullptr; }
 };

@@ -44,7 +44,7 @@ class OperatorBoundsTest : public testing::Test {
         "group-by":"group-id", "consumer-timeout":1, "replicas":5, "target-group-size":5,
         "member-placement-tag":"rack", "ha-mode":"all", "confirm-after":"all-disc",
         "min-confirm-discs":5, "max-delivery-rate":1, "max-unacked":1, "protected":true,
-        "stuck-after":1})")
+        "stuck-after":1, "deduplication-window":1})")
                                                      .as_object()))
       all[entry.key()] = samples::member(entry.key(), boost::json::serialize(entry.value()));
     return all;

@@ -16,7 +16,9 @@ class QueueRisksTest : public testing::Test {
 
   QueueRisksTest() {
     EXPECT_TRUE(catalogue_.apply(metadata::PutCluster{
-        {std::string(16, 'c'), "rabbit@a", {"message_deduplication", "delayed_messages"}}}));
+        {std::string(16, 'c'),
+         "rabbit@a",
+         {"message_deduplication", "delayed_messages", "deduplication_window"}}}));
   }
 
   /// The valid queues with these arguments that differ only in the row's value, or lack it.

@@ -47,6 +47,10 @@ class OutageWatcher {
   virtual void on_settled(const PublishBatch& batch) = 0;
 };
 
+/// The publisher tag of messages that no deduplication window may drop.
+inline constexpr std::uint32_t kExemptTag = 2;
+inline constexpr std::uint32_t kTagOfStomp = 4;
+
 /// Decides about the late messages of one publisher that awaits confirms. If that publisher has
 /// left, it may have repeated them through another node, and sent their successors.
 class OrderGuard {
@@ -129,9 +133,9 @@ class PublishBatch {
       false};  ///< another node sends its messages instead: it is not sent to a new leader
   bool is_unconfirmed{false};  ///< its client has asked for no confirm
   bool is_stored{false};       ///< by an atomic commit, so its messages are only counted
-  bool has_ids{false};         ///< some record has a message id
+  bool has_ids{false};         ///< some record may have a message id
   /// Is equal for the publishes of one channel between two refusals; 0 = unknown. It needs the
-  /// feature flag deduplication_window.
+  /// feature flag deduplication_window. A channel's tag is odd, and may have the bit kTagOfStomp.
   std::uint32_t publisher_tag{0};
   bool has_waited{false};  ///< the watcher was told that it waits
   OutageWatcher* watcher{
