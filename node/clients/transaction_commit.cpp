@@ -12,13 +12,15 @@ namespace warren::broker {
 const char* failure_text(TransactionCommit::Outcome outcome) {
   using enum TransactionCommit::Outcome;
   switch (outcome) {
-    case done: break;
+    case done:
+    case not_atomic: break;
     case refused: return "partial tx completion";
     case outage: return "partial tx completion: a queue is unavailable";
     case full: return "nothing was committed: a queue has reached its length limit";
     case not_held: return "nothing was committed: a delivery has gone back to its queue";
     case unavailable: return "nothing was committed: a queue is unavailable";
     case unknown: return "all or nothing was committed: a queue is unavailable";
+    case deleted: return "all or nothing was committed: a queue was deleted";
   }
   return "";
 }
@@ -75,7 +77,34 @@ void TransactionCommit::prepare_atomic() {
   Broker& broker = links_.caller.broker();
   if (!broker.catalogue().has_flag(Feature::atomic_transfers)) return;
   atomic_ = make_atomic_commit(broker);
-  if (!take_settlements()) atomic_.reset();
+  if (!(attached_ ? take_attached() : take_settlements())) atomic_.reset();
+}
+
+void TransactionCommit::attach(const TransactionCommit& consumer, std::uint64_t first,
+                               std::uint64_t last, Done report) {
+  const Subscriptions& deliveries = consumer.links_.deliveries;
+  attached_ = std::make_unique<Attached>();
+  attached_->report = std::move(report);
+  const std::size_t from = deliveries.unacked_from(first), end = deliveries.unacked_from(last + 1);
+  if (end - from != last + 1 - first) return;
+  const Subscriptions::Unacked& front = deliveries.unacked_[from];
+  for (std::size_t i = from; i < end; ++i) {
+    const Subscriptions::Unacked& one = deliveries.unacked_[i];
+    if (one.queue == nullptr || one.timed_out || one.holder != front.holder) return;
+    attached_->settlement.positions.push_back(one.position);
+  }
+  attached_->settlement.holder = front.holder;
+  attached_->source = front.queue->def().uid;
+}
+
+bool TransactionCommit::take_attached() {
+  const auto source = links_.caller.broker().queues().endpoint(attached_->source);
+  if (source && !AtomicCommit::takes_part(source->def())) return false;
+  if (source)
+    atomic_->settle(source, {std::move(attached_->settlement)});
+  else
+    outcome_ = Outcome::not_held;
+  return true;
 }
 
 /// Returns false if the settlements keep the commit from being atomic. The deliveries of a deleted
@@ -129,11 +158,14 @@ bool TransactionCommit::route_some() {
     copies += targets.size() + 1;
     broker.flow().count_bytes(unrouted_->block->size());
     if (!is_certain && outcome_ == Outcome::done) outcome_ = Outcome::unavailable;
-    if (!std::ranges::all_of(targets, takes_part) ||
+    const bool returns_to_shovel =
+        attached_ && is_certain && targets.empty() && unrouted_->unroutable != IfUnroutable::drop;
+    if (returns_to_shovel || !std::ranges::all_of(targets, takes_part) ||
         !std::ranges::all_of(unrouted_->queues, takes_part))
       atomic_.reset();
     else if (!targets.empty())
       atomic_->add(unrouted_->block, targets);
+    if (MessageView(unrouted_->block->data()).exchange().empty()) unrouted_->queues = targets;
   }
   return true;
 }
@@ -142,7 +174,7 @@ void TransactionCommit::begin_atomic() {
   ProtocolCounts& counts = links_.caller.protocol_counts();
   if (has_messages_ || links_.deliveries.kept_count() != 0)
     ++(atomic_ ? counts.atomic_commits : counts.other_commits);
-  if (!atomic_) outcome_ = Outcome::done;
+  if (!atomic_) outcome_ = attached_ ? Outcome::not_atomic : Outcome::done;
   if (atomic_ && outcome_ == Outcome::done && has_messages_ &&
       links_.writer.order().is_input_late(links_.caller) && atomic_->is_order_protected())
     outcome_ = Outcome::unavailable;
@@ -160,19 +192,25 @@ void TransactionCommit::begin_atomic() {
 
 void TransactionCommit::on_result(CommitResult result) {
   switch (result) {
-    case CommitResult::stored: is_stored_ = true; break;
+    case CommitResult::stored: break;
     case CommitResult::full: outcome_ = Outcome::full; break;
     case CommitResult::not_held: outcome_ = Outcome::not_held; break;
     case CommitResult::unavailable: outcome_ = Outcome::unavailable; break;
     case CommitResult::unknown: outcome_ = Outcome::unknown; break;
+    case CommitResult::deleted: outcome_ = Outcome::deleted; break;
   }
+  is_stored_ = result == CommitResult::stored || is_uncertain(result);
   continue_after_turn(Stage::decided);
 }
 
 // ---- publishes, and then settlements ------------------------------------------------------------
 
+/// The messages of a worker may be retries, which equal the jobs that it settles.
 void TransactionCommit::publish_some() {
+  if (messages_.empty()) return;
+  links_.writer.order().set_exempt(links_.deliveries.kept_count() != 0);
   links_.writer.publish_kept(messages_, links_.returned, is_stored_);
+  links_.writer.order().set_exempt(false);
 }
 
 void TransactionCommit::await(const PublishBatchRef& batch) {
@@ -226,8 +264,13 @@ void TransactionCommit::abandon() {
     while (!route_some()) continue;
     begin_atomic();
   }
-  if (stage_ == Stage::deciding) atomic_->hand_over();
-  if (stage_ == Stage::decided && is_stored_) stage_ = Stage::publishing;
+  if (stage_ == Stage::deciding) {
+    atomic_->hand_over();
+    outcome_ = Outcome::unknown;
+    is_stored_ = true;
+  }
+  if ((stage_ == Stage::deciding || stage_ == Stage::decided) && is_stored_)
+    stage_ = Stage::publishing;
   while (stage_ == Stage::publishing && !messages_.empty()) publish_some();
   messages_.clear();
   const bool may_settle =
@@ -262,7 +305,10 @@ bool TransactionCommit::continue_commit() {
 void TransactionCommit::wait_for_disc() {
   stage_ = Stage::idle;
   links_.caller.broker().when_durable([this, alive = links_.caller.alive()] {
-    if (!alive.expired() && done_) std::exchange(done_, nullptr)(outcome_);
+    if (alive.expired() || !done_) return;
+    if (attached_)
+      std::exchange(attached_, nullptr)->report(std::exchange(outcome_, Outcome::done));
+    std::exchange(done_, nullptr)(outcome_);
   });
 }
 

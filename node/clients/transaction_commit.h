@@ -17,8 +17,18 @@ namespace warren::broker {
 class TransactionCommit {
  public:
   /// With the first two failures, a commit that is not atomic may have been stored in part. The
-  /// others are those of CommitResult.
-  enum class Outcome : std::uint8_t { done, refused, outage, full, not_held, unavailable, unknown };
+  /// others are those of CommitResult, except `not_atomic`, which only follows attach().
+  enum class Outcome : std::uint8_t {
+    done,
+    refused,
+    outage,
+    full,
+    not_held,
+    unavailable,
+    unknown,
+    deleted,
+    not_atomic
+  };
   using Done = std::function<void(Outcome)>;
   struct Links {
     Caller& caller;
@@ -32,6 +42,11 @@ class TransactionCommit {
 
   /// Commits the messages and the kept settlements. `done` is not called after the Caller's close.
   void start(KeptPublishes messages, Done done);
+  /// Makes the next commit acknowledge the deliveries of `consumer`'s channel with tags in
+  /// [first, last]. It stores nothing unless it is atomic and each mandatory message has a queue.
+  /// Its outcome goes to `report`, and the client is told that it has succeeded.
+  void attach(const TransactionCommit& consumer, std::uint64_t first, std::uint64_t last,
+              Done report);
   /// Whether the commit's messages are in flight.
   bool publishing() const {
     return stage_ != Stage::idle && stage_ <= Stage::published && has_messages_;
@@ -56,7 +71,14 @@ class TransactionCommit {
     settled,
   };
 
+  struct Attached {
+    metadata::QueueUid source{0};  // 0 = a delivery is not held any more
+    CommitSettlement settlement{0, Settle::ack, {}};
+    Done report;
+  };
+
   void prepare_atomic();
+  bool take_attached();
   bool take_settlements();
   /// Returns false if some messages are left for a later turn.
   bool route_some();
@@ -71,16 +93,19 @@ class TransactionCommit {
 
   const Links links_;
   KeptPublishes messages_;
-  KeptPublishes::const_iterator unrouted_;
+  KeptPublishes::iterator unrouted_;
   std::shared_ptr<AtomicCommit> atomic_;  // null if the commit is not atomic
   std::uint32_t waiting_{0};              // outstanding answers
   std::vector<PublishBatchRef> batches_;
+  std::unique_ptr<Attached> attached_;
   Done done_;
   Stage stage_{Stage::idle};
   Outcome outcome_{Outcome::done};
   bool has_messages_{false};
   bool has_returns_{false};
-  bool is_stored_{false};  // by an atomic commit, so the rest only counts and returns messages
+  /// An atomic commit has, or may have, stored the messages. The rest only counts and returns
+  /// them, and sends the direct replies.
+  bool is_stored_{false};
 };
 
 /// Whether the client may repeat the transaction on the same connection.

@@ -77,18 +77,27 @@ std::size_t AtomicCommit::end_of_piece() const {
   return end;
 }
 
-/// The guard judges a late batch by its queue, so a protected target is preferred as the anchor.
+/// The guard judges a late batch by its queue, so a protected target is preferred. Otherwise the
+/// oldest queue that does not end by itself is the least likely to be deleted amid the commit.
+std::shared_ptr<QueueEndpoint> AtomicCommit::choose_anchor() const {
+  if (const metadata::QueueUid guarded = targets_.size() == 1 ? 0 : protected_target())
+    return links_.queues.endpoint(guarded);
+  std::shared_ptr<QueueEndpoint> chosen;
+  for (const auto& [uid, load] : targets_) {
+    auto target = links_.queues.endpoint(uid);
+    if (target && !target->def().auto_delete) return target;
+    if (!chosen) chosen = std::move(target);
+  }
+  return chosen;
+}
+
 void AtomicCommit::start(Done done) {
   done_ = std::move(done);
-  if (!settlements_.empty()) {
-    anchor_ = source_;
-    return ask_for_room();
-  }
-  const metadata::QueueUid guarded = targets_.size() == 1 ? 0 : protected_target();
-  const auto target = links_.queues.endpoint(guarded != 0 ? guarded : targets_.begin()->first);
-  if (!target) return finish(CommitResult::unavailable);
-  anchor_ = target;
-  targets_.size() == 1 && end_of_piece() == messages_.size() ? send_whole(*target) : ask_for_room();
+  const auto anchor = settlements_.empty() ? choose_anchor() : source_.lock();
+  anchor_ = anchor;
+  const bool is_one_record =
+      settlements_.empty() && targets_.size() == 1 && end_of_piece() == messages_.size();
+  anchor&& is_one_record ? send_whole(*anchor) : ask_for_room();
 }
 
 // ---- before the decision ------------------------------------------------------------------------
@@ -162,9 +171,13 @@ std::vector<CommitSettlement> AtomicCommit::take_settlements() {
 /// The settlements go with the last pieces, so an interrupted commit rarely holds deliveries up.
 void AtomicCommit::send_piece() {
   if (room_ != CommitResult::stored) return finish(room_);
-  const auto anchor = anchor_.lock();
-  if (!anchor || !links_.queues.endpoint(anchor->def().uid))
-    return finish(CommitResult::unavailable);
+  auto anchor = anchor_.lock();
+  if (!anchor || !links_.queues.endpoint(anchor->def().uid)) {
+    if (sent_.pieces != 0) return finish(CommitResult::deleted);
+    settlements_.clear();  // The deliveries of a deleted queue need none.
+    anchor_ = anchor = choose_anchor();
+    if (!anchor) return finish(CommitResult::stored);
+  }
   const std::size_t first = std::exchange(sent_.messages, end_of_piece());
   BlockRef block = pack_parcel(std::span(messages_).subspan(first, sent_.messages - first),
                                publisher_tag_, links_.clock.wall_ms());
@@ -188,6 +201,7 @@ void AtomicCommit::send(QueueEndpoint& queue, BlockRef block, std::span<const Re
   batch->publisher_tag = publisher_tag_;
   batch->begun_ms = links_.clock.steady_ms();
   if (has_sent_decision_) batch->order_guard = guard_;
+  anchor_uid_ = queue.def().uid;
   batch->expect();
   queue.publish(*batch, records);
   batch->answered();
@@ -201,6 +215,8 @@ void AtomicCommit::on_answer(const PublishBatch& batch) {
     if (refusal.reason == RefusalReason::maxlen) return finish(CommitResult::full);
     if (refusal.reason == RefusalReason::not_held) return finish(CommitResult::not_held);
   }
+  if (!links_.queues.endpoint(anchor_uid_) || (batch.refusals.empty() && !batch.lost))
+    return finish(CommitResult::deleted);
   finish(has_sent_decision_ ? CommitResult::unknown : CommitResult::unavailable);
 }
 

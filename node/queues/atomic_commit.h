@@ -24,7 +24,9 @@ enum class CommitResult : std::uint8_t {
   not_held,     ///< nothing was committed, because a delivery has gone back to its queue
   unavailable,  ///< nothing was committed, because a queue is unavailable
   unknown,      ///< all or nothing was committed
+  deleted,      ///< the same, because the anchor was deleted meanwhile
 };
+constexpr bool is_uncertain(CommitResult result) { return result >= CommitResult::unknown; }
 
 /// The object owns itself from start() until the result is known, so it may outlive its client.
 /// Requires: the feature flag atomic_transfers.
@@ -74,6 +76,8 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   };
 
   metadata::QueueUid protected_target() const;
+  /// Null if all targets are gone.
+  std::shared_ptr<QueueEndpoint> choose_anchor() const;
   /// The end of the messages that the next piece holds.
   std::size_t end_of_piece() const;
   void ask_for_room();
@@ -96,6 +100,7 @@ class AtomicCommit final : public std::enable_shared_from_this<AtomicCommit> {
   std::shared_ptr<OrderGuard> guard_;
   std::uint32_t publisher_tag_{0};
   std::weak_ptr<QueueEndpoint> anchor_;
+  metadata::QueueUid anchor_uid_{0};
   Done done_;
   /// How far the pieces have come.
   struct Sent {

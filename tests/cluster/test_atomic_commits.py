@@ -5,7 +5,7 @@ import contextlib
 import threading
 import time
 
-from harness import case, check, eq, until
+from harness import case, check, eq, shows, until
 from jobs import (BROKEN, KINDS, ONE_COPY, PERSISTENT, PLUGINS, QUORUM, WORKERS, AmqpWorker, Refused,
                   amqp_wire, await_lengths, await_rest, column, dead_letters_to, declare, each_once, fill,
                   numbers, ready, refused, wire)
@@ -242,6 +242,7 @@ def commit_with_a_waiting_part(bed):
     bed.await_complete(*ALL)
     watcher, worker = wire(bed, "n2"), AmqpWorker(bed, "n1")
     worker.take()
+    worker.channel.cancel(worker.job.consumer_tag)
     bed["n3"].pause()
     worker.send_commit(*TARGETS)
     until(lambda: ready(watcher, "bills") == 1, "the available target has its part")
@@ -257,12 +258,24 @@ def test_an_unavailable_target_delays_no_other_and_gets_its_part_later(bed):
     other.channel.call("tx.commit")
     eq(other.take(), "1")
     other.commit("bills")
-    await_lengths(bed, "n1", jobs=1, bills=2)
-    eq(column(bed, "n1", "messages_unacknowledged")["jobs"], 1, "the job whose part waits")
+    eq(ready(other.channel, "bills"), 2)
     bed.start("n3")
     waiting.await_commit()
     eq(bed.drain("n1", "parcels"), ["0"])
     await_lengths(bed, "n1", jobs=0, bills=2)
+
+
+@case(weight=4, oracle=False)
+def test_a_commit_whose_target_stays_unavailable_gets_541_and_still_arrives(bed):
+    waiting = commit_with_a_waiting_part(bed)
+    eq(column(bed, "n1", "messages_unacknowledged")["jobs"], 1, "the job whose part waits")
+    try:
+        waiting.await_commit()
+        check(False, "the commit was answered with commit-ok")
+    except amqp_wire.ConnectionClosed as closed:
+        shows(str(closed), "541", "all or nothing was committed")
+    bed.start("n3")
+    eq(whole_or_nothing(bed, "n1", 1), [])
 
 
 @case(weight=6, oracle=False, table={"an_orderly_stop": True, "a_crash_of_all_nodes": False})
@@ -290,10 +303,9 @@ def test_a_backup_holds_the_job_of_a_waiting_commit_and_none_of_its_results(bed)
 @case(weight=4, oracle=False)
 def test_the_waiting_part_of_a_deleted_target_is_dropped(bed):
     """A new queue with the same name does not get that part."""
-    worker = commit_with_a_waiting_part(bed)
+    commit_with_a_waiting_part(bed).leave()
     bed.ctl("n2", "delete_queue", "parcels")
     declare(bed, "n2", "parcels")
-    worker.await_commit()
     await_rest(bed, "n1")
     eq(column(bed, "n1", "messages"), {"jobs": 0, "bills": 1, "parcels": 0})
 
@@ -318,3 +330,34 @@ def test_a_deletion_of_the_source_waits_for_the_waiting_part_of_a_commit(bed):
     bed.start("n3")
     channel.wait("queue.delete-ok")
     eq([bed.drain("n1", target) for target in TARGETS], [["0"], ["0"]])
+
+
+@case(weight=3, oracle=False)
+def test_a_commit_does_not_wait_for_all_copies_of_the_queue_that_it_only_settles(bed):
+    declare(bed, "n1", "jobs")
+    declare(bed, "n1", "bills")
+    fill(bed, "n1", "jobs", 1)
+    bed.await_copies("n1")
+    bed.ctl("n1", "set_policy", "all", "^jobs$", '{"confirm-after": "all-disc"}', "--apply-to", "queues")
+    bed["n3"].kill()
+    worker = AmqpWorker(bed, "n1")
+    worker.take()
+    worker.commit("bills")
+    await_lengths(bed, "n1", jobs=0, bills=1)
+
+
+@case(count=1, weight=1, oracle=False)
+def test_the_direct_reply_of_a_worker_that_leaves_just_after_its_commit_arrives(bed):
+    declare(bed, "n1", "jobs")
+    asker = wire(bed, "n1")
+    asker.consume("amq.rabbitmq.reply-to", no_ack=True)
+    asker.publish("", "jobs", "question", {**PERSISTENT, "reply_to": "amq.rabbitmq.reply-to"})
+    channel = wire(bed, "n1")
+    question = until(lambda: channel.get("jobs"), "the question")
+    channel.call("tx.select")
+    channel.publish("", question.props["reply_to"], "answer")
+    channel.ack(question.delivery_tag)
+    channel.send("tx.commit")
+    channel.conn.shut()
+    eq(asker.delivery().body, b"answer")
+    await_lengths(bed, "n1", jobs=0)

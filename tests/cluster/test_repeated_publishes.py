@@ -242,3 +242,36 @@ def test_a_window_that_is_no_positive_number_is_refused(bed):
         shows(refusal.text, "deduplication-window")
     windowed(bed, window_ms=1)
     set_window(bed, 1)
+
+
+@case(**ONE_NODE)
+def test_the_order_of_headers_does_not_matter_but_each_of_their_values_does(bed):
+    windowed(bed)
+    for headers in ({"a": 1, "b": {"c": 2, "d": 3}}, {"b": {"d": 3, "c": 2}, "a": 1},
+                    {"a": 1, "b": {"c": 3, "d": 2}}, {"transaction": "1"}, {"transaction": "2"},
+                    {"timestamp_in_ms": 1}, {"timestamp_in_ms": 2}):
+        eq(confirming(bed).publish_confirmed("", "q", "job", named("job", headers=headers)), "ack")
+    eq(len(bed.drain("n1", "q")), 6)
+
+
+@case(env=PLUGINS, **ONE_NODE)
+def test_messages_that_an_operator_moves_away_and_back_arrive(bed):
+    windowed(bed)
+    declare(bed, "n1", "parked")
+    publish(bed, "n1", "job")
+    for source, target in (("q", "parked"), ("parked", "q")):
+        answer = ask(bed, "n1", "POST", f"queues/%2F/{source}/move", {"all": True, "target": target})
+        eq(answer.json["moved"], 1)
+    eq(bed.drain("n1", "q"), ["job"])
+
+
+@case(**ONE_NODE)
+def test_a_retry_arrives_although_its_transaction_is_not_atomic(bed):
+    windowed(bed)
+    declare(bed, "n1", "audit", {"x-queue-type": "stream"})
+    publish(bed, "n1", "job")
+    worker = AmqpWorker(bed, "n1", "q")
+    worker.take()
+    worker.channel.publish("", "q", "job", named("job"))
+    worker.commit("audit")
+    await_lengths(bed, "n1", q=1)

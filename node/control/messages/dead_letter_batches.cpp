@@ -179,7 +179,7 @@ class LetterSending final : public LetterWork {
                    result == stored ? Arrival::stored
                    : result == full ? Arrival::refused
                                     : Arrival::unreachable);
-            if (result == unknown) outcomes_[index] = LetterOutcome::unconfirmed;
+            if (is_uncertain(result)) outcomes_[index] = LetterOutcome::unconfirmed;
           };
           // The queue that answers must not be called.
           boost::asio::post(call_.node.loop().io(), settle_now);

@@ -67,9 +67,10 @@ void ChannelTransaction::on_commit() {
     if (outcome == TransactionCommit::Outcome::done)
       channel_.reply(amqp::TxCommitOk{});
     else
-      channel_.error(
-          is_refusal(outcome) ? ReplyCode::precondition_failed : ReplyCode::internal_error,
-          failure_text(outcome), amqp::TxCommit::kId);
+      channel_.error(is_refusal(outcome) ? ReplyCode::precondition_failed
+                     : outcome == TransactionCommit::Outcome::deleted ? ReplyCode::not_found
+                                                                      : ReplyCode::internal_error,
+                     failure_text(outcome), amqp::TxCommit::kId);
     resume();
   };
   commit_.start(std::exchange(publishes_, {}), std::move(done));

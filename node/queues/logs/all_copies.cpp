@@ -28,6 +28,7 @@ bool AllCopies::wished(const PublishBatch& batch, std::span<const broker::Record
 }
 
 bool AllCopies::are_dead(const PublishBatch& batch, std::span<const broker::RecordRef> records) {
+  if (batch.terms && batch.terms->commit) return true;  // Its targets apply their own policies.
   return std::all_of(records.begin(), records.end(), [&](const broker::RecordRef& record) {
     return (flags_of(batch, record) & broker::kDeadLettered) != 0;
   });

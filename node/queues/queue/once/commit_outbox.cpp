@@ -28,8 +28,8 @@ bool CommitOutbox::expects(std::uint64_t commit, std::uint32_t piece) const {
 }
 
 bool CommitOutbox::is_full() const {
-  constexpr std::uint64_t kWaitingCommitsMax = 8'192;
-  return waiting_commits() >= kWaitingCommitsMax;
+  constexpr std::uint64_t kWaitingCommitsMax = 8'192, kDecidedCommitsMax = 65'536;
+  return open_ && (waiting_commits() >= kWaitingCommitsMax || open_->decided >= kDecidedCommitsMax);
 }
 
 void CommitOutbox::add(Position p, Parcel parcel, bool decides, LogIndex index) {

@@ -53,7 +53,8 @@ ParcelCourier::Progress ParcelCourier::pump() {
   Progress progress;
   for (const std::uint64_t number : std::exchange(answered_, {}))
     take_answer(shipments_.extract(number).mapped(), progress);
-  if (!paused_.empty() && state_.now_steady >= retry_at_) resume_paused(progress);
+  if (!paused_.empty() && (state_.now_steady >= retry_at_ || has_target_returned()))
+    resume_paused(progress);
   // Later commits wait behind one that is being read, so that a target gets them in their order.
   while (!due_.empty() && state_.has_time()) {
     const Position name = *due_.begin();
@@ -80,19 +81,31 @@ void ParcelCourier::take_answer(const Shipment& shipment, Progress& progress) {
   if (lane.refused_since == 0) lane.refused_since = std::max<Millis>(state_.now_steady, 1);
   if (paused_.empty()) retry_at_ = state_.now_steady + kParcelRetryMs;
   paused_.insert(shipment.commit);
+  if (const auto queue = state_.host.find_queue(shipment.target);
+      queue && !queue->takes_publishes())
+    unavailable_.insert(shipment.target);
   if (std::ranges::count(batch.refusals, RefusalReason::outage, &Refusal::reason) != 0)
     progress.delayed.push_back(shipment.commit);
 }
 
-bool ParcelCourier::review_pause(metadata::QueueUid target, Lane& lane,
-                                 const Commit& commit) const {
+/// A new commit would otherwise reach that target before the ones that have waited for it.
+bool ParcelCourier::has_target_returned() const {
+  return std::ranges::any_of(unavailable_, [this](metadata::QueueUid target) {
+    const auto queue = state_.host.find_queue(target);
+    return queue && queue->takes_publishes();
+  });
+}
+
+bool ParcelCourier::review_pause(metadata::QueueUid target, Lane& lane, const Commit& commit) {
   if (const auto queue = state_.host.find_queue(target)) {
     lane.has_seen_target = true;
+    if (!queue->takes_publishes()) unavailable_.insert(target);
     return !queue->takes_publishes();
   }
   const bool is_deleted =
       lane.has_seen_target || (state_.host.is_deleted(target) &&
-                               state_.now_steady - lane.refused_since >= kDeclarationSpreadMs);
+                               (state_.host.knows_later_queue(target) ||
+                                state_.now_steady - lane.refused_since >= kDeclarationSpreadMs));
   if (is_deleted) lane.next = commit.parcels.size();
   return !is_deleted;
 }
@@ -102,6 +115,7 @@ void ParcelCourier::resume_paused(Progress& progress) {
   constexpr Millis kCommitsPerMs = 16;
   constexpr WorkUnits kReviewCost = 150;
   state_.pay(std::ssize(paused_) * kReviewCost);
+  unavailable_.clear();
   std::erase_if(paused_, [&](Position name) {
     Commit& commit = commits_.at(name);
     bool is_paused = false, is_overdue = false;

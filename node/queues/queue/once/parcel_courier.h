@@ -73,7 +73,9 @@ class ParcelCourier {
   void take_answer(const Shipment& shipment, Progress& progress);
   void resume_paused(Progress& progress);
   /// Returns true if the lane is still paused.
-  bool review_pause(metadata::QueueUid target, Lane& lane, const Commit& commit) const;
+  bool review_pause(metadata::QueueUid target, Lane& lane, const Commit& commit);
+  /// Whether a target of a paused lane is available again.
+  bool has_target_returned() const;
   /// Returns false if a parcel has to be read first.
   bool advance(Position name, Commit& commit, Progress& progress);
   bool prepare(Position name, Commit& commit, metadata::QueueUid lane_target, Lane& lane);
@@ -81,6 +83,7 @@ class ParcelCourier {
   QueueState& state_;
   std::map<Position, Commit> commits_;
   std::set<Position> due_, paused_;
+  std::set<metadata::QueueUid> unavailable_;     ///< targets of paused lanes
   std::map<std::uint64_t, Shipment> shipments_;  ///< by number; from `first_unsent_` on unpublished
   std::uint64_t last_shipment_{0}, first_unsent_{1};
   std::vector<std::uint64_t> answered_;

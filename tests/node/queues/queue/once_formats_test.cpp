@@ -1,0 +1,63 @@
+// The stored forms of receipts and fingerprints.
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "node/queues/queue/once/fingerprint_log.h"
+#include "node/queues/queue/once/received_transfers.h"
+
+namespace warren::broker {
+namespace {
+
+TEST(ReceivedTransfers, ARowKeepsTheGapsBetweenNumbers) {
+  ReceivedTransfers received, restored;
+  received.add({7, 100, 100, {{1, 5}, {6, 7}}});
+  EXPECT_EQ(received.encode(), std::string("\1\1\7\x64\2\1\4\1\1", 9));
+  ASSERT_TRUE(restored.restore(received.encode()));
+  EXPECT_TRUE(restored.contains(7, {100, 6}));
+  EXPECT_FALSE(restored.contains(7, {100, 5})) << "number 6 has overtaken it";
+  EXPECT_FALSE(restored.contains(7, {101, 6}));
+  EXPECT_FALSE(restored.contains(8, {100, 6}));
+}
+
+TEST(ReceivedTransfers, ATruncatedRowIsRefused) {
+  ReceivedTransfers received;
+  received.add({7, 100, 100, {{1, 5}, {6, 7}}});
+  const std::string row = received.encode();
+  for (std::size_t size = 0; size < row.size(); ++size)
+    EXPECT_FALSE(ReceivedTransfers().restore(row.substr(0, size))) << size;
+}
+
+TEST(ReceivedTransfers, ATenureStaysWhileItsSourceHasUnfinishedTransfersInIt) {
+  constexpr std::uint64_t kTenures = 2 * ReceivedTransfers::kEndedTenuresKept;
+  ReceivedTransfers received;
+  for (std::uint64_t tenure = 1; tenure <= kTenures; ++tenure)
+    received.add({7, tenure, 1, {{1, 2}}});
+  EXPECT_TRUE(received.contains(7, {1, 1}));
+  received.add({7, kTenures + 1, kTenures + 1, {{1, 2}}});
+  EXPECT_FALSE(received.contains(7, {1, 1}));
+  EXPECT_TRUE(received.contains(7, {kTenures, 1}));
+  received.add({8, 1, 1, {{1, 2}}, {7}});
+  EXPECT_FALSE(received.contains(7, {kTenures, 1})) << "its queue is deleted";
+}
+
+TEST(FingerprintLog, ItsRowsRestoreTheFingerprintsThatAreNotForgotten) {
+  std::vector<codec::Fingerprint> all;
+  for (std::uint32_t n = 0; n < 5'000; ++n) all.push_back({~std::uint64_t{n}, n, 1, 1'000 + n});
+  FingerprintLog log, restored;
+  log.add(all);
+  ASSERT_TRUE(log.replay_forget(codec::encode_forget(2'100)));
+  std::vector<std::pair<std::string, std::string>> rows;
+  log.add_all_rows(rows);
+  for (const auto& [key, value] : rows) ASSERT_TRUE(restored.restore(value));
+  ASSERT_EQ(restored.size(), 2'900U);
+  EXPECT_EQ(restored.at(0).high, all[2'100].high);
+  EXPECT_EQ(restored.at(2'899).at, all.back().at);
+  EXPECT_EQ(restored.count_before(3'200), 100U);
+  EXPECT_FALSE(restored.restore(rows.front().second)) << "a row out of order";
+}
+
+}  // namespace
+}  // namespace warren::broker
