@@ -58,6 +58,11 @@ void EngineLinks::disconnect(shovel::End end) {
   if (const auto link = std::exchange(port.link, nullptr)) link->close();
 }
 
+broker::TransactionCommit* EngineLinks::transaction(shovel::End end) const {
+  const auto& link = ports_[static_cast<std::size_t>(end)]->link;
+  return link ? link->transaction() : nullptr;
+}
+
 void EngineLinks::flush() {
   for (const auto& port : ports_) {
     const std::shared_ptr<ShovelLink> link = port->link;

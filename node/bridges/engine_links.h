@@ -26,6 +26,8 @@ class EngineLinks {
   /// Call after each call into the engine, because either end may now have output or be able to
   /// read again.
   void flush();
+  /// As ShovelLink::transaction().
+  broker::TransactionCommit* transaction(shovel::End end) const;
   /// Gives a tick to both connections and to the engine.
   void tick(shovel::Engine& engine);
 

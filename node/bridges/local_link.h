@@ -22,6 +22,7 @@ class LocalLink final : public ShovelLink,
   void send() override { want_step(); }
   void receive() override { want_step(); }
   void tick() override;
+  broker::TransactionCommit* transaction() override { return session_->transaction_of(1); }
   void close() override;
   void want_write() override { want_step(); }
   void want_read() override { want_step(); }

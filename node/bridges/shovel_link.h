@@ -8,6 +8,10 @@
 #include "node/shovel/uri.h"
 #include "node/wire/amqp091/output.h"
 
+namespace warren::broker {
+class TransactionCommit;
+}
+
 namespace warren::server {
 
 struct SocketShared;
@@ -39,6 +43,8 @@ class ShovelLink {
   /// Tells the link that its user reads again.
   virtual void receive() = 0;
   virtual void tick() = 0;
+  /// The transaction of the user's channel. Null unless the link leads to this node.
+  virtual broker::TransactionCommit* transaction() { return nullptr; }
   /// Sends whatever can be sent without waiting, and closes. The user gets no more callbacks and
   /// may be destroyed.
   virtual void close() = 0;

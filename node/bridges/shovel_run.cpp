@@ -7,7 +7,9 @@
 #include <ctime>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "base/json_text.h"
+#include "node/clients/transaction_commit.h"
 
 namespace warren::server {
 
@@ -70,6 +72,13 @@ std::string place(const shovel::Destination& to) {
   return to.exchange ? fmt::format("exchange '{}'", *to.exchange) : "the exchanges of the messages";
 }
 
+shovel::MoveOutcome move_outcome_of(broker::TransactionCommit::Outcome outcome) {
+  using enum broker::TransactionCommit::Outcome;
+  if (outcome == done) return shovel::MoveOutcome::moved;
+  if (outcome == not_held) return shovel::MoveOutcome::not_held;
+  return outcome == not_atomic ? shovel::MoveOutcome::not_atomic : shovel::MoveOutcome::refused;
+}
+
 }  // namespace
 
 ShovelRun::ShovelRun(SocketShared& shared, const metadata::ParameterDef& parameter,
@@ -98,6 +107,32 @@ void ShovelRun::connect(End end, const shovel::Uri& uri) {
       fmt::format("shovel '{}' in vhost '{}' ({})", parameter_.name, parameter_.vhost,
                   end == End::source ? "source" : "destination");
   links_.connect(*shovel_, end, uri, name);
+}
+
+/// The shovel connects again when it loses a delivery, which would delete an auto-delete source.
+bool ShovelRun::can_commit_moves(const std::string& queue) const {
+  const auto& catalogue = shared_.broker.catalogue();
+  const shovel::Uri& from = shovel_->uri_of(End::source);
+  const shovel::Uri& to = shovel_->uri_of(End::destination);
+  if (!from.is_here() || !to.is_here() || !catalogue.has_flag(Feature::atomic_transfers))
+    return false;
+  const auto takes_part = [](const metadata::QueueDef* def) {
+    return def != nullptr && broker::AtomicCommit::takes_part(*def);
+  };
+  const metadata::QueueDef* source = catalogue.find_queue(from.vhost, queue);
+  const auto& target = shovel_->definition().destination.queue;
+  return takes_part(source) && !source->auto_delete &&
+         (!target || takes_part(catalogue.find_queue(to.vhost, *target)));
+}
+
+/// If the source's channel has closed, the deliveries are looked for in vain in the destination's.
+void ShovelRun::attach_deliveries(std::uint64_t first, std::uint64_t last) {
+  move_outcome_ = std::make_shared<shovel::MoveOutcome>(shovel::MoveOutcome::not_held);
+  broker::TransactionCommit* commit = links_.transaction(End::destination);
+  if (commit == nullptr) return;
+  const broker::TransactionCommit* consumer = links_.transaction(End::source);
+  commit->attach(consumer != nullptr ? *consumer : *commit, first, last,
+                 [to = move_outcome_](auto outcome) { *to = move_outcome_of(outcome); });
 }
 
 void ShovelRun::tick() {
@@ -189,6 +224,7 @@ json::object ShovelRun::row() const {
   row["forwarded"] = status.forwarded;
   row["pending"] = status.pending;
   row["refused"] = status.refused;
+  if (status.is_atomic) row["atomic"] = true;
   if (status.remaining) row["remaining"] = *status.remaining;
   return row;
 }

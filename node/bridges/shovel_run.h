@@ -38,6 +38,9 @@ class ShovelRun final : private shovel::ShovelHost {
   void finished() override;
   void status_changed() override;
   std::int64_t wall_s() const override { return shared_.loop.wall_ms() / 1000; }
+  bool can_commit_moves(const std::string& queue) const override;
+  void attach_deliveries(std::uint64_t first, std::uint64_t last) override;
+  shovel::MoveOutcome move_outcome() const override { return *move_outcome_; }
   void tell() const;
 
   SocketShared& shared_;
@@ -46,6 +49,8 @@ class ShovelRun final : private shovel::ShovelHost {
   std::string fault_;  ///< why the parameter cannot be carried out
   EngineLinks links_{shared_, "shovel", "a shovel"};
   std::optional<shovel::Shovel> shovel_;
+  /// Shared with the destination's session, which may outlive the connection.
+  std::shared_ptr<shovel::MoveOutcome> move_outcome_;
   std::int64_t changed_s_;
   bool finished_{false};
   Millis finished_at_{0};

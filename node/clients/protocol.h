@@ -15,6 +15,8 @@
 
 namespace warren::broker {
 
+class TransactionCommit;
+
 /// The socket's side of the interface. Owner: the protocol's thread.
 class SessionDriver {
  public:
@@ -68,6 +70,9 @@ class Protocol {
   virtual void tick() = 0;
   /// Called when the socket is gone.
   virtual void disconnected(const std::string& why) = 0;
+
+  /// For a shovel within this node. Null if that channel is not open.
+  virtual TransactionCommit* transaction_of(std::uint16_t /*channel*/) { return nullptr; }
 
   struct BodyWindow {
     std::span<char> body;  ///< where the next body bytes go; empty if there is no window

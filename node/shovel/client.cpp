@@ -279,6 +279,18 @@ void Client::on_channel_close(std::string_view arguments) {
   output_.method(kChannel, amqp::ChannelOpen{});
 }
 
+void Client::reopen_channel(std::function<void()> done) {
+  too_large_.clear();
+  amqp::ChannelClose close;
+  close.reply_code = 200;
+  call<amqp::ChannelCloseOk>(close, [this, done = std::move(done)](const amqp::ChannelCloseOk&) {
+    reopened_ = done;
+    state_ = State::channel;
+    asked_ = now_;
+    output_.method(kChannel, amqp::ChannelOpen{});
+  });
+}
+
 void Client::publish(const amqp::BasicPublish& to, std::string_view properties,
                      std::string_view body, const BlockRef& keep) {
   if (const auto sent = publish_on(kChannel, to, properties, body, keep); !sent)

@@ -85,6 +85,9 @@ class Client final : public Endpoint {
         std::move(refused));
     output_.method(kChannel, method);
   }
+  /// Replaces the channel with a new one, which is in neither confirm mode nor a transaction.
+  /// Requires: as call().
+  void reopen_channel(std::function<void()> done);
   bool calling() const { return answer_ != 0; }
   /// Sends a method that has no answer.
   template <class Method>

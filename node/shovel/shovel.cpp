@@ -55,6 +55,11 @@ void Shovel::fail(End end, const std::string& why) {
   enter(Status::State::terminated, reason);
 }
 
+void Shovel::leave() {
+  batches_.reset();
+  Engine::leave();
+}
+
 void Shovel::enter(Status::State state, std::string reason) {
   if (status_.state == state && status_.reason == reason) return;
   status_.state = state;
@@ -71,7 +76,7 @@ void Shovel::tick() {
 
 bool Shovel::reads(End end) const {
   if (end == End::destination || phase_ != Phase::running) return true;
-  return !blocked_ && !destination_is_full();
+  return !blocked_ && !destination_is_full() && !(batches_ && batches_->is_full());
 }
 
 Status Shovel::status() const {
@@ -79,6 +84,7 @@ Status Shovel::status() const {
   out.pending = unsettled_.sent();
   out.remaining = left_;
   out.blocked = blocked_;
+  out.is_atomic = batches_.has_value();
   return out;
 }
 

@@ -12,16 +12,30 @@
 #include "node/shovel/amqp10_endpoint.h"
 #include "node/shovel/definition.h"
 #include "node/shovel/engine.h"
+#include "node/shovel/move_batches.h"
 #include "node/shovel/stamp.h"
 #include "node/shovel/translator.h"
 
 namespace warren::shovel {
+
+enum class MoveOutcome : std::uint8_t {
+  moved,
+  refused,     ///< the same deliveries may be tried again
+  not_held,    ///< a delivery is not the shovel's any more
+  not_atomic,  ///< nothing was moved, because a message needs a confirm
+};
 
 class ShovelHost : public EngineHost {
  public:
   /// The shovel has moved all messages that it was meant to move, and is to be deleted.
   virtual void finished() = 0;
   virtual std::int64_t wall_s() const = 0;
+  /// Whether atomic commits can move messages from this source queue to the destination.
+  virtual bool can_commit_moves(const std::string& /*queue*/) const { return false; }
+  /// Makes the destination's next tx.commit acknowledge the source's deliveries in [first, last].
+  /// That commit is answered with commit-ok in any case, and move_outcome() then has its result.
+  virtual void attach_deliveries(std::uint64_t /*first*/, std::uint64_t /*last*/) {}
+  virtual MoveOutcome move_outcome() const { return MoveOutcome::not_atomic; }
 };
 
 struct Status {
@@ -33,7 +47,8 @@ struct Status {
   std::size_t pending{0};      ///< published messages that await an answer
   std::optional<std::uint64_t> remaining;  ///< messages until it deletes itself
   bool blocked{false};                     ///< the destination has blocked publishing
-  std::uint64_t refused{0};  ///< messages that the destination rejected and that were requeued
+  bool is_atomic{false};                   ///< it moves messages by atomic commits
+  std::uint64_t refused{0};  ///< messages that the destination rejected and that are repeated
 };
 
 /// Owner: the host's thread. Invariants: 1. a message is acknowledged to the source only when the
@@ -55,6 +70,11 @@ class Shovel final : public Engine {
   void on_both_closed() override;
   void fail(End end, const std::string& why) override;
   void tick() override;
+  void leave() override;
+  /// A commit waits for as long as the destination blocks publishing.
+  bool expects_answers(End end) const override {
+    return end == End::destination && batches_ ? !blocked_ : reads(end);
+  }
   bool speaks_amqp10(End end) const {
     return (end == End::source ? definition_.source.address : definition_.destination.address)
         .has_value();
@@ -80,6 +100,9 @@ class Shovel final : public Engine {
   void declare_own_queue();
   /// Starts consuming from `queue`, which holds `messages` messages.
   void consume(std::string queue, std::uint32_t messages);
+  Consumer consumer() const;
+  /// Chooses between confirms and atomic commits.
+  void select_mode(std::function<void()> done);
 
   // messages
   void on_delivery(const Incoming& message) override;
@@ -87,6 +110,10 @@ class Shovel final : public Engine {
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override;
   void acknowledge(std::size_t most);
   void settle() override;
+  void commit_next();
+  void on_committed();
+  /// Requires: the destination has a new channel.
+  void switch_to_confirms();
   void return_refused();
   void look_for_end();
   void finish();
@@ -103,6 +130,7 @@ class Shovel final : public Engine {
   Millis returned_at_{0};              ///< when refused messages were last requeued
   bool source_awaits_acks_{false};  ///< it holds messages back until earlier ones are acknowledged
   std::vector<std::uint64_t> surplus_;  ///< deliveries beyond `left_`; at most `prefetch_`
+  std::optional<MoveBatches> batches_;  ///< set while atomic commits are used
   Status status_;
 };
 

@@ -1,5 +1,6 @@
 // Forwards messages from the source to the destination, and relays confirms as acknowledgements.
 
+#include <algorithm>
 #include <limits>
 
 #include "node/shovel/shovel.h"
@@ -52,6 +53,14 @@ void Shovel::on_delivery(const Incoming& message) {
   const Endpoint* to = endpoint(End::destination);
   if (to == nullptr || !to->running()) return;  // both ends are being closed
   delivered_at_ = now_;
+  if (batches_) {
+    if (left_ && batches_->size() >= *left_) return endpoint(End::source)->requeue(message.tag);
+    batches_->add(message, now_);
+    ++published_;
+    unsettled_.add(message.tag);
+    if (left_ == batches_->size()) endpoint(End::source)->stop_consuming();
+    return;
+  }
   // A message that is too large and all later ones stay unacknowledged until settle() stops.
   if (is_held_up(to)) return;
   if (source_awaits_acks_ && left_ &&
@@ -98,6 +107,7 @@ void Shovel::acknowledge(std::size_t most) {
 /// it, because its link can get less credit.
 void Shovel::settle() {
   if (phase_ != Phase::running) return;
+  if (batches_) return left_ == 0U ? finish() : commit_next();
   // The shovel stops at a message that is too large only when the earlier ones have arrived.
   // Otherwise each new attempt would send them again.
   if (const Endpoint* to = endpoint(End::destination);
@@ -110,6 +120,55 @@ void Shovel::settle() {
   if (*left_ <= unsettled_.accepted()) return finish();
   if (source_awaits_acks_ || speaks_amqp10(End::source)) return acknowledge(*left_);
   if (*left_ > prefetch_) acknowledge(*left_ - prefetch_);
+}
+
+/// A commit frees the prefetch window, so the final messages wait for each other as in settle(),
+/// unless the source sends no more. The path with confirms reports all errors of a message.
+void Shovel::commit_next() {
+  if (batches_->idle_for(now_) >= kIdle / 2) source_awaits_acks_ = true;
+  const bool withholds =
+      left_ && batches_->size() < *left_ && !source_awaits_acks_ && !batches_->is_full();
+  const std::size_t count = batches_->begin(
+      withholds ? *left_ - std::min<std::uint64_t>(*left_, prefetch_) : batches_->size(), now_);
+  if (count == 0) return;
+  Client& to = client(End::destination);
+  for (std::size_t i = 0; i < count; ++i)
+    if (!publish(batches_->at(i)) || is_held_up(&to))
+      return to.reopen_channel([this] { switch_to_confirms(); });
+  host_.attach_deliveries(batches_->at(0).tag, batches_->at(count - 1).tag);
+  to.call<amqp::TxCommitOk>(
+      amqp::TxCommit{}, [this](const amqp::TxCommitOk&) { on_committed(); },
+      [this](std::uint16_t, const std::string&) { switch_to_confirms(); });
+}
+
+void Shovel::on_committed() {
+  switch (host_.move_outcome()) {
+    case MoveOutcome::moved: break;
+    case MoveOutcome::refused: status_.refused += batches_->on_refused(now_) ? 1 : 0; return;
+    case MoveOutcome::not_held: leave(); return start(now_);
+    case MoveOutcome::not_atomic:
+      return client(End::destination).reopen_channel([this] { switch_to_confirms(); });
+  }
+  status_.forwarded += batches_->on_moved(now_);
+  unsettled_.settle(published_ - batches_->size(), true, true);
+  acknowledge(std::numeric_limits<std::size_t>::max());
+}
+
+/// The shovel keeps its deliveries, because a return would count against their delivery limit.
+void Shovel::switch_to_confirms() {
+  select_confirms([this] {
+    const MoveBatches waiting = *std::exchange(batches_, std::nullopt);
+    unsettled_ = {};
+    published_ = 0;
+    // The consumer has been cancelled if all messages are here, but a refused one must come again.
+    if (left_ == waiting.size()) {
+      if (client(End::source).calling()) return fail(End::source, "it has not answered in time");
+      source_awaits_acks_ = true;
+      begin_consuming(consumer(), [](std::string_view) {});
+    }
+    for (std::size_t i = 0; i < waiting.size() && phase_ == Phase::running; ++i)
+      on_delivery(waiting.at(i));
+  });
 }
 
 /// Requeues refused messages after a pause. Otherwise a full destination would make the same

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "node/shovel/shovel.h"
 
@@ -42,12 +43,19 @@ void Shovel::declare(End end, std::size_t next) {
 void Shovel::prepare_destination() {
   const Destination& to = definition_.destination;
   if (to.address) return amqp10_end(End::destination)->attach(0, [this] { prepare_source(); });
-  const auto confirm = [this](std::uint32_t) {
-    if (definition_.ack_mode != AckMode::on_confirm) return prepare_source();
-    select_confirms([this] { prepare_source(); });
-  };
-  if (!to.queue) return confirm(0);
-  ensure_queue(End::destination, {*to.queue, to.queue_arguments, to.predeclared}, confirm);
+  if (!to.queue) return prepare_source();
+  ensure_queue(End::destination, {*to.queue, to.queue_arguments, to.predeclared},
+               [this](std::uint32_t) { prepare_source(); });
+}
+
+void Shovel::select_mode(std::function<void()> done) {
+  if (speaks_amqp10(End::destination) || definition_.ack_mode != AckMode::on_confirm) return done();
+  if (speaks_amqp10(End::source) || !host_.can_commit_moves(queue_))
+    return select_confirms(std::move(done));
+  batches_.emplace();
+  client(End::destination)
+      .call<amqp::TxSelectOk>(amqp::TxSelect{},
+                              [done = std::move(done)](const amqp::TxSelectOk&) { done(); });
 }
 
 void Shovel::prepare_source() {
@@ -74,6 +82,11 @@ void Shovel::declare_own_queue() {
   });
 }
 
+Engine::Consumer Shovel::consumer() const {
+  return {queue_, std::string(kConsumerTag), definition_.source.consumer_arguments.encode(),
+          prefetch_, definition_.ack_mode == AckMode::no_ack};
+}
+
 void Shovel::consume(std::string queue, std::uint32_t messages) {
   queue_ = std::move(queue);
   surplus_.clear();
@@ -89,11 +102,10 @@ void Shovel::consume(std::string queue, std::uint32_t messages) {
     delivered_at_ = now_;
     enter(Status::State::running, {});
   };
-  if (definition_.source.address) return amqp10_end(End::source)->attach(prefetch_, run);
-  begin_consuming(
-      {queue_, std::string(kConsumerTag), definition_.source.consumer_arguments.encode(), prefetch_,
-       definition_.ack_mode == AckMode::no_ack},
-      [run](std::string_view) { run(); });
+  select_mode([this, run] {
+    if (definition_.source.address) return amqp10_end(End::source)->attach(prefetch_, run);
+    begin_consuming(consumer(), [run](std::string_view) { run(); });
+  });
 }
 
 }  // namespace warren::shovel

@@ -3,7 +3,7 @@
 import concurrent.futures
 import json
 
-from harness import case, until
+from harness import case, eq, until
 from jobs import (PLUGINS, QUORUM, await_lengths, await_rest, dead_letters_to, declare, each_once, fill,
                   numbers, ready, wire)
 from test_dead_letters import AT_LEAST_ONCE
@@ -120,3 +120,49 @@ def test_a_shovel_moves_each_message_once_when_its_sources_leader_dies_on(bed, i
     until(lambda: ready(watcher, "target"), "the first message", pause=0.001)
     bed[victim].kill()
     all_arrive_once(bed, survivor, COUNT // 2)
+
+
+@case(count=1, weight=1, oracle=False)
+def test_dead_letters_arrive_in_the_order_of_their_rejections(bed):
+    declare(bed, "n1", "target")
+    declare(bed, "n1", "source", dead_letters_to("target"))
+    fill(bed, "n1", "source", 6)
+    channel, order = wire(bed, "n1"), [4, 2, 5, 0, 3, 1]
+    tags = [channel.get("source").delivery_tag for _ in order]
+    for number in order:
+        channel.reject(tags[number], requeue=False)
+    await_lengths(bed, "n1", target=6)
+    eq(bed.drain("n1", "target"), [str(number) for number in order])
+
+
+@case(count=1, weight=1, oracle=False)
+def test_a_shovel_that_falls_back_to_confirms_returns_no_message(bed):
+    declare(bed, "n1", "source", {**QUORUM, "x-delivery-limit": 0})
+    declare(bed, "n1", "target")
+    declare(bed, "n1", "audit", {"x-queue-type": "stream"})
+    for queue in ("target", "audit"):
+        wire(bed, "n1").bind(queue, "amq.fanout")
+    fill(bed, "n1", "source", 50)
+    shovel = {"src-uri": "amqp://", "src-queue": "source", "dest-uri": "amqp://",
+              "dest-exchange": "amq.fanout", "src-delete-after": "queue-length"}
+    bed.ctl("n1", "set_parameter", "shovel", "move", json.dumps(shovel))
+    all_arrive_once(bed, "n1", 50)
+
+
+@case(env=PLUGINS, count=1, weight=2, oracle=False)
+def test_a_shovel_between_virtual_hosts_keeps_its_order_while_the_target_is_full(bed):
+    bed.ctl("n1", "add_vhost", "other")
+    declare(bed, "n1", "target", {"x-max-length": 7, "x-overflow": "reject-publish"})
+    declare(bed, "n1", "source")
+    fill(bed, "n1", "source", 12)
+    shovels = {"out": ("", "source", "other", "between"), "back": ("other", "between", "", "target")}
+    for name, ends in shovels.items():
+        shovel = dict(zip(("src-uri", "src-queue", "dest-uri", "dest-queue"), ends))
+        shovel |= {key: f"amqp:///{shovel[key] or '%2F'}" for key in ("src-uri", "dest-uri")}
+        bed.ctl("n1", "set_parameter", "shovel", name, json.dumps(shovel))
+    await_lengths(bed, "n1", source=0, target=7)
+    eq([row.get("atomic") for row in ask(bed, "n1", "GET", "shovels").json], [True, True])
+    channel = wire(bed, "n1")
+    bodies = [channel.get("target", no_ack=True).body.decode() for _ in range(7)]
+    await_lengths(bed, "n1", target=5)
+    eq(bodies + bed.drain("n1", "target"), numbers(12))

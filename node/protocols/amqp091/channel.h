@@ -44,6 +44,7 @@ class Channel final : public amqp::ChannelHandler {
   void check_timeouts(Millis now) { deliveries_.check_timeouts(now); }
   void recheck_permissions() { deliveries_.subscriptions().recheck_permissions(); }
 
+  TransactionCommit& commit() { return publisher_.transaction().commit(); }
   ChannelInfo info() const;
 
  private:

@@ -72,6 +72,11 @@ void Session::each_channel(const std::function<void(const ChannelInfo&)>& visit)
   });
 }
 
+TransactionCommit* Session::transaction_of(std::uint16_t number) {
+  auto* found = static_cast<Channel*>(connection_.channel(number));
+  return found != nullptr ? &found->commit() : nullptr;
+}
+
 std::optional<ChannelInfo> Session::channel(std::uint16_t number) const {
   const auto* found = static_cast<const Channel*>(connection_.channel(number));
   return found == nullptr ? std::nullopt : std::optional(found->info());

@@ -44,6 +44,7 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
   bool trusted() const override { return connection_.trusted(); }
   void tick() override;
   void disconnected(const std::string& why) override;
+  TransactionCommit* transaction_of(std::uint16_t number) override;
   BodyWindow body_window() override;
   bool held_in_message() const override;
   bool peer_gone() override;
