@@ -23,7 +23,7 @@ x-queue-leader-locator: With `client-local`, the declaring node leads a new queu
 x-queue-master-locator: This older name is used if no leader locator is set.
 x-message-deduplication: The queue takes [each message once](../develop/exchanges.md#each-message-once).
 x-deduplication-header: Deduplication compares the header of this name.
-x-deduplication-window: A publish with the same `message_id` and content as an earlier one is [confirmed and dropped](../develop/exactly-once.md) for this many milliseconds.
+x-deduplication-window: A publish with the same `message_id` and content as an earlier one is [confirmed and dropped](../develop/exchanges.md#the-deduplication-window) for this many milliseconds.
 x-delayed-retry-type: Returned messages [wait](../develop/consuming.md#messages-that-always-fail) before their next delivery. Below [level 4.3](../operate/compatibility-level.md#failed-deliveries), `failed` and `returned` mean `all`.
 x-delayed-retry-min: A returned message waits this long for each failed delivery.
 x-delayed-retry-max: A returned message waits at most this long.

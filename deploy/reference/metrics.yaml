@@ -44,7 +44,7 @@ sections:
   - title: Shovels and federation
     names: (warren|rabbitmq)_(shovel|federation)
   - title: Messages by protocol
-    names: rabbitmq_(global_|message_size)
+    names: rabbitmq_(global_|message_size)|warren_commits_
     text: AMQP 0-9-1 always has series. Another protocol has them once a client has used it.
   - title: Sums over queues and exchanges
     names: rabbitmq_(queue|exchange|raft)|warren_queue_exchange_
