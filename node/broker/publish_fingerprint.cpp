@@ -52,13 +52,6 @@ class FingerprintHash {
   MessageKey key_{0x243F6A8885A308D3, 0x13198A2E03707344};
 };
 
-/// Covers the parts of a native section that its conversion leaves out, in any order of its maps.
-std::uint64_t sum_of_bytes(std::string_view bytes) {
-  std::uint64_t sum = 0;
-  for (const char byte : bytes) sum += routing::stable_mix(static_cast<std::uint8_t>(byte) + 1U);
-  return sum;
-}
-
 bool has_header(std::string_view headers, std::string_view name) {
   for (amqp::RawPair pair; amqp::take_pair(headers, pair);)
     if (pair.name == name) return true;
@@ -68,12 +61,9 @@ bool has_header(std::string_view headers, std::string_view name) {
 }  // namespace
 
 MessageKey publish_fingerprint(const MessageView& message, VaryingHeaders varying) {
-  const bool is_amqp10 = message.has_native() && message.native().format == NativeFormat::amqp10;
-  const std::string converted = is_amqp10 ? basic_properties(message) : std::string();
+  const std::string native = message.has_native() ? native_identity(message.native()) : "";
   amqp::PropertiesScan scan;
-  if (!amqp::scan_properties(is_amqp10 ? converted : message.props(), scan)) return {};
-  // An id of AMQP 1.0 that is long or binary becomes a header.
-  if (scan.message_id.empty() && !(is_amqp10 && has_header(scan.headers, "x-message-id")))
+  if (!amqp::scan_properties(message.props(), scan) || (scan.message_id.empty() && native.empty()))
     return {};
   FingerprintHash hash;
   hash.add(message.body());
@@ -84,7 +74,7 @@ MessageKey publish_fingerprint(const MessageView& message, VaryingHeaders varyin
   });
   const bool is_stamped = varying.time_stamp && has_header(scan.headers, "timestamp_in_ms");
   hash.add(is_stamped ? 0 : scan.timestamp, std::uint64_t{scan.delivery_mode} << 8 | scan.priority);
-  if (message.has_native()) hash.add(sum_of_bytes(message.native().bytes), 0);
+  if (message.has_native()) hash.add(native.empty() ? message.native().bytes : native);
   for (const std::string_view text :
        {message.exchange(), message.routing_key(), scan.content_type, scan.content_encoding,
         scan.correlation_id, scan.reply_to, scan.expiration, scan.type, scan.user_id, scan.app_id,

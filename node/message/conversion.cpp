@@ -70,6 +70,11 @@ std::string_view native_group_key(const NativeSection& native, const GroupBy& by
   return find_key == nullptr ? std::string_view() : find_key(native.bytes, by, scratch);
 }
 
+std::string native_identity(const NativeSection& native) {
+  const auto identity = converter_of(native.format).identity;
+  return identity == nullptr ? std::string() : identity(native.bytes);
+}
+
 RoutingProperties::RoutingProperties(std::string_view stored, std::string_view headers,
                                      const std::optional<NativeSection>& native)
     : props_(stored), headers_(headers) {

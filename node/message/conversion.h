@@ -20,6 +20,9 @@ struct NativeConverter {
   /// Finds a header or the group-id in place, with the text that group_key() describes.
   std::string_view (*group_key)(std::string_view section, const GroupBy& by,
                                 std::string& scratch){nullptr};
+  /// Returns bytes that are equal for sections that differ only in the order of their maps. They
+  /// are empty if the section has no message id. Logs store their hash, so they must never change.
+  std::string (*identity)(std::string_view section){nullptr};
 };
 
 /// Sets the converter of a format for the whole process. Requires: no other thread converts.
@@ -37,6 +40,9 @@ std::string section_for(NativeFormat format, const MessageView& message);
 /// Returns the section's header or group-id, of any length. It is empty if there is none.
 std::string_view native_group_key(const NativeSection& native, const GroupBy& by,
                                   std::string& scratch);
+
+/// As NativeConverter::identity. It is empty in a format without message ids.
+std::string native_identity(const NativeSection& native);
 
 /// The properties by which exchanges route a message. Without a native section, these are the
 /// given views and nothing is copied.

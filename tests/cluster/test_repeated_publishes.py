@@ -275,3 +275,15 @@ def test_a_retry_arrives_although_its_transaction_is_not_atomic(bed):
     worker.channel.publish("", "q", "job", named("job"))
     worker.commit("audit")
     await_lengths(bed, "n1", q=1)
+
+
+@case(**ONE_NODE)
+def test_amqp10_messages_are_compared_by_all_their_sections_in_any_order_of_a_map(bed):
+    windowed(bed)
+    for subject, fields in (("12", {"a": 1, "b": 2}), ("12", {"b": 2, "a": 1}), ("21", {"a": 1, "b": 2}),
+                            ("12", {"a": 2, "b": 1})):
+        client = amqp10(bed, "n1")
+        payload = message(b"job", properties={"message_id": "job", "subject": subject},
+                          application=fields)
+        eq(client.publish(client.sender("/queues/q"), payload).kind, "accepted")
+    eq(len(bed.drain("n1", "q")), 3)

@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/encoding.h"
 #include "base/uri.h"
@@ -65,6 +67,29 @@ std::optional<std::string> convert_reply_to(const Value& address) {
 Value checked_section(std::string_view bytes) {
   const Value section = Reader(bytes).next();
   return section.well_formed() ? section : Value();
+}
+
+void append_sorted_entries(std::string_view map, std::string& out) {
+  std::vector<std::pair<std::string_view, std::string_view>> entries;
+  for (Reader items = checked_section(map).items(); !items.at_end();) {
+    const std::string_view key = items.next().encoded();
+    entries.emplace_back(key, items.next().encoded());
+  }
+  std::ranges::sort(entries);
+  out += std::to_string(entries.size());
+  for (const auto& [key, value] : entries) out.append(1, ':').append(key).append(value);
+  out += ';';
+}
+
+std::string stored_identity(std::string_view native) {
+  const auto stored = read_stored_sections(native);
+  if (!stored || checked_section(stored->properties).items().next().is_null()) return {};
+  std::string out(stored->properties);
+  out += stored->encoded_body ? 'e' : 'd';
+  for (const std::string_view map :
+       {stored->message_annotations, stored->application_properties, stored->footer})
+    append_sorted_entries(map, out);
+  return out.append(stored->data_fronts);
 }
 
 bool is_annotation_of_broker(std::string_view name) {
@@ -223,7 +248,7 @@ amqp::BasicProperties stored_sections_to_basic(std::string_view native) {
 void install_message_converter() {
   broker::install_converter(
       broker::NativeFormat::amqp10,
-      {stored_sections_to_basic, stored_sections_from_basic, stored_group_key});
+      {stored_sections_to_basic, stored_sections_from_basic, stored_group_key, stored_identity});
 }
 
 }  // namespace warren::amqp10
