@@ -75,6 +75,7 @@ std::string place(const shovel::Destination& to) {
 shovel::MoveOutcome move_outcome_of(broker::TransactionCommit::Outcome outcome) {
   using enum broker::TransactionCommit::Outcome;
   if (outcome == done) return shovel::MoveOutcome::moved;
+  if (outcome == unknown || outcome == deleted) return shovel::MoveOutcome::unknown;
   if (outcome == not_held) return shovel::MoveOutcome::not_held;
   return outcome == not_atomic ? shovel::MoveOutcome::not_atomic : shovel::MoveOutcome::refused;
 }

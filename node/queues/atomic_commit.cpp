@@ -102,18 +102,19 @@ void AtomicCommit::start(Done done) {
 
 // ---- before the decision ------------------------------------------------------------------------
 
+/// A target without a leader is asked too, so that no commit is decided for one that stays away.
 void AtomicCommit::ask_for_room() {
   unanswered_rooms_ = 1;
   for (const auto& [uid, load] : targets_) {
     const auto target = links_.queues.endpoint(uid);
     if (!target) continue;
     const QueueSettings settings = links_.settings_for(target->def());
-    if (settings.overflow == Overflow::drop_head ||
-        (!settings.max_length && !settings.max_length_bytes))
-      continue;
+    const bool may_refuse = settings.overflow != Overflow::drop_head &&
+                            (settings.max_length || settings.max_length_bytes);
+    if (!may_refuse && !links_.queues.leaderless().contains(uid)) continue;
     ++unanswered_rooms_;
     target->request(
-        kNodeHolder, RoomQuery{load.count, load.body_bytes},
+        kNodeHolder, may_refuse ? RoomQuery{load.count, load.body_bytes} : RoomQuery{0, 0},
         [self = shared_from_this()](const LeaderReply& reply) { self->on_room(reply); });
   }
   if (--unanswered_rooms_ == 0) send_piece();
@@ -215,8 +216,7 @@ void AtomicCommit::on_answer(const PublishBatch& batch) {
     if (refusal.reason == RefusalReason::maxlen) return finish(CommitResult::full);
     if (refusal.reason == RefusalReason::not_held) return finish(CommitResult::not_held);
   }
-  if (!links_.queues.endpoint(anchor_uid_) || (batch.refusals.empty() && !batch.lost))
-    return finish(CommitResult::deleted);
+  if (!links_.queues.endpoint(anchor_uid_)) return finish(CommitResult::deleted);
   finish(has_sent_decision_ ? CommitResult::unknown : CommitResult::unavailable);
 }
 

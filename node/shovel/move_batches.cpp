@@ -36,6 +36,7 @@ std::size_t MoveBatches::on_moved(Millis now) {
     bytes_ -= waiting_.front().bytes();
     waiting_.pop_front();
   }
+  in_doubt_ = 0;
   limit_ = std::min(2 * limit_, kBatchMax);
   idle_since_ = now;
   return std::exchange(committing_, 0);

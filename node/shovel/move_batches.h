@@ -1,6 +1,7 @@
 #pragma once
 // The deliveries of a shovel that wait for an atomic commit, and the size of the next one. Pure.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -24,6 +25,11 @@ class MoveBatches {
   std::size_t on_moved(Millis now);
   /// Ends the commit, and keeps its messages. Returns true if a pause follows.
   bool on_refused(Millis now);
+  /// Call before on_refused() if the commit may have succeeded.
+  void note_doubt() { in_doubt_ = std::max(in_doubt_, committing_); }
+  /// The number of the first messages that a refused commit may have moved.
+  std::size_t in_doubt() const { return in_doubt_; }
+  std::size_t committing() const { return committing_; }
 
   std::size_t size() const { return waiting_.size(); }
   /// Whether the source must not be read.
@@ -49,7 +55,7 @@ class MoveBatches {
   };
 
   std::deque<Message> waiting_;
-  std::size_t bytes_{0}, committing_{0}, limit_{kBatchMax};
+  std::size_t bytes_{0}, committing_{0}, in_doubt_{0}, limit_{kBatchMax};
   Millis idle_since_{0}, paused_until_{0};
 };
 

@@ -21,6 +21,7 @@ namespace warren::shovel {
 enum class MoveOutcome : std::uint8_t {
   moved,
   refused,     ///< the same deliveries may be tried again
+  unknown,     ///< the same, but they are not held any more if they were moved
   not_held,    ///< a delivery is not the shovel's any more
   not_atomic,  ///< nothing was moved, because a message needs a confirm
 };
@@ -100,6 +101,7 @@ class Shovel final : public Engine {
   void declare_own_queue();
   /// Starts consuming from `queue`, which holds `messages` messages.
   void consume(std::string queue, std::uint32_t messages);
+  void select_transactions(std::function<void()> done);
   Consumer consumer() const;
   /// Chooses between confirms and atomic commits.
   void select_mode(std::function<void()> done);
@@ -112,6 +114,8 @@ class Shovel final : public Engine {
   void settle() override;
   void commit_next();
   void on_committed();
+  /// Looks for the message that has caused an error. Requires: the destination has a new channel.
+  void halve_batch(End end, const std::string& why);
   /// Requires: the destination has a new channel.
   void switch_to_confirms();
   void return_refused();

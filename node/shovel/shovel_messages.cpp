@@ -123,7 +123,7 @@ void Shovel::settle() {
 }
 
 /// A commit frees the prefetch window, so the final messages wait for each other as in settle(),
-/// unless the source sends no more. The path with confirms reports all errors of a message.
+/// unless the source sends no more.
 void Shovel::commit_next() {
   if (batches_->idle_for(now_) >= kIdle / 2) source_awaits_acks_ = true;
   const bool withholds =
@@ -132,20 +132,33 @@ void Shovel::commit_next() {
       withholds ? *left_ - std::min<std::uint64_t>(*left_, prefetch_) : batches_->size(), now_);
   if (count == 0) return;
   Client& to = client(End::destination);
-  for (std::size_t i = 0; i < count; ++i)
-    if (!publish(batches_->at(i)) || is_held_up(&to))
-      return to.reopen_channel([this] { switch_to_confirms(); });
+  for (std::size_t i = 0; i < count; ++i) {
+    const auto sent = publish(batches_->at(i));
+    if (sent && !is_held_up(&to)) continue;
+    return to.reopen_channel(
+        [this, end = sent ? End::destination : End::source,
+         why = sent ? to.too_large() : sent.error().text] { halve_batch(end, why); });
+  }
   host_.attach_deliveries(batches_->at(0).tag, batches_->at(count - 1).tag);
   to.call<amqp::TxCommitOk>(
       amqp::TxCommit{}, [this](const amqp::TxCommitOk&) { on_committed(); },
-      [this](std::uint16_t, const std::string&) { switch_to_confirms(); });
+      [this](std::uint16_t, const std::string& why) { halve_batch(End::destination, why); });
+}
+
+void Shovel::halve_batch(End end, const std::string& why) {
+  if (batches_->committing() == 1) return fail(end, why);
+  select_transactions([this] { batches_->on_refused(now_); });
 }
 
 void Shovel::on_committed() {
   switch (host_.move_outcome()) {
     case MoveOutcome::moved: break;
+    case MoveOutcome::unknown: batches_->note_doubt(); [[fallthrough]];
     case MoveOutcome::refused: status_.refused += batches_->on_refused(now_) ? 1 : 0; return;
-    case MoveOutcome::not_held: leave(); return start(now_);
+    case MoveOutcome::not_held:
+      if (left_) *left_ -= std::min<std::uint64_t>(*left_, batches_->in_doubt());
+      leave();
+      return start(now_);
     case MoveOutcome::not_atomic:
       return client(End::destination).reopen_channel([this] { switch_to_confirms(); });
   }

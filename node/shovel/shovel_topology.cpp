@@ -53,6 +53,10 @@ void Shovel::select_mode(std::function<void()> done) {
   if (speaks_amqp10(End::source) || !host_.can_commit_moves(queue_))
     return select_confirms(std::move(done));
   batches_.emplace();
+  select_transactions(std::move(done));
+}
+
+void Shovel::select_transactions(std::function<void()> done) {
   client(End::destination)
       .call<amqp::TxSelectOk>(amqp::TxSelect{},
                               [done = std::move(done)](const amqp::TxSelectOk&) { done(); });

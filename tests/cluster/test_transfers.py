@@ -2,10 +2,11 @@
 
 import concurrent.futures
 import json
+import re
 
 from harness import case, eq, until
-from jobs import (PLUGINS, QUORUM, await_lengths, await_rest, dead_letters_to, declare, each_once, fill,
-                  numbers, ready, wire)
+from jobs import (ONE_COPY, PLUGINS, QUORUM, await_lengths, await_rest, dead_letters_to, declare, each_once,
+                  fill, numbers, ready, wire)
 from test_dead_letters import AT_LEAST_ONCE
 from test_delayed import held
 from test_http import ask
@@ -166,3 +167,38 @@ def test_a_shovel_between_virtual_hosts_keeps_its_order_while_the_target_is_full
     bodies = [channel.get("target", no_ack=True).body.decode() for _ in range(7)]
     await_lengths(bed, "n1", target=5)
     eq(bodies + bed.drain("n1", "target"), numbers(12))
+
+
+@case(count=1, weight=2, oracle=False)
+def test_a_shovel_moves_the_messages_before_one_that_closes_its_channel_once(bed):
+    channel = declare(bed, "n1", "source")
+    declare(bed, "n1", "target")
+    for exchange, count in (("good", 5), ("bad", 1)):
+        channel.exchange(exchange, "fanout", durable=True)
+        channel.bind("source", exchange)
+        fill(bed, "n1", "", count, exchange)
+    channel.xdelete("bad")
+    channel.unbind("source", "good")
+    channel.bind("target", "good")
+    shovel = {"src-uri": "amqp://", "src-queue": "source", "dest-uri": "amqp://"}
+    bed.ctl("n1", "set_parameter", "shovel", "move", json.dumps(shovel))
+    until(lambda: "no exchange 'bad'" in bed.rows("n1", "shovel_status")[0]["termination_reason"], "it stops")
+    await_lengths(bed, "n1", source=1, target=5)
+
+
+@case(env={"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_prometheus"}, weight=6, oracle=False)
+def test_a_shovel_commits_nothing_for_a_target_without_a_leader(bed):
+    declare(bed, "n3", "target", ONE_COPY).bind("target", "amq.fanout")
+    declare(bed, "n1", "source")
+    fill(bed, "n1", "source", 100)
+    bed.await_complete("n1", "n2", "n3")
+    bed["n3"].kill()
+    for node in ("n1", "n2"):
+        until(lambda: re.search(r'state="down"} [1-9]', bed.metrics(node)), f"{node} knows no leader")
+    shovel = {"src-uri": "amqp://", "src-queue": "source", "dest-uri": "amqp://",
+              "dest-exchange": "amq.fanout"}
+    bed.ctl("n1", "set_parameter", "shovel", "move", json.dumps(shovel))
+    watcher = wire(bed, "n1")
+    until(lambda: ready(watcher, "source") == 0, "the shovel has the messages")
+    bed.ctl("n1", "clear_parameter", "shovel", "move")
+    until(lambda: ready(watcher, "source") == 100, "all messages return")
