@@ -9,6 +9,7 @@
 
 namespace warren::broker {
 
+/// The failures that RabbitMQ also reports begin with its words, which programs may look for.
 const char* failure_text(TransactionCommit::Outcome outcome) {
   using enum TransactionCommit::Outcome;
   switch (outcome) {
@@ -16,10 +17,13 @@ const char* failure_text(TransactionCommit::Outcome outcome) {
     case not_atomic: break;
     case refused: return "partial tx completion";
     case outage: return "partial tx completion: a queue is unavailable";
-    case full: return "nothing was committed: a queue has reached its length limit";
+    case full:
+      return "partial tx completion prevented: nothing was committed, because a queue is full";
     case not_held: return "nothing was committed: a delivery has gone back to its queue";
     case unavailable: return "nothing was committed: a queue is unavailable";
-    case unknown: return "all or nothing was committed: a queue is unavailable";
+    case unknown:
+      return "partial tx completion prevented: all or nothing was committed, because a queue is "
+             "unavailable";
     case deleted: return "all or nothing was committed: a queue was deleted";
   }
   return "";
