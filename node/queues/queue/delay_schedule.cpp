@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <ranges>
 #include <utility>
 
 #include "base/bound.h"
@@ -115,7 +114,8 @@ void DelaySchedule::pump() {
 bool DelaySchedule::send_next() {
   const auto wait_for = [this](const auto& positions) {
     state_.waits = true;
-    for (const Position p : positions | std::views::take(std::size_t{kReadAhead})) read_ahead(p);
+    const std::size_t count = std::min<std::size_t>(positions.size(), kReadAhead);
+    for (std::size_t n = 0; n < count; ++n) read_ahead(positions[n]);
     return false;
   };
   if (const auto again = lines_.next(state_.now_steady, 1); !again.empty())
