@@ -42,11 +42,11 @@ class LetterTransferTest : public ::testing::Test {
 
   broker::Broker& broker_of(int slot) const { return site_.machine(slot).app()->broker(); }
   replica::ReplicaNode& first_replica() const { return site_.machine(0).app()->group().replica(); }
-  void let_messages_expire(const std::string& strategy, Millis ttl = 1'000) {
+  void let_messages_expire(const std::string& strategy, Millis ttl = 1'000,
+                           const std::string& target = "dead") {
     const std::string definition = R"({"message-ttl":)" + std::to_string(ttl) +
-                                   R"(,"dead-letter-exchange":"","dead-letter-routing-key":"dead",)"
-                                   R"("dead-letter-strategy":")" +
-                                   strategy + R"("})";
+                                   R"(,"dead-letter-exchange":"","dead-letter-routing-key":")" +
+                                   target + R"(","dead-letter-strategy":")" + strategy + R"("})";
     admin_.apply("liveness", site_.machine(0),
                  metadata::PutPolicy{{"/", "expiry", "^source$", "queues", definition}});
   }
@@ -65,11 +65,12 @@ class LetterTransferTest : public ::testing::Test {
   Operator admin_{site_};
   metadata::QueueUid source_{0}, dead_{0};
 
- private:
-  metadata::QueueUid declare(const char* name, Machine& machine) {
+  metadata::QueueUid declare(const char* name, Machine& machine,
+                             metadata::QueueType type = metadata::QueueType::classic) {
     metadata::QueueDef def;
     def.vhost = "/";
     def.name = name;
+    def.type = type;
     def.durable = true;
     admin_.apply("liveness", machine, metadata::DeclareQueue{std::move(def)});
     site_.run_for(1'000);
@@ -78,13 +79,26 @@ class LetterTransferTest : public ::testing::Test {
 };
 
 /// Placement and repair call the replica node in the same way.
-TEST_F(LetterTransferTest, ATransferWaitsForTheDeadLettersUnderWay) {
-  let_messages_expire("at-most-once");
+TEST_F(LetterTransferTest, ATransferWaitsForTheDeadLettersOnTheirWayToAStream) {
+  dead_ = declare("stream", site_.machine(2), metadata::QueueType::stream);
+  let_messages_expire("at-most-once", 1'000, "stream");
   const SourcePublisher publisher(site_.machine(0), 50, /*is_persistent=*/false);
   ASSERT_TRUE(await_letters_under_way());
 
   ASSERT_TRUE(first_replica().transfer(source_, site_.machine(1).id()));
   EXPECT_TRUE(first_replica().core(source_)->transferee() == raft::kNoNode);
+  site_.run_for(1'000);
+  EXPECT_EQ(broker_of(0).queues().leader_of(source_), site_.machine(1).id().value);
+  EXPECT_EQ(arrived_letters(), 50U);
+}
+
+TEST_F(LetterTransferTest, ATransferNeedsNoWaitIfTheTargetRecognisesRepeatedLetters) {
+  let_messages_expire("at-most-once");
+  const SourcePublisher publisher(site_.machine(0), 50, /*is_persistent=*/false);
+  ASSERT_TRUE(await_letters_under_way());
+
+  ASSERT_TRUE(first_replica().transfer(source_, site_.machine(1).id()));
+  EXPECT_TRUE(first_replica().core(source_)->transferee() == site_.machine(1).id());
   site_.run_for(1'000);
   EXPECT_EQ(broker_of(0).queues().leader_of(source_), site_.machine(1).id().value);
   EXPECT_EQ(arrived_letters(), 50U);
