@@ -67,12 +67,24 @@ metadata::QueueUid AtomicCommit::protected_target() const {
   return 0;
 }
 
+/// A piece becomes one log entry of a target, which stays on disc as long as any of its messages.
+/// Messages of different priorities leave at different times, so they share one only if all are
+/// small.
 std::size_t AtomicCommit::end_of_piece() const {
+  constexpr std::size_t kSmallBytes = 2'048;
+  const auto priority_at = [this](std::size_t n) {
+    return MessageView(messages_[n].block->data()).priority();
+  };
   std::size_t end = sent_.messages;
+  bool has_large = false, is_mixed = false;
   for (std::size_t bytes = 0, copies = 0; end < messages_.size(); ++end) {
     bytes += messages_[end].block->size();
     copies += messages_[end].targets->size();
-    if (end != sent_.messages && (bytes > kPieceBytesMax || copies > kPieceCopiesMax)) break;
+    has_large |= messages_[end].block->size() >= kSmallBytes;
+    is_mixed |= priority_at(end) != priority_at(sent_.messages);
+    if (end != sent_.messages &&
+        (bytes > kPieceBytesMax || copies > kPieceCopiesMax || (has_large && is_mixed)))
+      break;
   }
   return end;
 }
