@@ -31,7 +31,7 @@ void check_unacked(const Evidence& evidence, const Delivery& latest, std::size_t
                                     evidence.describe(latest.queue, latest.message)));
 }
 
-/// An idle queue saves up one second's worth. A fault can bunch deliveries on their way.
+/// A new or idle queue has one second's worth saved up. A fault can bunch deliveries on their way.
 void check_rate(const Evidence& evidence, const Deliveries& deliveries, int rate,
                 Verdict& verdict) {
   constexpr Micros kJitter = 200'000;
@@ -39,7 +39,8 @@ void check_rate(const Evidence& evidence, const Deliveries& deliveries, int rate
     for (std::size_t last = first + 1; last < deliveries.size(); ++last) {
       const Span span{deliveries[first]->at, deliveries[last]->at};
       const auto count = static_cast<std::int64_t>(last - first + 1);
-      if (count * kSecond > (span.length() + kSecond + kJitter) * rate && evidence.is_calm(span))
+      if (count * kSecond > (span.length() + kSecond + kJitter) * rate && evidence.is_calm(span) &&
+          !evidence.may_be_absent(deliveries[last]->queue, span))
         verdict.violations.emplace(
             "pace-is-kept",
             fmt::format("{} deliveries since {}, and the rate is {}:{}", count,
