@@ -15,7 +15,8 @@ class AllCopies {
  public:
   /// Whether one of the records requests a confirm from all replicas.
   static bool wished(const broker::PublishBatch& batch, std::span<const broker::RecordRef> records);
-  /// Whether all records are dead letters, for whose confirm no publisher waits.
+  /// Whether all records are dead letters, for whose confirm no publisher waits. The parcel of a
+  /// commit counts as one, because its targets apply their own policies.
   static bool are_dead(const broker::PublishBatch& batch,
                        std::span<const broker::RecordRef> records);
 

@@ -149,7 +149,7 @@ struct Fingerprint {
 void put_fingerprints(std::string& out, std::span<const Fingerprint> fingerprints);
 std::vector<Fingerprint> take_fingerprints(ByteReader& in);
 
-/// What a record with messages may say besides them; needs the feature flag atomic_transfers.
+/// The annex holds the facts that must be logged in the same record as some messages. It needs the feature flag atomic_transfers.
 struct RecordAnnex {
   std::optional<TransferReceipt> receipt{};
   ReturnedMessages marks{};  ///< of the record's parcel, and of the deliveries that it settles

@@ -457,7 +457,7 @@ struct MessageKey {
   auto operator<=>(const MessageKey&) const = default;
 };
 
-/// What a queue needs from its node to store messages once (once/README.md).
+/// A queue needs these services of its node to store messages once (once/README.md).
 class TransferHost {
  public:
   virtual ~TransferHost() = default;
@@ -469,7 +469,7 @@ class TransferHost {
   virtual bool knows_later_queue(metadata::QueueUid) const { return false; }
   /// The endpoint of a queue on any node; null if this node knows no such queue.
   virtual std::shared_ptr<QueueEndpoint> find_queue(metadata::QueueUid) const { return nullptr; }
-  /// What makes a publish equal to another for the deduplication window; MessageKey() = nothing.
+  /// Returns the hash by which the deduplication window compares publishes, or MessageKey() for a message without an id.
   virtual MessageKey fingerprint_of(const MessageView&, std::uint32_t /*publisher_tag*/) const { return {}; }
   /// Counts the fingerprints of deduplication windows; null = they have no share of a budget. Outlives the queue.
   virtual MemoryAccount* fingerprints_account() { return nullptr; }
