@@ -39,6 +39,19 @@ def test_a_page_logs_in_with_a_cookie(env):
     eq(ask(env.node, "GET", "/api/whoami", **session)[0], 401)
 
 
+@case(oracle=False, reason="3.10 challenges every client")
+def test_a_page_that_has_its_own_login_form_gets_no_challenge(env):
+    def challenge(headers):
+        link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=HTTP_TIMEOUT)
+        link.request("GET", "/api/overview", headers=headers)
+        answer = link.getresponse()
+        link.close()
+        return answer.status, answer.getheader("www-authenticate")
+
+    eq(challenge({}), (401, 'Basic realm="RabbitMQ Management"'))
+    eq(challenge({"X-Requested-With": "XMLHttpRequest"}), (401, None))
+
+
 @case(oracle=False, reason="3.10 says the same each time")
 def test_a_refused_login_says_why(env):
     user = env.user()

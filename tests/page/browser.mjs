@@ -2,10 +2,13 @@
 import assert from "node:assert/strict";
 import { chromium } from "playwright-core";
 
+/** Browsers trust localhost as if it had TLS, so the tests open the page by a name, as its users do. */
+const HOST = "broker.test";
+
 const browser = await chromium.launch({
   executablePath: "/usr/bin/chromium",
   // A late wheel event could interrupt the animated scrolling of a key.
-  args: ["--no-sandbox", "--disable-gpu", "--disable-smooth-scrolling"],
+  args: ["--no-sandbox", "--disable-gpu", "--disable-smooth-scrolling", "--no-proxy-server", `--host-resolver-rules=MAP ${HOST} 127.0.0.1`],
 });
 
 let passed = 0;
@@ -102,7 +105,7 @@ export async function visitor(url, options = {}) {
 export function api(url, user = "guest", password = user) {
   const authorization = `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
   return async (method, path, body) => {
-    const answer = await fetch(`${url}api${path}`, {
+    const answer = await fetch(`${url.replace(HOST, "127.0.0.1")}api${path}`, {
       method,
       headers: { authorization, "content-type": "application/json" },
       ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),

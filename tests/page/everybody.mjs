@@ -53,6 +53,23 @@ async function links(url) {
     await title("Queue q.orders").waitFor();
     await leave();
   });
+
+  await test("the login form returns when the cookie has expired, and the browser is not challenged", async () => {
+    const { page, title, logIn, leave } = await visitor(url);
+    const challenged = [];
+    page.on("response", (answer) => answer.headers()["www-authenticate"] && challenged.push(answer.url()));
+    await page.goto(url);
+    assert.equal(await page.evaluate(() => isSecureContext), false);
+    for (const notice of [() => undefined, () => page.reload()]) {
+      await logIn();
+      await title("Overview").waitFor();
+      await page.context().clearCookies();
+      await notice();
+      await page.getByLabel("Username").waitFor();
+    }
+    assert.deepEqual(challenged, []);
+    await leave();
+  });
 }
 
 async function size(url) {

@@ -32,6 +32,7 @@ struct Request {
   std::string content_type;                ///< of the body, as it was sent
   bool gzip{false};                        ///< the client takes a compressed answer
   std::string reason;                      ///< the header X-Reason
+  bool is_from_script{false};              ///< has X-Requested-With, by which a page says that it has a login form
   bool is_given_up{false};                 ///< the client has hung up during a stall of the node
   std::string body;
   bool loopback{false};                    ///< the peer is on this host

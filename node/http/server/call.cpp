@@ -371,8 +371,9 @@ void authenticate(server::Node& node, const Request& request, LoginDone done,
 
 Response login_failed(const Request& request) {
   Response response = wrong_login();
-  // A browser would put its own window before a page that asks for itself.
-  if (request.fetch_site != "same-origin")
+  // A challenge makes a browser put its own window before a page's login form. Browsers send
+  // Sec-Fetch-Site only over TLS and to localhost.
+  if (!request.is_from_script && request.fetch_site != "same-origin")
     response.headers.emplace_back("www-authenticate", "Basic realm=\"RabbitMQ Management\"");
   return response;
 }

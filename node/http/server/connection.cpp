@@ -295,6 +295,7 @@ Request Connection::described() const {
   request.tls = service_->tls != nullptr;
   request.origin = text(beast::field::origin);
   request.fetch_site = text("Sec-Fetch-Site");
+  request.is_from_script = !text("X-Requested-With").empty();
   request.host = text(beast::field::host);
   request.forwarded_host = text("X-Forwarded-Host");
   request.content_type = text(beast::field::content_type);

@@ -19,6 +19,9 @@ const LONGEST_MS = 8000;
 
 const NO_ANSWER = "The node does not answer.";
 
+/** Without this header, the node's refusal of a login makes the browser open its own login window. */
+export const OWN_FORM = { "x-requested-with": "XMLHttpRequest" };
+
 /** Whether the node refused the credentials themselves, and not only what was asked for. */
 export const isLoginRefusal = (error: unknown) =>
   error instanceof ApiError && error.status === 401 && error.message === "Login failed";
@@ -53,7 +56,7 @@ async function fetchWith(
   text?: string,
   signal?: AbortSignal,
 ): Promise<Response> {
-  const headers: Record<string, string> = { accept: "application/json, text/event-stream" };
+  const headers: Record<string, string> = { ...OWN_FORM, accept: "application/json, text/event-stream" };
   if (token) headers.authorization = `Bearer ${token}`;
   if (text !== undefined) headers["content-type"] = "application/json";
   let answer: Response;

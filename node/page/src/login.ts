@@ -1,6 +1,6 @@
 /** Logging in and out: the node gives the browser a cookie. */
 
-import { ApiError } from "./api";
+import { ApiError, OWN_FORM } from "./api";
 import { type Session, session } from "./session";
 import { logOutAtIssuer } from "./sso";
 import { endLogin, loginTrouble, tokenLogin } from "./token";
@@ -18,7 +18,8 @@ function basic(user: string, password: string): string {
 }
 
 async function ask(path: string, options: RequestInit): Promise<{ status: number; body: WhoAmI }> {
-  const answer = await fetch(`api${path}`, { cache: "no-store", ...options }).catch(() => undefined);
+  const headers = { ...OWN_FORM, ...options.headers };
+  const answer = await fetch(`api${path}`, { cache: "no-store", ...options, headers }).catch(() => undefined);
   if (!answer) throw new ApiError(0, "The node does not answer.");
   return { status: answer.status, body: ((await answer.json().catch(() => ({}))) ?? {}) as WhoAmI };
 }
@@ -40,19 +41,13 @@ function refusal(user: string, reason: string | undefined): string {
 const KEPT = "warren.cookie";
 
 export async function logIn(user: string, password: string): Promise<void> {
-  const authorization = basic(user, password);
-  const login = (credentials: RequestCredentials) =>
-    ask("/login", {
-      method: "POST",
-      headers: { "content-type": "application/json", authorization },
-      body: JSON.stringify({ username: user, password }),
-      credentials,
-    });
-  // Credentials are omitted, or a refusal would make the browser open its own login dialog.
-  const { status, body } = await login("omit");
+  const { status, body } = await ask("/login", {
+    method: "POST",
+    headers: { "content-type": "application/json", authorization: basic(user, password) },
+    body: JSON.stringify({ username: user, password }),
+  });
   if (status === 401) throw new ApiError(401, refusal(user, body.reason));
   if (status !== 200) throw new ApiError(status, body.reason ?? `The node answered ${status}.`);
-  await login("same-origin");
   localStorage.setItem(KEPT, "yes");
   loginTrouble.value = "";
   session.value = sessionOf(body);

@@ -1,5 +1,6 @@
 /** Logging in and out through an identity provider: the way there, and the three ways in which a token arrives. */
 
+import { OWN_FORM } from "./api";
 import type { Tokens } from "./issuer";
 import { type AuthSettings, byPortal, type ResourceServer } from "./issuers";
 import { type Session, session } from "./session";
@@ -46,7 +47,7 @@ function leaveFor(url: string): void {
 async function whoHas(tokens: Tokens | undefined): Promise<Session> {
   const answer = await fetch("api/whoami", {
     cache: "no-store",
-    headers: tokens ? { authorization: `Bearer ${tokens.access}` } : {},
+    headers: { ...OWN_FORM, ...(tokens ? { authorization: `Bearer ${tokens.access}` } : {}) },
   });
   const body = (await answer.json()) as Session & { reason?: string };
   if (answer.ok) return { name: body.name, tags: body.tags };
