@@ -60,6 +60,31 @@ def test_only_an_administrator_writes_limits_and_operator_policies_as_parameters
     eq(env.http("PUT", f"/api/parameters/policy/{vhost}/own", {"value": policy(7)}, **login)[0], 201)
 
 
+@case(oracle=False, reason="3.10 has no such route")
+def test_users_learn_their_own_rights(env):
+    vhost, other = env.vhost(), env.vhost()
+    user = env.user("", "^(out|amq.default)$", "(?i)^IN|amq.topic", vhost, tags=("administrator",))
+    login = as_user(user)
+    env.ch(vhost=vhost).declare("in.private", exclusive=True)
+    for name in ("in.late", "other.late"):
+        env.http("PUT", f"/api/exchanges/{vhost}/{name}", {"type": "fanout", "delayed": True})
+
+    def rights(query, within=vhost):
+        answer = get(env.node, f"/api/rights/{within}?{query}", **login)
+        return answer[query.split("=")[0]]
+
+    eq(get(env.node, "/api/rights", **login)["vhosts"], [{"name": vhost, "rights": ["write", "read"]}])
+    eq(rights("queue=in&queue=out&queue=else&queue=in.private"), [["read"], ["write"], [], []])
+    eq(rights("queue=in", other), [[]])
+    eq(rights("exchange=amq.default&exchange=amq.topic"), [["write"], ["read"]])
+    eq(rights("retained=a/%23"), [["read"]])
+    eq([rights("delayed=in.late"), rights("delayed=other.late")], [[["read"]], [[]]])
+    env.allow(user, "late", "", ".*", vhost)
+    eq(rights("delayed=in.late"), [["write", "read"]])
+    for query in ("&".join(["queue=in"] * 101), "delayed=in.late&queue=in"):
+        eq(ask(env.node, "GET", f"/api/rights/{vhost}?{query}", **login)[0], 400)
+
+
 @case(oracle=False, reason="3.10 has no such views")
 def test_live_views_show_no_more_than_their_paths(env):
     mine, other = env.vhost(), env.vhost()

@@ -15,19 +15,14 @@ namespace json = boost::json;
 
 namespace {
 
-/// Requires the read permission for all topics. Returns false after a refusal.
+/// Returns false after a refusal.
 bool may_read_delayed(const CallRef& call) {
   if (!permitted(call, access::Permission::read, access::ResourceKind::exchange, call->at("name")))
     return false;
-  broker::Broker& broker = call->broker();
-  const auto* exchange = broker.catalogue().find_exchange(call->at("vhost"), call->at("name"));
+  const auto* exchange =
+      call->broker().catalogue().find_exchange(call->at("vhost"), call->at("name"));
   if (exchange == nullptr) return call->not_found(), false;
-  // A remote backend does not reveal its patterns, so it is asked as for a binding to all keys.
-  const auto may =
-      call->user.remote && exchange->type == "topic"
-          ? broker.access().require_topic(call->user, exchange->vhost, exchange->name, "#",
-                                          access::Permission::read)
-          : broker::may_read_all_topics(broker, call->user, exchange->vhost, exchange->name);
+  const auto may = may_list_delayed(*call, *exchange);
   if (!may) call->fail(may.error());
   return static_cast<bool>(may);
 }
@@ -66,6 +61,19 @@ Response delayed_page(Call::Outcome outcome) {
 }
 
 }  // namespace
+
+Result<void> may_list_delayed(Call& call, const metadata::ExchangeDef& exchange) {
+  access::Access& rights = call.broker().access();
+  if (auto read = rights.require(call.user, exchange.vhost, access::Permission::read,
+                                 access::ResourceKind::exchange, exchange.name);
+      !read)
+    return read;
+  // A remote backend does not reveal its patterns, so it is asked as for a binding to all keys.
+  if (call.user.remote && exchange.type == "topic")
+    return rights.require_topic(call.user, exchange.vhost, exchange.name, "#",
+                                access::Permission::read);
+  return broker::may_read_all_topics(call.broker(), call.user, exchange.vhost, exchange.name);
+}
 
 void list_delayed_messages(const CallRef& call) {
   if (!may_read_delayed(call)) return;

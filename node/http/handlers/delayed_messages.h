@@ -5,6 +5,9 @@
 
 namespace warren::http {
 
+/// Requires the read permission for all topics. Errors: permission_denied, or pending.
+Result<void> may_list_delayed(Call& call, const metadata::ExchangeDef& exchange);
+
 void list_delayed_messages(const CallRef& call);
 void cancel_delayed_messages(const CallRef& call);
 void release_delayed_messages(const CallRef& call);

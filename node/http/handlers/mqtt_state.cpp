@@ -44,8 +44,8 @@ void answer_mqtt_page(const CallRef& call, Call::Question question, const char* 
   });
 }
 
-std::string mqtt_exchange_of(const CallRef& call) {
-  return call->node.config().get_string("mqtt.exchange");
+std::string mqtt_exchange_of(const Call& call) {
+  return call.node.config().get_string("mqtt.exchange");
 }
 
 }  // namespace
@@ -65,33 +65,45 @@ void delete_mqtt_session(const CallRef& call) {
             [call] { call->no_content(); });
 }
 
-/// The user needs the permissions of a subscription with the same filter.
+Result<void> may_list_retained(Call& call, const std::string& filter) {
+  const std::string vhost = call.at("vhost"), exchange = mqtt_exchange_of(call);
+  access::Access& rights = call.broker().access();
+  if (auto read = rights.require(call.user, vhost, access::Permission::read,
+                                 access::ResourceKind::exchange, exchange);
+      !read)
+    return read;
+  return rights.require_topic(call.user, vhost, exchange,
+                              ::warren::mqtt::to_routing_key(filter.empty() ? "#" : filter),
+                              access::Permission::read);
+}
+
+Result<void> may_clear_retained(Call& call, const std::string& filter) {
+  const std::string vhost = call.at("vhost"), exchange = mqtt_exchange_of(call);
+  if (auto write = call.broker().access().require(call.user, vhost, access::Permission::write,
+                                                  access::ResourceKind::exchange, exchange);
+      !write)
+    return write;
+  if (filter.find_first_of("+#") != std::string::npos)
+    return broker::may_forward_topics(call.broker(), {call.user}, vhost, exchange, std::nullopt);
+  const std::string key = ::warren::mqtt::to_routing_key(filter);
+  const std::string_view whole(key);
+  return broker::may_publish(call.broker(), {call.user}, vhost, exchange, {&whole, 1});
+}
+
 void list_retained_messages(const CallRef& call) {
-  const std::string exchange = mqtt_exchange_of(call), filter = call->request.parameter("filter");
-  if (!permitted(call, access::Permission::read, access::ResourceKind::exchange, exchange)) return;
-  const auto allowed = call->broker().access().require_topic(
-      call->user, call->at("vhost"), exchange,
-      ::warren::mqtt::to_routing_key(filter.empty() ? "#" : filter), access::Permission::read);
-  if (!allowed) return call->fail(allowed.error());
+  const std::string filter = call->request.parameter("filter");
+  if (auto allowed = may_list_retained(*call, filter); !allowed) return call->fail(allowed.error());
   json::object args;
   if (!filter.empty()) args["filter"] = filter;
   answer_mqtt_page(call, {"list_retained_messages", args}, "topic");
 }
 
-/// The user must be allowed to publish to the topic, and with a wildcard to every topic.
 void clear_retained_messages(const CallRef& call) {
-  const std::string vhost = call->at("vhost"), exchange = mqtt_exchange_of(call);
   const std::string filter = call->request.parameter("filter");
   if (filter.empty()) return call->fail(400, "bad_request", "the parameter filter is missing");
-  if (!permitted(call, access::Permission::write, access::ResourceKind::exchange, exchange)) return;
-  const std::string key = ::warren::mqtt::to_routing_key(filter);
-  const std::string_view whole(key);
-  const auto allowed =
-      filter.find_first_of("+#") == std::string::npos
-          ? broker::may_publish(call->broker(), {call->user}, vhost, exchange, {&whole, 1})
-          : broker::may_forward_topics(call->broker(), {call->user}, vhost, exchange, std::nullopt);
-  if (!allowed) return call->fail(allowed.error());
-  call->pass_on("clear_retained_messages", {{"vhost", vhost}, {"filter", filter}});
+  if (auto allowed = may_clear_retained(*call, filter); !allowed)
+    return call->fail(allowed.error());
+  call->pass_on("clear_retained_messages", {{"vhost", call->at("vhost")}, {"filter", filter}});
 }
 
 }  // namespace warren::http

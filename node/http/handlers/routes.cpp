@@ -9,6 +9,7 @@
 #include "node/http/handlers/federation.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/handlers/mqtt_state.h"
+#include "node/http/handlers/own_rights.h"
 #include "node/http/handlers/problems.h"
 #include "node/http/handlers/queue_alteration.h"
 #include "node/http/handlers/stream_clients.h"
@@ -25,6 +26,8 @@ const std::vector<Route>& all_routes() {
       {"GET", "/config/effective", kAdmin, get_effective_settings},
       {"GET", "/auth/hash_password/:password", kAdmin, get_password_hash},
       {"GET", "/whoami", kAny, whoami},
+      {"GET", "/rights", kAny, get_own_rights},
+      {"GET", "/rights/:vhost", kAny, get_own_object_rights},
       {"POST", "/login", kOpen, log_in},
       {"DELETE", "/login", kOpen, log_out},
       {"GET", "/auth", kOpen, auth_settings},

@@ -65,6 +65,12 @@ handlers:
 
   Logins:
     whoami: {summary: Shows the name and tags of the requesting user, returns: User}
+    get_own_rights: {summary: Shows the requesting user's tags and virtual hosts, returns: OwnRights}
+    get_own_object_rights:
+      summary: Shows the requesting user's rights to the named objects
+      note: A request names at most 100 objects, or one delayed exchange.
+      query: [queue, exchange, delayed, retained]
+      returns: ObjectRights
     log_in:
       summary: Logs in and sets the session cookie
       body: Login
@@ -346,8 +352,10 @@ query:
   allow_unknown_counts: boolean. Returns a queue whose counts are unknown, instead of the status 503.
   base64: boolean. Says that `message_id` is given in base64.
   contains: string. Keeps the sessions whose client id contains this text.
+  delayed: string. An exchange whose delayed messages are meant.
   download: string. A file name under which a browser saves the answer.
   dry_run: boolean. Reports what would change, and changes nothing.
+  exchange: string. The name of an exchange. The parameter may be repeated.
   filter: string. An MQTT topic filter.
   from: string. The id of the first message, as given by `next`.
   if-empty: boolean. Refuses to delete a queue that has messages.
@@ -360,6 +368,8 @@ query:
   offline: boolean. Omits the sessions of connected clients.
   payload_from: integer. The offset of the first payload byte to return.
   q: required string. The text to search for, 1 to 255 bytes.
+  queue: string. The name of a queue. The parameter may be repeated.
+  retained: string. An MQTT topic filter whose retained messages are meant. The parameter may be repeated.
   since: integer. The earliest time, in Unix milliseconds.
   state: ready|unacked. Selects the messages that wait, or those that clients hold.
   text: string. Searches an audit event, or a message's routing key, properties and first 64 KiB of payload.
@@ -525,6 +535,16 @@ objects:
     page_count: required integer. The number of pages.
     filtered_count: required integer. The number of rows that match `name`.
     total_count: required integer. The number of all rows.
+  ObjectRights:
+    queue: required array of any. For each queue, in the order of the request, a list of the rights `configure`, `write` and `read`. An exclusive queue has none.
+    exchange: required array of any. The same for each exchange.
+    delayed: required array of any. The right `read` allows listing the messages, and `write` allows cancelling and releasing them.
+    retained: required array of any. The right `read` allows listing the messages, and `write` allows clearing them.
+  OwnRights:
+    tags: required array of string. The user's tags.
+    vhosts: required array of object. The `name` of each virtual host that the user may enter, and the `rights` that some object in it may grant.
+    operator_policies_locked: required boolean. Whether the node's settings forbid changes of operator policies over HTTP.
+    replicas_locked: required boolean. Whether they forbid adding and removing replicas.
   Parameter:
     value: required any. The parameter's value.
   Permissions:
