@@ -8,6 +8,7 @@ import { delayedMessages } from "./delayed.mjs";
 import { everybody } from "./everybody.mjs";
 import { many } from "./many.mjs";
 import { messageGroups } from "./message_groups.mjs";
+import { offers } from "./offers.mjs";
 import { why } from "./why.mjs";
 
 const [url, port, pictures] = process.argv.slice(2);
@@ -18,5 +19,6 @@ await why(url, port);
 await messageGroups(url, port, pictures);
 await alteration(url, pictures);
 await everybody(url, pictures);
+await offers(url, port);
 await many(url);
 await end();

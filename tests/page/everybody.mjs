@@ -206,56 +206,31 @@ const quoted = (text) => text.replaceAll("\\", "\\\\").replaceAll('"', '\\"');
 
 /** What each tag shows in the menu. */
 const MENUS = {
-  management: [
-    "Overview",
-    "Connections",
-    "Channels",
-    "Exchanges",
-    "Queues",
-    "MQTT",
-    "Failovers",
-    "Audit",
-    "Policies",
-  ],
-  monitoring: [
-    "Overview",
-    "Connections",
-    "Channels",
-    "Exchanges",
-    "Queues",
-    "MQTT",
-    "Nodes",
-    "Failovers",
-    "Audit",
-    "Policies",
-    "Shovels",
-    "Federation",
-  ],
+  management: "Policies",
+  policymaker: "Policies, Federation",
+  monitoring: "Policies, Shovels, Federation",
+  administrator: "Users, Virtual Hosts, Policies, Shovels, Federation, Limits, Definitions",
 };
+const menuOf = (tag) => [
+  ...["Overview", "Connections", "Channels", "Exchanges", "Queues", "MQTT"],
+  ...(["monitoring", "administrator"].includes(tag) ? ["Nodes"] : []),
+  ...["Failovers", "Audit", ...MENUS[tag].split(", ")],
+];
 
 async function rights(url, ask) {
-  for (const [tag, menu] of Object.entries(MENUS))
+  for (const tag of Object.keys(MENUS))
     await test(`a user with the tag ${tag} sees what it allows`, async () => {
       await ask("PUT", `/users/${tag}`, { password: tag, tags: tag });
       await ask("PUT", `/permissions/%2F/${tag}`, { configure: "", write: "", read: "^q" });
-      const { page, title, logIn, leave, button, faults } = await visitor(url);
+      const { page, title, logIn, leave, faults } = await visitor(url);
       await page.goto(url);
       await logIn(tag);
       await title("Overview").waitFor();
       await page.getByRole("navigation", { name: "Pages" }).getByRole("link").first().waitFor();
       assert.deepEqual(
         await page.getByRole("navigation", { name: "Pages" }).getByRole("link").allTextContents(),
-        menu,
+        menuOf(tag),
       );
-      await page.goto(`${url}#/queues/%2F/q.orders`);
-      await button("Delete…").click();
-      const dialog = page.getByRole("dialog");
-      await dialog.getByRole("textbox").fill("q.orders");
-      await dialog.getByRole("button", { name: /^Delete/ }).click();
-      await dialog
-        .getByRole("alert")
-        .getByText(/refused/)
-        .waitFor();
       assert.deepEqual(faults, []);
       await leave();
     });

@@ -2,10 +2,11 @@
 
 import { useEffect } from "preact/hooks";
 import { time, visible } from "./format";
+import { ownRights } from "./granted";
 import { opened, useKeys } from "./keys";
 import { silentSince, streaming, useLive } from "./live";
 import { logOut } from "./login";
-import { allowedEntries, type Entry } from "./menu";
+import { allowedEntries, type Entry, missingTag } from "./menu";
 import type { Overview as Totals } from "./model";
 import { loadRest, rest } from "./pages";
 import { useVhosts } from "./pages/choices";
@@ -110,6 +111,7 @@ function Menu(props: { shown: Entry[] }) {
 }
 
 function Frame() {
+  ownRights(); // This also notices a change of the user's tags.
   const shown = allowedEntries();
   useKeys(shown);
   const totals = useLive<Totals>("/overview?columns=cluster_name,node,product_name,product_version", 5000);
@@ -117,6 +119,7 @@ function Frame() {
   const cluster = totals.data?.cluster_name ?? "Warren";
   const others = rest.value;
   const Page = others?.pageFor(parts);
+  const lacking = missingTag(parts);
   // The first page comes first.
   useEffect(() => {
     if (!others) setTimeout(loadRest, parts.length ? 0 : 300);
@@ -140,7 +143,9 @@ function Frame() {
       <Banner totals={totals.data} />
       <Menu shown={shown} />
       <main id="main" tabIndex={-1}>
-        {parts.length > 0 && !others ? (
+        {lacking ? (
+          <h1>This page needs the tag {lacking}</h1>
+        ) : parts.length > 0 && !others ? (
           <p class="faint">…</p>
         ) : Page ? (
           <Page key={parts.join("/")} names={parts.slice(1)} />

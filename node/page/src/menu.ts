@@ -32,5 +32,22 @@ const entries: Entry[] = [
   { title: "Definitions", to: ["definitions"], key: "d", tag: "administrator" },
 ];
 
+const isAllowed = (entry: Entry) => may(entry.tag) || may(entry.or ?? entry.tag);
+
 /** The entries that the user's tags allow. */
-export const allowedEntries = () => entries.filter((entry) => may(entry.tag) || may(entry.or ?? entry.tag));
+export const allowedEntries = () => entries.filter(isAllowed);
+
+/** Pages that are open to the same users as another page. The empty name is the overview. */
+const OPEN_LIKE = new Map([
+  ["balancing", "nodes"],
+  ["migration", "nodes"],
+  ["federation-upstreams", "federation"],
+  ["vhosts", ""],
+  ["limits", ""],
+]);
+
+/** The tag that the user lacks for the page at this address, if any. */
+export function missingTag([page = ""]: string[]): Entry["tag"] | undefined {
+  const entry = entries.find((one) => one.to[0] === (OPEN_LIKE.get(page) ?? page));
+  return entry && !isAllowed(entry) ? entry.tag : undefined;
+}

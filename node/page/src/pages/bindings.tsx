@@ -2,12 +2,18 @@
 
 import { path, remove } from "../api";
 import { table, visible } from "../format";
+import { granted } from "../granted";
 import type { Binding } from "../model";
 import { Link } from "../parts/basics";
 import { confirm } from "../parts/confirm";
 import { Table } from "../parts/table";
 
 const kind = (one: Binding) => (one.destination_type === "queue" ? "q" : "e");
+
+const mayUnbind = (vhost: string, one: Binding) =>
+  one.source !== "" &&
+  granted("read", "exchange", vhost, one.source) &&
+  granted("write", one.destination_type, vhost, one.destination);
 
 export function Bindings(props: {
   vhost: string;
@@ -56,7 +62,7 @@ export function Bindings(props: {
           title: <span class="hidden">Acts</span>,
           number: true,
           cell: (one) =>
-            one.source !== "" && (
+            mayUnbind(vhost, one) && (
               <button type="button" aria-label={`Unbind ${one.destination}`} onClick={() => unbind(one)}>
                 Unbind
               </button>

@@ -8,8 +8,9 @@ import { Facts, Link, Missing, State, Trouble } from "../parts/basics";
 import { confirm } from "../parts/confirm";
 import { Table } from "../parts/table";
 import { go } from "../router";
+import { may } from "../session";
 import { channelColumns } from "./channels";
-import { closeConnections, connectionTone } from "./connections";
+import { closeConnections, connectionTone, mayClose } from "./connections";
 import type { PageProps } from "./props";
 import { Sessions } from "./sessions";
 import { StreamClients } from "./stream_clients";
@@ -28,32 +29,35 @@ export function ConnectionPage({ names: [name = ""] }: PageProps) {
         {one?.user_provided_name && <small>{name}</small>}
       </h1>
       <p class="buttons">
-        <button
-          type="button"
-          class="danger"
-          onClick={() => one && closeConnections([one], () => go(["connections"]))}
-          disabled={!one}
-        >
-          Close connection
-        </button>
-        <button
-          type="button"
-          class="danger"
-          disabled={!user}
-          onClick={() =>
-            confirm({
-              what: `Close all connections of ${user}`,
-              name: user,
-              command: `rabbitmqctl close_all_user_connections ${user} "by the operator"`,
-              go: async () => {
-                await remove(`/connections/username${path(user)}`);
-                go(["connections"]);
-              },
-            })
-          }
-        >
-          Close all of {user || "this user"}
-        </button>
+        {one && mayClose(one) && (
+          <button
+            type="button"
+            class="danger"
+            onClick={() => closeConnections([one], () => go(["connections"]))}
+          >
+            Close connection
+          </button>
+        )}
+        {may("administrator") && (
+          <button
+            type="button"
+            class="danger"
+            disabled={!user}
+            onClick={() =>
+              confirm({
+                what: `Close all connections of ${user}`,
+                name: user,
+                command: `rabbitmqctl close_all_user_connections ${user} "by the operator"`,
+                go: async () => {
+                  await remove(`/connections/username${path(user)}`);
+                  go(["connections"]);
+                },
+              })
+            }
+          >
+            Close all of {user || "this user"}
+          </button>
+        )}
       </p>
       <Trouble error={live.error} at={live.at} />
       {one && (

@@ -9,6 +9,7 @@ import { inTurn, useChoice } from "../parts/choose";
 import { confirm } from "../parts/confirm";
 import { type Column, Filter, matching, Table } from "../parts/table";
 import { refine, route, vhost } from "../router";
+import { may, session } from "../session";
 
 export function connectionTone(state: string | undefined): Tone {
   if (state === "running" || state === "flow") return "good";
@@ -159,6 +160,8 @@ const MOST = 500;
 const COLUMNS =
   "name,protocol,client_properties.client_id,user_provided_name,user,vhost,peer_host,peer_port,state,blocked_by,wait_text,channels,node,recv_oct_details.rate,send_oct_details.rate";
 
+export const mayClose = (one: Connection) => may("administrator") || one.user === session.value?.name;
+
 export const closeConnections = (chosen: Connection[], done: () => void) =>
   confirm({
     what: `Close ${count(chosen.length)} ${chosen.length === 1 ? "connection" : "connections"}`,
@@ -229,7 +232,10 @@ export function Connections() {
       ) : (
         <Table
           caption="Connections"
-          columns={[choice.column, ...columns]}
+          columns={[
+            { ...choice.column, cell: (one) => mayClose(one) && choice.column.cell(one) },
+            ...columns,
+          ]}
           rows={rows?.slice(0, MOST)}
           id={(one) => `${one.node} ${one.name}`}
           empty={live.data?.length ? "No connection fits." : "Nobody is connected."}

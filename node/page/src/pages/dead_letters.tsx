@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { fetchApi } from "../api";
 import { deathsOf } from "../dead_letters";
 import { count, duration, NONE, time, visible } from "../format";
+import { grantedWithin } from "../granted";
 import type { Message, Queue } from "../model";
 import { Command, Link } from "../parts/basics";
 import { Dialog } from "../parts/dialog";
@@ -168,7 +169,7 @@ function SendBackDialog({ queue, ids, done, close }: SendBackProps & { close: ()
 
 export function SendBackButton(props: SendBackProps) {
   const [open, setOpen] = useState(false);
-  if (props.queue.type === "stream") return null;
+  if (props.queue.type === "stream" || !grantedWithin(props.queue.vhost, "write")) return null;
   return (
     <>
       <button type="button" onClick={() => setOpen(true)}>

@@ -42,7 +42,8 @@ function summary(report: Report): string {
   return text;
 }
 
-export function DelayedMessages({ address, name }: { address: string; name: string }) {
+export function DelayedMessages(props: { address: string; name: string; mayChange: boolean }) {
+  const { address, name, mayChange } = props;
   const [id, setId] = useState("");
   // The start of each page up to the one that is shown.
   const [starts, setStarts] = useState<string[]>([]);
@@ -99,6 +100,7 @@ export function DelayedMessages({ address, name }: { address: string; name: stri
       title: <span class="hidden">Actions</span>,
       number: true,
       cell: (one) =>
+        mayChange &&
         one.message_id &&
         one.state === "waiting" && (
           <>
@@ -128,7 +130,7 @@ export function DelayedMessages({ address, name }: { address: string; name: stri
         <button type="button" disabled={!next} onClick={() => next && setStarts([...starts, next])}>
           Later
         </button>
-        {!!total && !id && [button("Release"), button("Cancel")]}
+        {mayChange && !!total && !id && [button("Release"), button("Cancel")]}
         <output>{outcome}</output>
       </p>
       <Trouble error={live.error} at={live.at} />

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { path, post, remove } from "../api";
 import { readArguments } from "../arguments";
 import { rate, table, visible } from "../format";
+import { granted, grantedWithin } from "../granted";
 import { useLive } from "../live";
 import type { Binding, Exchange, Explanation, Page, Queue } from "../model";
 import { useMoving } from "../moving";
@@ -160,7 +161,14 @@ export function ExchangePage({ names: [vhost = "", name = ""] }: PageProps) {
         />
       )}
       <UnroutableKeys address={address} />
-      {one && delays(one) && <DelayedMessages key={address} address={address} name={name} />}
+      {one && delays(one) && granted("read", "delayed", vhost, name) && (
+        <DelayedMessages
+          key={address}
+          address={address}
+          name={name}
+          mayChange={granted("write", "delayed", vhost, name)}
+        />
+      )}
       {isDefault ? (
         <p>Every queue is bound to this exchange by its own name.</p>
       ) : (
@@ -169,9 +177,11 @@ export function ExchangePage({ names: [vhost = "", name = ""] }: PageProps) {
           <Route vhost={vhost} exchange={name} headers={one?.type === "headers"} />
           <Bound exchange={name} vhost={vhost} bindings={from.data ?? []} queues={queues} />
           <Bindings vhost={vhost} bindings={from.data} end="destination" done={again} />
-          <Fold title="Bind a queue or exchange">
-            <BindForm vhost={vhost} exchange={name} done={again} />
-          </Fold>
+          {granted("read", "exchange", vhost, name) && grantedWithin(vhost, "write") && (
+            <Fold title="Bind a queue or exchange">
+              <BindForm vhost={vhost} exchange={name} done={again} />
+            </Fold>
+          )}
           {(to.data?.length ?? 0) > 0 && (
             <>
               <h2>Where messages come from</h2>
@@ -180,10 +190,12 @@ export function ExchangePage({ names: [vhost = "", name = ""] }: PageProps) {
           )}
         </>
       )}
-      <Fold title="Publish a message">
-        <PublishForm vhost={vhost} exchange={name} />
-      </Fold>
-      {!isDefault && !name.startsWith("amq.") && (
+      {granted("write", "exchange", vhost, name) && !one?.internal && (
+        <Fold title="Publish a message">
+          <PublishForm vhost={vhost} exchange={name} />
+        </Fold>
+      )}
+      {!isDefault && !name.startsWith("amq.") && granted("configure", "exchange", vhost, name) && (
         <p>
           <button
             type="button"

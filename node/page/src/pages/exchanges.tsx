@@ -3,6 +3,7 @@
 import { path, put } from "../api";
 import { readArguments } from "../arguments";
 import { rate, visible } from "../format";
+import { grantedWithin } from "../granted";
 import { useLive } from "../live";
 import { type Exchange, rateOf } from "../model";
 import { Field, Fold, Form, Link, Trouble } from "../parts/basics";
@@ -60,7 +61,7 @@ const TYPES = ["direct", "fanout", "topic", "headers"];
 export function Exchanges({ names: [named] }: PageProps) {
   const within = named ?? chosenVhost.value;
   const exchanges = useLive<Exchange[]>(`/exchanges${within ? path(within) : ""}`, 3000);
-  const vhosts = useVhosts();
+  const vhosts = useVhosts().filter((one) => grantedWithin(one, "configure"));
   return (
     <>
       <h1>Exchanges{within ? ` of ${within}` : ""}</h1>
@@ -76,35 +77,37 @@ export function Exchanges({ names: [named] }: PageProps) {
         empty="No exchange has such a name."
         standard="name"
       />
-      <Fold title="Add an exchange">
-        <Form
-          action="Add exchange"
-          send={async (answers) => {
-            await put(`/exchanges${path(answers.vhost ?? "/", answers.name ?? "")}`, {
-              type: answers.type ?? "direct",
-              durable: answers.durable === "durable",
-              auto_delete: answers.auto_delete === "yes",
-              internal: answers.internal === "yes",
-              arguments: readArguments(answers.arguments ?? ""),
-            });
-            exchanges.again();
-            return `Exchange ${answers.name} is there.`;
-          }}
-        >
-          <Field label="Virtual host" name="vhost" options={vhosts} value={likelyVhost(vhosts)} />
-          <Field label="Name" name="name" required />
-          <Field label="Type" name="type" options={TYPES} />
-          <Field label="Durability" name="durable" options={["durable", "transient"]} />
-          <Field label="Auto delete" name="auto_delete" options={["no", "yes"]} />
-          <Field label="Internal" name="internal" options={["no", "yes"]} />
-          <Field
-            label="Arguments"
-            name="arguments"
-            rows={2}
-            hint="One name=value a line, as alternate-exchange=lost"
-          />
-        </Form>
-      </Fold>
+      {vhosts.length > 0 && (
+        <Fold title="Add an exchange">
+          <Form
+            action="Add exchange"
+            send={async (answers) => {
+              await put(`/exchanges${path(answers.vhost ?? "/", answers.name ?? "")}`, {
+                type: answers.type ?? "direct",
+                durable: answers.durable === "durable",
+                auto_delete: answers.auto_delete === "yes",
+                internal: answers.internal === "yes",
+                arguments: readArguments(answers.arguments ?? ""),
+              });
+              exchanges.again();
+              return `Exchange ${answers.name} is there.`;
+            }}
+          >
+            <Field label="Virtual host" name="vhost" options={vhosts} value={likelyVhost(vhosts)} />
+            <Field label="Name" name="name" required />
+            <Field label="Type" name="type" options={TYPES} />
+            <Field label="Durability" name="durable" options={["durable", "transient"]} />
+            <Field label="Auto delete" name="auto_delete" options={["no", "yes"]} />
+            <Field label="Internal" name="internal" options={["no", "yes"]} />
+            <Field
+              label="Arguments"
+              name="arguments"
+              rows={2}
+              hint="One name=value a line, as alternate-exchange=lost"
+            />
+          </Form>
+        </Fold>
+      )}
     </>
   );
 }

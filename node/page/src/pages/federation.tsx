@@ -97,7 +97,8 @@ function Links(props: { scope: string }) {
             title: <span class="hidden">Actions</span>,
             number: true,
             cell: (one) =>
-              one.node && (
+              one.node &&
+              may("policymaker") && (
                 <button
                   type="button"
                   aria-label={`Restart the link of ${localName(one)} to ${one.upstream}`}

@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { get } from "../api";
 import { otherHeaders } from "../dead_letters";
 import { count, NONE, time, value } from "../format";
+import { granted } from "../granted";
 import type { Message } from "../model";
 import { Facts } from "../parts/basics";
 import { Payload } from "../parts/payload";
@@ -68,9 +69,11 @@ export function OpenedMessage(props: { address: string; vhost: string; message: 
         <button type="button" onClick={download}>
           Download
         </button>
-        <button type="button" aria-expanded={again} onClick={() => setAgain(!again)}>
-          Publish again…
-        </button>
+        {granted("write", "exchange", props.vhost, whole.exchange || "amq.default") && (
+          <button type="button" aria-expanded={again} onClick={() => setAgain(!again)}>
+            Publish again…
+          </button>
+        )}
       </p>
       {again && (
         <PublishForm

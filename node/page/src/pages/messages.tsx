@@ -3,6 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { get, path, remove } from "../api";
 import { bytes, count, duration, NONE, time, visible } from "../format";
+import { granted, mayMove } from "../granted";
 import { useLive } from "../live";
 import type { Message, Queue } from "../model";
 import { Fold, Link, Trouble } from "../parts/basics";
@@ -137,9 +138,11 @@ function List(props: { address: string; queue: Queue }) {
           <p class="buttons">
             {count(ids.length)} chosen:{" "}
             {choice.chosen.some(isDeadLetter) && <SendBackButton queue={queue} ids={ids} done={again} />}
-            <button type="button" aria-expanded={moving} onClick={() => setMoving(!moving)}>
-              Move…
-            </button>
+            {mayMove([queue]) && (
+              <button type="button" aria-expanded={moving} onClick={() => setMoving(!moving)}>
+                Move…
+              </button>
+            )}
             <button
               type="button"
               class="danger"
@@ -239,7 +242,7 @@ export function MessagesPage({ names: [vhost = "", name = ""] }: PageProps) {
       </p>
       <Trouble error={live.error} at={live.at} />
       {queue && <List address={address} queue={queue} />}
-      {queue?.type !== "stream" && (
+      {queue?.type !== "stream" && granted("read", "queue", vhost, name) && (
         <Fold title="Get messages as a client does">
           <GetMessages address={address} done={live.again} />
         </Fold>

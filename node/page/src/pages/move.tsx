@@ -1,7 +1,7 @@
 /** Moves messages to another queue. Each is removed from the source only after the target has it. */
 
 import { useEffect, useState } from "preact/hooks";
-import { get, path, post, put } from "../api";
+import { type ApiError, get, path, post, put } from "../api";
 import { count } from "../format";
 import { useLive } from "../live";
 import type { Page, Queue, Shovel } from "../model";
@@ -56,6 +56,10 @@ export function MoveForm(props: { from: Queue[]; ids?: string[]; done: () => voi
       (queue) =>
         put(`/parameters/shovel${path(vhost, moveName(queue.name))}`, {
           value: moveAll(vhost, queue.name, to),
+        }).catch((error: ApiError) => {
+          // A shovel needs more permissions than a plain move.
+          if (error.status !== 400 && error.status !== 401) throw error;
+          return post(`${addressOf(queue)}/move`, { target: to, all: true });
         }),
       nameOf,
       () => undefined,

@@ -3,6 +3,7 @@
 import { useState } from "preact/hooks";
 import { get, path, remove } from "../api";
 import { bytes, count, NONE, time, total, visible } from "../format";
+import { granted, grantedOnAll, grantedWithin } from "../granted";
 import { useLive } from "../live";
 import type { Queue } from "../model";
 import { Link, State, Trouble } from "../parts/basics";
@@ -113,7 +114,12 @@ function Sessions({ vhost }: { vhost: string }) {
       id: "act",
       title: "Action",
       cell: (one) =>
-        !one.connected && (
+        !one.connected &&
+        grantedWithin(vhost) &&
+        grantedOnAll(
+          "configure",
+          one.queues.map((name) => ({ vhost, name })),
+        ) && (
           <button type="button" class="danger" onClick={() => deleteSession(vhost, one, live.again)}>
             Delete…
           </button>
@@ -165,11 +171,12 @@ function RetainedMessages({ vhost }: { vhost: string }) {
     {
       id: "act",
       title: "Action",
-      cell: (one) => (
-        <button type="button" class="danger" onClick={clear("the retained message of", one.topic)}>
-          Clear…
-        </button>
-      ),
+      cell: (one) =>
+        granted("write", "retained", vhost, one.topic) && (
+          <button type="button" class="danger" onClick={clear("the retained message of", one.topic)}>
+            Clear…
+          </button>
+        ),
     },
   ];
   return (
@@ -184,14 +191,16 @@ function RetainedMessages({ vhost }: { vhost: string }) {
           value={filter}
           onInput={(event) => refine({ topic: event.currentTarget.value })}
         />
-        <button
-          type="button"
-          class="danger"
-          disabled={!filter || !live.data?.items.length}
-          onClick={clear("all retained messages that match", filter)}
-        >
-          Clear all that match…
-        </button>
+        {(filter ? granted("write", "retained", vhost, filter) : grantedWithin(vhost, "write")) && (
+          <button
+            type="button"
+            class="danger"
+            disabled={!filter || !live.data?.items.length}
+            onClick={clear("all retained messages that match", filter)}
+          >
+            Clear all that match…
+          </button>
+        )}
       </p>
       <Trouble error={live.error} at={live.at} />
       <Table

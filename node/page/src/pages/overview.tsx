@@ -3,6 +3,7 @@
 import { path } from "../api";
 import { count, rate, readyCount, visible } from "../format";
 import { type Live, useLive } from "../live";
+import { missingTag } from "../menu";
 import { isActive, type Migration, migrationFindings } from "../migration";
 import {
   countOf,
@@ -63,7 +64,7 @@ function Findings({ found }: { found: Finding[] }) {
     <ul aria-live="polite">
       {found.map((one, at) => (
         <li key={keyOf(one, at)} class={one.outage ? "outage" : undefined}>
-          {one.text} <Link to={one.to}>{one.action}</Link>
+          {one.text} {!missingTag(one.to) && <Link to={one.to}>{one.action}</Link>}
         </li>
       ))}
     </ul>

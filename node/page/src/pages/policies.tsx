@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { path, post, put, remove, requestText } from "../api";
 import { readArguments, writeArguments } from "../arguments";
 import { count, table, visible } from "../format";
+import { ownRights } from "../granted";
 import { useLive } from "../live";
 import type { Page, Policy, Queue } from "../model";
 import { Field, Form, Link, Trouble } from "../parts/basics";
@@ -36,6 +37,8 @@ async function confirmDeletion(kind: Kind, policy: Policy, done: () => void) {
   });
 }
 
+const mayChangeOperatorPolicies = () => may("administrator") && !ownRights().operator_policies_locked;
+
 function List(props: {
   title: string;
   kind: Kind;
@@ -43,7 +46,7 @@ function List(props: {
   done: () => void;
   change: (policy: Policy) => void;
 }) {
-  const changes = may(props.kind === "policies" ? "policymaker" : "administrator");
+  const changes = props.kind === "policies" ? may("policymaker") : mayChangeOperatorPolicies();
   return (
     <Table
       caption={props.title}
@@ -264,7 +267,7 @@ export function Policies() {
                 value={typed.definition}
                 hint="One name=value a line, as max-length=10000"
               />
-              {may("administrator") && (
+              {mayChangeOperatorPolicies() && (
                 <Field
                   label="Kind"
                   name="kind"

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { path, post, remove } from "../api";
 import { readArguments } from "../arguments";
 import { bytes, count, duration, readyCount, visible } from "../format";
+import { granted, grantedWithin, mayMove, ownRights } from "../granted";
 import { useLive } from "../live";
 import type { Binding, Exchange, Explanation, Node, Queue, Stats } from "../model";
 import { Facts, Field, Fold, Form, Link, Missing, queueTone, State, Trouble } from "../parts/basics";
@@ -117,12 +118,15 @@ function ChangeCopies(props: { queue: Queue; done: () => void }) {
   const free = nodes.filter((node) => node.type !== "ram" && !members.includes(node.name));
   const address = `/queues/quorum${path(queue.vhost, queue.name)}/replicas`;
   const words = ["--vhost", queue.vhost, queue.name];
+  const locked = ownRights().replicas_locked;
   // The message is kept here, because the form disappears once every node has a replica.
   const [added, setAdded] = useState("");
   return (
     <>
       <output aria-live="polite">{added}</output>
-      {free.length > 0 ? (
+      {locked ? (
+        <p class="faint">The settings of this node forbid adding and removing copies here.</p>
+      ) : free.length > 0 ? (
         <Form
           action="Add a copy"
           send={async ({ node = "" }) => {
@@ -149,7 +153,7 @@ function ChangeCopies(props: { queue: Queue; done: () => void }) {
           <Field label="Copy on" name="node" options={members.filter((node) => node !== queue.leader)} />
         </Form>
       )}
-      {members.length > 1 && (
+      {members.length > 1 && !locked && (
         <Form
           action="Remove a copy…"
           send={async ({ node = "" }) => {
@@ -220,6 +224,8 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
   const [tool, setTool] = useState<Tool | null>(null);
   const queue = live.data;
   if (live.error?.status === 404) return <Missing kind="queue" names={[vhost, name]} list="queues" />;
+  const reads = granted("read", "queue", vhost, name);
+  const configures = granted("configure", "queue", vhost, name);
   const use = (one: Tool) => () => setTool(tool === one ? null : one);
   const altered = () => {
     setTool(null);
@@ -235,36 +241,50 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
         <>
           <p class="buttons">
             <State tone={queueTone(queue.state)}>{queue.state ?? "unknown"}</State>
-            <a class="button" href={href(["queues", vhost, name, "messages"])}>
-              Messages
-            </a>
-            <button type="button" aria-expanded={tool === "publish"} onClick={use("publish")}>
-              Publish…
-            </button>
-            <button type="button" onClick={() => togglePause(queue, live.again)}>
-              {queue.state === "paused" ? "Resume…" : "Pause…"}
-            </button>
+            {reads && (
+              <a class="button" href={href(["queues", vhost, name, "messages"])}>
+                Messages
+              </a>
+            )}
+            {granted("write", "exchange", vhost, "amq.default") && (
+              <button type="button" aria-expanded={tool === "publish"} onClick={use("publish")}>
+                Publish…
+              </button>
+            )}
+            {configures && (
+              <button type="button" onClick={() => togglePause(queue, live.again)}>
+                {queue.state === "paused" ? "Resume…" : "Pause…"}
+              </button>
+            )}
             {queue.type !== "stream" && (
               <>
-                <button type="button" aria-expanded={tool === "alter"} onClick={use("alter")}>
-                  Alter…
-                </button>
-                <button type="button" aria-expanded={tool === "move"} onClick={use("move")}>
-                  Move…
-                </button>
-                <button type="button" disabled={queue.protected} onClick={() => purge([queue], live.again)}>
-                  Purge…
-                </button>
+                {configures && !name.startsWith("amq.") && (
+                  <button type="button" aria-expanded={tool === "alter"} onClick={use("alter")}>
+                    Alter…
+                  </button>
+                )}
+                {mayMove([queue]) && (
+                  <button type="button" aria-expanded={tool === "move"} onClick={use("move")}>
+                    Move…
+                  </button>
+                )}
+                {reads && (
+                  <button type="button" disabled={queue.protected} onClick={() => purge([queue], live.again)}>
+                    Purge…
+                  </button>
+                )}
               </>
             )}
-            <button
-              type="button"
-              class="danger"
-              disabled={queue.protected}
-              onClick={() => removeQueues([queue], () => go(["queues"]))}
-            >
-              Delete…
-            </button>
+            {configures && (
+              <button
+                type="button"
+                class="danger"
+                disabled={queue.protected}
+                onClick={() => removeQueues([queue], () => go(["queues"]))}
+              >
+                Delete…
+              </button>
+            )}
           </p>
           {queue.protected && <p class="faint">A policy protects this queue from deletion and purging.</p>}
           {tool === "publish" && (
@@ -297,9 +317,10 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
           />
           <QueueAccount queue={queue} />
           {queue.type === "stream" && <StreamOffsets address={`/queues${address}`} />}
-          {queue.effective_settings?.some((one) => one.name === "group-by" && one.value !== null) && (
-            <MessageGroups address={`/queues${address}`} />
-          )}
+          {reads &&
+            queue.effective_settings?.some((one) => one.name === "group-by" && one.value !== null) && (
+              <MessageGroups address={`/queues${address}`} />
+            )}
           <h2>Copies</h2>
           <Copies queue={queue} done={live.again} />
           <h2>Consumers</h2>
@@ -308,9 +329,11 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
       )}
       <h2>Bindings</h2>
       <Bindings vhost={vhost} bindings={bindings.data} end="source" done={bindings.again} />
-      <Fold title="Bind to an exchange">
-        <BindForm vhost={vhost} queue={name} done={bindings.again} />
-      </Fold>
+      {granted("write", "queue", vhost, name) && grantedWithin(vhost, "read") && (
+        <Fold title="Bind to an exchange">
+          <BindForm vhost={vhost} queue={name} done={bindings.again} />
+        </Fold>
+      )}
       {queue && (
         <>
           <h2>What it obeys</h2>

@@ -10,6 +10,7 @@ import {
 } from "../alteration";
 import { post } from "../api";
 import { table, time, visible } from "../format";
+import { granted } from "../granted";
 import type { FormerArguments, Queue } from "../model";
 import { Field, Form } from "../parts/basics";
 import { confirm } from "../parts/confirm";
@@ -147,11 +148,13 @@ export function FormerArgumentList(props: Props) {
         id={(one) => String(one.replaced_ms)}
         empty=""
       />
-      <p class="buttons">
-        <button type="button" onClick={end}>
-          End former arguments…
-        </button>
-      </p>
+      {granted("configure", "queue", queue.vhost, queue.name) && (
+        <p class="buttons">
+          <button type="button" onClick={end}>
+            End former arguments…
+          </button>
+        </p>
+      )}
     </>
   );
 }

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { path, put } from "../api";
 import { readArguments } from "../arguments";
 import { count } from "../format";
+import { grantedOnAll, grantedWithin, mayMove } from "../granted";
 import type { Page, Queue } from "../model";
 import { Field, Fold, Form } from "../parts/basics";
 import { useChoice } from "../parts/choose";
@@ -109,6 +110,7 @@ export function Queues({ names: [named] }: PageProps) {
     setMoving(false);
     setVersion((before) => before + 1);
   };
+  const hasStream = choice.chosen.some((one) => one.type === "stream");
   const narrowed = query.has("name") || query.has("filter");
   return (
     <>
@@ -144,17 +146,21 @@ export function Queues({ names: [named] }: PageProps) {
         <div class="chosen">
           <p class="buttons">
             {count(choice.chosen.length)} chosen:{" "}
-            {choice.chosen.every((one) => one.type !== "stream") && (
+            {!hasStream && grantedOnAll("read", choice.chosen) && (
               <button type="button" onClick={() => purge(choice.chosen, done)}>
                 Purge…
               </button>
             )}
-            <button type="button" class="danger" onClick={() => removeQueues(choice.chosen, done)}>
-              Delete…
-            </button>
-            <button type="button" onClick={() => setMoving(!moving)}>
-              Move messages…
-            </button>
+            {grantedOnAll("configure", choice.chosen) && (
+              <button type="button" class="danger" onClick={() => removeQueues(choice.chosen, done)}>
+                Delete…
+              </button>
+            )}
+            {!hasStream && mayMove(choice.chosen) && (
+              <button type="button" onClick={() => setMoving(!moving)}>
+                Move messages…
+              </button>
+            )}
             <button type="button" onClick={choice.clear}>
               None
             </button>
@@ -178,7 +184,8 @@ export function Queues({ names: [named] }: PageProps) {
 }
 
 function AddQueue(props: { done: () => void }) {
-  const vhosts = useVhosts();
+  const vhosts = useVhosts().filter((one) => grantedWithin(one, "configure"));
+  if (vhosts.length === 0) return null;
   return (
     <Fold title="Add a queue">
       <Form

@@ -2,6 +2,7 @@
 
 import { path, put, remove } from "../api";
 import { count, NONE, visible } from "../format";
+import { grantedWithin } from "../granted";
 import { useLive } from "../live";
 import type { Shovel } from "../model";
 import { Field, Fold, Form, State, type Tone, Trouble } from "../parts/basics";
@@ -113,9 +114,9 @@ export function Shovels() {
             id: "acts",
             title: <span class="hidden">Acts</span>,
             number: true,
-            cell: (one) =>
-              may("policymaker") && (
-                <span class="buttons">
+            cell: (one) => (
+              <span class="buttons">
+                {grantedWithin(one.vhost) && (
                   <button
                     type="button"
                     aria-label={`Restart ${one.name}`}
@@ -128,6 +129,8 @@ export function Shovels() {
                   >
                     Restart
                   </button>
+                )}
+                {may("policymaker") && (
                   <button
                     type="button"
                     aria-label={`Delete ${one.name}`}
@@ -144,8 +147,9 @@ export function Shovels() {
                   >
                     Delete
                   </button>
-                </span>
-              ),
+                )}
+              </span>
+            ),
           },
         ]}
         rows={live.data}

@@ -10,6 +10,7 @@ import { confirm } from "../parts/confirm";
 import { Table } from "../parts/table";
 import { summary } from "../rights";
 import { go } from "../router";
+import { may } from "../session";
 import { shell } from "../shell";
 import { likelyVhost, useVhosts } from "./choices";
 import type { PageProps } from "./props";
@@ -67,15 +68,16 @@ export function Vhosts() {
             id: "delete",
             title: <span class="hidden">Acts</span>,
             number: true,
-            cell: (one) => (
-              <button
-                type="button"
-                aria-label={`Delete ${one.name}`}
-                onClick={() => removeVhost(one, vhosts.again)}
-              >
-                Delete
-              </button>
-            ),
+            cell: (one) =>
+              may("administrator") && (
+                <button
+                  type="button"
+                  aria-label={`Delete ${one.name}`}
+                  onClick={() => removeVhost(one, vhosts.again)}
+                >
+                  Delete
+                </button>
+              ),
           },
         ]}
         rows={vhosts.data}
@@ -83,35 +85,61 @@ export function Vhosts() {
         empty="You have no access to any virtual host."
         standard="name"
       />
-      <Fold title="Add a virtual host">
-        <Form
-          action="Add virtual host"
-          send={async (answers) => {
-            await put(`/vhosts${path(answers.name ?? "")}`, {
-              description: answers.description ?? "",
-              tags: "",
-              ...(answers.type ? { default_queue_type: answers.type } : {}),
-            });
-            vhosts.again();
-            return `${answers.name} is there. Users need permissions in it.`;
-          }}
-        >
-          <Field label="Name" name="name" required />
-          <Field label="Description" name="description" />
-          <Field
-            label="Queues are, unless they say otherwise"
-            name="type"
-            options={[["", "as the node's default"], "classic", "quorum"]}
-          />
-        </Form>
-      </Fold>
+      {may("administrator") && (
+        <Fold title="Add a virtual host">
+          <Form
+            action="Add virtual host"
+            send={async (answers) => {
+              await put(`/vhosts${path(answers.name ?? "")}`, {
+                description: answers.description ?? "",
+                tags: "",
+                ...(answers.type ? { default_queue_type: answers.type } : {}),
+              });
+              vhosts.again();
+              return `${answers.name} is there. Users need permissions in it.`;
+            }}
+          >
+            <Field label="Name" name="name" required />
+            <Field label="Description" name="description" />
+            <Field
+              label="Queues are, unless they say otherwise"
+              name="type"
+              options={[["", "as the node's default"], "classic", "quorum"]}
+            />
+          </Form>
+        </Fold>
+      )}
+    </>
+  );
+}
+
+function Entrants({ name }: { name: string }) {
+  const permissions = useLive<Permission[]>(`/vhosts${path(name)}/permissions`, 5000);
+  return (
+    <>
+      <h2>Who may enter</h2>
+      <Table
+        caption="Who may enter"
+        columns={[
+          {
+            id: "user",
+            title: "User",
+            cell: (each) => <Link to={["users", each.user]}>{each.user}</Link>,
+            by: (each) => each.user,
+          },
+          { id: "rights", title: "May", cell: summary },
+        ]}
+        rows={permissions.data}
+        id={(each) => each.user}
+        empty="Nobody."
+        standard="user"
+      />
     </>
   );
 }
 
 export function VhostPage({ names: [name = ""] }: PageProps) {
   const live = useLive<Vhost>(`/vhosts${path(name)}`);
-  const permissions = useLive<Permission[]>(`/vhosts${path(name)}/permissions`, 5000);
   if (live.error?.status === 404) return <Missing kind="virtual host" names={[name]} list="vhosts" />;
   const one = live.data;
   return (
@@ -146,24 +174,8 @@ export function VhostPage({ names: [name = ""] }: PageProps) {
           Its policies
         </Link>
       </p>
-      <h2>Who may enter</h2>
-      <Table
-        caption="Who may enter"
-        columns={[
-          {
-            id: "user",
-            title: "User",
-            cell: (each) => <Link to={["users", each.user]}>{each.user}</Link>,
-            by: (each) => each.user,
-          },
-          { id: "rights", title: "May", cell: summary },
-        ]}
-        rows={permissions.data}
-        id={(each) => each.user}
-        empty="Nobody."
-        standard="user"
-      />
-      {one && (
+      {may("administrator") && <Entrants name={name} />}
+      {one && may("administrator") && (
         <p>
           <button type="button" class="danger" onClick={() => removeVhost(one, () => go(["vhosts"]))}>
             Delete virtual host
@@ -270,14 +282,15 @@ export function Limits() {
             id: "clear",
             title: <span class="hidden">Acts</span>,
             number: true,
-            cell: (one) => (
-              <button
-                type="button"
-                onClick={() => remove(`/${one.kind}-limits${path(one.of, one.limit)}`).then(again)}
-              >
-                Clear
-              </button>
-            ),
+            cell: (one) =>
+              may("administrator") && (
+                <button
+                  type="button"
+                  onClick={() => remove(`/${one.kind}-limits${path(one.of, one.limit)}`).then(again)}
+                >
+                  Clear
+                </button>
+              ),
           },
         ]}
         rows={vhostLimits.data && userLimits.data ? rows : undefined}
@@ -285,38 +298,42 @@ export function Limits() {
         empty="Nothing is limited."
         standard="of"
       />
-      <Fold title="Limit a virtual host">
-        <Form
-          action="Set limit"
-          send={async (answers) => {
-            await put(`/vhost-limits${path(answers.vhost ?? "/", answers.limit ?? "")}`, {
-              value: Number(answers.value),
-            });
-            again();
-            return "Set.";
-          }}
-        >
-          <Field label="Virtual host" name="vhost" options={vhosts} value={likelyVhost(vhosts)} />
-          <Field label="Limit" name="limit" options={VHOST_LIMITS} />
-          <Field label="At most" name="value" type="number" required hint={LIMIT_HINT} />
-        </Form>
-      </Fold>
-      <Fold title="Limit a user">
-        <Form
-          action="Set limit"
-          send={async (answers) => {
-            await put(`/user-limits${path(answers.user ?? "", answers.limit ?? "")}`, {
-              value: Number(answers.value),
-            });
-            again();
-            return "Set.";
-          }}
-        >
-          <Field label="User" name="user" required />
-          <Field label="Limit" name="limit" options={USER_LIMITS} />
-          <Field label="At most" name="value" type="number" required hint={LIMIT_HINT} />
-        </Form>
-      </Fold>
+      {may("administrator") && (
+        <Fold title="Limit a virtual host">
+          <Form
+            action="Set limit"
+            send={async (answers) => {
+              await put(`/vhost-limits${path(answers.vhost ?? "/", answers.limit ?? "")}`, {
+                value: Number(answers.value),
+              });
+              again();
+              return "Set.";
+            }}
+          >
+            <Field label="Virtual host" name="vhost" options={vhosts} value={likelyVhost(vhosts)} />
+            <Field label="Limit" name="limit" options={VHOST_LIMITS} />
+            <Field label="At most" name="value" type="number" required hint={LIMIT_HINT} />
+          </Form>
+        </Fold>
+      )}
+      {may("administrator") && (
+        <Fold title="Limit a user">
+          <Form
+            action="Set limit"
+            send={async (answers) => {
+              await put(`/user-limits${path(answers.user ?? "", answers.limit ?? "")}`, {
+                value: Number(answers.value),
+              });
+              again();
+              return "Set.";
+            }}
+          >
+            <Field label="User" name="user" required />
+            <Field label="Limit" name="limit" options={USER_LIMITS} />
+            <Field label="At most" name="value" type="number" required hint={LIMIT_HINT} />
+          </Form>
+        </Fold>
+      )}
     </>
   );
 }

@@ -4,14 +4,13 @@ import type { ComponentChildren } from "preact";
 import { useId, useRef, useState } from "preact/hooks";
 import type { ApiError } from "../api";
 import { bytes, count, NONE, time, visible } from "../format";
+import { missingTag } from "../menu";
 import { href } from "../router";
 
+/** A link to a page. For a user who may not open that page, it is plain text. */
 export function Link(props: { to: string[]; query?: Record<string, string>; children: ComponentChildren }) {
-  return (
-    <a href={href(props.to, props.query)}>
-      {typeof props.children === "string" ? visible(props.children) : props.children}
-    </a>
-  );
+  const text = typeof props.children === "string" ? visible(props.children) : props.children;
+  return missingTag(props.to) ? <span>{text}</span> : <a href={href(props.to, props.query)}>{text}</a>;
 }
 
 export type Tone = "good" | "warn" | "bad" | "idle";
