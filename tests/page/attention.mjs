@@ -1,7 +1,7 @@
 // The warnings of the overview, the view of a stream, and the MQTT view, on the node of troubled_node.py:
 //   node attention.mjs URL AMQP_PORT [FOLDER FOR PICTURES]
 import assert from "node:assert/strict";
-import { api, end, test, visitor } from "./browser.mjs";
+import { api, cutTexts, end, test, visitor } from "./browser.mjs";
 
 const [url, port, pictures] = process.argv.slice(2);
 const ask = api(url);
@@ -11,6 +11,7 @@ const row = (table, text) =>
   page.getByRole("table", { name: table }).getByRole("row").filter({ hasText: text });
 async function cells(table, text) {
   await row(table, text).waitFor();
+  assert.deepEqual(await cutTexts(page), []);
   return row(table, text).getByRole("cell").allInnerTexts();
 }
 await page.goto(url);

@@ -8,7 +8,13 @@ const HOST = "broker.test";
 const browser = await chromium.launch({
   executablePath: "/usr/bin/chromium",
   // A late wheel event could interrupt the animated scrolling of a key.
-  args: ["--no-sandbox", "--disable-gpu", "--disable-smooth-scrolling", "--no-proxy-server", `--host-resolver-rules=MAP ${HOST} 127.0.0.1`],
+  args: [
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-smooth-scrolling",
+    "--no-proxy-server",
+    `--host-resolver-rules=MAP ${HOST} 127.0.0.1`,
+  ],
 });
 
 let passed = 0;
@@ -48,6 +54,40 @@ export async function longestTask(page, act) {
   const tasks = events.filter((one) => one.tdur && main.includes(`${one.pid} ${one.tid}`));
   assert.ok(tasks.length > 0, "the browser told of no task");
   return Math.max(...tasks.map((one) => one.tdur)) / 1000;
+}
+
+/** Runs in the page. Lists the cells that are cut, and the words, times and states that are broken over lines. */
+function findCutTexts() {
+  const found = [];
+  const isBroken = (range) => new Set([...range.getClientRects()].map((box) => Math.round(box.top))).size > 1;
+  for (const cell of document.querySelectorAll("main :is(td, th):not(.clipped, [colspan])")) {
+    if (cell.scrollWidth > cell.clientWidth + 1 && !cell.querySelector(".hidden"))
+      found.push(cell.textContent);
+    const texts = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT);
+    for (let text = texts.nextNode(); text; text = texts.nextNode()) {
+      if (text.parentElement.closest("code, .hidden")) continue;
+      const units = text.parentElement.closest(".state") ? /.+/g : /\d{4}-\d\d-\d\d [\d:]+|[\w:@.]{2,24}/g;
+      for (const { 0: unit, index } of text.data.matchAll(units)) {
+        const range = new Range();
+        range.setStart(text, index);
+        range.setEnd(text, index + unit.length);
+        if (!/\w{25}/.test(text.data) && isBroken(range)) found.push(unit);
+      }
+    }
+  }
+  for (const box of document.querySelectorAll("main .scroll"))
+    if (box.scrollWidth > box.clientWidth + 1)
+      found.push(`the table ${box.querySelector("caption")?.textContent}`);
+  return found;
+}
+
+/** What the tables of the page cut or break in a window of 1,360 pixels. */
+export async function cutTexts(page) {
+  const before = page.viewportSize();
+  await page.setViewportSize({ width: 1360, height: before.height });
+  const found = await page.evaluate(findCutTexts);
+  await page.setViewportSize(before);
+  return found;
 }
 
 /** A browser of its own, with what a test asks of it; everything that went wrong in it is in `faults`. */

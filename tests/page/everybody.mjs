@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { api, test, visitor } from "./browser.mjs";
+import { api, cutTexts, test, visitor } from "./browser.mjs";
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
@@ -41,6 +41,7 @@ export async function everybody(url, pictures) {
   await links(url);
   await size(url);
   await looks(url, { ...PAGES, [`nodes/${encodeURIComponent(node)}`]: `Node ${node}` }, pictures);
+  await widest(url, pictures);
   await names(url, ask);
   await rights(url, ask);
 }
@@ -106,7 +107,7 @@ async function size(url) {
 /** Each page once: in light and dark, on a large screen and a small one. */
 async function looks(url, pages, pictures) {
   const { page, title, logIn, leave, faults } = await visitor(url);
-  const found = { link: [], light: [], dark: [], phone: [] };
+  const found = { link: [], light: [], dark: [], phone: [], cut: [] };
   const picture = async (hash, kind) => {
     const name = hash.replaceAll(/[^a-z]+/g, "-") || "overview";
     if (pictures) await page.screenshot({ path: `${pictures}/${name}-${kind}.png`, fullPage: true });
@@ -135,6 +136,7 @@ async function looks(url, pages, pictures) {
     }
     await judge(heading, "light", {});
     await picture(hash, "light");
+    found.cut.push(...(await cutTexts(page)).map((text) => `${heading}: ${text}`));
     await page.emulateMedia({ colorScheme: "dark" });
     // Nothing but colours differs there.
     await judge(heading, "dark", { runOnly: ["color-contrast"] });
@@ -150,11 +152,46 @@ async function looks(url, pages, pictures) {
     ["link", "addresses of RabbitMQ's page open the same here"],
     ["light", "axe finds nothing serious on any page in the light theme"],
     ["dark", "axe finds nothing serious on any page in the dark theme"],
+    ["cut", "no table cuts or breaks a word, a time or a state in a window of 1,360 pixels"],
     ["phone", "no page scrolls sideways on a screen of 360 pixels"],
   ])
     await test(name, () => assert.deepEqual(found[kind], []));
   assert.deepEqual(faults, []);
   await leave();
+}
+
+async function widest(url, pictures) {
+  await test("the longest states and figures, and the times of another day, are shown whole", async () => {
+    const { page, logIn, open, leave } = await visitor(url, { viewport: { width: 1360, height: 900 } });
+    await page.clock.setFixedTime(Date.now() + 2 * 86_400_000);
+    const queue = {
+      name: "long-name.".repeat(25),
+      vhost: "/",
+      type: "quorum",
+      state: "running",
+      limited_by: "max-delivery-rate",
+      consumers: 1200,
+      messages_ready: 123_456_789,
+      messages_unacknowledged: 1_234_567,
+      oldest_message_age_ms: 3_599_000,
+      message_stats: { publish_details: { rate: 123_456 }, deliver_get_details: { rate: 123_456 } },
+    };
+    const json = { items: [queue], page: 1, filtered_count: 1, total_count: 1 };
+    await page.route("**/api/live?*", (route) => route.fulfill({ status: 404 }));
+    await page.route("**/api/queues?*", (route) => route.fulfill({ json }));
+    await page.goto(url);
+    await logIn();
+    for (const [hash, heading, text] of [
+      ["queues", "Queues", "at max-delivery-rate"],
+      ["audit", "Audit", /^\d{4}-\d\d-\d\d /],
+    ]) {
+      await open(hash, heading);
+      await page.getByRole("cell", { name: text }).first().waitFor();
+      if (pictures) await page.screenshot({ path: `${pictures}/widest-${hash}.png` });
+      assert.deepEqual(await cutTexts(page), []);
+    }
+    await leave();
+  });
 }
 
 /** Every byte that a name may have, in three names; two of them are no valid words of a shell, a pattern or an address. */

@@ -1,10 +1,10 @@
 /** The recent audit events of all nodes. */
 
 import { path } from "../api";
-import { NONE, table, time, visible } from "../format";
+import { NONE, table, visible } from "../format";
 import { useLive } from "../live";
 import type { Gaps } from "../model";
-import { Trouble } from "../parts/basics";
+import { Trouble, timeCell } from "../parts/basics";
 import { Filter, Table } from "../parts/table";
 import { route, vhost } from "../router";
 
@@ -38,7 +38,7 @@ export function Audit() {
       <Table<AuditEvent & { place: number }>
         caption="Audit events"
         columns={[
-          { id: "time", title: "Time", cell: (one) => time(one.time), by: (one) => one.place },
+          { id: "time", title: "Time", cell: (one) => timeCell(one.time), by: (one) => one.place },
           { id: "action", title: "Action", cell: (one) => one.action, by: (one) => one.action },
           { id: "object", title: "Name", cell: (one) => visible(one.name) || NONE, by: (one) => one.name },
           { id: "vhost", title: "Virtual host", cell: (one) => visible(one.vhost) || NONE, wide: true },

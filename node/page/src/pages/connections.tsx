@@ -59,10 +59,10 @@ const columns: Column<Connection>[] = [
     id: "state",
     title: "State",
     cell: (one) => (
-      <State tone={connectionTone(one.state)}>
-        {one.state ?? "unknown"}
+      <>
+        <State tone={connectionTone(one.state)}>{one.state ?? "unknown"}</State>
         {cause(one)}
-      </State>
+      </>
     ),
     by: (one) => one.state,
   },

@@ -3,7 +3,7 @@
 import { events, type Failover, told } from "../failovers";
 import { count, duration, NONE, time, visible } from "../format";
 import { useFailovers } from "../marks";
-import { Link, Trouble } from "../parts/basics";
+import { Link, Trouble, timeCell } from "../parts/basics";
 import { Filter, matching, Table } from "../parts/table";
 
 const CAUSES: Record<string, string> = {
@@ -38,7 +38,7 @@ export function Failovers() {
       <Table<Failover>
         caption="Failovers"
         columns={[
-          { id: "time", title: "Time", cell: (one) => time(one.time), by: (one) => -one.time },
+          { id: "time", title: "Time", cell: (one) => timeCell(one.time), by: (one) => -one.time },
           {
             id: "queue",
             title: "Queue",

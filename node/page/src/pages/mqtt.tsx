@@ -2,11 +2,11 @@
 
 import { useState } from "preact/hooks";
 import { get, path, remove } from "../api";
-import { bytes, count, NONE, time, total, visible } from "../format";
+import { bytes, count, NONE, total, visible } from "../format";
 import { granted, grantedOnAll, grantedWithin } from "../granted";
 import { useLive } from "../live";
 import type { Queue } from "../model";
-import { Link, State, Trouble } from "../parts/basics";
+import { Link, State, Trouble, timeCell } from "../parts/basics";
 import { confirm } from "../parts/confirm";
 import { type Column, Filter, Table } from "../parts/table";
 import { refine, route } from "../router";
@@ -60,7 +60,7 @@ function usePages<T>(address: string, query: Record<string, string>) {
   return { live, buttons };
 }
 
-const expiry = (at: number | null) => (at === null ? "never" : time(at));
+const expiry = (at: number | null) => (at === null ? "never" : timeCell(at));
 
 async function deleteSession(vhost: string, session: MqttSession, done: () => void): Promise<void> {
   const length = (name: string) =>
@@ -166,7 +166,7 @@ function RetainedMessages({ vhost }: { vhost: string }) {
   const columns: Column<Retained>[] = [
     { id: "topic", title: "Topic", cell: (one) => visible(one.topic) },
     { id: "size", title: "Size", cell: (one) => bytes(one.payload_bytes), number: true },
-    { id: "published", title: "Published", cell: (one) => time(one.published_at), wide: true },
+    { id: "published", title: "Published", cell: (one) => timeCell(one.published_at), wide: true },
     { id: "expires", title: "Expires", cell: (one) => expiry(one.expires_at), wide: true },
     {
       id: "act",

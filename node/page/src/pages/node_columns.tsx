@@ -57,7 +57,14 @@ const columns: Column<Node>[] = [
     number: true,
     wide: true,
   },
-  { id: "up", title: "Up", cell: (node) => duration(node.uptime), by: (node) => node.uptime, wide: true },
+  {
+    id: "up",
+    title: "Up",
+    cell: (node) => duration(node.uptime),
+    by: (node) => node.uptime,
+    number: true,
+    wide: true,
+  },
 ];
 
 /** Without the columns that no node fills. */

@@ -9,10 +9,10 @@ import {
   editableArguments,
 } from "../alteration";
 import { post } from "../api";
-import { table, time, visible } from "../format";
+import { table, visible } from "../format";
 import { granted } from "../granted";
 import type { FormerArguments, Queue } from "../model";
-import { Field, Form } from "../parts/basics";
+import { Field, Form, timeCell } from "../parts/basics";
 import { confirm } from "../parts/confirm";
 import { type Column, Table } from "../parts/table";
 import { addressOf } from "../queue_actions";
@@ -119,11 +119,11 @@ export function AlterForm(props: Props) {
 const formerColumns: Column<FormerArguments>[] = [
   { id: "type", title: "Type", cell: (one) => one.type },
   { id: "arguments", title: "Arguments", cell: (one) => visible(table(one.arguments)) || "none" },
-  { id: "replaced", title: "Replaced", cell: (one) => time(one.replaced_ms) },
+  { id: "replaced", title: "Replaced", cell: (one) => timeCell(one.replaced_ms) },
   {
     id: "used",
     title: "Last used",
-    cell: (one) => (one.last_used_ms ? time(one.last_used_ms) : "not since then"),
+    cell: (one) => (one.last_used_ms ? timeCell(one.last_used_ms) : "not since then"),
   },
 ];
 

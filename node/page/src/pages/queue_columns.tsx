@@ -34,6 +34,7 @@ export const COLUMNS: QueueColumn[] = [
     title: "Name",
     cell: (queue) => <Link to={["queues", queue.vhost, queue.name]}>{queue.name}</Link>,
     by: (queue) => queue.name,
+    clipped: true,
     needs: "name",
   },
   {
@@ -43,6 +44,7 @@ export const COLUMNS: QueueColumn[] = [
     by: (queue) => queue.vhost,
     wide: true,
     width: "8em",
+    clipped: true,
     needs: "vhost",
   },
   {
@@ -181,6 +183,7 @@ export const COLUMNS: QueueColumn[] = [
     by: (queue) => queue.policy,
     wide: true,
     width: "9em",
+    clipped: true,
     needs: "policy",
     extra: true,
   },

@@ -1,8 +1,8 @@
 /** The last routing keys for which an exchange has found no queue. */
 
-import { count, time, visible } from "../format";
+import { count, visible } from "../format";
 import { useLive } from "../live";
-import { Link } from "../parts/basics";
+import { Link, timeCell } from "../parts/basics";
 import { Table } from "../parts/table";
 
 interface UnroutableKey {
@@ -36,7 +36,7 @@ export function UnroutableKeys(props: { address: string }) {
       <Table<UnroutableKey>
         caption="Unroutable keys"
         columns={[
-          { id: "last", title: "Last", cell: (one) => time(one.time) },
+          { id: "last", title: "Last", cell: (one) => timeCell(one.time) },
           { id: "unroutable", title: "Key", cell: (one) => visible(one.routing_key) || "(empty)" },
           { id: "count", title: "Messages", cell: (one) => `${count(one.count)} ${one.outcome}` },
           { id: "publisher", title: "Publisher", cell: publisher },

@@ -13,6 +13,9 @@ export function Link(props: { to: string[]; query?: Record<string, string>; chil
   return missingTag(props.to) ? <span>{text}</span> : <a href={href(props.to, props.query)}>{text}</a>;
 }
 
+/** A time for a table, which stays on one line. */
+export const timeCell = (ms: number) => <time>{time(ms)}</time>;
+
 export type Tone = "good" | "warn" | "bad" | "idle";
 
 const MARK: Record<Tone, string> = { good: "●", warn: "▲", bad: "✖", idle: "○" };

@@ -135,7 +135,9 @@ function Twin(props: { data: uPlot.AlignedData; lines: Line[]; marks: Mark[]; wh
             <tbody>
               {[...times].reverse().map((time, at) => (
                 <tr key={time}>
-                  <td>{clock(time, false)}</td>
+                  <td>
+                    <time>{clock(time, false)}</time>
+                  </td>
                   {columns.map((column, line) => (
                     <td key={props.lines[line]?.name} class="number">
                       {show(column[times.length - 1 - at])}

@@ -18,6 +18,8 @@ export interface Column<T> {
   width?: string;
   /** The same on narrow screens. */
   narrow?: string;
+  /** In a long table: the cell holds a name of any length, which may be cut. No other cell is. */
+  clipped?: boolean;
 }
 
 export interface Order {
@@ -46,8 +48,8 @@ export function useSteady<T>(rows: T[] | undefined, id: (row: T) => string, orde
   return { shown, events: { onPointerEnter: point(true), onPointerLeave: point(false) } };
 }
 
-const classes = (column: { number?: boolean; wide?: boolean }) =>
-  `${column.number ? "number" : ""} ${column.wide ? "wide" : ""}`;
+const classes = (column: { number?: boolean; wide?: boolean; clipped?: boolean }) =>
+  `${column.number ? "number" : ""} ${column.wide ? "wide" : ""} ${column.clipped ? "clipped" : ""}`;
 
 export function Head<T>(props: { columns: Column<T>[]; order: Order }) {
   const { order } = props;
