@@ -179,6 +179,8 @@ def test_the_http_api_and_shovels_wait_for_the_backend(env):
     env.ctl("add_vhost", "private")
     eq(api("GET", "whoami")[1]["tags"], ["management", "policymaker"])
     eq([vhost["name"] for vhost in api("GET", "vhosts")[1]], ["/"])
+    eq([vhost["name"] for vhost in api("GET", "rights")[1]["vhosts"]], ["/"])
+    eq(api("GET", "rights/%2f?queue=private&queue=from")[1]["queue"], [[], ["configure", "write", "read"]])
     eq([api("PUT", f"queues/{path}", {})[0] for path in ("%2f/from", "%2f/private", "private/q")],
        [201, 401, 401])
     eq(api("POST", "bindings/%2f/e/amq.topic/q/from", {"routing_key": "k"})[0], 201)
