@@ -42,7 +42,7 @@ def test_deploy_cluster_makes_a_witness(bed):
     eq(status(bed, "n1")["witness_nodes"], ["rabbit@n2"])
     cluster(bed, "kill", "n2")
     cluster(bed, "start", "n2")
-    shows(cluster(bed, "status"), r"^n2 .* witness$")
+    shows(cluster(bed, "status"), r"^n2 .* witness$", r"^n2 +a witness has no AMQP port +http://")
     until(lambda: len(status(bed, "n1")["running_nodes"]) == 3, "the witness is back", 60)
 
 

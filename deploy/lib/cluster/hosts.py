@@ -95,12 +95,12 @@ class Host:
         return {"LANG": "C.UTF-8", **kept, "PATH": path, "HOME": "/var/lib/rabbitmq", "USER": "root",
                 "HOSTNAME": self.name, **(more or {})}
 
-    def inside(self, *command):
-        """The command line that runs `command` in this host."""
+    def inside(self, *command, in_network=True):
+        """The command line that runs `command` in this host; without `in_network`, in the caller's network."""
         if not self.alive():
             raise ClusterError(f"host {self.name} is gone; `down` and `up` make it anew")
-        return ["nsenter", "-t", str(self.pid), "-n", "-u", "-m", "-i", "-p", "--wdns=/var/lib/rabbitmq", "--",
-                *map(str, command)]
+        return ["nsenter", "-t", str(self.pid), *(["-n"] if in_network else []), "-u", "-m", "-i", "-p",
+                "--wdns=/var/lib/rabbitmq", "--", *map(str, command)]
 
     def run(self, *command, env=None, timeout=60, **more):
         """Runs a program to its end; stdout and stderr as text."""
@@ -111,11 +111,11 @@ class Host:
         return subprocess.run(self.inside(*command), env=self.environment(env), text=True, timeout=timeout,
                               **more)
 
-    def spawn(self, *command, env=None, log="console.log"):
+    def spawn(self, *command, env=None, log="console.log", in_network=True):
         """Starts a program that belongs to the host from then on; its output goes to the host's logs."""
         with open(self.log / log, "ab") as out:
-            done = subprocess.run(self.inside("setsid", "--fork", *command), env=self.environment(env),
-                                  stdin=subprocess.DEVNULL, stdout=out, stderr=out, timeout=20)
+            done = subprocess.run(self.inside("setsid", "--fork", *command, in_network=in_network),
+                                  env=self.environment(env), stdin=subprocess.DEVNULL, stdout=out, stderr=out, timeout=20)
         if done.returncode != 0:
             raise ClusterError(f"{self.name}: {command[0]} could not be started (exit {done.returncode})")
 

@@ -84,7 +84,7 @@ class Cluster:
     def make(self) -> None:
         names = [*self.host_names(), "clients"]
         command = [str(TOP / "deploy" / "cluster"), "up", "--names", ",".join(names),
-                   "--no-start", "--cluster", self.name, "--while", str(os.getpid())]
+                   "--no-start", "--no-ports", "--cluster", self.name, "--while", str(os.getpid())]
         command += ["--bin", self.options.bin] if self.options.bin else []
         command += ["--disc", str(DISC_MB)] if self.kind == "small-discs" else []
         if subprocess.run(command, stdout=None if self.options.verbose else subprocess.DEVNULL).returncode:
