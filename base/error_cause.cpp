@@ -27,6 +27,7 @@ constexpr auto kWireNames = std::to_array<std::pair<Cause, std::string_view>>({
     {Cause::invalid_queue_property, "invalid_queue_property"},
     {Cause::validation_failed, "validation_failed"},
     {Cause::invalid_json, "invalid_json"},
+    {Cause::several_lines, "several_lines"},
     {Cause::no_memory, "no_memory"},
     {Cause::load_refused_by_alarm, "load_refused_by_alarm"},
 });

@@ -38,6 +38,7 @@ enum class Cause : int {
   invalid_queue_property,  ///< the queue's type does not allow the property
   validation_failed,       ///< the text has RabbitMQ's heading already
   invalid_json,
+  several_lines,  ///< the text is a list; its author has escaped the values in it
 
   // Resources
   no_memory,

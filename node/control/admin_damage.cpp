@@ -9,7 +9,9 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/error_cause.h"
 #include "base/feature_list.h"
+#include "base/text.h"
 #include "node/app/app.h"
 #include "node/app/data_repair.h"
 #include "node/control/await_leaders.h"
@@ -156,8 +158,10 @@ void end_scrub(const AdminCall& call, const ScrubWatch& watch, const storage::Sc
   if (repair_of(call).has_lost_metadata())
     left.emplace_back(
         "the stored metadata are damaged; this node's store has to be replaced as a whole");
+  for (std::string& line : left) line = one_line(line);
   if (!left.empty())
-    return call.sink->fail(Errc::unavailable, fmt::format("{}", fmt::join(left, "\n")));
+    return call.sink->fail(Errc::unavailable, fmt::format("{}", fmt::join(left, "\n")),
+                           Cause::several_lines);
   const std::uint64_t faults = state.faults - watch.faults_before;
   call.sink->done({{"message", faults == 0 ? "No damage was found"
                                            : fmt::format("{} damaged blocks were found, and no "

@@ -27,6 +27,7 @@
 #include "node/control/queue_facts.h"
 #include "node/control/repair/faulty_queues.h"
 #include "node/control/resources/publisher_waits.h"
+#include "node/control/views/explanation.h"
 #include "node/control/zone_report.h"
 #include "node/message/message.h"
 #include "node/message/properties.h"
@@ -46,13 +47,15 @@ constexpr std::size_t kShown = 10;  // list items named in a text
 
 /// Sends the answer of `explain`: the current state, then the obstacles. The tool exits with 1 if
 /// there is an obstacle.
-void answer(const std::shared_ptr<transport::CallSink>& sink, std::string text,
+void answer(const std::shared_ptr<transport::CallSink>& sink, std::string_view text,
             const std::vector<std::string>& reasons,
-            const std::vector<std::string>* ruled_out = nullptr, std::string_view notes = {}) {
-  for (const auto& reason : reasons) text += "\n- " + reason;
-  text += notes;
-  json::object out{
-      {"ok", reasons.empty()}, {"text", std::move(text)}, {"reasons", strings_json(reasons)}};
+            const std::vector<std::string>* ruled_out = nullptr,
+            const std::vector<std::string>& notes = {}) {
+  Explanation explanation;
+  explanation.add_line(text);
+  for (const auto& reason : reasons) explanation.add_reason(reason);
+  for (const auto& note : notes) explanation.add_line(note);
+  json::object out = explanation.to_json();
   if (ruled_out != nullptr) out["ruled_out"] = strings_json(*ruled_out);
   sink->done(out);
 }
@@ -145,7 +148,7 @@ void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::
           call.broker().catalogue().find_member(call.broker().queues().leader_of(def.uid));
       last != nullptr)
     text += fmt::format("; {} led it last", last->name);
-  answer(call.sink, std::move(text), reasons);
+  answer(call.sink, text, reasons);
 }
 
 /// Chooses the node to ask when this node has no replica and does not know the term: the leader, or
@@ -192,29 +195,29 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
   for (auto& fault : fault_reasons(call, queue.def())) why.reasons.push_back(std::move(fault));
   const DiscNotes discs = disc_notes(call, queue.def().uid);
   if (!discs.refusal.empty()) why.reasons.insert(why.reasons.begin(), discs.refusal);
-  std::string notes;
+  std::vector<std::string> notes;
   if (!facts.groups && queue.def().ignores_grouping && metadata::has_group_arguments(queue.def()))
-    notes = "\nit ignores x-group-by, because it dates from a release before 0.6.0; the policy key group-by would apply";
+    notes.emplace_back("it ignores x-group-by, because it dates from a release before 0.6.0; the policy key group-by would apply");
   if (facts.groups && broker::text_argument(queue.def().arguments, "x-requeue-to") == "back")
-    notes += "\nit ignores x-requeue-to, because its message groups return a message to the front";
+    notes.emplace_back("it ignores x-requeue-to, because its message groups return a message to the front");
   if (facts.groups && facts.groups->look_ahead.tally.without_key != 0 && !facts.groups->look_ahead.tally.suggests_mistake())
-    notes += "\n" + missing_key_text(facts.groups->look_ahead);
+    notes.push_back(missing_key_text(facts.groups->look_ahead));
   if (stats.waiting_commits != 0)
     why.reasons.push_back(fmt::format("{} committed transactions wait here for a target queue that is unavailable; their deliveries count as unacknowledged", stats.waiting_commits));
   bool is_sound = why.reasons.empty() && discs.warning.empty();
   for (const auto& one : impaired_copies(call, queue.def().uid)) {
-    notes += "\n" + one.text;
+    notes.push_back(one.text);
     is_sound = is_sound && one.reason == membership::Reason::slow;
   }
   const auto ties = call.broker().policy_choices.ties_of(queue.def());
-  for (const broker::PolicyTie& tie : ties) notes += "\n" + broker::describe_tie(tie);
-  if (!ties.empty()) notes += "\nmerge the policies that tie, or give them different priorities";
+  for (const broker::PolicyTie& tie : ties) notes.push_back(broker::describe_tie(tie));
+  if (!ties.empty()) notes.emplace_back("merge the policies that tie, or give them different priorities");
   const char* const verdict = ties.empty() ? "; no problem found" : "; its policies tie";
   std::string text = fmt::format(
       "queue '{}' in vhost '{}': {} ready, {} unacknowledged, {} consumers{}{}", queue.def().name,
       queue.def().vhost, stats.ready, stats.unacked, stats.consumers, copies,
       is_sound ? verdict : discs.warning);
-  answer(call.sink, std::move(text), why.reasons, &why.ruled_out, notes);
+  answer(call.sink, text, why.reasons, &why.ruled_out, notes);
 }
 
 void explain_queue(AdminCall& call) {
@@ -292,7 +295,7 @@ void explain_route(AdminCall& call) {
     reasons.push_back(keys.empty() ? "nothing is bound to the exchange"
                                    : fmt::format("none of its {} bindings matches; their keys: {}",
                                                  keys.size(), listed(keys)));
-  answer(call.sink, std::move(text), reasons);
+  answer(call.sink, text, reasons);
 }
 
 // ---- explain stop -------------------------------------------------------------------------------

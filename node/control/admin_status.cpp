@@ -1,6 +1,8 @@
 // What a node says of itself: status, cluster_status, environment, alarms, listeners, logs, checks.
 
+#include "base/error_cause.h"
 #include "base/regular_file.h"
+#include "base/text.h"
 #include "cluster/transport/sockets/renewal_status.h"
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/app/maintenance.h"
@@ -349,12 +351,12 @@ void certificate_expiration(AdminCall& call) {
     if (file.empty()) continue;
     auto ending = ending_certificates(file, static_cast<int>(within) * days);
     if (!ending) return call.sink->fail(ending.error());
-    for (const auto& line : *ending) lines += "\n" + line;
+    for (const auto& line : *ending) lines += "\n" + one_line(line);
     if (!ending->empty()) expiring.insert(file);
   }
   if (lines.empty()) return done(call);
   const Error error =
-      make_error(Errc::unavailable, fmt::format("Certificates that expire within {} {}:{}", within, unit, lines));
+      make_error(Errc::unavailable, fmt::format("Certificates that expire within {} {}:{}", within, unit, lines), Cause::several_lines);
   if (!call.flag("name_listeners")) return call.sink->fail(error);
   constexpr Millis kDayMs = 86'400'000;
   fail_with_listeners(call, error, listeners_using(call, expiring), call.node.loop().wall_ms() + within * days * kDayMs);

@@ -24,40 +24,42 @@ std::string note_on_zone(const boost::json::array& zones, const std::string& nod
   for (const boost::json::value& zone : zones) {
     std::vector<std::string> nodes = nodes_under(zone.as_object(), "nodes");
     if (std::erase(nodes, node) == 0) continue;
-    return fmt::format("\nZone: {}{}{}", transport::text_arg(zone.as_object(), "name"),
+    return fmt::format("Zone: {}{}{}", transport::text_arg(zone.as_object(), "name"),
                        nodes.empty() ? "" : ", together with ", fmt::join(nodes, ", "));
   }
-  return "\nZone: none";
+  return "Zone: none";
 }
 
-std::string note_on_witness(const boost::json::object& status, const std::string& node) {
+std::vector<std::string> notes_on_witness(const boost::json::object& status,
+                                          const std::string& node) {
   const std::vector<std::string> witnesses = nodes_under(status, "witness_nodes");
-  if (witnesses.empty()) return "";
+  if (witnesses.empty()) return {};
   const std::string& witness = witnesses.front();
   const bool runs = std::ranges::count(nodes_under(status, "running_nodes"), witness) != 0;
   const std::vector<std::string> out = nodes_under(status, "out_of_sync_nodes");
-  std::string note =
-      fmt::format("\nWitness: {} ({}); {}", witness, runs ? "running" : "down",
-                  out.empty() ? "all data nodes are in sync"
-                              : fmt::format("out of sync: {}", fmt::join(out, ", ")));
-  if (node != witness)
-    return note + "\nWhile this node is stopped, each queue that it shares with just one other " +
-           "node confirms on one disc, and does not survive the loss of that node";
-  return note + "\nWhile the witness is stopped, a queue with two copies does not survive the " +
-         "crash of either of its nodes";
+  return {fmt::format("Witness: {} ({}); {}", witness, runs ? "running" : "down",
+                      out.empty() ? "all data nodes are in sync"
+                                  : fmt::format("out of sync: {}", fmt::join(out, ", "))),
+          node != witness
+              ? "While this node is stopped, each queue that it shares with just one other node "
+                "confirms on one disc, and does not survive the loss of that node"
+              : "While the witness is stopped, a queue with two copies does not survive the crash "
+                "of either of its nodes"};
 }
 
 }  // namespace
 
-std::string layout_notes(const boost::json::object& status, const std::string& node) {
+std::vector<std::string> layout_notes(const boost::json::object& status, const std::string& node) {
   const boost::json::value* found = status.if_contains("can_lose");
-  if (found == nullptr) return "";  // The broker has stopped in the meantime.
+  if (found == nullptr) return {};  // The broker has stopped in the meantime.
   const boost::json::object& can_lose = found->as_object();
-  std::string notes = "\nFault tolerance: " + transport::text_arg(can_lose, "text");
-  if (const boost::json::value* zones = can_lose.if_contains("zones"))
-    notes += "\nZone tolerance: " + transport::text_arg(can_lose, "zone_text") +
-             note_on_zone(zones->as_array(), node);
-  return notes + note_on_witness(status, node);
+  std::vector<std::string> notes{"Fault tolerance: " + transport::text_arg(can_lose, "text")};
+  if (const boost::json::value* zones = can_lose.if_contains("zones")) {
+    notes.push_back("Zone tolerance: " + transport::text_arg(can_lose, "zone_text"));
+    notes.push_back(note_on_zone(zones->as_array(), node));
+  }
+  for (std::string& note : notes_on_witness(status, node)) notes.push_back(std::move(note));
+  return notes;
 }
 
 }  // namespace warren::server

@@ -4,11 +4,12 @@
 
 #include <boost/json.hpp>
 #include <string>
+#include <vector>
 
 namespace warren::server {
 
 /// Returns the lines for the stop of `node`, each with a newline before it. `status` is the result
 /// of cluster_status.
-std::string layout_notes(const boost::json::object& status, const std::string& node);
+std::vector<std::string> layout_notes(const boost::json::object& status, const std::string& node);
 
 }  // namespace warren::server

@@ -16,6 +16,7 @@
 #include "cluster/metadata/zones.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_values.h"
+#include "node/control/views/explanation.h"
 #include "node/runtime/node_brief.h"
 
 namespace warren::server {
@@ -75,11 +76,11 @@ void answer_zone(const AdminCall& call, const ZoneReport& report) {
                                        call.app->group()->config().members()))
       reasons.push_back(std::move(clause));
   const auto nodes = sorted_names(catalogue, placement::zones_of(catalogue.members())[zone]);
-  std::string text = fmt::format("zone {} has the nodes {}{}", zone, fmt::join(nodes, ", "),
-                                 reasons.empty() ? "; the cluster survives its loss" : "");
-  for (const std::string& reason : reasons) text += "\n- " + reason;
-  call.sink->done(json::object{
-      {"ok", reasons.empty()}, {"text", std::move(text)}, {"reasons", strings_json(reasons)}});
+  Explanation explanation;
+  explanation.add_line(fmt::format("zone {} has the nodes {}{}", zone, fmt::join(nodes, ", "),
+                                   reasons.empty() ? "; the cluster survives its loss" : ""));
+  for (const std::string& reason : reasons) explanation.add_reason(reason);
+  call.sink->done(explanation.to_json());
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "base/error_cause.h"
 #include "base/json_limits.h"
+#include "base/text.h"
 #include "cluster/transport/calls/call_args.h"
 
 namespace warren::transport {
@@ -50,6 +51,9 @@ bool ReplyReader::take_plain(const control::v1::CallReply& reply, const OnRow& o
                         : Errc::internal;
     const std::string& text = reply.error().text();
     failure_ = received_error(failure_.code, text.empty() ? errc_name(failure_.code) : text, reply.error().cause());
+    // The text may quote a client, whose line break would begin a line of the tool's output.
+    if (failure_.cause != Cause::several_lines && failure_.cause != Cause::validation_failed)
+      failure_.text = one_line(failure_.text);
   }
   return !failed();
 }

@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/table_json.h"
+#include "base/text.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/alteration/alter_queue.h"
 #include "node/broker/broker.h"
@@ -25,6 +26,12 @@ std::string as_shell_word(std::string_view text) {
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:=";
   if (!text.empty() && text.find_first_not_of(kPlain) == std::string_view::npos)
     return std::string(text);
+  if (printable(text) != text) {  // The shell's $'...' reads the escapes that printable() writes.
+    std::string escaped;
+    for (const char c : text)
+      escaped += c == '\'' || c == '\\' ? std::string{'\\', c} : std::string(1, c);
+    return "$'" + printable(escaped) + "'";
+  }
   std::string word = "'";
   for (const char c : text) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
   return word + "'";
@@ -38,10 +45,10 @@ std::string alteration_command(const metadata::QueueDef& queue, const Alteration
     const bool is_bare = !text.empty() && !parse_json(text);
     const std::string value = is_bare ? std::string(text) : boost::json::serialize(entry.value());
     options += name == "x-queue-type"
-                   ? " --type " + value
+                   ? " --type " + as_shell_word(value)
                    : " --set " + as_shell_word(fmt::format("{}={}", name, value));
   }
-  for (const std::string& name : request.remove) options += " --remove " + name;
+  for (const std::string& name : request.remove) options += " --remove " + as_shell_word(name);
   const std::string vhost = as_shell_word(queue.vhost), name = as_shell_word(queue.name);
   if (queue.name.starts_with('-'))
     return fmt::format("rabbitmqctl alter_queue -p {}{} -- {}", vhost, options, name);
@@ -120,7 +127,7 @@ void Redeclarations::note_refused(Broker& broker, const metadata::QueueDef& queu
   advise_on_refusal(broker, queue, requested, refusal);
   if (log_limiter_.admits(refusal.logged_ms))
     broker.log().info(LogArea::queue, "a declaration differs from queue '{}' in vhost '{}'. {}",
-                      queue.name, queue.vhost, refusal.advice);
+                      printable(queue.name), printable(queue.vhost), printable(refusal.advice));
   if (refused_.size() >= kQueuesMax) refused_.pop_front();
   refused_.push_back(std::move(refusal));
 }

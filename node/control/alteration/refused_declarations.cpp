@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/alteration/redeclarations.h"
 
@@ -31,8 +32,9 @@ json::object local_refused_declaration(const AdminCall& call) {
 /// The queue's leader writes the summary, and does not know the refusals of other nodes.
 std::string with_refusal_in_summary(std::string text) {
   constexpr std::string_view kSound = "; no problem found";
-  if (const std::size_t at = text.rfind(kSound); at != std::string::npos)
-    text.replace(at, kSound.size(), "; a declaration was refused");
+  const std::string_view summary = std::string_view(text).substr(0, text.find('\n'));
+  if (summary.ends_with(kSound))
+    text.replace(summary.size() - kSound.size(), kSound.size(), "; a declaration was refused");
   return text;
 }
 
@@ -74,7 +76,8 @@ class RefusedDeclarationSink final : public transport::CallSink {
       (*result)["text"] = fmt::format("{}\n{} refused a declaration {} s ago: {}\n{}",
                                       with_refusal_in_summary(text_arg(*result, "text")),
                                       text_arg(refusal_, "node"), age_ms(refusal_) / 1000,
-                                      text_arg(refusal_, "error"), text_arg(refusal_, "advice"));
+                                      printable(text_arg(refusal_, "error")),
+                                      printable(text_arg(refusal_, "advice")));
       (*result)["refused_declaration"] = refusal_;
     }
     sink_->done(*explanation_);

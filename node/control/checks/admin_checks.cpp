@@ -8,7 +8,9 @@
 #include <numeric>
 #include <vector>
 
+#include "base/error_cause.h"
 #include "base/json_text.h"
+#include "base/text.h"
 #include "cluster/metadata/walk.h"
 #include "node/access/restrictions.h"
 #include "node/control/admin.h"
@@ -104,13 +106,14 @@ void list_mirroring_policies(AdminCall& call) {
 void check_mirroring_policies(AdminCall& call) {
   std::string lines;
   for (const metadata::PolicyDef& policy : mirroring_policies(call))
-    lines +=
-        fmt::format("\n{} {} in vhost {} enables classic queue mirroring",
-                    policy.is_operator ? "Operator policy" : "Policy", policy.name, policy.vhost);
+    lines += fmt::format("\n{} {} in vhost {} enables classic queue mirroring",
+                         policy.is_operator ? "Operator policy" : "Policy", one_line(policy.name),
+                         one_line(policy.vhost));
   if (lines.empty())
     return check_passed(call, "Cluster reported no policies that enable classic queue mirroring");
   call.sink->fail(Errc::conflict,
-                  "Cluster reported policies enabling classic queue mirroring" + lines);
+                  "Cluster reported policies enabling classic queue mirroring" + lines,
+                  Cause::several_lines);
 }
 
 /// A policy that has no other key is deleted.

@@ -9,6 +9,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "node/control/admin_values.h"
+#include "node/control/views/explanation.h"
 
 namespace warren::server {
 
@@ -127,23 +128,17 @@ void answer_for_connections(const AdminCall& call, const WaitRows& rows,
         silent.empty() ? Errc::not_found : Errc::unavailable,
         fmt::format("no connection '{}'{}", call.text("subject"),
                     silent.empty() ? "" : "; " + silent.front() + " cannot be asked"));
-  std::string text;
-  std::vector<std::string> reasons;
+  Explanation explanation;
   for (const json::object& row : rows) {
-    text +=
-        fmt::format("{}connection '{}' of user '{}' in vhost '{}' on {}: {}, holds {} KiB",
-                    text.empty() ? "" : "\n", text_of_wait(row, "name"), text_of_wait(row, "user"),
-                    text_of_wait(row, "vhost"), text_of_wait(row, "node"),
-                    text_of_wait(row, "state"), number_of_wait(row, "memory") / 1024);
-    if (text_of_wait(row, "wait_reason").empty()) {
-      text += "; no problem found";
-      continue;
-    }
-    reasons.push_back("its publishes wait: " + text_of_wait(row, "wait_text"));
-    text += "\n- " + reasons.back();
+    const bool waits = !text_of_wait(row, "wait_reason").empty();
+    explanation.add_line(fmt::format(
+        "connection '{}' of user '{}' in vhost '{}' on {}: {}, holds {} KiB{}",
+        text_of_wait(row, "name"), text_of_wait(row, "user"), text_of_wait(row, "vhost"),
+        text_of_wait(row, "node"), text_of_wait(row, "state"), number_of_wait(row, "memory") / 1024,
+        waits ? "" : "; no problem found"));
+    if (waits) explanation.add_reason("its publishes wait: " + text_of_wait(row, "wait_text"));
   }
-  call.sink->done(
-      json::object{{"ok", reasons.empty()}, {"text", text}, {"reasons", strings_json(reasons)}});
+  call.sink->done(explanation.to_json());
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "cluster/transport/calls/packed_text.h"
 #include "node/backup/files.h"
 #include "node/backup/json_fields.h"
@@ -349,14 +350,18 @@ Result<> Restore::preview() {
   out << fmt::format("Definitions: {}\n", count_text(total + plan_.shovels.size(), "change"));
   for (const json::value& change : listed) {
     const std::string vhost = backup::text_field(change, "vhost");
-    out << fmt::format("  {} {} '{}'{}\n", backup::text_field(change, "action"),
-                       backup::text_field(change, "kind"), backup::text_field(change, "name"),
-                       vhost.empty() ? "" : " in vhost '" + vhost + "'");
+    out << printable(fmt::format("  {} {} '{}'{}", backup::text_field(change, "action"),
+                                 backup::text_field(change, "kind"),
+                                 backup::text_field(change, "name"),
+                                 vhost.empty() ? "" : " in vhost '" + vhost + "'"))
+        << "\n";
   }
   if (total > listed.size()) out << fmt::format("  and {} more\n", total - listed.size());
   for (const json::value& shovel : plan_.shovels)
-    out << fmt::format("  start {} '{}' in vhost '{}'\n", backup::text_field(shovel, "component"),
-                       backup::text_field(shovel, "name"), backup::text_field(shovel, "vhost"));
+    out << printable(
+               fmt::format("  start {} '{}' in vhost '{}'", backup::text_field(shovel, "component"),
+                           backup::text_field(shovel, "name"), backup::text_field(shovel, "vhost")))
+        << "\n";
   if (!plan_.mqtt_state.empty())
     out << fmt::format("MQTT sessions and retained messages: {}\n", plan_.mqtt_state.size());
   out << "Dry run: nothing was done.\n" << std::flush;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "base/text.h"
 #include "node/ctl/backup/progress.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/format.h"
@@ -37,7 +38,7 @@ void show_balancing_summary(std::ostream& out, const json::value& status) {
   if (const std::string obstacle = text_at(status, "obstacle"); !obstacle.empty())
     out << "The nodes are not evened out now, because " << obstacle << ".\n";
   for (const json::value& problem : items_at(status, "problems"))
-    out << "Problem: " << plain_text(problem) << "\n";
+    out << "Problem: " << one_line(plain_text(problem)) << "\n";
   if (const std::uint64_t moves = balancing_figure(status, "moves_left"); moves != 0)
     out << fmt::format("Left: {}, {}\n", count_text(moves, "move"),
                        balancing_size(status, "bytes_left"));

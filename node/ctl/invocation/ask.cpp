@@ -7,6 +7,7 @@
 
 #include "base/error_cause.h"
 #include "base/json_text.h"
+#include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/help.h"
 #include "node/ctl/output/format.h"
@@ -167,15 +168,15 @@ Outcome ask_method(Context& context, const Invocation& invocation, const std::st
     if (const json::value* warnings = object->if_contains("warnings");
         warnings != nullptr && warnings->is_array()) {
       for (const json::value& warning : warnings->get_array())
-        context.world.err << "Warning: " << value_text(warning) << "\n";
+        context.world.err << "Warning: " << one_line(value_text(warning)) << "\n";
     }
     // Rows in JSON carry their own marks, and scripts often parse both streams as one.
     if (const json::value* warning = object->if_contains("table_warning");
         warning != nullptr && !invocation.globals.formatter.starts_with("json"))
-      context.world.err << "Warning: " << value_text(*warning) << "\n";
+      context.world.err << "Warning: " << one_line(value_text(*warning)) << "\n";
     const json::value* message = object->if_contains("message");
     if (message != nullptr && message->is_string() && !invocation.machine()) {
-      context.world.out << value_text(*message) << "\n";
+      context.world.out << one_line(value_text(*message)) << "\n";
     }
   }
   return {kExitOk, std::move(*result)};

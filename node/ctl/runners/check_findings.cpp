@@ -57,21 +57,23 @@ int run_check_with_findings(Context& context, const Invocation& invocation, std:
 json::value whole_row_finding(const json::value& row) { return row; }
 
 json::value queue_finding(const json::value& row) {
-  const std::string name = text_at(row, "name"), vhost = text_at(row, "vhost");
+  const std::string name = exact_text_at(row, "name"), vhost = exact_text_at(row, "vhost");
   return json::object{{"name", name},
                       {"readable_name", fmt::format("queue '{}' in vhost '{}'", name, vhost)},
                       {"virtual_host", vhost},
-                      {"type", fmt::format("rabbit_{}_queue", text_at(row, "type"))}};
+                      {"type", fmt::format("rabbit_{}_queue", exact_text_at(row, "type"))}};
 }
 
 json::value leaderless_finding(const json::value& row) {
   json::value finding = queue_finding(row);
   finding.as_object()["type"] = "rabbit_quorum_queue";
-  finding.as_object()["vhost"] = text_at(row, "vhost");
+  finding.as_object()["vhost"] = exact_text_at(row, "vhost");
   return finding;
 }
 
-json::value feature_finding(const json::value& row) { return json::string(text_at(row, "name")); }
+json::value feature_finding(const json::value& row) {
+  return json::string(exact_text_at(row, "name"));
+}
 
 }  // namespace
 

@@ -63,7 +63,7 @@ void ask_node(Context& context, const Invocation& invocation, Plugins& plugins) 
   const auto places =
       context.client->call("plugin_directories", {{"timeout_ms", kPluginMs}}, {}, kPluginMs);
   if (places && invocation.text("enabled_plugins_file").empty()) {
-    const std::string file = text_at(*places, "enabled_plugins_file");
+    const std::string file = exact_text_at(*places, "enabled_plugins_file");
     if (!file.empty()) plugins.file = file;
   }
   const auto listed = context.client->call(

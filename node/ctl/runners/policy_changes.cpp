@@ -17,8 +17,8 @@ namespace {
 std::string joined_texts(const json::value& group, std::string_view key, std::string_view quote) {
   std::string out;
   for (const json::value& item : items_at(group, key))
-    out += fmt::format("{}{}{}{}", out.empty() ? "" : ", ", quote,
-                       std::string_view(item.as_string()), quote);
+    out +=
+        fmt::format("{}{}{}{}", out.empty() ? "" : ", ", quote, one_line(item.as_string()), quote);
   return out;
 }
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/json_text.h"
+#include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/runners/show.h"
 
@@ -63,9 +64,9 @@ std::string alteration_details(const json::value& report) {
   if (const std::int64_t ended = number_at(report, "ended_former"); ended != 0)
     out += fmt::format("  Sets of former arguments that end: {}\n", ended);
   for (const json::value& risk : items_at(report, "risks"))
-    out += fmt::format("  Risk: {}\n", std::string_view(risk.as_string()));
+    out += fmt::format("  Risk: {}\n", one_line(risk.as_string()));
   for (const json::value& note : items_at(report, "notes"))
-    out += fmt::format("  Note: {}\n", std::string_view(note.as_string()));
+    out += fmt::format("  Note: {}\n", one_line(note.as_string()));
   for (const char* key : {"reason", "other_way"})
     if (const std::string text = text_at(report, key); !text.empty())
       out += fmt::format("  {}\n", text);
@@ -90,7 +91,7 @@ class AlterationOutput {
       return reports_.push_back(report);
     std::string details = alteration_details(report);
     const bool repeats = !details.empty() && details == last_details_;
-    context_.world.out << "Queue " << json_text(json::value(text_at(report, "name"))) << ": "
+    context_.world.out << "Queue " << json_text(json::value(exact_text_at(report, "name"))) << ": "
                        << verdict.words << (repeats ? ", as above\n" : "\n" + details);
     last_details_ = std::move(details);
     if (total_ % kQueuesPerProgressLine == 0 && !globals.quiet && !globals.silent)

@@ -158,11 +158,11 @@ int run_certificates(Context& context, const Invocation& invocation) {
       parts.push_back(std::move(value));
     };
     for (const char* key : {"cacertfile", "certfile", "interface"})
-      add(key, Term::binary(text_at(listener, key)));
+      add(key, Term::binary(exact_text_at(listener, key)));
     add("node", Term::atom(text_at(listener, "node")));
     add("port", Term::number(std::to_string(number_at(listener, "port"))));
     add("protocol", Term::atom(text_at(listener, "protocol")));
-    add("purpose", Term::binary(text_at(listener, "purpose")));
+    add("purpose", Term::binary(exact_text_at(listener, "purpose")));
     maps.push_back(Term::map(std::move(parts)));
   }
   // Without any it is an empty map there, not an empty list.
@@ -206,7 +206,7 @@ int run_log_stream(Context& context, const Invocation& invocation) {
   rename_key(args, "duration", "duration_s");
   return ask(context, said, std::move(args),
              [&](const json::object& row) {
-               context.world.out << text_at(row, "line") << "\n" << std::flush;
+               context.world.out << exact_text_at(row, "line") << "\n" << std::flush;
              })
       .exit;
 }

@@ -25,7 +25,7 @@ void show_send_back_report(std::ostream& out, const json::value& report, bool dr
   if (rows == nullptr || !rows->is_array()) return;
   for (const json::value& row : rows->get_array()) {
     // A publisher may have chosen the name, so its control characters are escaped.
-    const std::string name = text_at(row, "queue"), outcome = text_at(row, "outcome");
+    const std::string name = exact_text_at(row, "queue"), outcome = text_at(row, "outcome");
     const std::string queue = name.empty() ? "other queues" : json_text(json::value(name));
     out << "  " << number_at(row, "messages");
     if (outcome == "sent")

@@ -11,7 +11,11 @@ namespace warren::ctl {
 
 namespace json = boost::json;
 
+/// For a line of output: control characters are escaped, because a client may have chosen the
+/// value.
 std::string text_at(const json::value& object, std::string_view key);
+/// For a value that stays data.
+std::string exact_text_at(const json::value& object, std::string_view key);
 std::int64_t number_at(const json::value& object, std::string_view key);
 const json::value* find_at(const json::value& object, std::string_view key);
 const json::array& items_at(const json::value& object, std::string_view key);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/format.h"
 #include "node/ctl/runners/runners.h"
@@ -48,7 +49,7 @@ Term zones_term(const json::array& zones) {
   std::vector<Term> all;
   for (const json::value& zone : zones) {
     all.push_back(Term::tuple(
-        {Term::binary(text_at(zone, "name")),
+        {Term::binary(exact_text_at(zone, "name")),
          Term::list({Term::pair("nodes", Term::list(atoms(list_at(zone, "nodes")))),
                      Term::pair("can_lose", Term::atom(text_at(zone, "can_lose")))})}));
   }
@@ -126,8 +127,8 @@ Term flags_term(const json::value& status) {
   for (const json::value& flag : list_at(status, "feature_flags")) {
     flags.push_back(
         Term::list({Term::pair("name", Term::atom(text_at(flag, "name"))),
-                    Term::pair("desc", Term::binary(text_at(flag, "desc"))),
-                    Term::pair("doc_url", Term::binary(text_at(flag, "doc_url"))),
+                    Term::pair("desc", Term::binary(exact_text_at(flag, "desc"))),
+                    Term::pair("doc_url", Term::binary(exact_text_at(flag, "doc_url"))),
                     Term::pair("state", Term::atom(text_at(flag, "state"))),
                     Term::pair("stability", Term::atom(text_at(flag, "stability"))),
                     Term::pair("provided_by", Term::atom(text_at(flag, "provided_by")))}));
@@ -166,7 +167,7 @@ std::string balancing_line(const json::value& summary) {
   if (text_at(summary, "paused") == "true") out += " Paused.";
   if (const std::int64_t moves = number_at(summary, "moves_left"); moves != 0)
     out += fmt::format(" {} {} left.", moves, moves == 1 ? "move is" : "moves are");
-  for (const json::value& problem : items_at(summary, "problems")) out += " " + string_of(problem);
+  for (const json::value& problem : items_at(summary, "problems")) out += " " + one_line(string_of(problem));
   return out + " See 'rabbitmq-queues balancing_status'.\n";
 }
 
@@ -249,6 +250,10 @@ std::string partition_lines(const json::value& status) {
 }  // namespace
 
 std::string text_at(const json::value& object, std::string_view key) {
+  return one_line(exact_text_at(object, key));
+}
+
+std::string exact_text_at(const json::value& object, std::string_view key) {
   const json::value* value = find_at(object, key);
   return value == nullptr || value->is_null() ? std::string() : string_of(*value);
 }
@@ -292,7 +297,7 @@ Term cluster_status_term(const json::value& status, bool full) {
   std::vector<Term> parts{
       nodes_term(status),
       Term::pair("running_nodes", Term::list(atoms(list_at(status, "running_nodes")))),
-      Term::pair("cluster_name", Term::binary(text_at(status, "cluster_name"))),
+      Term::pair("cluster_name", Term::binary(exact_text_at(status, "cluster_name"))),
       partitions_term(status), alarms_term(status)};
   if (full) {
     if (find_at(status, "listeners") != nullptr) parts.push_back(listeners_term(status));

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
+
 namespace warren::migration {
 
 namespace {
@@ -28,7 +30,7 @@ std::vector<std::string> Sentences::all() const {
 
 std::string Sentences::lines() const {
   std::string text;
-  for (const std::string& sentence : all()) text += "\n  - " + sentence;
+  for (const std::string& sentence : all()) text += "\n  - " + one_line(sentence);
   return text;
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/error_cause.h"
 #include "base/feature_list.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/migration_record.h"
@@ -54,8 +55,9 @@ class Finish final : public Command {
     } else if (lists_former_clients() && waited < kFreshListWithinMs) {
       if (waited >= kListedForMs) migration_.survey_soon();
     } else if (waited > kPatienceMs && !report.obstacles.empty()) {
-      end(make_error(Errc::conflict, "the migration goes on, because something is left:" +
-                                         report.obstacles.lines()));
+      end(make_error(Errc::conflict,
+                     "the migration goes on, because something is left:" + report.obstacles.lines(),
+                     Cause::several_lines));
     } else if (waited > kCheckWithinMs) {
       end(make_error(Errc::timeout,
                      "the migration goes on, because not all queues could be checked"));

@@ -248,9 +248,10 @@ void Opening::decide() {
   Sentences blockers;
   for (std::string& text : texts_in(plan_, "blockers")) blockers.add(std::move(text));
   if (goal_ == Phase::moving && !blockers.empty() && !flag_in(args_, "force"))
-    return end(make_error(Errc::conflict,
-                          "nothing was changed. Remove these causes, or accept them with --force:" +
-                              blockers.lines()));
+    return end(make_error(
+        Errc::conflict,
+        "nothing was changed. Remove these causes, or accept them with --force:" + blockers.lines(),
+        Cause::several_lines));
   create_user();
 }
 

@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/error_cause.h"
+#include "base/text.h"
+
 namespace warren::standby {
 
 FollowRequest::FollowRequest(SiteEnv& env, Options options, Done done)
@@ -46,11 +49,12 @@ bool FollowRequest::tick() {
     site ? change_site(env_, std::move(*site), done_) : done_(site.error());
     return false;
   }
-  Error all = make_error(Errc::unavailable, "no node of the primary can be followed");
+  Error all =
+      make_error(Errc::unavailable, "no node of the primary can be followed", Cause::several_lines);
   for (const auto& probe : probes_) {
     if (probe->failure() == nullptr) return true;
     if (probe->failure()->code == Errc::unauthenticated) all.code = Errc::unauthenticated;
-    all.text += "\n  " + probe->failure()->text;
+    all.text += "\n  " + one_line(probe->failure()->text);
   }
   done_(all);
   return false;
