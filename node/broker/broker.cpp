@@ -79,6 +79,7 @@ void Broker::apply_all(std::vector<metadata::Command> commands, std::function<vo
   if (auto room = check_limits(*this, commands); !room) return done(std::move(room));
   if (auto added = add_vhost_defaults(*this, commands); !added) return done(std::move(added));
   holding_.add_queues(commands);
+  done = totals.queue_events.watch_copies(catalogue_, commands, wall_ms(), std::move(done));
   apply_rest(std::make_shared<std::vector<metadata::Command>>(std::move(commands)), 0, std::move(done));
 }
 

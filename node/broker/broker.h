@@ -26,6 +26,7 @@
 #include "node/broker/message_counts.h"
 #include "node/broker/oversight/unroutable_keys.h"
 #include "node/broker/publish_fingerprint.h"
+#include "node/broker/queue_events.h"
 #include "node/queues/pipe/pipes.h"
 #include "node/broker/policies/policy_choices.h"
 #include "node/queues/queue/queue_stores.h"
@@ -241,6 +242,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
     QueueExchangeCounts queue_exchanges;
     UnroutableKeys unroutable;
     Redeclarations redeclarations;
+    QueueEvents queue_events;
   };
   Totals totals;
   RemovalWatches removal_watches;

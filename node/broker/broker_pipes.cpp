@@ -71,9 +71,10 @@ void Broker::leader_changed(const metadata::QueueDef& def, std::uint64_t from, s
   const FailoverCause cause = dead_for == 0 ? alive : session ? FailoverCause::silent : FailoverCause::died;
   Failover failover{env_.wall_ms(), def.vhost, def.name, env_.member_name(from), env_.member_name(to), cause,
                     std::max(pause, dead_for), term};
-  if (to != options_.self) return failovers_.saw(std::move(failover));
+  if (to != options_.self) return failovers_.saw(failover);
   failover.to = options_.node_name;
-  failovers_.add(std::move(failover));
+  failovers_.add(failover);
+  totals.queue_events.note_takeover(failover);
 }
 
 std::string Broker::name_of(pipe::MemberId member) {

@@ -1,11 +1,10 @@
 #pragma once
-// The history of queue leader changes, for operators.
+// The counters of queue leader changes, for operators.
 
 #include <array>
 #include <cstdint>
 #include <deque>
 #include <string>
-#include <utility>
 
 #include "base/clock.h"
 #include "base/durations.h"
@@ -36,25 +35,28 @@ struct Failover {
   std::uint64_t term{0};     ///< the term in which `to` took over
 };
 
-/// Owner: the broker's thread. Only the latest failovers are kept, but all are counted.
+/// Owner: the broker's thread. The timeline has the history.
 class Failovers {
  public:
-  void add(Failover failover) {
+  static constexpr std::size_t kRecentMax = 256;
+  struct Recent {
+    Millis wall_ms{0};
+    std::string vhost;
+  };
+
+  /// Counts a takeover by this node.
+  void add(const Failover& failover) {
     ++counts_[static_cast<std::size_t>(failover.cause)];
     times_[static_cast<std::size_t>(failover.cause)].add_us(failover.unavailable_ms * 1000);
-    if (last_.size() == kKept) last_.pop_back();
-    last_.push_front(std::move(failover));
+    saw(failover);
   }
-  /// Records a takeover by another node. That node counts the takeover itself, but forgets it when
-  /// it stops.
-  void saw(Failover failover) {
-    if (seen_.size() == kKept) seen_.pop_back();
-    seen_.push_front(std::move(failover));
+  /// Notes a takeover by any node, after which the sums of its virtual host are uncertain.
+  void saw(const Failover& failover) {
+    if (recent_.size() == kRecentMax) recent_.pop_back();
+    recent_.push_front({failover.wall_ms, failover.vhost});
   }
-  /// The takeovers by this node, newest first.
-  const std::deque<Failover>& last() const { return last_; }
-  /// The takeovers by other nodes, newest first.
-  const std::deque<Failover>& seen() const { return seen_; }
+  /// Order: the newest first.
+  const std::deque<Recent>& recent() const { return recent_; }
   std::uint64_t count(FailoverCause cause) const {
     return counts_[static_cast<std::size_t>(cause)];
   }
@@ -65,8 +67,7 @@ class Failovers {
   }
 
  private:
-  static constexpr std::size_t kKept = 1'000;
-  std::deque<Failover> last_, seen_;
+  std::deque<Recent> recent_;
   std::array<std::uint64_t, 4> counts_{};
   std::array<Durations, 4> times_;
 };

@@ -23,10 +23,11 @@
 #include "node/control/repair/faulty_queues.h"
 #include "node/control/resources/publisher_waits.h"
 #include "node/control/standby/admin_standby.h"
+#include "node/control/timeline/event_listing.h"
 #include "node/control/views/policy_ties.h"
 #include "node/control/views/queue_problems.h"
-#include "node/control/views/recent_events.h"
 #include "node/control/views/stream_positions.h"
+#include "node/control/views/unroutable_keys.h"
 
 namespace warren::server {
 
@@ -89,7 +90,8 @@ const AdminTable& admin_methods() {
     add_alteration_methods(all);
     add_policy_tie_methods(all);
     add_queue_problem_methods(all);
-    add_recent_event_methods(all);
+    add_unroutable_key_methods(all);
+    add_timeline_methods(all);
     add_stream_position_methods(all);
     add_access_methods(all);
     add_policy_methods(all);

@@ -16,7 +16,6 @@
 #include "node/control/copy_lag.h"
 #include "node/control/rebalance/leader_moves.h"
 #include "node/queues/logs/group_members.h"
-#include "node/stats/failover_rows.h"
 #include "node/stats/queue_samples.h"
 
 namespace warren::server {
@@ -140,28 +139,6 @@ json::array mirror_pids(const AdminCall& call, const metadata::QueueDef& def, bo
   for (const auto& name : names)
     out.emplace_back(queue_pid(call.node, def.uid).replace(1, self.size(), name));
   return out;
-}
-
-void failover_history(AdminCall& call) {
-  const auto row = [](const broker::Failover& one) {
-    return json::object{{"time", one.wall_ms},
-                        {"vhost", one.vhost},
-                        {"name", one.queue},
-                        {"from", one.from},
-                        {"to", one.to},
-                        {"term", one.term},
-                        {"cause", broker::failover_cause_name(one.cause)},
-                        {"unavailable_ms", one.unavailable_ms}};
-  };
-  std::vector<json::object> rows;
-  for (const auto& one : call.broker().failovers().last()) rows.push_back(row(one));
-  for (const auto& one : call.broker().failovers().seen()) {
-    rows.push_back(row(one));
-    rows.back()["seen_by"] = call.node.settings().node_name;
-  }
-  for (const auto& one : merge_failovers(std::move(rows)))
-    if (!call.sink->row(one)) return;
-  done(call);
 }
 
 void show_copies(const AdminCall& call, const metadata::QueueDef& def) {

@@ -10,8 +10,6 @@
 
 namespace warren::server {
 
-/// What changed the leaders of queues, the newest first: those to other nodes have `seen_by`, this one.
-void failover_history(AdminCall& call);
 /// Entries that each other member's copy of a queue led here lacks; nothing of a queue that is not.
 std::vector<std::pair<std::string, std::uint64_t>> copy_lags(const AdminCall& call, const metadata::QueueDef& def);
 /// Members with a copy, as names; only those that are there with `online`.

@@ -382,7 +382,6 @@ void add_replica_methods(AdminTable& table) {
   table["check_if_new_quorum_queue_replicas_have_finished_initial_sync"] = reading(Needs::app, initial_sync);
   table["check_for_quorum_queues_without_an_elected_leader"] = reading(Needs::app_and_vhost, without_leader);
   table["metadata_store_status"] = reading(Needs::app, metadata_status);
-  table["failover_history"] = cluster_list(Needs::app, failover_history, merge_failover_rows);
 }
 
 }  // namespace warren::server

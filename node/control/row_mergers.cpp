@@ -10,7 +10,6 @@
 #include "node/control/cluster_listing.h"
 #include "node/control/views/unserved_queues.h"
 #include "node/stats/counter_sums.h"
-#include "node/stats/failover_rows.h"
 #include "node/stats/name_filter.h"
 #include "node/stats/ranking.h"
 
@@ -214,33 +213,6 @@ class ShovelMerger final : public RowMerger {
   }
 };
 
-class FailoverMerger final : public RowMerger {
- public:
-  using RowMerger::RowMerger;
-
-  bool add(const json::object& row) override {
-    rows_.push_back(row);
-    return true;
-  }
-
-  bool finish() override {
-    if (!std::exchange(merged_, true)) {
-      rows_ = merge_failovers(std::move(rows_));
-      std::reverse(rows_.begin(), rows_.end());
-      return true;
-    }
-    for (std::size_t n = 0; n < kMergeStep && !rows_.empty(); ++n) {
-      call_.sink->row(rows_.back());
-      rows_.pop_back();
-    }
-    return !rows_.empty();
-  }
-
- private:
-  std::vector<json::object> rows_;  ///< at most as many as the members keep
-  bool merged_{false};
-};
-
 class ExchangeCountMerger final : public RowMerger {
  public:
   using RowMerger::RowMerger;
@@ -300,10 +272,6 @@ std::unique_ptr<RowMerger> merge_node_rows(const AdminCall& call) {
 
 std::unique_ptr<RowMerger> merge_shovel_rows(const AdminCall& call) {
   return std::make_unique<ShovelMerger>(call);
-}
-
-std::unique_ptr<RowMerger> merge_failover_rows(const AdminCall& call) {
-  return std::make_unique<FailoverMerger>(call);
 }
 
 std::unique_ptr<RowMerger> merge_exchange_counts(const AdminCall& call) {

@@ -24,8 +24,6 @@ std::unique_ptr<RowMerger> merge_consumer_rows(const AdminCall& call);
 std::unique_ptr<RowMerger> merge_node_rows(const AdminCall& call);
 /// Shows all shovels as idle when the metadata leader, which runs them, is silent.
 std::unique_ptr<RowMerger> merge_shovel_rows(const AdminCall& call);
-/// Shows each change of leader once, the newest first.
-std::unique_ptr<RowMerger> merge_failover_rows(const AdminCall& call);
 /// Adds up the counters of each exchange.
 std::unique_ptr<RowMerger> merge_exchange_counts(const AdminCall& call);
 

@@ -1,1 +1,1 @@
-warren_room(warren_runtime DEPS warren_app warren_lifecycle)
+warren_room(warren_runtime DEPS warren_app warren_lifecycle FOLDERS timeline)

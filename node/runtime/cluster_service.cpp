@@ -15,6 +15,7 @@
 #include "node/runtime/peer_discovery.h"
 #include "node/runtime/queue_recovery.h"
 #include "node/runtime/role_hooks.h"
+#include "node/runtime/timeline/timeline_service.h"
 
 #include <fmt/format.h>
 #include <sys/random.h>
@@ -175,6 +176,7 @@ void ClusterService::arm() {
     net_->end_silent();
     lifecycle_->tick();
     queue_recovery_->tick();
+    node_.timeline->tick();
     if (App* app = node_.member_app(); app != nullptr && app->group() != nullptr) app->tick_members();
     if (App* app = node_.member_app(); app != nullptr && connection_counts_->has_news(app->broker(), node_.loop().steady_ms()))
       peer_status().tell_members(kNewsPatience, [] {});

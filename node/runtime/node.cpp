@@ -19,6 +19,7 @@
 #include "node/runtime/reset_guard.h"
 #include "node/runtime/service_notice.h"
 #include "node/runtime/stop_limit.h"
+#include "node/runtime/timeline/timeline_service.h"
 #include "node/runtime/version.h"
 #include "node/runtime/warning_watch.h"
 #include "storage/disc/room.h"
@@ -59,9 +60,9 @@ std::uint64_t incarnation_behind(std::uint64_t last, const Clock& clock) {
   return membership::next_incarnation(last, clock.wall_ms(), chance);
 }
 
-RuntimeMemory runtime_memory(const config::LogSink& log, const transport::PeerNet& net) {
-  RuntimeMemory memory{.log_lines = log.memory_bytes()};
-  for (const transport::PeerState& peer : net.states()) {
+RuntimeMemory runtime_memory(Node& node) {
+  RuntimeMemory memory{.log_lines = node.log().memory_bytes() + node.timeline->memory_bytes()};
+  for (const transport::PeerState& peer : node.cluster().net().states()) {
     memory.unsent_entries += peer.unsent_bytes[static_cast<std::size_t>(transport::Lane::consensus)];
     memory.unsent_messages += peer.unsent_bytes[static_cast<std::size_t>(transport::Lane::queues)];
   }
@@ -77,7 +78,9 @@ Node::Node(config::Config config, CallHandler call_handler, RoleCheck confirm_ro
       copy_comparison_(std::make_unique<CopyComparison>(*this)),
       signals_(loop_.io()) {}
 
-Node::~Node() = default;
+Node::~Node() {
+  if (timeline) timeline->close();
+}
 
 int Node::run() {
   (void)service_notice();  // reads the environment, which must happen before there are threads
@@ -159,6 +162,7 @@ Result<void> Node::prepare() {
   if (auto set_up = set_up_link_encryption(config_.env(), settings_.tls, *log_); !set_up) return set_up;
   if (auto same = check_host_not_renamed(config_.env(), !settings_.definitions.empty(), *log_); !same) return same;
   if (auto loaded = load_identity(); !loaded) return loaded;
+  timeline = TimelineService::open(*this);
   control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);
   options.identity = identity_;
   options.answers = control_.listings.account;
@@ -341,7 +345,7 @@ void Node::launch(StartMode mode) {
     return sum;
   };
   identity.ask = std::bind_front(&ClusterService::ask, cluster_.get());
-  identity.runtime_memory = [this] { return runtime_memory(*log_, cluster_->net()); };
+  identity.runtime_memory = [this] { return runtime_memory(*this); };
   identity.listings = control_.listings.account;
   identity.confirm_role = std::bind_front(control_.confirm_role, std::ref(*this));
   identity.advertised_by = advertised_by_members(cluster_->peer_status());
@@ -365,6 +369,7 @@ void Node::launch(StartMode mode) {
       });
       cluster_->app_started();
       app_running_ = mode == StartMode::serve;
+      if (app_running_) timeline->app_started();
       return cluster_->lifecycle().await_vote([this, result] { app_started(result); });
     }
     app_failed_ = true;
@@ -453,6 +458,7 @@ void Node::stop_app(std::function<void(const std::string& given_up)> done) {
   stop_waiters_.push_back(std::move(done));
   if (!app_) return cluster_->operations().interrupt(true);
   if (stop_waiters_.size() > 1) return;  // on its way
+  timeline->app_stops();
   cluster_->lifecycle().vote_hand_over().start([this, which = app_.get()] {
     // It may have ended meanwhile.
     if (app_.get() == which) return end_app();

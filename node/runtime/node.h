@@ -26,6 +26,7 @@ class CopyComparison;
 class Sampler;
 class MigrationService;
 class StandbyService;
+class TimelineService;
 class WarningWatch;
 
 /// What of the app is started: all of it, or only the member of the cluster, without clients.
@@ -112,6 +113,7 @@ class Node final : public transport::Handler {
   std::shared_ptr<MigrationService> migration;   ///< set before run()
   std::shared_ptr<StandbyService> standby;       ///< set before run()
   std::unique_ptr<WarningWatch> warnings;        ///< made by run(), before any call
+  std::shared_ptr<TimelineService> timeline;     ///< made by run(), before any call
   /// `done` gets the result of App::given_up().
   void stop_app(std::function<void(const std::string& given_up)> done);
   /// Ends the process in good order. `may_be_awaited` says that a tool may ask for the result with

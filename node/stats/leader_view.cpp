@@ -17,18 +17,17 @@ LeaderView leader_view(const std::set<metadata::QueueUid>& leaderless,
     if (view.leaderless.size() == LeaderView::kListedMax) break;
     view.leaderless.push_back(uid);
   }
-  for (const auto* changes : {&failovers.last(), &failovers.seen()}) {
-    std::size_t listed = 0;
-    for (const broker::Failover& change : *changes) {
-      const Millis age = wall_ms - change.wall_ms;
-      if (age < 0) break;  // the change took place before the clock was set back
-      if (++listed > LeaderView::kListedMax) {
-        view.unlisted_change_age = std::min(age, view.unlisted_change_age.value_or(age));
-        break;
-      }
-      Millis& latest = view.change_ages.try_emplace(change.vhost, age).first->second;
-      latest = std::min(latest, age);
+  static_assert(LeaderView::kListedMax < broker::Failovers::kRecentMax);
+  std::size_t listed = 0;
+  for (const broker::Failovers::Recent& change : failovers.recent()) {
+    const Millis age = wall_ms - change.wall_ms;
+    if (age < 0) break;  // the change took place before the clock was set back
+    if (++listed > LeaderView::kListedMax) {
+      view.unlisted_change_age = age;
+      break;
     }
+    Millis& latest = view.change_ages.try_emplace(change.vhost, age).first->second;
+    latest = std::min(latest, age);
   }
   return view;
 }

@@ -329,6 +329,7 @@ struct LogSink::Parts {
   int lowest_output{static_cast<int>(LogLevel::none)};
   std::mutex hook_mutex;
   std::shared_ptr<const ExchangeHook> hook;
+  std::function<void(Millis, std::string_view)> audit_hook;
 
   QueuedOutput* add_output(std::shared_ptr<Destination> destination, LogLevel level) {
     lowest_output = std::min(lowest_output, static_cast<int>(level));
@@ -416,7 +417,10 @@ void LogSink::write(LogLevel level, LogArea area, std::string_view line) {
   const auto index = static_cast<std::size_t>(area);
   for (QueuedOutput& output : parts_->outputs)
     if (level >= output.levels[index]) output.add(index, line, level);
-  if (area == LogArea::audit) recent_audit_.add(micros(spdlog::log_clock::now()) / 1000, line);
+  if (area == LogArea::audit) {
+    const std::lock_guard lock{parts_->hook_mutex};
+    if (parts_->audit_hook) parts_->audit_hook(micros(spdlog::log_clock::now()) / 1000, line);
+  }
 
   if (!parts_->settings.exchange.on || level < parts_->settings.exchange.level) return;
   thread_local bool publishing = false;  // what the hook logs must not come back to it
@@ -478,6 +482,11 @@ void LogSink::set_exchange_hook(ExchangeHook hook) {
   parts_->hook = std::move(shared);
 }
 
+void LogSink::set_audit_hook(std::function<void(Millis, std::string_view)> hook) {
+  const std::lock_guard lock{parts_->hook_mutex};
+  parts_->audit_hook = std::move(hook);
+}
+
 void LogSink::flush() {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{2};
   for (const QueuedOutput& output : parts_->outputs) output.await_written(deadline);
@@ -495,7 +504,7 @@ std::uint64_t LogSink::lost() const {
 }
 
 std::uint64_t LogSink::memory_bytes() const {
-  std::uint64_t bytes = recent_audit_.memory_bytes();
+  std::uint64_t bytes = 0;
   for (const QueuedOutput& output : parts_->outputs) bytes += output.memory_bytes();
   return bytes;
 }

@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "node/config/logging/recent_audit.h"
 #include "node/config/settings.h"
 
 namespace warren::config {
@@ -52,13 +52,15 @@ class LogSink final : public Logger {
 
   /// Takes effect only with `log.exchange = true`; an empty function takes it away.
   void set_exchange_hook(ExchangeHook hook);
+  /// The hook gets each line of the audit log with its wall time, on the thread that logs. It must
+  /// not log. An empty function takes it away.
+  void set_audit_hook(std::function<void(Millis, std::string_view)> hook);
 
   /// Waits until all that was logged before has been written, at most two seconds.
   void flush();
   /// Makes an abort of the process, as after a failed assertion, flush this log first.
   void flush_on_abort();
 
-  const RecentAudit& recent_audit() const { return recent_audit_; }
   /// Lines that were dropped or could not be written.
   std::uint64_t lost() const;
   /// The memory of the queues and of the lines in them.
@@ -71,7 +73,6 @@ class LogSink final : public Logger {
   struct Parts;
   explicit LogSink(std::unique_ptr<Parts> parts);
   std::unique_ptr<Parts> parts_;
-  RecentAudit recent_audit_;
 };
 
 /// The area of a name as rabbitmq.conf and `set_log_level` write it (`ra` and `raft` are one).

@@ -7,6 +7,7 @@
 #include "node/ctl/runners/last_resort.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/standby.h"
+#include "node/ctl/runners/timeline.h"
 
 namespace warren::ctl {
 namespace {
@@ -29,6 +30,18 @@ const Command kTable[] = {
      .flags = kApp,
      .banner = "Cluster status of node {node} ...",
      .run = run_cluster_status},
+    {.name = "list_events",
+     .scopes = kBoth | kQueues,
+     .group = Group::observe,
+     .summary = "Lists the cluster's timeline, the newest first: nodes that left and returned, alarms, lost majorities, "
+                "failovers, moves and audited changes",
+     .arguments = "columns*",
+     .options = "since=str until=str about-node=str queue=str kind=str text=str limit=int",
+     .flags = kVhost | kRows,
+     .banner = "Listing events, the newest first ...",
+     .columns = "time=time kind node text reporter vhost name action user address via client details=json",
+     .default_columns = "time kind text",
+     .run = run_list_events},
     {.name = "join_cluster",
      .group = Group::cluster,
      .summary =

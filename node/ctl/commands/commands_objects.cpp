@@ -175,7 +175,7 @@ const Command kTable[] = {
     {.name = "list_audit_events",
      .scopes = kBoth,
      .group = Group::observe,
-     .summary = "Lists the recent audit events of all nodes, the newest first",
+     .summary = "Lists the audited changes in the timeline, the newest first",
      .options = "text=str limit=int",
      .flags = kApp | kRows | kFixed,
      .banner = "Listing audit events ...",

@@ -79,9 +79,6 @@ void explain_zone(const CallRef&);
 // live.cpp
 void live(const CallRef&);
 
-// failovers.cpp
-void list_failovers(const CallRef&);
-
 // sites.cpp
 void get_backup(const CallRef&);
 void get_migration(const CallRef&);

@@ -83,6 +83,8 @@ const std::vector<Route>& all_routes() {
       {"GET", "/backup", kMonitors, get_backup},
       {"GET", "/standby", kMonitors, get_standby},
       {"GET", "/migration", kMonitors, get_migration},
+      {"GET", "/events", kAny, list_events},
+      {"GET", "/events/:vhost", kAny, list_events},
       {"GET", "/failovers", kAny, list_failovers},
       {"GET", "/problems", kAny, get_problems},
       {"GET", "/problems/:vhost", kAny, get_problems},

@@ -1,1 +1,1 @@
-warren_test(runtime_test DEPS warren_runtime)
+warren_test(runtime_test DEPS warren_runtime FOLDERS timeline)
