@@ -25,11 +25,11 @@ namespace json = boost::json;
 
 namespace {
 
-std::shared_ptr<Collector> collect(const Call& call, std::string_view method,
+std::shared_ptr<Collector> collect(Call& call, std::string_view method,
                                    const json::object& args,
                                    std::function<void(Collector&)> on_end) {
   auto sink = std::make_shared<Collector>(call, std::move(on_end));
-  server::handle_admin_call(call.node, std::string(method), args, sink);
+  Collector::call_method(call, method, args, sink);
   return sink;
 }
 
@@ -188,7 +188,7 @@ void Call::each(const Question& question, std::function<void(const json::object&
         end();
       });
   sink->on_row = std::move(row);
-  server::handle_admin_call(node, question.method, question.args, sink);
+  Collector::call_method(*this, question.method, question.args, sink);
 }
 
 void Call::gather(const Question& question, Then then) {
@@ -224,8 +224,13 @@ void Call::ask(const std::string& member, const std::string& method,
   if (member != node.settings().node_name) {
     const Millis limit = node.settings().cluster.status_timeout_ms * 9 / 10;
     return node.cluster().ask(member, method, {}, limit,
-                              [self = shared_from_this(), then = std::move(then)](
-                                  Result<json::value> answer) { then(std::move(answer)); });
+                              [self = shared_from_this(), method,
+                               then = std::move(then)](Result<json::value> answer) {
+                                const auto disclosure = Disclosure::of(*self, method);
+                                if (disclosure && answer && answer->is_object())
+                                  disclosure->filter(answer->get_object());
+                                then(std::move(answer));
+                              });
   }
   collect(*this, method, {}, [self = shared_from_this(), then = std::move(then)](Collector& got) {
     then(got.error ? Result<json::value>(*got.error) : Result<json::value>(std::move(got.result)));
@@ -324,7 +329,7 @@ std::shared_ptr<transport::CallSink> Call::passing_on() {
 }
 
 void Call::pass_on(std::string_view method, const json::object& args) {
-  server::handle_admin_call(node, std::string(method), args, passing_on());
+  Collector::call_method(*this, method, args, std::static_pointer_cast<Collector>(passing_on()));
 }
 
 void Call::run(std::string_view method, const json::object& args, std::function<void()> then) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "node/http/server/call.h"
+#include "node/http/server/disclosure.h"
 
 namespace warren::http {
 
@@ -17,16 +18,12 @@ class Collector final : public transport::CallSink {
   Collector(const Call& call, std::function<void(Collector&)> on_end)
       : on_end_(std::move(on_end)), caller_(actor_of(call)) {}
 
-  bool row(const boost::json::object& row) override {
-    if (ended) return false;
-    on_row ? on_row(row) : rows.push_back(row);
-    return true;
-  }
-  void done(const boost::json::value& value) override {
-    if (ended) return;
-    result = value;
-    finish();
-  }
+  /// Calls a control method of this node. Its answer passes through the user's Disclosure.
+  static void call_method(Call& call, std::string_view method, const boost::json::object& args,
+                          const std::shared_ptr<Collector>& sink);
+
+  bool row(const boost::json::object& row) override;
+  void done(const boost::json::value& value) override;
   void on_failure(const Error& why) override;
   bool closed() const override { return ended; }
   Millis deadline_ms() const override { return 0; }
@@ -43,12 +40,14 @@ class Collector final : public transport::CallSink {
   void finish() {
     ended = true;
     on_row = nullptr;
+    disclosure_.reset();
     if (on_end_) std::exchange(on_end_, nullptr)(*this);
   }
 
   std::function<void(Collector&)> on_end_;
   transport::PeerIdentity peer_;
   const Actor caller_;
+  std::unique_ptr<Disclosure> disclosure_;  ///< null if the method has no marked fields
 };
 
 }  // namespace warren::http
