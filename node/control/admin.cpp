@@ -24,6 +24,7 @@
 #include "node/control/resources/publisher_waits.h"
 #include "node/control/standby/admin_standby.h"
 #include "node/control/timeline/event_listing.h"
+#include "node/control/verdict/verdict_survey.h"
 #include "node/control/views/policy_ties.h"
 #include "node/control/views/queue_problems.h"
 #include "node/control/views/stream_positions.h"
@@ -92,6 +93,7 @@ const AdminTable& admin_methods() {
     add_queue_problem_methods(all);
     add_unroutable_key_methods(all);
     add_timeline_methods(all);
+    add_verdict_methods(all);
     add_stream_position_methods(all);
     add_access_methods(all);
     add_policy_methods(all);

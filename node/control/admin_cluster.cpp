@@ -11,6 +11,7 @@
 #include "node/control/admin_values.h"
 #include "node/control/balancing/status_json.h"
 #include "node/control/cluster_status.h"
+#include "node/control/verdict/verdict_survey.h"
 #include "node/control/zone_report.h"
 #include "node/runtime/peer_discovery.h"
 #include "node/runtime/recovery_progress.h"
@@ -194,12 +195,15 @@ class StatusReport {
   json::object can_lose(const membership::MemberTable& table, const membership::Standings& standings) const {
     const raft::Config config = table.metadata_config();
     auto metadata = membership::metadata_can_lose(table, standings);
-    if (!membership::survival(config, standings, membership::Ability::vote_on_metadata).survives())
-      metadata.text += "; " + membership::way_out(lifecycle::situation_of(node_.cluster().host()));
     const auto queues = queues_.least(table.catalogue().queue_shares().durable(), metadata.nodes);
     std::string text = metadata.text + queues.text;
     for (const std::string& clause : membership::uncounted_members(table, standings, config.members())) text += "; " + clause;
-    return {{"metadata", metadata.nodes}, {"queues", queues.nodes}, {"may_stop", metadata.may_stop}, {"text", text}};
+    json::object out{{"metadata", metadata.nodes}, {"queues", queues.nodes}, {"may_stop", metadata.may_stop}, {"text", text}, {"summary", text}};
+    if (membership::survival(config, standings, membership::Ability::vote_on_metadata).survives()) return out;
+    const std::string way_out = membership::way_out(lifecycle::situation_of(node_.cluster().host()));
+    out["text"] = text + "; start the missing nodes, or repair the network; " + way_out;
+    out["last_resort"] = way_out;
+    return out;
   }
   std::string name() const {
     const App* app = node_.app();
@@ -232,6 +236,11 @@ class StatusReport {
 };
 
 void cluster_status(AdminCall& call) {
+  if (call.flag("verdict"))
+    return gather_verdict(call, [sink = call.sink](json::object status, json::object verdict) {
+      status["verdict"] = std::move(verdict);
+      sink->done(std::move(status));
+    });
   gather_cluster_status(call, [sink = call.sink](json::object status) { sink->done(std::move(status)); });
 }
 

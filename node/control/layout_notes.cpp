@@ -53,7 +53,7 @@ std::vector<std::string> layout_notes(const boost::json::object& status, const s
   const boost::json::value* found = status.if_contains("can_lose");
   if (found == nullptr) return {};  // The broker has stopped in the meantime.
   const boost::json::object& can_lose = found->as_object();
-  std::vector<std::string> notes{"Fault tolerance: " + transport::text_arg(can_lose, "text")};
+  std::vector<std::string> notes{"Fault tolerance: " + transport::text_arg(can_lose, "summary")};
   if (const boost::json::value* zones = can_lose.if_contains("zones")) {
     notes.push_back("Zone tolerance: " + transport::text_arg(can_lose, "zone_text"));
     notes.push_back(note_on_zone(zones->as_array(), node));

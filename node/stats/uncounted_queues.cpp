@@ -11,7 +11,7 @@ constexpr std::size_t kUncountedStep = 128;  // queues examined in one step
 }  // namespace
 
 UncountedQueues::UncountedQueues(const broker::Broker& broker, const Reports& reports)
-    : new_from_(reports.new_from) {
+    : new_from_(reports.new_from), on_unavailable_(reports.on_unavailable) {
   const auto& catalogue = broker.catalogue();
   for (const std::string& name : reports.absent)
     if (const auto* member = catalogue.find_member(std::string_view(name)))
@@ -64,6 +64,7 @@ void UncountedQueues::look(const broker::Broker& broker, const metadata::QueueDe
   if (leaderless && absent_.empty() && def.uid >= new_from_) return;
   if (!leaderless && !absent_.contains(node)) return;
   ++unavailable_[def.vhost];
+  if (on_unavailable_) on_unavailable_(def);
   if (def.moves()) replicated_.push_back(def.uid);
 }
 

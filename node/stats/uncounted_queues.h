@@ -4,6 +4,7 @@
 // that two members or none have counted it.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -26,6 +27,8 @@ class UncountedQueues {
     /// leader.
     metadata::QueueUid new_from{0};
     std::map<std::string, LeaderView> views{};  ///< of the members that answered, by name
+    /// Gets each queue that counts in unavailable(). It may be empty.
+    std::function<void(const metadata::QueueDef&)> on_unavailable{};
   };
   UncountedQueues(const broker::Broker& broker, const Reports& reports);
 
@@ -48,6 +51,7 @@ class UncountedQueues {
 
   std::set<std::uint64_t> absent_;
   metadata::QueueUid new_from_;
+  std::function<void(const metadata::QueueDef&)> on_unavailable_;
   /// The queues whose leader, as this node knows it, says that they have none.
   std::set<metadata::QueueUid> disowned_;
   std::optional<metadata::VhostWalk<>> walk_;

@@ -18,6 +18,7 @@
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/queue.h"
 #include "node/stats/key_reasons.h"
+#include "node/stats/sampler.h"
 
 namespace warren::server {
 
@@ -132,6 +133,8 @@ class QueueProblemWalk {
     if (const broker::Stall stall = stats.progress.stall; stall != broker::Stall::none)
       report(*def, stall == broker::Stall::no_consumer ? "queue_unconsumed" : "queue_stuck",
              stall_text(*def, stats));
+    else if (call_.flag("growing"))
+      check_growth(*def, stats);
     const std::string limit = reached_limit(queue->settings(), stats);
     if (!limit.empty()) report(*def, "queue_full", limit);
     if (stats.consumers != 0)
@@ -144,6 +147,28 @@ class QueueProblemWalk {
         uid, [&] { has_keys = queue->browser().report_look_ahead(keys); });
     if (has_keys && keys.tally.suggests_mistake())
       report(*def, "group_key_missing", missing_key_text(keys));
+  }
+
+  /// A stream or a parked queue keeps its messages on purpose.
+  void check_growth(const metadata::QueueDef& def, const broker::QueueStats& stats) {
+    const std::uint64_t messages = stats.ready + stats.unacked;
+    if (messages == 0 || !call_.node.sampler || stats.progress.parking != broker::Parking::none)
+      return;
+    const Track* track = call_.node.sampler->queues().past(def.uid).track;
+    if (track == nullptr || track->rate(QueueColumns::messages) <= 0) return;
+    std::string cause;
+    if (stats.consumers == 0)
+      cause = "it has no consumer";
+    else if (stats.progress.limit != broker::PaceLimit::none)
+      cause = fmt::format("it is limited by {}", broker::pace_limit_name(stats.progress.limit));
+    else if (stats.unacked != 0 && (stats.ready != 0 || track->rate(QueueColumns::ack) <= 0))
+      cause = fmt::format("its consumers hold {} unacknowledged", stats.unacked);
+    else
+      return;
+    report(def, "queue_growing",
+           fmt::format("it holds {} {} and gains {:.1f}/s, and {}", messages,
+                       messages == 1 ? "message" : "messages", track->rate(QueueColumns::messages),
+                       cause));
   }
 
   void check_dead_letters(const metadata::QueueDef& def, broker::Queue& queue,

@@ -8,6 +8,7 @@
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/standby.h"
 #include "node/ctl/runners/timeline.h"
+#include "node/ctl/runners/verdict.h"
 
 namespace warren::ctl {
 namespace {
@@ -26,10 +27,15 @@ const Command kTable[] = {
      .scopes = kBoth | kQueues | kUpgrade,
      .group = Group::cluster,
      .summary =
-         "Shows the cluster's nodes by type, which of them run, alarms, partitions and listeners",
+         "Shows the cluster's nodes by type, which of them run, alarms, partitions, listeners and the verdict",
      .flags = kApp,
      .banner = "Cluster status of node {node} ...",
      .run = run_cluster_status},
+    {.name = "verdict",
+     .scopes = kBoth,
+     .group = Group::observe,
+     .summary = "Judges the cluster's health as the page does; exits with 0 if all is well, 69 for an outage, and otherwise 1",
+     .run = run_verdict},
     {.name = "list_events",
      .scopes = kBoth | kQueues,
      .group = Group::observe,

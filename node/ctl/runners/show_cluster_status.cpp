@@ -9,6 +9,7 @@
 #include "node/ctl/output/format.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/show.h"
+#include "node/ctl/runners/verdict.h"
 
 namespace warren::ctl {
 namespace {
@@ -177,7 +178,8 @@ std::string basics(const json::value& status) {
     out += fmt::format("The broker on {} is stopped (start it with start_app)\n",
                        text_at(status, "asked_node"));
   if (const json::value* lose = find_at(status, "can_lose")) {
-    const std::string text = text_at(*lose, "text");
+    // The verdict has the advice, which the text would repeat.
+    const std::string text = text_at(*lose, find_at(status, "verdict") != nullptr ? "summary" : "text");
     out += "Fault tolerance: " +
            (text.empty() ? fmt::format("metadata can lose {} disc node(s), queues can lose {}",
                                        number_at(*lose, "metadata"), number_at(*lose, "queues"))
@@ -368,16 +370,19 @@ std::string cluster_status_text(const json::value& status, bool bold) {
     }
     sections.add("Feature flags", lines);
   }
+  if (const json::value* verdict = find_at(status, "verdict")) sections.add("Verdict", verdict_text(*verdict));
   out.pop_back();
   return out;
 }
 
 int run_cluster_status(Context& context, const Invocation& invocation) {
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
-  const Outcome outcome = ask(context, invocation, {{"timeout_ms", timeout_of(invocation)}});
+  const bool as_term = invocation.globals.formatter == "erlang" ||
+                       (invocation.globals.legacy && invocation.globals.formatter.empty());
+  const Outcome outcome =
+      ask(context, invocation, {{"timeout_ms", timeout_of(invocation)}, {"verdict", !as_term}});
   if (outcome.exit != kExitOk) return outcome.exit;
-  if (invocation.globals.formatter == "erlang" ||
-      (invocation.globals.legacy && invocation.globals.formatter.empty())) {
+  if (as_term) {
     context.world.out << pretty(cluster_status_term(outcome.result, !invocation.globals.legacy))
                       << "\n";
     return kExitOk;

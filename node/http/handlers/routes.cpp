@@ -10,10 +10,10 @@
 #include "node/http/handlers/handlers.h"
 #include "node/http/handlers/mqtt_state.h"
 #include "node/http/handlers/own_rights.h"
-#include "node/http/handlers/problems.h"
 #include "node/http/handlers/queue_alteration.h"
 #include "node/http/handlers/stream_clients.h"
 #include "node/http/handlers/stream_offsets.h"
+#include "node/http/handlers/verdict.h"
 
 namespace warren::http {
 
@@ -83,6 +83,7 @@ const std::vector<Route>& all_routes() {
       {"GET", "/backup", kMonitors, get_backup},
       {"GET", "/standby", kMonitors, get_standby},
       {"GET", "/migration", kMonitors, get_migration},
+      {"GET", "/verdict", kAny, get_verdict},
       {"GET", "/events", kAny, list_events},
       {"GET", "/events/:vhost", kAny, list_events},
       {"GET", "/failovers", kAny, list_failovers},

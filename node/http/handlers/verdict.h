@@ -1,10 +1,11 @@
 #pragma once
-// The route that sums up the queues, shovels, links and limits which need an operator.
+// The routes for the verdict on the cluster's health, and for the problems on which it rests.
 
 #include "node/http/server/routes.h"
 
 namespace warren::http {
 
+void get_verdict(const CallRef& call);
 void get_problems(const CallRef& call);
 
 }  // namespace warren::http
