@@ -3,12 +3,14 @@
 
 #include <fmt/format.h>
 
+#include "base/feature_list.h"
+#include "node/broker/obeyed_settings.h"
 #include "node/broker/oversight/queue_protection.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
-#include "node/control/message_row.h"
 #include "node/control/messages/arrival.h"
 #include "node/control/messages/key_listing.h"
+#include "node/control/messages/message_listing.h"
 #include "node/control/messages/queue_work.h"
 #include "node/control/messages/send_back.h"
 #include "node/message/copy_record.h"
@@ -22,99 +24,8 @@ using broker::Position;
 
 namespace {
 
-constexpr std::int64_t kRowsMax = 1'000;          // rows or ids in one call
-constexpr std::size_t kBytesMax = 256 * 1024;     // of the payloads that one call shows
-constexpr std::int64_t kPayloadMax = 128 * 1024;  // of one message
-constexpr std::size_t kUnderWay = 64;             // messages in flight to the target queue
-constexpr std::size_t kWordMax = 255;
-
-// ---- inspection ---------------------------------------------------------------------------------
-
-class Look final : public QueueWork {
- public:
-  Look(const AdminCall& call, metadata::QueueUid uid, Position from)
-      : QueueWork(call, uid, "browse_messages"),
-        next_(from),
-        word_(call.text("text")),
-        unacked_(call.flag("unacked")),
-        left_(std::clamp<std::int64_t>(call.number("limit", 100), 1, kRowsMax)) {
-    for (char& c : word_)
-      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    part_.from =
-        static_cast<std::size_t>(std::max<std::int64_t>(0, call.number("payload_from", 0)));
-    part_.most = static_cast<std::size_t>(
-        std::clamp<std::int64_t>(call.number("truncate", kPayloadMax), 0, kPayloadMax));
-  }
-
- private:
-  bool step(broker::ServedQueue& queue) override {
-    if (left_ == 0 || bytes_ >= kBytesMax || time_is_over()) return end(true);
-    auto* const held = unacked_ ? dynamic_cast<broker::Queue*>(&queue)
-                                : nullptr;  // a stream has no unacknowledged messages to show
-    if (unacked_ && held == nullptr) return end(false);
-    switch (unacked_ ? look_at_held(*held)
-                     : queue.look(next_, [this](const auto& d) { show(d, nullptr); })) {
-      case Peeked::shown: return true;
-      case Peeked::reading: return wait_for_it();
-      case Peeked::none: break;
-    }
-    return end(false);
-  }
-
-  Peeked look_at_held(broker::Queue& queue) {
-    constexpr std::size_t kAtOnce = 16;
-    if (held_.empty()) {
-      held_ = queue.browser().held_from(next_, kAtOnce);
-      std::reverse(held_.begin(), held_.end());
-      if (held_.empty()) return Peeked::none;
-      // The consumers' details are copied now, because the consumers may be gone by the next step.
-      for (const auto& held : held_) {
-        json::object& who = holders_[held.holder];
-        if (held.consumer != nullptr)
-          who = {{"channel", held.consumer->channel_name},
-                 {"consumer_tag", held.consumer->tag},
-                 {"user", held.consumer->user}};
-      }
-    }
-    const auto& held = held_.back();
-    const Peeked looked =
-        queue.browser().look_at_held(held, [&](const auto& d) { show(d, &holders_[held.holder]); });
-    if (looked == Peeked::reading) return looked;
-    next_ = held.position + 1;
-    held_.pop_back();
-    if (held_.empty()) holders_.clear();
-    return Peeked::shown;  // or it was settled meanwhile
-  }
-
-  void show(const broker::Delivery& delivery, const json::object* holder) {
-    next_ = delivery.position + 1;
-    if (!message_has(delivery.message, word_)) return;
-    json::object row = message_row(delivery.message, part_);
-    row["id"] = id_of(uid_, delivery.position);
-    row["delivery_count"] = delivery.delivery_count;
-    if (holder == nullptr)
-      row["redelivered"] = delivery.redelivered;
-    else
-      row["holder"] = holder->empty() ? json::value() : json::value(*holder);
-    bytes_ += row["payload"].get_string().size();
-    --left_;
-    call_.sink->row(row);
-  }
-
-  bool end(bool more) {
-    call_.sink->done(json::object{{"next", more ? json::value(id_of(uid_, next_)) : nullptr}});
-    return false;
-  }
-
-  Position next_;
-  std::string word_;
-  const bool unacked_;
-  std::int64_t left_;
-  PayloadPart part_;
-  std::size_t bytes_{0};
-  std::vector<broker::HeldBy> held_;  ///< in reverse order
-  std::map<broker::HolderId, json::object> holders_;
-};
+constexpr std::int64_t kRowsMax = 1'000;  // ids in one call
+constexpr std::size_t kUnderWay = 64;     // messages in flight to the target queue
 
 // ---- removing and moving ------------------------------------------------------------------------
 
@@ -261,16 +172,12 @@ void at_home(AdminCall& call, const char* method,
   here(*def);
 }
 
-void browse_messages(AdminCall& call) {
-  at_home(call, "browse_messages", [&](const metadata::QueueDef& def) {
-    const std::string from = call.text("from");
-    const auto position = from.empty() ? std::optional<Position>(1) : position_of(from, def.uid);
-    if (!position)
-      return call.sink->fail(Errc::invalid_argument, fmt::format("'{}' is not a message id", from));
-    if (call.text("text").size() > kWordMax)
-      return call.sink->fail(Errc::invalid_argument, "the text to look for has at most 255 bytes");
-    std::make_shared<Look>(call, def.uid, *position)->go_on();
-  });
+/// `search_messages` is the same method under a name that the leader of an earlier release refuses,
+/// for the arguments that such a leader would ignore.
+void list_messages_as(const char* method, AdminCall& call) {
+  constexpr Millis kLargestBodyMs = 10'000;
+  const auto list = [&](const metadata::QueueDef& def) { list_messages_here(call, def); };
+  at_home(call, method, list, call.text("text").empty() ? 0 : kLargestBodyMs);
 }
 
 void list_message_groups(AdminCall& call) {
@@ -278,14 +185,28 @@ void list_message_groups(AdminCall& call) {
   at_home(call, "list_message_groups", list, kKeyListingMs);
 }
 
+bool drops_when_full(const broker::Broker& broker, const metadata::QueueDef& def) {
+  const broker::QueueSettings settings = obeyed_settings(broker, def, broker.policies_for(def));
+  return (settings.max_length || settings.max_length_bytes) &&
+         settings.overflow == broker::Overflow::drop_head;
+}
+
 void move_messages(AdminCall& call) {
   const std::string target = call.text("target");
-  if (!target.empty() && call.broker().catalogue().find_queue(call.vhost(), target) == nullptr)
+  const auto* target_def = call.broker().catalogue().find_queue(call.vhost(), target);
+  if (!target.empty() && target_def == nullptr)
     return call.sink->fail(
         Errc::not_found,
         fmt::format("no queue '{}' in vhost '{}' to move them to", target, call.vhost()));
   if (target == call.text("name"))
     return call.sink->fail(Errc::invalid_argument, "a queue's messages cannot be moved to itself");
+  if (call.flag("refuse_drops") && target_def != nullptr &&
+      drops_when_full(call.broker(), *target_def))
+    return call.sink->fail(
+        Errc::conflict,
+        fmt::format("queue '{}' has a length limit that drops its oldest messages; give "
+                    "--allow-drops if it has room, or if they may go",
+                    target));
   at_home(call, "move_messages", [&](const metadata::QueueDef& def) {
     if (target.empty() && call.flag("all"))
       if (const auto allowed = broker::check_unprotected(call.broker(), def); !allowed)
@@ -306,7 +227,10 @@ void move_messages(AdminCall& call) {
 }  // namespace
 
 void add_message_methods(AdminTable& table) {
-  table["browse_messages"] = reading(Needs::app_and_vhost, browse_messages);
+  table["browse_messages"] = reading(
+      Needs::app_and_vhost, [](AdminCall& call) { list_messages_as("browse_messages", call); });
+  table["search_messages"] = reading(
+      Needs::app_and_vhost, [](AdminCall& call) { list_messages_as("search_messages", call); });
   table["list_message_groups"] =
       reading(Needs::app_and_vhost, list_message_groups, Awaits::leaders);
   table["move_messages"] = {Needs::app_and_vhost, move_messages};

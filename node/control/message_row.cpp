@@ -45,16 +45,4 @@ json::object message_row(const broker::MessageView& message, const PayloadPart& 
           {"payload_encoding", is_text ? "string" : "base64"}};
 }
 
-bool message_has(const broker::MessageView& message, std::string_view word) {
-  constexpr std::size_t kSearched = 64 * 1024;
-  const auto in = [word](std::string_view text) {
-    std::string small(text.substr(0, kSearched));
-    for (char& c : small)
-      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    return small.find(word) != std::string::npos;
-  };
-  return word.empty() || in(message.routing_key()) || in(broker::basic_properties(message)) ||
-         in(message.body());
-}
-
 }  // namespace warren::server

@@ -19,8 +19,4 @@ struct PayloadPart {
 /// that is not UTF-8 is given in base64.
 boost::json::object message_row(const broker::MessageView& message, const PayloadPart& part);
 
-/// Whether the routing key, the properties or the first 64 KiB of the body contain `word`, which
-/// must be in lower case. An empty word matches every message.
-bool message_has(const broker::MessageView& message, std::string_view word);
-
 }  // namespace warren::server

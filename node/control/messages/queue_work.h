@@ -4,7 +4,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <boost/asio/steady_timer.hpp>
 #include <charconv>
+#include <chrono>
 
 #include "node/control/admin.h"
 
@@ -55,8 +58,10 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
       bool goes_on = false;
       const auto step = [&] { goes_on = self->step(*queue); };
       if (queue && !queue->has_failed() &&
-          self->call_.broker().queues().faults().guard(self->uid_, step))
+          self->call_.broker().queues().faults().guard(self->uid_, step)) {
+        if (goes_on) self->pause_ = kFirstPause;
         return goes_on;
+      }
       self->on_queue_lost();
       if (queue)
         self->call_.sink->fail(Errc::unavailable, "a fault has taken the queue out of service");
@@ -73,9 +78,15 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
   virtual void on_queue_lost() {}
 
   bool time_is_over() const { return call_.node.loop().steady_ms() >= until_; }
-  /// Waits for a body to be read from disc.
+  /// Waits for a body to be read from disc. Most reads come from a cache, so the first pause is
+  /// short.
   bool wait_for_it() {
-    later(call_.node, call_.sink, kReadingPause, [self = shared_from_this()] { self->go_on(); });
+    const auto timer = std::make_shared<boost::asio::steady_timer>(call_.node.loop().io(), pause_);
+    pause_ = std::min(2 * pause_, kLongestPause);
+    timer->async_wait([timer, self = shared_from_this()](boost::system::error_code cancelled) {
+      self->call_.node.loop().refresh();
+      if (!cancelled) self->go_on();
+    });
     return false;
   }
 
@@ -83,10 +94,11 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
   const metadata::QueueUid uid_;
 
  private:
-  static constexpr Millis kReadingPause = 2;
+  static constexpr std::chrono::microseconds kFirstPause{60}, kLongestPause{2'000};
 
   const char* cause_;
   Millis until_{0};
+  std::chrono::microseconds pause_{kFirstPause};
 };
 
 }  // namespace warren::server

@@ -2,6 +2,7 @@
 #include "node/ctl/invocation/command.h"
 #include "node/ctl/runners/delayed_messages.h"
 #include "node/ctl/runners/queue_alteration.h"
+#include "node/ctl/runners/queue_messages.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/send_back.h"
 
@@ -196,6 +197,25 @@ const Command kTable[] = {
      .banner = "Listing message groups of queue '{name}' in vhost '{vhost}' ...",
      .columns = "key waiting=number oldest_age_ms=number unacknowledged=number state consumer_tag user channel",
      .default_columns = "key waiting oldest_age_ms unacknowledged state consumer_tag user channel"},
+    {.name = "list_messages",
+     .group = Group::queues,
+     .summary = "Lists or searches the messages of a queue or a stream, without delivering them",
+     .arguments = "name columns*",
+     .options = "text=str newest! offset=int time=str from=str unacked! limit=int truncate=int",
+     .flags = kApp | kVhost | kRows,
+     .banner = "Listing messages in queue '{name}' in vhost '{vhost}' ...",
+     .columns = "id offset=number arrived_at=time exchange routing_key properties=json payload_bytes=number "
+                "payload payload_encoding redelivered=bool delivery_count=number holder=json",
+     .default_columns = "id arrived_at routing_key payload_bytes payload_encoding payload",
+     .run = run_list_messages},
+    {.name = "move_messages",
+     .group = Group::queues,
+     .summary = "Moves ready messages to another queue of the same virtual host",
+     .arguments = "name target ids*",
+     .options = "all! text=str allow-drops!",
+     .flags = kApp | kVhost,
+     .banner = "Moving messages from queue '{name}' to queue '{target}' in vhost '{vhost}' ...",
+     .run = run_move_messages},
     {.name = "list_dead_letters",
      .group = Group::queues,
      .summary = "Lists the ready messages of a queue, with the queues in which they died",

@@ -1,13 +1,13 @@
 // The course of one command: understand, refuse or run, print.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <ostream>
 
 #include "base/error_cause.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/help.h"
 #include "node/ctl/invocation/parse.h"
+#include "node/ctl/invocation/row_printer.h"
 #include "node/ctl/invocation/suggest.h"
 #include "node/ctl/output/format.h"
 
@@ -156,31 +156,11 @@ int run_plain(Context& context, const Invocation& invocation, json::object args)
       context.world.out << success << "\n";
     return kExitOk;
   }
-  std::vector<Column> columns = columns_of(command.columns);
-  std::vector<std::string> wanted = invocation.columns;
-  if (wanted.empty()) {
-    // With --all, fixed rows also say which object they are about.
-    const bool of_all = command.has(kFixed) && invocation.flag("all");
-    for (const Column& column : of_all ? columns : columns_of(command.default_columns))
-      wanted.push_back(column.name);
-  }
-  std::vector<Column> chosen;
-  for (const std::string& name : wanted) {
-    const auto found = std::find_if(columns.begin(), columns.end(),
-                                    [&](const Column& c) { return c.name == name; });
-    if (found != columns.end()) chosen.push_back(*found);
-  }
-  FormatOptions options;
-  const bool silent = invocation.globals.silent && invocation.globals.formatter != "csv";
-  options.headers = !silent && !invocation.globals.no_headers && !invocation.globals.legacy;
-  options.bold = context.world.out_is_tty;
-  const std::string& asked = invocation.globals.formatter;
-  const auto formatter =
-      make_formatter(asked.empty() && command.has(kPretty) ? "pretty_table" : asked, context.world.out, chosen, options);
+  const RowPrinter printer(context, invocation);
   const Outcome outcome = ask(context, invocation, std::move(args),
-                              [&](const json::object& row) { formatter->row(row); });
+                              [&](const json::object& row) { printer.row(row); });
   if (outcome.exit != kExitOk) return outcome.exit;
-  formatter->end();
+  printer.end();
   return kExitOk;
 }
 

@@ -1,12 +1,15 @@
 // The routes that inspect, remove and move queued messages. The queue's node works in batches, so
 // that neither its work nor an answer is ever large.
 
+#include <fmt/format.h>
+
 #include "base/json_text.h"
 #include "base/lenient_values.h"
 #include "node/clients/rights.h"
 #include "node/http/handlers/api_caller.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
+#include "node/message/search_tally.h"
 
 namespace warren::http {
 
@@ -23,11 +26,11 @@ constexpr Millis kLookingMax = 5'000;            // the time limit of a search w
 /// Owner: the call that it answers.
 class MessageList : public std::enable_shared_from_this<MessageList> {
  public:
-  MessageList(CallRef call, json::object args, std::size_t limit)
+  MessageList(CallRef call, json::object args, std::size_t limit, Millis within_ms)
       : call_(std::move(call)),
         args_(std::move(args)),
         left_(limit),
-        until_(call_->node.loop().steady_ms() + kLookingMax) {}
+        until_(call_->node.loop().steady_ms() + within_ms) {}
 
   void begin() {
     ask([self = shared_from_this()] {
@@ -42,7 +45,9 @@ class MessageList : public std::enable_shared_from_this<MessageList> {
  private:
   void ask(std::function<void()> then) {
     args_["limit"] = left_;
-    call_->attempt("browse_messages", args_,
+    const bool is_new =
+        args_.contains("newest") || args_.contains("offset") || args_.contains("time");
+    call_->attempt(is_new ? "search_messages" : "browse_messages", args_,
                    [self = shared_from_this(), then = std::move(then)](Call::Outcome came) {
                      self->error_ = std::move(came.error);
                      self->rows_ = std::move(came.rows);
@@ -51,8 +56,16 @@ class MessageList : public std::enable_shared_from_this<MessageList> {
                      const auto* next = result == nullptr ? nullptr : result->if_contains("next");
                      if (!self->error_)
                        self->args_["from"] = next == nullptr ? json::value() : *next;
+                     if (result != nullptr) self->take_result(*result);
                      then();
                    });
+  }
+
+  /// A search ends at the message that was the newest when it began, however fast the queue grows.
+  void take_result(const json::object& result) {
+    tally_.add(result);
+    const json::value* until = result.if_contains("until");
+    if (until != nullptr && !text_at(args_, "text").empty()) args_["until"] = *until;
   }
 
   Next write(std::string& out, const std::function<void()>& wake) {
@@ -74,6 +87,10 @@ class MessageList : public std::enable_shared_from_this<MessageList> {
     }
     out += R"(],"next":)";
     append_json(out, args_["from"]);
+    if (tally_.is_counted)
+      out += fmt::format(R"(,"until":{},"examined":{},"left":{},"unread":{})",
+                         text_at(args_, "until").empty() ? "null" : json_text(args_["until"]),
+                         tally_.examined, tally_.left, json_text(tally_.unread));
     if (error_) {
       out += R"(,"error":)";
       append_json(out, json::value(error_->text));
@@ -89,6 +106,7 @@ class MessageList : public std::enable_shared_from_this<MessageList> {
   json::array rows_;  ///< of the last portion
   std::size_t at_{0}, bytes_{0};
   bool first_{true};
+  SearchTally tally_;
   std::optional<Error> error_;
 };
 
@@ -165,20 +183,24 @@ void browse_messages(const CallRef& call) {
   json::object args{{"vhost", call->at("vhost")},
                     {"name", call->at("name")},
                     {"from", call->request.parameter("from")},
+                    {"until", call->request.parameter("until")},
                     {"text", call->request.parameter("text")},
                     {"unacked", state == "unacked"}};
+  if (call->request.flag("newest")) args["newest"] = true;
   std::size_t limit = 100;
-  for (const char* name : {"limit", "truncate", "payload_from"}) {
+  for (const char* name : {"limit", "truncate", "payload_from", "offset", "time", "within"}) {
     const std::string text = call->request.parameter(name);
     if (text.empty()) continue;
-    if (text.size() > 10 || text.find_first_not_of("0123456789") != std::string::npos)
+    if (text.size() > 18 || text.find_first_not_of("0123456789") != std::string::npos)
       return call->fail(400, "bad_request", std::string(name) + " is not a number");
     args[name] = std::stoll(text);
   }
   if (const auto* wanted = args.if_contains("limit"))
     limit = std::min<std::size_t>(static_cast<std::size_t>(wanted->get_int64()), kShownMax);
   if (limit == 0) return call->fail(400, "bad_request", "limit must be above 0");
-  std::make_shared<MessageList>(call, std::move(args), limit)->begin();
+  const auto within_ms = std::min<Millis>(
+      args.contains("within") ? args["within"].get_int64() : kLookingMax, kLookingMax);
+  std::make_shared<MessageList>(call, std::move(args), limit, within_ms)->begin();
 }
 
 void list_message_groups(const CallRef& call) {

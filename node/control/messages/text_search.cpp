@@ -1,0 +1,159 @@
+#include "node/control/messages/text_search.h"
+
+#include <zlib.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <utility>
+
+#include "node/message/conversion.h"
+#include "node/message/properties.h"
+
+namespace warren::server {
+
+namespace {
+
+constexpr std::size_t kSearchPieceBytes = 32 << 10;
+
+void lower_ascii(char* at, const char* end) {
+  for (; at != end; ++at)
+    if (*at >= 'A' && *at <= 'Z') *at = static_cast<char>(*at - 'A' + 'a');
+}
+
+bool has_gzip_signature(std::string_view body) { return body.starts_with("\x1f\x8b\x08"); }
+
+/// A zlib stream has no signature, only a header with a checksum. Source: RFC 1950, 2.2.
+bool has_zlib_header(std::string_view body) {
+  if (body.size() < 2) return false;
+  const unsigned header =
+      static_cast<std::uint8_t>(body[0]) << 8 | static_cast<std::uint8_t>(body[1]);
+  constexpr unsigned kMethodAndDictionary = 0x8f20, kDeflateAlone = 0x0800;
+  return (header & kMethodAndDictionary) == kDeflateAlone && header % 31 == 0;
+}
+
+/// Other headers of zlib, such as "x^" or "HK", also begin ordinary texts.
+bool has_unmistakable_header(std::string_view body) {
+  return has_gzip_signature(body) || body.starts_with("\x78\x01") || body.starts_with("\x78\x9c") ||
+         body.starts_with("\x78\xda");
+}
+
+/// The signatures of Zstandard, LZ4, xz, bzip2, Snappy and ZIP.
+bool has_other_signature(std::string_view body) {
+  constexpr std::array<std::string_view, 7> kSignatures{
+      "\x82SNAPPY", "\x28\xb5\x2f\xfd", "\x04\x22\x4d\x18", "\xfd\x37zXZ",
+      "BZh",        "\xff\x06",         "PK\x03\x04"};
+  return std::ranges::any_of(kSignatures, [body](auto head) { return body.starts_with(head); });
+}
+
+/// Many clients put a character set into `content_encoding`, so only known names count. The header
+/// marks a batch of the stream protocol that the node cannot open.
+bool names_compression(std::string_view properties) {
+  const auto decoded = amqp::decode_properties(properties);
+  if (!decoded) return false;
+  if (decoded->headers && decoded->headers->find("x-stream-batch-compression") != nullptr)
+    return true;
+  if (!decoded->content_encoding) return false;
+  std::string name(*decoded->content_encoding);
+  lower_ascii(name.data(), name.data() + name.size());
+  for (const char* part :
+       {"zip", "deflate", "zlib", "compress", "zstd", "lz", "snappy", "brotli", "xz", "bz"})
+    if (name.find(part) != std::string::npos) return true;
+  return name == "br";
+}
+
+}  // namespace
+
+class TextSearch::Unpacker {
+ public:
+  explicit Unpacker(std::string_view packed) : left_(packed) {
+    constexpr int kGzipOrZlib = 32 + MAX_WBITS;
+    if (inflateInit2(&stream_, kGzipOrZlib) != Z_OK) end_ = Outcome::damaged;
+  }
+  ~Unpacker() { inflateEnd(&stream_); }
+  Unpacker(const Unpacker&) = delete;
+  Unpacker& operator=(const Unpacker&) = delete;
+
+  /// `running` until the last piece has been returned.
+  Outcome end() const { return end_; }
+
+  std::string_view next_piece() {
+    if (end_ != Outcome::running) return {};
+    const auto offered = static_cast<uInt>(std::min(left_.size(), kSearchPieceBytes));
+    stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(left_.data()));
+    stream_.avail_in = offered;
+    stream_.next_out = reinterpret_cast<Bytef*>(piece_.data());
+    stream_.avail_out = static_cast<uInt>(piece_.size());
+    const int status = inflate(&stream_, Z_NO_FLUSH);
+    left_.remove_prefix(offered - stream_.avail_in);
+    const std::size_t size = piece_.size() - stream_.avail_out;
+    unpacked_ += size;
+    if (status == Z_STREAM_END && has_gzip_signature(left_))
+      inflateReset(&stream_);  // A gzip file may have several members.
+    else if (status != Z_OK)
+      end_ = status == Z_STREAM_END ? Outcome::absent : Outcome::damaged;
+    if (end_ == Outcome::running && unpacked_ >= kUnpackedMax) end_ = Outcome::too_large;
+    return {piece_.data(), size};
+  }
+
+ private:
+  std::string_view left_;
+  z_stream stream_{};
+  std::array<char, kSearchPieceBytes> piece_;
+  std::size_t unpacked_{0};
+  Outcome end_{Outcome::running};
+};
+
+TextSearch::TextSearch(const broker::MessageView& message, std::string_view text)
+    : message_(message), text_(text) {
+  lower_ascii(text_.data(), text_.data() + text_.size());
+}
+
+TextSearch::~TextSearch() = default;
+
+bool TextSearch::is_in_next_piece(std::string_view piece) {
+  const std::size_t kept = window_.size();
+  window_ += piece;
+  lower_ascii(window_.data() + kept, window_.data() + window_.size());
+  if (::memmem(window_.data(), window_.size(), text_.data(), text_.size()) != nullptr) return true;
+  window_.erase(0, window_.size() - std::min(window_.size(), text_.size() - 1));
+  return false;
+}
+
+TextSearch::Outcome TextSearch::step() {
+  if (text_.empty()) return Outcome::found;
+  if (unpacker_) {
+    if (is_in_next_piece(unpacker_->next_piece())) return Outcome::found;
+    const bool was_not_zlib =
+        unpacker_->end() == Outcome::damaged && !has_unmistakable_header(message_.body());
+    return was_not_zlib ? outcome_without_unpacking() : unpacker_->end();
+  }
+  if (!std::exchange(has_begun_, true)) {
+    properties_ = broker::basic_properties(message_);
+    for (const std::string_view part : {message_.routing_key(), std::string_view(properties_)}) {
+      if (is_in_next_piece(part)) return Outcome::found;
+      window_.clear();
+    }
+  }
+  const std::string_view piece = message_.body().substr(searched_, kSearchPieceBytes);
+  searched_ += piece.size();
+  if (is_in_next_piece(piece)) return Outcome::found;
+  return searched_ < message_.body().size() ? Outcome::running : begin_unpacking();
+}
+
+TextSearch::Outcome TextSearch::outcome_without_unpacking() const {
+  const std::string_view body = message_.body();
+  return !body.empty() && (has_other_signature(body) || names_compression(properties_))
+             ? Outcome::other_compression
+             : Outcome::absent;
+}
+
+TextSearch::Outcome TextSearch::begin_unpacking() {
+  const std::string_view body = message_.body();
+  if (!has_gzip_signature(body) && !has_zlib_header(body)) return outcome_without_unpacking();
+  window_.clear();
+  unpacker_ = std::make_unique<Unpacker>(body);
+  return Outcome::running;
+}
+
+}  // namespace warren::server

@@ -1,0 +1,200 @@
+#include "node/ctl/runners/queue_messages.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <ostream>
+#include <utility>
+
+#include "node/ctl/invocation/row_printer.h"
+#include "node/ctl/invocation/time_argument.h"
+#include "node/ctl/output/format.h"
+#include "node/ctl/runners/show.h"
+#include "node/message/search_tally.h"
+
+namespace warren::ctl {
+namespace {
+
+constexpr std::int64_t kMessagesPerCall = 1'000;
+
+/// Prints a line to the standard error every two seconds, unless the tool is to be quiet.
+class ProgressLines {
+ public:
+  ProgressLines(Context& context, const Invocation& invocation)
+      : err_(context.world.err), is_quiet_(invocation.globals.quiet || invocation.globals.silent) {}
+
+  void report(const std::string& line) {
+    const auto now = std::chrono::steady_clock::now();
+    if (is_quiet_ || now - last_ < std::chrono::seconds(2)) return;
+    last_ = now;
+    err_ << line << " ...\n";
+  }
+
+ private:
+  std::ostream& err_;
+  const bool is_quiet_;
+  std::chrono::steady_clock::time_point last_{std::chrono::steady_clock::now()};
+};
+
+/// Asks the queue's leader for one portion after the other, up to the message that was the newest
+/// at the first call.
+class QueueSearch {
+ public:
+  QueueSearch(Context& context, const Invocation& invocation, json::object args)
+      : context_(context), invocation_(invocation), args_(std::move(args)) {}
+
+  bool has_ended() const { return has_ended_; }
+  std::string next() const { return text_at(args_, "from"); }
+  std::string progress() const {
+    return fmt::format("Examined {} messages, at most {} left", tally_.examined, tally_.left);
+  }
+
+  /// Returns the exit code.
+  int ask_portion(std::int64_t rows, const transport::ControlClient::OnRow& on_row) {
+    args_["limit"] = std::min(rows, kMessagesPerCall);
+    const Outcome outcome = ask_method(context_, invocation_, "search_messages", args_, on_row);
+    if (outcome.exit != kExitOk) return outcome.exit;
+    tally_.add(outcome.result.as_object());
+    args_["from"] = text_at(outcome.result, "next");
+    args_["until"] = text_at(outcome.result, "until");
+    has_ended_ = next().empty();
+    return kExitOk;
+  }
+
+  void warn_of_unread() const {
+    for (const auto& [reason, count] : tally_.unread)
+      context_.world.err << fmt::format(
+          "Warning: {} of the messages could not be read in full, because {}\n", plain_text(count),
+          reason == "too_large" ? "they are larger than 64 MiB when unpacked"
+          : reason == "damaged" ? "their compressed bodies are damaged"
+                                : "they are compressed in a format other than gzip and zlib");
+  }
+
+ private:
+  Context& context_;
+  const Invocation& invocation_;
+  json::object args_;
+  SearchTally tally_;
+  bool has_ended_{false};
+};
+
+/// Moves portions of messages, and adds up the results.
+class MessageMover {
+ public:
+  MessageMover(Context& context, const Invocation& invocation)
+      : context_(context), invocation_(invocation), progress_(context, invocation) {}
+
+  /// `choice` has the method's argument `all` or `ids`. Returns the exit code.
+  int move(json::object choice) {
+    for (const char* key : {"name", "target"}) choice[key] = invocation_.text(key);
+    choice["vhost"] = invocation_.globals.vhost;
+    choice["refuse_drops"] = !invocation_.flag("allow_drops");
+    for (bool has_more = true; has_more;) {
+      const Outcome outcome = ask(context_, invocation_, choice);
+      if (outcome.exit != kExitOk) return outcome.exit;
+      moved_ += number_at(outcome.result, "moved");
+      missing_ += number_at(outcome.result, "missing");
+      has_more = text_at(outcome.result, "more") == "true";
+      for (const char* key : {"from", "until"}) choice[key] = number_at(outcome.result, key);
+      if (json::value* ids = choice.if_contains("ids")) {
+        json::array& left = ids->as_array();
+        left.erase(left.begin(),
+                   left.begin() + std::min(number_at(outcome.result, "at"), std::ssize(left)));
+      }
+      progress_.report(figures());
+    }
+    return kExitOk;
+  }
+
+  int move_matches() {
+    QueueSearch search(context_, invocation_,
+                       {{"vhost", invocation_.globals.vhost},
+                        {"name", invocation_.text("name")},
+                        {"text", invocation_.text("text")},
+                        {"truncate", 0}});
+    while (!search.has_ended()) {
+      json::array ids;
+      int code = search.ask_portion(
+          kMessagesPerCall, [&ids](const json::object& row) { ids.push_back(row.at("id")); });
+      // An empty portion is passed on too, so that a missing target is reported at once.
+      if (code == kExitOk && (!ids.empty() || !std::exchange(has_checked_target_, true)))
+        code = move({{"ids", std::move(ids)}});
+      if (code != kExitOk) return code;
+      progress_.report(search.progress() + "; " + figures());
+    }
+    search.warn_of_unread();
+    return kExitOk;
+  }
+
+  std::string figures() const {
+    return fmt::format("Moved {} {}{}", moved_, moved_ == 1 ? "message" : "messages",
+                       missing_ == 0 ? "" : fmt::format("; {} no longer ready", missing_));
+  }
+  json::object result() const { return {{"moved", moved_}, {"missing", missing_}}; }
+  bool has_missed() const { return missing_ != 0; }
+
+ private:
+  Context& context_;
+  const Invocation& invocation_;
+  ProgressLines progress_;
+  std::int64_t moved_{0}, missing_{0};
+  bool has_checked_target_{false};
+};
+
+}  // namespace
+
+int run_list_messages(Context& context, const Invocation& invocation) {
+  json::object args = call_args(invocation);
+  std::int64_t rows_left = args.contains("limit") ? number_at(args, "limit") : 100;
+  if (rows_left < 1)
+    return usage_error(context, invocation, "Error (argument validation): --limit must be above 0");
+  if (!args.contains("truncate")) args["truncate"] = 64;
+  int code = convert_time_arguments(context, invocation, args, {"time"});
+  if (code == kExitOk) code = connect(context, invocation);
+  if (code != kExitOk) return code;
+  const RowPrinter printer(context, invocation);
+  QueueSearch search(context, invocation, std::move(args));
+  ProgressLines progress(context, invocation);
+  while (code == kExitOk && rows_left > 0 && !search.has_ended()) {
+    code = search.ask_portion(rows_left, [&](const json::object& row) {
+      --rows_left;
+      printer.row(row);
+    });
+    progress.report(search.progress());
+  }
+  if (code == kExitOk) printer.end();
+  search.warn_of_unread();
+  if (!search.next().empty() && !invocation.globals.silent && !invocation.machine())
+    context.world.err << "More messages may follow; continue with --from " << search.next() << "\n";
+  return code;
+}
+
+int run_move_messages(Context& context, const Invocation& invocation) {
+  const json::value given = invocation.args;
+  const json::array& ids = items_at(given, "ids");
+  const bool by_text = !invocation.text("text").empty();
+  if (int{invocation.flag("all")} + int{by_text} + int{!ids.empty()} != 1)
+    return usage_error(
+        context, invocation,
+        "Error: give either --all, --text or message ids, which list_messages shows");
+  // The method would remove the messages instead.
+  if (invocation.text("target").empty())
+    return usage_error(context, invocation, "Error: the name of the target queue is empty");
+  if (const int code = connect(context, invocation); code != kExitOk) return code;
+  MessageMover mover(context, invocation);
+  int code = by_text ? mover.move_matches() : ids.empty() ? mover.move({{"all", true}}) : kExitOk;
+  for (std::int64_t at = 0; code == kExitOk && at < std::ssize(ids); at += kMessagesPerCall) {
+    const std::int64_t end = std::min(at + kMessagesPerCall, std::ssize(ids));
+    code = mover.move({{"ids", json::array(ids.begin() + at, ids.begin() + end)}});
+  }
+  if (code != kExitOk) {
+    if (!invocation.machine()) context.world.err << mover.figures() << " in the earlier portions\n";
+    return code;
+  }
+  if (!print_formatted(context, invocation, mover.result()))
+    context.world.out << mover.figures() << "\n";
+  return !ids.empty() && mover.has_missed() ? kExitUnavailable : kExitOk;
+}
+
+}  // namespace warren::ctl
