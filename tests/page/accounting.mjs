@@ -35,7 +35,7 @@ await test("the overview names a hung consumer, but no retry queue and no offlin
     await page.getByRole("heading", { name: "1 thing needs you" }).waitFor();
     await picture("stuck");
     await open("queues?sort=oldest_message_age_ms&reverse=true", "Queues");
-    await page.getByRole("row", { name: /work .*stuck 0 1 [\d.]+ (s|min)/ }).waitFor();
+    await page.getByRole("row", { name: /work .*stuck \S+ 1 of 1 0 1 [\d.]+ (s|min)/ }).waitFor();
     assert.deepEqual(await page.getByRole("link", { name: /^(retry|work)$/ }).allInnerTexts(), [
       "retry",
       "work",

@@ -1,6 +1,7 @@
 // The warnings of the overview, the view of a stream, and the MQTT view, on the node of troubled_node.py:
 //   node attention.mjs URL AMQP_PORT [FOLDER FOR PICTURES]
 import assert from "node:assert/strict";
+import { gzipSync } from "node:zlib";
 import { api, cutTexts, end, test, visitor } from "./browser.mjs";
 
 const [url, port, pictures] = process.argv.slice(2);
@@ -64,6 +65,50 @@ await test("the warning of lost dead letters is repeated on the queue's page", a
   });
   await page.getByRole("listitem").filter({ hasText: "lossy (/) loses" }).getByRole("link").click();
   await page.getByText("This queue loses its dead letters: exchange 'retry' does not exist").waitFor();
+});
+
+await test("a search finds a gzip body, begins at the newest message, and admits what it cannot read", async () => {
+  await ask("PUT", "/queues/%2F/mixed", {});
+  const bodies = [gzipSync('{"order": "A-4711"}'), Buffer.from("28b52ffd00", "hex"), Buffer.from("last")];
+  for (const [at, body] of bodies.entries())
+    await ask("POST", "/exchanges/%2F/amq.default/publish", {
+      routing_key: "mixed",
+      payload: body.toString("base64"),
+      payload_encoding: "base64",
+      properties: { message_id: `id${at}` },
+    });
+  await open("queues/%2F/mixed/messages?text=a-4711", "Messages in mixed");
+  await page.getByText("3 examined, none left").waitFor();
+  await row("Messages", "H4sI").waitFor();
+  await page.getByLabel("Key, header or text contains").fill("nowhere");
+  await page.getByText("No match in the parts that could be read.").waitFor();
+  await page.getByText("1 message was not searched in full").waitFor();
+  await picture("search");
+  await page.getByLabel("Key, header or text contains").fill("");
+  await page.getByLabel("Order").selectOption("newest");
+  await page.getByRole("row").nth(1).getByText("last").waitFor();
+  await open("queues/%2F/events/messages?offset=8", "Messages in events");
+  await page.getByRole("row").nth(2).getByRole("cell", { name: "9", exact: true }).first().waitFor();
+  assert.equal(await page.getByRole("row").count(), 3);
+});
+
+await test("a long search shows its progress, and can be cancelled and continued", async () => {
+  // A real search of this length needs millions of messages, so the test supplies the portions.
+  let isLast = false;
+  await page.route("**/mixed/messages?*", async (route) => {
+    await page.waitForTimeout(100);
+    const next = isLast ? null : "1-2";
+    await route.fulfill({ json: { messages: [], next, examined: 10, left: isLast ? 0 : 500, unread: {} } });
+  });
+  await open("queues/%2F/mixed/messages?text=x", "Messages in mixed");
+  await page.getByText(/[2-9]0 examined, at most 500 left/).waitFor();
+  assert.equal(await page.getByRole("progressbar").count(), 1);
+  await button("Cancel").click();
+  await page.getByText("No match so far.").waitFor();
+  isLast = true;
+  await button("Search on").click();
+  await page.getByText("No message has this").waitFor();
+  await page.unrouteAll({ behavior: "wait" });
 });
 
 await test("a stream shows its offsets, its lag and the policy that it obeys, and offers no purge", async () => {

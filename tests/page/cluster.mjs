@@ -20,6 +20,7 @@ const others = (await ask("GET", "/nodes?columns=name"))
   .filter((name) => !/n1$/.test(name));
 assert.equal(others.length, 2);
 const needs = page.getByRole("region", { name: "What needs you" });
+const health = page.getByRole("banner");
 const picture = async (name) => {
   if (pictures) await page.screenshot({ path: `${pictures}/${name}.png`, fullPage: true });
 };
@@ -145,6 +146,15 @@ for (const [word, back, host] of [
     await page.getByText("Fault tolerance: can lose 0 more disc nodes: 2 of 3 disc nodes run").waitFor();
     await page.getByText(`rabbitmqctl forget_cluster_node ${node}`).waitFor();
     await picture(`nodes-${word}`);
+    await page.getByRole("link", { name: "Queues", exact: true }).first().click();
+    await page.getByRole("row", { name: /ledger1 .*copy missing rabbit@n\d 2 of 3/ }).waitFor();
+    await health.getByText("Attention: node down · can lose 0 nodes").waitFor();
+    await picture(`queues-${word}`);
+    await page.getByRole("link", { name: "Timeline" }).click();
+    await page.getByLabel("Node name").fill(node);
+    await page.getByLabel("Kind of event").selectOption("node_");
+    await page.getByRole("row", { name: new RegExp(`node lost ${node} has (died|fallen silent)`) }).waitFor();
+    await picture(`timeline-${word}`);
     await page.getByRole("link", { name: "Overview" }).click();
     began = Date.now();
     await fault(`${back} ${host}`);
@@ -167,6 +177,17 @@ for (const [word, back, host] of [
     assert.ok(await page.evaluate(() => globalThis.neverLoadedAgain), "the page was loaded again");
   });
 }
+
+await test("a lost majority advises bringing the nodes back, and folds the last resort away", async () => {
+  await health.getByText("Healthy · can lose 1 node").waitFor();
+  for (const host of ["n2", "n3"]) await fault(`kill ${host}`);
+  await needs.getByText(`Start ${second}, ${third}, or repair the network`).waitFor();
+  await health.getByText("Outage: no majority").waitFor();
+  assert.doesNotMatch(await page.getByRole("main").innerText(), /force_boot/);
+  await picture("overview-without-majority");
+  await unfold("If the nodes cannot be brought back");
+  await needs.getByText("force_boot").waitFor();
+});
 assert.deepEqual(faults, []);
 await leave();
 await end();

@@ -18,6 +18,7 @@ const PAGES = {
   "queues/%2F/q.orders/messages": "Messages in q.orders",
   mqtt: "MQTT",
   nodes: "Nodes",
+  timeline: "Timeline",
   failovers: "Failovers",
   audit: "Audit",
   users: "Users",
@@ -251,7 +252,7 @@ const MENUS = {
 const menuOf = (tag) => [
   ...["Overview", "Connections", "Channels", "Exchanges", "Queues", "MQTT"],
   ...(["monitoring", "administrator"].includes(tag) ? ["Nodes"] : []),
-  ...["Failovers", "Audit", ...MENUS[tag].split(", ")],
+  ...["Timeline", "Failovers", "Audit", ...MENUS[tag].split(", ")],
 ];
 
 async function rights(url, ask) {

@@ -27,7 +27,7 @@ await test("blanks and line feeds in names can be seen; a stream needs no consum
     });
   await open("queues", "Queues");
   await page.getByRole("row", { name: /␣orders.*no consumer/ }).waitFor();
-  await page.getByRole("row", { name: /a␊b.*running 1 / }).waitFor();
+  await page.getByRole("row", { name: /a␊b.*running \S+ 1 of 1 1 / }).waitFor();
   await page.getByRole("link", { name: "␣orders" }).click();
   await title("Queue ␣orders").waitFor();
 });
@@ -52,7 +52,7 @@ await test("the overview shows the last backup and the standby", async () => {
   // tests/monitoring checks that a real standby answers with these fields.
   const json = { role: "standby", primary: "east", link: "following", lag_seconds: 90, lag_messages: 7 };
   await page.route("**/api/standby", (route) => route.fulfill({ json }));
-  await page.getByRole("region", { name: "What needs you" }).getByText("1 min 30 s and 7 messages").waitFor();
+  await page.getByRole("definition").getByText("1 min 30 s and 7 messages").waitFor();
   assert.deepEqual(faults, []);
 });
 await leave();

@@ -13,6 +13,7 @@ import { useVhosts } from "./pages/choices";
 import { Login } from "./pages/login";
 import { Overview } from "./pages/overview";
 import { ConfirmDialog } from "./parts/confirm";
+import { HealthBadge } from "./parts/health";
 import { chooseVhost, href, lastView, refine, route, vhost } from "./router";
 import { session } from "./session";
 import { switchTheme } from "./theme";
@@ -48,39 +49,44 @@ function Banner(props: { totals: Totals | undefined }) {
       <span class="product">
         {props.totals?.product_name ?? "Warren"} {props.totals?.product_version}
       </span>
-      <strong class="cluster">{visible(props.totals?.cluster_name ?? "")}</strong>
-      <span class={silent ? "bad" : "faint"} role="status">
-        {silent
-          ? `▲ not live since ${time(silent)}: ${props.totals?.node ?? "the node"} does not answer, trying again`
-          : `● live, from ${props.totals?.node ?? "…"}`}
+      {/* A cluster is named after its first node, which may be down. */}
+      <span class="cluster" title="The name of the cluster">
+        <span class="faint">Cluster</span> <strong>{visible(props.totals?.cluster_name ?? "")}</strong>
       </span>
-      <span class="space" />
-      <VhostChoice />
-      <button
-        type="button"
-        onClick={() => {
-          opened.value = "search";
-        }}
-      >
-        Search <small aria-hidden="true">/</small>
-      </button>
-      <button type="button" onClick={switchTheme} aria-label="Switch between light and dark">
-        ◐
-      </button>
-      <button
-        type="button"
-        class="wide"
-        aria-label="Keys"
-        onClick={() => {
-          opened.value = "help";
-        }}
-      >
-        ?
-      </button>
-      <span class="wide">{session.value?.name}</span>
-      <button type="button" onClick={logOut}>
-        Log out
-      </button>
+      <HealthBadge />
+      <span class="controls">
+        <span class={silent ? "bad" : "faint"} role="status">
+          {silent
+            ? `▲ not live since ${time(silent)}: ${props.totals?.node ?? "the node"} does not answer, trying again`
+            : `● live, from ${props.totals?.node ?? "…"}`}
+        </span>
+        <VhostChoice />
+        <button
+          type="button"
+          onClick={() => {
+            opened.value = "search";
+          }}
+        >
+          Search <small aria-hidden="true">/</small>
+        </button>
+        <button type="button" onClick={switchTheme} aria-label="Switch between light and dark">
+          ◐
+        </button>
+        <button
+          type="button"
+          class="wide"
+          aria-label="Keys"
+          onClick={() => {
+            opened.value = "help";
+          }}
+        >
+          ?
+        </button>
+        <span class="wide">{session.value?.name}</span>
+        <button type="button" onClick={logOut}>
+          Log out
+        </button>
+      </span>
     </header>
   );
 }

@@ -47,14 +47,18 @@ export interface Trouble {
   command?: string;
 }
 
-export function troubles(nodes: Node[]): Trouble[] {
+/** Without a majority, no node can be forgotten. */
+export function troubles(nodes: Node[], hasMajority = true): Trouble[] {
   const found: Trouble[] = [];
   for (const node of nodes) {
     const others = nodes.filter((one) => one !== node && one.running);
     const without = others.filter((one) => !reach(one, node).up);
-    if (!node.running && without.length === others.length)
+    const unreached = `Nobody reaches ${node.name}: the node, its host or its cable is down.`;
+    if (!node.running && without.length === others.length && !hasMajority)
+      found.push({ text: `${unreached} Bring it back.` });
+    else if (!node.running && without.length === others.length)
       found.push({
-        text: `Nobody reaches ${node.name}: the node, its host or its cable is down. Look at that host first; if it is gone for good:`,
+        text: `${unreached} Look at that host first; if it is gone for good:`,
         command: `rabbitmqctl forget_cluster_node ${node.name}`,
       });
     else if (!node.running)

@@ -21,6 +21,7 @@ const entries: Entry[] = [
   { title: "Queues", to: ["queues"], key: "q", tag: "management", vhost: true },
   { title: "MQTT", to: ["mqtt"], key: "t", tag: "management", vhost: true },
   { title: "Nodes", to: ["nodes"], key: "n", tag: "monitoring" },
+  { title: "Timeline", to: ["timeline"], key: "i", tag: "management", vhost: true },
   { title: "Failovers", to: ["failovers"], key: "f", tag: "management" },
   { title: "Audit", to: ["audit"], key: "a", tag: "management", vhost: true },
   { title: "Users", to: ["users"], key: "u", tag: "administrator" },

@@ -1,7 +1,4 @@
-/** A migration from RabbitMQ as the API has it, and as the overview reports it (pure). */
-
-import { count, visible } from "./format";
-import type { Finding } from "./verdict";
+/** A migration from RabbitMQ as the API has it (pure). */
 
 export interface Counts {
   left?: number;
@@ -46,14 +43,4 @@ export interface Migration extends Counts {
 
 export function isActive(migration: Migration | undefined): boolean {
   return migration !== undefined && !["none", "finished", "returned"].includes(migration.phase);
-}
-
-export function migrationFindings(migration: Migration | undefined): Finding[] {
-  if (!migration || !isActive(migration)) return [];
-  const found = (text: string) => [{ text, to: ["migration"], action: "open migration" }];
-  if (migration.error) return found(`The migration is interrupted: ${migration.error}`);
-  const [first, ...others] = (migration.queues ?? []).filter((one) => one.error);
-  if (!first) return [];
-  const more = others.length > 0 ? ` and ${count(others.length)} more` : "";
-  return found(`The migration cannot move ${visible(first.name)}${more}: ${first.error}`);
 }

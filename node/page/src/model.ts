@@ -367,6 +367,8 @@ export interface GotMessage extends AnyMessage {
 /** A message that is inspected without being removed. */
 export interface Message extends AnyMessage {
   id: string;
+  /** Only in a stream. */
+  offset?: number;
   /** In ms since 1970. */
   arrived_at?: number;
   delivery_count?: number;

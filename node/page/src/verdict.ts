@@ -1,19 +1,43 @@
-/** The health verdict: the problems that need attention, worst first, each with its meaning and the page that shows it. */
+/** The node's verdict on the cluster's health, and the words and links with which the page shows it (pure). */
 
-import { count, rate, visible } from "./format";
-import { type HeldQueue, type Node, type Queue, rateOf } from "./model";
+import { type Queue, rateOf } from "./model";
 
 export interface Finding {
+  level: "warning" | "outage";
+  kind: string;
+  /** The kind of object to look at. */
+  about: string;
   text: string;
-  to: string[];
-  action: string;
-  /** Clients are not served. */
-  outage?: true;
+  vhost?: string;
+  name?: string;
+  advice?: string;
+  last_resort?: string;
+}
+
+/** The answer of `/api/verdict`. */
+export interface Verdict {
+  level: "good" | "unknown" | "warning" | "outage";
+  text: string;
+  can_lose: number | null;
+  fault_tolerance: string | null;
+  findings: Finding[];
+  unexamined: string[];
+}
+
+/** A row of `/api/problems`. */
+export interface Problem {
+  kind: string;
+  count: number;
+  examples: { vhost: string; name: string; reason: string }[];
 }
 
 /** The fault tolerance as `cluster_status` reports it. Only the nodes know the voters and the replicas. */
 export interface Tolerance {
   text: string;
+  /** The text without advice. A node of a release before 0.8.0 has neither this nor `last_resort`. */
+  summary?: string;
+  /** Only present while the cluster has no majority. */
+  last_resort?: string;
   /** Only a cluster with zones has these two. */
   zone_text?: string;
   zones?: { name: string; can_lose: boolean }[];
@@ -21,11 +45,57 @@ export interface Tolerance {
   recovery?: { text: string };
 }
 
+export const TONES = { good: "good", unknown: "faint", warning: "warn", outage: "bad" } as const;
+export const SIGNS = { good: "●", unknown: "?", warning: "▲", outage: "✖" } as const;
+
+/** The findings that the header names. It only counts the others. */
+const SHORT: Record<string, string> = {
+  no_majority: "no majority",
+  queue_unavailable: "queues unavailable",
+  node_absent: "node down",
+  alarm: "alarm",
+  partition: "link broken",
+  recovering: "recovering",
+  maintenance: "maintenance",
+};
+
+/** The verdict in a few words. */
+export function headline({ level, findings }: Verdict): string {
+  if (findings.length === 0) return level === "good" ? "Healthy" : "Health not fully checked";
+  const named = [...new Set(findings.flatMap((one) => SHORT[one.kind] ?? []))];
+  const others = findings.filter((one) => !SHORT[one.kind]).length;
+  if (others > 0)
+    named.push(`${others} ${named.length > 0 ? "more" : others === 1 ? "problem" : "problems"}`);
+  return `${level === "outage" ? "Outage" : "Attention"}: ${named.join(", ")}`;
+}
+
+export const spareNodes = (nodes: number) => `can lose ${nodes} ${nodes === 1 ? "node" : "nodes"}`;
+
+const PAGES: Record<string, string> = {
+  queue: "queues",
+  exchange: "exchanges",
+  node: "nodes",
+  shovel: "shovels",
+  limit: "limits",
+  policy: "policies",
+};
+
+/** The page that shows more about a finding. */
+export function placeOf({ about, vhost, name }: Finding): { to: string[]; action: string } {
+  const page = PAGES[about] ?? about;
+  if (name && about === "node") return { to: [page, name], action: "open node" };
+  if (name && vhost && (about === "queue" || about === "exchange"))
+    return { to: [page, vhost, name], action: `open ${about}` };
+  return { to: [page], action: `open ${page}` };
+}
+
 const AWAY = new Set(["down", "minority", "stopped", "crashed", "damaged"]);
 
-const growth = (queue: Queue) => queue.messages_details?.rate ?? 0;
-
 export const isAway = (queue: Queue) => AWAY.has(queue.state ?? "");
+
+/** Some of the queue's copies are on nodes that do not answer. */
+export const lacksCopies = ({ members, online }: Queue) =>
+  members !== undefined && online !== undefined && online.length < members.length;
 
 /** Messages wait and nobody takes them. A stream or a parked queue keeps its messages on purpose. */
 export const lacksConsumer = (queue: Queue) =>
@@ -35,101 +105,6 @@ export const lacksConsumer = (queue: Queue) =>
 export const isHeldUp = (queue: Queue) =>
   queue.type !== "stream" &&
   !queue.parked &&
-  growth(queue) > 0 &&
+  (queue.messages_details?.rate ?? 0) > 0 &&
   (queue.messages_unacknowledged ?? 0) > 0 &&
   ((queue.messages_ready ?? 0) > 0 || !rateOf(queue.message_stats, "ack"));
-
-const titleOf = (queue: Queue) => `${visible(queue.name)} (${visible(queue.vhost)})`;
-
-const about = (queue: Queue, text: string): Finding => ({
-  text: `${titleOf(queue)} ${text}`,
-  to: ["queues", queue.vhost, queue.name],
-  action: "open queue",
-});
-
-export function heldFinding(held: HeldQueue): Finding {
-  const named = held.publishers.slice(0, 2).map((one) => visible(`${one.user} on ${one.connection}`));
-  const waiting = `${count(held.publisher_count)} waiting${named.length > 0 ? `: ${named.join(", ")}` : ""}`;
-  return {
-    text: `Publishers are held back (${waiting}): ${visible(held.reason)}`,
-    to: [held.delayed_exchange ? "exchanges" : "queues", held.vhost, held.name],
-    action: held.delayed_exchange ? "open exchange" : "open queue",
-  };
-}
-
-/** More unavailable queues than this are summarised in one line. */
-const NAMED = 3;
-
-function outages(away: Queue[], tolerance: Tolerance | undefined, unavailable: number): Finding[] {
-  const found: Finding[] = [];
-  if (tolerance?.text.includes("no majority"))
-    found.push({ text: "The cluster has lost its majority", to: ["nodes"], action: "open nodes" });
-  const all = Math.max(away.length, unavailable);
-  if (all > NAMED || all > away.length)
-    found.push({
-      text: `${count(all)} ${all === 1 ? "queue serves" : "queues serve"} nobody`,
-      to: ["queues"],
-      action: "open queues",
-    });
-  else found.push(...away.map((queue) => about(queue, `serves nobody: ${queue.state}`)));
-  return found.map((one) => ({ ...one, outage: true }));
-}
-
-function recovery(tolerance: Tolerance | undefined, unavailable: number): Finding {
-  const waiting = `${count(unavailable)} ${unavailable === 1 ? "queue is" : "queues are"} waiting for a leader`;
-  return {
-    text: `The cluster is recovering: ${tolerance?.recovery?.text ?? waiting}`,
-    to: ["queues"],
-    action: "open queues",
-  };
-}
-
-/**
- * `listed` may name a queue twice. `unavailable`: how many queues serve nobody, listed or not.
- * `recovering`: those queues are only waiting for their elections. `problems` rank above growing queues.
- */
-export function verdict(
-  nodes: Node[],
-  listed: Queue[],
-  tolerance?: Tolerance,
-  unavailable = 0,
-  recovering = false,
-  problems: Finding[] = [],
-): Finding[] {
-  const queues = [
-    ...new Map(listed.map((queue) => [JSON.stringify([queue.vhost, queue.name]), queue])).values(),
-  ];
-  const found = recovering
-    ? [...outages([], tolerance, 0), recovery(tolerance, unavailable)]
-    : outages(queues.filter(isAway), tolerance, unavailable);
-  for (const node of nodes) {
-    const to = ["nodes", node.name];
-    const add = (text: string) => found.push({ text: `${node.name} ${text}`, to, action: "open node" });
-    if (!node.running)
-      found.push({
-        text: `${node.name} does not answer${node.type === "ram" || !tolerance ? "" : `. Fault tolerance: ${tolerance.text}`}`,
-        to: ["nodes"],
-        action: "open nodes",
-      });
-    if (node.mem_alarm) add("is short of memory: publishers wait");
-    if (node.disk_free_alarm) add("is short of disc space: publishers wait");
-    if (node.fd_total && (node.fd_used ?? 0) > 0.8 * node.fd_total) add("is running out of file descriptors");
-    if (node.partitions?.length) add(`does not reach ${node.partitions.join(", ")}`);
-    if (node.being_drained) add("is in maintenance: it takes no clients");
-  }
-  found.push(...problems);
-  // A stuck queue is among the problems already.
-  for (const queue of queues
-    .filter((one) => !isAway(one) && !one.stuck)
-    .sort((a, b) => growth(b) - growth(a))) {
-    const grows = `holds ${count(queue.messages)} ${queue.messages === 1 ? "message" : "messages"}, grows by ${rate(growth(queue))}/s`;
-    if (lacksConsumer(queue) && growth(queue) > 0) found.push(about(queue, `${grows} and has no consumer`));
-    else if (queue.limited_by && !queue.parked && growth(queue) > 0)
-      found.push(about(queue, `${grows} and is limited by ${queue.limited_by}`));
-    else if (isHeldUp(queue))
-      found.push(
-        about(queue, `${grows}, and consumers hold ${count(queue.messages_unacknowledged)} unacknowledged`),
-      );
-  }
-  return found;
-}

@@ -1,107 +1,43 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import type { Node, Queue } from "../src/model";
-import { heldFinding, verdict } from "../src/verdict";
+import { type Finding, headline, isHeldUp, lacksCopies, placeOf, type Verdict } from "../src/verdict";
 
-const node = (more: Partial<Node>): Node => ({ name: "rabbit@a", type: "disc", running: true, ...more });
-const queue = (more: Partial<Queue>): Queue => ({
-  name: "invoices",
-  vhost: "/",
-  state: "running",
-  consumers: 1,
+const finding = (kind: string, more: Partial<Finding> = {}): Finding => ({
+  level: "warning",
+  kind,
+  about: "queue",
+  text: "",
   ...more,
 });
-
-test("a quiet broker needs nobody", () => {
-  assert.deepEqual(verdict([node({})], [queue({ messages: 5, messages_details: { rate: 0 } })]), []);
+const verdict = (level: Verdict["level"], ...kinds: string[]): Verdict => ({
+  level,
+  text: "",
+  can_lose: 0,
+  fault_tolerance: "",
+  findings: kinds.map((kind) => finding(kind)),
+  unexamined: [],
 });
 
-test("each trouble is named with the page that shows it", () => {
-  const found = verdict(
-    [node({ running: false }), node({ name: "rabbit@b", disk_free_alarm: true }), node({ name: "rabbit@c" })],
-    [
-      queue({ consumers: 0, messages: 38_830, messages_details: { rate: 96.2 } }),
-      queue({ name: "q", state: "down" }),
-    ],
-    { text: "can lose 0 more disc nodes" },
-  );
-  assert.deepEqual(
-    found.map((one) => one.text),
-    [
-      "q (/) serves nobody: down",
-      "rabbit@a does not answer. Fault tolerance: can lose 0 more disc nodes",
-      "rabbit@b is short of disc space: publishers wait",
-      "invoices (/) holds 38,830 messages, grows by 96/s and has no consumer",
-    ],
-  );
-  assert.deepEqual(found[3]?.to, ["queues", "/", "invoices"]);
-});
-
-const texts = (...given: Parameters<typeof verdict>) => verdict(...given).map((one) => one.text);
-
-test("an outage comes first, and many queues do not hide the nodes", () => {
-  const away = ["a", "b", "c", "d"].map((name) => queue({ name, state: "minority" }));
-  const found = verdict(
-    [node({ running: false })],
-    away,
-    { text: "no majority: 1 of 3 disc nodes run" },
-    250,
-  );
-  assert.deepEqual(
-    found.map((one) => [one.text.split(".")[0], one.outage]),
-    [
-      ["The cluster has lost its majority", true],
-      ["250 queues serve nobody", true],
-      ["rabbit@a does not answer", undefined],
-    ],
+test("the header names the gravest findings, counts the others, and calls no unchecked cluster healthy", () => {
+  assert.equal(headline(verdict("good")), "Healthy");
+  assert.equal(headline(verdict("unknown")), "Health not fully checked");
+  assert.equal(headline(verdict("warning", "queue_stuck")), "Attention: 1 problem");
+  assert.equal(
+    headline(verdict("outage", "no_majority", "alarm", "alarm", "queue_stuck")),
+    "Outage: no majority, alarm, 1 more",
   );
 });
 
-test("queues that wait for their elections are a recovery, not an outage", () => {
-  const away = [queue({ state: "minority" })];
-  const shown = (...given: Parameters<typeof verdict>) =>
-    verdict(...given).map((one) => [one.text, one.outage]);
-  assert.deepEqual(shown([], away, undefined, 2500, true), [
-    ["The cluster is recovering: 2,500 queues are waiting for a leader", undefined],
-  ]);
-  assert.deepEqual(shown([], away, { text: "no majority", recovery: { text: "7 of 9 wait" } }, 7, true), [
-    ["The cluster has lost its majority", true],
-    ["The cluster is recovering: 7 of 9 wait", undefined],
-  ]);
+test("a finding leads to its object, or else to the list of such objects", () => {
+  assert.deepEqual(placeOf(finding("", { vhost: "/", name: "q" })).to, ["queues", "/", "q"]);
+  assert.deepEqual(placeOf(finding("")).to, ["queues"]);
+  assert.deepEqual(placeOf(finding("", { about: "node", name: "rabbit@a" })).to, ["nodes", "rabbit@a"]);
+  assert.deepEqual(placeOf(finding("", { about: "federation", vhost: "/", name: "x" })).to, ["federation"]);
 });
 
-const growing = { messages: 50, messages_details: { rate: 10 } };
-
-test("a stream without a reader is normal", () => {
-  assert.deepEqual(texts([], [queue({ ...growing, type: "stream", consumers: 0 })]), []);
-});
-
-test("a queue that grows while its consumer holds messages is not", () => {
-  const acks = { message_stats: { ack_details: { rate: 100 } } };
-  assert.deepEqual(
-    texts([], [queue({ ...growing, ...acks, messages_ready: 48, messages_unacknowledged: 2 })]),
-    ["invoices (/) holds 50 messages, grows by 10/s, and consumers hold 2 unacknowledged"],
-  );
-  const delivered = { ...growing, messages_ready: 0, messages_unacknowledged: 50 };
-  assert.equal(texts([], [queue(delivered)]).length, 1);
-  assert.deepEqual(texts([], [queue({ ...delivered, ...acks })]), []);
-});
-
-test("a held queue is named with its publishers", () => {
-  const publishers = [{ user: "etl", connection: "a:1 -> b:2" }];
-  assert.deepEqual(heldFinding({ vhost: "/", name: "q", reason: "why", publisher_count: 3, publishers }), {
-    text: "Publishers are held back (3 waiting: etl on a:1 -> b:2): why",
-    to: ["queues", "/", "q"],
-    action: "open queue",
-  });
-});
-
-test("a parked queue may grow, and a stuck one is left to the broker's verdict", () => {
-  assert.deepEqual(texts([], [queue({ ...growing, consumers: 0, parked: "retry" })]), []);
-  assert.deepEqual(texts([], [queue({ ...growing, consumers: 0, stuck: "no_consumer" })]), []);
-});
-
-test("a queue that grows because of a policy names the limit, and not its consumers", () => {
-  const paced = queue({ ...growing, consumers: 1, messages_unacknowledged: 2, limited_by: "max-unacked" });
-  assert.match(texts([], [paced]).join(), /and is limited by max-unacked$/);
+test("a queue's row shows missing copies, and consumers that hold a growing queue up", () => {
+  const queue = { name: "q", vhost: "/", members: ["a", "b"], online: ["a", "b"] };
+  assert.deepEqual([lacksCopies(queue), lacksCopies({ ...queue, online: ["a"] })], [false, true]);
+  const held = { ...queue, messages_details: { rate: 1 }, messages_unacknowledged: 1 };
+  assert.deepEqual([isHeldUp(held), isHeldUp({ ...held, parked: "retry" })], [true, false]);
 });

@@ -1,10 +1,9 @@
-/** The recent audit events of all nodes. */
+/** The audited changes in the timeline, with their users and details. */
 
 import { path } from "../api";
 import { NONE, table, visible } from "../format";
 import { useLive } from "../live";
-import type { Gaps } from "../model";
-import { Trouble, timeCell } from "../parts/basics";
+import { Link, Trouble, timeCell } from "../parts/basics";
 import { Filter, Table } from "../parts/table";
 import { route, vhost } from "../router";
 
@@ -13,9 +12,10 @@ interface AuditEvent {
   node: string;
   action: string;
   user: string;
-  address: string;
+  /** Null for a user who may not see the connections of others; so is `client`. */
+  address: string | null;
   via: string;
-  client: string;
+  client: string | null;
   vhost: string;
   name: string;
   details: Record<string, unknown>;
@@ -26,7 +26,6 @@ const SHOWN = 200;
 export function Audit() {
   const query = new URLSearchParams({ text: route.value.query.get("name") ?? "", limit: String(SHOWN) });
   const live = useLive<AuditEvent[]>(`/audit${vhost.value ? path(vhost.value) : ""}?${query}`, 5000);
-  const absent = useLive<Gaps>("/overview?columns=absent_nodes", 5000).data?.absent_nodes ?? [];
   return (
     <>
       <h1>Audit</h1>
@@ -34,7 +33,6 @@ export function Audit() {
         <Filter label="Name, user or action contains" />
       </p>
       <Trouble error={live.error} at={live.at} />
-      {absent.length > 0 && <p class="warn">▲ The events of {absent.join(", ")} are missing.</p>}
       <Table<AuditEvent & { place: number }>
         caption="Audit events"
         columns={[
@@ -46,7 +44,7 @@ export function Audit() {
           {
             id: "from",
             title: "From",
-            cell: (one) => <span title={one.client}>{`${one.address} (${one.via})`}</span>,
+            cell: (one) => <span title={one.client ?? ""}>{`${one.address ?? ""} (${one.via})`}</span>,
             wide: true,
           },
           { id: "details", title: "Details", cell: (one) => visible(table(one.details)), wide: true },
@@ -58,8 +56,8 @@ export function Audit() {
         standard="time"
       />
       <p class="faint">
-        The list has the newest {SHOWN} matches. Each node keeps up to 1,000 events until it restarts, and its
-        log has the earlier ones.
+        The list has the newest {SHOWN} matches in the <Link to={["timeline"]}>cluster's timeline</Link>. The
+        logs of the nodes have the earlier ones.
       </p>
     </>
   );

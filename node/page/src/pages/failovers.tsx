@@ -70,10 +70,10 @@ export function Failovers() {
         ]}
         rows={rows?.slice(0, 1000)}
         id={(one) => `${one.time} ${one.vhost} ${one.name} ${one.to}`}
-        empty="No queue has changed its leader since the nodes started."
+        empty="The timeline has no change of a leader."
         standard="time"
       />
-      {rows && <p class="faint">{count(rows.length)} shown, of the last 1,000 that each node keeps.</p>}
+      {rows && <p class="faint">{count(rows.length)} changes are in the timeline.</p>}
     </>
   );
 }

@@ -9,13 +9,8 @@ import type { Message } from "../model";
 import { Facts } from "../parts/basics";
 import { Payload } from "../parts/payload";
 import { PublishForm } from "../parts/publish";
+import type { Looked } from "../search_state";
 import { DeathHistory } from "./dead_letters";
-
-export interface Looked {
-  messages: Message[];
-  /** The position at which the next request continues; null at the end. */
-  next: string | null;
-}
 
 /** The payload bytes shown in the list. An opened message is fetched in full. */
 export const FIRST_BYTES = 200;

@@ -1,21 +1,24 @@
 /** Browses a queue's messages without removing, marking or reordering them. */
 
-import { useEffect, useState } from "preact/hooks";
-import { get, path, remove } from "../api";
+import { useState } from "preact/hooks";
+import { path, remove } from "../api";
 import { bytes, count, duration, NONE, time, visible } from "../format";
 import { granted, mayMove } from "../granted";
 import { useLive } from "../live";
+import { useMessageSearch } from "../message_search";
 import type { Message, Queue } from "../model";
 import { Fold, Link, Trouble } from "../parts/basics";
 import { useChoice } from "../parts/choose";
 import { confirm } from "../parts/confirm";
 import { Cells, type Column } from "../parts/table";
 import { refine, route } from "../router";
+import { nothingFound } from "../search_state";
 import { deathColumn, isDeadLetter, SendBackButton } from "./dead_letters";
 import { GetMessages } from "./get_messages";
-import { FIRST_BYTES, type Looked, OpenedMessage } from "./message";
+import { FIRST_BYTES, OpenedMessage } from "./message";
 import { MoveForm } from "./move";
 import type { PageProps } from "./props";
+import { SearchProgress, StartChoice, startOf } from "./search_controls";
 
 const age = (message: Message) => (message.arrived_at ? duration(Date.now() - message.arrived_at) : NONE);
 
@@ -70,43 +73,33 @@ function List(props: { address: string; queue: Queue }) {
   const { query } = route.value;
   const text = query.get("text") ?? "";
   const unacked = query.get("state") === "unacked";
-  const [looked, setLooked] = useState<Looked>();
-  const [failure, setFailure] = useState<Error>();
-  const [at, setAt] = useState(0);
+  const isStream = queue.type === "stream";
+  const start = unacked ? { state: "unacked" } : startOf(query, isStream);
+  const question = new URLSearchParams({
+    truncate: String(FIRST_BYTES),
+    ...start,
+    ...(text ? { text } : {}),
+  });
+  const search = useMessageSearch(address, question.toString(), text ? 250 : 0);
+  const { looked, failure, at } = search;
   const [opened, setOpened] = useState("");
   const [moving, setMoving] = useState(false);
   const choice = useChoice<Message>(
     (one) => one.id,
     (one) => `the message ${one.routing_key}`,
   );
-  const look = async (from: string | null, before: Message[]) => {
-    const asked = new URLSearchParams({ limit: "100", truncate: String(FIRST_BYTES) });
-    if (text) asked.set("text", text);
-    if (unacked) asked.set("state", "unacked");
-    if (from) asked.set("from", from);
-    try {
-      const found = await get<Looked>(`${address}/messages?${asked}`);
-      setLooked({ next: found.next, messages: [...before, ...found.messages] });
-      setAt(Date.now());
-      setFailure(undefined);
-    } catch (error) {
-      setFailure(error as Error);
-    }
-  };
-  useEffect(() => {
-    const timer = setTimeout(() => void look(null, []), text ? 250 : 0);
-    return () => clearTimeout(timer);
-  }, [text, unacked]);
   const again = () => {
     choice.clear();
     setMoving(false);
-    void look(null, []);
+    search.again();
   };
   const ids = choice.chosen.map((one) => one.id);
   const columns = columnsFor(unacked, opened, setOpened);
   const hasDeadLetters = looked?.messages.some(isDeadLetter);
   if (hasDeadLetters) columns.splice(1, 0, deathColumn);
-  const shown = unacked || queue.type === "stream" ? columns : [choice.column, ...columns];
+  if (isStream)
+    columns.splice(1, 0, { id: "offset", title: "Offset", cell: (one) => one.offset ?? NONE, number: true });
+  const shown = unacked || isStream ? columns : [choice.column, ...columns];
   return (
     <>
       <p class="buttons">
@@ -126,12 +119,14 @@ function List(props: { address: string; queue: Queue }) {
           value={text}
           onInput={(event) => refine({ text: event.currentTarget.value })}
         />
+        {!unacked && <StartChoice isStream={isStream} />}
         <button type="button" onClick={again}>
           Look again
         </button>
         {hasDeadLetters && !unacked && !text && <SendBackButton queue={queue} done={again} />}
-        {at > 0 && <span class="faint">as of {time(at)}, the oldest first</span>}
+        {at > 0 && <span class="faint">as of {time(at)}</span>}
       </p>
+      {text && <SearchProgress search={search} />}
       {failure && <p class="trouble">{failure.message}</p>}
       {ids.length > 0 && (
         <div class="chosen">
@@ -197,17 +192,17 @@ function List(props: { address: string; queue: Queue }) {
             {looked?.messages.length === 0 && (
               <tr>
                 <td colSpan={shown.length} class="faint">
-                  {text ? "No message has this in its key, headers or text." : "There is none."}
+                  {text ? nothingFound(looked, "offset" in start || "time" in start) : "There is none."}
                 </td>
               </tr>
             )}
           </tbody>
         </table>
       </div>
-      {looked?.next && (
+      {looked?.next && !search.isRunning && (
         <p>
-          <button type="button" onClick={() => void look(looked.next, looked.messages)}>
-            Show more
+          <button type="button" onClick={search.more}>
+            {text ? "Search on" : "Show more"}
           </button>
         </p>
       )}

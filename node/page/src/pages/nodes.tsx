@@ -82,14 +82,14 @@ export function Nodes() {
       <Trouble error={live.error} at={live.at} />
       {nodes && (
         <>
-          {troubles(nodes).map((one) => (
+          {troubles(nodes, !tolerance?.last_resort).map((one) => (
             <section key={one.text} class="verdict warn">
               <p>
                 ▲ {one.text} {one.command && <Command>{one.command}</Command>}
               </p>
             </section>
           ))}
-          {nodes.length > 1 && tolerance && <p>Fault tolerance: {tolerance.text}.</p>}
+          {nodes.length > 1 && tolerance && <p>Fault tolerance: {tolerance.summary ?? tolerance.text}.</p>}
           {tolerance?.recovery && <p>Recovery: {tolerance.recovery.text}.</p>}
           {tolerance?.zone_text && <p>Zone tolerance: {tolerance.zone_text}.</p>}
           <div class="sides">

@@ -3,12 +3,9 @@
 import { path } from "../api";
 import { count, rate, readyCount, visible } from "../format";
 import { type Live, useLive } from "../live";
-import { missingTag } from "../menu";
-import { isActive, type Migration, migrationFindings } from "../migration";
+import { isActive, type Migration } from "../migration";
 import {
   countOf,
-  type Gaps,
-  type HeldQueue,
   type Node,
   type Page,
   type Queue,
@@ -19,29 +16,23 @@ import {
 } from "../model";
 import { useMoving } from "../moving";
 import { Facts, Fold, Link, Trouble } from "../parts/basics";
+import { FullVerdict } from "../parts/health";
 import { MessageCharts } from "../parts/message_charts";
 import { RangeChoice, samplesQuery } from "../parts/range";
 import { Table } from "../parts/table";
-import { type Problem, problemFindings } from "../problems";
 import { vhost } from "../router";
 import { may } from "../session";
-import { type Backup, backupText, type Standby, siteFindings, standbyText } from "../sites";
-import { type Finding, heldFinding, type Tolerance, verdict } from "../verdict";
+import { type Backup, backupText, type Standby, standbyText } from "../sites";
 import { nodeColumns } from "./node_columns";
 
-const SHOWN =
-  "columns=name,vhost,type,state,stuck,parked,limited_by,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate";
+const SHOWN = "columns=name,vhost,consumers,counts,messages_ready,messages_details.rate";
 
-/** The fastest-growing queues, and those whose state sorts first: crashed, down, minority. */
-function useWorst(): { growing: Queue[] | undefined; away: Queue[] | undefined } {
+/** The fastest-growing queues. */
+function useGrowing(): Queue[] | undefined {
   const scope = vhost.value ? path(vhost.value) : "";
-  const list = (sort: string) => `/queues${scope}?page=1&page_size=20&${sort}&${SHOWN}`;
-  const growing = useLive<Page<Queue>>(list("sort=messages_details.rate&sort_reverse=true"), 3000);
-  const away = useLive<Page<Queue>>(list("sort=state"), 3000);
-  return { growing: growing.data?.items, away: away.data?.items };
+  const order = "sort=messages_details.rate&sort_reverse=true";
+  return useLive<Page<Queue>>(`/queues${scope}?page=1&page_size=5&${order}&${SHOWN}`, 3000).data?.items;
 }
-
-const MOST = 8;
 
 interface Sites {
   backup: Backup | undefined;
@@ -54,84 +45,6 @@ function useSites(): Sites {
   const standby = useLive<Standby>(may("monitoring") ? "/standby" : null, 2000);
   const migration = useLive<Migration>(may("monitoring") ? "/migration" : null, 3000);
   return { backup: backup.data, standby: standby.data, migration: migration.data };
-}
-
-/** A line keeps its element while its figures change. Two names may differ only in their digits. */
-const keyOf = (one: Finding, at: number) => `${at} ${one.to.join("/")}`;
-
-function Findings({ found }: { found: Finding[] }) {
-  return (
-    <ul aria-live="polite">
-      {found.map((one, at) => (
-        <li key={keyOf(one, at)} class={one.outage ? "outage" : undefined}>
-          {one.text} {!missingTag(one.to) && <Link to={one.to}>{one.action}</Link>}
-        </li>
-      ))}
-    </ul>
-  );
-}
-
-function Verdict(props: {
-  nodes: Node[] | undefined;
-  queues: Queue[] | undefined;
-  gaps: Gaps | undefined;
-  held: HeldQueue[] | undefined;
-  sites: Sites;
-  /** Messages a second that reach no queue and are not returned to their publishers. */
-  dropped: number;
-}) {
-  const { nodes, queues, sites } = props;
-  const troubled = nodes && (props.gaps?.recovering || nodes.some((node) => !node.running));
-  const tolerance = useLive<Tolerance>(troubled ? "/fault-tolerance" : null);
-  const problems = useLive<Problem[]>(`/problems${vhost.value ? path(vhost.value) : ""}`, 3000);
-  if ((!nodes && may("monitoring")) || !queues) return <p class="verdict faint">Looking …</p>;
-  const found = [
-    ...(props.held ?? []).filter((one) => !vhost.value || one.vhost === vhost.value).map(heldFinding),
-    ...verdict(
-      nodes ?? [],
-      queues,
-      tolerance.data,
-      props.gaps?.unavailable_queues,
-      props.gaps?.recovering,
-      problemFindings(problems.data ?? []),
-    ),
-    ...siteFindings(sites.backup, sites.standby),
-    ...migrationFindings(sites.migration),
-  ].sort((a, b) => Number(b.outage ?? false) - Number(a.outage ?? false));
-  const outage = found[0]?.outage;
-  // Users who may not see the nodes hear of absent ones from the totals.
-  for (const name of nodes ? [] : (props.gaps?.absent_nodes ?? []))
-    found.push({ text: `${name} does not answer`, to: ["queues"], action: "open queues" });
-  if (props.dropped > 0)
-    found.push({
-      text: `${rate(props.dropped)} messages/s reach no queue and are dropped`,
-      to: ["exchanges"],
-      action: "open exchanges",
-    });
-  // A node of an earlier release behind the same load balancer does not have the route.
-  if (found.length === 0 && (problems.error ? problems.error.status !== 404 : !problems.data))
-    return (
-      <p class="verdict faint">
-        {problems.error ? `The cluster's health is unknown. ${problems.error.message}` : "Looking …"}
-      </p>
-    );
-  if (found.length === 0 && sites.standby?.role === "standby")
-    return <p class="verdict good">● This cluster is a standby. It refuses clients until it is promoted.</p>;
-  if (found.length === 0)
-    return <p class="verdict good">● All is well: every node answers, no alarm, no queue is stuck.</p>;
-  return (
-    <section class={`verdict ${outage ? "bad" : "warn"}`} aria-label="What needs you">
-      <h2>
-        {outage ? "✖ Outage:" : "▲"} {found.length} {found.length === 1 ? "thing needs" : "things need"} you
-      </h2>
-      <Findings found={found.slice(0, MOST)} />
-      {found.length > MOST && (
-        <Fold title={`and ${count(found.length - MOST)} more`}>
-          <Findings found={found.slice(MOST)} />
-        </Fold>
-      )}
-    </section>
-  );
 }
 
 /** Queued messages and message rates: of everything, or of one virtual host. */
@@ -187,7 +100,7 @@ function Objects(props: { totals: Totals }) {
 }
 
 function Growing(props: { queues: Queue[] | undefined }) {
-  const rows = (props.queues ?? []).filter((one) => (one.messages_details?.rate ?? 0) > 0).slice(0, 5);
+  const rows = (props.queues ?? []).filter((one) => (one.messages_details?.rate ?? 0) > 0);
   if (rows.length === 0) return null;
   return (
     <>
@@ -251,27 +164,18 @@ function PortsAndChurn() {
 
 export function Overview() {
   const nodes = useLive<Node[]>(may("monitoring") ? "/nodes" : null, 1000);
-  const { growing, away } = useWorst();
+  const growing = useGrowing();
   const sites = useSites();
   const all = useLive<Totals & Vhost>(
     `${vhost.value ? `/vhosts${path(vhost.value)}` : "/overview"}?${samplesQuery()}`,
     1000,
   );
-  const newest = useMoving(all.data?.message_stats, all.at, `${vhost.value} ${all.data?.absent_nodes}`);
-  const whole = useLive<Totals>(vhost.value ? "/overview?columns=held_queues" : null, 3000);
   return (
     <>
       <h1>
         Overview {vhost.value && <small>of {visible(vhost.value)}</small>} <RangeChoice />
       </h1>
-      <Verdict
-        nodes={nodes.data}
-        queues={growing && away && [...away, ...growing]}
-        gaps={all.data}
-        held={(vhost.value ? whole : all).data?.held_queues}
-        sites={sites}
-        dropped={newest("drop_unroutable") ?? 0}
-      />
+      <FullVerdict />
       {sites.backup?.last === null && sites.standby?.role === "primary" && (
         <p class="faint">
           This cluster has never been backed up. <code>rabbitmqctl backup create FILE</code> saves its

@@ -1,23 +1,38 @@
 /** The columns available in the list of queues. */
 
-import { bytes, count, duration, rate, readyCount, visible } from "../format";
+import { bytes, count, duration, NONE, rate, readyCount, visible } from "../format";
 import { type Queue, rateOf } from "../model";
 import { Link, queueTone, State } from "../parts/basics";
 import type { Column } from "../parts/table";
 import { Trend } from "../parts/trend";
-import { isHeldUp, lacksConsumer } from "../verdict";
+import { isAway, isHeldUp, lacksConsumer, lacksCopies } from "../verdict";
 
 function StateOf(props: { queue: Queue }) {
   const { queue } = props;
   const tone = queueTone(queue.state);
   if (tone !== "bad" && queue.held) return <State tone="warn">publishers held</State>;
   if (queue.state === "paused") return <State tone="warn">paused</State>;
+  if (tone !== "bad" && lacksCopies(queue)) return <State tone="warn">copy missing</State>;
   if (tone !== "bad" && lacksConsumer(queue) && (queue.messages ?? 0) > 0)
     return <State tone="warn">no consumer</State>;
   if (tone !== "bad" && queue.stuck) return <State tone="warn">stuck</State>;
   if (tone !== "bad" && queue.limited_by) return <State tone={tone}>{`at ${queue.limited_by}`}</State>;
   if (tone !== "bad" && isHeldUp(queue)) return <State tone="warn">held up</State>;
   return <State tone={tone}>{queue.state ?? "unknown"}</State>;
+}
+
+/** The copies on nodes that answer, out of all. A queue without members has one copy, which is down. */
+function Copies({ queue }: { queue: Queue }) {
+  const { members = [""], online = [] } = queue;
+  const missing = members.filter((name) => !online.includes(name));
+  return (
+    <span
+      class={missing.length ? "warn" : undefined}
+      title={missing.length ? `Missing: ${missing.join(", ")}` : ""}
+    >
+      {online.length} of {members.length}
+    </span>
+  );
 }
 
 interface QueueColumn extends Column<Queue> {
@@ -64,7 +79,25 @@ export const COLUMNS: QueueColumn[] = [
     width: "9em",
     narrow: "3.6em",
     needs:
-      "type,state,held,stuck,parked,limited_by,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate",
+      "type,state,members,online,held,stuck,parked,limited_by,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate",
+  },
+  {
+    id: "leader",
+    title: "Leader",
+    cell: (queue) => (isAway(queue) ? NONE : (queue.leader ?? queue.node)),
+    by: (queue) => queue.leader,
+    wide: true,
+    width: "8em",
+    clipped: true,
+    needs: "leader,node,state",
+  },
+  {
+    id: "copies",
+    title: "Copies",
+    cell: (queue) => <Copies queue={queue} />,
+    wide: true,
+    width: "4.5em",
+    needs: "members,online",
   },
   {
     id: "messages_ready",
@@ -134,25 +167,6 @@ export const COLUMNS: QueueColumn[] = [
     wide: true,
     width: "8.5em",
     needs: "messages_details",
-  },
-  {
-    id: "leader",
-    title: "Leader and copies",
-    cell: (queue) => (
-      <>
-        {queue.leader ?? queue.node}{" "}
-        {queue.members && queue.members.length > 1 && (
-          <small>
-            +{(queue.online?.length ?? queue.members.length) - 1} of {queue.members.length - 1}
-          </small>
-        )}
-      </>
-    ),
-    by: (queue) => queue.leader,
-    wide: true,
-    width: "13em",
-    needs: "leader,node,members,online",
-    extra: true,
   },
   {
     id: "message_bytes",

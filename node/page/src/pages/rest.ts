@@ -20,6 +20,7 @@ import type { PageProps } from "./props";
 import { QueuePage } from "./queue";
 import { Queues } from "./queues";
 import { Shovels } from "./shovels";
+import { Timeline } from "./timeline";
 import { UserPage } from "./user";
 import { Users } from "./users";
 import { Limits, VhostPage, Vhosts } from "./vhosts";
@@ -38,6 +39,7 @@ const pages: Record<string, Page[]> = {
   mqtt: [Mqtt],
   nodes: [Nodes, NodePage],
   balancing: [Balancing],
+  timeline: [Timeline],
   failovers: [Failovers],
   audit: [Audit],
   users: [Users, UserPage],

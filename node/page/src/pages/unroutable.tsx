@@ -9,17 +9,18 @@ interface UnroutableKey {
   time: number;
   node: string;
   vhost: string;
-  routing_key: string;
+  /** Null for a user who may not read it; so is `connection`. */
+  routing_key: string | null;
   count: number;
   outcome: string;
   user: string;
-  connection: string;
+  connection: string | null;
   /** Set for dead letters, which have no user. */
   queue: string;
 }
 
 function publisher(one: UnroutableKey) {
-  if (!one.queue) return `${visible(one.user)} on ${visible(one.connection)}`;
+  if (!one.queue) return visible(one.user) + (one.connection ? ` on ${visible(one.connection)}` : "");
   return (
     <>
       dead letters of <Link to={["queues", one.vhost, one.queue]}>{one.queue}</Link>
@@ -37,13 +38,20 @@ export function UnroutableKeys(props: { address: string }) {
         caption="Unroutable keys"
         columns={[
           { id: "last", title: "Last", cell: (one) => timeCell(one.time) },
-          { id: "unroutable", title: "Key", cell: (one) => visible(one.routing_key) || "(empty)" },
+          {
+            id: "unroutable",
+            title: "Key",
+            cell: (one) =>
+              one.routing_key === null ? "(needs read permission)" : visible(one.routing_key) || "(empty)",
+          },
           { id: "count", title: "Messages", cell: (one) => `${count(one.count)} ${one.outcome}` },
           { id: "publisher", title: "Publisher", cell: publisher },
           { id: "node", title: "Node", cell: (one) => one.node, wide: true },
         ]}
         rows={keys}
-        id={(one) => JSON.stringify([one.node, one.routing_key, one.user, one.queue, one.outcome])}
+        id={(one) =>
+          JSON.stringify([one.node, one.routing_key ?? keys.indexOf(one), one.user, one.queue, one.outcome])
+        }
         empty=""
       />
     </>

@@ -1,0 +1,130 @@
+/** The cluster's timeline: nodes that left and returned, alarms, failovers, moves and audited changes. */
+
+import { path } from "../api";
+import { useLive } from "../live";
+import { Link, Trouble, timeCell } from "../parts/basics";
+import { Table } from "../parts/table";
+import { refine, route, vhost } from "../router";
+
+interface TimelineEvent {
+  time: number;
+  kind: string;
+  vhost: string;
+  name: string;
+  text: string;
+}
+
+const SHOWN = 500;
+
+/** The API keeps the kinds that begin with the key. */
+const KINDS = {
+  "": "all events",
+  node_: "nodes",
+  alarm_: "alarms",
+  majority_: "lost majorities",
+  disc_: "hung discs",
+  failover: "failovers",
+  leader_: "moved leaders",
+  copy_: "moved copies",
+  audit: "audited changes",
+};
+
+const BAD = new Set(["node_lost", "majority_lost", "disc_hung"]);
+const WARN = new Set(["alarm_raised", "failover"]);
+const OF_QUEUES = /^(failover|leader_|copy_)/;
+
+function Choice(props: { name: string; label: string; type: "search" | "datetime-local" }) {
+  const shared = {
+    value: route.value.query.get(props.name) ?? "",
+    onInput: (event: { currentTarget: HTMLInputElement }) =>
+      refine({ [props.name]: event.currentTarget.value }),
+  };
+  if (props.type === "search")
+    return <input type="search" aria-label={props.label} placeholder={props.label} size={14} {...shared} />;
+  return (
+    <label>
+      {props.label} <input type="datetime-local" step={1} {...shared} />
+    </label>
+  );
+}
+
+/** The address has local times, and the API takes Unix milliseconds. */
+function question(view: URLSearchParams): URLSearchParams {
+  const asked = new URLSearchParams({ limit: String(SHOWN) });
+  for (const name of ["node", "queue", "kind", "text"])
+    if (view.get(name)) asked.set(name, view.get(name) ?? "");
+  for (const [name, rest] of [
+    ["since", 0],
+    ["until", 999],
+  ] as const) {
+    const ms = Date.parse(view.get(name) ?? "");
+    if (ms >= 0) asked.set(name, String(ms + rest));
+  }
+  return asked;
+}
+
+export function Timeline() {
+  const { query } = route.value;
+  const live = useLive<TimelineEvent[]>(
+    `/events${vhost.value ? path(vhost.value) : ""}?${question(query)}`,
+    2000,
+  );
+  return (
+    <>
+      <h1>Timeline</h1>
+      <p class="buttons">
+        <select
+          aria-label="Kind of event"
+          value={query.get("kind") ?? ""}
+          onChange={(event) => refine({ kind: event.currentTarget.value })}
+        >
+          {Object.entries(KINDS).map(([kind, title]) => (
+            <option key={kind} value={kind}>
+              {title}
+            </option>
+          ))}
+        </select>
+        <Choice name="node" label="Node name" type="search" />
+        <Choice name="queue" label="Queue name" type="search" />
+        <Choice name="text" label="Any text" type="search" />
+        <Choice name="since" label="From" type="datetime-local" />
+        <Choice name="until" label="Until" type="datetime-local" />
+      </p>
+      <Trouble error={live.error} at={live.at} />
+      <Table<TimelineEvent & { place: number }>
+        caption="Events"
+        columns={[
+          { id: "time", title: "Time", cell: (one) => timeCell(one.time), by: (one) => one.place },
+          {
+            id: "kind",
+            title: "Kind",
+            cell: (one) => (
+              <span class={`state ${BAD.has(one.kind) ? "bad" : WARN.has(one.kind) ? "warn" : ""}`}>
+                {one.kind.replaceAll("_", " ")}
+              </span>
+            ),
+            by: (one) => one.kind,
+            wide: true,
+          },
+          {
+            id: "text",
+            title: "Event",
+            cell: (one) => (
+              <>
+                {one.text}{" "}
+                {OF_QUEUES.test(one.kind) && <Link to={["queues", one.vhost, one.name]}>open queue</Link>}
+              </>
+            ),
+          },
+        ]}
+        rows={live.data?.map((one, place) => ({ ...one, place }))}
+        id={(one) => String(one.place)}
+        empty="The timeline has no such event."
+        standard="time"
+      />
+      {live.data?.length === SHOWN && (
+        <p class="faint">The list has the newest {SHOWN} matches. Narrow it to see earlier ones.</p>
+      )}
+    </>
+  );
+}
