@@ -300,6 +300,7 @@ actions:
     arguments: '`count`'
     result: '- ; deadline: timeout'
   cluster_status:
+    arguments: '`verdict` (adds the result of that method under this key)'
     result: §3.1; must also answer with the app stopped, from local state
   status:
     result: §3.2; must also answer with the app stopped
@@ -342,9 +343,21 @@ actions:
     result: '{"message"}, when the queue, or with `local` this node''s copy, is out of service; without `force`: conflict'
   scrub:
     result: 'rows {percent, bytes_read, bytes_total, faults} while it runs, then {"message"}; damage is left: unavailable'
+  verdict:
+    arguments: '`vhosts[]` (all if absent) `objects_only` (what the tag `management` may see)'
+    result: the schema `Verdict` in `routes.yaml`; it also answers with the app stopped
+  list_events:
+    arguments: '`since` `until` (ms) `about_node` `queue` `kind` `text` `limit` (200) `vhosts[]` `with_nodes` (events of
+      no virtual host too) `objects_only` (no audited changes of users, permissions or nodes)'
+    result: rows {time, kind, node, reporter, vhost, name, details, text}, the newest first; an audited change also has
+      action, user, address, via and client. It also answers with the app stopped
+  timeline_exchange:
+    arguments: '`progress` `for_origin`, and events as raw bytes; only nodes call it'
+    result: '{"origin","progress","more"}, and the events that the caller lacks as raw bytes'
   failover_history:
-    result: rows {time (ms), vhost, name, from, to, term, cause (`moved`, `died`, `silent`, `stalled`), unavailable_ms},
-      the newest first; `seen_by` names the node that tells it when `to` does not answer or was restarted
+    arguments: '`since` `vhosts[]` `has_timeline` (the asking member has the events already)'
+    result: rows {time (ms), vhost, name, from, to, term, cause (`moved`, `died`, `silent`, `stalled`), unavailable_ms}
+      from the timeline, the newest first
   check_if_metadata_store_initialized_with_data:
     result: '{"message"} or unavailable'
   check_if_any_deprecated_features_are_used:
@@ -398,8 +411,8 @@ actions:
     arguments: '`name` [`readers` `stored`]'
     result: rows of the `kind` `reader` or `stored`, and last one `range`
   list_audit_events:
-    arguments: '`text` `limit` `vhosts[]` `objects_only` (no users, permissions or nodes)'
-    result: rows {time, node, action, user, address, via, client, vhost, name, details} of the whole cluster, the
+    arguments: '`text` `limit` `vhosts[]` `objects_only` (no users, permissions or nodes) `has_timeline`'
+    result: rows {time, node, action, user, address, via, client, vhost, name, details} from the timeline, the
       newest first
   list_unroutable:
     arguments: '`exchange` `limit`'
@@ -407,8 +420,11 @@ actions:
   list_policy_ties:
     arguments: '`vhosts`'
     result: rows {kind, vhost, name, reason} of queues and exchanges, 20 at most for each kind; {kind, unnamed} counts the rest
+  list_problems:
+    arguments: as for `verdict`
+    result: the rows of `GET /api/problems`
   list_queue_problems:
-    arguments: '`vhosts`'
+    arguments: '`vhosts` `growing` (also the queues that grow)'
     result: rows {kind, vhost, name, reason}, 20 at most for each kind and node; {kind, unnamed} counts the rest
   list_stream_tracking:
     arguments: '`stream` [`all`, `offset` or `writer`]'
@@ -456,18 +472,19 @@ actions:
     result: rows {"keys","values"}
   reset_samples:
     result: '- ; rates and samples of this node begin anew'
-  browse_messages:
-    arguments: '`name` `from` (an id) `limit` (100) `text` `unacked` `truncate` and `payload_from` (bytes)'
+  browse_messages, search_messages:
+    arguments: '`name` `from` and `until` (ids) `limit` (100) `text` `unacked` `truncate` and `payload_from` (bytes) `within` (ms);
+      `newest` `offset` `time` need the second name, which a release before 0.8.0 refuses'
     result: 'rows {id, arrived_at, exchange, routing_key, properties, payload_bytes, payload, payload_encoding,
-      redelivered, delivery_count}, of unacknowledged ones `holder` {channel, consumer_tag, user}; {"next"}: the
-      id to go on from, null at the end. Nothing is taken or marked'
+      redelivered, delivery_count}, of unacknowledged ones `holder` {channel, consumer_tag, user}; {"next","until","examined","left","unread"}
+      as in the schema `MessagePage` in `routes.yaml`. Nothing is taken or marked'
   list_message_groups:
     arguments: '`name` `limit` (20) `oldest` `both`'
     result: rows of the schema `MessageGroup` in `routes.yaml`; a result of the schema `MessageGroups`, which has
       the lists only with `both`, in the place of the rows
   move_messages:
     arguments: '`name` `target` (a queue of the vhost; "" = they are dropped), and `ids`[] or `all` (with `from`
-      and `until` of the answer before)'
+      and `until` of the answer before); `refuse_drops` refuses a target whose length limit drops messages'
     result: '{"moved","missing","more","at","from","until"}; a message leaves once the target has it'
   migrate:
     arguments: '`name` (the step or `plan_back`; `_gradual` is appended for that option, and then `_vhost` if `vhost`
@@ -491,7 +508,7 @@ actions:
   list_shovels:
     result: 'rows {name, vhost, type, state (`starting`, `running`, `blocked`, `terminated`), termination_reason,
       source, source_protocol, source_address, source_queue or source_exchange and source_exchange_key, destination
-      and the same of it, forwarded, pending, refused, last_changed, node}; remaining: of those that end; warning:
+      and the same of it, forwarded, pending, refused, last_changed, node}; remaining: of those that end; atomic: whether it moves its messages in commits; warning:
       of those that do not verify a certificate'
   list_retained_messages:
     arguments: '[`filter` `after` `limit`]'

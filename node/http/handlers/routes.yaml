@@ -16,9 +16,14 @@ handlers:
     get_backup: {summary: Describes the last complete backup}
     get_migration: {summary: "Shows the progress of a migration from RabbitMQ, or its final account"}
     get_standby: {summary: Shows the cluster's role and the state of the link to its standby}
+    get_verdict: {summary: Judges the cluster's health, returns: Verdict}
+    list_events:
+      summary: Lists the cluster's timeline, newest first
+      returns: list
+      query: [since, until, node, queue, kind, text, limit]
     list_failovers: {summary: "Lists leader changes, newest first", returns: list, query: [since]}
     get_problems: {summary: "Counts the queues, shovels, links and limits that need attention", returns: list}
-    list_audit_events: {summary: "Lists the recent audit events of all nodes, newest first", returns: list, query: [limit, text]}
+    list_audit_events: {summary: "Lists the audited changes in the timeline, newest first", returns: list, query: [limit, text]}
     search: {summary: Finds objects of all kinds by a part of their name, query: [q]}
     live: {summary: Sends a view every second as server-sent events, returns: events, query: [view]}
     reset_samples: {summary: Resets rates and samples}
@@ -197,7 +202,7 @@ handlers:
     browse_messages:
       summary: Shows a queue's messages without delivering them
       returns: MessagePage
-      query: [from, limit, text, state, truncate, payload_from]
+      query: [from, until, limit, text, newest, offset, time, within, state, truncate, payload_from]
     list_message_groups:
       summary: Lists a queue's keys with the most and with the oldest waiting messages, 20 of each by default and at most 100
       returns: MessageGroups
@@ -362,7 +367,7 @@ query:
   if-unused: boolean. Refuses to delete a queue that has consumers, or an exchange that has bindings.
   ignore_descriptor_limit: boolean. Passes on a node that has no file descriptors left for new clients.
   key: string. The routing key.
-  limit: integer. The number of rows, at most 1,000. The default is 100 messages or 200 audit events.
+  limit: integer. The number of rows, at most 1,000. The default is 100 messages or 200 events. `/events` allows 4,000.
   memory: boolean. Adds the parts of the node's memory.
   message_id: string. Keeps the delayed messages that have exactly this id.
   offline: boolean. Omits the sessions of connected clients.
@@ -371,8 +376,16 @@ query:
   queue: string. The name of a queue. The parameter may be repeated.
   retained: string. An MQTT topic filter whose retained messages are meant. The parameter may be repeated.
   since: integer. The earliest time, in Unix milliseconds.
+  until: string. For events, the latest time in Unix milliseconds. For messages, the value of `until` in the previous page of a search.
+  node: string. Keeps the events that concern this node.
+  queue: string. Keeps the events that concern the queues with this name.
+  kind: string. Keeps the events whose kind begins with this text.
+  newest: boolean. Lists the messages backward, beginning with the newest one or at the given place.
+  offset: integer. The offset in a stream at which to begin.
+  time: integer. The time of arrival in a stream at which to begin, in Unix milliseconds.
+  within: integer. The milliseconds after which a search answers with what it has found, at most 5,000.
   state: ready|unacked. Selects the messages that wait, or those that clients hold.
-  text: string. Searches an audit event, or a message's routing key, properties and first 64 KiB of payload.
+  text: string. Searches an event, or a message's routing key, properties and payload.
   truncate: integer. The number of payload bytes to return, at most 128 KiB.
   view: required string. `overview`, `nodes`, `queues`, `queues/{vhost}` or `queue/{vhost}/{name}`.
   X-Reason: string. A header with the reason that the client is given.
@@ -473,6 +486,7 @@ objects:
     password: required string. The user's password.
   Message:
     id: string. The message's id in its queue, when the queue is browsed.
+    offset: integer. The message's offset, when a stream is browsed.
     exchange: required string. The exchange that the message was published to.
     routing_key: required string. The routing key.
     redelivered: required boolean. The message has been delivered before.
@@ -504,8 +518,31 @@ objects:
     look_ahead_full: required boolean. The unexamined messages wait until others have left.
     warnings: required array of string. The reasons why the lists are incomplete.
   MessagePage:
-    messages: required array of Message. The messages, oldest first.
+    messages: required array of Message. The messages, oldest first unless `newest` is given.
     next: required nullable string. The value of `from` for the next page, or null at the end.
+    until: nullable string. The value of `until` for the next page of a search, which lets it ignore later messages.
+    examined: integer. The number of messages that this request has examined. It and the next two fields are absent if the leader runs a release before 0.8.0.
+    left: integer. The greatest number of messages that may remain.
+    unread: object. The numbers of messages that were not searched in full, by the reasons other_compression, damaged and too_large.
+    error: string. The reason for which the listing has ended early.
+  Verdict:
+    level: required good|unknown|warning|outage. It is `unknown` if nothing was found, but a part of the check has failed.
+    text: required string. The verdict in a few words.
+    can_lose: required nullable integer. The number of further nodes that may fail without an outage.
+    fault_tolerance: required nullable string. The explanation of that number.
+    findings: required array of Finding. The things that need attention, the most urgent first.
+    unexamined: required array of string. The parts of the cluster that the verdict does not cover.
+    node: required string. The node that has judged.
+    time: required integer. The time of the verdict, in Unix milliseconds.
+  Finding:
+    level: required warning|outage. In an outage, some clients are not served.
+    kind: required string. The kind of finding.
+    about: required string. The kind of object to look at, such as queue or node.
+    text: required string. The finding as a sentence.
+    vhost: string. The virtual host of the object.
+    name: string. The name of the object, if the finding concerns only one.
+    advice: string. The next step.
+    last_resort: string. The commands that continue without the missing nodes, and may lose messages.
   Alteration:
     type: string. The new type, which is classic or quorum.
     set: object. The arguments to add or replace.
