@@ -170,6 +170,7 @@ async function widest(url, pictures) {
       vhost: "/",
       type: "quorum",
       state: "running",
+      leader: "rabbit@n1.nodes.warren.svc.cluster.local",
       limited_by: "max-delivery-rate",
       consumers: 1200,
       messages_ready: 123_456_789,

@@ -21,6 +21,11 @@ function StateOf(props: { queue: Queue }) {
   return <State tone={tone}>{queue.state ?? "unknown"}</State>;
 }
 
+/** The names of nodes differ at their ends, so only the host's domain is left out. */
+function ShortNodeName({ name }: { name: string }) {
+  return <span title={name}>{name.replace(/(@[^.]*[a-z][^.]*)\..*/i, "$1")}</span>;
+}
+
 /** The copies on nodes that answer, out of all. A queue without members has one copy, which is down. */
 function Copies({ queue }: { queue: Queue }) {
   const { members = [""], online = [] } = queue;
@@ -84,11 +89,10 @@ export const COLUMNS: QueueColumn[] = [
   {
     id: "leader",
     title: "Leader",
-    cell: (queue) => (isAway(queue) ? NONE : (queue.leader ?? queue.node)),
+    cell: (queue) => (isAway(queue) ? NONE : <ShortNodeName name={queue.leader ?? queue.node ?? ""} />),
     by: (queue) => queue.leader,
     wide: true,
     width: "8em",
-    clipped: true,
     needs: "leader,node,state",
   },
   {
