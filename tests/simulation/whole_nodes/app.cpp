@@ -98,7 +98,9 @@ void App::prepare_for_clients(lifecycle::Completion done) {
     if (client_ && !machine_.site.is_idle) client_->publish();
     want_turn();
   });
-  done({});
+  if (!machine_.site.make_service) return done({});
+  service_ = machine_.site.make_service(*this);
+  service_->start([done = std::move(done)] { done({}); });
 }
 
 Result<void> App::open_ports() {

@@ -20,6 +20,7 @@ class App final : private server::NodeShell {
   void on_frame(raft::NodeId peer, Lane lane, const std::shared_ptr<const std::string>& frame);
   void on_stream(raft::NodeId peer, bool is_up);
 
+  Machine& machine() const { return machine_; }
   ProcessLoop& loop() { return loop_; }
   broker::Broker& broker() const { return core_->broker(); }
   server::MetadataGroup& group() const { return core_->group(); }
@@ -29,6 +30,8 @@ class App final : private server::NodeShell {
   server::Balancing& balancing() const { return core_->balancing(); }
   /// Null while the node takes no clients.
   Client* client() const { return client_.get(); }
+  /// Null until the queues run, and in a site without services.
+  AppService* service() const { return service_.get(); }
 
   Millis wall_ms() const { return loop_.wall_ms(); }
   Millis steady_ms() const { return loop_.steady_ms(); }
@@ -68,6 +71,7 @@ class App final : private server::NodeShell {
   std::unique_ptr<Pages> pages_;
   std::unique_ptr<server::NodeCore> core_;
   std::unique_ptr<Client> client_;
+  std::unique_ptr<AppService> service_;
 };
 
 }  // namespace warren::simulation::whole_nodes

@@ -15,12 +15,12 @@ void Processor::run(std::function<void()> work) {
   });
 }
 
-void ProcessLoop::after(Millis delay, std::function<void()> work) {
+void ProcessLoop::after_micros(Micros delay, std::function<void()> work) {
   constexpr Micros kDispatch = 10;  // Time passes also for work that posts itself again.
   auto while_alive = [life = life(), work = std::move(work)] {
     if (!life.expired()) work();
   };
-  world_.after(delay * 1000 + kDispatch,
+  world_.after(delay + kDispatch,
                [&processor = processor_, task = std::move(while_alive)]() mutable {
                  processor.run(std::move(task));
                });

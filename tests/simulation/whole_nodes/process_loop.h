@@ -40,7 +40,10 @@ class ProcessLoop final : public Scheduler {
   Millis wall_ms() const override { return clock_.wall_ms(); }
   const Clock& exact_clock() const override { return clock_; }
   void defer(std::function<void()> work) override { after(0, std::move(work)); }
-  void after(Millis delay, std::function<void()> work) override;
+  void after(Millis delay, std::function<void()> work) override {
+    after_micros(delay * 1000, std::move(work));
+  }
+  void after_micros(Micros delay, std::function<void()> work);
   void want_turn() override;
   void every(Millis period, const std::function<void()>& work);
   /// Expires with this loop.

@@ -9,7 +9,8 @@ namespace warren::simulation::whole_nodes {
 Machine::Machine(Site& site, int slot)
     : site(site),
       slot(slot),
-      name(fmt::format("rabbit@h{}", slot)),
+      host(site.name + std::to_string(slot)),
+      name("rabbit@" + host),
       processor(site.world),
       disc(site.world, StoreKind::rows) {
   state_file.node_id = site.new_id();
@@ -48,11 +49,12 @@ bool Machine::enabled(LogLevel level, LogArea) const {
 }
 
 void Machine::write(LogLevel, LogArea, std::string_view line) {
-  site.world.trace("h{}: {}", slot, line);
+  site.world.trace("{}: {}", host, line);
 }
 
-Site::Site(World& world, int size)
+Site::Site(World& world, int size, std::string name)
     : world(world),
+      name(std::move(name)),
       network(world,
               [this](int to, const std::shared_ptr<const Packet>& packet) {
                 enter(to, [packet](Process& process) {
@@ -83,10 +85,11 @@ Machine* Site::find(raft::NodeId id) const {
   return nullptr;
 }
 
-/// The ids are small numbers, which keeps a trace readable.
+/// The ids are small numbers, which keeps a trace readable. The site's initial is part of them.
 std::string Site::new_id() {
   std::string id(membership::kIdBytes, '\0');
   ++ids_;
+  id[5] = static_cast<char>(name.front() ^ 'h');  // 0 for the usual name
   id[6] = static_cast<char>(ids_ >> 8);
   id[7] = static_cast<char>(ids_);
   return id;

@@ -13,6 +13,7 @@
 #include "node/config/protection_settings.h"
 #include "node/config/settings.h"
 #include "node/queues/queue/options.h"
+#include "tests/simulation/whole_nodes/app_service.h"
 #include "tests/simulation/whole_nodes/client.h"
 #include "tests/simulation/whole_nodes/client_connections.h"
 #include "tests/simulation/whole_nodes/process_loop.h"
@@ -48,7 +49,7 @@ struct Machine final : Logger {
 
   Site& site;
   const int slot;
-  const std::string name;
+  const std::string host, name;
   membership::NodeType type;
   std::string zone;
   Processor processor;
@@ -65,7 +66,8 @@ using Machines = std::vector<Machine*>;
 
 class Site {
  public:
-  Site(World& world, int size);
+  /// The hosts are `name` followed by their slots. The sites of one world need different initials.
+  Site(World& world, int size, std::string name = "h");
   ~Site();
 
   /// All machines, or those that `filter` accepts.
@@ -89,6 +91,7 @@ class Site {
   void heal();
 
   World& world;
+  const std::string name;
   Network network;
   History history;
   Processor client_processor{world};  ///< It outlives the timers of clients that have ended.
@@ -101,6 +104,7 @@ class Site {
   std::function<void(broker::QueueOptions&)> adjust_queues;
   bool is_idle{false};                      ///< The nodes' own clients publish nothing.
   ClientConnections* connections{nullptr};  ///< null unless a world has set it
+  std::function<std::unique_ptr<AppService>(App&)> make_service;  ///< may be empty
 
  private:
   Lanes::Events lane_events();
