@@ -75,7 +75,7 @@ void Device::retain() {
   };
 }
 
-void Device::check(const Site& site) const {
+void Device::check(const Cluster& site) const {
   if (retained_.empty()) throw Violation{"liveness", name_ + " has never published"};
   std::set<std::string> missing = binding_keys_;
   for (const metadata::BindingDef& binding : site.catalogue().bindings_to("/", queue(), true))

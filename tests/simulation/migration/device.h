@@ -20,9 +20,9 @@ class Device final : public RoamingClient {
       : RoamingClient(world, Port::mqtt, id), history_(history) {}
 
   std::string queue() const { return "mqtt-subscription-" + name_ + "qos1"; }
-  std::string retained_topic(const Site& site) const { return name_ + "/" + site.name; }
+  std::string retained_topic(const Cluster& site) const { return name_ + "/" + site.name; }
   /// Throws a Violation unless the broker has its subscriptions and its last retained messages.
-  void check(const Site& site) const;
+  void check(const Cluster& site) const;
 
  private:
   void begin_session() override;

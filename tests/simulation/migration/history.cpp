@@ -7,12 +7,12 @@
 
 namespace warren::simulation::sites {
 
-std::size_t History::note_published(const std::string& queue, const Site& site) {
+std::size_t History::note_published(const std::string& queue, const Cluster& site) {
   messages_.push_back({queue, &site});
   return messages_.size() - 1;
 }
 
-void History::note_consumed(std::size_t message, const Site& site) {
+void History::note_consumed(std::size_t message, const Cluster& site) {
   messages_[message].consumed.emplace_back(&site, site.world.now());
 }
 
@@ -23,7 +23,7 @@ Route History::route_of(std::size_t message) const {
   return message % 3 == 0 ? Route{"", queue} : Route{"work", key};
 }
 
-std::size_t History::identify(const Site& site, const std::string& queue, std::string_view body,
+std::size_t History::identify(const Cluster& site, const std::string& queue, std::string_view body,
                               const Route& found) const {
   const std::size_t message = std::stoul(std::string(body));
   const Route route = route_of(message);
@@ -40,7 +40,8 @@ std::size_t History::identify(const Site& site, const std::string& queue, std::s
 bool History::read_queues() {
   contents_.clear();
   for (Message& message : messages_) message.queued = 0;
-  for (Site* site : {&old_, &here_})
+  if (!old_.is_up() || !here_.is_up()) return false;
+  for (Cluster* site : {&old_, &here_})
     for (const auto& entry : site->catalogue().find_vhost("/")->queues) {
       if (entry.second->exclusive || entry.first == kStream) continue;
       const std::string& queue = entry.first;
@@ -66,14 +67,14 @@ void History::check_nothing_lost() const {
                       fmt::format("{} has lost message {}", message.queue, number)};
 }
 
-void History::check_empty(const Site& site) const {
+void History::check_empty(const Cluster& site) const {
   for (const auto& [queue, contents] : contents_.at(&site))
     if (!contents.empty())
       throw Violation{"nothing-is-left",
                       fmt::format("{} has {} messages in {}", site.name, contents.size(), queue)};
 }
 
-void History::check_order(const Site& site, const std::string& queue) const {
+void History::check_order(const Cluster& site, const std::string& queue) const {
   if (!std::ranges::is_sorted(contents_.at(&site).at(queue)))
     throw Violation{"order-is-kept", fmt::format("{} is out of order on {}", queue, site.name)};
 }
@@ -86,7 +87,7 @@ std::uint64_t History::loaded_into(const std::string& queue) const {
     questions.push_back(boost::json::object{{"uid", here_.catalogue().find_queue("/", queue)->uid},
                                             {"source", source}});
   std::optional<std::uint64_t> loaded;
-  call_contents(here_.nodes.front(), "load_contents", request,
+  call_contents(here_, *here_.apps().at(0), "load_contents", request,
                 [&loaded](const Result<migration::Body>& answer) {
                   std::uint64_t sum = 0;
                   for (const auto& row : migration::array_in(answer->fields, "queues"))
@@ -116,7 +117,7 @@ void History::check_moved(const boost::json::object& account,
     throw Violation{"moved-is-exact", "the total is not the sum of the queues"};
 }
 
-bool History::was_calm(const Site& site, Micros at) const {
+bool History::was_calm(const Cluster& site, Micros at) const {
   constexpr Micros kRecovery = 5'000'000, kAcknowledgement = 1'500'000;
   const std::set<Micros>& times = disturbances_.at(&site);
   return times.lower_bound(at - kRecovery) == times.lower_bound(at + kAcknowledgement);

@@ -1,5 +1,5 @@
 #pragma once
-// A simulated node as the environment of a migration, with the shipped driver.
+// A whole node as the environment of a migration, with the shipped driver.
 
 #include "node/migration/steps/driver.h"
 #include "tests/simulation/migration/history.h"
@@ -11,7 +11,7 @@ namespace warren::simulation::sites {
 /// proposals and loads may still take effect.
 class LeaderEnv final : public migration::Env {
  public:
-  LeaderEnv(ClusterNode& node, Listener& here, Listener& old, History& history)
+  LeaderEnv(App& node, Listener& here, Listener& old, History& history)
       : node_(node), here_(here), old_(old), history_(history) {}
   ~LeaderEnv() override { driver_.reset(); }
 
@@ -19,8 +19,8 @@ class LeaderEnv final : public migration::Env {
 
   Millis steady_ms() const override { return node_.steady_ms(); }
   Millis wall_ms() const override { return node_.wall_ms(); }
-  const metadata::Catalogue& catalogue() const override { return node_.broker->catalogue(); }
-  Logger& log() override { return node_.log(); }
+  const metadata::Catalogue& catalogue() const override { return node_.broker().catalogue(); }
+  Logger& log() override { return node_.machine(); }
   void propose(std::vector<metadata::Command> commands, Proposed done) override;
   void call(const std::string& method, migration::Body request, migration::Reply reply) override;
   void in_slices(std::function<bool()> step) override;
@@ -30,7 +30,7 @@ class LeaderEnv final : public migration::Env {
   void in_background(std::function<std::function<void()>()> work) override;
   broker::QueueSettings settings_of(const metadata::QueueDef& queue) override;
   migration::Capacity capacity() override { return {{}, 1 << 30, 1 << 20, 1 << 20}; }
-  std::uint64_t random() override { return node_.site.world.prng.next(); }
+  std::uint64_t random() override { return here_.site.world.prng.next(); }
 
   /// Some loads, proposals and requests fail although they take effect.
   bool loses_answers{false};
@@ -38,13 +38,15 @@ class LeaderEnv final : public migration::Env {
  private:
   bool loses_answer() { return loses_answers && random() % 5 == 0; }
   void soon(std::function<void()> work);
-  ClusterNode& old_node(std::string_view host);
+  const Machine& old_node(std::string_view host) const;
   void load(const std::string& method, const migration::Body& request,
             const migration::Reply& reply);
   void load_session(const boost::json::object& args, const migration::Reply& reply);
+  void request_change(App& server, const outbound::HttpRequest& request,
+                      const outbound::HttpDone& done);
   void import_definitions(const boost::json::object& args, const migration::Reply& reply);
 
-  ClusterNode& node_;
+  App& node_;
   Listener &here_, &old_;
   History& history_;
   migration::Lifetime lifetime_;

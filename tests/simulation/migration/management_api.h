@@ -1,6 +1,7 @@
 #pragma once
 // A model of RabbitMQ's HTTP API over a simulated cluster. It has no statistics.
 
+#include <functional>
 #include <string_view>
 
 #include "node/outbound/http.h"
@@ -8,11 +9,14 @@
 
 namespace warren::simulation::sites {
 
-/// Imports a document of definitions at once. Returns false if it is refused.
-bool import_into(Site& site, std::string_view document);
+/// Runs the world until the cluster has imported or refused a document of definitions.
+bool import_into(Cluster& site, std::string_view document);
 
-/// The answer of `node`, which is running. An unknown path gets the status 404.
-outbound::HttpResponse serve_api(const Listener& listener, const ClusterNode& node,
-                                 const outbound::HttpRequest& request);
+/// Answers a GET request from the node's own catalogue. An unknown path gets the status 404.
+outbound::HttpResponse read_api(const Listener& listener, const App& node,
+                                const outbound::HttpRequest& request);
+/// Carries out any other request. `answer` gets the status, perhaps at once or while the node ends.
+void change_through_api(App& node, const outbound::HttpRequest& request,
+                        const std::function<void(int)>& answer);
 
 }  // namespace warren::simulation::sites

@@ -39,7 +39,8 @@ class MigrationRun {
         prng_(world.prng),
         brokers_(world, seed % 3 == 1 ? 1 : 3, seed % 5 == 2 ? 1 : 3,
                  kMixes[seed % std::size(kMixes)]) {
-    for (Site* site : {&old_.site, &new_.site})
+    brokers_.install();
+    for (Cluster* site : {&old_.site, &new_.site})
       EXPECT_TRUE(import_into(*site, R"({
           "users": [{"name": "guest", "password": "guest", "tags": "administrator"}],
           "permissions": [{"user": "guest", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]})"));
@@ -89,7 +90,8 @@ class MigrationRun {
 
   // ---- the applications
 
-  static void declare(Site& site, const char* queue, const char* type, bool auto_delete = false) {
+  static void declare(Cluster& site, const char* queue, const char* type,
+                      bool auto_delete = false) {
     EXPECT_TRUE(import_into(site, fmt::format(R"({{
         "exchanges": [{{"vhost": "/", "name": "work", "type": "topic", "durable": true}}],
         "queues": [{{"vhost": "/", "name": "{0}", "durable": true, "auto_delete": {2},
@@ -105,7 +107,7 @@ class MigrationRun {
     return static_cast<Kind&>(*applications_.back());
   }
 
-  void add_busy_queue(Site& site, const char* queue, const char* type) {
+  void add_busy_queue(Cluster& site, const char* queue, const char* type) {
     declare(site, queue, type);
     for (const Role role : {Role::publisher, Role::consumer, Role::consumer})
       add_application<Application>(&site == &old_.site ? old_ : new_, role, queue);
@@ -181,7 +183,7 @@ class MigrationRun {
     const json::object options{{"stream_names", migration::to_json_array({NamedPublisher::kName})},
                                {"retained_topics", sleeper_.retained_topic(old_.site) + "\n" +
                                                        sensor_->retained_topic(old_.site)}};
-    const json::object args{{"addresses", migration::to_json_array({"old1"})},
+    const json::object args{{"addresses", migration::to_json_array({"old0"})},
                             {"username", "guest"},
                             {"password", "guest"},
                             {"options", options}};
@@ -222,7 +224,7 @@ class MigrationRun {
     check_end(new_.site, old_.site);
   }
 
-  void check_end(const Site& emptied, const Site& filled) {
+  void check_end(const Cluster& emptied, const Cluster& filled) {
     brokers_.disturb_for(0);
     pass(2 * kSecond);
     rest(3 * kSecond);

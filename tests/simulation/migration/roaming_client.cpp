@@ -27,10 +27,8 @@ void RoamingClient::act() {
   Prng& prng = world_.prng;
   world_.after(prng.between(1'000, 300'000), [this] { act(); });
   if (has_failed_) disconnect();
-  if (listener_ != nullptr && !link_) {
-    auto& nodes = listener_->site.nodes;
-    link_ = listener_->connect(*this, nullptr, nodes[prng.below(nodes.size())], port_);
-  }
+  if (listener_ != nullptr && !link_)
+    link_ = listener_->connect(*this, nullptr, listener_->site.any_machine(), port_);
   if (!has_session_) return;
   work();
   flush();

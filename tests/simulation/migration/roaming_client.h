@@ -27,7 +27,7 @@ class RoamingClient : private server::LinkUser {
 
   bool has_session() const { return has_session_; }
   /// Requires: has_session().
-  const Site& site() const { return listener_->site; }
+  const Cluster& site() const { return listener_->site; }
   void fail() { has_failed_ = true; }
 
   World& world_;

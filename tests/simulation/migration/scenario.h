@@ -17,6 +17,7 @@ namespace warren::simulation::sites {
 class MigrationScenario : public ::testing::Test {
  protected:
   MigrationScenario() {
+    brokers_.install();
     for (Listener* side : {&old_, &new_}) {
       set_user(*side, "guest", "guest");
       permit(*side, "guest", "/");
@@ -91,7 +92,7 @@ class MigrationScenario : public ::testing::Test {
   /// Returns the answer as JSON, or "refused: " and the reason. The step gets time to take effect.
   std::string attempt(const std::string& step, const std::string& vhost = "",
                       const std::vector<std::string>& queues = {}) {
-    boost::json::object args{{"addresses", migration::to_json_array({"old1"})},
+    boost::json::object args{{"addresses", migration::to_json_array({"old0"})},
                              {"username", "guest"},
                              {"password", "guest"}};
     args["queues"] = migration::to_json_array(queues);

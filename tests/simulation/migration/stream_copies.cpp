@@ -10,7 +10,7 @@ namespace warren::simulation::sites {
 
 bool StreamCopies::read() {
   copies_.clear();
-  for (Site* site : {&old_, &here_}) {
+  for (Cluster* site : {&old_, &here_}) {
     const auto visit = [&copy = copies_[site]](broker::Position position,
                                                const broker::MessageView& record) {
       const auto add = [&](const broker::MessageView& message) {
@@ -27,7 +27,7 @@ bool StreamCopies::read() {
   return true;
 }
 
-std::uint64_t StreamCopies::check(const boost::json::object& account, const Site& filled,
+std::uint64_t StreamCopies::check(const boost::json::object& account, const Cluster& filled,
                                   bool may_duplicate) {
   boost::json::object row;
   for (const auto& item : migration::array_in(account, "queues"))
@@ -43,7 +43,7 @@ std::uint64_t StreamCopies::check(const boost::json::object& account, const Site
   return reported;
 }
 
-void StreamCopies::check_messages(const Site& site, std::uint64_t duplicates_max) const {
+void StreamCopies::check_messages(const Cluster& site, std::uint64_t duplicates_max) const {
   std::set<std::size_t> found;
   for (const auto& [offset, message] : copies_.at(&site)) found.insert(message);
   for (const std::size_t message : history_.confirmed_in(kStream))
@@ -72,7 +72,7 @@ void StreamCopies::check_offsets(const boost::json::object& account) const {
       throw Violation{"offsets-are-kept", fmt::format("the copies differ at offset {}", offset)};
 }
 
-void StreamCopies::check_prefix(const Site& site, const StreamMessages& seen,
+void StreamCopies::check_prefix(const Cluster& site, const StreamMessages& seen,
                                 const char* invariant) const {
   if (const auto at = std::ranges::mismatch(seen, copies_.at(&site)).in1; at != seen.end())
     throw Violation{invariant, fmt::format("message {} at offset {} is not the next one on {}",

@@ -1,20 +1,63 @@
 #include "tests/simulation/migration/two_brokers.h"
 
+#include <memory>
+
 namespace warren::simulation::sites {
+
+/// It ends the sockets with its node. In the new cluster it also runs the migration, in the place
+/// of server::MigrationService. Unlike that class, it lets a deposed leader go on, as after a
+/// pause.
+class TwoBrokers::Service final : public whole_nodes::AppService {
+ public:
+  Service(TwoBrokers& brokers, Cluster& site, App& app)
+      : brokers_(brokers), site_(site), app_(app) {}
+  ~Service() override {
+    brokers_.old_port.note_stop(app_.machine());
+    brokers_.new_port.note_stop(app_.machine());
+    brokers_.history.note_disturbed(site_);
+  }
+
+  void start(std::function<void()> done) override {
+    if (&site_ == &brokers_.new_site) app_.loop().every(50, [this] { run_migration(); });
+    done();
+  }
+  migration::Driver* driver() const { return env_ ? &env_->driver() : nullptr; }
+
+ private:
+  void run_migration() {
+    World& world = site_.world;
+    if (app_.machine().app() != nullptr && app_.group().leads()) {
+      ends_at_ = world.now() + world.prng.between(0, 2'000'000);
+      if (!env_) {
+        world.trace("{} begins to lead", app_.machine().host);
+        env_ = std::make_unique<LeaderEnv>(app_, brokers_.new_port, brokers_.old_port,
+                                           brokers_.history);
+      }
+    } else if (env_ && world.now() >= ends_at_) {
+      world.trace("{} notices that it was deposed", app_.machine().host);
+      env_.reset();
+    }
+    if (!env_) return;
+    env_->loses_answers = brokers_.faults.answers && world.now() < brokers_.calm_at_;
+    env_->driver().tick();
+  }
+
+  TwoBrokers& brokers_;
+  Cluster& site_;
+  App& app_;
+  std::unique_ptr<LeaderEnv> env_;
+  Micros ends_at_{0};  ///< a deposed leader runs until then
+};
 
 TwoBrokers::TwoBrokers(World& world, int old_nodes, int new_nodes, FaultMix mix)
     : faults(mix),
       old_site(world, "old", old_nodes),
       new_site(world, "new", new_nodes),
       world_(world) {
-  old_site.on_stop = new_site.on_stop = [this](ClusterNode& node, bool silent) {
-    old_port.note_stop(node, silent);
-    new_port.note_stop(node, silent);
-    leads_.erase(&node);
-    history.note_disturbed(node.site);
-  };
-  tick();
-  strike();
+  for (Cluster* site : {&old_site, &new_site})
+    site->make_service = [this, site](App& app) {
+      return std::make_unique<Service>(*this, *site, app);
+    };
 }
 
 TwoBrokers::~TwoBrokers() {
@@ -22,36 +65,25 @@ TwoBrokers::~TwoBrokers() {
   old_site.stop_all();
 }
 
-migration::Driver* TwoBrokers::driver() {
-  const auto lead = leads_.find(new_site.leader());
-  return lead == leads_.end() || !lead->second.env ? nullptr : &lead->second.env->driver();
+void TwoBrokers::install() {
+  old_site.install();
+  new_site.install();
+  tick();
+  strike();
+}
+
+migration::Driver* TwoBrokers::driver() const {
+  const App* leader = new_site.leader();
+  return leader == nullptr ? nullptr : static_cast<Service*>(leader->service())->driver();
 }
 
 void TwoBrokers::tick() {
   world_.after(50'000, [this] { tick(); });
-  for (Site* site : {&old_site, &new_site}) {
+  for (Cluster* site : {&old_site, &new_site}) {
     if (world_.now() >= calm_at_) site->start_all();
-    for (const ClusterNode& node : site->nodes)
-      if (!site->has_majority(node)) history.note_disturbed(*site);
+    for (const Machine* machine : site->machines())
+      if (!site->reaches(site->machine(0), *machine)) history.note_disturbed(*site);
   }
-  for (ClusterNode& node : new_site.nodes) node.run([&] { run_migration(node); });
-}
-
-void TwoBrokers::run_migration(ClusterNode& node) {
-  Lead& lead = leads_[&node];
-  if (new_site.leader() == &node) {
-    lead.ends_at = world_.now() + world_.prng.between(0, 2'000'000);
-    if (!lead.env) {
-      world_.trace("{} begins to lead", node.name);
-      lead.env = std::make_unique<LeaderEnv>(node, new_port, old_port, history);
-    }
-  } else if (lead.env && world_.now() >= lead.ends_at) {
-    world_.trace("{} notices that it was deposed", node.name);
-    lead.env.reset();
-  }
-  if (!lead.env) return;
-  lead.env->loses_answers = faults.answers && world_.now() < calm_at_;
-  lead.env->driver().tick();
 }
 
 void TwoBrokers::strike() {
@@ -68,23 +100,19 @@ void TwoBrokers::strike() {
   if (choice >= 4 && faults.new_nodes) strike_node(new_site);
 }
 
-void TwoBrokers::strike_node(Site& site) {
+void TwoBrokers::strike_node(Cluster& site) {
   Prng& prng = world_.prng;
-  ClusterNode& node = site.leader() != nullptr && prng.chance(1, 2)
-                          ? *site.leader()
-                          : site.nodes[prng.below(site.nodes.size())];
+  Machine& machine =
+      site.leader() != nullptr && prng.chance(1, 2) ? site.leader()->machine() : site.any_machine();
   const std::uint64_t choice = prng.below(4);
-  if (choice == 0) return node.stop(prng.chance(1, 3));
+  if (choice == 0) return machine.kill(prng.chance(1, 3));
   if (choice != 1) return site.start_all();
-  const Micros length = prng.between(100'000, 3'000'000);
-  world_.trace("{} is cut off for {} ms", node.name, length / 1000);
-  site.network.isolate(node.slot, static_cast<int>(site.nodes.size()), length);
+  site.isolate(machine, prng.between(100'000, 3'000'000));
 }
 
 void TwoBrokers::restart_all() {
-  for (Site* site : {&old_site, &new_site})
-    for (ClusterNode& node : site->nodes)
-      node.run([&node] { node.replica->write_checkpoints([] {}); });
+  old_site.write_checkpoints();
+  new_site.write_checkpoints();
   world_.run(world_.now() + world_.prng.between(0, 50'000));
   new_site.stop_all();
   old_site.stop_all();

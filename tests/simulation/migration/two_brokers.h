@@ -1,8 +1,6 @@
 #pragma once
 // The old broker and the new cluster, with the migration on the leader, and their faults.
 
-#include <map>
-
 #include "tests/simulation/migration/history.h"
 #include "tests/simulation/migration/leader_env.h"
 
@@ -20,31 +18,28 @@ class TwoBrokers {
   TwoBrokers(World& world, int old_nodes, int new_nodes, FaultMix mix);
   ~TwoBrokers();
 
+  /// Runs the world until both clusters have formed.
+  void install();
   /// The driver of the metadata's current leader, or null.
-  migration::Driver* driver();
+  migration::Driver* driver() const;
   /// Faults happen for this long, and then all nodes run again.
   void disturb_for(Micros length) { calm_at_ = world_.now() + length; }
   /// Writes checkpoints, and then cuts the power of both clusters.
   void restart_all();
 
   const FaultMix faults;
-  Site old_site, new_site;
+  Cluster old_site, new_site;
   Listener old_port{old_site}, new_port{new_site};
   History history{old_site, new_site};
 
  private:
-  struct Lead {
-    std::unique_ptr<LeaderEnv> env;
-    Micros ends_at{0};  ///< a deposed leader runs until then
-  };
+  class Service;
 
   void tick();
-  void run_migration(ClusterNode& node);
   void strike();
-  void strike_node(Site& site);
+  void strike_node(Cluster& site);
 
   World& world_;
-  std::map<const ClusterNode*, Lead> leads_;
   Micros calm_at_{0};
 };
 

@@ -1,2 +1,2 @@
-warren_test_library(warren_simulated_sites SOURCES *.cpp DEPS warren_simulation warren_standby_link GTest::gmock)
+warren_test_library(warren_simulated_sites SOURCES *.cpp DEPS warren_whole_nodes warren_standby_link)
 warren_test(standby_simulation_test DEPS warren_simulated_sites)

@@ -1,10 +1,12 @@
 #include "tests/simulation/standby/contents_calls.h"
 
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "cluster/replica/reads/entry_loader.h"
 #include "node/queues/contents/follow_job.h"
+#include "node/queues/logs/copy_machine.h"
 
 namespace warren::simulation::sites {
 namespace {
@@ -13,60 +15,81 @@ namespace json = boost::json;
 using broker::ContentsStep;
 using standby::number_in;
 
-standby::Body list_served_queues(ClusterNode& caller) {
+broker::ContentsHost contents_of(App& app) {
+  replica::ReplicaNode& groups = app.group().replica();
+  const auto served = [&app](metadata::QueueUid uid) { return app.broker().queues().served(uid); };
+  const auto copy = [&groups](metadata::QueueUid uid) {
+    return queue_logs::sound_copy(groups, uid);
+  };
+  return {groups, app.machine().disc, served, copy};
+}
+
+std::size_t count_stored_queues(const metadata::Catalogue& catalogue) {
+  std::size_t count = 0;
+  for (const auto& [name, vhost] : catalogue.vhosts())
+    vhost.each_queue([&count](const metadata::QueueDef& def) {
+      if (broker::has_stored_contents(def)) ++count;
+    });
+  return count;
+}
+
+standby::Body list_served_queues(const Cluster& site, const App& caller) {
   json::array rows;
-  std::map<metadata::QueueUid, int> leaders;
-  for (ClusterNode& node : caller.site.nodes) {
-    if (!caller.site.reaches(caller, node)) continue;
-    for (const auto& [uid, queue] : node.broker->queues().served()) {
-      const auto source = broker::open_contents(node.contents(), queue->def(), true);
+  std::set<metadata::QueueUid> led;
+  for (App* app : site.apps()) {
+    if (!site.reaches(caller.machine(), app->machine())) continue;
+    const broker::ContentsHost host = contents_of(*app);
+    for (const auto& [uid, queue] : app->broker().queues().served()) {
+      if (!broker::has_stored_contents(queue->def())) continue;
+      const auto source = broker::open_contents(host, queue->def(), true);
       const auto summary = source ? (*source)->summary() : broker::ContentsSummary{};
-      rows.emplace_back(
-          json::object{{"uid", uid},
-                       {"vhost", queue->def().vhost},
-                       {"name", queue->def().name},
-                       {"version", broker::contents_version(node.contents(), queue->def())},
-                       {"end", summary.end},
-                       {"messages", summary.messages}});
-      ++leaders[uid];
+      rows.emplace_back(json::object{{"uid", uid},
+                                     {"vhost", queue->def().vhost},
+                                     {"name", queue->def().name},
+                                     {"version", broker::contents_version(host, queue->def())},
+                                     {"end", summary.end},
+                                     {"messages", summary.messages}});
+      led.insert(uid);
     }
   }
   const bool is_whole =
-      rows.size() == leaders.size() && rows.size() == caller.broker->catalogue().queue_count();
+      rows.size() == led.size() && rows.size() == count_stored_queues(caller.broker().catalogue());
   return {{{"queues", std::move(rows)}, {"since", "all"}, {"leaderless", is_whole ? 0 : 1}}};
 }
 
 /// Reads or loads the queues of one call, one after the other.
 class QueueCall : public std::enable_shared_from_this<QueueCall> {
  public:
-  QueueCall(ClusterNode& caller, std::string method, standby::Body request, standby::Reply reply)
-      : caller_(caller),
-        caller_life_(caller.life),
+  QueueCall(Cluster& site, App& caller, std::string method, standby::Body request,
+            standby::Reply reply)
+      : site_(site),
+        caller_(caller),
+        caller_life_(caller.loop().life()),
         method_(std::move(method)),
         request_(std::move(request)),
         reply_(std::move(reply)),
         rest_(request_.bytes) {}
 
   void begin_next() {
-    if (caller_.life != caller_life_) return;
+    if (caller_life_.expired()) return;
     const json::array& items = standby::array_in(request_.fields, "queues");
     if (rows_.size() == items.size()) {
       answer_.fields["queues"] = rows_;
-      return caller_.after(500, [self = shared_from_this()] { self->reply_(self->answer_); });
+      return run_after(caller_, 500, [self = shared_from_this()] { self->reply_(self->answer_); });
     }
     const json::object& item = items[rows_.size()].as_object();
     const std::string_view bytes = rest_.substr(0, number_in(item, "size"));
     rest_.remove_prefix(bytes.size());
     const metadata::QueueUid uid = number_in(item, "uid");
-    if (caller_.site.catalogue().find_queue(uid) == nullptr)
+    if (caller_.broker().catalogue().find_queue(uid) == nullptr)
       return end_item(make_error(Errc::not_found, "the queue does not exist"));
-    const std::uint64_t leader = caller_.broker->queues().leader_of(uid);
-    node_ = leader == 0 ? &caller_ : &caller_.site.nodes[leader - 1];
-    const auto* def = node_->up() ? node_->broker->catalogue().find_queue(uid) : nullptr;
-    if (def == nullptr || !caller_.site.reaches(caller_, *node_))
+    const Machine* leader = site_.find(raft::NodeId(caller_.broker().queues().leader_of(uid)));
+    node_ = leader == nullptr ? &caller_ : leader->app();
+    const auto* def = node_ != nullptr ? node_->broker().catalogue().find_queue(uid) : nullptr;
+    if (def == nullptr || !site_.reaches(caller_.machine(), node_->machine()))
       return end_item(make_error(Errc::unavailable, "the queue's leader does not answer"));
-    node_life_ = node_->life;
-    until_ = caller_.site.world.now() + 3'000'000;
+    node_life_ = node_->loop().life();
+    until_ = site_.world.now() + 3'000'000;
     if (method_ == "follow_stream")
       follow_.emplace(host(), uid, broker::decode_follow_request(bytes).value());
     else if (method_ == "load_contents")
@@ -83,7 +106,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
     request.live_from = number_in(item, "live_from");
     request.mirror = true;
     request.max_bytes = number_in(item, "max_bytes");
-    if (Prng& prng = caller_.site.world.prng; prng.below(100) < caller_.site.short_slice_percent)
+    if (Prng& prng = site_.world.prng; prng.below(100) < site_.short_slice_percent)
       request.max_bytes = 1 + prng.below(prng.chance(1, 2) ? 500 : 50);
     read_.emplace(host(), def, request);
   }
@@ -92,32 +115,30 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
     mirrors_ = standby::flag_in(item, "mirror");
     broker::LoadRequest request{number_in(item, "source"), mirrors_, std::nullopt};
     if (!bytes.empty()) request.slice = broker::decode_slice(bytes).value();
-    caller_.site.bytes_loaded += bytes.size();
+    site_.bytes_loaded += bytes.size();
     load_.emplace(host(), def, std::move(request));
   }
 
   broker::ContentsHost host() {
-    broker::ContentsHost parts = node_->contents();
+    broker::ContentsHost parts = contents_of(*node_);
     parts.loader = &loader_.emplace(replica::EntryLoader::Mode::ahead);
     return parts;
   }
 
   void step_soon() {
-    World& world = caller_.site.world;
+    World& world = site_.world;
     world.after(world.prng.between(200, 3'000), [self = shared_from_this()] { self->step(); });
   }
 
   void step() {
-    if (node_->life != node_life_ || caller_.site.world.now() > until_)
+    if (node_life_.expired() || site_.world.now() > until_)
       return end_item(make_error(Errc::timeout, "the queue's leader has not answered"));
     if (load_ && mirrors_ && !load_->appended() &&
-        node_->role().role != metadata::SiteRole::standby)
+        node_->broker().catalogue().cluster().site.role != metadata::SiteRole::standby)
       return end_item(make_error(Errc::unavailable, "this cluster is not a standby"));
-    Result<ContentsStep> stepped = ContentsStep::more;
-    node_->run([&] {
-      stepped = follow_ ? follow_->step(true) : load_ ? load_->step() : read_->step();
-      if (!loader_->load([] {})) loader_->release_used();
-    });
+    const auto stepped = follow_ ? follow_->step(true) : load_ ? load_->step() : read_->step();
+    if (!loader_->load([] {})) loader_->release_used();
+    node_->want_turn();
     if (!stepped) return end_item(stepped.error());
     if (*stepped != ContentsStep::done) return step_soon();
     if (follow_) {
@@ -132,7 +153,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
     }
     const broker::ReadOutcome read = read_->finish();
     answer_.bytes += read.slice;
-    caller_.site.bytes_read += read.slice.size();
+    site_.bytes_read += read.slice.size();
     end_item(json::object{{"size", read.slice.size()},
                           {"next", read.next},
                           {"more", read.more},
@@ -151,16 +172,17 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
     begin_next();
   }
 
-  ClusterNode& caller_;
-  const std::uint64_t caller_life_;
+  Cluster& site_;
+  App& caller_;
+  const std::weak_ptr<const void> caller_life_;
   const std::string method_;
   const standby::Body request_;
   const standby::Reply reply_;
   std::string_view rest_;  ///< the slices of the items that have not begun
   json::array rows_;
   standby::Body answer_;
-  ClusterNode* node_{nullptr};  ///< where the current item runs
-  std::uint64_t node_life_{0};
+  App* node_{nullptr};  ///< where the current item runs
+  std::weak_ptr<const void> node_life_;
   Micros until_{0};
   bool mirrors_{false};
   std::optional<replica::EntryLoader> loader_;
@@ -171,19 +193,26 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
 
 }  // namespace
 
-void call_contents(ClusterNode& caller, const std::string& method, standby::Body request,
+void call_contents(Cluster& site, App& caller, const std::string& method, standby::Body request,
                    standby::Reply reply) {
+  if (caller.machine().app() == nullptr)
+    return run_after(caller, 0, [reply = std::move(reply)] {
+      reply(make_error(Errc::unavailable, "the app is starting"));
+    });
   if (method == "list_contents")
-    return caller.after(1'000,
-                        [&caller, reply = std::move(reply)] { reply(list_served_queues(caller)); });
-  std::make_shared<QueueCall>(caller, method, std::move(request), std::move(reply))->begin_next();
+    return run_after(caller, 1'000, [&site, &caller, reply = std::move(reply)] {
+      reply(list_served_queues(site, caller));
+    });
+  std::make_shared<QueueCall>(site, caller, method, std::move(request), std::move(reply))
+      ->begin_next();
 }
 
-bool visit_messages(Site& site, const std::string& queue, const MessageVisitor& visit) {
+bool visit_messages(const Cluster& site, const std::string& queue, const MessageVisitor& visit) {
   const metadata::QueueDef* def = site.catalogue().find_queue("/", queue);
-  for (ClusterNode& node : site.nodes) {
-    if (def == nullptr || !node.up() || !node.broker->queues().served(def->uid)) continue;
-    const auto source = broker::open_contents(node.contents(), *def, true);
+  for (App* app : site.apps()) {
+    if (def == nullptr || !app->broker().queues().served(def->uid)) continue;
+    const broker::ContentsHost host = contents_of(*app);
+    const auto source = broker::open_contents(host, *def, true);
     if (!source) continue;
     broker::ReadRequest all;
     all.max_bytes = SIZE_MAX;
@@ -200,7 +229,7 @@ bool visit_messages(Site& site, const std::string& queue, const MessageVisitor& 
   return false;
 }
 
-std::optional<Bodies> bodies_of(Site& site, const std::string& queue) {
+std::optional<Bodies> bodies_of(const Cluster& site, const std::string& queue) {
   Bodies bodies;
   const auto keep = [&bodies](broker::Position position, const broker::MessageView& message) {
     bodies.emplace(position, message.body());

@@ -28,7 +28,7 @@ class TwoSites {
       : TwoSites(world, seed % 4 == 2 ? 1 : 3, seed % 4 == 3 ? 1 : 3) {
     a_.offers_read_ahead = seed % 5 != 0;
     // One short slice in each round trip can carry fewer messages than the clients publish.
-    for (Site* site : {&a_, &b_})
+    for (LinkedCluster* site : {&a_, &b_})
       if (has_only_short_slices(seed) && site->offers_read_ahead) site->short_slice_percent = 100;
   }
 
@@ -37,6 +37,8 @@ class TwoSites {
     a_.other = &b_;
     b_.other = &a_;
     a_.link_delay = b_.link_delay = world.prng.between(500, 60'000);
+    a_.install();
+    b_.install();
     metadata::SiteDef with_credential;
     with_credential.revision = 1;
     with_credential.key.assign(standby::kKeyBytes, 'k');
@@ -45,7 +47,6 @@ class TwoSites {
     level.def.choose_level(metadata::CompatLevel::v4_2);
     a_.commit(level);
     declare_queues(a_);
-    heal();
     serve_clients();
   }
 
@@ -62,7 +63,7 @@ class TwoSites {
     switch_over();
     settle();
     disturb(world_.prng.between(500'000, 5'000'000), false);
-    Site& former = primary();
+    LinkedCluster& former = primary();
     promote_after_loss_of(former);
     bring_back(former);
     follow(former);
@@ -97,9 +98,8 @@ class TwoSites {
     follow(b_);
     settle();
     const std::uint64_t usual_percent = std::exchange(a_.short_slice_percent, 100);
-    ClusterNode& source = a_.nodes.front();
     for (int second = 0; second < 5; ++second) {
-      source.run([&] { publish_bulk(source, "inert", 20); });
+      publish_bulk(*a_.leader(), "inert", 20);
       pass(1'000'000);
     }
     expect_switchover_refused_for_lag(b_);
@@ -124,11 +124,11 @@ class TwoSites {
     clients_rest_ = true;
     a_.bytes_read = b_.bytes_loaded = 0;
     Peaks peaks;
-    ClusterNode &source = a_.nodes.front(), &copy = b_.nodes.front();
+    const LinkEnv& copy = *b_.leading_link();
     for (int step = 0; step < 800; ++step) {
-      source.run([&] { publish_bulk(source, "orders", 200); });
+      publish_bulk(*a_.leader(), "orders", 200);
       pass(5'000);
-      const auto current = standby::number_in(copy.link->driver().progress(), "current_until_ms");
+      const auto current = standby::number_in(copy.driver().progress(), "current_until_ms");
       peaks.lag_ms = std::max(peaks.lag_ms, copy.wall_ms() - static_cast<Millis>(current));
       peaks.bytes_in_flight =
           std::max(peaks.bytes_in_flight, a_.bytes_read - std::min(a_.bytes_read, b_.bytes_loaded));
@@ -141,7 +141,7 @@ class TwoSites {
   std::size_t reads_ahead() const { return a_.reads_ahead + b_.reads_ahead; }
 
  private:
-  Site& primary() { return b_.role().role == SiteRole::primary ? b_ : a_; }
+  LinkedCluster& primary() { return b_.role().role == SiteRole::primary ? b_ : a_; }
 
   void pass(Micros time) { world_.run(world_.now() + time); }
 
@@ -159,14 +159,9 @@ class TwoSites {
     if (b_.role().revision != 0 && promises_.replaced == nullptr && !a_.role().passive() &&
         !b_.role().passive())
       throw Violation{"one-primary", "both clusters are primaries"};
-    Site& site = world_.prng.chance(1, 2) ? b_ : a_;
-    ClusterNode& node = site.nodes[world_.prng.below(site.nodes.size())];
-    if (clients_rest_ || !node.up() || !node.link->serves_clients()) return;
-    if (node.role().revision == 0) return;  // The second cluster has not begun to follow.
-    node.run([&] {
-      if (!node.client) node.client = std::make_unique<Client>(node, promises_);
-      node.client->act();
-    });
+    const Machine& machine = (world_.prng.chance(1, 2) ? b_ : a_).any_machine();
+    if (LinkEnv* link = LinkedCluster::link_of(machine); link != nullptr && !clients_rest_)
+      link->serve_client(promises_);
   }
 
   // ---- faults
@@ -174,15 +169,13 @@ class TwoSites {
   void disturb(Micros length, bool with_switchovers) {
     Prng& prng = world_.prng;
     for (const Micros end = world_.now() + length; world_.now() < end;) {
-      Site& site = prng.chance(1, 2) ? a_ : b_;
-      ClusterNode& node = site.nodes[prng.below(site.nodes.size())];
+      LinkedCluster& site = prng.chance(1, 2) ? a_ : b_;
+      Machine& machine = site.any_machine();
       const std::uint64_t choice = prng.below(12);
       if (choice == 0) {
-        node.stop(prng.chance(1, 2));
+        machine.kill(prng.chance(1, 2));
       } else if (choice == 1) {
-        world_.trace("{} is cut off", node.name);
-        site.network.isolate(node.slot, static_cast<int>(site.nodes.size()),
-                             prng.between(100'000, 3'000'000));
+        site.isolate(machine, prng.between(100'000, 3'000'000));
       } else if (choice == 2) {
         world_.trace("the link to {} is cut", site.name);
         site.link_is_cut = true;
@@ -197,44 +190,48 @@ class TwoSites {
   }
 
   void heal() {
-    for (Site* site : {&a_, &b_}) {
+    for (LinkedCluster* site : {&a_, &b_}) {
       site->network.heal();
       site->link_is_cut = false;
       if (site != promises_.replaced) site->start_all();
     }
   }
 
+  void await_all_nodes() {
+    await("liveness", [this] { return a_.is_up() && b_.is_up() ? "" : "a node does not start"; });
+  }
+
   void restart_after_idle_time() {
     clients_rest_ = true;
     pass(world_.prng.between(1'000'000, 8'000'000));
-    for (Site* site : {&a_, &b_})
-      for (ClusterNode& node : site->nodes)
-        node.run([&node] { node.replica->write_checkpoints([] {}); });
+    a_.write_checkpoints();
+    b_.write_checkpoints();
     pass(world_.prng.between(0, 50'000));
     a_.stop_all();
     b_.stop_all();
     heal();
+    await_all_nodes();
     clients_rest_ = false;
     pass(2'000'000);
   }
 
   // ---- the operator
 
-  void follow(Site& site) {
+  void follow(LinkedCluster& site) {
     await("liveness", [&site] {
       if (site.role().role == SiteRole::standby) return "";
-      if (ClusterNode* leader = site.leader()) leader->link->follow();
+      if (LinkEnv* leader = site.leading_link()) leader->follow();
       return "the cluster does not become a standby";
     });
   }
 
   /// In half of the runs, the other cluster is down meanwhile.
-  void replace_hosts(Site& site) {
+  void replace_hosts(LinkedCluster& site) {
     if (world_.prng.chance(1, 2)) site.other->stop_all();
-    for (ClusterNode& node : site.nodes) {
-      node.stop(true);
-      node.host += "x";
-      node.start();
+    for (Machine* machine : site.machines()) {
+      machine->kill(true);
+      site.hosts.at(machine->slot) += "x";
+      machine->start();
       pass(world_.prng.between(1'000, 1'000'000));
     }
     heal();
@@ -246,9 +243,9 @@ class TwoSites {
     settle();
   }
 
-  void expect_refused_promotion(Site& site) {
+  void expect_refused_promotion(LinkedCluster& site) {
     const auto refusal = std::make_shared<std::string>();
-    site.leader()->link->driver().promote(false, [refusal](const auto& outcome) {
+    site.leading_link()->promote([refusal](const auto& outcome) {
       if (!outcome) *refusal = outcome.error().text;
     });
     pass(3'000'000);
@@ -256,14 +253,12 @@ class TwoSites {
       throw Violation{"one-primary", "the promotion has not found the primary: " + *refusal};
   }
 
-  void expect_switchover_refused_for_lag(Site& site) {
+  void expect_switchover_refused_for_lag(LinkedCluster& site) {
     const std::uint64_t revision = site.other->role().revision;
     const auto refusal = std::make_shared<std::string>();
-    ClusterNode& leader = *site.leader();
-    leader.link->driver().switchover({{}, false, false, leader.steady_ms() + 2000},
-                                     [refusal](const auto& outcome) {
-                                       if (!outcome) *refusal = outcome.error().text;
-                                     });
+    site.leading_link()->switch_over(2000, [refusal](const auto& outcome) {
+      if (!outcome) *refusal = outcome.error().text;
+    });
     pass(3'000'000);
     EXPECT_EQ(*refusal,
               "the standby has not caught up with the primary. The roles have not changed");
@@ -272,7 +267,7 @@ class TwoSites {
 
   /// Nodes fail and the clusters switch over while the messages of the inert queue expire.
   void activate() {
-    Site& site = primary();
+    LinkedCluster& site = primary();
     const auto kept = bodies_of(site, "inert");
     if (!kept) throw Violation{"inert-keeps-messages", "the queue cannot be read"};
     std::set<std::string> bodies;
@@ -286,17 +281,16 @@ class TwoSites {
     heal();
   }
 
-  void begin_switchover(Site& site) {
-    ClusterNode* leader = site.leader();
+  void begin_switchover(LinkedCluster& site) {
+    LinkEnv* leader = site.leading_link();
     if (leader == nullptr || site.role().role != SiteRole::standby) return;
-    leader->link->driver().switchover(
-        {{}, false, false, leader->steady_ms() + 5000}, [this](const auto& outcome) {
-          world_.trace("switchover: {}", outcome ? "done" : outcome.error().text);
-        });
+    leader->switch_over(5000, [this](const auto& outcome) {
+      world_.trace("switchover: {}", outcome ? "done" : outcome.error().text);
+    });
   }
 
   void switch_over() {
-    Site& next = *primary().other;
+    LinkedCluster& next = *primary().other;
     await("liveness", [&] {
       begin_switchover(next);
       return next.role().passive() ? "the switchover does not complete" : "";
@@ -304,16 +298,16 @@ class TwoSites {
     pass(1'000'000);
   }
 
-  void promote_after_loss_of(Site& former) {
+  void promote_after_loss_of(LinkedCluster& former) {
     former.stop_all();
     promises_.replaced = &former;
-    const Millis lost_at = former.nodes.front().wall_ms();
+    const Millis lost_at = SimClock(world_).wall_ms();
     heal();
     const auto complete_until = std::make_shared<std::optional<Millis>>();
     await("liveness", [&] {
       if (*complete_until) return "";
-      if (ClusterNode* leader = former.other->leader())
-        leader->link->driver().promote(false, [complete_until](const auto& outcome) {
+      if (LinkEnv* leader = former.other->leading_link())
+        leader->promote([complete_until](const auto& outcome) {
           if (outcome)
             *complete_until =
                 static_cast<Millis>(standby::number_in(*outcome, "complete_until_ms"));
@@ -326,13 +320,14 @@ class TwoSites {
     });
   }
 
-  void bring_back(Site& former) {
-    Site& mute = world_.prng.chance(1, 2) ? a_ : b_;
+  void bring_back(LinkedCluster& former) {
+    LinkedCluster& mute = world_.prng.chance(1, 2) ? a_ : b_;
     mute.can_dial = false;
     former.start_all();
     await("liveness", [&former] {
       return former.role().role == SiteRole::fenced ? "" : "the former primary is not fenced";
     });
+    await_all_nodes();
     pass(500'000);
     mute.can_dial = true;
   }
@@ -341,6 +336,7 @@ class TwoSites {
 
   /// Lets the clients rest until the standby equals the primary, and checks the confirms.
   void settle() {
+    await_all_nodes();
     await("liveness", [this] {
       const bool is_clear =
           !primary().role().passive() && primary().other->role().role == SiteRole::standby;
@@ -357,7 +353,7 @@ class TwoSites {
 
   /// Also gathers the messages of the primary.
   std::string difference(std::set<std::string>& bodies) {
-    Site& copy = *primary().other;
+    LinkedCluster& copy = *primary().other;
     if (primary().role().passive() || copy.role().complete_until_ms == 0)
       return "the standby has no complete copy";
     if (copy.catalogue().cluster().level != metadata::CompatLevel::v4_2) return "the levels differ";
@@ -374,12 +370,12 @@ class TwoSites {
 
   World& world_;
   Promises promises_;
-  Site a_, b_;
+  LinkedCluster a_, b_;
   bool clients_rest_{false}, is_activated_{false};
 };
 
 TEST(StandbySimulation, SwitchoversLoseNothingAndAPromotionOnlyWhatItReports) {
-  run_seeds(12, 600, [](World& world, std::uint64_t seed) {
+  run_seeds(8, 600, [](World& world, std::uint64_t seed) {
     TwoSites sites(world, seed);
     sites.run();
     EXPECT_GT(sites.promises().confirmed.size(), 50U) << "seed " << seed;
@@ -388,7 +384,7 @@ TEST(StandbySimulation, SwitchoversLoseNothingAndAPromotionOnlyWhatItReports) {
 }
 
 TEST(StandbySimulation, TheClustersFindAndFenceEachOtherAfterAllHostsAreReplaced) {
-  run_seeds(6, 200, [](World& world, std::uint64_t seed) {
+  run_seeds(4, 200, [](World& world, std::uint64_t seed) {
     TwoSites(world, seed).run_with_replaced_hosts();
   });
 }

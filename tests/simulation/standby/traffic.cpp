@@ -20,7 +20,7 @@ void append_message(Block& block, const std::string& body) {
 
 }  // namespace
 
-void declare_queues(Site& site) {
+void declare_queues(Cluster& site) {
   for (const std::string_view name : kQueueNames) {
     metadata::QueueDef def;
     def.vhost = "/";
@@ -46,37 +46,41 @@ std::string Promises::missing(const std::set<std::string>& bodies) const {
   return "";
 }
 
-void publish_bulk(ClusterNode& node, const std::string& queue, std::uint32_t count) {
+void publish_bulk(App& node, const std::string& queue, std::uint32_t count) {
   constexpr std::size_t kBodyBytes = 1024;
   const broker::PublishBatchRef batch(new broker::PublishBatch(nullptr));
   batch->block = Block::make(count * broker::record_bytes(0, 1, kNoProperties.size(), kBodyBytes));
   std::vector<broker::RecordRef> records(count);
   for (broker::RecordRef& record : records) {
     record = {batch->count++, static_cast<std::uint32_t>(batch->block->size())};
-    std::string body = fmt::format("{}-{}", node.site.world.now(), batch->count);
+    std::string body = fmt::format("{}-{}", node.machine().site.world.now(), batch->count);
     body.resize(kBodyBytes);
     append_message(*batch->block, body);
   }
   batch->expect();
-  node.broker->endpoint("/", queue)->publish(*batch, records);
+  node.broker().endpoint("/", queue)->publish(*batch, records);
   batch->answered();
+  node.want_turn();
 }
 
-Client::Client(ClusterNode& node, Promises& promises)
+Client::Client(App& node, Promises& promises)
     : node_(node),
       promises_(promises),
-      holder_(node.broker->next_holder()),
-      source_(node.broker->endpoint("/", kQueueNames.at(node.site.world.prng.below(2)))) {}
+      holder_(node.broker().next_holder()),
+      source_(
+          node.broker().endpoint("/", kQueueNames.at(node.machine().site.world.prng.below(2)))) {}
 
 Client::~Client() {
   for (const auto& [number, batch] : unconfirmed_) batch->abandon();
   source_->release(holder_);
+  node_.want_turn();
 }
 
 void Client::act() {
-  Prng& prng = node_.site.world.prng;
+  Prng& prng = node_.machine().site.world.prng;
+  node_.want_turn();
   if (prng.chance(1, 2)) return consume();
-  publish(*node_.broker->endpoint("/", kQueueNames.at(prng.below(kQueueNames.size()))));
+  publish(*node_.broker().endpoint("/", kQueueNames.at(prng.below(kQueueNames.size()))));
 }
 
 void Client::publish(broker::QueueEndpoint& queue) {
@@ -98,12 +102,13 @@ void Client::on_settled(broker::PublishBatch& batch) try {
   const auto kept = unconfirmed_.extract(batch.first_seq);
   if (!batch.rejected.empty() || batch.lost) return;
   const std::string body(broker::MessageView(batch.block->data()).body());
-  node_.site.world.trace("{} confirms {}", node_.name, body);
-  if (promises_.replaced == &node_.site)
-    throw Violation{"former-primary-is-silent", fmt::format("{} confirms {}", node_.name, body)};
+  node_.machine().site.world.trace("{} confirms {}", node_.machine().host, body);
+  if (promises_.replaced == &node_.machine().site)
+    throw Violation{"former-primary-is-silent",
+                    fmt::format("{} confirms {}", node_.machine().host, body)};
   promises_.confirmed.emplace(body, node_.wall_ms());
 } catch (const Violation& violation) {
-  node_.site.world.throw_later(violation);
+  node_.machine().site.world.throw_later(violation);
 }
 
 void Client::consume() {

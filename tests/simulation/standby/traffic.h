@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "tests/simulation/standby/site.h"
+#include "tests/simulation/standby/cluster.h"
 
 namespace warren::simulation::sites {
 
@@ -16,25 +16,25 @@ inline constexpr std::array kQueueNames{"orders", "jobs", "events", "retry", "in
 
 /// The messages of "retry" expire into "orders", and so do those of "inert" once it is activated.
 /// "events" is a stream.
-void declare_queues(Site& site);
+void declare_queues(Cluster& site);
 
 struct Promises {
   std::map<std::string, Millis> confirmed;  ///< bodies, with the wall time of the confirm
   std::set<std::string> acknowledged;
   std::uint64_t published{0};
-  const Site* replaced{nullptr};  ///< a cluster whose standby has been promoted
+  const whole_nodes::Site* replaced{nullptr};  ///< a cluster whose standby has been promoted
 
   /// Names a message that should be among `bodies` and is not, or returns "".
   std::string missing(const std::set<std::string>& bodies) const;
 };
 
 /// Publishes persistent messages of 1 KiB without asking for confirms.
-void publish_bulk(ClusterNode& node, const std::string& queue, std::uint32_t count);
+void publish_bulk(App& node, const std::string& queue, std::uint32_t count);
 
-/// A connection with confirms. Owner: the node, which closes it when the cluster is passive.
+/// A connection with confirms. Owner: the node's link, which closes it when the cluster is passive.
 class Client final : public broker::Publisher {
  public:
-  Client(ClusterNode& node, Promises& promises);
+  Client(App& node, Promises& promises);
   ~Client() override;
 
   /// Publishes a message, or gets one, or acknowledges the one that it has.
@@ -54,7 +54,7 @@ class Client final : public broker::Publisher {
   void publish(broker::QueueEndpoint& queue);
   void consume();
 
-  ClusterNode& node_;
+  App& node_;
   Promises& promises_;
   const broker::HolderId holder_;
   const std::shared_ptr<broker::QueueEndpoint> source_;
