@@ -125,7 +125,8 @@ Result<std::string_view> Translator::to_sections(const Incoming& message, std::i
     const auto record = record_of_delivery(message);
     if (!record) return record.error();
     converted_.clear();
-    amqp10::append_stream_entry(broker::MessageView((*record)->bytes().data()), converted_);
+    amqp10::OutgoingMessage().append_as_stream_entry(broker::MessageView((*record)->bytes().data()),
+                                                     converted_);
   }
   amqp10::Sections sections;
   if (auto read = amqp10::read_sections(message.sections.value_or(converted_), sections); !read)

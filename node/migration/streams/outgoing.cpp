@@ -20,7 +20,7 @@ Outgoing outgoing_record(const broker::MessageView& record, StreamDialect dialec
   if (dialect == StreamDialect::legacy)
     stream_protocol::append_legacy_entry(record, content);
   else
-    amqp10::append_stream_entry(record, content);
+    amqp10::OutgoingMessage().append_as_stream_entry(record, content);
   ByteWriter(message.entry).str32(content);
   amqp::PropertiesScan scan;
   if (dialect == StreamDialect::current && amqp::scan_properties(record.props(), scan))

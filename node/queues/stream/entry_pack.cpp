@@ -155,6 +155,14 @@ BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> e
   return std::move(block);
 }
 
+BlockRef pack_of_simple_entries(std::string_view data, std::uint16_t count) {
+  EntryPack pack;
+  pack.records = pack.entries = count;
+  pack.unfiltered = true;
+  pack.crc = crc_of_entries(data);
+  return make_carrier(NativeFormat::stream_entries, section_of(pack), data, 0);
+}
+
 BlockRef pack_above(const EntryPack& pack, std::uint64_t stored, Millis ms) {
   EntryPack rest = pack;
   while (rest.entries != 0 && rest.id(0) <= stored) {

@@ -1,7 +1,6 @@
 #include "node/protocols/stream/access/entry_conversion.h"
 
 #include <string>
-#include <vector>
 
 #include "base/bytes.h"
 #include "node/message/properties.h"
@@ -60,22 +59,19 @@ BlockRef pack_of_records(std::string_view records) {
   constexpr std::size_t kSizeBytes = sizeof(std::uint32_t);
   std::string data;
   data.reserve(records.size() * 2);
-  std::vector<std::size_t> ends;
-  while (!records.empty()) {
+  amqp10::OutgoingMessage encoder;
+  std::size_t count = 0;
+  for (; !records.empty(); ++count) {
     if (!broker::MessageView::valid(records)) return nullptr;
     const broker::MessageView record(records.data());
     const std::size_t start = data.size();
     data.append(kSizeBytes, '\0');
-    amqp10::append_stream_entry(record, data);
+    encoder.append_as_stream_entry(record, data);
     store_be(data.data() + start, static_cast<std::uint32_t>(data.size() - start - kSizeBytes));
-    ends.push_back(data.size());
     records.remove_prefix(record.record_size());
   }
-  if (ends.empty() || ends.size() > broker::kPackEntriesMax) return nullptr;
-  std::vector<broker::PublishedEntry> entries(ends.size());
-  for (std::size_t n = 0, start = 0; n < ends.size(); start = ends[n++])
-    entries[n].bytes = std::string_view(data).substr(start, ends[n] - start);
-  return broker::make_pack({}, entries, 0);
+  if (count == 0 || count > broker::kPackEntriesMax) return nullptr;
+  return broker::pack_of_simple_entries(data, static_cast<std::uint16_t>(count));
 }
 
 }  // namespace warren::stream_protocol

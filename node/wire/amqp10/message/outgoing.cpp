@@ -140,12 +140,11 @@ void OutgoingMessage::add_data(std::string_view fronts) {
   }
 }
 
-void append_stream_entry(const broker::MessageView& message, std::string& out) {
-  OutgoingMessage encoded;
+void OutgoingMessage::append_as_stream_entry(const broker::MessageView& message, std::string& out) {
   DeliveryFacts facts;
   facts.first_acquirer = false;
-  encoded.build(message, facts);
-  out.append(encoded.front()).append(encoded.body()).append(encoded.back());
+  build(message, facts);
+  out.append(front_).append(body_).append(back_);
 }
 
 }  // namespace warren::amqp10

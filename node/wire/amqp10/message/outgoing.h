@@ -35,6 +35,10 @@ class OutgoingMessage {
  public:
   void build(const broker::MessageView& message, const DeliveryFacts& facts);
 
+  /// Appends the whole message as the entry of a stream: with x-exchange and x-routing-key, and
+  /// without the facts of a delivery.
+  void append_as_stream_entry(const broker::MessageView& message, std::string& out);
+
   std::string_view front() const { return front_; }
   std::string_view body() const { return body_; }
   std::string_view back() const { return back_; }
@@ -49,9 +53,5 @@ class OutgoingMessage {
   std::vector<std::string_view> keys_;  // of the annotations that have been written
   std::string_view body_, back_;
 };
-
-/// Appends the whole message as the entry of a stream: with x-exchange and x-routing-key, and
-/// without the facts of a delivery.
-void append_stream_entry(const broker::MessageView& message, std::string& out);
 
 }  // namespace warren::amqp10
