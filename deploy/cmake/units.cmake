@@ -38,6 +38,22 @@ function(optimised_part variable target)
   endif()
 endfunction()
 
+# coverage_options(<variable> <file>): the options that make a unit count its lines. A unit without a counted source gets
+# none, so the compiler cache serves it from the ordinary build.
+function(coverage_options variable file)
+  set(list ${CMAKE_SOURCE_DIR}/tests/simulation/combined/reach_sources.txt)
+  file(STRINGS ${list} folders REGEX "^source:")
+  list(TRANSFORM folders REPLACE "^source:\\*(.*)\\*=allow$" "\\1")
+  list(JOIN folders "|" folders)
+  file(STRINGS ${WARREN_UNIT_FOLDER}/${file} counted LIMIT_COUNT 1 REGEX "^#include \"(${folders})")
+  set(${variable} "" PARENT_SCOPE)
+  if(counted)
+    # The cache may serve another clone, so the objects must not name the build folder.
+    set(${variable} -g0 -fprofile-instr-generate -fcoverage-mapping -fcoverage-compilation-dir=. -fprofile-list=${list}
+        PARENT_SCOPE)
+  endif()
+endfunction()
+
 # add_unit(<target> <kind> <file>): called by the plan for each unit.
 function(add_unit target kind file)
   get_target_property(type ${target} TYPE)
@@ -55,6 +71,10 @@ function(add_unit target kind file)
     list(APPEND options -O0)  # Optimising instrumented code takes several times as long.
   elseif(type STREQUAL STATIC_LIBRARY)
     optimised_part(target ${target})
+  endif()
+  if(WARREN_COVERAGE)
+    coverage_options(counters ${file})
+    list(APPEND options ${counters})
   endif()
   target_sources(${target} PRIVATE ${WARREN_UNIT_FOLDER}/${file})
   set_source_files_properties(${WARREN_UNIT_FOLDER}/${file} TARGET_DIRECTORY ${target} PROPERTIES COMPILE_OPTIONS "${options}")

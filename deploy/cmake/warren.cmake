@@ -23,8 +23,6 @@ if(WARREN_SANITIZE_THREADS)
   target_link_options(warren_flags INTERFACE -fsanitize=thread)
 endif()
 if(WARREN_COVERAGE)
-  target_compile_options(warren_flags INTERFACE -fprofile-instr-generate -fcoverage-mapping
-    -fprofile-list=${CMAKE_SOURCE_DIR}/tests/simulation/combined/reach_sources.txt)
   target_link_options(warren_flags INTERFACE -fprofile-instr-generate)
 endif()
 if(WARREN_FUZZ)
