@@ -44,7 +44,7 @@ class App final : private server::NodeShell {
   Millis running_ms() const override;
   Millis processor_ms() const override { return 0; }
   placement::DiscSpace disc_space() const override;
-  bool has_disc_alarm() const override { return false; }
+  bool has_disc_alarm() const override { return broker().alarms().is_set(machine_.name, "disk"); }
   bool is_disc_full() const override { return false; }
   void set_timer(Millis delay, std::function<void()> work) override;
   void run_in_slices(std::string_view cause, std::function<bool()> step) override;
