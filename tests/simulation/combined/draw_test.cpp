@@ -58,37 +58,48 @@ TEST_F(DrawTest, EachQueueArgumentIsDrawn) {
                            {"x-deduplication-header", kQueueDeduplication}});
 }
 
+void add_policy_keys(const Plan& plan, bool is_operator, RowNames& drawn) {
+  for (QueueId queue = 0; queue < plan.queues.size(); ++queue) {
+    std::vector<Limits> all_limits = plan.plan_of(queue).policy_limits;
+    all_limits.emplace_back();
+    for (const Limits& limits : all_limits) {
+      const boost::json::object policy = queue_policy(plan, queue, is_operator, limits);
+      if (policy.empty()) continue;
+      const std::string text = boost::json::serialize(policy);
+      EXPECT_TRUE(broker::parse_policy_definition(text, is_operator)) << text;
+      EXPECT_TRUE(broker::suits_queue_type(policy, declared_type(plan.queues[queue].type))) << text;
+      for (const auto& [key, value] : policy) drawn.emplace(key);
+    }
+  }
+}
+
+constexpr const char* kOfProtection =
+    "It only refuses purges and deletions, and does not act on messages.";
+
+TEST_F(DrawTest, EachKeyOfAnOperatorPolicyIsDrawnInAValidOne) {
+  RowNames rows, drawn;
+  for (const metadata::PolicyKey* key : broker::policy_keys())
+    if (key->operators != metadata::Operators::refused) rows.emplace(key->name);
+  for_each_plan([&drawn](const Plan& plan) { add_policy_keys(plan, true, drawn); });
+  expect_drawn_or_excused(rows, drawn, {{"protected", kOfProtection}});
+}
+
 TEST_F(DrawTest, EachPolicyKeyIsDrawnInAValidPolicy) {
   constexpr const char* kOfExchanges = "Exchanges get their settings only as arguments.";
   constexpr const char* kOfFederation = "The simulated nodes run no federation links.";
   RowNames rows, drawn;
   for (const metadata::PolicyKey* key : broker::policy_keys()) rows.emplace(key->name);
-  for_each_plan([&drawn](const Plan& plan) {
-    for (QueueId queue = 0; queue < plan.queues.size(); ++queue) {
-      std::vector<Limits> all_limits = plan.plan_of(queue).policy_limits;
-      all_limits.emplace_back();
-      for (const Limits& limits : all_limits) {
-        const boost::json::object policy = queue_policy(plan, queue, limits);
-        if (policy.empty()) continue;
-        const std::string text = boost::json::serialize(policy);
-        EXPECT_TRUE(broker::parse_policy_definition(text, false)) << text;
-        EXPECT_TRUE(broker::suits_queue_type(policy, declared_type(plan.queues[queue].type)))
-            << text;
-        for (const auto& [key, value] : policy) drawn.emplace(key);
-      }
-    }
-  });
-  expect_drawn_or_excused(
-      rows, drawn,
-      {{"x-message-deduplication", kQueueDeduplication},
-       {"alternate-exchange", kOfExchanges},
-       {"x-cache-size", kOfExchanges},
-       {"x-cache-ttl", kOfExchanges},
-       {"x-cache-persistence", kOfExchanges},
-       {"federation-upstream", kOfFederation},
-       {"federation-upstream-set", kOfFederation},
-       {"federation-upstream-pattern", kOfFederation},
-       {"protected", "It only refuses purges and deletions, and does not act on messages."}});
+  for_each_plan([&drawn](const Plan& plan) { add_policy_keys(plan, false, drawn); });
+  expect_drawn_or_excused(rows, drawn,
+                          {{"x-message-deduplication", kQueueDeduplication},
+                           {"alternate-exchange", kOfExchanges},
+                           {"x-cache-size", kOfExchanges},
+                           {"x-cache-ttl", kOfExchanges},
+                           {"x-cache-persistence", kOfExchanges},
+                           {"federation-upstream", kOfFederation},
+                           {"federation-upstream-set", kOfFederation},
+                           {"federation-upstream-pattern", kOfFederation},
+                           {"protected", kOfProtection}});
 }
 
 TEST_F(DrawTest, TheProductHasTheFlagsOnWhichTheDrawDepends) {

@@ -4,10 +4,12 @@
 #include <array>
 #include <boost/json/serialize.hpp>
 
+#include "base/crc32c.h"
 #include "tests/simulation/combined/checker/evidence.h"
 #include "tests/simulation/combined/feature_draw.h"
 #include "tests/simulation/combined/neutral_settings.h"
 #include "tests/simulation/combined/once_draw.h"
+#include "tests/simulation/combined/operator_draw.h"
 
 namespace warren::simulation::combined {
 namespace {
@@ -164,6 +166,7 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   if (!plan.policy_limits.empty()) text += ", changing limits";
   if (plan.is_backed_up) text += ", backed up";
   if (plan.has_arguments_in_policy) text += ", arguments in a policy";
+  if (plan.has_operator_policy) text += ", an operator policy";
   for (const boost::json::object& settings : {plan.neutral_arguments, plan.neutral_policy})
     if (!settings.empty()) text += ", " + boost::json::serialize(settings);
   if (queue.is_altered) text += ", altered";
@@ -174,6 +177,10 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
 }
 
 }  // namespace
+
+Prng generator_for(std::string_view feature, Prng original) {
+  return Prng(original.next() ^ crc32c(0, feature));
+}
 
 const char* name_of(Fault::Kind kind) { return kFaultNames.at(static_cast<std::size_t>(kind)); }
 
@@ -224,6 +231,7 @@ Plan draw_plan(Prng& prng) {
   draw_neutral_settings(prng, plan);
   draw_backups(prng, plan);
   if (prng.chance(1, 2)) plan.bounds_seed = prng.next();
+  draw_operators_work(prng, plan);
   return plan;
 }
 

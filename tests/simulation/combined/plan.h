@@ -20,6 +20,10 @@ Value pick(Prng& prng, const std::vector<Value>& values) {
   return values.at(prng.below(values.size()));
 }
 
+/// The generator of one feature. It leaves `original` alone, so a seed that does not draw the
+/// feature runs as if the feature did not exist.
+Prng generator_for(std::string_view feature, Prng original);
+
 struct Layout {
   int nodes{3};
   int spares{0};  ///< The operator adds these nodes during the run.
@@ -49,6 +53,8 @@ struct QueuePlan {
   bool ends_former_arguments{false};  ///< Some of its alterations do so.
   /// Each argument that has a policy key is given by the queue's policy instead.
   bool has_arguments_in_policy{false};
+  /// An operator policy has all keys of the queue's policy that it may have.
+  bool has_operator_policy{false};
   /// Settings that must change no guarantee. An altered queue has those that its type accepts.
   boost::json::object neutral_arguments{}, neutral_policy{};
 };

@@ -7,10 +7,12 @@
 
 namespace warren::simulation::combined {
 
-metadata::Command policy_command(const Queue& queue, const boost::json::object& definition) {
-  if (definition.empty()) return metadata::DeletePolicy{"/", queue.name};
-  return metadata::PutPolicy{
-      {"/", queue.name, "^" + queue.name + "$", "all", boost::json::serialize(definition)}};
+metadata::Command policy_command(const Queue& queue, const boost::json::object& definition,
+                                 bool is_operator) {
+  if (definition.empty()) return metadata::DeletePolicy{"/", queue.name, is_operator};
+  return metadata::PutPolicy{{"/", queue.name, "^" + queue.name + "$",
+                              is_operator ? "queues" : "all", boost::json::serialize(definition), 0,
+                              is_operator}};
 }
 
 PlannedChanges::PlannedChanges(Site& site, Scene& scene, const Plan& plan)
@@ -58,7 +60,8 @@ void PlannedChanges::send_policy(QueueId id) {
   History& history = scene_.history;
   whole_nodes::App* app = pick(world.prng, site_.machines())->app();
   if (app == nullptr) return;
-  boost::json::object definition = queue_policy(scene_.plan, id, limits_[id]);
+  const bool is_operator = scene_.plan.plan_of(id).has_operator_policy;
+  boost::json::object definition = queue_policy(scene_.plan, id, is_operator, limits_[id]);
   if (copies_.contains(id)) definition["replicas"] = copies_[id];
   const Queue& queue = history.queues[id];
   world.trace("the operator gives {} the policy {}", queue.name,
@@ -69,7 +72,7 @@ void PlannedChanges::send_policy(QueueId id) {
     world.trace("the policy of {}: {}", queue.name, result ? "done" : result.error().text);
     if (result) history.policy_changes[index].succeeded_at = world.now();
   };
-  app->loop().defer([app, command = policy_command(queue, definition), record] {
+  app->loop().defer([app, command = policy_command(queue, definition, is_operator), record] {
     app->member().apply(command, record);
     app->loop().want_turn();
   });

@@ -6,7 +6,8 @@
 namespace warren::simulation::combined {
 
 /// Sets the policy that applies only to this queue, or clears it if the definition is empty.
-metadata::Command policy_command(const Queue& queue, const boost::json::object& definition);
+metadata::Command policy_command(const Queue& queue, const boost::json::object& definition,
+                                 bool is_operator);
 
 /// It acts from its construction until the traffic ends.
 class PlannedChanges {

@@ -1,6 +1,7 @@
 #include "tests/simulation/combined/queue_versions.h"
 
 #include "cluster/metadata/argument_table.h"
+#include "node/broker/policies/policy_keys.h"
 
 namespace warren::simulation::combined {
 namespace {
@@ -59,6 +60,21 @@ FieldValue as_argument_value(const boost::json::value& value) {
   return FieldValue(value.to_number<std::int64_t>());
 }
 
+boost::json::object all_policy_keys(const Plan& plan, QueueId queue, const Limits& limits) {
+  const QueuePlan& settings = plan.plan_of(queue);
+  boost::json::object arguments, policy = settings.neutral_policy;
+  if (settings.has_arguments_in_policy) arguments = modelled_arguments(plan, queue, 0);
+  add_limit_arguments(arguments, limits.limit);
+  for (const auto& [name, value] : arguments)
+    if (const std::string_view key = row_of_argument(name).policy.name; !key.empty())
+      policy[key] = value;
+  if (settings.has_window_in_policy)
+    policy["deduplication-window"] = plan.queues[queue].deduplication_window / 1'000;
+  if (limits.max_unacked != 0) policy["max-unacked"] = limits.max_unacked;
+  if (limits.deliveries_per_second != 0) policy["max-delivery-rate"] = limits.deliveries_per_second;
+  return policy;
+}
+
 }  // namespace
 
 Queue::Type type_in_version(const Queue& queue, int version) {
@@ -87,18 +103,19 @@ FieldTable queue_arguments(const Plan& plan, QueueId queue, int version) {
   return table;
 }
 
-boost::json::object queue_policy(const Plan& plan, QueueId queue, const Limits& limits) {
+boost::json::object queue_policy(const Plan& plan, QueueId queue, bool is_operator,
+                                 const Limits& limits) {
   const QueuePlan& settings = plan.plan_of(queue);
-  boost::json::object arguments, policy = settings.neutral_policy;
-  if (settings.has_arguments_in_policy) arguments = modelled_arguments(plan, queue, 0);
-  add_limit_arguments(arguments, limits.limit);
-  for (const auto& [name, value] : arguments)
-    if (const std::string_view key = row_of_argument(name).policy.name; !key.empty())
-      policy[key] = value;
-  if (settings.has_window_in_policy)
-    policy["deduplication-window"] = plan.queues[queue].deduplication_window / 1'000;
-  if (limits.max_unacked != 0) policy["max-unacked"] = limits.max_unacked;
-  if (limits.deliveries_per_second != 0) policy["max-delivery-rate"] = limits.deliveries_per_second;
+  const boost::json::object all = all_policy_keys(plan, queue, limits);
+  if (!settings.has_operator_policy) return is_operator ? boost::json::object() : all;
+  boost::json::object policy;
+  // The operator's limits must prevail over these, which no run reaches.
+  if (!is_operator && !settings.policy_limits.empty())
+    policy = {{"message-ttl", 36'000'000}, {"max-length", 1'000'000}, {"max-unacked", 100'000}};
+  for (const metadata::PolicyKey* key : broker::policy_keys())
+    if (const auto* value = all.if_contains(key->name);
+        value != nullptr && is_operator == (key->operators != metadata::Operators::refused))
+      policy[key->name] = *value;
   return policy;
 }
 

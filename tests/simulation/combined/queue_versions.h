@@ -16,6 +16,7 @@ inline bool lifts_limit(int version) { return version == 2; }
 metadata::QueueType declared_type(Queue::Type type);
 FieldTable queue_arguments(const Plan& plan, QueueId queue, int version = 0);
 /// The definition of the queue's policy while the operator gives it these limits.
-boost::json::object queue_policy(const Plan& plan, QueueId queue, const Limits& limits = {});
+boost::json::object queue_policy(const Plan& plan, QueueId queue, bool is_operator,
+                                 const Limits& limits = {});
 
 }  // namespace warren::simulation::combined

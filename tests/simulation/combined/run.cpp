@@ -66,8 +66,10 @@ class Run {
     const auto& flags = site_.machine(0).app()->broker().catalogue().cluster().flags;
     scene_.history.has_atomic_transfers = std::ranges::count(flags, kAtomicTransfersFlag) != 0;
     for (QueueId id = 0; id < plan_.queues.size(); ++id)
-      if (const auto definition = queue_policy(plan_, id); !definition.empty())
-        admin_.apply("liveness", site_.machine(0), policy_command(plan_.queues[id], definition));
+      for (const bool is_operator : {false, true})
+        if (const auto definition = queue_policy(plan_, id, is_operator); !definition.empty())
+          admin_.apply("liveness", site_.machine(0),
+                       policy_command(plan_.queues[id], definition, is_operator));
   }
 
   void add_clients() {
