@@ -24,10 +24,13 @@ std::set<int> FaultInjector::choose_nodes(Fault::Kind kind) {
 }
 
 void FaultInjector::set_alarm(const Machine& machine, bool is_active) {
+  const char* resource = plan_.has_disc_alarms ? "disk" : "memory";
+  // The other nodes learn of a disc alarm only from its node.
   for (const Machine* each : site_.machines())
-    if (whole_nodes::App* app = each->app())
-      app->loop().defer([app, &machine, is_active] {
-        if (app->broker().alarms().set(machine.name, "memory", is_active))
+    if (whole_nodes::App* app = each->app();
+        app != nullptr && (each == &machine || !plan_.has_disc_alarms))
+      app->loop().defer([app, &machine, resource, is_active] {
+        if (app->broker().alarms().set(machine.name, resource, is_active))
           app->broker().alarms_changed();
         app->want_turn();
       });

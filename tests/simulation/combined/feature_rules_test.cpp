@@ -210,7 +210,7 @@ TEST_F(FeatureRulesTest, ARestoreAddsEachSavedMessageOnce) {
 }
 
 TEST_F(FeatureRulesTest, AnAlarmLosesOnlyTheUnconfirmedMessagesOfAPublisherThatLeaves) {
-  Message& message = publish(12);
+  Message& message = publish(10);
   message.wants_confirm = false;
   set_fault(Fault::Kind::alarm, {2}, 10, 20);
   EXPECT_EQ(broken(), "loss-has-a-reason");

@@ -241,6 +241,7 @@ std::string describe(const Plan& plan) {
   text += fmt::format(", level {}", metadata::compat_level_name(plan.level));
   if (plan.layout.has_witness) text += ", a witness";
   if (plan.layout.has_ram_node) text += ", a RAM node";
+  if (plan.has_disc_alarms) text += ", disc alarms";
   if (plan.changes_policies) text += ", changing policies";
   if (plan.empties_a_node) text += ", an emptied node";
   for (const Flow& flow : plan.flows) {

@@ -104,6 +104,7 @@ struct Plan {
   std::vector<Fault::Kind> faults;
   bool has_library_defaults{false};  ///< Queues are classic, and messages are transient.
   bool has_multiple_faults{false};   ///< A fault may hit several nodes, or coincide with another.
+  bool has_disc_alarms{false};       ///< Otherwise its alarms are for memory.
   bool changes_policies{false}, empties_a_node{false};
   std::uint64_t alteration_seed{0};
   std::uint64_t bounds_seed{0};  ///< 0 keeps the shipped bounds

@@ -27,6 +27,7 @@ void check_tenures(const Evidence& evidence, Verdict& verdict);
 void check_commits(const Evidence& evidence, Verdict& verdict);
 void check_dead_letters_are_final(const Evidence& evidence, Verdict& verdict);
 void check_windows(const Evidence& evidence, Verdict& verdict);
+void check_alarms(const Evidence& evidence, Verdict& verdict);
 
 /// Derives the effect of each commit, and rewrites its results and answers accordingly, so that the
 /// other rules apply to them.
@@ -48,7 +49,7 @@ inline Verdict check(const History& recorded) {
   Verdict verdict;
   for (const auto rule : {check_losses, check_repetitions, check_order, check_service,
                           check_alterations, check_limits, check_tenures, check_backups,
-                          check_commits, check_dead_letters_are_final, check_windows})
+                          check_commits, check_dead_letters_are_final, check_windows, check_alarms})
     rule(evidence, verdict);
   return verdict;
 }

@@ -73,6 +73,7 @@ struct Connection {
   std::optional<QueueId> consumes{};
   Micros subscribed_at{kNever};
   std::size_t prefetch{SIZE_MAX};
+  bool has_link_credit{false};  ///< It may use up the credit of its AMQP 1.0 link in an alarm.
 };
 
 /// One attempt to publish a message.
@@ -216,7 +217,8 @@ struct Fault {
     power_loss,
     stop,
     drain,
-    alarm,  ///< The node is short of memory, which blocks the publishers of all nodes.
+    alarm,  ///< The node is short of memory or disc space, which blocks the publishers of all
+            ///< nodes.
   };
 
   Kind kind{Kind::stall};

@@ -98,7 +98,10 @@ class LinkPublisher final : public LinkUser {
  private:
   bool is_done() const override { return outbox_.is_empty(); }
   bool wants_connection() const override { return scene_.phase == Phase::traffic || !is_done(); }
-  void on_attached() override { outbox_.on_new_connection(); }
+  void on_attached() override {
+    connection().has_link_credit = true;
+    outbox_.on_new_connection();
+  }
   void on_outcome(std::uint64_t number, bool accepted) override {
     outbox_.on_answer(number, false, accepted);
   }
