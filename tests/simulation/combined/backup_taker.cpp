@@ -68,7 +68,7 @@ void BackupTaker::take_slice(broker::ReadOutcome outcome) {
   History& history = scene_.history;
   const broker::ContentsSlice slice = decode_saved_slice(outcome.slice);
   for (broker::SliceWalk walk(slice); !walk.at_end(); walk.advance())
-    backup_.messages.insert(message_of(history, walk.message().body()));
+    for (const MessageId id : messages_of(history, walk.message())) backup_.messages.insert(id);
   world.trace("the backup of {} has read {} messages from {} on, of {} in the queue",
               history.queues[queue_].name, outcome.count, request_.from, outcome.messages);
   if (outcome.count != 0) slices_.push_back(std::move(outcome.slice));

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <map>
 #include <set>
+#include <sstream>
 
 #include "cluster/metadata/argument_table.h"
 #include "node/broker/policies/policy_definition.h"
@@ -40,6 +41,41 @@ class DrawTest : public ::testing::Test {
     for (const auto& [row, reason] : reasons)
       EXPECT_TRUE(rows.contains(row))
           << row << " is not in the table, so this is stale: " << reason;
+  }
+
+  using PlanFilter = std::function<bool(const Plan&)>;
+
+  /// Runs suitable seeds without their faults, until the clients have sent each kind of request.
+  static void expect_sent(const RowNames& rows, const RowReasons& reasons,
+                          const std::function<RowNames(const History&)>& sent_in,
+                          const PlanFilter& suits) {
+    RowNames sent;
+    for (std::uint64_t seed = 1, runs = 0;
+         seed <= kSeeds && runs < 30 && sent.size() + reasons.size() < rows.size(); ++seed) {
+      World world(seed);
+      Plan plan = draw_plan(world.prng);
+      if (!suits(plan)) continue;
+      ++runs;
+      plan.faults.clear();
+      sent.merge(sent_in(run_plan(world, plan).history));
+    }
+    expect_drawn_or_excused(rows, sent, reasons);
+  }
+
+  /// The same for a protocol whose requests have numbers.
+  template <class Number>
+  static void expect_numbers_sent(const std::map<Number, std::string>& names,
+                                  const RowReasons& reasons, std::set<Number> History::*numbers,
+                                  const PlanFilter& suits) {
+    RowNames rows;
+    for (const auto& [number, name] : names) rows.insert(name);
+    const auto sent_in = [&](const History& history) {
+      RowNames sent;
+      for (const Number number : history.*numbers)
+        if (names.contains(number)) sent.insert(names.at(number));
+      return sent;
+    };
+    expect_sent(rows, reasons, sent_in, suits);
   }
 };
 
@@ -168,18 +204,71 @@ TEST_F(DrawTest, TheClientsSendEachRequestOfAmqp) {
                            {"BasicRecoverAsync", kOfRecovery},
                            {"ExchangeDelete", kOfExchanges},
                            {"ExchangeUnbind", kOfExchanges}};
-  const auto methods = read_amqp_methods();
-  RowNames rows, sent;
-  for (const auto& [id, name] : methods) rows.insert(name);
-  for (std::uint64_t seed = 1; seed <= 30 && sent.size() + reasons.size() < rows.size(); ++seed) {
-    World world(seed);
-    Plan plan = draw_plan(world.prng);
-    plan.faults.clear();
-    const Outcome outcome = run_plan(world, plan);
-    for (const amqp::MethodId id : outcome.history.amqp_methods)
-      if (methods.contains(id)) sent.insert(methods.at(id));
+  expect_numbers_sent(read_amqp_methods(), reasons, &History::amqp_methods,
+                      [](const Plan&) { return true; });
+}
+
+std::string read_source(const std::string& path) {
+  std::ifstream file(WARREN_SOURCE_DIR "/" + path);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+/// The parts of the text that stand behind `opening`, each up to the next `closing`.
+std::vector<std::string> texts_between(const std::string& text, const std::string& opening,
+                                       char closing) {
+  std::vector<std::string> found;
+  for (std::size_t at = text.find(opening); at != std::string::npos; at = text.find(opening, at)) {
+    at += opening.size();
+    found.push_back(text.substr(at, text.find(closing, at) - at));
   }
-  expect_drawn_or_excused(rows, sent, reasons);
+  return found;
+}
+
+bool has_worker_with(const Plan& plan, Access access) {
+  for (QueueId queue = 0; queue < plan.queues.size(); ++queue)
+    if (std::ranges::count(plan.plan_of(queue).workers, access, &WorkerPlan::access) != 0)
+      return true;
+  return false;
+}
+
+TEST_F(DrawTest, TheClientsSendEachCommandOfStomp) {
+  const std::string session = read_source("node/protocols/stomp/session.cpp");
+  RowNames rows;
+  for (const char* comparison : {"command == \"", "command != \""})
+    for (const std::string& command : texts_between(session, comparison, '"')) rows.insert(command);
+  ASSERT_TRUE(rows.contains("SEND"));
+  expect_sent(
+      rows, {}, [](const History& history) { return history.stomp_commands; },
+      [](const Plan& plan) { return has_worker_with(plan, Access::stomp); });
+}
+
+TEST_F(DrawTest, TheClientsSendEachCommandOfTheStreamProtocol) {
+  constexpr const char* kOfServer = "Only a server sends it.";
+  constexpr const char* kNoMessages = "It does not act on messages.";
+  constexpr const char* kOfSuperStreams = "No seed has a super stream.";
+  const RowReasons reasons{
+      {"publish_confirm", kOfServer},
+      {"publish_error", kOfServer},
+      {"deliver", kOfServer},
+      {"metadata_update", kOfServer},
+      {"metadata", kNoMessages},
+      {"exchange_command_versions", kNoMessages},
+      {"create_stream",
+       "The owner of a stream declares it in AMQP 0-9-1, together with its bindings."},
+      {"delete_stream", "A reader could not tell whether its offset belongs to the new stream."},
+      {"route", kOfSuperStreams},
+      {"partitions", kOfSuperStreams},
+      {"create_super_stream", kOfSuperStreams},
+      {"delete_super_stream", kOfSuperStreams}};
+  std::map<std::uint16_t, std::string> keys;
+  std::istringstream list(texts_between(read_source("node/wire/stream/commands.h"),
+                                        "enum class Key : std::uint16_t {", '}')
+                              .at(0));
+  for (std::string name, rest; list >> name && std::getline(list, rest);)
+    keys.emplace(keys.size() + 1, name.substr(0, name.find(',')));
+  expect_numbers_sent(keys, reasons, &History::stream_keys, [](const Plan& plan) {
+    return has_worker_with(plan, Access::stream_protocol);
+  });
 }
 
 }  // namespace

@@ -220,5 +220,15 @@ TEST_F(FeatureRulesTest, AnAlarmLosesOnlyTheUnconfirmedMessagesOfAPublisherThatL
   EXPECT_EQ(broken(), "loss-has-a-reason");
 }
 
+TEST_F(FeatureRulesTest, AStreamMustNotStoreTheRepetitionOfANamedPublisher) {
+  queue().type = Queue::Type::stream;
+  publish_twice(1);
+  deliver(0, 3);
+  deliver(0, 4);
+  EXPECT_EQ(broken(), "");
+  history.messages[0].has_named_publisher = true;
+  EXPECT_EQ(broken(), "named-is-stored-once");
+}
+
 }  // namespace
 }  // namespace warren::simulation::combined

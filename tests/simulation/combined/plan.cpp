@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/crc32c.h"
+#include "tests/simulation/combined/access_draw.h"
 #include "tests/simulation/combined/checker/evidence.h"
 #include "tests/simulation/combined/feature_draw.h"
 #include "tests/simulation/combined/neutral_settings.h"
@@ -147,6 +148,10 @@ void draw_exchange_variants(Prng prng, Plan& plan) {
   }
 }
 
+const char* access_text(Access access) {
+  return std::array{"", ", STOMP", ", stream protocol"}.at(static_cast<std::size_t>(access));
+}
+
 std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   constexpr std::array kTypes{"quorum", "classic", "stream", "non-durable", "MQTT session"};
   constexpr std::array kLimits{"", ", time to live", ", length limit", ", delivery limit",
@@ -164,6 +169,9 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
     text += fmt::format(", a deduplication window of {}", time_text(queue.deduplication_window));
   if (std::ranges::any_of(plan.workers, &WorkerPlan::uses_transactions)) text += ", commits";
   if (!plan.policy_limits.empty()) text += ", changing limits";
+  if (queue.type != Queue::Type::mqtt_session)
+    for (const WorkerPlan& worker : plan.workers) text += access_text(worker.access);
+  if (plan.has_stream_publishers) text += ", publishers in the stream protocol";
   if (plan.is_backed_up) text += ", backed up";
   if (plan.has_arguments_in_policy) text += ", arguments in a policy";
   if (plan.has_operator_policy) text += ", an operator policy";
@@ -232,6 +240,7 @@ Plan draw_plan(Prng& prng) {
   draw_backups(prng, plan);
   if (prng.chance(1, 2)) plan.bounds_seed = prng.next();
   draw_operators_work(prng, plan);
+  draw_access(prng, plan);
   return plan;
 }
 
@@ -247,6 +256,7 @@ std::string describe(const Plan& plan) {
   for (const Flow& flow : plan.flows) {
     text += fmt::format("\n  exchange '{}' {}{}", flow.exchange, flow.exchange_type,
                         kEntries.at(static_cast<std::size_t>(flow.entry)));
+    for (const PublisherPlan& publisher : flow.publishers) text += access_text(publisher.access);
     for (const QueuePlan& queue : flow.queues) text += describe_queue(plan.queues[queue.id], queue);
   }
   return text;

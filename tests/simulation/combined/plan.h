@@ -31,6 +31,10 @@ struct Layout {
   bool has_ram_node{false};  ///< The last spare is one.
 };
 
+/// The way by which a client reaches the broker. The flags of its plan may replace `amqp` with
+/// AMQP 1.0 or MQTT.
+enum class Access : std::uint8_t { amqp, stomp, stream_protocol };
+
 struct WorkerPlan {
   std::uint16_t prefetch{1};
   Micros job_time{0};  ///< the upper bound of an ordinary job
@@ -40,6 +44,7 @@ struct WorkerPlan {
   bool closes_at_once{false};  ///< It often leaves right behind a settlement of all its jobs.
   bool uses_amqp10{false};
   bool uses_transactions{false};  ///< It commits results together with its answers.
+  Access access{Access::amqp};
 };
 
 struct QueuePlan {
@@ -49,6 +54,7 @@ struct QueuePlan {
   std::vector<Request::Kind> requests{};  ///< Its owner sends these now and then.
   std::vector<Limits> policy_limits{};    ///< The operator gives it one of these now and then.
   bool is_backed_up{false};
+  bool has_stream_publishers{false};  ///< Two clients of the stream protocol write to it directly.
   bool has_window_in_policy{false};   ///< Otherwise an argument sets its deduplication window.
   bool ends_former_arguments{false};  ///< Some of its alterations do so.
   /// Each argument that has a policy key is given by the queue's policy instead.
@@ -69,6 +75,8 @@ struct PublisherPlan {
   std::vector<std::optional<std::uint8_t>> priorities{std::nullopt};
   bool uses_amqp10{false};
   bool sets_message_ids{false};  ///< It also repeats some confirmed messages on purpose.
+  Access access{Access::amqp};
+  bool is_named{false};  ///< Its stream drops the publishing ids that it repeats.
 };
 
 /// An exchange with its publishers and queues.

@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "node/protocols/mqtt/mqtt.h"
+#include "node/protocols/stream/access/entry_conversion.h"
 #include "node/wire/amqp10/message/conversion.h"
 #include "tests/simulation/combined/backup_taker.h"
 #include "tests/simulation/combined/clients/roles.h"
@@ -23,7 +24,14 @@ namespace {
 
 auto publisher_factory(const PublisherPlan& plan) {
   if (plan.uses_mqtt) return make_mqtt_publisher;
+  if (plan.access == Access::stomp) return make_stomp_publisher;
   return plan.uses_amqp10 ? make_amqp10_publisher : make_publisher;
+}
+
+auto worker_factory(const WorkerPlan& plan) {
+  if (plan.access == Access::stomp) return make_stomp_worker;
+  if (plan.access == Access::stream_protocol) return make_stream_reader;
+  return plan.uses_amqp10 ? make_amqp10_worker : make_worker;
 }
 
 class Run {
@@ -77,23 +85,24 @@ class Run {
       for (const PublisherPlan& publisher : flow.publishers)
         clients_.push_back(publisher_factory(publisher)(scene_, flow, publisher));
       if (!flow.result_queues.empty()) clients_.push_back(make_committing_publisher(scene_, flow));
-      for (const QueuePlan& queue : flow.queues) {
-        if (plan_.queues[queue.id].type == Queue::Type::mqtt_session) {
-          clients_.push_back(make_mqtt_subscriber(scene_, flow, queue));
-          continue;
-        }
-        if (const Queue::Lifetime lifetime = plan_.queues[queue.id].lifetime;
-            lifetime == Queue::Lifetime::auto_delete || lifetime == Queue::Lifetime::exclusive) {
-          clients_.push_back(make_tenant(scene_, queue.id));
-          continue;
-        }
-        clients_.push_back(make_owner(scene_, flow, queue));
-        if (plan_.queues[queue.id].is_altered) clients_.push_back(make_declarer(scene_, queue.id));
-        for (const WorkerPlan& worker : queue.workers)
-          clients_.push_back(
-              (worker.uses_amqp10 ? make_amqp10_worker : make_worker)(scene_, queue.id, worker));
-      }
+      for (const QueuePlan& queue : flow.queues) add_clients_of(flow, queue);
     }
+  }
+
+  void add_clients_of(const Flow& flow, const QueuePlan& settings) {
+    const Queue& queue = plan_.queues[settings.id];
+    if (queue.type == Queue::Type::mqtt_session)
+      return clients_.push_back(make_mqtt_subscriber(scene_, flow, settings));
+    if (queue.lifetime == Queue::Lifetime::auto_delete ||
+        queue.lifetime == Queue::Lifetime::exclusive)
+      return clients_.push_back(make_tenant(scene_, settings.id));
+    clients_.push_back(make_owner(scene_, flow, settings));
+    if (queue.is_altered) clients_.push_back(make_declarer(scene_, settings.id));
+    for (const WorkerPlan& worker : settings.workers)
+      clients_.push_back(worker_factory(worker)(scene_, settings.id, worker));
+    if (!settings.has_stream_publishers) return;
+    for (const bool is_named : {false, true})
+      clients_.push_back(make_stream_publisher(scene_, settings.id, is_named));
   }
 
   void await_clients() {
@@ -163,6 +172,7 @@ class Run {
 Outcome run_plan(World& world, const Plan& plan) {
   broker::install_mqtt_converter();
   amqp10::install_message_converter();
+  stream_protocol::install_entry_decoder();
   Outcome outcome;
   outcome.history.queues = plan.queues;
   outcome.history.has_quorum_priorities = plan.level >= metadata::CompatLevel::v4_2;

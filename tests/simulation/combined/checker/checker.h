@@ -28,6 +28,7 @@ void check_commits(const Evidence& evidence, Verdict& verdict);
 void check_dead_letters_are_final(const Evidence& evidence, Verdict& verdict);
 void check_windows(const Evidence& evidence, Verdict& verdict);
 void check_alarms(const Evidence& evidence, Verdict& verdict);
+void check_named_publishers(const Evidence& evidence, Verdict& verdict);
 
 /// Derives the effect of each commit, and rewrites its results and answers accordingly, so that the
 /// other rules apply to them.
@@ -47,9 +48,10 @@ inline Verdict check(const History& recorded) {
   const History history = with_commits_resolved(recorded);
   const Evidence evidence(history);
   Verdict verdict;
-  for (const auto rule : {check_losses, check_repetitions, check_order, check_service,
-                          check_alterations, check_limits, check_tenures, check_backups,
-                          check_commits, check_dead_letters_are_final, check_windows, check_alarms})
+  for (const auto rule :
+       {check_losses, check_repetitions, check_order, check_service, check_alterations,
+        check_limits, check_tenures, check_backups, check_commits, check_dead_letters_are_final,
+        check_windows, check_alarms, check_named_publishers})
     rule(evidence, verdict);
   return verdict;
 }

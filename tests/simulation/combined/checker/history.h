@@ -96,6 +96,7 @@ struct Message {
   std::string
       message_id{};  ///< Other messages may have the same one. It is empty if it is not set.
   std::optional<CommitId> commit{};  ///< The message is a result of this commit.
+  bool has_named_publisher{false};   ///< in the stream protocol
 
   Micros sent_at() const { return publishes.front().sent_at; }
   Micros confirmed_at() const { return publishes.back().confirmed_at; }
@@ -251,6 +252,8 @@ struct History {
   std::vector<Backup> backups;
   std::vector<Commit> commits;
   std::set<std::uint32_t> amqp_methods;  ///< the ids of those that clients have sent
+  std::set<std::string> stomp_commands;  ///< likewise
+  std::set<std::uint16_t> stream_keys;   ///< likewise
   bool has_quorum_priorities{false};     ///< by the compatibility level
   bool has_atomic_transfers{false};      ///< The cluster has the feature flag of this name.
   bool began_with_one_node{false};

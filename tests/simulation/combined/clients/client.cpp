@@ -3,7 +3,17 @@
 #include <charconv>
 #include <utility>
 
+#include "node/queues/stream/pack_messages.h"
+
 namespace warren::simulation::combined {
+
+Delivery::Answer draw_answer(const Scene& scene, const Queue& queue,
+                             std::uint64_t jobs_per_failure) {
+  using enum Delivery::Answer;
+  Prng& prng = scene.world.prng;
+  if (scene.phase != Phase::traffic || !prng.chance(1, jobs_per_failure)) return acknowledged;
+  return !queue.dead_letter_queue || prng.chance(1, 3) ? requeued : rejected;
+}
 
 std::string body_of(MessageId message) {
   constexpr std::size_t kLargeBodyBytes = 4'000;  // Such a body travels as a reference to a copy.
@@ -12,12 +22,31 @@ std::string body_of(MessageId message) {
   return body;
 }
 
+amqp::BasicProperties basic_properties_of(const Flow& flow, const Message& message) {
+  amqp::BasicProperties properties;
+  properties.delivery_mode = message.is_persistent ? 2 : 1;
+  properties.priority = message.priority;
+  if (!message.message_id.empty()) properties.message_id = message.message_id;
+  properties.headers.emplace().set("key", FieldValue(flow.routing_key(message.key)));
+  return properties;
+}
+
 MessageId message_of(const History& history, std::string_view body) {
   MessageId message = 0;
   std::from_chars(body.data(), body.data() + body.size(), message);
   if (message >= history.messages.size() || body != body_of(message))
     throw Violation{"body-is-intact", fmt::format("a body begins with '{}'", body.substr(0, 40))};
   return message;
+}
+
+std::vector<MessageId> messages_of(const History& history, const broker::MessageView& record) {
+  const auto pack = broker::is_pack(record) ? broker::read_pack(record) : std::nullopt;
+  if (!pack) return {message_of(history, record.body())};
+  std::vector<MessageId> ids;
+  for (broker::PackMessages messages(*pack, 0, "", 0);
+       const BlockRef block = messages.take().record;)
+    ids.push_back(message_of(history, broker::MessageView(block->data()).body()));
+  return ids;
 }
 
 Client::Client(Scene& scene, std::string name, ClientNetwork::MakeSession make_session)
@@ -69,6 +98,14 @@ std::size_t Client::record_delivery(QueueId queue, std::string_view body, bool i
   history_.deliveries.push_back({message, queue, connection_id_, world_.now()});
   history_.deliveries.back().is_redelivered = is_redelivered;
   return history_.deliveries.size() - 1;
+}
+
+bool Client::is_working_on(std::size_t delivery, Micros longest_job) {
+  if (Micros& began_at = history_.deliveries[delivery].work_began_at; began_at == kNever) {
+    began_at = world_.now();
+    busy_until_ = began_at + world_.prng.between(0, longest_job);
+  }
+  return scene_.phase == Phase::traffic && world_.now() < busy_until_;
 }
 
 void Client::record_answer(std::size_t delivery, Delivery::Answer answer) {

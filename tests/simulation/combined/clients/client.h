@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "node/message/properties.h"
 #include "tests/simulation/combined/plan.h"
 #include "tests/simulation/combined/sockets.h"
 
@@ -53,10 +54,17 @@ class Client {
   virtual void say_goodbye() = 0;
 
   void send(std::string bytes);
+  /// A worker is absent during the setup, and in the traffic until it starts.
+  bool is_time_to_work(Micros starts_at) const {
+    return scene_.phase == Phase::finish ||
+           (scene_.phase == Phase::traffic && world_.now() >= starts_at);
+  }
   Connection& connection() { return history_.connections[connection_id_]; }
   /// Returns the index of the record.
   std::size_t record_delivery(QueueId queue, std::string_view body, bool is_redelivered);
   void record_answer(std::size_t delivery, Delivery::Answer answer);
+  /// Begins the job if it is new, and returns whether it still takes time.
+  bool is_working_on(std::size_t delivery, Micros longest_job);
 
   Scene& scene_;
   World& world_;
@@ -72,11 +80,19 @@ class Client {
   const ClientNetwork::MakeSession make_session_;
   const bool is_restless_;  ///< It changes its node now and then without a cause.
   std::shared_ptr<Socket> socket_;
+  Micros busy_until_{0};
 };
 
+/// In the traffic, a worker returns or rejects one of `jobs_per_failure` jobs.
+Delivery::Answer draw_answer(const Scene& scene, const Queue& queue,
+                             std::uint64_t jobs_per_failure);
 /// The body of a message follows from its number.
 std::string body_of(MessageId message);
+/// The properties that all publishers set. The header `key` has the message's key.
+amqp::BasicProperties basic_properties_of(const Flow& flow, const Message& message);
 /// Ends the run unless the body is that of a published message.
 MessageId message_of(const History& history, std::string_view body);
+/// The same for a stored record, which has several messages if it comes from the stream protocol.
+std::vector<MessageId> messages_of(const History& history, const broker::MessageView& record);
 
 }  // namespace warren::simulation::combined

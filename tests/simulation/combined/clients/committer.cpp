@@ -7,6 +7,16 @@
 #include "node/message/properties.h"
 
 namespace warren::simulation::combined {
+namespace {
+
+Committer::Send sender_in_amqp(shovel::Client& amqp) {
+  return [&amqp](const std::string& queue, const amqp::BasicProperties& properties, MessageId id) {
+    amqp.publish({0, "", queue, false, false}, amqp::encode_properties(properties), body_of(id),
+                 {});
+  };
+}
+
+}  // namespace
 
 /// In the finish, a job gives one result, which cannot be refused and is no further job.
 std::size_t Committer::draw_result_count(bool settles) {
@@ -20,7 +30,7 @@ std::vector<QueueId> Committer::draw_route(bool settles) {
   Prng& prng = scene_.world.prng;
   if (scene_.phase != Phase::traffic) return {flow_.result_queues.front()};
   std::vector<QueueId> route;
-  for (int count = pick(prng, {1, 1, 1, 2, 3}); count > 0; --count) {
+  for (int count = has_cc_ ? pick(prng, {1, 1, 1, 2, 3}) : 1; count > 0; --count) {
     const QueueId queue = prng.chance(1, settles ? 12 : 6) ? flow_.queues.front().id
                                                            : pick(prng, flow_.result_queues);
     if (std::ranges::count(route, queue) == 0) route.push_back(queue);
@@ -45,27 +55,21 @@ int Committer::draw_key(const Commit& commit) {
   return static_cast<int>((commit.connection + 1) * kKeysOfConnection + scene_.world.prng.below(2));
 }
 
-MessageId Committer::publish(shovel::Client& amqp, Message message,
-                             const std::vector<QueueId>& route) {
+MessageId Committer::publish(const Send& send, Message message, const std::vector<QueueId>& route) {
   History& history = scene_.history;
   const MessageId id = history.messages.size();
-  amqp::BasicProperties properties;
-  properties.delivery_mode = message.is_persistent ? 2 : 1;
-  if (!message.message_id.empty()) properties.message_id = message.message_id;
-  FieldTable& headers = properties.headers.emplace();
-  headers.set("key", FieldValue(flow_.routing_key(message.key)));
+  amqp::BasicProperties properties = basic_properties_of(flow_, message);
   FieldArray further_queues;
   for (const QueueId queue : std::span(route).subspan(1))
     further_queues.emplace_back(history.queues[queue].name);
-  if (!further_queues.empty()) headers.set("CC", FieldValue(std::move(further_queues)));
-  amqp.publish({0, "", history.queues[route.front()].name, false, false},
-               amqp::encode_properties(properties), body_of(id), {});
+  if (!further_queues.empty()) properties.headers->set("CC", FieldValue(std::move(further_queues)));
+  send(history.queues[route.front()].name, properties, id);
   history.messages.push_back(std::move(message));
   return id;
 }
 
-void Committer::commit(shovel::Client& amqp, ConnectionId connection,
-                       std::vector<std::size_t> settled) {
+std::function<void()> Committer::prepare_commit(const Send& send, ConnectionId connection,
+                                                std::vector<std::size_t> settled) {
   World& world = scene_.world;
   History& history = scene_.history;
   const CommitId id = history.commits.size();
@@ -81,23 +85,29 @@ void Committer::commit(shovel::Client& amqp, ConnectionId connection,
         commit.results.empty() || !world.prng.chance(style.transient_percent, 100);
     if (style.sets_message_ids) result.message_id = "result";
     result.commit = id;
-    commit.results.push_back(publish(amqp, std::move(result), route));
+    commit.results.push_back(publish(send, std::move(result), route));
   }
   world.trace("c{} commits {} answers and {} results", connection, commit.settled.size(),
               commit.results.size());
   history.commits.push_back(std::move(commit));
   unanswered_ = id;
-  amqp.call<amqp::TxCommitOk>(amqp::TxCommit{}, [this, id, connection](const auto&) {
+  return [this, id, connection] {
     scene_.world.trace("c{} gets commit-ok", connection);
     scene_.history.commits[id].succeeded_at = scene_.world.now();
     unanswered_.reset();
-  });
+  };
+}
+
+void Committer::commit(shovel::Client& amqp, ConnectionId connection,
+                       std::vector<std::size_t> settled) {
+  const auto on_success = prepare_commit(sender_in_amqp(amqp), connection, std::move(settled));
+  amqp.call<amqp::TxCommitOk>(amqp::TxCommit{}, [on_success](const auto&) { on_success(); });
 }
 
 void Committer::roll_back(shovel::Client& amqp, ConnectionId connection) {
   const Message result{
       .queues = {}, .publishes = {{connection, scene_.world.now()}}, .wants_confirm = false};
-  publish(amqp, result, draw_route(false));
+  publish(sender_in_amqp(amqp), result, draw_route(false));
   amqp.call<amqp::TxRollbackOk>(amqp::TxRollback{}, [](const auto&) {});
 }
 

@@ -1,6 +1,8 @@
 #pragma once
-// Makes the results of a client's transactions in AMQP 0-9-1, and sends and records its commits.
+// Makes the results of a client's transactions, and records its commits. It also sends those of
+// AMQP 0-9-1.
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -12,7 +14,16 @@ namespace warren::simulation::combined {
 
 class Committer {
  public:
-  Committer(Scene& scene, const Flow& flow) : scene_(scene), flow_(flow) {}
+  using Send =
+      std::function<void(const std::string& queue, const amqp::BasicProperties&, MessageId)>;
+
+  /// A client without the header CC can send a result to only one queue.
+  Committer(Scene& scene, const Flow& flow, bool has_cc = true)
+      : scene_(scene), flow_(flow), has_cc_(has_cc) {}
+
+  /// Records a commit and sends its results. Returns the function that takes its success.
+  std::function<void()> prepare_commit(const Send& send, ConnectionId connection,
+                                       std::vector<std::size_t> settled);
 
   /// Publishes new results, and commits them with the answers that were sent for these deliveries.
   void commit(shovel::Client& amqp, ConnectionId connection, std::vector<std::size_t> settled);
@@ -28,10 +39,11 @@ class Committer {
   std::vector<QueueId> draw_route(bool settles);
   int draw_key(const Commit& commit);
   /// Records and sends the message.
-  MessageId publish(shovel::Client& amqp, Message message, const std::vector<QueueId>& route);
+  MessageId publish(const Send& send, Message message, const std::vector<QueueId>& route);
 
   Scene& scene_;
   const Flow& flow_;
+  const bool has_cc_;
   std::optional<CommitId> unanswered_;
   Micros pauses_until_{0};
 };

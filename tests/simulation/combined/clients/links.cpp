@@ -158,10 +158,7 @@ class LinkWorker final : public LinkUser {
   bool is_done() const override {
     return scene_.phase == Phase::setup || (is_attached() && jobs_.empty());
   }
-  bool wants_connection() const override {
-    return scene_.phase != Phase::setup &&
-           (scene_.phase == Phase::finish || world_.now() >= starts_at_);
-  }
+  bool wants_connection() const override { return is_time_to_work(starts_at_); }
 
   void on_attached() override {
     jobs_.clear();
@@ -190,11 +187,7 @@ class LinkWorker final : public LinkUser {
     const bool has_traffic = scene_.phase == Phase::traffic;
     while (!jobs_.empty()) {
       const auto [number, delivery] = jobs_.front();
-      if (Micros& began_at = history_.deliveries[delivery].work_began_at; began_at == kNever) {
-        began_at = world_.now();
-        busy_until_ = began_at + world_.prng.between(0, plan_.job_time);
-      }
-      if (has_traffic && world_.now() < busy_until_) return;
+      if (is_working_on(delivery, plan_.job_time)) return;
       const bool releases = has_traffic && world_.prng.chance(1, 8);
       releases ? link_->release(number) : link_->accept_up_to(number);
       record_answer(delivery,
@@ -208,7 +201,6 @@ class LinkWorker final : public LinkUser {
   const WorkerPlan& plan_;
   const Micros starts_at_;
   std::deque<std::pair<std::uint64_t, std::size_t>> jobs_;  ///< numbers, and their deliveries
-  Micros busy_until_{0};
 };
 
 }  // namespace

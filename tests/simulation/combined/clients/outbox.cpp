@@ -17,6 +17,7 @@ void Outbox::make_message() {
   message.wants_confirm = plan_.wants_confirms;
   message.is_from_mqtt = plan_.uses_mqtt;
   message.is_deduplicated = flow_.deduplicates();
+  message.has_named_publisher = plan_.is_named;
   if (flow_.is_delayed()) message.delay = prng.between(1, 3'000) * 1'000;
   message.priority = pick(prng, plan_.priorities);
   // A window must not drop a message that shares only its id with another one.
@@ -42,6 +43,27 @@ std::optional<MessageId> Outbox::take_next(ConnectionId connection) {
   scene_.history.messages[message].publishes.push_back({connection, world.now()});
   if (plan_.wants_confirms) unanswered_.emplace(++last_number_, message);
   return message;
+}
+
+MessageId Outbox::make_rolled_back(ConnectionId connection) {
+  scene_.history.messages.push_back({.queues = {},
+                                     .publishes = {{connection, scene_.world.now()}},
+                                     .key = plan_.keys.front(),
+                                     .wants_confirm = false});
+  return scene_.history.messages.size() - 1;
+}
+
+amqp::BasicProperties Outbox::properties_of(MessageId id) const {
+  const Message& message = scene_.history.messages[id];
+  amqp::BasicProperties properties = basic_properties_of(flow_, message);
+  properties.headers->set("x-deduplication-header", FieldValue(std::to_string(id)));
+  if (message.delay != 0) properties.headers->set("x-delay", FieldValue(message.delay / 1'000));
+  return properties;
+}
+
+std::string Outbox::routing_key_of(MessageId id) const {
+  if (flow_.exchange.empty()) return scene_.history.queues[flow_.queues.front().id].name;
+  return flow_.routing_key(scene_.history.messages[id].key);
 }
 
 void Outbox::on_confirmed(MessageId id) {

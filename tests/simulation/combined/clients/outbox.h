@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 
+#include "node/message/properties.h"
 #include "tests/simulation/combined/clients/client.h"
 
 namespace warren::simulation::combined {
@@ -19,6 +20,10 @@ class Outbox {
   /// Records a publish if one is due, which the caller must then send. The publishes of a
   /// connection are numbered from 1.
   std::optional<MessageId> take_next(ConnectionId connection);
+  /// Records a message that the caller must send in a transaction, and then roll back.
+  MessageId make_rolled_back(ConnectionId connection);
+  amqp::BasicProperties properties_of(MessageId id) const;
+  std::string routing_key_of(MessageId id) const;
   std::uint64_t last_number() const { return last_number_; }
   void on_answer(std::uint64_t number, bool multiple, bool is_confirmed);
   void on_new_connection();

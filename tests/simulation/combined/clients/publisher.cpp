@@ -48,28 +48,13 @@ class Publisher final : public AmqpClient {
   }
 
   void publish_and_roll_back() {
-    history_.messages.push_back({.queues = {},
-                                 .publishes = {{connection_id_, world_.now()}},
-                                 .key = plan_.keys.front(),
-                                 .wants_confirm = false});
-    publish(history_.messages.size() - 1);
+    publish(outbox_.make_rolled_back(connection_id_));
     amqp_->call<amqp::TxRollbackOk>(amqp::TxRollback{}, [](const auto&) {});
   }
 
   void publish(MessageId id) {
-    const Message& message = history_.messages[id];
-    std::string key = flow_.routing_key(message.key);
-    amqp::BasicProperties properties;
-    properties.delivery_mode = message.is_persistent ? 2 : 1;
-    properties.priority = message.priority;
-    if (!message.message_id.empty()) properties.message_id = message.message_id;
-    FieldTable& headers = properties.headers.emplace();
-    headers.set("key", FieldValue(key));
-    headers.set("x-deduplication-header", FieldValue(std::to_string(id)));
-    if (message.delay != 0) headers.set("x-delay", FieldValue(message.delay / 1'000));
-    if (flow_.exchange.empty()) key = history_.queues[flow_.queues.front().id].name;
-    amqp_->publish({0, flow_.entry_exchange(), key, false, false},
-                   amqp::encode_properties(properties), body_of(id), {});
+    amqp_->publish({0, flow_.entry_exchange(), outbox_.routing_key_of(id), false, false},
+                   amqp::encode_properties(outbox_.properties_of(id)), body_of(id), {});
   }
 
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override {

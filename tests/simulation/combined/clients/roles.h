@@ -21,6 +21,12 @@ std::unique_ptr<Client> make_worker(Scene& scene, QueueId queue, const WorkerPla
 std::unique_ptr<Client> make_amqp10_publisher(Scene& scene, const Flow& flow,
                                               const PublisherPlan& plan);
 std::unique_ptr<Client> make_amqp10_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);
+std::unique_ptr<Client> make_stomp_publisher(Scene& scene, const Flow& flow,
+                                             const PublisherPlan& plan);
+std::unique_ptr<Client> make_stomp_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);
+/// These two use the stream protocol.
+std::unique_ptr<Client> make_stream_publisher(Scene& scene, QueueId stream, bool is_named);
+std::unique_ptr<Client> make_stream_reader(Scene& scene, QueueId stream, const WorkerPlan& plan);
 /// These two use MQTT 3.1.1 with persistent sessions and QoS 1.
 std::unique_ptr<Client> make_mqtt_publisher(Scene& scene, const Flow& flow,
                                             const PublisherPlan& plan);

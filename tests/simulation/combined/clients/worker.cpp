@@ -31,10 +31,7 @@ class Worker final : public AmqpClient {
     return scene_.phase == Phase::setup ||
            (is_ready() && jobs_.empty() && (!plan_.polls || has_found_nothing_));
   }
-  bool wants_connection() const override {
-    return scene_.phase == Phase::finish ||
-           (scene_.phase == Phase::traffic && world_.now() >= starts_at_);
-  }
+  bool wants_connection() const override { return is_time_to_work(starts_at_); }
 
   void hurry() override {
     is_hurried_ = true;
@@ -144,9 +141,7 @@ class Worker final : public AmqpClient {
   void answer(std::size_t count) {
     using enum Delivery::Answer;
     const std::uint64_t tag = jobs_[count - 1].tag;
-    Delivery::Answer outcome = acknowledged;
-    if (scene_.phase == Phase::traffic && world_.prng.chance(1, is_hurried_ ? 2 : 8))
-      outcome = !queue_.dead_letter_queue || world_.prng.chance(1, 3) ? requeued : rejected;
+    const Delivery::Answer outcome = draw_answer(scene_, queue_, is_hurried_ ? 2 : 8);
     if (outcome == acknowledged)
       amqp_->send(amqp::BasicAck{tag, count > 1});
     else if (count > 1 || world_.prng.chance(1, 2))
