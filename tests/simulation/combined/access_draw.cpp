@@ -32,11 +32,28 @@ void draw_stream_protocol(Prng prng, Plan& plan) {
     }
 }
 
+void draw_http(Prng prng, Plan& plan) {
+  if (!prng.chance(1, 5)) return;
+  for (Flow& flow : plan.flows) {
+    change_publishers(prng, flow, Access::http);
+    for (QueuePlan& settings : flow.queues) {
+      settings.has_owner_with_http = true;
+      const Queue& queue = plan.queues[settings.id];
+      if (queue.type == Queue::Type::stream || queue.has_auto_ack ||
+          queue.has_single_active_consumer)
+        continue;
+      for (WorkerPlan& worker : settings.workers)
+        if (!worker.uses_transactions && prng.chance(1, 3)) worker.access = Access::http;
+    }
+  }
+}
+
 }  // namespace
 
 void draw_access(const Prng& prng, Plan& plan) {
   draw_stomp(generator_for("STOMP", prng), plan);
   draw_stream_protocol(generator_for("stream protocol", prng), plan);
+  draw_http(generator_for("HTTP", prng), plan);
 }
 
 }  // namespace warren::simulation::combined

@@ -149,7 +149,8 @@ void draw_exchange_variants(Prng prng, Plan& plan) {
 }
 
 const char* access_text(Access access) {
-  return std::array{"", ", STOMP", ", stream protocol"}.at(static_cast<std::size_t>(access));
+  return std::array{"", ", STOMP", ", stream protocol", ", HTTP"}.at(
+      static_cast<std::size_t>(access));
 }
 
 std::string describe_queue(const Queue& queue, const QueuePlan& plan) {

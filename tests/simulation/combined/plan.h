@@ -33,7 +33,7 @@ struct Layout {
 
 /// The way by which a client reaches the broker. The flags of its plan may replace `amqp` with
 /// AMQP 1.0 or MQTT.
-enum class Access : std::uint8_t { amqp, stomp, stream_protocol };
+enum class Access : std::uint8_t { amqp, stomp, stream_protocol, http };
 
 struct WorkerPlan {
   std::uint16_t prefetch{1};
@@ -55,6 +55,7 @@ struct QueuePlan {
   std::vector<Limits> policy_limits{};    ///< The operator gives it one of these now and then.
   bool is_backed_up{false};
   bool has_stream_publishers{false};  ///< Two clients of the stream protocol write to it directly.
+  bool has_owner_with_http{false};    ///< Half of its purges and deletions use the HTTP API.
   bool has_window_in_policy{false};   ///< Otherwise an argument sets its deduplication window.
   bool ends_former_arguments{false};  ///< Some of its alterations do so.
   /// Each argument that has a policy key is given by the queue's policy instead.

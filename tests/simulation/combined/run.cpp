@@ -40,13 +40,13 @@ class Run {
       : world_(world),
         plan_(plan),
         site_(world, plan.layout.nodes + plan.layout.spares),
-        scene_{world, sockets_, history, plan} {}
+        scene_{world, site_, sockets_, history, plan} {}
 
   Verdict play() {
     install_cluster();
     watch_copies(site_, scene_.history);
     add_clients();
-    await_clients();
+    await_clients(clients_);
     run_traffic();
     return finish();
   }
@@ -83,7 +83,10 @@ class Run {
   void add_clients() {
     for (const Flow& flow : plan_.flows) {
       for (const PublisherPlan& publisher : flow.publishers)
-        clients_.push_back(publisher_factory(publisher)(scene_, flow, publisher));
+        if (publisher.access == Access::http)
+          api_users_.push_back(make_http_publisher(scene_, flow, publisher));
+        else
+          clients_.push_back(publisher_factory(publisher)(scene_, flow, publisher));
       if (!flow.result_queues.empty()) clients_.push_back(make_committing_publisher(scene_, flow));
       for (const QueuePlan& queue : flow.queues) add_clients_of(flow, queue);
     }
@@ -99,14 +102,17 @@ class Run {
     clients_.push_back(make_owner(scene_, flow, settings));
     if (queue.is_altered) clients_.push_back(make_declarer(scene_, settings.id));
     for (const WorkerPlan& worker : settings.workers)
-      clients_.push_back(worker_factory(worker)(scene_, settings.id, worker));
+      if (worker.access == Access::http)
+        api_users_.push_back(make_http_worker(scene_, settings.id, worker));
+      else
+        clients_.push_back(worker_factory(worker)(scene_, settings.id, worker));
     if (!settings.has_stream_publishers) return;
     for (const bool is_named : {false, true})
       clients_.push_back(make_stream_publisher(scene_, settings.id, is_named));
   }
 
-  void await_clients() {
-    for (const auto& client : clients_)
+  void await_clients(const auto& clients) {
+    for (const auto& client : clients)
       admin_.await("clients-finish",
                    [&] { return client->is_done() ? "" : client->name() + " is not served"; });
   }
@@ -128,7 +134,8 @@ class Run {
   }
 
   void await_silence(Micros length) {
-    await_clients();
+    await_clients(clients_);
+    await_clients(api_users_);
     const auto& deliveries = scene_.history.deliveries;
     world_.run(world_.now() + length);
     admin_.await("clients-finish", [&] {
@@ -165,6 +172,7 @@ class Run {
   Sockets sockets_{site_};
   Scene scene_;
   std::vector<std::unique_ptr<Client>> clients_;
+  std::vector<std::unique_ptr<ApiUser>> api_users_;
 };
 
 }  // namespace

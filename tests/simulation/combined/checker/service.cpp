@@ -129,7 +129,7 @@ void check_poll(const Evidence& evidence, const EmptyPoll& poll, Verdict& verdic
            (period.limits.max_unacked != 0 || period.limits.deliveries_per_second != 0);
   };
   if (evidence.history.queues[poll.queue].has_message_groups || !evidence.is_calm(around) ||
-      evidence.dead_letter_source(poll.queue) ||
+      evidence.dead_letter_source(poll.queue) || evidence.restored_backup(poll.queue) != nullptr ||
       std::ranges::any_of(evidence.limit_periods(poll.queue), is_paced))
     return;
   for (const Delivery* delivery : evidence.deliveries(poll.queue)) {

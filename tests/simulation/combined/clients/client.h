@@ -21,6 +21,7 @@ enum class Phase : std::uint8_t {
 /// The things that all clients of a run share.
 struct Scene {
   World& world;
+  Site& site;
   Sockets& sockets;
   History& history;
   const Plan& plan;

@@ -1,6 +1,7 @@
 #include <deque>
 #include <functional>
 
+#include "node/clients/topology.h"
 #include "tests/simulation/combined/clients/amqp_client.h"
 #include "tests/simulation/combined/clients/bindings.h"
 #include "tests/simulation/combined/clients/roles.h"
@@ -32,6 +33,7 @@ class Owner final : public AmqpClient {
   }
 
   void work() override {
+    if (line_.is_busy()) return;
     if (steps_.empty()) choose_request();
     if (steps_.empty()) return;
     const auto step = std::move(steps_.front());
@@ -55,6 +57,9 @@ class Owner final : public AmqpClient {
       pause();
     else
       owed_ = kind;
+    const bool removes_messages = kind == Kind::purge || kind == Kind::delete_queue;
+    if (removes_messages && plan_.has_owner_with_http && world_.prng.chance(1, 2))
+      if (const Machine* machine = line_.choose_node()) return ask_by_http(*machine, kind);
     switch (kind) {
       case Kind::declare: add_declarations(); break;
       case Kind::purge: add_purge(); break;
@@ -63,13 +68,35 @@ class Owner final : public AmqpClient {
         break;
       case Kind::unbind: add_binding<amqp::QueueUnbind, amqp::QueueUnbindOk>(bindings_.front());
     }
-    steps_.emplace_back([this, kind, phase = scene_.phase] {
-      world_.trace("{} has completed {}", name(), name_of(kind));
-      history_.requests[request_].succeeded_at = world_.now();
-      owed_.reset();
-      if (kind == Kind::declare) declared_in_ = phase;
-      if (kind == Kind::delete_queue || kind == Kind::unbind) owed_ = Kind::declare;
-      pause();
+    steps_.emplace_back([this, kind, phase = scene_.phase] { complete(kind, phase); });
+  }
+
+  void complete(Kind kind, Phase begun_in) {
+    world_.trace("{} has completed {}", name(), name_of(kind));
+    history_.requests[request_].succeeded_at = world_.now();
+    owed_.reset();
+    if (kind == Kind::declare) declared_in_ = begun_in;
+    if (kind == Kind::delete_queue || kind == Kind::unbind) owed_ = Kind::declare;
+    pause();
+  }
+
+  void ask_by_http(const Machine& machine, Kind kind) {
+    struct Held {
+      explicit Held(const ApiCallRef& call) : api(call) {}
+      ApiIdentity api;
+      broker::Topology topology{api.caller};
+    };
+    history_.requests[request_].connection = line_.next_connection();
+    line_.send(machine, [this, kind](const ApiCallRef& call) {
+      const auto held = std::make_shared<Held>(call);
+      const auto done = [this, kind, call, held](const Result<std::uint64_t>& removed) {
+        if (!call->answer()) return;
+        if (!removed) return pause();
+        history_.requests[request_].purged = *removed;
+        complete(kind, scene_.phase);
+      };
+      kind == Kind::purge ? held->topology.purge(queue_.name, done)
+                          : held->topology.delete_queue(queue_.name, {}, done);
     });
   }
 
@@ -153,6 +180,7 @@ class Owner final : public AmqpClient {
   const std::string fallback_exchange_{flow_.name + "-fallback"};
   const std::vector<Binding> bindings_{bindings_of(flow_, plan_)};
   std::deque<std::function<void()>> steps_;  ///< the rest of the current request
+  ApiLine line_{scene_};
   std::size_t request_{0};
   std::optional<Kind> owed_;  ///< This request must succeed before any other is sent.
   std::optional<Phase> declared_in_;

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "tests/simulation/combined/clients/client.h"
+#include "tests/simulation/combined/clients/api_line.h"
 
 namespace warren::simulation::combined {
 
@@ -27,6 +27,9 @@ std::unique_ptr<Client> make_stomp_worker(Scene& scene, QueueId queue, const Wor
 /// These two use the stream protocol.
 std::unique_ptr<Client> make_stream_publisher(Scene& scene, QueueId stream, bool is_named);
 std::unique_ptr<Client> make_stream_reader(Scene& scene, QueueId stream, const WorkerPlan& plan);
+std::unique_ptr<ApiUser> make_http_publisher(Scene& scene, const Flow& flow,
+                                             const PublisherPlan& plan);
+std::unique_ptr<ApiUser> make_http_worker(Scene& scene, QueueId queue, const WorkerPlan& plan);
 /// These two use MQTT 3.1.1 with persistent sessions and QoS 1.
 std::unique_ptr<Client> make_mqtt_publisher(Scene& scene, const Flow& flow,
                                             const PublisherPlan& plan);
