@@ -43,6 +43,9 @@ void check_seeds(const std::vector<std::uint64_t>& seeds) {
     totals["all small bounds"] += outcome.small_bounds.size();
     totals["all finished backups"] += outcome.history.backups.size();
     totals["all commits"] += outcome.history.commits.size();
+    totals["all messages that the operator has taken"] += outcome.history.removals.size();
+    totals["all pauses"] += outcome.history.pauses.size();
+    totals["all observations"] += outcome.history.observations.size();
     for (const Commit& commit : outcome.history.commits)
       if (commit.succeeded_at == kNever)
         ++totals[commit.is_refused() ? "all refused commits" : "all commits without an answer"];

@@ -271,5 +271,54 @@ TEST_F(DrawTest, TheClientsSendEachCommandOfTheStreamProtocol) {
   });
 }
 
+bool has_queue_with(const Plan& plan, const std::function<bool(const QueuePlan&)>& test) {
+  return std::ranges::any_of(
+      plan.flows, [&test](const Flow& flow) { return std::ranges::any_of(flow.queues, test); });
+}
+
+/// The rows are the handlers of the routes that change a queue or an exchange, or show messages.
+TEST_F(DrawTest, EachRouteOfTheHttpApiThatActsOnMessagesIsDrawn) {
+  constexpr const char* kOfAmqp =
+      "Its handler calls the same function of Topology as AMQP 0-9-1 does.";
+  constexpr const char* kOfCopies =
+      "It runs in node/control. Only policies and the balancer move copies here.";
+  RowNames rows, drawn;
+  for (const std::string& route :
+       texts_between(read_source("node/http/handlers/routes.cpp"), "{\"", '}')) {
+    const auto has = [&route](const char* part) { return route.find(part) != std::string::npos; };
+    if ((has("\"/queues/") || has("\"/exchanges/")) &&
+        (!route.starts_with("GET") || has("messages") || has("groups")))
+      rows.insert(route.substr(route.rfind(' ') + 1));
+  }
+  for_each_plan([&drawn](const Plan& plan) {
+    const auto add_if = [&drawn](bool is_drawn, const RowNames& handlers) {
+      if (is_drawn) drawn.insert(handlers.begin(), handlers.end());
+    };
+    for (const Flow& flow : plan.flows) {
+      add_if(flow.publishers.front().access == Access::http, {"publish"});
+      add_if(flow.has_delay_operator,
+             {"list_delayed_messages", "cancel_delayed_messages", "release_delayed_messages"});
+    }
+    add_if(has_worker_with(plan, Access::http), {"get_messages"});
+    add_if(has_queue_with(plan, &QueuePlan::has_owner_with_http), {"purge_queue", "delete_queue"});
+    add_if(has_queue_with(plan, &QueuePlan::is_paused), {"pause_queue", "resume_queue"});
+    add_if(has_queue_with(plan, &QueuePlan::loses_messages_to_operator),
+           {"remove_messages", "move_messages", "send_back_messages"});
+    add_if(plan.has_observer, {"browse_messages", "list_message_groups"});
+    add_if(plan.alteration_seed != 0, {"alter_queue"});
+  });
+  expect_drawn_or_excused(
+      rows, drawn,
+      {{"put_queue", kOfAmqp},
+       {"put_exchange", kOfAmqp},
+       {"delete_exchange", "The checker does not know when an exchange is missing."},
+       {"queue_actions", "It does not act on messages."},
+       {"add_copy", kOfCopies},
+       {"delete_copy", kOfCopies},
+       {"grow_replicas", kOfCopies},
+       {"shrink_replicas", kOfCopies},
+       {"move_leader", kOfCopies}});
+}
+
 }  // namespace
 }  // namespace warren::simulation::combined

@@ -15,6 +15,85 @@ TEST_F(OperatorRulesTest, AConfirmAmidAnAlarmNeedsTheCreditOfALink) {
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(OperatorRulesTest, APausedQueueServesOnlyGetsAndMayLeaveItsConsumersIdle) {
+  publish(1);
+  deliver(0, 20);
+  history.pauses = {{0, {0, 30 * kSecond}, {0, 30 * kSecond}}};
+  EXPECT_EQ(broken(), "");
+  subscribe(1, 0);
+  EXPECT_EQ(broken(), "pause-is-kept");
+  history.pauses = {{0, {0, 19 * kSecond}, {0, 19 * kSecond}}};
+  EXPECT_EQ(broken(), "");
+  history.pauses.clear();
+  EXPECT_EQ(broken(), "no-idle-worker");
+}
+
+TEST_F(OperatorRulesTest, ARemovedMessageIsNotLostAndMustNotReturnAfterTheAnswer) {
+  publish(1);
+  history.removals = {{0, 0}};
+  EXPECT_EQ(broken(), "");
+  deliver(0, 10);
+  EXPECT_EQ(broken(), "");
+  history.removals[0].succeeded_at = 2 * kSecond;
+  EXPECT_EQ(broken(), "taken-stays-gone");
+}
+
+TEST_F(OperatorRulesTest, AnAtomicMoveWithoutAnAnswerLeavesTheMessageInExactlyOneQueue) {
+  publish(1);
+  history.messages.push_back({{1}, {{2, 2 * kSecond}}});
+  close(2, 3);
+  history.removals = {{.queue = 0, .message = 0, .copy = 1, .is_atomic = true}};
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  deliver(1, 4).queue = 1;
+  EXPECT_EQ(broken(), "");
+  deliver(0, 10);
+  EXPECT_EQ(broken(), "taken-stays-gone");
+}
+
+TEST_F(OperatorRulesTest, ACancelledMessageMustNotBeRouted) {
+  publish(1).delay = 5 * kSecond;
+  history.removals = {{.message = 0, .succeeded_at = 2 * kSecond}};
+  EXPECT_EQ(broken(), "");
+  deliver(0, 6);
+  EXPECT_EQ(broken(), "cancelled-is-not-routed");
+}
+
+TEST_F(OperatorRulesTest, OnlyAReleasedMessageMayComeBeforeItIsDue) {
+  publish(1).delay = 5 * kSecond;
+  deliver(0, 3);
+  EXPECT_EQ(broken(), "delay-is-kept");
+  history.messages[0].released_at = 2 * kSecond;
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(OperatorRulesTest, AListingHasTheWaitingMessagesAndNoAcknowledgedOne) {
+  publish(1);
+  publish(1);
+  deliver(0, 2);
+  deliver(1, 20);
+  const auto broken_by = [this](std::set<MessageId> listed) {
+    history.observations = {{0, {10 * kSecond, 10 * kSecond}, std::move(listed)}};
+    return broken();
+  };
+  EXPECT_EQ(broken_by({1}), "");
+  EXPECT_EQ(broken_by({}), "listing-is-true");
+  EXPECT_EQ(broken_by({0, 1}), "listing-is-true");
+}
+
+TEST_F(OperatorRulesTest, TheFiguresOfAQueueCountItsMessagesAndConsumers) {
+  queue().has_single_active_consumer = true;
+  publish(1);
+  deliver(0, 20);
+  subscribe(1, 0);
+  const Span at{10 * kSecond, 10 * kSecond};
+  for (const std::size_t count : {0, 1, 2}) {
+    history.observations = {{.span = at, .messages = count}};
+    EXPECT_EQ(broken(), count == 1 ? "" : "figures-are-true");
+    history.observations = {{.span = at, .consumers = count}};
+    EXPECT_EQ(broken(), count >= 1 ? "" : "figures-are-true");
+  }
+}
+
 }  // namespace
 
 }  // namespace warren::simulation::combined

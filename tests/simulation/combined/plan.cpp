@@ -173,6 +173,8 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
   if (queue.type != Queue::Type::mqtt_session)
     for (const WorkerPlan& worker : plan.workers) text += access_text(worker.access);
   if (plan.has_stream_publishers) text += ", publishers in the stream protocol";
+  if (plan.is_paused) text += ", paused";
+  if (plan.loses_messages_to_operator) text += ", moved messages";
   if (plan.is_backed_up) text += ", backed up";
   if (plan.has_arguments_in_policy) text += ", arguments in a policy";
   if (plan.has_operator_policy) text += ", an operator policy";
@@ -252,11 +254,13 @@ std::string describe(const Plan& plan) {
   if (plan.layout.has_witness) text += ", a witness";
   if (plan.layout.has_ram_node) text += ", a RAM node";
   if (plan.has_disc_alarms) text += ", disc alarms";
+  if (plan.has_observer) text += ", an observer";
   if (plan.changes_policies) text += ", changing policies";
   if (plan.empties_a_node) text += ", an emptied node";
   for (const Flow& flow : plan.flows) {
     text += fmt::format("\n  exchange '{}' {}{}", flow.exchange, flow.exchange_type,
                         kEntries.at(static_cast<std::size_t>(flow.entry)));
+    if (flow.has_delay_operator) text += ", cancelled and released messages";
     for (const PublisherPlan& publisher : flow.publishers) text += access_text(publisher.access);
     for (const QueuePlan& queue : flow.queues) text += describe_queue(plan.queues[queue.id], queue);
   }

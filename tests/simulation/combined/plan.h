@@ -56,6 +56,9 @@ struct QueuePlan {
   bool is_backed_up{false};
   bool has_stream_publishers{false};  ///< Two clients of the stream protocol write to it directly.
   bool has_owner_with_http{false};    ///< Half of its purges and deletions use the HTTP API.
+  bool is_paused{false};              ///< The operator pauses and resumes it now and then.
+  /// The operator removes single messages, moves them, or sends them back.
+  bool loses_messages_to_operator{false};
   bool has_window_in_policy{false};   ///< Otherwise an argument sets its deduplication window.
   bool ends_former_arguments{false};  ///< Some of its alterations do so.
   /// Each argument that has a policy key is given by the queue's policy instead.
@@ -93,6 +96,8 @@ struct Flow {
   /// Commits publish to these queues, and seldom to the first queue of the flow, which has their
   /// jobs. The first of them has no limit.
   std::vector<QueueId> result_queues{};
+  /// The operator cancels and releases its delayed messages, some of which are due after the run.
+  bool has_delay_operator{false};
 
   bool chooses_one_queue() const {
     return exchange_type.ends_with("-hash") || exchange_type.ends_with("-random");
@@ -114,6 +119,7 @@ struct Plan {
   bool has_library_defaults{false};  ///< Queues are classic, and messages are transient.
   bool has_multiple_faults{false};   ///< A fault may hit several nodes, or coincide with another.
   bool has_disc_alarms{false};       ///< Otherwise its alarms are for memory.
+  bool has_observer{false};
   bool changes_policies{false}, empties_a_node{false};
   std::uint64_t alteration_seed{0};
   std::uint64_t bounds_seed{0};  ///< 0 keeps the shipped bounds

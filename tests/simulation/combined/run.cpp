@@ -15,6 +15,7 @@
 #include "tests/simulation/combined/queue_alterer.h"
 #include "tests/simulation/combined/queue_versions.h"
 #include "tests/simulation/combined/small_bounds.h"
+#include "tests/simulation/combined/tools/tools.h"
 #include "tests/simulation/whole_nodes/amqp_client.h"
 #include "tests/simulation/whole_nodes/operator.h"
 #include "tests/simulation/whole_nodes/process.h"
@@ -46,6 +47,7 @@ class Run {
     install_cluster();
     watch_copies(site_, scene_.history);
     add_clients();
+    add_tools();
     await_clients(clients_);
     run_traffic();
     return finish();
@@ -109,6 +111,17 @@ class Run {
     if (!settings.has_stream_publishers) return;
     for (const bool is_named : {false, true})
       clients_.push_back(make_stream_publisher(scene_, settings.id, is_named));
+  }
+
+  void add_tools() {
+    if (plan_.has_observer) api_users_.push_back(make_observer(scene_));
+    for (const Flow& flow : plan_.flows) {
+      if (flow.has_delay_operator) api_users_.push_back(make_delay_operator(scene_, flow));
+      for (const QueuePlan& queue : flow.queues) {
+        if (queue.is_paused) api_users_.push_back(make_pauser(scene_, queue.id));
+        if (queue.loses_messages_to_operator) api_users_.push_back(make_mover(scene_, queue.id));
+      }
+    }
   }
 
   void await_clients(const auto& clients) {

@@ -29,6 +29,9 @@ void check_dead_letters_are_final(const Evidence& evidence, Verdict& verdict);
 void check_windows(const Evidence& evidence, Verdict& verdict);
 void check_alarms(const Evidence& evidence, Verdict& verdict);
 void check_named_publishers(const Evidence& evidence, Verdict& verdict);
+void check_removals(const Evidence& evidence, Verdict& verdict);
+void check_pauses(const Evidence& evidence, Verdict& verdict);
+void check_observations(const Evidence& evidence, Verdict& verdict);
 
 /// Derives the effect of each commit, and rewrites its results and answers accordingly, so that the
 /// other rules apply to them.
@@ -39,6 +42,12 @@ std::size_t copies_sent(const Evidence& evidence, QueueId queue, MessageId messa
 std::size_t publishes_stored(const Evidence& evidence, QueueId queue, const Message& message);
 /// Whether the broker must move this dead letter or delayed message into the queue exactly once.
 bool is_transferred_once(const Evidence& evidence, QueueId queue, const Message& message);
+/// Whether no fault can have given the queue more copies of the message than copies_sent().
+bool has_only_sent_copies(const Evidence& evidence, QueueId queue, const Message& message);
+/// Whether the operator may have taken the message out of the queue, or cancelled it before.
+bool was_taken_by_operator(const Evidence& evidence, QueueId queue, MessageId message);
+/// The times at which the queue may have been paused.
+std::vector<Span> paused_times(const Evidence& evidence, QueueId queue);
 
 /// The reason why an auto-delete, exclusive or expiring queue may have ended with the message.
 Reason lost_with_temporary_queue(const Evidence& evidence, QueueId queue, MessageId message);
@@ -48,10 +57,10 @@ inline Verdict check(const History& recorded) {
   const History history = with_commits_resolved(recorded);
   const Evidence evidence(history);
   Verdict verdict;
-  for (const auto rule :
-       {check_losses, check_repetitions, check_order, check_service, check_alterations,
-        check_limits, check_tenures, check_backups, check_commits, check_dead_letters_are_final,
-        check_windows, check_alarms, check_named_publishers})
+  for (const auto rule : {check_losses, check_repetitions, check_order, check_service,
+                          check_alterations, check_limits, check_tenures, check_backups,
+                          check_commits, check_dead_letters_are_final, check_windows, check_alarms,
+                          check_named_publishers, check_removals, check_pauses, check_observations})
     rule(evidence, verdict);
   return verdict;
 }

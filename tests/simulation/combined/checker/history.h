@@ -97,6 +97,7 @@ struct Message {
       message_id{};  ///< Other messages may have the same one. It is empty if it is not set.
   std::optional<CommitId> commit{};  ///< The message is a result of this commit.
   bool has_named_publisher{false};   ///< in the stream protocol
+  Micros released_at{kNever};        ///< The operator may have cut its delay short from then on.
 
   Micros sent_at() const { return publishes.front().sent_at; }
   Micros confirmed_at() const { return publishes.back().confirmed_at; }
@@ -206,6 +207,33 @@ struct Backup {
   bool is_restored{false};
 };
 
+/// The operator's attempt to take a message out of a queue, or out of a delayed exchange.
+struct Removal {
+  std::optional<QueueId> queue{};  ///< none for a delayed message that is cancelled
+  MessageId message{0};
+  Micros succeeded_at{kNever};
+  /// The message in the target of a move. It has a number of its own, so a delivery shows which
+  /// attempt has taken effect.
+  std::optional<MessageId> copy{};
+  bool is_atomic{false};
+};
+
+/// The time from the operator's request to pause a queue until the answer to its resumption.
+struct Pause {
+  QueueId queue{0};
+  Span possible{};
+  Span certain{kNever};  ///< from the answer to the pause until the first request to resume
+};
+
+/// The answer to a question about a queue. It has one of the three results.
+struct Observation {
+  QueueId queue{0};
+  Span span{};
+  std::optional<std::set<MessageId>> listed{};  ///< the ready and the unacknowledged messages
+  std::optional<std::size_t> messages{};        ///< their number
+  std::optional<std::size_t> consumers{};
+};
+
 struct Fault {
   enum class Kind : std::uint8_t {
     stall,
@@ -251,6 +279,9 @@ struct History {
   std::vector<Tenure> tenures;
   std::vector<Backup> backups;
   std::vector<Commit> commits;
+  std::vector<Removal> removals;
+  std::vector<Pause> pauses;
+  std::vector<Observation> observations;
   std::set<std::uint32_t> amqp_methods;  ///< the ids of those that clients have sent
   std::set<std::string> stomp_commands;  ///< likewise
   std::set<std::uint16_t> stream_keys;   ///< likewise

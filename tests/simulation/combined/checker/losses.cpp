@@ -9,6 +9,7 @@ namespace {
 bool is_finished(const Evidence& evidence, QueueId queue, MessageId message) {
   for (const Delivery* delivery : evidence.deliveries(queue, message))
     if (delivery->answer == Delivery::Answer::acknowledged) return true;
+  if (was_taken_by_operator(evidence, queue, message)) return true;
   const auto target = evidence.history.queues[queue].dead_letter_queue;
   return target && is_finished(evidence, *target, message);
 }

@@ -59,7 +59,7 @@ bool was_passed_over(const Evidence& evidence, ConnectionId worker, const Delive
 /// The times at which a pace may have kept the queue from delivering, ordered by their beginnings.
 std::vector<Span> paced_times(const Evidence& evidence, QueueId queue) {
   constexpr Micros kSettlement = 200'000;  // from a worker's answer until its place is free
-  std::vector<Span> times;
+  std::vector<Span> times = paused_times(evidence, queue);
   const Deliveries& deliveries = evidence.deliveries(queue);
   for (const auto& [limits, possible, certain] : evidence.limit_periods(queue)) {
     if (limits.max_unacked == 0 && limits.deliveries_per_second == 0) continue;

@@ -81,6 +81,7 @@ void check_windows(const Evidence& evidence, Verdict& verdict) {
     for (const QueueId queue : message.queues)
       if (is_repetition_owed(evidence, queue, message) &&
           keeps_each_copy(evidence, queue, message) &&
+          !was_taken_by_operator(evidence, queue, id) &&
           std::ranges::count_if(evidence.deliveries(queue, id), &Delivery::is_final) < 2)
         verdict.violations.emplace("exempt-repetition-arrives", evidence.describe(queue, id));
   }

@@ -24,6 +24,10 @@ void Outbox::make_message() {
   if (plan_.sets_message_ids && prng.chance(5, 6))
     message.message_id =
         prng.chance(1, 4) ? "shared" : std::to_string(scene_.history.messages.size());
+  if (flow_.has_delay_operator) {
+    message.message_id = std::to_string(scene_.history.messages.size());
+    if (prng.chance(1, 4)) message.delay = 3'600 * kSecond;
+  }
   unsent_.insert(scene_.history.messages.size());
   scene_.history.messages.push_back(std::move(message));
 }

@@ -1,0 +1,26 @@
+#pragma once
+// The operators who look at messages, or act on single ones, while the traffic lasts.
+
+#include <memory>
+
+#include "tests/simulation/combined/clients/api_line.h"
+
+namespace warren::simulation::combined {
+
+/// Pauses and resumes the queue again and again.
+std::unique_ptr<ApiUser> make_pauser(Scene& scene, QueueId queue);
+/// Removes messages of the queue, moves them to other queues, or sends its dead letters back.
+std::unique_ptr<ApiUser> make_mover(Scene& scene, QueueId queue);
+/// Lists, cancels and releases the delayed messages of the flow. In the finish, it releases all.
+std::unique_ptr<ApiUser> make_delay_operator(Scene& scene, const Flow& flow);
+/// Asks for the listings and figures of random queues, and exports the definitions.
+std::unique_ptr<ApiUser> make_observer(Scene& scene);
+
+/// The node's endpoint of the queue if the node serves that queue, or null.
+inline std::shared_ptr<broker::ServedQueue> served_queue(broker::Broker& broker,
+                                                         const Queue& queue) {
+  const auto* def = broker.catalogue().find_queue("/", queue.name);
+  return def == nullptr ? nullptr : broker.queues().served(def->uid);
+}
+
+}  // namespace warren::simulation::combined
