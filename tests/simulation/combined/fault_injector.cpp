@@ -3,7 +3,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "node/access/limit_names.h"
 #include "tests/simulation/combined/copy_watch.h"
 #include "tests/simulation/whole_nodes/operator.h"
 #include "tests/simulation/whole_nodes/process.h"
@@ -24,16 +26,32 @@ std::set<int> FaultInjector::choose_nodes(Fault::Kind kind) {
 }
 
 void FaultInjector::set_alarm(const Machine& machine, bool is_active) {
-  const char* resource = plan_.has_disc_alarms ? "disk" : "memory";
-  // The other nodes learn of a disc alarm only from its node.
+  const char* resource = plan_.brake == Fault::Brake::disc ? "disk" : "memory";
+  // The other nodes learn of most alarms only from their node.
   for (const Machine* each : site_.machines())
     if (whole_nodes::App* app = each->app();
-        app != nullptr && (each == &machine || !plan_.has_disc_alarms))
+        app != nullptr && (each == &machine || plan_.brake == Fault::Brake::memory))
       app->loop().defer([app, &machine, resource, is_active] {
         if (app->broker().alarms().set(machine.name, resource, is_active))
           app->broker().alarms_changed();
         app->want_turn();
       });
+}
+
+void FaultInjector::set_quota(const Machine& machine) {
+  metadata::PutVhost vhost{{"/"}};
+  if (plan_.brake == Fault::Brake::publish_rate)
+    vhost.def.limits[access::kMaxPublishRate] = kPublishRate;
+  else
+    vhost.def.limits[access::kMaxStoredBytes] = 1;
+  if (!quota_) quota_ = std::make_shared<char>();
+  machine.app()->loop().defer([app = machine.app(), vhost, wanted = std::weak_ptr(quota_)] {
+    const Requester requester([wanted] { return !wanted.expired(); });
+    if (!requester.has_gone())
+      app->broker().apply(
+          vhost, [](const auto&) {}, requester);
+    app->want_turn();
+  });
 }
 
 void FaultInjector::stop_node(Machine& machine) {
@@ -53,7 +71,7 @@ void FaultInjector::afflict(Machine& machine, const Fault& fault) {
     case crash:
     case power_loss: return scene_.sockets.kill(machine, fault.kind == power_loss);
     case stop: return stop_node(machine);
-    case alarm: return set_alarm(machine, true);
+    case alarm: return fault.is_quota() ? set_quota(machine) : set_alarm(machine, true);
     case drain:
       return machine.app()->loop().defer([app = machine.app()] { app->maintenance().drain(0); });
     case isolation:
@@ -77,7 +95,7 @@ void FaultInjector::hurry_clients() {
 
 void FaultInjector::begin_fault(Micros ends_at) {
   const Fault::Kind kind = pick(site_.world.prng, plan_.faults);
-  const Fault fault{kind, choose_nodes(kind), {site_.world.now(), ends_at}};
+  const Fault fault{kind, choose_nodes(kind), {site_.world.now(), ends_at}, {}, plan_.brake};
   site_.world.trace("fault: {} of {}", name_of(kind), fault.nodes);
   record_copies(site_, scene_.history);
   scene_.history.faults.push_back(fault);
@@ -126,8 +144,10 @@ void FaultInjector::play_incident() {
   }
   for (const Machine* machine : site_.machines())
     admin.await("node-starts", [&] { return machine->app() ? "" : machine->name + " is down"; });
+  if (std::exchange(quota_, nullptr))
+    admin.apply("liveness", site_.machine(0), metadata::PutVhost{{"/"}});
   for (Fault& fault : incident)
-    if (fault.ends_process()) fault.span.end = world.now();
+    if (fault.ends_process() || fault.is_quota()) fault.span.end = world.now();
 }
 
 }  // namespace warren::simulation::combined

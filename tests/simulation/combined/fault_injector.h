@@ -23,6 +23,7 @@ class FaultInjector {
   void hurry_clients();
   void begin_fault(Micros ends_at);
   void set_alarm(const Machine& machine, bool is_active);
+  void set_quota(const Machine& machine);
   void stop_node(Machine& machine);
   void afflict(Machine& machine, const Fault& fault);
 
@@ -30,6 +31,7 @@ class FaultInjector {
   Scene& scene_;
   const Plan& plan_;
   const std::vector<std::unique_ptr<Client>>& clients_;
+  std::shared_ptr<char> quota_;  ///< set while the operator wants a quota
 };
 
 }  // namespace warren::simulation::combined

@@ -11,9 +11,11 @@ void draw_operator_policies(Prng prng, Plan& plan) {
     for (QueuePlan& queue : flow.queues) queue.has_operator_policy = prng.chance(3, 4);
 }
 
-void draw_disc_alarms(Prng prng, Plan& plan) {
-  plan.has_disc_alarms = !plan.faults.empty() && prng.chance(1, 8);
-  if (plan.has_disc_alarms) plan.faults.push_back(Fault::Kind::alarm);
+void draw_brake(Prng prng, Plan& plan) {
+  using enum Fault::Brake;
+  if (plan.faults.empty() || !prng.chance(1, 4)) return;
+  plan.brake = pick(prng, {disc, disc, memory_of_one_node, stored_bytes, publish_rate});
+  plan.faults.push_back(Fault::Kind::alarm);
 }
 
 bool is_lasting_work_queue(const Queue& queue) {
@@ -52,10 +54,11 @@ void draw_delay_operators(Prng prng, Plan& plan) {
 
 void draw_operators_work(const Prng& prng, Plan& plan) {
   draw_operator_policies(generator_for("operator policies", prng), plan);
-  draw_disc_alarms(generator_for("disc alarms", prng), plan);
+  draw_brake(generator_for("brakes", prng), plan);
   draw_pauses(generator_for("pauses", prng), plan);
   draw_moves(generator_for("moves", prng), plan);
   draw_delay_operators(generator_for("delayed messages", prng), plan);
+  plan.compares_copies = generator_for("comparison", prng).chance(1, 5);
   plan.has_observer = generator_for("observer", prng).chance(1, 4);
 }
 

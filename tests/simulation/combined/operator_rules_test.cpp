@@ -15,6 +15,27 @@ TEST_F(OperatorRulesTest, AConfirmAmidAnAlarmNeedsTheCreditOfALink) {
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(OperatorRulesTest, TheAlarmOfASingleNodeBlocksOnlyItsOwnPublishers) {
+  publish(5);
+  deliver(0, 6);
+  for (const int node : {0, 2}) {
+    set_fault(Fault::Kind::alarm, {node}, 1, 10);
+    history.faults[0].brake = Fault::Brake::memory_of_one_node;
+    EXPECT_EQ(broken(), node == 0 ? "alarm-blocks-publishers" : "");
+  }
+}
+
+TEST_F(OperatorRulesTest, APublishRateLetsOnlyItsShareOfMessagesPass) {
+  set_fault(Fault::Kind::alarm, {2}, 0, 10);
+  history.faults[0].brake = Fault::Brake::publish_rate;
+  for (MessageId id = 0; id < 30; ++id) {
+    publish(5);
+    deliver(id, 6);
+    if (id == 20) EXPECT_EQ(broken(), "");
+  }
+  EXPECT_EQ(broken(), "publish-rate-is-kept");
+}
+
 TEST_F(OperatorRulesTest, APausedQueueServesOnlyGetsAndMayLeaveItsConsumersIdle) {
   publish(1);
   deliver(0, 20);

@@ -249,11 +249,14 @@ Plan draw_plan(Prng& prng) {
 
 std::string describe(const Plan& plan) {
   constexpr std::array kEntries{"", " behind a binding", " as an alternate exchange"};
+  constexpr std::array kBrakes{"", ", disc alarms", ", alarms of single nodes",
+                               ", a limit of stored bytes", ", a publish rate"};
   std::string text = fmt::format("  {} nodes, {} spares", plan.layout.nodes, plan.layout.spares);
   text += fmt::format(", level {}", metadata::compat_level_name(plan.level));
   if (plan.layout.has_witness) text += ", a witness";
   if (plan.layout.has_ram_node) text += ", a RAM node";
-  if (plan.has_disc_alarms) text += ", disc alarms";
+  text += kBrakes.at(static_cast<std::size_t>(plan.brake));
+  if (plan.compares_copies) text += ", compared copies";
   if (plan.has_observer) text += ", an observer";
   if (plan.changes_policies) text += ", changing policies";
   if (plan.empties_a_node) text += ", an emptied node";

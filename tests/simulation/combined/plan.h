@@ -118,7 +118,8 @@ struct Plan {
   std::vector<Fault::Kind> faults;
   bool has_library_defaults{false};  ///< Queues are classic, and messages are transient.
   bool has_multiple_faults{false};   ///< A fault may hit several nodes, or coincide with another.
-  bool has_disc_alarms{false};       ///< Otherwise its alarms are for memory.
+  Fault::Brake brake{Fault::Brake::memory};  ///< of its alarms
+  bool compares_copies{false};
   bool has_observer{false};
   bool changes_policies{false}, empties_a_node{false};
   std::uint64_t alteration_seed{0};

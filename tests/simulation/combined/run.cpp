@@ -8,6 +8,7 @@
 #include "node/wire/amqp10/message/conversion.h"
 #include "tests/simulation/combined/backup_taker.h"
 #include "tests/simulation/combined/clients/roles.h"
+#include "tests/simulation/combined/copy_comparer.h"
 #include "tests/simulation/combined/copy_watch.h"
 #include "tests/simulation/combined/fault_injector.h"
 #include "tests/simulation/combined/once_draw.h"
@@ -46,6 +47,7 @@ class Run {
   Verdict play() {
     install_cluster();
     watch_copies(site_, scene_.history);
+    if (plan_.compares_copies) compare_copies(site_);
     add_clients();
     add_tools();
     await_clients(clients_);
@@ -57,6 +59,7 @@ class Run {
   void install_cluster() {
     const Layout& layout = plan_.layout;
     site_.settings.queues.rebalance_after_ms = 2'000;
+    site_.settings.alarms.node_scope = plan_.brake == Fault::Brake::memory_of_one_node;
     if (plan_.bounds_seed != 0) site_.adjust_queues = SmallBounds::shrink;
     for (int spare = 0; spare < layout.spares; ++spare)
       site_.machine(layout.nodes + spare).is_spare = true;

@@ -21,6 +21,8 @@ inline constexpr Micros kNever = INT64_MAX / 2;
 inline constexpr Micros kTimeToLive = 3 * kSecond;
 /// An expiring queue ends this long after its last declaration.
 inline constexpr Micros kQueueExpiry = 8 * kSecond;
+/// The messages in a second, while a quota slows the publishers.
+inline constexpr std::int64_t kPublishRate = 2;
 
 using QueueId = std::size_t;
 using MessageId = std::size_t;
@@ -246,16 +248,26 @@ struct Fault {
     power_loss,
     stop,
     drain,
-    alarm,  ///< The node is short of memory or disc space, which blocks the publishers of all
-            ///< nodes.
+    alarm,  ///< Publishers must wait.
+  };
+
+  /// The reason for which an `alarm` makes publishers wait.
+  enum class Brake : std::uint8_t {
+    memory,
+    disc,
+    memory_of_one_node,  ///< The setting `warren.alarm_scope` is `node`.
+    stored_bytes,        ///< The virtual host may store next to nothing.
+    publish_rate,        ///< The virtual host has the rate kPublishRate.
   };
 
   Kind kind{Kind::stall};
   std::set<int> nodes;
   Span span{};
   std::string given_up{};  ///< the work for which a stop has said that messages may be lost
+  Brake brake{Brake::memory};
 
   bool is_clean_stop() const { return kind == Kind::stop && given_up.empty(); }
+  bool is_quota() const { return kind == Kind::alarm && brake >= Brake::stored_bytes; }
   bool cuts_node_off() const {
     return kind == Kind::isolation || kind == Kind::deafness || kind == Kind::muteness;
   }
