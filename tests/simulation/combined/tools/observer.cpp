@@ -1,6 +1,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/risks/policy_survey.h"
 #include "node/queues/contents/served_contents.h"
 #include "node/queues/queue/keys/key_report.h"
 #include "node/queues/queue/queue.h"
@@ -62,7 +63,8 @@ void check_key_survey(const Queue& queue, broker::Queue& served) {
   if (!browser.report_look_ahead(report)) return;
   std::uint64_t messages = 0;
   for (const broker::KeyReport& key : survey.largest) messages += key.waiting + key.unacknowledged;
-  if (survey.largest.size() != report.keys || messages != report.messages ||
+  // A key that only waits for the commit of its last acknowledgement is counted, but not listed.
+  if (survey.largest.size() > report.keys || messages != report.messages ||
       report.tally.without_key != 0)
     throw Violation{
         "account-adds-up",
@@ -98,6 +100,20 @@ void check_export(const History& history, const metadata::Catalogue& catalogue) 
       throw Violation{"export-is-whole", "it lacks " + queue.name};
 }
 
+/// Asks what a policy with a length limit would do. It matches only one queue.
+void check_policy_report(const Queue& queue, const metadata::Catalogue& catalogue) {
+  const metadata::Command command = metadata::PutPolicy{
+      {"/", "probe", "^" + queue.name + "$", "queues", R"({"max-length-bytes":7})", 9}};
+  const boost::json::object report = broker::survey_policies(catalogue, {&command, 1}, 0);
+  const boost::json::array& groups = report.at("groups").as_array();
+  const bool names_queue =
+      groups.size() == 1 && groups[0].at("names").at(0).as_string() == queue.name &&
+      groups[0].at("count").to_number<int>() == 1 && !groups[0].at("risks").as_array().empty();
+  if (catalogue.find_queue("/", queue.name) != nullptr ? !names_queue : !groups.empty())
+    throw Violation{"policy-report-is-true",
+                    queue.name + " gets " + boost::json::serialize(report)};
+}
+
 class QueueObserver final : public ApiUser {
  public:
   explicit QueueObserver(Scene& scene) : ApiUser(scene, "observer") {}
@@ -112,7 +128,9 @@ class QueueObserver final : public ApiUser {
       return !lists || served_queue(broker, history_.queues[id]);
     });
     if (machine == nullptr) return;
-    if (world_.prng.chance(1, 40)) check_export(history_, machine->app()->broker().catalogue());
+    const metadata::Catalogue& catalogue = machine->app()->broker().catalogue();
+    if (world_.prng.chance(1, 40)) check_export(history_, catalogue);
+    if (world_.prng.chance(1, 20)) check_policy_report(history_.queues[id], catalogue);
     line_.send(*machine, [this, id, lists](const ApiCallRef& call) {
       lists ? list(call, id) : ask(call, id);
     });
