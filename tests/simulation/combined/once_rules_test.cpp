@@ -92,6 +92,21 @@ TEST_F(OnceRulesTest, OnlyAStreamGetsADelayedMessageTwice) {
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(OnceRulesTest, AnExchangeThatDeduplicatesRepeatsARouteOnlyToANewQueueInAFault) {
+  queue().lifetime = Queue::Lifetime::auto_delete;
+  history.tenures = {{0, 1, true, kSecond, kSecond, kSecond, 7 * kSecond}};
+  publish(5).is_deduplicated = true;
+  deliver(0, 5);
+  deliver_from(0, 0, 10);
+  set_fault(Fault::Kind::crash, {0}, 5, 9);
+  EXPECT_EQ(broken(), "repetition-has-a-reason repetition-is-marked");
+  history.tenures.push_back({0, 2, true, 8 * kSecond, 8 * kSecond, 8 * kSecond, 20 * kSecond});
+  EXPECT_EQ(broken(), "");
+  history.faults.clear();
+  history.tenures.back().declared_at = 5 * kSecond;
+  EXPECT_EQ(broken(), "repetition-has-a-reason repetition-is-marked");
+}
+
 TEST_F(OnceRulesTest, ADeadLetterIsNotDeliveredByItsSourceAfterwards) {
   queue().dead_letter_queue = 1;
   publish(5);

@@ -55,10 +55,26 @@ bool keeps_each_copy(const Evidence& evidence, QueueId id, const Message& messag
          std::ranges::none_of(evidence.history.requests, removes);
 }
 
+/// The next leader of an exchange that deduplicates may route a message again. A queue recognises
+/// that repetition, unless it has been declared anew meanwhile.
+std::size_t routes_to_successors(const Evidence& evidence, QueueId queue, const Message& message) {
+  const History& history = evidence.history;
+  const Span arrival = evidence.arrival_of(message);
+  const auto is_new = [&](const Tenure& tenure) {
+    const Micros bound_at =
+        std::min(tenure.bound_at, history.connections[tenure.connection].open.end);
+    return tenure.queue == queue && arrival.overlaps({tenure.declared_at, bound_at});
+  };
+  const bool has_tenants = std::ranges::count(history.tenures, queue, &Tenure::queue) != 0;
+  const bool may_have_successor = has_tenants ? std::ranges::any_of(history.tenures, is_new)
+                                              : evidence.may_be_absent(queue, arrival);
+  return may_have_successor ? evidence.faults_during(arrival).size() : 0;
+}
+
 }  // namespace
 
 std::size_t publishes_stored(const Evidence& evidence, QueueId queue, const Message& message) {
-  if (message.is_deduplicated) return 1;
+  if (message.is_deduplicated) return 1 + routes_to_successors(evidence, queue, message);
   const std::vector<Publish>& publishes = message.publishes;
   if (publishes.size() == 1 || !evidence.has_window_for(queue, message)) return publishes.size();
   const Span span = span_of_publishes(evidence, message);
