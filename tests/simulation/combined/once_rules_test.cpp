@@ -144,6 +144,7 @@ TEST_F(OnceRulesTest, AnAnsweredCommitStoresEachResultOnceInEachQueue) {
 TEST_F(OnceRulesTest, ACommitWithoutAnAnswerStoresAllResultsOrNone) {
   commit(10, {}, {{0}, {1}});
   close(1, 10);
+  set_fault(Fault::Kind::crash, {1}, 10, 12);
   EXPECT_EQ(broken(), "");
   deliver_from(0, 0, 11);
   EXPECT_EQ(broken(), "commit-is-whole loss-has-a-reason");
@@ -173,6 +174,7 @@ TEST_F(OnceRulesTest, ACommitWithoutResultsSettlesAllItsJobsOrNone) {
   deliver(1, 9);
   commit(10, {0, 1}, {});
   close(1, 10);
+  set_fault(Fault::Kind::crash, {1}, 10, 12);
   EXPECT_EQ(broken(), "");
   deliver_from(0, 0, 11).is_redelivered = true;
   EXPECT_EQ(broken(), "commit-is-whole loss-has-a-reason");
@@ -209,7 +211,7 @@ TEST_F(OnceRulesTest, OnlyOneOfTwoWorkersCommitsAJobThatOutlastedTheGrace) {
 }
 
 TEST_F(OnceRulesTest, ACommitFailsOrIsSlowOnlyInAFault) {
-  Commit& attempt = commit(10, {}, {{1}});
+  Commit& attempt = commit(10, {}, {});
   close(1, 20);
   EXPECT_EQ(broken(), "calm-cluster-commits");
   close(1, 11);
@@ -219,6 +221,28 @@ TEST_F(OnceRulesTest, ACommitFailsOrIsSlowOnlyInAFault) {
   attempt.failure = "PRECONDITION_FAILED - a queue is full";
   EXPECT_EQ(broken(), "calm-cluster-commits");
   set_fault(Fault::Kind::crash, {0}, 9, 12);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(OnceRulesTest, ACalmClusterCommitsForAClientThatHasLeft) {
+  commit(10, {}, {{1}});
+  close(1, 10);
+  EXPECT_EQ(broken(), "last-input-is-handled");
+  history.queues[1].limit = Queue::Limit::refusal;
+  EXPECT_EQ(broken(), "");
+  history.queues[1].limit = Queue::Limit::none;
+  deliver_from(1, 0, 11);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(OnceRulesTest, ACalmClusterStoresTheUnconfirmedMessageOfAClientThatHasLeft) {
+  publish_twice(5);
+  deliver(0, 10);
+  EXPECT_EQ(broken(), "last-input-is-handled");
+  set_fault(Fault::Kind::crash, {2}, 5, 7);
+  EXPECT_EQ(broken(), "");
+  history.faults.clear();
+  deliver(0, 12);
   EXPECT_EQ(broken(), "");
 }
 

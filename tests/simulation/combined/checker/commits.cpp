@@ -110,6 +110,9 @@ void check_commit_service(const Evidence& evidence, const Commit& commit, Verdic
                               : commit.failure.find("INTERNAL_ERROR") != std::string::npos;
   if ((has_failed && evidence.is_calm(held)) || evidence.longest_calm(wait) > kLongestWait)
     verdict.violations.emplace("calm-cluster-commits", evidence.describe(commit));
+  if (commit.effect == Commit::Effect::nothing && commit.failure.empty() &&
+      !commit.may_meet_full_queue && evidence.is_calm({held.begin, wait.end + kTransit}))
+    verdict.violations.emplace("last-input-is-handled", evidence.describe(commit));
 }
 
 void resolve_commit(const Evidence& evidence, CommitId id, History& resolved) {

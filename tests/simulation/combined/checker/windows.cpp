@@ -55,6 +55,21 @@ bool keeps_each_copy(const Evidence& evidence, QueueId id, const Message& messag
          std::ranges::none_of(evidence.history.requests, removes);
 }
 
+/// Whether a calm node had the first publish when its client left, so that the queue must store it
+/// as well as the repetition. A client of MQTT may take its session over, which voids that input.
+bool is_last_input_owed(const Evidence& evidence, QueueId queue, const Message& message) {
+  const Publish& first = message.publishes[0];
+  const Span way = evidence.in_flight(first.sent_at);
+  const auto may_fail = [&](QueueId each) {
+    return evidence.may_refuse(each, way) ||
+           (evidence.history.queues[each].lifetime == Queue::Lifetime::permanent &&
+            evidence.may_be_absent(each, way));
+  };
+  return first.confirmed_at == kNever && first.refused_at == kNever && evidence.is_calm(way) &&
+         !message.is_from_mqtt && !evidence.has_window_for(queue, message) &&
+         std::ranges::none_of(message.queues, may_fail);
+}
+
 /// The next leader of an exchange that deduplicates may route a message again. A queue recognises
 /// that repetition, unless it has been declared anew meanwhile.
 std::size_t routes_to_successors(const Evidence& evidence, QueueId queue, const Message& message) {
@@ -94,12 +109,15 @@ void check_windows(const Evidence& evidence, Verdict& verdict) {
   for (MessageId id = 0; id < evidence.history.messages.size(); ++id) {
     const Message& message = evidence.history.messages[id];
     if (message.publishes.size() < 2) continue;
-    for (const QueueId queue : message.queues)
-      if (is_repetition_owed(evidence, queue, message) &&
-          keeps_each_copy(evidence, queue, message) &&
-          !was_taken_by_operator(evidence, queue, id) &&
-          std::ranges::count_if(evidence.deliveries(queue, id), &Delivery::is_final) < 2)
+    for (const QueueId queue : message.queues) {
+      if (std::ranges::count_if(evidence.deliveries(queue, id), &Delivery::is_final) >= 2 ||
+          !keeps_each_copy(evidence, queue, message) || was_taken_by_operator(evidence, queue, id))
+        continue;
+      if (is_repetition_owed(evidence, queue, message))
         verdict.violations.emplace("exempt-repetition-arrives", evidence.describe(queue, id));
+      if (is_last_input_owed(evidence, queue, message))
+        verdict.violations.emplace("last-input-is-handled", evidence.describe(queue, id));
+    }
   }
 }
 
