@@ -1,5 +1,5 @@
 # A fifth of a run is allocation, so the simulators use the node's allocator.
-warren_test_library(warren_simulation SOURCES *.cpp world/*.cpp raft/*.cpp metadata/*.cpp members/*.cpp queues/*.cpp
+warren_test_library(warren_simulation SOURCES runs/*.cpp world/*.cpp raft/*.cpp metadata/*.cpp members/*.cpp queues/*.cpp
                     protocols/*.cpp delays/*.cpp keys/*.cpp
                     DEPS warren_lifecycle warren_replica warren_membership warren_metadata warren_storage_disc warren_contents
                     warren_stack warren_mqtt warren_stream_protocol warren_amqp10 $<TARGET_NAME_IF_EXISTS:PkgConfig::JEMALLOC>)
@@ -21,8 +21,8 @@ target_link_libraries(warren_mutants INTERFACE warren_mutant_objects)
 target_sources(warren_mutants INTERFACE $<TARGET_OBJECTS:warren_mutant_objects>)
 
 foreach(program warren-simulate warren-simulate-mutants)
-  add_executable(${program} simulate_main.cpp)
+  add_executable(${program} runs/simulate_main.cpp)
   target_link_libraries(${program} PRIVATE warren_simulation)
 endforeach()
 target_link_libraries(warren-simulate-mutants PRIVATE warren_mutants)
-warren_test(simulation_test FOLDERS keys protocols queues DEPS warren_simulation warren_storage_memory)
+warren_test(simulation_test FOLDERS keys members protocols queues runs DEPS warren_simulation warren_storage_memory)
