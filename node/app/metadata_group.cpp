@@ -75,6 +75,7 @@ replica::ReplicaOptions replica_options(const GroupOptions& options, const metad
   out.group.chunk_bytes = static_cast<std::size_t>(from.snapshot_chunk);
   out.group.rebuild_bytes_per_s = static_cast<std::uint64_t>(from.rebuild_rate);
   if (options.sizes) apply_sizes(*options.sizes, out);
+  if (options.adjust_replicas) options.adjust_replicas(out);
   return out;
 }
 

@@ -45,6 +45,7 @@ struct GroupOptions {
   config::ClusterSettings cluster_settings;
   config::StorageSettings storage_settings;
   std::optional<config::MemorySizes> sizes;  ///< nothing: those of a node with much memory
+  std::function<void(replica::ReplicaOptions&)> adjust_replicas;  ///< as in Instruments
 };
 
 /// Call when the node's memory limit has changed.

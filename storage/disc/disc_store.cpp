@@ -176,7 +176,7 @@ std::uint64_t DiscStore::memory_bytes() const {
 
 Scrub* scrub_of(Store& store) {
   auto* disc = dynamic_cast<DiscStore*>(&store);
-  return disc == nullptr ? nullptr : &disc->scrub();
+  return disc == nullptr ? dynamic_cast<Scrub*>(&store) : &disc->scrub();
 }
 
 Result<std::shared_ptr<OpenDatabase>> DiscStore::usable() const {

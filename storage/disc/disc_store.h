@@ -87,7 +87,7 @@ void limit_memory(Store& store, const StoreMemoryLimits& limits);
 /// The bytes in the write buffers and the cache; 0 unless it is an open disc store. It does not block.
 std::uint64_t memory_of(const Store& store);
 
-/// Null unless it is a disc store. Lives as long as the store, also after `close`.
+/// Null unless it is a disc store, or its own scrub like a simulated disc. Lives as long as the store, also after `close`.
 Scrub* scrub_of(Store& store);
 
 }  // namespace warren::storage

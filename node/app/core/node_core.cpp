@@ -43,7 +43,8 @@ void NodeCore::assemble_stack(broker::BrokerOptions options) {
       links_.loop, links_.log, turns, identity.self, on_failure,
       membership::Standings([this](raft::NodeId node) { return group_->standings().of(node); }),
       [this](const metadata::QueueDef& def) { return placement_->copy_plan(def); },
-      links_.settings.queues.confirm_after == "all-disc", identity.incarnation});
+      links_.settings.queues.confirm_after == "all-disc", identity.incarnation,
+      links_.instruments.make_copy});
   stack_.assemble({env_, links_.store, links_.committer, turns, on_failure, links_.pages},
                   std::move(groups), std::move(options),
                   identity.protection.protocols->outage_wait_ms);
@@ -89,6 +90,7 @@ void NodeCore::assemble_group(const config::MemorySizes& sizes) {
   options.cluster_settings = settings.cluster;
   options.storage_settings = settings.storage;
   options.sizes = sizes;
+  options.adjust_replicas = links_.instruments.adjust_replicas;
   links_.shell.random({reinterpret_cast<char*>(&options.seed), sizeof options.seed});
   group_ = std::make_unique<MetadataGroup>(
       std::move(options),

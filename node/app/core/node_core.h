@@ -22,6 +22,13 @@
 
 namespace warren::server {
 
+/// With these, a simulator watches the copies of the queues, and reaches checkpoints and snapshots
+/// with few messages. Both are empty in the server.
+struct Instruments {
+  queue_logs::CopyFactory make_copy;
+  std::function<void(replica::ReplicaOptions&)> adjust_replicas;
+};
+
 /// Owner: the shell, on the loop's thread. A core runs once; a restart makes a new one.
 class NodeCore {
  public:
@@ -35,6 +42,7 @@ class NodeCore {
     storage::Store& store;
     storage::Committer& committer;
     broker::QueuePages* pages;  ///< null: transient messages stay in memory
+    Instruments instruments{};
   };
 
   /// `options` come from broker_options(), with the login backends that the shell has added.

@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <vector>
@@ -33,7 +34,7 @@ struct CopyChanges {
 /// Invariant: a log holds records of one kind, from the first to the last.
 /// A copy that knew no kind at a checkpoint has written the head row of an empty queue. A stream
 /// ignores that row, and erases it with its next checkpoint.
-class CopyMachine final : public broker::FallibleMachine {
+class CopyMachine : public broker::FallibleMachine {
  public:
   /// The arguments are those of broker::QueueMachine. `changes` lives as long as the owner.
   CopyMachine(metadata::QueueUid uid, const broker::QueueOptions& options,
@@ -132,6 +133,11 @@ class CopyMachine final : public broker::FallibleMachine {
   bool held_back_{false};
   bool has_queue_head_{false};  ///< among the stored rows
 };
+
+/// Takes the arguments of CopyMachine's constructor.
+using CopyFactory = std::function<std::unique_ptr<CopyMachine>(
+    metadata::QueueUid, const broker::QueueOptions&, broker::MemoryBudget&, broker::CopyOwner&,
+    CopyChanges*)>;
 
 /// The machine of a queue's copy on this node, if it stands at the applied index. The result is
 /// null without a copy, after a fault, and during a replay.

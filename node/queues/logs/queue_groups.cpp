@@ -27,7 +27,8 @@ QueueGroups::~QueueGroups() = default;
 
 std::unique_ptr<replica::StateMachine> QueueGroups::make_machine(storage::GroupUid uid) {
   CopyOwner& owner = *this;
-  auto machine = std::make_unique<CopyMachine>(uid, options_, budget_, owner, &changes_);
+  auto machine = links_.make_copy ? links_.make_copy(uid, options_, budget_, owner, &changes_)
+                                  : std::make_unique<CopyMachine>(uid, options_, budget_, owner, &changes_);
   copies_[uid].followed.reset();
   copies_[uid].machine = machine.get();
   if (const auto* def = owner_ ? owner_->catalogue().find_queue(uid) : nullptr)

@@ -48,11 +48,13 @@ class QueueGroups : private broker::CopyOwner {
     bool needs_all_copies{false};
     /// Differs for each start of this node (witness_failover.h).
     std::uint64_t incarnation{0};
+    /// Empty, unless a simulator's oracle reads along in a subclass of CopyMachine.
+    CopyFactory make_copy{};
   };
   explicit QueueGroups(Links links);
   ~QueueGroups() override;
 
-  /// For groups found on disc, and for new ones. The simulator's oracle reads along.
+  /// For groups found on disc, and for new ones.
   virtual std::unique_ptr<replica::StateMachine> make_machine(storage::GroupUid uid);
   /// Both exist from here on. Requires: the catalogue is complete.
   void start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwner> owner, ConfirmOptions confirms = {});
