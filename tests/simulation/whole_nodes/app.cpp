@@ -5,6 +5,7 @@
 
 #include "node/app/app_options.h"
 #include "tests/simulation/turn/turn_bound.h"
+#include "tests/simulation/whole_nodes/inspector.h"
 
 namespace warren::simulation::whole_nodes {
 
@@ -15,6 +16,7 @@ App::App(Machine& machine, server::AppIdentity identity)
         core_->turn();
         check_turn_bound(core_->broker().work());
         check_queue_faults();
+        if (Inspector* inspector = machine_.site.inspector) inspector->after_turn(machine_);
       }) {
   constexpr std::uint64_t kMemoryBytes = std::uint64_t{16} << 30;
   if (identity_.ram) machine.disc.wipe();
@@ -36,9 +38,12 @@ App::App(Machine& machine, server::AppIdentity identity)
     work();
     loop_.after(machine_.site.world.prng.between(1, 300), std::move(done));
   };
-  const server::NodeCore::Links links{*this,     loop_,        machine,      settings,
-                                      identity_, machine.disc, machine.disc, pages_.get()};
+  server::NodeCore::Links links{*this,     loop_,        machine,      settings,
+                                identity_, machine.disc, machine.disc, pages_.get()};
+  Inspector* const inspector = machine.site.inspector;
+  if (inspector != nullptr) links.instruments = inspector->equip(machine, options);
   core_ = std::make_unique<server::NodeCore>(links, memory, std::move(options), in_background);
+  if (inspector != nullptr) inspector->on_assembled(machine, *this);
 }
 
 App::~App() {
@@ -54,7 +59,10 @@ void App::check_queue_faults() const {
 
 void App::on_frame(raft::NodeId peer, Lane lane, const std::shared_ptr<const std::string>& frame) {
   want_turn();
-  core_->on_frame(peer, lane, std::make_shared<std::string>(*frame));
+  const auto copy = std::make_shared<std::string>(*frame);
+  if (Inspector* inspector = machine_.site.inspector; inspector != nullptr && lane == Lane::queues)
+    inspector->on_pipe_frame(*copy);
+  core_->on_frame(peer, lane, copy);
 }
 
 void App::on_stream(raft::NodeId peer, bool is_up) {
@@ -132,6 +140,8 @@ void App::begin_background_reads() {
 }
 
 void App::on_store_failed(const Error& why) {
+  if (Inspector* inspector = machine_.site.inspector)
+    return inspector->on_store_failed(machine_, why);
   throw Violation{"no-silent-shrink",
                   fmt::format("the store of {} fails: {}", machine_.name, why.text)};
 }

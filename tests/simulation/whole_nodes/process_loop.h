@@ -46,6 +46,7 @@ class ProcessLoop final : public Scheduler {
   void after_micros(Micros delay, std::function<void()> work);
   void want_turn() override;
   void every(Millis period, const std::function<void()>& work);
+  void shift_wall_clock(Millis by) { clock_.wall_offset += by; }
   /// Expires with this loop.
   std::weak_ptr<const void> life() const { return life_; }
 

@@ -6,13 +6,13 @@
 
 namespace warren::simulation::whole_nodes {
 
-Machine::Machine(Site& site, int slot)
+Machine::Machine(Site& site, int slot, StoreKind store)
     : site(site),
       slot(slot),
       host(site.name + std::to_string(slot)),
       name("rabbit@" + host),
       processor(site.world),
-      disc(site.world, StoreKind::rows) {
+      disc(site.world, store) {
   state_file.node_id = site.new_id();
 }
 
@@ -52,7 +52,7 @@ void Machine::write(LogLevel, LogArea, std::string_view line) {
   site.world.trace("{}: {}", host, line);
 }
 
-Site::Site(World& world, int size, std::string name)
+Site::Site(World& world, int size, std::string name, StoreKind store)
     : world(world),
       name(std::move(name)),
       network(world,
@@ -65,7 +65,7 @@ Site::Site(World& world, int size, std::string name)
   operations_options.retries = -1;
   operations_options.wall_ms = [&world] { return SimClock(world).wall_ms(); };
   for (int slot = 0; slot < size; ++slot)
-    machines_.push_back(std::make_unique<Machine>(*this, slot));
+    machines_.push_back(std::make_unique<Machine>(*this, slot, store));
 }
 
 Site::~Site() {

@@ -24,6 +24,7 @@
 namespace warren::simulation::whole_nodes {
 
 class App;
+class Inspector;
 class Process;
 class Site;
 
@@ -31,7 +32,7 @@ using transport::Lane;
 
 /// The disc and the state file outlive the process. The log goes to the world's trace.
 struct Machine final : Logger {
-  Machine(Site& site, int slot);
+  Machine(Site& site, int slot, StoreKind store);
   ~Machine() override;
 
   /// Does nothing if the process runs.
@@ -67,7 +68,7 @@ using Machines = std::vector<Machine*>;
 class Site {
  public:
   /// The hosts are `name` followed by their slots. The sites of one world need different initials.
-  Site(World& world, int size, std::string name = "h");
+  Site(World& world, int size, std::string name = "h", StoreKind store = StoreKind::rows);
   ~Site();
 
   /// All machines, or those that `filter` accepts.
@@ -104,6 +105,7 @@ class Site {
   std::function<void(broker::QueueOptions&)> adjust_queues;
   bool is_idle{false};                      ///< The nodes' own clients publish nothing.
   ClientConnections* connections{nullptr};  ///< null unless a world has set it
+  Inspector* inspector{nullptr};            ///< the same
   std::function<std::unique_ptr<AppService>(App&)> make_service;  ///< may be empty
 
  private:
