@@ -1,8 +1,10 @@
 # A fifth of a run is allocation, so the simulators use the node's allocator.
-warren_test_library(warren_simulation SOURCES runs/*.cpp world/*.cpp raft/*.cpp metadata/*.cpp members/*.cpp queues/*.cpp
-                    protocols/*.cpp delays/*.cpp keys/*.cpp
+warren_test_library(warren_simulation SOURCES world/*.cpp raft/*.cpp metadata/*.cpp members/*.cpp protocols/*.cpp
                     DEPS warren_lifecycle warren_replica warren_membership warren_metadata warren_storage_disc warren_contents
                     warren_stack warren_mqtt warren_stream_protocol warren_amqp10 $<TARGET_NAME_IF_EXISTS:PkgConfig::JEMALLOC>)
+# The world of the queues stands on whole_nodes/, which stands on the library above.
+warren_test_library(warren_simulation_runs SOURCES runs/*.cpp queues/*.cpp delays/*.cpp keys/*.cpp
+                    DEPS warren_simulation warren_whole_nodes)
 
 # The sources with a place for a catalogued bug are compiled again with WARREN_RAFT_MUTANTS, so that no shipped object knows
 # of the bugs. The libraries keep these sources in units of their own, and a program with these objects links none of those.
@@ -22,7 +24,7 @@ target_sources(warren_mutants INTERFACE $<TARGET_OBJECTS:warren_mutant_objects>)
 
 foreach(program warren-simulate warren-simulate-mutants)
   add_executable(${program} runs/simulate_main.cpp)
-  target_link_libraries(${program} PRIVATE warren_simulation)
+  target_link_libraries(${program} PRIVATE warren_simulation_runs)
 endforeach()
 target_link_libraries(warren-simulate-mutants PRIVATE warren_mutants)
-warren_test(simulation_test FOLDERS keys members protocols queues runs DEPS warren_simulation warren_storage_memory)
+warren_test(simulation_test FOLDERS keys members protocols queues runs DEPS warren_simulation_runs warren_storage_memory)

@@ -55,7 +55,7 @@ class QueueGroups : private broker::CopyOwner {
   ~QueueGroups() override;
 
   /// For groups found on disc, and for new ones.
-  virtual std::unique_ptr<replica::StateMachine> make_machine(storage::GroupUid uid);
+  std::unique_ptr<replica::StateMachine> make_machine(storage::GroupUid uid);
   /// Both exist from here on. Requires: the catalogue is complete.
   void start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwner> owner, ConfirmOptions confirms = {});
 

@@ -3,18 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/release.h"
-
 namespace warren::simulation {
 
 Queues::Keys::Keys(Queues& all, std::uint64_t seed, bool groups,
                    std::vector<metadata::Command>& first)
-    : all_(all),
-      prng_(mix(seed, 0x6E75)),
-      grace_ms_(prng_.chance(1, 4) ? kShortGraceMs : kLongGraceMs) {
-  metadata::PutCluster cluster{{std::string(16, 'c'), "simulated", {}}};
-  for (const FeatureFlag& flag : release().flags) cluster.def.flags.emplace_back(flag.name);
-  first.emplace_back(std::move(cluster));
+    : all_(all), prng_(mix(seed, 0x6E75)), grace_ms_(grace_ms(seed)) {
   const auto declare = [&](const char* name, std::uint32_t window, bool retries) {
     metadata::QueueDef def = add_queue(name, window, retries);
     if (groups) def.arguments.set("x-group-by", FieldValue(std::string("routing-key")));
@@ -75,19 +68,19 @@ metadata::QueueDef Queues::Keys::add_queue(const char* name, std::uint32_t windo
 }
 
 void Queues::Keys::put_policy(std::uint32_t window) {
-  all_.world_.trace("q{} gets its policy", queues_.back().truth.queue());
-  Change change{0, 0, {}, {}};
-  change.commands.emplace_back(metadata::PutPolicy{
-      {"/", "groups", "^converted$", "queues",
-       fmt::format(R"({{"group-by":"routing-key","group-window":{}}})", window)}});
-  all_.agreed(std::make_shared<const Change>(std::move(change)));
-  await_policy(all_.list_.size());
-}
-
-void Queues::Keys::await_policy(std::size_t changes) {
-  const auto lags = [changes](const auto& host) { return host->up() && host->heard < changes; };
-  if (std::ranges::any_of(all_.hosts_, lags))
-    return all_.world_.after(10'000, [this, changes] { await_policy(changes); });
+  constexpr Micros kRetryPause = 100'000;
+  const auto has_policy = [](const metadata::Catalogue& catalogue) {
+    return catalogue.find_vhost("/")->policies.contains("groups");
+  };
+  if (!has_policy(all_.catalogue_))
+    all_.propose({metadata::PutPolicy{
+        {"/", "groups", "^converted$", "queues",
+         fmt::format(R"({{"group-by":"routing-key","group-window":{}}})", window)}}});
+  const auto lags = [&](const auto& host) {
+    return host->up() && !has_policy(host->broker->catalogue());
+  };
+  if (!has_policy(all_.catalogue_) || std::ranges::any_of(all_.hosts_, lags))
+    return all_.world_.after(kRetryPause, [this, window] { put_policy(window); });
   KeyedQueue& queue = queues_.back();
   all_.world_.trace("q{} has its policy on all nodes", queue.truth.queue());
   queue.awaits_policy = false;

@@ -14,7 +14,9 @@ class Queues::Keys {
   /// Appends the declarations to `first`. Without `groups` the queues are plain, so runs must fail.
   Keys(Queues& all, std::uint64_t seed, bool groups, std::vector<metadata::Command>& first);
 
-  Millis grace_ms() const { return grace_ms_; }
+  static Millis grace_ms(std::uint64_t seed) {
+    return Prng(mix(seed, 0x64ACE)).chance(1, 4) ? kShortGraceMs : kLongGraceMs;
+  }
   QueueUid some_queue(std::uint64_t random) const { return kFirstUid + random % queues_.size(); }
   void connect(Host& host);
   void disconnect(const Host& host) { site_of(host).workers.clear(); }
@@ -36,7 +38,6 @@ class Queues::Keys {
   Site& site_of(const Host& host) { return sites_[static_cast<std::size_t>(host.slot)]; }
   metadata::QueueDef add_queue(const char* name, std::uint32_t window, bool retries);
   void put_policy(std::uint32_t window);
-  void await_policy(std::size_t changes);
   void work();
   void watch_grace();
 

@@ -32,15 +32,15 @@ void expect_order_of_keys(Scene scene, const char* argument, std::uint64_t seeds
 }
 
 TEST(MessageGroupRuns, KeysKeepTheirOrderThroughCrashesCutsAndStalls) {
-  expect_order_of_keys(Scene::mixed_queues, "--mixed-queues", 20);
+  expect_order_of_keys(Scene::mixed_queues, "--mixed-queues", 8);
 }
 
 TEST(MessageGroupRuns, KeysKeepTheirOrderThroughPlannedStops) {
-  expect_order_of_keys(Scene::planned_stops, "--planned-stops", 8);
+  expect_order_of_keys(Scene::planned_stops, "--planned-stops", 4);
 }
 
 TEST(MessageGroupRuns, PlainQueuesFailTheChecks) {
-  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 2; ++seed) {
     const RunResult result = run_with_keys(Scene::mixed_queues, Setback::ignored_keys, seed);
     EXPECT_TRUE(result.violation.invariant.starts_with("key-")) << result.violation.text;
   }

@@ -31,8 +31,6 @@ class Amqp10Clients final : public ProtocolClients {
         declarer_(shared_, {&ranked_, &marked_, &poison_, &dead_, &classic_, &work_},
                   [this] { add_clients(); }) {}
 
-  void install(broker::Broker&, std::function<bool()>) override {}
-
   void wind_down() override {
     shared_.restless = false;
     if (!senders_.empty()) order_from_busy(1);

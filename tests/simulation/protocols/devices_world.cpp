@@ -2,7 +2,6 @@
 #include <utility>
 
 #include "node/protocols/mqtt/mqtt.h"
-#include "node/protocols/mqtt/state/sessions.h"
 #include "tests/simulation/protocols/roaming_device.h"
 #include "tests/simulation/protocols/worlds.h"
 #include "tests/simulation/raft/cluster.h"
@@ -25,10 +24,6 @@ class RoamingClients final : public ProtocolClients {
     for (int n = 0; n < kRoamers; ++n)
       keep_acting(roamers_.emplace_back(shared_, fmt::format("{}{}", kRoamerId, n), n % 3 == 0));
     for (int node = 1; node <= network.nodes(); ++node) probes_.emplace_back(shared_, node);
-  }
-
-  void install(broker::Broker& broker, std::function<bool()> leads) override {
-    broker::mqtt_state::install_sessions(broker, std::move(leads));
   }
 
   void wind_down() override {

@@ -2,7 +2,6 @@
 #include <utility>
 
 #include "node/protocols/mqtt/mqtt.h"
-#include "node/protocols/mqtt/state/sessions.h"
 #include "tests/simulation/protocols/mqtt_device.h"
 #include "tests/simulation/protocols/worlds.h"
 #include "tests/simulation/raft/cluster.h"
@@ -34,10 +33,6 @@ class MqttClients final : public ProtocolClients {
       for (int n = 0; n < 3; ++n) add(Role::publisher, "publisher");
       add_visitors();
     });
-  }
-
-  void install(broker::Broker& broker, std::function<bool()> leads) override {
-    broker::mqtt_state::install_sessions(broker, std::move(leads));
   }
 
   void wind_down() override {

@@ -33,7 +33,7 @@ class StreamClients final : public ProtocolClients {
     watch_group();
   }
 
-  void install(broker::Broker& broker, std::function<bool()>) override {
+  void install(broker::Broker& broker) override {
     broker::BrokerOptions options = broker.options();
     options.max_message_size = StreamWriter::kMessageBytesMax;
     broker.change_options(std::move(options));

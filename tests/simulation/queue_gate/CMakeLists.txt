@@ -1,1 +1,1 @@
-warren_test(queue_gate_test DEPS warren_simulation warren_mutants)
+warren_test(queue_gate_test DEPS warren_simulation_runs warren_mutants)

@@ -60,8 +60,8 @@ class ClientNetwork {
 class ProtocolClients {
  public:
   virtual ~ProtocolClients() = default;
-  /// Called for each broker that starts. `leads` says whether it leads the metadata.
-  virtual void install(broker::Broker& broker, std::function<bool()> leads) = 0;
+  /// Called for each broker before its first client.
+  virtual void install(broker::Broker&) {}
   /// The faults have ended. The clients show that they make progress, and then finish their work.
   virtual void wind_down() = 0;
   /// Describes what has yet to happen, or returns "". Called until then, also after the restart.

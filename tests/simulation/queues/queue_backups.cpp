@@ -8,7 +8,6 @@
 
 #include "cluster/metadata/inert.h"
 #include "node/queues/contents/contents_jobs.h"
-#include "tests/simulation/queues/queues_machine.h"
 
 namespace warren::simulation {
 
@@ -115,8 +114,7 @@ class Queues::Backups::Transfer {
 
   bool is_stream() const { return source_.type == metadata::QueueType::stream; }
   static queue_logs::CopyMachine* copy_on(Host& host, QueueUid uid) {
-    auto* machine = static_cast<WatchedMachine*>(host.replica->machine(uid));
-    return machine == nullptr ? nullptr : &machine->copy();
+    return queue_logs::sound_copy(*host.replica, uid);
   }
   static broker::ContentsHost parts_of(Host& host) {
     return {*host.replica, host.disc,
@@ -140,9 +138,9 @@ class Queues::Backups::Transfer {
     all_.world_.after(prng_.between(100, 4'000), [this, &host, life = host.life, what] {
       if (host.life != life || !host.up()) return pause();
       if (!host.awake()) return soon(host, what);
+      const Disc::OnLoop checker(host.disc, false);
       what();
-      host.turn_due = true;
-      host.after_step();
+      host.app->want_turn();
     });
   }
 
@@ -158,11 +156,8 @@ class Queues::Backups::Transfer {
 
   void read() {
     Host* host = all_.hosts_[prng_.below(all_.hosts_.size())].get();
-    if (all_.calm_ || !source_.moves()) {
-      host = source_.moves() ? all_.leader_of(source_.uid) : all_.hosts_[source_.home - 1].get();
-      if (host == nullptr) return pause();
-    }
-    if (!host->awake()) return pause();
+    if (all_.calm_) host = all_.leader_of(source_.uid);
+    if (host == nullptr || !host->awake()) return pause();
     began_at_ = all_.quiet_ ? all_.world_.now() : 0;
     step_read(*host, std::make_shared<broker::ReadJob>(parts_of(*host), source_, begin_read()),
               all_.calm_ || prng_.chance(1, 2));
@@ -216,8 +211,8 @@ class Queues::Backups::Restore final : public Transfer {
  private:
   broker::ReadRequest begin_read() override {
     due_.clear();
-    const bool keeps_all = all_.truths_.contains(source_.uid) && source_.moves() &&
-                           !all_.drops(source_.uid) && !all_.may_be_lone(source_.uid);
+    const bool keeps_all = all_.truths_.contains(source_.uid) && !all_.drops(source_.uid) &&
+                           !all_.may_be_lone(source_.uid);
     if (keeps_all && prng_.chance(1, 3))
       for (const auto& sent : all_.confirmed_)
         if (sent.first == source_.uid && !ids_.contains(sent.second)) due_.push_back(sent.second);
@@ -357,10 +352,8 @@ Queues::Backups::Backups(Queues& all, std::uint64_t seed, std::vector<metadata::
     const bool inert = Prng(mix(seed, source.uid)).chance(1, 2);
     transfers_.push_back(
         std::make_unique<Restore>(*this, source, target_for(source, inert), Prng(prng.next())));
-    // After a crash, a journal has messages again whose removal a mirror has seen.
-    if (source.moves())
-      transfers_.push_back(
-          std::make_unique<Mirror>(*this, source, target_for(source, false), Prng(prng.next())));
+    transfers_.push_back(
+        std::make_unique<Mirror>(*this, source, target_for(source, false), Prng(prng.next())));
   }
 }
 

@@ -4,7 +4,6 @@
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/state_comparison.h"
 #include "node/queues/queue/log_codec.h"
-#include "tests/simulation/queues/queues_machine.h"
 
 namespace warren::simulation {
 
@@ -17,7 +16,7 @@ bool Queues::Digests::spoil_a_follower() {
     const std::vector<NodeId>& voters = leader->replica->core(uid)->config().voters;
     if (voters.size() < 3) continue;
     const NodeId follower = voters.front() == leader->id ? voters.back() : voters.front();
-    spoiled_ = all_.hosts_[static_cast<std::size_t>(slot_of(follower))].get();
+    spoiled_ = all_.host_of(follower);
     uid_ = uid;
     stage_ = Stage::armed;
     return true;
@@ -56,8 +55,7 @@ class Queues::Digests::Comparer final : public queue_logs::ComparisonHost,
     return host_.broker->catalogue().find_queue(uid);
   }
   queue_logs::CopyMachine* copy(QueueUid uid) override {
-    auto* machine = queue(uid) == nullptr ? nullptr : host_.replica->machine(uid);
-    return machine == nullptr ? nullptr : &static_cast<WatchedMachine*>(machine)->copy();
+    return queue(uid) == nullptr ? nullptr : queue_logs::sound_copy(*host_.replica, uid);
   }
   QueueUid next_copy(QueueUid after) override {
     const auto next = host_.replica->groups(after, 1);
@@ -90,8 +88,8 @@ class Queues::Digests::Comparer final : public queue_logs::ComparisonHost,
           if (*done) std::exchange(*done, nullptr)(lists);
         };
     after(2'000, [once] { once({}); });
-    Host& other = *all_.hosts_[static_cast<std::size_t>(slot_of(NodeId(peer)))];
-    if (!other.up() || other.id.value != peer || all_.network_.cut(other.slot, host_.slot)) return;
+    Host& other = *all_.host_of(NodeId(peer));
+    if (!other.up() || all_.network_.cut(other.slot, host_.slot)) return;
     const Millis way = all_.network_.distance_us / 1'000 + all_.world_.prng.between(0, 5);
     const auto there = std::make_shared<Comparer>(all_, other);
     const auto reply = [self = shared_from_this(), once, way](queue_logs::NumberLists lists) {

@@ -12,6 +12,7 @@ namespace warren::simulation {
 /// Counts a copy only while its machine stands at its checkpoint. Otherwise the machine cannot tell
 /// which entries the checkpoint needs.
 std::uint64_t Queues::DiscUse::kept_bytes(Host& host, QueueUid uid) {
+  const Disc::OnLoop checker(host.disc, false);
   const raft::Core& core = *host.replica->core(uid);
   const auto row = host.disc.get(storage::Keyspace::hard_state, replica::group_key(uid));
   if (!row || !*row) return 0;

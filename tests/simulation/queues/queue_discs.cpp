@@ -17,7 +17,8 @@ bool Queues::SecondDisc::lasts(const Pair& pair, QueueUid uid) const {
   const raft::Core* copy = follower.awake() ? follower.replica->core(uid) : nullptr;
   return copy != nullptr && core.term() == pair.term && copy->term() == pair.term &&
          core.config().is_member(follower.id) && !leader.suspects(follower.id.value) &&
-         !leader.resting.contains(follower.id) && follower.disc.holds(uid, pair.committed);
+         !follower.stopping && !leader.app->group().standings().of(follower.id).main_reason() &&
+         follower.disc.holds(uid, pair.committed);
 }
 
 void Queues::SecondDisc::look() {

@@ -20,22 +20,6 @@ storage::GroupUid stored_log_of(const Disc& disc, storage::GroupUid group) {
 
 }  // namespace
 
-std::unique_ptr<replica::CopyRepair> Queues::Flips::make_repair(Host& host) {
-  const auto holders = [&host](storage::GroupUid uid) {
-    std::vector<NodeId> nodes;
-    const auto* def = host.broker->catalogue().find_queue(uid);
-    if (def == nullptr) return nodes;
-    for (const std::uint64_t member : def->replicas) nodes.emplace_back(member);
-    for (const std::uint64_t member : def->leaving) nodes.emplace_back(member);
-    return nodes;
-  };
-  return std::make_unique<replica::CopyRepair>(
-      *host.replica,
-      replica::CopyRepair::Links{
-          &host.disc, [](storage::GroupUid) { return true; }, [] { return true; }, holders,
-          [](storage::GroupUid uid) { return fmt::format("q{}", uid); }, [] { return true; }});
-}
-
 std::vector<raft::Index> Queues::Flips::readable(const Host& host, QueueUid uid) {
   std::vector<raft::Index> indexes;
   const raft::Core* core = host.up() ? host.replica->core(uid) : nullptr;

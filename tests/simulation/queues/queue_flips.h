@@ -2,11 +2,9 @@
 // Bits flip in single log entries of the queues' copies, and the shipped CopyRepair of each host
 // has to put that right. An entry flips only while another copy holds it, so nothing may be lost.
 
-#include <memory>
 #include <string>
 #include <vector>
 
-#include "cluster/replica/copy_repair.h"
 #include "tests/simulation/queues/queues.h"
 
 namespace warren::simulation {
@@ -15,8 +13,6 @@ class Queues::Flips {
  public:
   Flips(Queues& all, std::uint64_t seed) : all_(all), prng_(mix(seed, 0xF11B)) {}
 
-  /// As server::DataRepair. Requires: the host's replica has not loaded its groups yet.
-  static std::unique_ptr<replica::CopyRepair> make_repair(Host& host);
   /// Flips entries of one queue on this host or on all. A scrub or a loss of power may follow.
   void inject(Host& host);
   /// Names a copy that is still damaged; "" when there is none.

@@ -4,97 +4,91 @@
 #include <array>
 #include <utility>
 
-#include "cluster/membership/duties.h"
-#include "cluster/replica/takeover.h"
-
 namespace warren::simulation {
 
 void Queues::ForcedBoots::inject() {
-  constexpr Micros kForceBootWait = 3'000'000;  // No frame of a lost host is on its way after this.
-  if (std::ranges::any_of(all_.hosts_, [](const auto& host) { return host->away; })) return;
-  // The queue in the journal has no other copy.
-  const NodeId home(all_.catalogue_.find_queue(5)->home);
-  Hosts survivors{all_.hosts_[static_cast<std::size_t>(slot_of(home))].get()};
+  constexpr Micros kOperatorsDelay = 500'000;
+  const raft::Config* metadata = all_.settled_members(replica::kMetadataGroup);
+  if (metadata == nullptr || std::ssize(metadata->voters) != kHosts ||
+      std::ranges::any_of(all_.hosts_, [](const auto& host) { return host->away; }))
+    return;
+  // That queue has no other copy.
+  Hosts survivors{all_.host_of(NodeId(all_.catalogue_.find_queue(5)->replicas.front()))};
   Host* const second = all_.hosts_[prng_.below(kHosts)].get();
-  // One of two members is no majority that could replace the other's damaged store.
-  const bool is_intact = !second->damaged && !second->disc.rotten();
-  if (second != survivors.front() && prng_.chance(1, 3) && is_intact) survivors.push_back(second);
-  if (!keeps_the_queues(survivors)) return;
+  if (second != survivors.front() && prng_.chance(1, 3)) survivors.push_back(second);
+  if (!std::ranges::all_of(survivors, std::bind_front(&ForcedBoots::is_fit, this)) ||
+      !keeps_the_queues(survivors))
+    return;
+  is_forcing_ = true;
+  all_.site_.heal();
   for (const auto& host : all_.hosts_) {
     if (std::ranges::count(survivors, host.get()) != 0) continue;
     all_.world_.trace("n{} is lost with the majority", host->id.value);
     host->stop(prng_.chance(1, 2));
     host->away = host->gone = true;
-    absent_.insert(host->slot);
+    ++absent_;
   }
-  all_.world_.after(kForceBootWait, [this, survivors] { force(survivors); });
+  all_.world_.after(kOperatorsDelay, [this, survivors] { force(survivors); });
 }
 
 std::string Queues::ForcedBoots::pending() const {
-  if (absent_.empty()) return "";
-  return fmt::format("{} hosts have not joined again after a forced start", absent_.size());
+  return absent_ == 0 ? "" : fmt::format("{} hosts have not joined after a forced start", absent_);
 }
 
-/// The clients of this world need q7 and q9, so a survivor must have a copy, however incomplete.
+/// The checkers cannot follow a catalogue that goes back in time. A cluster of one or two has no
+/// majority that could replace a damaged store.
+bool Queues::ForcedBoots::is_fit(const Host* survivor) const {
+  if (!survivor->awake() || survivor->stopping || survivor->disc.rotten()) return false;
+  const raft::Core& metadata = *survivor->replica->core(replica::kMetadataGroup);
+  return std::min(metadata.commit_index(), metadata.durable_index()) >= all_.catalogue_index_;
+}
+
+/// The clients of this world need their queues, so a survivor must have a copy, however incomplete.
 bool Queues::ForcedBoots::keeps_the_queues(const Hosts& survivors) const {
-  return std::ranges::all_of(std::array{QueueUid{7}, QueueUid{9}}, [&](QueueUid uid) {
+  return std::ranges::all_of(std::array<QueueUid, 3>{5, 7, 9}, [&](QueueUid uid) {
     return std::ranges::any_of(survivors, [&](const Host* host) {
-      const raft::Core* core = host->up() ? host->replica->core(uid) : nullptr;
+      const raft::Core* core = host->replica->core(uid);
       return core != nullptr && core->config().is_member(host->id) &&
              all_.catalogue_.find_queue(uid)->has_copy(host->id.value);
     });
   });
 }
 
-/// As MemberChanges::leave_behind.
 void Queues::ForcedBoots::force(const Hosts& survivors) {
   ++forced_;
-  if (survivors.size() == 1) take_over_alone(*survivors.front());
-  std::vector<std::uint64_t> lost;
-  for (const auto& host : all_.hosts_) {
-    if (!host->gone) continue;
-    host->forgotten = true;
-    lost.push_back(host->id.value);
-    all_.world_.after(prng_.between(500'000, 4'000'000), [this, &host] { join_again(*host); });
-  }
-  auto commands = membership::keep_other_copies(all_.catalogue_, lost);
-  for (const std::uint64_t id : lost) commands.emplace_back(metadata::RemoveMember{id});
-  all_.agreed(std::make_shared<const Change>(Change{0, 0, std::move(commands), {}}));
-  for (Host* survivor : survivors) survivor->start();
+  Host& forced = *survivors.front();
+  if (survivors.size() == 1) expect_losses(forced);
+  forced.stop(false);
+  forced.machine.state_file.force_boot = true;
+  await_survivors(survivors);
 }
 
-/// As App::open_group. The host is restarted first, so that the oracle sees what its disc holds.
-void Queues::ForcedBoots::take_over_alone(Host& survivor) {
-  survivor.stop(false);
-  survivor.start();
+/// A lone survivor's start makes it the only member of all its Raft groups.
+void Queues::ForcedBoots::expect_losses(Host& survivor) {
   for (const auto& [uid, truth] : all_.truths_) {
     if (truth->is_deleted() || survivor.replica->core(uid) == nullptr) continue;
-    const std::uint64_t kept = all_.kept_by(survivor, uid);
+    const std::uint64_t kept = all_.kept_by(survivor, uid, true);
     all_.world_.trace("n{} is forced, and has q{} up to {}", survivor.id.value, uid, kept);
-    if (truth->recovered(kept))
-      all_.fresh_.erase(all_.fresh_.lower_bound({uid, 0}), all_.fresh_.lower_bound({uid + 1, 0}));
-    ++all_.recovered_;
+    all_.go_on_from(uid, kept);
   }
-  survivor.stop(false);
-  if (const auto taken = replica::take_over_all(survivor.disc, survivor.id); !taken)
-    throw Violation{"forced-boot-starts", taken.error().text};
 }
 
-/// As MemberChanges::admit: a member has applied the join before the new node starts.
-void Queues::ForcedBoots::join_again(Host& host) {
-  constexpr Micros kRetryPause = 200'000;
-  Host* const admitting = all_.host_with_majority();
-  if (admitting == nullptr) {
-    all_.world_.after(kRetryPause, [this, &host] { join_again(host); });
-    return;
-  }
-  const std::uint64_t id = host.id.value + kHosts;
-  const metadata::MemberDef member{id, fmt::format("{:016}", id), host.name(), false};
-  all_.agreed(std::make_shared<const Change>(Change{0, 0, {metadata::PutMember{member, 0}}, {}}));
-  all_.on(*admitting, [&] { admitting->learn(all_.list_.size()); });
-  host.gone = host.forgotten = false;
-  absent_.erase(host.slot);
-  host.begin_anew();
+void Queues::ForcedBoots::await_survivors(const Hosts& survivors) {
+  for (Host* survivor : survivors)
+    if (!survivor->machine.process) survivor->start();
+  const auto is_done = [&](const Host* host) {
+    return host->up() && !host->machine.state_file.taking_over &&
+           host->machine.state_file.members.size() == survivors.size();
+  };
+  if (!std::ranges::all_of(survivors, is_done))
+    return all_.world_.after(100'000, [this, hosts = Hosts(survivors)] { await_survivors(hosts); });
+  is_forcing_ = false;
+  for (const auto& host : all_.hosts_)
+    if (host->gone)
+      all_.world_.after(prng_.between(500'000, 4'000'000), [this, &host] {
+        --absent_;
+        host->begin_anew();
+      });
 }
 
 }  // namespace warren::simulation

@@ -2,7 +2,6 @@
 // A majority of the hosts is lost for good, and the operator types `rabbitmqctl force_boot`. The
 // queues go on with the survivors' copies, and the lost hosts join again as new members.
 
-#include <set>
 #include <string>
 #include <vector>
 
@@ -17,6 +16,8 @@ class Queues::ForcedBoots {
   ForcedBoots(Queues& all, std::uint64_t seed) : all_(all), prng_(mix(seed, 0xF04CE)) {}
 
   void inject();
+  /// No other fault comes meanwhile, because the oracle has to know who survives.
+  bool is_forcing() const { return is_forcing_; }
   /// Why the run may not end yet, or an empty text.
   std::string pending() const;
   std::uint64_t forced() const { return forced_; }
@@ -24,15 +25,17 @@ class Queues::ForcedBoots {
  private:
   using Hosts = std::vector<Host*>;
 
+  bool is_fit(const Host* survivor) const;
   bool keeps_the_queues(const Hosts& survivors) const;
   void force(const Hosts& survivors);
-  void take_over_alone(Host& survivor);
-  void join_again(Host& host);
+  void expect_losses(Host& survivor);
+  void await_survivors(const Hosts& survivors);
 
   Queues& all_;
   Prng prng_;
   std::uint64_t forced_{0};
-  std::set<int> absent_;  ///< The slots of the lost hosts that have not joined again.
+  int absent_{0};  ///< The lost hosts that have not begun to join again.
+  bool is_forcing_{false};
 };
 
 }  // namespace warren::simulation

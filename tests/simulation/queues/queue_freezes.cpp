@@ -1,21 +1,13 @@
 #include "tests/simulation/queues/queue_freezes.h"
 
+#include <utility>
+
 #include "tests/simulation/protocols/worlds.h"
 
 namespace warren::simulation {
 
-void Queues::Freezes::paused(const Host& host) {
-  constexpr Micros kGivenUpAfter = 3'000'000;
-  all_.world_.after(kGivenUpAfter, [this, &host] {
-    if (!host.up() || host.awake()) return;
-    for (const auto& other : all_.hosts_)
-      if (other->awake())
-        all_.on(*other, [&other, &host] { other->broker->pipes().on_node_down(host.id.value); });
-  });
-}
-
-void Queues::Freezes::on_deletion_proposed(const Host& host) {
-  if (!all_.expires(all_.passing_) || !host.broker->queue_deleter().judges(all_.passing_)) return;
+void Queues::Freezes::on_deletion_prepared(const Host& host) {
+  if (std::exchange(last_prepared_, all_.passing_) == all_.passing_) return;
   all_.world_.after(1, [this, &host] {
     if (all_.calm_ || !host.awake() || all_.world_.prng.chance(1, 4)) return;
     all_.inject({.kind = FaultKind::pause,

@@ -213,10 +213,6 @@ QueueKinds::QueueKinds(World& world, std::uint64_t seed, std::uint64_t hosts,
   using metadata::QueueType;
   constexpr Micros kSecond = 1'000'000;
   Prng prng(mix(seed, 0x217D5));
-  commands.emplace_back(
-      metadata::PutCluster{{std::string(16, 'c'),
-                            "simulated",
-                            {"delayed_messages", "message_deduplication", "replicated_streams"}}});
   Declarations declare(prng, hosts, commands);
   const auto any_type = [&] { return prng.chance(1, 2) ? QueueType::quorum : QueueType::classic; };
   const auto add = [&](const std::string& name, QueueType type, QueueContents::Promises promises,
@@ -235,11 +231,12 @@ QueueKinds::QueueKinds(World& world, std::uint64_t seed, std::uint64_t hosts,
   add("stream", QueueType::stream, {.drops_old = !retention.empty()}, retention);
 
   Kind& late = add("late-stream", QueueType::stream, {});
-  late.first_use = prng.between(6, 14) * kSecond;
+  late.first_use = world.now() + prng.between(6, 14) * kSecond;
   late.busy = 2 * kSecond;
   late.idle = prng.between(2, 10) * kSecond;
 
   Kind& idle = add("idle", any_type(), {});
+  idle.first_use = world.now();
   idle.busy = 3 * kSecond;
   idle.idle = prng.between(8, 40) * kSecond;
 

@@ -15,7 +15,7 @@ namespace warren::simulation {
 /// Requires: no wall clock jumps, and no copy is lost for good.
 class QueueKinds {
  public:
-  /// Adds the declares of everything to `commands`. The hosts have the ids 1 to `hosts`.
+  /// Adds the declares of everything to `commands`. They name the hosts 1 to `hosts`.
   QueueKinds(World& world, std::uint64_t seed, std::uint64_t hosts,
              std::vector<metadata::Command>& commands);
   ~QueueKinds();

@@ -3,37 +3,18 @@
 #include <algorithm>
 #include <vector>
 
-#include "node/queues/logs/copy_audit.h"
 #include "tests/simulation/queues/queue_witness.h"
 #include "tests/simulation/queues/queue_zones.h"
 
 namespace warren::simulation {
 
-Result<void> Queues::Restores::add_guard(Host& host) {
-  const auto disc_nodes = [this, &host] {
-    std::vector<NodeId> nodes;
-    for (const auto& [id, member] : all_.catalogue_.members())
-      if (id != host.id.value) nodes.emplace_back(id);
-    return nodes;
-  };
-  // The metadata's group does not run here. It could have a leader once a majority has met.
-  const auto has_leader = [&host, disc_nodes] {
-    const std::vector<NodeId> others = disc_nodes();
-    const auto met =
-        std::ranges::count_if(others, [&](NodeId node) { return host.guard->has_greeted(node); });
-    return 2 * (met + 1) > std::ssize(others) + 1;
-  };
-  host.guard = std::make_unique<replica::RollbackGuard>(
-      *host.replica, replica::RollbackGuard::Links{
-                         disc_nodes, [] { return true; }, has_leader, queue_logs::adds_messages,
-                         [](NodeId node) { return fmt::format("n{}", node.value); }});
-  return host.guard->load();
-}
-
 void Queues::Restores::inject(Micros age) {
   Host& victim = *all_.hosts_[prng_.below(all_.size_ + (all_.witness_ ? 1 : 0))];
-  // The queue in the journal has no other copy.
-  if (has_snapshot_ || !victim.up() || all_.catalogue_.find_queue(5)->home == victim.id.value)
+  if (has_snapshot_ || !victim.up()) return;
+  // A restored node that has the metadata's only vote goes on if no running node can tell.
+  const raft::Core& metadata = *victim.replica->core(replica::kMetadataGroup);
+  if (metadata.config().voters.size() < 2 || metadata.config().joint() ||
+      metadata.durable_index() < metadata.config_at(metadata.log().last_index()).first)
     return;
   const auto then = replica::StoreHistory::load(victim.disc);
   // A store without a stamp is older than the feature flag, and cannot hold its node back.
@@ -59,7 +40,9 @@ void Queues::Restores::try_to_restore(Host& victim, NodeId id, const replica::St
 bool Queues::Restores::is_survivable(const Host& victim, const replica::StoreHistory& then) const {
   for (const auto& host : all_.hosts_) {
     if (host->gone) continue;
-    if (!host->awake() || !host->guard->may_lead_queues() || host->disc.rotten()) return false;
+    if (!host->awake() || host->stopping || host->disc.rotten() ||
+        !host->app->group().guard().may_lead_queues())
+      return false;
     if (host.get() == &victim) continue;
     auto theirs = replica::StoreHistory::load(host->disc);
     if (!theirs || then.contains(theirs->marks[victim.id])) return false;
@@ -70,7 +53,7 @@ bool Queues::Restores::is_survivable(const Host& victim, const replica::StoreHis
 
 bool Queues::Restores::is_kept_elsewhere(const Host& victim, QueueUid uid) const {
   const auto* def = all_.catalogue_.find_queue(uid);
-  if (def == nullptr) return true;
+  if (def == nullptr && uid != replica::kMetadataGroup) return true;
   const Host* leader = all_.leader_of(uid);
   if (leader == nullptr) return false;
   const raft::Core& core = *leader->replica->core(uid);
@@ -78,7 +61,8 @@ bool Queues::Restores::is_kept_elsewhere(const Host& victim, QueueUid uid) const
   if (core.term() < victim.replica->core(uid)->term()) return false;
   return std::ranges::any_of(all_.hosts_, [&](const auto& host) {
     const raft::Core* copy = host->up() ? host->replica->core(uid) : nullptr;
-    return host.get() != &victim && copy != nullptr && def->has_copy(host->id.value) &&
+    return host.get() != &victim && copy != nullptr &&
+           (def == nullptr || def->has_copy(host->id.value)) &&
            copy->log().last_term() == core.term() && copy->durable_index() >= core.commit_index();
   });
 }
@@ -88,6 +72,7 @@ void Queues::Restores::restore(Host& victim) {
   all_.world_.trace("the disc of n{} goes back in time", victim.id.value);
   has_snapshot_ = false;
   ++restored_;
+  victim.may_rejoin = true;
   ++all_.disturbances_;
   if (all_.witness_) all_.witness_->restored(victim);
   // The time limits of the zones hold only while no host stops.

@@ -15,8 +15,6 @@ class Queues::Restores {
  public:
   Restores(Queues& all, std::uint64_t seed) : all_(all), prng_(mix(seed, 0x7E5704E)) {}
 
-  /// Errors: those of RollbackGuard::load.
-  Result<void> add_guard(Host& host);
   /// Takes a snapshot of one disc, and restores it `age` later or soon after that.
   void inject(Micros age);
   std::uint64_t restored() const { return restored_; }

@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "base/release.h"
 #include "node/access/passwords.h"
 
 namespace warren::simulation {
@@ -76,7 +75,7 @@ class Queues::Sockets::Socket final : public ClientSocket,
   void read() {
     const auto reads = [this] { return !session->finished() && !session->paused(); };
     if (reads() && (!input_.empty() || session->holds_input())) {
-      const std::size_t consumed = session->on_bytes(input_, host_.steady_ms());
+      const std::size_t consumed = session->on_bytes(input_, host_.app->steady_ms());
       input_.erase(0, consumed);
       unread_ -= consumed;
     }
@@ -91,7 +90,7 @@ class Queues::Sockets::Socket final : public ClientSocket,
         if (!self->client_left_) self->events_.received(bytes);
       });
       output.consume(piece.size());
-      session->on_sent(host_.steady_ms());
+      session->on_sent(host_.app->steady_ms());
     }
     if (session->finished()) end(false);
   }
@@ -110,9 +109,6 @@ class Queues::Sockets::Socket final : public ClientSocket,
 };
 
 Queues::Sockets::Sockets(Queues& all, std::vector<metadata::Command>& first) : all_(all) {
-  metadata::PutCluster cluster{{std::string(16, 'c'), "simulated", {}}};
-  for (const FeatureFlag& flag : release().flags) cluster.def.flags.emplace_back(flag.name);
-  first.emplace_back(std::move(cluster));
   metadata::PutUser guest;
   guest.def.name = "guest";
   guest.def.hashing_algorithm = access::kDefaultHashing;
@@ -164,8 +160,7 @@ void Queues::Sockets::watch_hosts() {
       return all_.network_.cut(host->slot, other->slot) ||
              all_.network_.cut(other->slot, host->slot);
     };
-    if (!host->awake() || !all_.with_majority(host->slot) ||
-        std::ranges::any_of(all_.hosts_, is_cut))
+    if (!host->has_majority() || std::ranges::any_of(all_.hosts_, is_cut))
       disturbed_at_[static_cast<std::size_t>(host->slot)] = all_.world_.now();
   }
 }

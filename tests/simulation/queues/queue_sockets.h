@@ -13,7 +13,7 @@ namespace warren::simulation {
 
 class Queues::Sockets final : public ClientNetwork {
  public:
-  /// Appends the feature flags and the user to the catalogue's first commands.
+  /// Appends the user and a policy to the catalogue's first commands.
   Sockets(Queues& all, std::vector<metadata::Command>& first);
 
   std::shared_ptr<ClientSocket> dial(const MakeSession& make, ClientSocket::Events events) override;

@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "cluster/membership/duties.h"
 #include "cluster/metadata/witness.h"
 #include "cluster/replica/log_survey.h"
 
@@ -17,7 +16,8 @@ Micros isolation_stagger(std::size_t victims, Micros away) {
   return victims > 1 && away >= 3'000'000 ? 700'000 : 0;
 }
 
-std::optional<replica::LogSurvey> stored_log(const Disc& disc, storage::GroupUid group) {
+std::optional<replica::LogSurvey> stored_log(Disc& disc, storage::GroupUid group) {
+  const Disc::OnLoop checker(disc, false);
   const auto row = disc.get(storage::Keyspace::hard_state, replica::group_key(group));
   if (!row || !*row) return std::nullopt;
   const auto survey = replica::survey_log(disc, replica::decode_record(**row).value());
@@ -25,13 +25,13 @@ std::optional<replica::LogSurvey> stored_log(const Disc& disc, storage::GroupUid
 }
 
 /// Whether the newest membership on the disc gives the group's only vote to `heir`.
-bool stores_only_voter(const Disc& disc, storage::GroupUid group, raft::NodeId heir) {
+bool stores_only_voter(Disc& disc, storage::GroupUid group, raft::NodeId heir) {
   const auto log = stored_log(disc, group);
   return log && !log->config.joint() && log->config.voters == std::vector{heir};
 }
 
 /// Whether a copy that is being rebuilt has promised this entry. It cannot go on without it.
-bool has_promised(const Disc& disc, storage::GroupUid group, raft::Index index) {
+bool has_promised(Disc& disc, storage::GroupUid group, raft::Index index) {
   const auto row = disc.get(storage::Keyspace::hard_state, replica::promise_key(group));
   const auto log = stored_log(disc, group);
   if (!row || !*row || !log) return false;
@@ -48,7 +48,8 @@ void Queues::Witness::place(metadata::QueueDef& def) {
 }
 
 bool Queues::Witness::is_out(const Host& marked, const Host& by) const {
-  return all_.catalogue_.find_member(marked.id.value)->out_for(by.id.value);
+  const auto* listed = all_.catalogue_.find_member(marked.id.value);
+  return listed == nullptr || listed->out_for(by.id.value);
 }
 
 Queues::Host* Queues::Witness::partner(const Host& one, QueueUid uid) const {
@@ -56,11 +57,12 @@ Queues::Host* Queues::Witness::partner(const Host& one, QueueUid uid) const {
   if (def == nullptr || def->replicas.size() != 2 || !def->has_copy(one.id.value) ||
       moved_.contains(uid))
     return nullptr;
-  return &member(def->replicas[def->replicas[0] == one.id.value ? 1 : 0]);
+  return all_.host_of(NodeId(def->replicas[def->replicas[0] == one.id.value ? 1 : 0]));
 }
 
 std::string Queues::Witness::pending() const {
-  if (!metadata::has_witness(all_.catalogue_.members())) return "the witness has not joined again";
+  if (is_replacing_ || !metadata::has_witness(all_.catalogue_.members()))
+    return "the witness has not joined again";
   for (const auto& [id, listed] : all_.catalogue_.members())
     if (listed.out()) return fmt::format("n{} is out of sync", id);
   return "";
@@ -128,25 +130,33 @@ void Queues::Witness::restored(const Host& victim) {
   for (const QueueUid uid : victim.replica->groups()) moved_.insert(uid);
 }
 
-void Queues::Witness::agreed(const metadata::Command& command) {
-  if (const auto* change = std::get_if<metadata::ChangeReplica>(&command))
-    moved_.insert(change->uid);
-  const auto* mark = std::get_if<metadata::MarkMember>(&command);
-  if (mark == nullptr) return;
-  all_.world_.trace("n{} records n{} as {}", mark->by, mark->member,
-                    mark->out ? "out of sync" : "in sync");
-  const Host& by = member(mark->by);
-  const std::pair pair(&by, static_cast<const Host*>(&member(mark->member)));
-  went_first_.erase(pair);
-  if (mark->out && by.up() &&
-      !(by.suspects(mark->member) && by.suspects(host(all_.size_).id.value)))
-    went_first_.insert(pair);
-  if (mark->out) return;
-  check_in_sync(member(mark->member), member(mark->by));
+void Queues::Witness::on_catalogue_changed(const metadata::Catalogue& before) {
+  for (const QueueUid uid : all_.all_groups()) {
+    const metadata::QueueDef *was = before.find_queue(uid), *def = all_.catalogue_.find_queue(uid);
+    if (was != nullptr && def != nullptr && was->replicas != def->replicas) moved_.insert(uid);
+  }
+  for (const auto& marked : all_.hosts_) {
+    const auto* was = before.find_member(marked->id.value);
+    if (was == nullptr || !marked->is_listed()) continue;
+    for (const auto& by : all_.hosts_)
+      if (by->is_listed() && was->out_for(by->id.value) != is_out(*marked, *by))
+        on_marked(*marked, *by);
+  }
+}
+
+void Queues::Witness::on_marked(const Host& marked, Host& by) {
+  const bool out = is_out(marked, by);
+  all_.world_.trace("n{} records n{} as {}", by.id.value, marked.id.value,
+                    out ? "out of sync" : "in sync");
+  went_first_.erase({&by, &marked});
+  if (out && by.up() && !(by.suspects(marked.id.value) && by.suspects(host(all_.size_).id.value)))
+    went_first_.emplace(&by, &marked);
+  if (out) return;
+  check_in_sync(marked, by);
   // The proposer does not learn that its proposal was committed, and loses the other node.
   if (!all_.calm_ && all_.disturbances_ != 0 && prng_.chance(1, all_.size_ * all_.size_)) {
     ++all_.disturbances_;
-    lose(Loss::isolation, {&member(mark->by)}, 1'500'000);
+    lose(Loss::isolation, {&by}, 1'500'000);
   }
 }
 
@@ -154,8 +164,8 @@ void Queues::Witness::agreed(const metadata::Command& command) {
 
 bool Queues::Witness::is_sound() const {
   const auto is_settled = [this](const auto& each) {
-    return each->gone || (each->awake() && each->resting.empty() &&
-                          all_.world_.now() - each->started_at > 1'000'000);
+    return each->gone ||
+           (each->awake() && !each->stopping && all_.world_.now() - each->started_at > 1'000'000);
   };
   return !rough_ && all_.network_.distance_us == 0 && all_.world_.now() > whole_at_ + 1'000'000 &&
          std::ranges::all_of(all_.hosts_, is_settled) && pending().empty();
@@ -166,7 +176,8 @@ bool Queues::Witness::inject(const Fault& fault) {
     rough_ = true;
     if (fault.kind != FaultKind::disc_lost) return false;
     for (std::uint64_t slot = 0; slot < all_.size_; ++slot) replace_data_host(host(slot));
-    if (fault.a == all_.size_) replace_witness(fault.ms * 1000);
+    if (fault.a == all_.size_ && !is_replacing_ && host(fault.a).up())
+      replace_witness(fault.ms * 1000);
     return true;
   }
   const auto loss = static_cast<Loss>(fault.b % static_cast<std::uint64_t>(Loss::count));
@@ -181,7 +192,11 @@ bool Queues::Witness::inject(const Fault& fault) {
   Micros within = loss == Loss::kill ? 1'000'000 : 2'000'000;
   if (loss == Loss::isolation) within += isolation_stagger(victims.size(), away);
   if (loss == Loss::witness) expect_no_change(away);
-  if (loss >= Loss::stop || away <= within) return true;
+  // A host that does not hear the metadata's leader cannot learn of its own mark in that time.
+  const bool hides_leader =
+      loss == Loss::one_way_link &&
+      std::ranges::count(victims, all_.leader_of(replica::kMetadataGroup)) != 0;
+  if (loss >= Loss::stop || away <= within || hides_leader) return true;
   all_.world_.after(within, [this, victims, loss, before = all_.disturbances_] {
     if (before == all_.disturbances_ && !all_.calm_) check_failover(victims, loss >= Loss::link);
   });
@@ -196,9 +211,7 @@ void Queues::Witness::lose(Loss loss, const Hosts& victims, Micros away) {
     if (loss == Loss::stop) {
       all_.stop_as_planned(*victim, away);
     } else if (loss == Loss::freeze) {
-      all_.disturbed();
-      victim->paused_until = world.now() + away;
-      world.after(away, [this, victim] { all_.resume(*victim); });
+      victim->pause(away);
     } else {
       victim->stop(loss == Loss::witness && prng_.chance(1, 2));
       world.after(away, [victim] { victim->start(); });
@@ -230,44 +243,29 @@ void Queues::Witness::cut(Loss loss, const Hosts& victims, Micros away) {
 
 // ---- changes of members -------------------------------------------------------------------------
 
-bool Queues::Witness::commits_without(const Host& absent) const {
-  return std::ranges::any_of(all_.hosts_, [&](const auto& each) {
-    return each.get() != &absent && each->awake() && all_.with_majority(each->slot);
+/// The witness keeps running until the metadata does not count it any more. A data host that stops
+/// meanwhile may leave its own vote to the witness and the other host.
+void Queues::Witness::replace_witness(Micros away) {
+  Host& witness = host(all_.size_);
+  const raft::Config* metadata = all_.settled_members(replica::kMetadataGroup);
+  is_replacing_ = true;
+  if (witness.is_listed() || metadata == nullptr || metadata->is_member(witness.id)) {
+    if (witness.is_listed()) all_.forget(witness.machine.state_file.node_id);
+    return all_.world_.after(200'000, [this, away] { replace_witness(away); });
+  }
+  witness.stop(true);
+  witness.away = true;
+  all_.world_.after(away, [this, &witness] {
+    is_replacing_ = false;
+    witness.begin_anew();
   });
 }
 
-void Queues::Witness::replace_witness(Micros away) {
-  Host& witness = host(all_.size_);
-  if (witness.away || !commits_without(witness)) return;
-  all_.world_.trace("the witness n{} is removed", witness.id.value);
-  witness.stop(true);
-  witness.away = witness.forgotten = true;
-  all_.agreed(
-      std::make_shared<const Change>(Change{0, 0, {metadata::RemoveMember{witness.id.value}}, {}}));
-  all_.world_.after(away, [this] { join_witness(); });
-}
-
-void Queues::Witness::join_witness() {
-  Host& witness = host(all_.size_);
-  if (!commits_without(witness)) {
-    all_.world_.after(100'000, [this] { join_witness(); });
-    return;
-  }
-  const std::uint64_t next = witness.id.value + kHosts;
-  metadata::MemberDef joining{next, fmt::format("{:016}", next), witness.name(), false};
-  joining.witness = true;
-  all_.agreed(std::make_shared<const Change>(Change{0, 0, {metadata::PutMember{joining, 0}}, {}}));
-  witness.forgotten = false;
-  witness.begin_anew();
-}
-
 void Queues::Witness::replace_data_host(Host& victim) {
-  if (victim.up() || !commits_without(victim)) return;
+  if (victim.machine.process || victim.damaged || is_replacing_) return;
   bool needed = false;
   for (const auto& [name, vhost] : all_.catalogue_.vhosts())
     vhost.each_queue([&](const metadata::QueueDef& def) {
-      // The queue in the journal has no other copy.
-      needed = needed || (is_classic(def.uid) && def.home == victim.id.value);
       if (!def.still_has_copy(victim.id.value)) return;
       const Host* other = partner(victim, def.uid);
       needed = needed || other == nullptr || all_.leader_of(def.uid) != other ||
@@ -275,15 +273,10 @@ void Queues::Witness::replace_data_host(Host& victim) {
                other->replica->core(def.uid)->config().voters != std::vector{other->id};
     });
   if (needed) return;
-  const std::uint64_t before = victim.id.value, next = before + kHosts;
   for (const QueueUid uid : all_.all_groups())
     if (partner(victim, uid) != nullptr) moved_.insert(uid);
-  auto commands = membership::keep_other_copies(all_.catalogue_, {before});
-  commands.emplace_back(
-      metadata::PutMember{{next, fmt::format("{:016}", next), victim.name(), false}, before});
-  all_.agreed(std::make_shared<const Change>(Change{0, 0, std::move(commands), {}}));
-  ++all_.rebuilt_;
-  victim.begin_anew();
+  victim.lose_store();
+  victim.start();
 }
 
 // ---- liveness -----------------------------------------------------------------------------------

@@ -22,8 +22,7 @@ class Queues::Witness {
   /// Carries out `host_lost` and `disc_lost`, and answers false for other faults. After any fault
   /// but `host_lost`, no time limit is checked any more.
   bool inject(const Fault& fault);
-  /// The catalogue has just applied this command.
-  void agreed(const metadata::Command& command);
+  void on_catalogue_changed(const metadata::Catalogue& before);
   /// The host's disc goes back in time. The record cannot know that, so it is no longer checked for
   /// the host's queues.
   void restored(const Host& victim);
@@ -39,7 +38,6 @@ class Queues::Witness {
   using Hosts = std::vector<Host*>;
 
   Host& host(std::uint64_t slot) const { return *all_.hosts_[slot]; }
-  Host& member(std::uint64_t id) const { return *all_.hosts_[(id - 1) % kHosts]; }
   bool is_out(const Host& marked, const Host& by) const;
   /// The host of the queue's other copy. Null unless the queue has had two copies from its
   /// beginning, and one of them is on `one`.
@@ -49,14 +47,12 @@ class Queues::Witness {
   void cut(Loss loss, const Hosts& victims, Micros away);
   /// The operator removes the witness from the cluster, and a new one joins `away` later.
   void replace_witness(Micros away);
-  void join_witness();
   /// The host loses its disc and joins as a new member, if its partners have gone on without it.
   void replace_data_host(Host& victim);
-  /// Whether another host reaches a majority, and so can change the members.
-  bool commits_without(const Host& absent) const;
   /// With `either`, a victim may be the one that goes on.
   void check_failover(const Hosts& victims, bool either);
   void expect_no_change(Micros during);
+  void on_marked(const Host& marked, Host& by);
   void check_in_sync(const Host& returned, const Host& by) const;
   void note_hand_overs(const Host& giver);
   /// A leader hands its vote over without a mark if it has not heard of a new witness, or if its
@@ -72,6 +68,7 @@ class Queues::Witness {
   std::set<std::pair<const Host*, const Host*>> went_first_;
   /// Hosts and the queues whose votes they gave up in one of these two ways.
   std::set<std::pair<const Host*, QueueUid>> unmarked_hand_overs_;
+  bool is_replacing_{false};   ///< the witness is being removed, or waits to join again
   bool rough_{false};          ///< other faults than those of lose() have come
   Micros whole_at_{0};         ///< when the last loss ends
   std::uint64_t sound_at_{0};  ///< the number of the last disturbance of a sound cluster

@@ -13,23 +13,11 @@ constexpr Micros kZoneFailover = 2'000'000;
 
 }  // namespace
 
-Queues::Zones::Zones(Queues& all, std::uint64_t seed) : all_(all) {
-  Prng prng(mix(seed, 0x20E5));
-  for (const auto& host : all.hosts_)
-    all.world_.after(prng.between(0, 1'000'000), [this, &host] { tag(*host); });
-}
-
-void Queues::Zones::tag(const Host& host) {
-  metadata::PutMember put;
-  put.def = *all_.catalogue_.find_member(host.id.value);
-  put.def.tags["zone"] = fmt::format("z{}", zone_of_slot(host.slot));
-  put.tags_only = true;
-  all_.agreed(std::make_shared<const Change>(Change{0, 0, {std::move(put)}, {}}));
-}
-
-std::size_t Queues::Zones::most_in_a_zone(const std::vector<NodeId>& nodes) {
+std::size_t Queues::Zones::most_in_a_zone(const std::vector<NodeId>& nodes) const {
   std::array<std::size_t, kZoneCount> counts{};
-  for (const NodeId node : nodes) ++counts[static_cast<std::size_t>(zone_of_slot(slot_of(node)))];
+  for (const NodeId node : nodes)
+    if (const Host* host = all_.host_of(node))
+      ++counts[static_cast<std::size_t>(zone_of_slot(host->slot))];
   return std::ranges::max(counts);
 }
 

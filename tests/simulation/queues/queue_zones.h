@@ -1,5 +1,5 @@
 #pragma once
-// Five hosts in three zones. They get their tags while the queues exist already, so the shipped
+// Five hosts in three zones. The queues are declared without regard to the zones, so the shipped
 // queue groups have to move copies; then whole zones are cut off.
 
 #include <string>
@@ -11,7 +11,9 @@ namespace warren::simulation {
 
 class Queues::Zones {
  public:
-  Zones(Queues& all, std::uint64_t seed);
+  explicit Zones(Queues& all) : all_(all) {}
+
+  static int zone_of_slot(int slot) { return slot / 2; }
 
   /// Cuts a zone off for `host_lost`, and answers false for other faults. After one of those, no
   /// time limit is checked any more.
@@ -20,10 +22,8 @@ class Queues::Zones {
   std::string pending() const;
 
  private:
-  static int zone_of_slot(int slot) { return slot / 2; }
   /// The largest number of these nodes that one zone has.
-  static std::size_t most_in_a_zone(const std::vector<NodeId>& nodes);
-  void tag(const Host& host);
+  std::size_t most_in_a_zone(const std::vector<NodeId>& nodes) const;
   void expect_leaders_outside(int zone);
 
   Queues& all_;

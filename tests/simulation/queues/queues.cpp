@@ -12,11 +12,10 @@
 #include "tests/simulation/keys/queue_keys.h"
 #include "tests/simulation/queues/queue_restores.h"
 #include "tests/simulation/protocols/worlds.h"
-#include "tests/simulation/queues/queue_proposals.h"
+#include "tests/simulation/queues/queue_nodes.h"
 #include "tests/simulation/queues/queue_sockets.h"
 #include "tests/simulation/queues/queue_witness.h"
 #include "tests/simulation/queues/queue_zones.h"
-#include "tests/simulation/queues/queues_machine.h"
 
 #include <algorithm>
 #include <array>
@@ -74,75 +73,64 @@ std::vector<std::uint64_t> some_copies(Prng& prng, std::uint64_t hosts) {
 }  // namespace
 
 Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, Setback setback)
-    : planned_(scene == Scene::planned_stops),
-      hands_over_(planned_ || scene == Scene::witness || scene == Scene::zones),
+    : seed_(seed),
+      scene_(scene),
+      setback_(setback),
+      planned_(scene == Scene::planned_stops),
       pair_(scene == Scene::lone_survivor),
       size_(scene == Scene::witness ? static_cast<std::uint64_t>(witnessed_hosts(seed))
             : scene == Scene::mixed_queues && setback == Setback::restores && seed % 3 != 0 ? 3
             : pair_ ? 2 : planned_ ? 2 + Prng(mix(seed, 0x512E)).below(kHosts - 1) : kHosts),
-      world_(world), network_(world, [this](int to, const std::shared_ptr<const Packet>& packet) {
-        Host& host = *hosts_[static_cast<std::size_t>(to)];
-        on(host, [&host, packet] { host.replica->on_frame(packet->sender, {packet, &packet->bytes}); });
-      }) {
-  Prng prng(seed ^ 0xC0FFEE);
-  raft_.prompt_commit = prng.chance(3, 4);  // as a real node has it
-  if (prng.chance(1, 3)) raft_.max_append_bytes = 300;
+      world_(world),
+      site_(world, kHosts, "h", store),
+      nodes_(std::make_unique<Nodes>(*this)) {
+  site_.inspector = nodes_.get();
+  site_.connections = nodes_.get();
+  site_.is_idle = true;
+  for (whole_nodes::Machine* machine : site_.machines()) {
+    Host& host = *hosts_.emplace_back(std::make_unique<Host>(*this, *machine));
+    const auto slot = static_cast<std::uint64_t>(host.slot);
+    if (scene == Scene::witness && slot == size_) machine->type = membership::NodeType::named("witness");
+    if (scene == Scene::witness && size_ == 4 && slot < size_) machine->zone = fmt::format("z{}", slot % 2);
+    if (scene == Scene::zones) machine->zone = fmt::format("z{}", Zones::zone_of_slot(host.slot));
+    machine->is_spare = host.away = host.gone = slot >= size_ && !host.is_witness();
+  }
+}
+
+/// The settings of all nodes.
+void Queues::configure(Prng& prng) {
+  config::Settings& settings = site_.settings;
+  if (prng.chance(1, 3)) settings.cluster.append_bytes = 300;
   if (prng.chance(1, 2)) {
     group_options_.checkpoint_entries = 1 + prng.below(40);
     group_options_.trailing_entries = prng.below(10);
     group_options_.laggard_entries = 5 + prng.below(40);
-    group_options_.chunk_bytes = 100 + prng.below(3'000);
+    settings.cluster.snapshot_chunk = prng.between(100, 3'100);
     group_options_.cache_bytes = prng.chance(1, 2) ? 500 : 1 << 20;
   }
-  group_options_.partial_snapshots = Prng(seed ^ 0x9A27).chance(3, 4);
-  if (Prng(seed ^ 0xFA2).chance(1, 10)) network_.distance_us = prng.between(50'000, 250'000);
-  constexpr std::array<Micros, 4> kGaps{1'000, 4'000, 15'000, 60'000};
-  client_gap_us_ = kGaps[prng.below(kGaps.size())];
-  const bool has_protocol = scene >= Scene::mqtt, has_kinds = scene >= Scene::mixed_queues && !has_protocol;
-  const bool has_keys = setback == Setback::message_groups || setback == Setback::ignored_keys;
-  if (has_protocol || has_keys) client_gap_us_ = kGaps.back();
-  if (has_kinds) client_gap_us_ = std::max<Micros>(client_gap_us_, 15'000);
-  raft_.quiet = has_kinds || has_protocol;  // as a real node has it: idle groups come to rest
-  for (int slot = 0; slot < kHosts; ++slot) hosts_.push_back(std::make_unique<Host>(*this, slot, store));
-  const auto host = [this](int slot) -> Host& { return *hosts_[static_cast<std::size_t>(slot)]; };
-  lanes_ = std::make_unique<Lanes>(
-      world_, network_, kHosts,
-      Lanes::Events{.awake = [host](int slot) { return host(slot).awake(); },
-                    .id = [host](int slot) { return host(slot).id; },
-                    .up = [this, host](int at, NodeId peer) {
-                      on(host(at), [this, &h = host(at), peer] {
-                        h.absent_since.erase(peer);
-                        disturbed();
-                        h.broker->pipes().on_peer_up(peer.value);
-                        h.silent_since[peer] = 0;
-                        if (hands_over_) ask_whether_it_rests(h, *hosts_[static_cast<std::size_t>(slot_of(peer))]);
-                        if (damage_) h.groups->members_changed();
-                      });
-                    },
-                    .down = [this, host](int at, NodeId peer) {
-                      on(host(at), [this, &h = host(at), peer] {
-                        h.absent_since.try_emplace(peer, world_.now());
-                        disturbed();
-                        h.silent_since[peer] = world_.now();
-                        h.replica->on_peer_down(peer);
-                        h.broker->pipes().on_peer_down(peer.value);
-                      });
-                    },
-                    .frame = [this, host](int at, NodeId from, const std::string& frame) {
-                      on(host(at), [&h = host(at), from, frame] { h.broker->pipes().on_frame(from.value, frame); });
-                    }});
-  Change first{0, 0, {}, {}};
-  if (scene == Scene::witness) witness_ = std::make_unique<Witness>(*this, seed);
-  if (scene == Scene::zones) zones_ = std::make_unique<Zones>(*this, seed);
-  for (const auto& each : hosts_) {
-    each->away = each->gone = each->forgotten = each->id.value > size_ + (witness_ ? 1 : 0);
-    metadata::MemberDef member{each->id.value, fmt::format("{:016}", each->id.value), each->name(), false};
-    member.witness = each->is_witness();
-    if (!each->gone) first.commands.emplace_back(metadata::PutMember{std::move(member), 0});
+  if (Prng small(mix(seed_, 0xB0D6E7)); (scene_ == Scene::queues || scene_ == Scene::mixed_queues) && small.chance(1, 2)) {
+    group_options_.kept_bytes = 1'000 + small.below(10'000);
+    disc_use_ = std::make_unique<DiscUse>(*this);
   }
-  metadata::PutVhost vhost;
-  vhost.def.name = "/";
-  first.commands.emplace_back(vhost);
+  // A queue keeps the copies that the world has chosen. Only the clients of a protocol leave that choice to the nodes.
+  settings.queues.rebalance_after_ms = config::kInfinity;
+  if (scene_ < Scene::mqtt) settings.queues.replicas = 1;
+  if (scene_ == Scene::damaged_queues) {
+    damage_ = std::make_unique<Prng>(mix(seed_, 0xDA3A6E));
+    settings.queues.replica_replace_after_ms = 4'000;
+  }
+  if (setback_ == Setback::limping) settings.cluster.demotion_period_ms = 2'000;
+  if (setback_ == Setback::message_groups || setback_ == Setback::ignored_keys) settings.queues.consumer_grace_ms = Keys::grace_ms(seed_);
+  site_.lifecycle_options.force_boot_wait_ms = 2'000;
+  site_.operations_options.founding_wait_ms = -1;  // A host with an empty volume must not found a second cluster.
+}
+
+void Queues::add_queues(Prng& prng, std::vector<metadata::Command>& first) {
+  const std::uint64_t seed = seed_;
+  metadata::QueueDef lone = queue_def(5, {1 + prng.below(size_)});
+  lone.type = metadata::QueueType::classic;
+  truths_[5] = std::make_shared<QueueTruth>(world_, lone, false);
+  first.emplace_back(metadata::DeclareQueue{std::move(lone)});
   const bool dead_letters = prng.chance(1, 3);
   const bool at_most_once = !dead_letters && Prng(seed ^ 0xDEAD).chance(1, 2);
   for (const QueueUid uid : {QueueUid{7}, QueueUid{9}}) {
@@ -159,63 +147,65 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, S
       def.arguments.set("x-max-length", FieldValue(std::int64_t{50}));
     }
     add_features(def, Prng(seed ^ (0xFEA7 + uid)), !dead_letters);
-    if (setback == Setback::small_windows && seed % 2 == 0) def.arguments.set("x-requeue-to", FieldValue(std::string("back")));
+    if (setback_ == Setback::small_windows && seed % 2 == 0) def.arguments.set("x-requeue-to", FieldValue(std::string("back")));
     if (at_most_once && uid == 7) add_deaths(def, Prng(mix(seed, 0xDEAD)));
     if (def.type == metadata::QueueType::quorum && Prng(mix(seed, 0x4300 + uid)).chance(1, 3)) add_level_4_3(def);
     truths_[uid] = std::make_shared<QueueTruth>(world_, def, (dead_letters || at_most_once) && uid == 9,
                                                 at_most_once ? &deaths_ : nullptr);
-    first.commands.emplace_back(metadata::DeclareQueue{std::move(def)});
+    first.emplace_back(metadata::DeclareQueue{std::move(def)});
   }
-  metadata::QueueDef classic = queue_def(5, {1 + prng.below(size_)});
-  classic.type = metadata::QueueType::classic;
-  classic.replicas.clear();
-  truths_[5] = std::make_shared<QueueTruth>(world_, classic, false);
-  first.commands.emplace_back(metadata::DeclareQueue{std::move(classic)});
-  if (has_kinds) kinds_ = std::make_unique<QueueKinds>(world_, seed, size_, first.commands);
-  if (scene == Scene::mixed_queues && setback == Setback::none) kinds_->add_delay_operator();
-  if (scene == Scene::backups) backups_ = std::make_unique<Backups>(*this, seed, first.commands);
-  if (has_keys) keys_ = std::make_unique<Keys>(*this, seed, setback == Setback::message_groups, first.commands);
-  if (has_protocol) {
-    sockets_ = std::make_unique<Sockets>(*this, first.commands);
-    proposals_ = std::make_unique<Proposals>(*this);
-    if (seed % 3 == 0) {  // The rate slows the publishers. The other two limits only travel with each change.
-      vhost.def.limits = {{"max-publish-rate", 100}, {"max-mqtt-sessions", 9'999}, {"max-retained-messages", 9'999}};
-      first.commands.emplace_back(vhost);
-    }
+}
+
+void Queues::add_protocol(std::vector<metadata::Command>& first) {
+  sockets_ = std::make_unique<Sockets>(*this, first);
+  if (seed_ % 3 == 0) {  // The rate slows the publishers. The other two limits only travel with each change.
+    metadata::PutVhost limited;
+    limited.def.name = "/";
+    limited.def.limits = {{"max-publish-rate", 100}, {"max-mqtt-sessions", 9'999}, {"max-retained-messages", 9'999}};
+    first.emplace_back(std::move(limited));
   }
-  if (scene == Scene::mqtt) protocol_ = make_mqtt_clients(world_, *sockets_);
-  if (scene == Scene::streams) protocol_ = make_stream_clients(world_, *sockets_);
-  const auto amqp10_level = seed % 2 == 0 ? metadata::CompatLevel::v4_2 : metadata::CompatLevel::v4_3;
-  for (auto& command : first.commands)
-    if (auto* cluster = std::get_if<metadata::PutCluster>(&command); cluster != nullptr && scene == Scene::amqp10)
-      cluster->def.choose_level(amqp10_level);
-  if (scene == Scene::amqp10) protocol_ = make_amqp10_clients(world_, *sockets_, amqp10_level);
-  if (scene == Scene::devices) protocol_ = make_roaming_clients(world_, *sockets_);
-  if (scene == Scene::devices) freezes_ = std::make_unique<Freezes>(*this, setback == Setback::lost_owners);
-  for (auto& command : first.commands)
-    if (auto* declare = std::get_if<metadata::DeclareQueue>(&command); declare != nullptr && witness_) Witness::place(declare->def);
-  for (auto& command : first.commands)  // Holds travel with the reports of usage.
-    if (auto* cluster = std::get_if<metadata::PutCluster>(&command); cluster != nullptr && setback == Setback::holds && has_kinds)
-      cluster->def.flags.insert(cluster->def.flags.end() - 1, "quotas");
-  if (setback == Setback::small_windows)
-    first.commands.emplace_back(metadata::PutCluster{{std::string(16, 'c'), "simulated", {"delivery_marks"}}});
-  agreed(std::make_shared<const Change>(std::move(first)));
-  if (scene == Scene::damaged_queues) damage_ = std::make_unique<Prng>(mix(seed, 0xDA3A6E));
-  if (scene == Scene::flipped_bits) {
-    flips_ = std::make_unique<Flips>(*this, seed);
-    digests_ = std::make_unique<Digests>(*this);
+  if (scene_ == Scene::mqtt) protocol_ = make_mqtt_clients(world_, *sockets_);
+  if (scene_ == Scene::streams) protocol_ = make_stream_clients(world_, *sockets_);
+  if (scene_ == Scene::amqp10) {
+    metadata::PutCluster cluster;
+    cluster.def.choose_level(seed_ % 2 == 0 ? metadata::CompatLevel::v4_2 : metadata::CompatLevel::v4_3);
+    protocol_ = make_amqp10_clients(world_, *sockets_, cluster.def.level);
+    first.emplace_back(std::move(cluster));
   }
-  if (witness_ && witnessed_flips(seed)) flips_ = std::make_unique<Flips>(*this, seed);
+  if (scene_ == Scene::devices) protocol_ = make_roaming_clients(world_, *sockets_);
+  if (scene_ == Scene::devices) freezes_ = std::make_unique<Freezes>(*this, setback_ == Setback::lost_owners);
+}
+
+void Queues::begin() {
+  Prng prng(seed_ ^ 0xC0FFEE);
+  configure(prng);
+  found_cluster();
+  constexpr std::array<Micros, 4> kGaps{1'000, 4'000, 15'000, 60'000};
+  client_gap_us_ = kGaps[prng.below(kGaps.size())];
+  const bool has_protocol = scene_ >= Scene::mqtt, has_kinds = scene_ >= Scene::mixed_queues && !has_protocol;
+  const bool has_keys = setback_ == Setback::message_groups || setback_ == Setback::ignored_keys;
+  if (has_protocol || has_keys) client_gap_us_ = kGaps.back();
+  if (has_kinds) client_gap_us_ = std::max<Micros>(client_gap_us_, 15'000);
+  metadata::PutVhost vhost;
+  vhost.def.name = "/";
+  std::vector<metadata::Command> first{vhost};
+  add_queues(prng, first);
+  if (has_kinds) kinds_ = std::make_unique<QueueKinds>(world_, seed_, size_, first);
+  if (scene_ == Scene::mixed_queues && setback_ == Setback::none) kinds_->add_delay_operator();
+  if (scene_ == Scene::backups) backups_ = std::make_unique<Backups>(*this, seed_, first);
+  if (has_keys) keys_ = std::make_unique<Keys>(*this, seed_, setback_ == Setback::message_groups, first);
+  if (has_protocol) add_protocol(first);
+  if (scene_ == Scene::witness) witness_ = std::make_unique<Witness>(*this, seed_);
+  if (scene_ == Scene::zones) zones_ = std::make_unique<Zones>(*this);
+  if (scene_ == Scene::flipped_bits || (witness_ && witnessed_flips(seed_))) flips_ = std::make_unique<Flips>(*this, seed_);
+  if (scene_ == Scene::flipped_bits) digests_ = std::make_unique<Digests>(*this);
   second_disc_ = std::make_unique<SecondDisc>(*this);
-  if (Prng small(mix(seed, 0xB0D6E7)); (scene == Scene::queues || scene == Scene::mixed_queues) && small.chance(1, 2)) {
-    group_options_.kept_bytes = 1'000 + small.below(10'000);
-    disc_use_ = std::make_unique<DiscUse>(*this);
-  }
-  if (setback == Setback::restores) restores_ = std::make_unique<Restores>(*this, seed);
-  if (setback == Setback::forced_boots && damage_) forced_boots_ = std::make_unique<ForcedBoots>(*this, seed);
-  if (setback == Setback::limping) demoted_.emplace();
-  if (setback == Setback::holds) holds_ = std::make_unique<Holds>(*this, seed);
-  for (auto& each : hosts_) each->start();
+  if (setback_ == Setback::restores) restores_ = std::make_unique<Restores>(*this, seed_);
+  if (setback_ == Setback::forced_boots && damage_) forced_boots_ = std::make_unique<ForcedBoots>(*this, seed_);
+  if (setback_ == Setback::limping) demoted_.emplace();
+  if (setback_ == Setback::holds) holds_ = std::make_unique<Holds>(*this, seed_);
+  install(std::move(first));
+  if (Prng(seed_ ^ 0xFA2).chance(1, 10)) network_.distance_us = prng.between(50'000, 250'000);
   client_loop();
   operator_loop();
   if (damage_) operator_of_losses();
@@ -223,24 +213,10 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, S
 }
 
 bool Queues::drops(QueueUid uid) const {
-  const auto* def = anybody()->broker->catalogue().find_queue(uid);
+  const auto* def = catalogue_.find_queue(uid);
   if (def == nullptr) return false;
   const auto has = [def](const char* argument) { return def->arguments.find(argument) != nullptr; };
   return has("x-message-ttl") || (has("x-max-length") && !has("x-overflow"));
-}
-
-bool Queues::may_be_lone(QueueUid uid) const {
-  bool classic = true, lone = false;
-  for (const auto& change : list_)
-    for (const auto& command : change->commands) {
-      if (const auto* declare = std::get_if<metadata::DeclareQueue>(&command); declare != nullptr && declare->def.uid == uid) {
-        classic = declare->def.type == metadata::QueueType::classic;  // A refused declaration leaves its uid to the next.
-        lone = declare->def.replicas.size() < 2;
-      }
-      const auto* copies = std::get_if<metadata::ChangeReplica>(&command);
-      lone |= copies != nullptr && copies->uid == uid && copies->what == metadata::ChangeReplica::What::remove;
-    }
-  return classic && (lone || forced_boots_ != nullptr);
 }
 
 Queues::~Queues() {
@@ -249,6 +225,7 @@ Queues::~Queues() {
 
 void Queues::connect(Host& host) {
   if (host.is_witness()) return;
+  if (protocol_) protocol_->install(*host.broker);
   if (keys_) keys_->connect(host);
   if (kinds_) kinds_->connect(host.slot, *host.broker);
   for (const QueueUid uid : {QueueUid{5}, QueueUid{7}, QueueUid{9}})
@@ -283,6 +260,7 @@ void Queues::kinds_loop() {
 
 void Queues::inject(const Fault& fault) {
   world_.trace("fault {}", simulation::describe(fault));
+  if (forced_boots_ && forced_boots_->is_forcing()) return;
   if (fault.kind == FaultKind::setback && holds_) return holds_->inject(fault.ms * 1000);
   if (fault.kind == FaultKind::setback) return restores_ ? restores_->inject(fault.ms * 1000) : forced_boots_ ? forced_boots_->inject() : void();
   if (fault.kind != FaultKind::stop) ++disturbances_;
@@ -290,7 +268,7 @@ void Queues::inject(const Fault& fault) {
   if (network_.inject(fault, kHosts)) return;
   Host& host = *hosts_[fault.a % hosts_.size()];
   switch (fault.kind) {
-    case FaultKind::kill: return fault.b % 3 == 0 ? stop_in_order(host) : host.stop(false);
+    case FaultKind::kill: return fault.b % 3 == 0 ? stop_in_haste(host) : host.stop(false);
     case FaultKind::power_loss: return host.stop(true);
     case FaultKind::power_loss_all:
       for (auto& each : hosts_) each->stop(true);
@@ -298,12 +276,7 @@ void Queues::inject(const Fault& fault) {
     case FaultKind::restart:
       for (auto& each : hosts_) world_.after(world_.prng.between(0, 800'000), [&each] { each->start(); });
       return;
-    case FaultKind::pause:
-      disturbed();
-      host.paused_until = world_.now() + fault.ms * 1000;
-      world_.at(host.paused_until, [this, &host] { resume(host); });
-      if (freezes_) freezes_->paused(host);
-      return;
+    case FaultKind::pause: return host.pause(fault.ms * 1000);
     case FaultKind::disc_stall: return host.disc.stall(fault.ms * 1000);
     case FaultKind::discs_slow:
       for (auto& each : hosts_)
@@ -311,7 +284,7 @@ void Queues::inject(const Fault& fault) {
       return;
     case FaultKind::disc_error: return host.disc.fail_next();
     case FaultKind::disc_full: return host.disc.fill(fault.ms * 1000);
-    case FaultKind::clock_jump: host.clock.wall_offset += (fault.b % 2 ? 1 : -1) * 3'600'000; return;
+    case FaultKind::clock_jump: return host.shift_wall_clock((fault.b % 2 ? 1 : -1) * 3'600'000);
     case FaultKind::coup:
       if (Host* leader = leader_of(keys_ ? keys_->some_queue(fault.b) : fault.b % 2 ? 7 : 9)) network_.isolate(leader->slot, kHosts, fault.ms * 1000);
       return;
@@ -336,43 +309,30 @@ std::vector<QueueUid> Queues::all_groups() const {
   return uids;
 }
 
-/// As App::stop.
-void Queues::stop_in_order(Host& host) {
-  on(host, [&host] {
-    host.groups->flush();
-    host.replica->drain_leaderships();
+/// An orderly stop, which a service manager may cut short.
+void Queues::stop_in_haste(Host& host) {
+  if (!host.awake() || host.stopping) return;
+  // The votes could go to a host whose loss nobody has noticed yet, and the metadata would never have a majority again.
+  if (damage_ && !is_whole()) return host.stop(false);
+  host.stop_in_order([] {});
+  world_.after(world_.prng.between(10'000, 1'000'000), [this, &host, kills = host.kills] {
+    if (kills == host.kills && !calm_) host.stop(false);
   });
-  world_.after(world_.prng.between(10'000, 1'000'000), [this, &host, life = host.life] {
-    if (life != host.life || calm_) return;
-    on(host, [&host] { host.groups->flush(); });
-    host.stop(false);
-  });
-}
-
-void Queues::resume(Host& host) {
-  disturbed();
-  while (!host.backlog.empty() && host.awake()) {
-    const auto what = std::move(host.backlog.front());
-    host.backlog.pop_front();
-    what();
-    host.after_step();
-  }
 }
 
 /// Somebody wants a copy here, or none any more.
 void Queues::change_copies(std::uint64_t random) {
   Prng prng(random);
-  Host& host = *hosts_[prng.below(hosts_.size())];
-  on(host, [this, &host, prng]() mutable {  // perhaps later, when its pause is over
-    const auto* def = host.broker->catalogue().find_queue(prng.chance(1, 2) ? 7 : 9);
-    const Host& place = *hosts_[prng.below(kHosts)];
-    if (place.away || place.is_witness()) return;
-    const std::uint64_t member = place.id.value;
-    const auto what = def->has_copy(member) ? metadata::ChangeReplica::What::remove : metadata::ChangeReplica::What::add;
-    if (what == metadata::ChangeReplica::What::remove && !is_whole()) return;  // it may be the last one that can be read
-    world_.trace("q{} {} a copy on n{}", def->uid, def->has_copy(member) ? "loses" : "gets", member);
-    host.propose({metadata::ChangeReplica{def->uid, member, what}}, {}, {});
-  });
+  const auto* def = catalogue_.find_queue(prng.chance(1, 2) ? 7 : 9);
+  const Host& place = *hosts_[prng.below(kHosts)];
+  if (place.away || place.is_witness()) return;
+  const std::uint64_t member = place.id.value;
+  const bool removes = def->has_copy(member);
+  if (removes && !is_whole()) return;  // it may be the last one that can be read
+  world_.trace("q{} {} a copy on n{}", def->uid, removes ? "loses" : "gets", member);
+  if (!removes) return propose({metadata::ChangeReplica{def->uid, member, metadata::ChangeReplica::What::add}});
+  removal_until_ = world_.now() + 5'000'000;
+  propose({metadata::ChangeReplica{def->uid, member, metadata::ChangeReplica::What::remove}}, [this] { removal_until_ = 0; });
 }
 
 /// A queue comes and goes, whatever else happens, and the next one has its name. One with x-expires goes by itself.
@@ -380,26 +340,25 @@ void Queues::change_queues() {
   const bool stands = calm_ && leader_of(passing_) == nullptr;  // its copies went with their hosts
   if (expires(passing_) && !stands) return;
   std::vector<metadata::Command> commands;
-  if (passing_ != 0) commands.emplace_back(metadata::DeleteQueue{"/", "passing", std::exchange(passing_, 0)});
+  if (passing_ != 0) commands.emplace_back(metadata::DeleteQueue{"/", "passing", passing_});
   if (commands.empty() || (!calm_ && world_.prng.chance(1, 2))) {
-    passing_ = catalogue_.next_uid();  // as metadata::Proposer
     std::vector<std::uint64_t> replicas = some_copies(world_.prng, size_);
-    // Those that run found the group (App::place_copies).
+    // Those that run found the group (QueuePlacement::place_copies).
     std::stable_partition(replicas.begin(), replicas.end(), [this](std::uint64_t place) { return !hosts_[place - 1]->away; });
-    for (std::uint64_t& place : replicas) place = hosts_[place - 1]->id.value;
-    metadata::QueueDef def = queue_def(passing_, std::move(replicas));
+    metadata::QueueDef def = queue_def(0, std::move(replicas));
     def.name = "passing";
     if (witness_) Witness::place(def);
+    number_to_ids(def);
     let_expire(def);
-    world_.trace("q{} is declared with {} copies{}", def.uid, def.copies, def.type == metadata::QueueType::classic ? ", classic" : "");
-    truths_[passing_] = std::make_shared<QueueTruth>(world_, def, false);
     commands.emplace_back(metadata::DeclareQueue{std::move(def)});
   }
-  agreed(std::make_shared<const Change>(Change{0, 0, std::move(commands), {}}));
+  propose(std::move(commands));
 }
 
 void Queues::operator_loop() {
   world_.after(200'000, [this] { operator_loop(); });
+  if (calm_)
+    for (auto& each : hosts_) each->start();
   if (calm_ ? passing_ != 0 : world_.prng.chance(1, 8)) change_queues();
   Host& host = *hosts_[world_.prng.below(hosts_.size())];
   if (!world_.prng.chance(1, 4)) return;
@@ -420,10 +379,6 @@ void Queues::heal_all() {
   for (auto& host : hosts_) {
     host->disc.heal();
     if (flips_ && !host->gone) host->disc.start();  // a scrub
-    if (host->paused_until > world_.now()) {
-      host->paused_until = world_.now();
-      resume(*host);
-    }
     host->start();
   }
 }
@@ -442,7 +397,8 @@ Queues::Host* Queues::leader_of(QueueUid uid) {
 /// Core::vouched_for: where the way is long, what an answer takes and two heartbeats.
 Micros Queues::lease() const {
   const Micros answer = 2 * (network_.distance_us + 1'000) + (network_.slow_permille != 0 ? network_.slow_us : 0);
-  return std::max<Micros>(1000 * raft_.lease_ms, answer + 2'000 * raft_.heartbeat_ms);
+  const config::ClusterSettings& settings = site_.settings.cluster;
+  return std::max<Micros>(1000 * settings.lease_ms, answer + 2'000 * settings.peer_heartbeat_ms);
 }
 
 Micros Queues::led_for(const Host& leader, QueueUid uid) const {
@@ -451,7 +407,8 @@ Micros Queues::led_for(const Host& leader, QueueUid uid) const {
 }
 
 std::string Queues::describe(QueueUid uid) {
-  std::string out = fmt::format("q{}: {} messages live from {} on;", uid, truth(uid).live(), truth(uid).oldest());
+  std::string out = fmt::format("q{}:", uid);
+  if (truths_.contains(uid)) out += fmt::format(" {} messages live from {} on;", truth(uid).live(), truth(uid).oldest());
   for (auto& host : hosts_) {
     const raft::Core* core = host->up() ? host->replica->core(uid) : nullptr;
     const auto queue = host->up() ? host->broker->queues().queue(uid) : nullptr;
@@ -474,7 +431,7 @@ std::string Queues::unequal(QueueUid uid) {
   const raft::Core& core = *leader->replica->core(uid);
   if (core.config_pending() || core.config().joint()) return "its members change";
   const auto machine = [uid](const Host& host) -> broker::QueueMachine& {
-    return static_cast<WatchedMachine*>(host.replica->machine(uid))->queue();
+    return static_cast<queue_logs::CopyMachine*>(host.replica->machine(uid))->queue();
   };
   const bool is_stream = catalogue_.find_queue(uid)->type == metadata::QueueType::stream;
   const auto extent = [uid](const Host& host) {
@@ -483,8 +440,9 @@ std::string Queues::unequal(QueueUid uid) {
     return std::tuple(stream->first(), stream->next(), stream->bytes());
   };
   for (const NodeId member : core.config().members()) {
-    if (hosts_[static_cast<std::size_t>(slot_of(member))]->gone) continue;
-    const Host& other = *hosts_[static_cast<std::size_t>(slot_of(member))];
+    if (host_of(member) == nullptr) return fmt::format("the former member n{} is still counted", member.value);
+    const Host& other = *host_of(member);
+    if (other.gone) continue;
     const raft::Core* copy = other.replica->core(uid);
     if (!copy || copy->applied_index() != core.applied_index()) return fmt::format("n{} is behind", member.value);
     if (!is_stream && (machine(other).unfinished() || machine(*leader).unfinished())) return "a record is applied in part";
@@ -510,12 +468,6 @@ std::string Queues::unsettled() {
     if (truth->is_deleted()) {
       for (const auto& host : hosts_)
         if (host->up() && (host->broker->queues().endpoint(uid) || host->replica->core(uid))) return fmt::format("n{} keeps q{}, which is deleted", host->id.value, uid);
-      continue;
-    }
-    if (is_classic(uid)) {
-      for (const auto& host : hosts_)
-        if (const auto queue = host->up() ? host->broker->queues().queue(uid) : nullptr; queue && queue->stats().ready + queue->stats().unacked != 0)
-          return fmt::format("q{} keeps {} messages and {} deliveries", uid, queue->stats().ready, queue->stats().unacked);
       continue;
     }
     if (truth->live() != 0) return fmt::format("q{} keeps {} messages", uid, truth->live());

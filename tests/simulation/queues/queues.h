@@ -1,26 +1,21 @@
 #pragma once
-// Queues with several copies as their clients see them while everything around them fails. Each host runs the shipped
-// broker, its pipes, its queue groups and the replica below, put together as a real node does; the catalogue is one
-// list that everybody hears of in its time (the catalogue's own group has its plot in cluster.h).
+// Queues with several copies as their clients see them while everything around them fails. Each host is a machine of
+// whole_nodes/, and so runs the shipped NodeCore and cluster/lifecycle.
 
-#include "node/app/stack/broker_stack.h"
-#include "node/broker/broker.h"
-#include "cluster/placement/copy_places.h"
 #include "cluster/replica/copy_repair.h"
-#include "cluster/replica/rollback_guard.h"
-#include "tests/node/broker/standalone_env.h"
+#include "node/broker/broker.h"
 #include "tests/simulation/raft/cluster.h"
-#include "tests/simulation/world/disc.h"
-#include "tests/simulation/world/lanes.h"
-#include "tests/simulation/world/network.h"
 #include "tests/simulation/queues/protocol_clients.h"
 #include "tests/simulation/queues/queue_kinds.h"
 #include "tests/simulation/queues/queue_truth.h"
+#include "tests/simulation/queues/queues_machine.h"
+#include "tests/simulation/whole_nodes/process.h"
 
 #include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <tuple>
@@ -37,6 +32,8 @@ class Queues {
   Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, Setback setback = Setback::none);
   ~Queues();
 
+  /// Founds the cluster, declares the queues, and lets the clients begin.
+  void begin();
   void inject(const Fault& fault);
   void heal_all();
   /// Throws a violation unless every queue serves again, ends empty, and has kept all that it confirmed;
@@ -46,7 +43,6 @@ class Queues {
 
  private:
   class Host;
-  class Decisions;  // queues_stops.h
   /// A channel with confirms and, most of the time, a consumer. Ends with its node's process.
   class Client final : public broker::Publisher, public broker::ConsumerSink {
    public:
@@ -113,93 +109,77 @@ class Queues {
     std::uint64_t recoveries_{0};  ///< of any queue, when it was looked at last
   };
 
-  class TraceLog final : public Logger {
+  /// A machine with its clients. The disc outlives the node's process.
+  class Host {
    public:
-    TraceLog(World& world, const NodeId& node) : world_(world), node_(node) {}
-    bool enabled(LogLevel level, LogArea) const override { return world_.tracing && level >= LogLevel::info; }
-    void write(LogLevel, LogArea, std::string_view line) override { world_.trace("  n{}: {}", node_.value, line); }
+    Host(Queues& all, whole_nodes::Machine& machine);
 
-   private:
-    World& world_;
-    const NodeId& node_;
-  };
-
-  /// A process on a machine of its own; the disc outlives it.
-  class Host final : public broker::StandaloneEnv {
-   public:
-    Host(Queues& all, int slot, StoreKind store);
-
+    /// Starts the process, or its app after a failed start. Does nothing while the host is away or stopping.
     void start();
     void stop(bool silent);
-    /// Comes back under another identity, and with nothing.
+    /// `rabbitmqctl stop`. `then` is not called if the process is killed first. Requires: awake().
+    void stop_in_order(std::function<void()> then);
+    void pause(Micros length);
+    void shift_wall_clock(Millis by);
+    /// The state file stays, so the next start finds that the store is gone.
+    void lose_store();
+    /// Starts with an empty volume, and so joins as a new member.
     void begin_anew();
-    std::string name() const { return fmt::format("rabbit@n{}", slot + 1); }
-    bool up() const { return broker != nullptr; }
-    bool awake() const;
-    bool is_witness() const { return all.witness_ && slot >= static_cast<int>(all.size_); }
-    void after_step();
-    void tick();
-    /// Carries out what the catalogue's list has up to there.
-    void learn(std::size_t upto);
 
-    // broker::BrokerEnv
-    Millis wall_ms() const override { return clock.wall_ms(); }
-    Millis steady_ms() const override { return clock.steady_ms(); }
-    void random(std::span<char> into) override;
-    void propose(std::vector<metadata::Command> commands,
-                 std::function<void(std::vector<Result<void>>)> done, const Requester& requester) override;
-    Millis dead_for_ms(std::uint64_t member) const override;
-    bool may_be_behind() const override { return all.proposals_ != nullptr; }
-    void catch_up(std::function<void(bool)> done) override;
-    void in_slices(std::string_view cause, std::function<bool()> step) override;
-    broker::QueueStores& stores() override { return stack.stores(); }
-    void want_turn() override { turn_due = true; }
-    Logger& log() override { return logger; }
+    const std::string& name() const { return machine.name; }
+    /// The node has completed its start. Its Raft groups run before that already.
+    bool up() const { return is_up_; }
+    /// It is up, is not paused, and has not sent its clients away.
+    bool awake() const;
+    bool has_majority() const;
+    bool suspects(std::uint64_t member) const { return replica->peers().suspected(NodeId(member)); }
+    bool is_witness() const { return machine.type.witness; }
+    bool is_listed() const { return all.catalogue_.find_member(id.value) != nullptr; }
+
+    // for Nodes
+    server::Instruments equip(broker::BrokerOptions& options);
+    void on_assembled(whole_nodes::App& made);
+    void after_turn();
+    void on_ports_closed();
+    void on_app_ends();
+    void on_store_failed(const Error& why);
 
     Queues& all;
+    whole_nodes::Machine& machine;
     const int slot;
-    NodeId id;
-    Disc disc;
-    SimClock clock;
-    TraceLog logger;
-    std::uint64_t life{0};
-    std::uint64_t incarnation{0};
+    Disc& disc;
+    NodeId id;                ///< with which its app started last
+    std::uint64_t life{0};    ///< changes when an app is made or ends
+    std::uint64_t kills{0};
     Micros paused_until{0};
-    bool damaged{false};    ///< its disc, and it must notice
-    bool away{false};       ///< for good, or until the others take it in as a new member
-    bool gone{false};       ///< for good
-    bool forgotten{false};  ///< and the others know it
-    std::set<NodeId> resting;  ///< who is about to stop, as it heard; itself, too
-    std::shared_ptr<Decisions> stopping;  ///< of the last planned stop
-    std::set<QueueUid> served;  ///< had a leader when it began to stop
-    std::deque<std::function<void()>> backlog;
-    bool turn_due{false};
-    // the process; ends in reverse order
-    std::unique_ptr<replica::Transport> frames, pipes;
+    Micros started_at{0};
+    bool damaged{false};      ///< its disc, and it must notice
+    bool may_rejoin{true};    ///< it has another reason to become a new member
+    bool away{false};         ///< nobody starts it
+    bool gone{false};         ///< for good
+    bool stopping{false};     ///< in order
+    std::optional<std::set<QueueUid>> served;  ///< had a leader when its planned stop began
     std::vector<std::unique_ptr<Client>> clients;
-    server::BrokerStack stack;
+    // null while there is no app
+    whole_nodes::App* app{nullptr};
     broker::Broker* broker{nullptr};
     queue_logs::QueueGroups* groups{nullptr};
-    std::unique_ptr<replica::ReplicaNode> replica;
-    std::unique_ptr<replica::CopyRepair> repair;  ///< null unless bits flip
-    std::unique_ptr<replica::RollbackGuard> guard;  ///< null unless discs are restored
-    std::size_t heard{0};                   ///< of the catalogue's list
-    std::map<NodeId, Micros> absent_since;  ///< whose streams are down; -1 = given up
-    Micros started_at{0};
-    std::map<NodeId, Micros> silent_since;  ///< the same, for nodes that are lost; 0 = its streams stand
+    replica::ReplicaNode* replica{nullptr};
+    replica::CopyRepair* repair{nullptr};
 
    private:
-    Result<void> open();
-    Result<void> bring_up();
-    queue_logs::CopyPlan copy_plan(const metadata::QueueDef& def);
-    /// The node's, when others may be lost: the metadata's group, which knows it of all members, is not here.
-    Micros silence(NodeId node) const;
-    void watch_peers();
-    void failed(const Error& why);
+    WatchedMachine::Watch watch(QueueUid uid);
+    void come_up();
+    void reset_after_interrupted_rebuild();
+    void forget_successor(std::string node_id);
+
+    bool is_up_{false};
+    bool is_silent_{false};  ///< the end that is under way
+    unsigned streams_{0};    ///< a bit for each host to which it is connected
+    Millis wall_offset_{0};
+    std::optional<Disc::OnLoop> on_loop_;
   };
-  class Frames;
-  class Pipes;
-  class WatchedGroups;
+  class Nodes;       // queue_nodes.h
   class Flips;       // queue_flips.h
   class Digests;     // queue_digests.h
   class SecondDisc;  // queue_discs.h
@@ -213,76 +193,79 @@ class Queues {
   class Zones;       // queue_zones.h
   class Backups;     // queue_backups.h
   class Sockets;     // queue_sockets.h
-  class Proposals;   // queue_proposals.h
 
-  struct Change {
-    int slot;
-    std::uint64_t life;
-    std::vector<metadata::Command> commands;
-    std::function<void(std::vector<Result<void>>)> done;
-  };
-
+  /// Runs `what` in the host's node: at once, or after its pause.
   template <class F>
   void on(Host& host, F what) {
     if (!host.up()) return;
-    if (world_.now() < host.paused_until) {
-      host.backlog.emplace_back(std::move(what));
-      return;
-    }
-    const Disc::OnLoop on_loop(host.disc, !host.repair);
-    what();
-    host.after_step();
+    host.machine.processor.run([&host, life = host.life, what = std::move(what)]() mutable {
+      if (life != host.life || host.app->core().is_stopping()) return;
+      what();
+      host.app->want_turn();
+    });
   }
-  void resume(Host& host);
-  void stop_in_order(Host& host);
-  void announce(const std::shared_ptr<const Change>& change);
-  void agreed(const std::shared_ptr<const Change>& change);
-  void tell(Host& host);
-  bool with_majority(int slot) const;
+  void configure(Prng& prng);
+  void add_queues(Prng& prng, std::vector<metadata::Command>& first);
+  void add_protocol(std::vector<metadata::Command>& first);
+  void stop_in_haste(Host& host);
   void client_loop();
   void kinds_loop();
   void operator_loop();
   void connect(Host& host);
-  /// Has one copy, on its home.
-  static bool is_classic(QueueUid uid) { return uid == 5; }
   /// By a limit, or when their time is over: messages that were confirmed and come to nobody.
   bool drops(QueueUid uid) const;
   /// Of type classic, and perhaps with one copy at some time: then transient messages are not stored.
-  bool may_be_lone(QueueUid uid) const;
-  /// Whoever comes back as a new member has an id that is higher by the number of hosts.
-  static int slot_of(NodeId id) { return static_cast<int>((id.value - 1) % kHosts); }
+  bool may_be_lone(QueueUid uid) const { return lone_.contains(uid); }
+
+  // ---- queues_catalogue.cpp
+  void found_cluster();
+  /// The world places copies on the hosts 1 to `size_`, which have other ids.
+  void number_to_ids(metadata::QueueDef& def) const;
+  /// Applies the first commands. Requires: they declare their queues in the order of the uids.
+  void install(std::vector<metadata::Command> first);
+  /// Does nothing unless a host has a majority. The commands may also be lost on their way.
+  void propose(std::vector<metadata::Command> commands, std::function<void()> on_success = {});
+  /// `rabbitmqctl forget_cluster_node`, which may fail in the same ways.
+  void forget(const std::string& node_id);
+  void follow_catalogue(const Host& host);
+  void follow_passing_queue();
+  /// Null if no host has this id now.
+  Host* host_of(NodeId id) const;
+  /// One that runs; null when none does.
+  Host* anybody() const;
+  /// Any host that is awake and knows a leader of the metadata, or null.
+  Host* host_with_majority() const;
+  /// Null while the Raft group has no leader or changes its members.
+  const raft::Config* settled_members(QueueUid uid);
+
   // ---- queues_damage.cpp
   void inject_damage(Host& host, const Fault& fault);
   bool may_damage(const Host& victim);
   bool others_hold_all(const Host& victim, QueueUid uid);
-  void refused(Host& host, const Error& why);
-  void rebuild(Host& host);
+  bool others_can_replace(const Host& victim);
   bool may_lose(const Host& victim);
   void lose(Host& host);
   void operator_of_losses();
-  void forget_lost(const Host& through);
+  void forget_lost();
   void recover_queues(Host& through);
   void take_over(Host& host, QueueUid uid, raft::LogEnd end);
-  std::uint64_t kept_by(Host& host, QueueUid uid);
+  std::uint64_t kept_by(Host& host, QueueUid uid, bool only_on_disc = false);
+  void go_on_from(QueueUid uid, std::uint64_t kept);
   std::string uncopied();
   bool is_whole() const;
-  /// One that runs; null when none does.
-  Host* anybody() const;
-  /// The first host that is awake and reaches a majority, or nullptr.
-  Host* host_with_majority() const;
 
   // ---- queues_stops.cpp
   void stop_as_planned(Host& host, Micros away);
-  void ask_whether_it_rests(Host& at, Host& other);
-  void say_that_it_rests(Host& host);
   std::size_t stale_votes(const Host& host);
-  void end_as_planned(Host& host, Micros away, std::size_t left);
+  /// The host has handed over what it could, and closes its ports.
+  void check_hand_over(Host& host);
   bool somebody_stays(const Host& host, QueueUid uid) const;
 
   // ---- queues_survivor.cpp
   bool has_followed_survivor() const;
   void lose_one_of_two(Host& lost, Micros alone);
-  void go_on_alone(Host& survivor, NodeId lost);
+  void go_on_alone(Host& survivor, Host& lost, Micros alone);
+  void check_survivor(const Host& survivor);
 
   // ---- queues_restart.cpp
   void leave_backlogs();
@@ -294,6 +277,7 @@ class Queues {
   bool expires(QueueUid uid) const { return uid != 0 && uid == passing_ && expires_ != 0; }
   /// A client did what renews x-expires, at `began` or later, and has its answer.
   void used(QueueUid uid, Micros began);
+  void watch_expiry(const Host& host);
   /// The leader has closed the queue, since nobody used it.
   void expired(QueueUid uid);
 
@@ -304,7 +288,6 @@ class Queues {
   Host* leader_of(QueueUid uid);
   /// How long a leader that is deposed may go on.
   Micros lease() const;
-  /// Since when, at least; noted with the ticks.
   Micros led_for(const Host& leader, QueueUid uid) const;
   QueueTruth& truth(QueueUid uid) { return *truths_.at(uid); }
   // the end
@@ -315,14 +298,18 @@ class Queues {
   std::string unequal(QueueUid uid);
   std::string describe(QueueUid uid);
 
-  const bool planned_;        ///< hosts stop in order, and the catalogue has its majority meanwhile
-  const bool hands_over_;     ///< a host that stops in order tells the others first
-  const bool pair_;           ///< two hosts, of which one goes on alone at times, also with the catalogue
+  const std::uint64_t seed_;
+  const Scene scene_;
+  const Setback setback_;
+  const bool planned_;        ///< hosts stop in order, and little else happens
+  const bool pair_;           ///< two hosts, of which one goes on alone at times
   const std::uint64_t size_;  ///< so many hosts have queues; a witness comes behind them
   World& world_;
-  Network network_;
-  std::unique_ptr<Lanes> lanes_;
+  whole_nodes::Site site_;
+  Network& network_{site_.network};
   std::vector<std::unique_ptr<Host>> hosts_;
+  std::unique_ptr<Nodes> nodes_;
+  bool is_installed_{false};
   void disturbed() {
     disturbed_at_ = world_.now();
     deaths_.disturbed();
@@ -330,17 +317,19 @@ class Queues {
   Micros disturbed_at_{0};  ///< a node, a stream or a pause began or ended
   QueueDeaths deaths_;      ///< between q7 and q9
   std::map<QueueUid, std::shared_ptr<QueueTruth>> truths_;
-  std::vector<std::shared_ptr<const Change>> list_;  ///< the catalogue's
-  metadata::Catalogue catalogue_;                    ///< as all will know it
+  metadata::Catalogue catalogue_;   ///< the newest that a node has had
+  raft::Index catalogue_index_{0};  ///< its place in the metadata's log
+  std::set<QueueUid> lone_;
+  Micros removal_until_{0};  ///< the removal of a copy that was proposed may take effect until then
   using Sent = std::pair<QueueUid, std::uint64_t>;  ///< a message in one of the queues that it went to
   std::set<Sent> confirmed_, came_, fresh_;
   std::map<std::pair<QueueUid, Term>, Micros> led_since_;
   QueueUid passing_{0};  ///< a queue that is deleted soon; 0 = none
   Millis expires_{0};  ///< its x-expires; 0 = it has none
   Micros used_at_{0};  ///< by a client; then or later
-  replica::GroupOptions group_options_;
-  raft::Options raft_;
-  Micros client_gap_us_;
+  std::set<std::tuple<QueueUid, std::uint64_t, int>> closed_by_;  ///< queues that expired, with the life and slot of their leader
+  replica::GroupOptions group_options_;  ///< Host::equip passes some of them on
+  Micros client_gap_us_{0};
   std::uint32_t next_client_{1};
   std::unique_ptr<Prng> damage_;  ///< chance of its own: a new fault must not change what other seeds do
   std::uint64_t disturbances_{0}, stopped_{0}, went_on_{0};
@@ -366,7 +355,6 @@ class Queues {
   std::uint64_t confirms_{0}, refused_{0}, deliveries_{0}, again_{0}, rebuilt_{0}, gone_{0}, recovered_{0};
   std::unique_ptr<ProtocolClients> protocol_;  ///< null in the scenes without a wire protocol
   std::unique_ptr<Sockets> sockets_;           ///< the same
-  std::unique_ptr<Proposals> proposals_;       ///< the same
 };
 
 }  // namespace warren::simulation

@@ -84,7 +84,7 @@ void Queues::Client::act() {
     case 12: return get();
     case 13:
       if (prng.chance(1, 8)) return leave();
-      if (prng.chance(1, 40) && !is_classic(uid_)) queue().purge(broker::PendingRequest(), [](broker::Asked<std::uint64_t>) {});
+      if (prng.chance(1, 40)) queue().purge(broker::PendingRequest(), [](broker::Asked<std::uint64_t>) {});
       return;
     default:
       if (consumer_ == 0) subscribe();
@@ -147,7 +147,8 @@ void Queues::Client::on_settled(broker::PublishBatch& batch) try {
     }
     const MessageId id{name_, static_cast<std::uint32_t>(batch.first_seq) + i};
     for (const QueueUid uid : queues) {
-      if (!is_classic(uid) && !all_.truth(uid).has(id) && !all_.truth(uid).is_deleted())
+      const bool is_deleted = all_.truth(uid).is_deleted() || host().broker->catalogue().find_queue(uid) == nullptr;
+      if (!all_.truth(uid).has(id) && !is_deleted)
         throw Violation{"confirmed-stored", fmt::format("q{} {}.{} is confirmed, and no majority has it", uid, id.publisher, id.number)};
       all_.second_disc_->confirmed(uid, id);
       all_.confirmed_.emplace(uid, id.value());
@@ -200,7 +201,7 @@ void Queues::Client::deliver(const broker::Delivery& delivery) {
   // In a cluster of one node, as after a forced start, a classic queue delivers before its sync.
   const bool is_only_node = all_.forced_boots_ && host().broker->catalogue().members().size() < 2;
   const bool unlogged = (!delivery.message.persistent() || is_only_node) && all_.may_be_lone(uid_);
-  if (!is_classic(uid_) && !truth.has(id) && !unlogged) throw Violation{"delivered-stored", story() + ", and no majority has it"};
+  if (!truth.has(id) && !unlogged) throw Violation{"delivered-stored", story() + ", and no majority has it"};
   const Micros gone = truth.removed_at(delivery.position);
   if (gone != 0 && gone + kOnItsWay < all_.world_.now())
     throw Violation{"settled-is-gone", story() + ", though it was acknowledged long ago"};
@@ -230,8 +231,7 @@ void Queues::Client::deliver(const broker::Delivery& delivery) {
 
 void Queues::Client::cancelled() {
   say("loses consumer {}", consumer_);
-  // What it has of a queue with copies is its own still: the next leader may only have had no place for the consumer.
-  if (is_classic(uid_)) std::erase_if(held_, [this](const Held& held) { return held.holder == consumer_; });
+  // What it has is its own still: the next leader may only have had no place for the consumer.
   consumer_ = 0;
 }
 

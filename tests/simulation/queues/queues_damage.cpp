@@ -14,36 +14,10 @@ namespace warren::simulation {
 
 using server::CopyReport;
 
-namespace {
-
-/// The operator of this world replaces a member only through a majority of the others. After a
-/// forced start, the cluster can be too small for that until the lost hosts have joined again.
-bool others_are_a_majority(const auto& hosts, const auto& victim) {
-  const auto members =
-      std::ranges::count_if(hosts, [](const auto& host) { return !host->forgotten; });
-  const auto others = std::ranges::count_if(
-      hosts, [&](const auto& host) { return host.get() != &victim && !host->away; });
-  return 2 * others > members;
-}
-
-}  // namespace
-
-Queues::Host* Queues::anybody() const {
-  const auto found = std::ranges::find_if(
-      hosts_, [](const auto& host) { return host->up() && !host->is_witness(); });
-  return found == hosts_.end() ? nullptr : found->get();
-}
-
-Queues::Host* Queues::host_with_majority() const {
-  const auto found = std::ranges::find_if(
-      hosts_, [this](const auto& host) { return host->awake() && with_majority(host->slot); });
-  return found == hosts_.end() ? nullptr : found->get();
-}
-
 /// Every copy that the catalogue counts on can be read, as far as anybody knows.
 bool Queues::is_whole() const {
   return std::ranges::none_of(hosts_, [](const auto& host) {
-    return host->damaged || host->disc.rotten() || (host->away && !host->forgotten);
+    return host->damaged || host->disc.rotten() || (host->away && host->is_listed());
   });
 }
 
@@ -58,13 +32,12 @@ void Queues::inject_damage(Host& host, const Fault& fault) {
       return;
     }
     case FaultKind::disc_rot:
-      if (may_damage(host)) (void)host.disc.rot();
+      if (may_damage(host) && host.disc.rot()) host.may_rejoin = true;
       return;
     case FaultKind::disc_lost:
       if (!may_damage(host)) return;
-      host.stop(true);
-      host.damaged = true;
-      return refused(host, make_error(Errc::corruption, "the store is gone"));  // App::open_group
+      host.lose_store();
+      return host.start();
     case FaultKind::host_lost:
       lose(host);
       if (fault.b % 3 == 0) lose(*hosts_[(fault.a + 1 + fault.b) % hosts_.size()]);
@@ -75,69 +48,40 @@ void Queues::inject_damage(Host& host, const Fault& fault) {
 
 // ---- damaged discs ------------------------------------------------------------------------------
 
+/// The operator of this world replaces a member only through a majority of the others. After a
+/// forced start, the cluster can be too small for that until the lost hosts have joined again.
+bool Queues::others_can_replace(const Host& victim) {
+  const raft::Config* metadata = settled_members(replica::kMetadataGroup);
+  const auto stays = [&](NodeId node) {
+    const Host* host = host_of(node);
+    return host != nullptr && host != &victim && !host->away;
+  };
+  const auto stops = [](const auto& host) { return host->stopping; };
+  return victim.up() && std::ranges::none_of(hosts_, stops) && metadata != nullptr &&
+         raft::has_quorum(*metadata, stays) && world_.now() >= removal_until_ &&
+         membership::may_replace_lost(catalogue_, victim.id.value);
+}
+
 /// No majority survives more than one disc that has lost data.
 bool Queues::may_damage(const Host& victim) {
-  if (!victim.up() || !is_whole() || !others_are_a_majority(hosts_, victim)) return false;
-  if (!membership::may_replace_lost(catalogue_, victim.id.value)) return false;
+  if (!is_whole() || !others_can_replace(victim)) return false;
   return std::ranges::all_of(truths_, [&](const auto& entry) {
-    return is_classic(entry.first) || entry.second->is_deleted() ||
-           others_hold_all(victim, entry.first);
+    return entry.second->is_deleted() || others_hold_all(victim, entry.first);
   });
 }
 
 bool Queues::others_hold_all(const Host& victim, QueueUid uid) {
-  const Host* leader = leader_of(uid);
-  if (leader == nullptr) return false;
-  const raft::Core& core = *leader->replica->core(uid);
-  const raft::Config& config = core.config();
-  if (core.config_pending() || config.joint()) return false;
-  if (config.is_voter(victim.id) && config.voters.size() < 3) return false;
-  return std::ranges::all_of(config.voters, [&](NodeId node) {
-    const Host& host = *hosts_[static_cast<std::size_t>(slot_of(node))];
-    if (host.id == victim.id) return true;
-    const raft::Core* other = host.id == node && host.up() ? host.replica->core(uid) : nullptr;
+  const raft::Config* members = settled_members(uid);
+  if (members == nullptr) return false;
+  const raft::Core& core = *leader_of(uid)->replica->core(uid);
+  if (members->is_voter(victim.id) && members->voters.size() < 3) return false;
+  return std::ranges::all_of(members->voters, [&](NodeId node) {
+    const Host* host = host_of(node);
+    if (host == &victim) return true;
+    const raft::Core* other = host != nullptr && host->up() ? host->replica->core(uid) : nullptr;
     return other != nullptr && config_index(*other) == config_index(core) &&
-           host.disc.holds(uid, core.commit_index());
+           host->disc.holds(uid, core.commit_index());
   });
-}
-
-/// As Node::launch: the node does not serve what is damaged, and comes back as a new member.
-void Queues::refused(Host& host, const Error& why) {
-  if (flips_)
-    throw Violation{"damage-stays-small",
-                    fmt::format("n{} does not start: {}", host.id.value, why.text)};
-  if (!host.damaged && !host.disc.rotten())
-    throw Violation{"no-silent-shrink",
-                    fmt::format("n{} cannot open its undamaged disc: {}", host.id.value, why.text)};
-  world_.trace("n{} refuses its store: {}", host.id.value, why.text);
-  host.stop(false);
-  host.away = true;
-  rebuild(host);
-}
-
-/// As Operations::rebuild and ClusterService::admit: again until a member can help.
-void Queues::rebuild(Host& host) {
-  world_.after(damage_->between(200'000, 900'000), [this, &host] {
-    const Host* helps = host_with_majority();
-    if (helps == nullptr ||
-        !membership::may_replace_lost(helps->broker->catalogue(), host.id.value))
-      return rebuild(host);
-    const std::uint64_t before = host.id.value, now = before + kHosts;
-    auto commands = membership::keep_other_copies(helps->broker->catalogue(), {before});
-    commands.emplace_back(
-        metadata::PutMember{{now, fmt::format("{:016}", now), host.name(), false}, before});
-    agreed(std::make_shared<const Change>(Change{0, 0, std::move(commands), {}}));
-    ++rebuilt_;
-    host.begin_anew();
-  });
-}
-
-void Queues::Host::begin_anew() {
-  id = NodeId(id.value + kHosts);
-  all.world_.trace("n{} joins as a new member", id.value);
-  disc.wipe();
-  damaged = away = false;
-  start();
 }
 
 // ---- hosts that never come back -----------------------------------------------------------------
@@ -145,10 +89,9 @@ void Queues::Host::begin_anew() {
 /// A host may be lost only if the catalogue keeps its majority and each queue keeps a replica,
 /// however incomplete. A leaving replica does not count.
 bool Queues::may_lose(const Host& victim) {
-  if (!victim.up() || gone_ == 2 || !others_are_a_majority(hosts_, victim)) return false;
+  if (gone_ == 2 || !others_can_replace(victim)) return false;
   for (const auto& host : hosts_)
     if (host->damaged || host->disc.rotten() || (host->away && !host->gone)) return false;
-  if (!membership::may_replace_lost(catalogue_, victim.id.value)) return false;
   return std::ranges::all_of(std::array{QueueUid{7}, QueueUid{9}}, [&](QueueUid uid) {
     const auto* def = catalogue_.find_queue(uid);
     return std::ranges::any_of(hosts_, [&](const auto& host) {
@@ -171,15 +114,15 @@ void Queues::operator_of_losses() {
   world_.after(damage_->between(300'000, 1'500'000), [this] { operator_of_losses(); });
   Host* through = host_with_majority();
   if (through == nullptr) return;
-  forget_lost(*through);
+  forget_lost();
   recover_queues(*through);
 }
 
 /// Sometimes; and when a queue needs it: `rabbitmqctl forget_cluster_node`.
-void Queues::forget_lost(const Host& through) {
+void Queues::forget_lost() {
   const auto comes_back = [this](NodeId node) {
-    const Host& host = *hosts_[static_cast<std::size_t>(slot_of(node))];
-    return host.id == node && !host.gone;
+    const Host* host = host_of(node);
+    return host != nullptr && !host->gone;
   };
   const bool stands = std::ranges::any_of(hosts_, [&](const auto& host) {
     if (!host->up()) return false;
@@ -190,14 +133,8 @@ void Queues::forget_lost(const Host& through) {
     });
   });
   if (!stands && !damage_->chance(1, 30)) return;
-  for (const auto& host : hosts_) {
-    if (!host->gone || host->forgotten) continue;
-    world_.trace("n{} forgets n{}", through.id.value, host->id.value);
-    host->forgotten = true;
-    auto commands = membership::keep_other_copies(catalogue_, {host->id.value});
-    commands.emplace_back(metadata::RemoveMember{host->id.value});
-    agreed(std::make_shared<const Change>(Change{0, 0, std::move(commands), {}}));
-  }
+  for (const auto& host : hosts_)
+    if (host->gone && host->is_listed()) forget(host->machine.state_file.node_id);
 }
 
 /// `rabbitmqctl force_recover`, as admin_recover.cpp does it.
@@ -240,7 +177,6 @@ void Queues::take_over(Host& host, QueueUid uid, raft::LogEnd end) {
   if (host.replica->core(uid) == nullptr) return;  // it was deleted meanwhile
   const std::uint64_t kept = kept_by(host, uid);
   if (!host.groups->members().take_over(uid, end)) return;
-  host.turn_due = true;
   world_.trace("q{} goes on with the copy of n{}, which has what was agreed on up to {}", uid,
                host.id.value, kept);
   for (const auto& other : hosts_)
@@ -249,6 +185,10 @@ void Queues::take_over(Host& host, QueueUid uid, raft::LogEnd end) {
       throw Violation{"best-copy-leads",
                       fmt::format("q{} goes on with the copy of n{}, though n{} has more", uid,
                                   host.id.value, other->id.value)};
+  go_on_from(uid, kept);
+}
+
+void Queues::go_on_from(QueueUid uid, std::uint64_t kept) {
   ++recovered_;
   if (!truth(uid).recovered(kept)) return;
   // Forgets the deliveries of the lost messages.
@@ -256,12 +196,12 @@ void Queues::take_over(Host& host, QueueUid uid, raft::LogEnd end) {
 }
 
 /// The last of the agreed records that this copy has, with all before it; UINT64_MAX = it has all.
-std::uint64_t Queues::kept_by(Host& host, QueueUid uid) {
+std::uint64_t Queues::kept_by(Host& host, QueueUid uid, bool only_on_disc) {
   const Disc::OnLoop checker(host.disc, false);
   const raft::Core& core = *host.replica->core(uid);
-  const std::uint64_t last = core.log().last_index();
-  const std::uint64_t missing =
-      truth(uid).first_missing(core.commit_index(), [&](std::uint64_t index, std::uint64_t hash) {
+  const std::uint64_t last = only_on_disc ? core.durable_index() : core.log().last_index();
+  const std::uint64_t missing = truth(uid).first_missing(
+      std::min(core.commit_index(), last), [&](std::uint64_t index, std::uint64_t hash) {
         if (index > last) return false;
         const auto entry = host.replica->entry(uid, index);
         return entry && QueueTruth::hash(entry->bytes) == hash;

@@ -1,5 +1,6 @@
 // Queues with x-expires: how clients use them, and when they may be deleted.
 
+#include "tests/simulation/queues/queue_freezes.h"
 #include "tests/simulation/queues/queues.h"
 
 namespace warren::simulation {
@@ -8,9 +9,8 @@ using broker::Settle;
 
 /// Some of those that pass.
 void Queues::let_expire(metadata::QueueDef& def) {
-  expires_ = world_.prng.chance(1, 3) ? world_.prng.between(2'000, 4'000) : 0;
-  if (expires_ == 0) return;
-  def.arguments.set("x-expires", FieldValue(expires_));
+  if (!world_.prng.chance(1, 3)) return;
+  def.arguments.set("x-expires", FieldValue(world_.prng.between(2'000, 4'000)));
   if (world_.prng.chance(1, 2)) def.type = metadata::QueueType::classic;
 }
 
@@ -47,8 +47,15 @@ void Queues::used(QueueUid uid, Micros began) {
   if (uid == passing_) used_at_ = std::max(used_at_, began);
 }
 
+void Queues::watch_expiry(const Host& host) {
+  if (!expires(passing_)) return;
+  const broker::QueueDeleter& deleter = host.broker->queue_deleter();
+  if (freezes_ && deleter.judges(passing_)) freezes_->on_deletion_prepared(host);
+  if (deleter.state(passing_) == broker::QueueDeleter::State::open) return;
+  if (closed_by_.emplace(passing_, host.life, host.slot).second) expired(passing_);
+}
+
 void Queues::expired(QueueUid uid) {
-  if (!expires(uid)) return;  // it is gone
   const Millis unused = world_.now_ms() - used_at_ / 1000;
   world_.trace("q{} expires", uid);
   const auto fail = [uid](std::string why) {

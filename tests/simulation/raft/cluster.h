@@ -47,7 +47,7 @@ enum class Setback {
   holds,         ///< the publishers of some queues are held back (queue_holds.h)
   lost_owners,   ///< with devices: nodes that meet again do not hear of each other's client ids, so runs must fail
   limping,       ///< hosts are slow but alive, and are demoted for it
-  small_windows,  ///< the flag delivery_marks is enabled, so deliveries often wait for a watermark
+  small_windows,  ///< even seeds return messages to the back, where they must keep their delivery marks
   message_groups,  ///< workers share queues with message groups (keys/queue_keys.h)
   ignored_keys,    ///< the same workers on plain queues, so runs must fail
 };

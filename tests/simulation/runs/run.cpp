@@ -70,6 +70,7 @@ RunResult run_once(const RunOptions& options) {
       members.add_to(result);
     } else if (options.scene >= Scene::queues) {
       Queues queues(world, options.seed, options.store, options.scene, options.setback);
+      queues.begin();
       live_through(world, queues, options);
       queues.demand(4 * options.settle_ms);
       queues.add_to(result);

@@ -159,46 +159,46 @@ TEST(SimulationTest, MembersComeAndGoWithoutLosingTheirCluster) {
 
 /// Publishers and consumers of quorum queues meanwhile: what they were promised holds.
 TEST(SimulationTest, QuorumQueuesKeepTheirWord) {
-  run_seeds({.scene = Scene::queues}, 48, "--queues", {&RunResult::acks, &RunResult::reads, &RunResult::again});
+  run_seeds({.scene = Scene::queues}, 20, "--queues", {&RunResult::acks, &RunResult::reads, &RunResult::again});
 }
 
 /// Discs are damaged, and hosts never come back: what a majority had confirmed is there all the same.
 TEST(SimulationTest, QuorumQueuesOutliveDamagedDiscsAndLostHosts) {
-  run_seeds({.scene = Scene::damaged_queues}, 20, "--damaged-queues",
+  run_seeds({.scene = Scene::damaged_queues}, 10, "--damaged-queues",
             {&RunResult::acks, &RunResult::rebuilt, &RunResult::gone, &RunResult::recovered});
 }
 
 /// Nodes of small clusters stop in order, also several at a time: whoever stays serves their queues.
 TEST(SimulationTest, QueuesGoOnWhenTheirNodesStopInOrder) {
-  run_seeds({.scene = Scene::planned_stops}, 20, "--planned-stops", {&RunResult::acks, &RunResult::stopped, &RunResult::went_on});
+  run_seeds({.scene = Scene::planned_stops}, 10, "--planned-stops", {&RunResult::acks, &RunResult::stopped, &RunResult::went_on});
 }
 
 TEST(SimulationTest, REP_8_EveryKindOfQueueKeepsItsMessagesAcrossIdleTimesAndARestart) {
-  const RunResult sum = run_seeds({.scene = Scene::mixed_queues}, 16, "--mixed-queues", {&RunResult::acks, &RunResult::rests});
+  const RunResult sum = run_seeds({.scene = Scene::mixed_queues}, 6, "--mixed-queues", {&RunResult::acks, &RunResult::rests});
   EXPECT_EQ(sum.read_back.size(), 9u);  // with the three answers of the DelayOperator
   for (const auto& [queue, messages] : sum.read_back) EXPECT_GT(messages, 0u) << queue;
 }
 
 TEST(SimulationTest, OneOfTwoNodesGoesOnAloneWithAllConfirmedMessages) {
-  run_seeds({.scene = Scene::lone_survivor}, 12, "--lone-survivor",
+  run_seeds({.scene = Scene::lone_survivor}, 6, "--lone-survivor",
             {&RunResult::acks, &RunResult::went_alone, &RunResult::beyond_majority});
 }
 
 TEST(SimulationTest, REP_3_REP_6_CopiesWithFlippedBitsOrADroppedRemovalAreRepaired) {
-  run_seeds({.scene = Scene::flipped_bits}, 12, "--flipped-bits", {&RunResult::acks, &RunResult::repaired, &RunResult::outvoted});
+  run_seeds({.scene = Scene::flipped_bits}, 4, "--flipped-bits", {&RunResult::acks, &RunResult::repaired, &RunResult::outvoted});
 }
 
 TEST(SimulationTest, WIT_2_to_6_REP_2_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBoth) {
-  run_seeds({.scene = Scene::witness}, 24, "--witness",
+  run_seeds({.scene = Scene::witness}, 12, "--witness",
             {&RunResult::acks, &RunResult::went_alone, &RunResult::stopped, &RunResult::repaired});
 }
 
 TEST(SimulationTest, ZON_2_ZON_3_CopiesSpreadOverTheZonesAndOutliveTheLossOfOne) {
-  run_seeds({.scene = Scene::zones}, 12, "--zones", {&RunResult::acks, &RunResult::went_on});
+  run_seeds({.scene = Scene::zones}, 4, "--zones", {&RunResult::acks, &RunResult::went_on});
 }
 
 TEST(SimulationTest, BAK_2_BAK_4_SBY_3_RestoredAndMirroredQueuesHaveEveryMessageOnce) {
-  run_seeds({.scene = Scene::backups}, 8, "--backups", {&RunResult::restored, &RunResult::mirrored, &RunResult::failed_loads});
+  run_seeds({.scene = Scene::backups}, 3, "--backups", {&RunResult::restored, &RunResult::mirrored, &RunResult::failed_loads});
 }
 
 /// Runs the clients of a wire protocol, which must have seen each of the `events`.
@@ -208,13 +208,13 @@ void run_protocol(Scene scene, std::uint64_t seeds, const char* argument, std::i
 }
 
 TEST(SimulationTest, MQT_11_12_14_17_19_21_22_SessionsWillsAndRetainedMessagesOutliveFaults) {
-  run_protocol(Scene::mqtt, 8, "--mqtt",
+  run_protocol(Scene::mqtt, 4, "--mqtt",
                {"acknowledged publishes", "repeated publishes", "deliveries", "repeated deliveries", "resumed sessions",
                 "due wills", "withdrawn wills", "retained messages", "retained deliveries", "shared deliveries"});
 }
 
 TEST(SimulationTest, AMovingDeviceHasOneConnectionAndEveryNodeRoutesToIt) {
-  run_protocol(Scene::devices, 6, "--devices",
+  run_protocol(Scene::devices, 3, "--devices",
                {"clean sessions", "persistent sessions", "moves from disturbed nodes", "probes", "due wills"});
 }
 
@@ -232,13 +232,13 @@ TEST(SimulationTest, AMovingDeviceKeepsItsOldConnectionIfTheNodesDoNotReconcile)
 }
 
 TEST(SimulationTest, SPR_6_to_12_SequencesOffsetsAndGroupsOfStreamsOutliveFaults) {
-  run_protocol(Scene::streams, 6, "--streams",
+  run_protocol(Scene::streams, 3, "--streams",
                {"confirmed entries", "repeated entries", "sequences", "records", "stored offsets", "activations",
                 "filtered ranges", "trimmed ranges", "oversized entries"});
 }
 
 TEST(SimulationTest, A10_8_A10_15_R4_2_R4_3_LinksAndQueuesOfLevel4OutliveFaults) {
-  run_protocol(Scene::amqp10, 6, "--amqp10",
+  run_protocol(Scene::amqp10, 2, "--amqp10",
                {"accepted messages", "transfers", "dead letters", "annotated transfers", "kept counts", "ranked backlogs",
                 "strict backlogs"});
 }

@@ -1,7 +1,7 @@
 #pragma once
-// A base for the worlds that run single classes of cluster/lifecycle on a part of a node. The world
-// of the members has no queues, and that of the queues has no metadata group. Each overrides what
-// it has, and the use of anything else ends the run.
+// A base for a world that runs single classes of cluster/lifecycle on a part of a node. The world
+// of the members has the metadata's Raft group and no queues. It overrides the parts that it has,
+// and the use of anything else ends the run.
 
 #include <functional>
 #include <string>
