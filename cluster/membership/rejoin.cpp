@@ -44,6 +44,19 @@ Error cannot_rebuild(const Error& damage, const Error& obstacle, const std::stri
 
 }  // namespace
 
+/// An interrupted change of the node's type is left to the operator, who repeats the command.
+std::string Rejoin::member_to_return_through(const std::vector<PeerAnswer>& answers) const {
+  const LocalState& self = env_.state();
+  std::string name = member_that_reports_removal(self, answers);
+  if (name.empty() || may_return()) return name;
+  const auto is_successor = [&self](const metadata::MemberDef& member) {
+    return member.node_id == self.joining_as && member.ram == self.ram &&
+           member.witness == self.witness;
+  };
+  const NodeView& view = *std::ranges::find(answers, name, &PeerAnswer::name)->view;
+  return std::ranges::any_of(view.members, is_successor) ? name : "";
+}
+
 void Rejoin::after_damage(const Error& damage, const Finished& done) {
   env_.warn("the store cannot be used; this node tries to join again as a new member: " +
             damage.text);
@@ -69,9 +82,9 @@ void Rejoin::try_rebuild(const Error& damage, const Finished& done) {
 }
 
 void Rejoin::after_refusal(const Error& refusal, const Finished& done) {
-  if (!may_return() || operations_.busy()) return done(refusal);
+  if ((!may_return() && !awaits_admission()) || operations_.busy()) return done(refusal);
   operations_.probe_members([=, this](const std::vector<PeerAnswer>& answers) {
-    const std::string member = member_that_reports_removal(env_.state(), answers);
+    const std::string member = member_to_return_through(answers);
     if (member.empty() || operations_.interrupted()) return done(refusal);
     env_.say_of_round("this node was removed from its cluster, and joins it again as a new member");
     const auto joined = [=, this](const Result<std::string>& result) {
@@ -96,7 +109,7 @@ void Rejoin::retry(const std::function<void()>& attempt, const Finished& done) {
 }
 
 void Rejoin::tick(Millis now, bool hears_leader, const std::function<void()>& restart) {
-  if (!may_return() || hears_leader || operations_.busy()) {
+  if ((!may_return() && !awaits_admission()) || hears_leader || operations_.busy()) {
     ask_at_ = 0;
     return;
   }
@@ -106,7 +119,7 @@ void Rejoin::tick(Millis now, bool hears_leader, const std::function<void()>& re
       [this, restart, run = env_.state().incarnation](const std::vector<PeerAnswer>& answers) {
         asking_ = false;
         if (std::exchange(ask_at_, 0) == 0 || env_.state().incarnation != run) return;
-        const std::string member = member_that_reports_removal(env_.state(), answers);
+        const std::string member = member_to_return_through(answers);
         if (member.empty() || operations_.busy()) return;
         env_.warn(member + " reports that this node was removed; the broker starts again");
         restart();

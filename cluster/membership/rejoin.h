@@ -17,7 +17,8 @@ class Rejoin {
   using Finished = std::function<void(Result<void>)>;
 
   /// Without `returns_after_removal`, a removed node stays outside until an operator acts.
-  /// `returns_as_ram_node` makes an exception for a RAM node.
+  /// `returns_as_ram_node` makes an exception for a RAM node. A node that has ended amid its own
+  /// replacement always completes it.
   Rejoin(OperationsEnv& env, Operations& operations, bool returns_after_removal,
          bool returns_as_ram_node = false)
       : env_(env),
@@ -41,6 +42,12 @@ class Rejoin {
   bool may_return() const {
     return returns_after_removal_ || (returns_as_ram_node_ && env_.state().ram);
   }
+  /// The node has asked its cluster for a new identity, and has not learnt the answer.
+  bool awaits_admission() const {
+    return !env_.state().joining_as.empty() &&
+           env_.state().joining_cluster == env_.state().cluster_id;
+  }
+  std::string member_to_return_through(const std::vector<PeerAnswer>& answers) const;
   void try_rebuild(const Error& damage, const Finished& done);
   void retry(const std::function<void()>& attempt, const Finished& done);
 

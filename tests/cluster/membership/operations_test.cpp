@@ -216,6 +216,16 @@ TEST_F(RejoinTest, ADamagedNodeWaitsForItsPeerAndRepeatsAJoinWhoseAnswerWasLost)
   EXPECT_EQ(two.disc.members.size(), 2U);
 }
 
+TEST_F(RejoinTest, ANodeThatEndedBeforeTheAnswerToItsRebuildCompletesItAtTheNextStart) {
+  world.lose_answers = true;
+  two.operations.rebuild(keep(), kKeptStore);
+  world.run();
+  ASSERT_FALSE(outcome);
+  world.lose_answers = false;
+  EXPECT_TRUE(returns(&Rejoin::after_refusal, false));
+  EXPECT_EQ(two.disc.members.size(), 2U);
+}
+
 TEST_F(RejoinTest, AStopEndsTheWaitOfADamagedNode) {
   one.up = false;
   world.on_timer = [this](int round) { two.operations.interrupt(round == 3); };

@@ -170,8 +170,6 @@ class Queues {
    private:
     WatchedMachine::Watch watch(QueueUid uid);
     void come_up();
-    void reset_after_interrupted_rebuild();
-    void forget_successor(std::string node_id);
 
     bool is_up_{false};
     bool is_silent_{false};  ///< the end that is under way

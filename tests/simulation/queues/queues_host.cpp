@@ -34,29 +34,7 @@ void Queues::Host::start() {
   if (!machine.process) return machine.start();
   // A start fails if the other members cannot replace a damaged store just then.
   if (machine.process->serves() || machine.process->operations().busy()) return;
-  machine.process->start_app([this](const Result<void>& started) {
-    if (started || started.error().code != Errc::conflict) return;
-    all.world_.after(0, [this, was = kills] {
-      if (was == kills) reset_after_interrupted_rebuild();
-    });
-  });
-}
-
-/// A node that ends between its admission as a new member and the answer does not start again. The cluster then lists a successor
-/// that has never run, and the operator types `force_reset` and `forget_cluster_node`.
-void Queues::Host::reset_after_interrupted_rebuild() {
-  const std::string successor = machine.state_file.joining_as;
-  if (is_listed() || successor.empty() || all.catalogue_.find_member(membership::member_number(successor)) == nullptr) return;
-  all.world_.trace("n{} is reset", id.value);
-  begin_anew();
-  damaged = true;  // until it has joined
-  forget_successor(successor);
-}
-
-void Queues::Host::forget_successor(std::string node_id) {
-  if (all.catalogue_.find_member(membership::member_number(node_id)) == nullptr) return;
-  all.forget(node_id);
-  all.world_.after(500'000, [this, node_id = std::move(node_id)] { forget_successor(node_id); });
+  machine.process->start_app([](const Result<void>&) {});
 }
 
 void Queues::Host::stop(bool silent) {
