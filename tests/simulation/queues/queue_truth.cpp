@@ -42,6 +42,16 @@ void QueueTruth::applied(std::uint64_t index, std::string_view record) {
   if (!kind) fail("readable", kind.error().text);
   if (*kind == codec::Kind::enqueue || *kind == codec::Kind::sequenced || *kind == codec::Kind::backlog) enqueue(index, record);
   if (*kind == codec::Kind::remove) remove(index, record);
+  if (*kind == codec::Kind::returned) mark_dead(index, record);
+}
+
+/// A rejected message stays in the log while its node cannot tell whether a policy gives it a dead-letter exchange.
+void QueueTruth::mark_dead(std::uint64_t index, std::string_view record) {
+  const auto returned = codec::decode_returned(record);
+  if (!returned) fail("readable", returned.error().text);
+  for (const auto& run : returned->counts)
+    for (auto at = positions_.lower_bound(run.first); at != positions_.end() && at->first < run.end(); ++at)
+      if (run.returns.dead() && at->second.died_with == 0) at->second.died_with = index;
 }
 
 void QueueTruth::enqueue(std::uint64_t index, std::string_view record) {
@@ -96,6 +106,7 @@ bool QueueTruth::recovered(std::uint64_t upto) {
       at = positions_.erase(at);
       continue;
     }
+    if (message.died_with > upto) message.died_with = 0;
     if (message.left_with > upto) {
       message.gone_at = 0;
       message.left_with = 0;

@@ -67,11 +67,11 @@ class QueueTruth {
     return 0;
   }
   std::uint64_t live() const { return live_; }
-  /// Calls `visit` with the position and the id of each earlier message that has not been removed.
+  /// Calls `visit` with the position and the id of each earlier message that is neither removed nor marked as dead.
   template <class Visit>
   void each_live_before(broker::Position end, const Visit& visit) const {
     for (auto at = positions_.begin(); at != positions_.end() && at->first < end; ++at)
-      if (at->second.gone_at == 0) visit(at->first, at->second.id);
+      if (at->second.gone_at == 0 && at->second.died_with == 0) visit(at->first, at->second.id);
   }
   broker::Position oldest() const;  ///< that lives; 0 = none does
   /// Since when a majority knows that the message is gone; 0 = it is not.
@@ -80,6 +80,7 @@ class QueueTruth {
  private:
   [[noreturn]] void fail(const char* invariant, std::string text) const;
   void enqueue(std::uint64_t index, std::string_view record);
+  void mark_dead(std::uint64_t index, std::string_view record);
   void remove(std::uint64_t index, std::string_view record);
 
   World& world_;
@@ -91,6 +92,7 @@ class QueueTruth {
     Micros gone_at;  ///< 0 while it lives
     std::uint64_t came_with, left_with;  ///< records
     Micros came_at;
+    std::uint64_t died_with{0};  ///< the record that has marked it as dead
   };
   const bool keeps_all_, takes_dead_letters_;
   QueueDeaths* const deaths_;
