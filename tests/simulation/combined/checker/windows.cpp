@@ -57,6 +57,7 @@ bool keeps_each_copy(const Evidence& evidence, QueueId id, const Message& messag
 
 /// Whether a calm node had the first publish when its client left, so that the queue must store it
 /// as well as the repetition. A client of MQTT may take its session over, which voids that input.
+/// A stream drops the repetition of a named publisher.
 bool is_last_input_owed(const Evidence& evidence, QueueId queue, const Message& message) {
   const Publish& first = message.publishes[0];
   const Span way = evidence.in_flight(first.sent_at);
@@ -66,8 +67,8 @@ bool is_last_input_owed(const Evidence& evidence, QueueId queue, const Message& 
             evidence.may_be_absent(each, way));
   };
   return first.confirmed_at == kNever && first.refused_at == kNever && evidence.is_calm(way) &&
-         !message.is_from_mqtt && !evidence.has_window_for(queue, message) &&
-         std::ranges::none_of(message.queues, may_fail);
+         !message.is_from_mqtt && !message.has_named_publisher &&
+         !evidence.has_window_for(queue, message) && std::ranges::none_of(message.queues, may_fail);
 }
 
 /// The next leader of an exchange that deduplicates may route a message again. A queue recognises
