@@ -242,6 +242,8 @@ Plan draw_plan(Prng& prng) {
   draw_neutral_settings(prng, plan);
   draw_backups(prng, plan);
   if (prng.chance(1, 2)) plan.bounds_seed = prng.next();
+  if (plan.bounds_seed != 0 && generator_for("full turns", prng).chance(2, 3))
+    plan.full_turn = 1'000;
   draw_operators_work(prng, plan);
   draw_access(prng, plan);
   return plan;
@@ -256,6 +258,7 @@ std::string describe(const Plan& plan) {
   if (plan.layout.has_witness) text += ", a witness";
   if (plan.layout.has_ram_node) text += ", a RAM node";
   text += kBrakes.at(static_cast<std::size_t>(plan.brake));
+  if (plan.full_turn != 0) text += ", long turns";
   if (plan.compares_copies) text += ", compared copies";
   if (plan.has_observer) text += ", an observer";
   if (plan.changes_policies) text += ", changing policies";

@@ -124,6 +124,7 @@ struct Plan {
   bool changes_policies{false}, empties_a_node{false};
   std::uint64_t alteration_seed{0};
   std::uint64_t bounds_seed{0};  ///< 0 keeps the shipped bounds
+  Micros full_turn{0};           ///< the length of a turn that leaves work for the next one
   metadata::CompatLevel level{metadata::CompatLevel::v3_10};
 
   const QueuePlan& plan_of(QueueId queue) const;

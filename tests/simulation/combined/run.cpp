@@ -61,6 +61,9 @@ class Run {
     site_.settings.queues.rebalance_after_ms = 2'000;
     site_.settings.alarms.node_scope = plan_.brake == Fault::Brake::memory_of_one_node;
     if (plan_.bounds_seed != 0) site_.adjust_queues = SmallBounds::shrink;
+    for (int slot = 0; slot < layout.nodes + layout.spares; ++slot)
+      site_.machine(slot).processor.set_full_turn(plan_.full_turn);
+    scene_.history.full_turn = plan_.full_turn;
     for (int spare = 0; spare < layout.spares; ++spare)
       site_.machine(layout.nodes + spare).is_spare = true;
     if (layout.has_ram_node)

@@ -28,9 +28,11 @@ void ProcessLoop::after_micros(Micros delay, std::function<void()> work) {
 
 void ProcessLoop::want_turn() {
   if (std::exchange(wants_turn_, true)) return;
-  defer([this] {
+  after_micros(is_in_turn_ ? processor_.full_turn() : 0, [this, life = life()] {
     wants_turn_ = false;
+    is_in_turn_ = true;
     turn_();
+    if (!life.expired()) is_in_turn_ = false;  // The process may end in its own turn.
   });
 }
 

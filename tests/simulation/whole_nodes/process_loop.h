@@ -20,13 +20,16 @@ class Processor {
   void throttle(Micros quota) { quota_ = quota; }
   /// The processor runs nothing for this long, like a virtual machine during a snapshot.
   void stall(Micros length) { stalled_until_ = world_.now() + length; }
+  /// A turn that leaves work for another one has used up its slice, which takes this long.
+  void set_full_turn(Micros length) { full_turn_ = length; }
+  Micros full_turn() const { return full_turn_; }
   void heal() { quota_ = kPeriod; }
 
  private:
   static constexpr Micros kPeriod = 100'000;
 
   World& world_;
-  Micros quota_{kPeriod}, stalled_until_{0};
+  Micros quota_{kPeriod}, stalled_until_{0}, full_turn_{0};
   std::deque<std::function<void()>> backlog_;
 };
 
@@ -55,7 +58,7 @@ class ProcessLoop final : public Scheduler {
   Processor& processor_;
   SimClock clock_;
   std::function<void()> turn_;
-  bool wants_turn_{false};
+  bool wants_turn_{false}, is_in_turn_{false};
   std::shared_ptr<const void> life_{std::make_shared<char>()};
 };
 

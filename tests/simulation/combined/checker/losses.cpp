@@ -18,15 +18,18 @@ Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
   if (message.wants_confirm) return message.confirmed_at() == kNever ? "unconfirmed" : nullptr;
   const Connection& connection = evidence.history.connections[message.publishes[0].connection];
   const auto faults = evidence.faults_during(evidence.in_flight(message.sent_at()));
+  constexpr int kTurnsUntilRead = 20;
+  const Micros read_at =
+      message.sent_at() + kClientLatency + kTurnsUntilRead * evidence.history.full_turn;
   for (const Fault* fault : faults) {
     if (fault->kind == Fault::Kind::alarm && connection.open.end <= fault->span.end + kTransit &&
-        message.sent_at() + kClientLatency >= fault->span.begin)
+        read_at >= fault->span.begin)
       return "without a confirm, and its blocked publisher left";
     if (!fault->nodes.contains(connection.node) || fault->span.end < connection.open.begin)
       continue;
     if (!fault->is_clean_stop() && fault->kind != Fault::Kind::drain) {
       if (fault->ends_process()) return "without a confirm, and not yet stored when its node ended";
-    } else if (message.sent_at() + kClientLatency >= fault->span.begin || faults.size() > 1) {
+    } else if (read_at >= fault->span.begin || faults.size() > 1) {
       return "without a confirm, and not yet read when its node closed the connection";
     }
   }
