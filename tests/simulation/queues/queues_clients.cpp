@@ -231,7 +231,7 @@ void Queues::Client::deliver(const broker::Delivery& delivery) {
 
 void Queues::Client::cancelled() {
   say("loses consumer {}", consumer_);
-  // What it has is its own still: the next leader may only have had no place for the consumer.
+  // The client keeps its deliveries, because the next leader may only have had no place for the consumer.
   consumer_ = 0;
 }
 
