@@ -15,15 +15,6 @@ namespace json = boost::json;
 using broker::ContentsStep;
 using standby::number_in;
 
-broker::ContentsHost contents_of(App& app) {
-  replica::ReplicaNode& groups = app.group().replica();
-  const auto served = [&app](metadata::QueueUid uid) { return app.broker().queues().served(uid); };
-  const auto copy = [&groups](metadata::QueueUid uid) {
-    return queue_logs::sound_copy(groups, uid);
-  };
-  return {groups, app.machine().disc, served, copy};
-}
-
 std::size_t count_stored_queues(const metadata::Catalogue& catalogue) {
   std::size_t count = 0;
   for (const auto& [name, vhost] : catalogue.vhosts())
@@ -38,7 +29,7 @@ standby::Body list_served_queues(const Cluster& site, const App& caller) {
   std::set<metadata::QueueUid> led;
   for (App* app : site.apps()) {
     if (!site.reaches(caller.machine(), app->machine())) continue;
-    const broker::ContentsHost host = contents_of(*app);
+    const broker::ContentsHost host = app->contents_host();
     for (const auto& [uid, queue] : app->broker().queues().served()) {
       if (!broker::has_stored_contents(queue->def())) continue;
       const auto source = broker::open_contents(host, queue->def(), true);
@@ -120,7 +111,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
   }
 
   broker::ContentsHost host() {
-    broker::ContentsHost parts = contents_of(*node_);
+    broker::ContentsHost parts = node_->contents_host();
     parts.loader = &loader_.emplace(replica::EntryLoader::Mode::ahead);
     return parts;
   }
@@ -211,7 +202,7 @@ bool visit_messages(const Cluster& site, const std::string& queue, const Message
   const metadata::QueueDef* def = site.catalogue().find_queue("/", queue);
   for (App* app : site.apps()) {
     if (def == nullptr || !app->broker().queues().served(def->uid)) continue;
-    const broker::ContentsHost host = contents_of(*app);
+    const broker::ContentsHost host = app->contents_host();
     const auto source = broker::open_contents(host, *def, true);
     if (!source) continue;
     broker::ReadRequest all;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/app/app_options.h"
+#include "node/queues/logs/copy_machine.h"
 #include "tests/simulation/turn/turn_bound.h"
 #include "tests/simulation/whole_nodes/inspector.h"
 
@@ -18,12 +19,11 @@ App::App(Machine& machine, server::AppIdentity identity)
         check_queue_faults();
         if (Inspector* inspector = machine_.site.inspector) inspector->after_turn(machine_);
       }) {
-  constexpr std::uint64_t kMemoryBytes = std::uint64_t{16} << 30;
   if (identity_.ram) machine.disc.wipe();
   if (const auto opened = machine.disc.open(); !opened) on_store_failed(opened.error());
   const config::Settings& settings = machine.site.settings;
-  const config::MemoryLimits memory{kMemoryBytes,
-                                    config::memory_watermark(settings.alarms, kMemoryBytes)};
+  const std::uint64_t bytes = machine.site.memory_bytes;
+  const config::MemoryLimits memory{bytes, config::memory_watermark(settings.alarms, bytes)};
   auto options =
       server::broker_options(settings, identity_, config::memory_sizes(settings, memory));
   options.node_name = machine.name;  // All machines share the settings.
@@ -49,6 +49,13 @@ App::App(Machine& machine, server::AppIdentity identity)
 App::~App() {
   if (ClientConnections* connections = machine_.site.connections)
     connections->destroy_sessions(machine_);
+}
+
+broker::ContentsHost App::contents_host() {
+  replica::ReplicaNode& replica = group().replica();
+  return {replica, machine_.disc,
+          [this](metadata::QueueUid uid) { return broker().queues().served(uid); },
+          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); }};
 }
 
 void App::check_queue_faults() const {

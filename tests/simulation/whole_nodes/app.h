@@ -6,6 +6,7 @@
 
 #include "node/app/core/node_core.h"
 #include "node/net/running_clock.h"
+#include "node/queues/contents/contents_jobs.h"
 #include "tests/simulation/whole_nodes/pages.h"
 #include "tests/simulation/whole_nodes/site.h"
 
@@ -25,6 +26,8 @@ class App final : private server::NodeShell {
   broker::Broker& broker() const { return core_->broker(); }
   server::MetadataGroup& group() const { return core_->group(); }
   queue_logs::QueueGroups& queue_groups() const { return core_->queue_groups(); }
+  /// The parts of this node that a backup, a restore or a standby uses.
+  broker::ContentsHost contents_host();
   server::Maintenance& maintenance() const { return core_->maintenance(); }
   lifecycle::Member& member() const { return core_->member(); }
   server::Balancing& balancing() const { return core_->balancing(); }

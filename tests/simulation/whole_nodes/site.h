@@ -103,9 +103,10 @@ class Site {
   membership::OperationsOptions operations_options;
   /// If this is set, it changes the options of each node, and the nodes page messages out.
   std::function<void(broker::QueueOptions&)> adjust_queues;
-  bool is_idle{false};                      ///< The nodes' own clients publish nothing.
-  ClientConnections* connections{nullptr};  ///< null unless a world has set it
-  Inspector* inspector{nullptr};            ///< the same
+  std::uint64_t memory_bytes{std::uint64_t{16} << 30};  ///< of each machine
+  bool is_idle{false};                                  ///< The nodes' own clients publish nothing.
+  ClientConnections* connections{nullptr};              ///< null unless a world has set it
+  Inspector* inspector{nullptr};                        ///< the same
   std::function<std::unique_ptr<AppService>(App&)> make_service;  ///< may be empty
 
  private:
