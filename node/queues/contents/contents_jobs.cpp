@@ -18,6 +18,14 @@ Error no_usable_copy() {
   return make_error(Errc::unavailable, "this node has no usable copy of the queue");
 }
 
+/// A new copy of a queue gets its vote only after the transient messages that the leader has not
+/// logged yet. Until then it lacks them, even if it has applied all that is committed.
+bool may_lack_backlog(const ContentsHost& host, const metadata::QueueDef& def) {
+  const raft::Core* core = host.replica.core(def.uid);
+  return core != nullptr && def.type != metadata::QueueType::stream && !host.served(def.uid) &&
+         !core->config_at(core->applied_index()).second->is_voter(core->self());
+}
+
 Result<raft::Slice> journal_entry(const ContentsHost& host, metadata::QueueUid uid,
                                   raft::Index index) {
   constexpr raft::Index kAll = replica::StateMachine::kNone;
@@ -83,6 +91,7 @@ Result<ContentsStep> ReadJob::await_commit(ContentsSource& source) {
 Result<ContentsStep> ReadJob::step(std::size_t room) {
   if (barrier_ && !*barrier_) return ContentsStep::waits;
   if (barrier_ && !**barrier_) return (**barrier_).error();
+  if (!request_.mirror && may_lack_backlog(host_, def_)) return no_usable_copy();
   const auto source = open_contents(host_, def_, request_.mirror);
   if (!source) return source.error();
   // A copy that is rebuilt between two steps begins empty, and would seem to have no messages.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstring>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "node/queues/logs/group_members.h"
@@ -207,6 +208,36 @@ TEST(TransientBacklogTest, ADrainWaitsForABacklogThatADiscAlarmDelays) {
     site.run_for(3'000);
     EXPECT_TRUE(site.has_unlogged_backlog());
     site.set_disc_alarm(false);
+  });
+}
+
+/// Returns the number of messages in the queue, or nothing if the machine refuses the read.
+std::optional<std::uint64_t> count_for_backup(BacklogSite& site, Machine& machine) {
+  App& app = *machine.app();
+  broker::ReadJob job(app.contents_host(), *app.broker().catalogue().find_queue(site.uid), {});
+  for (;; site.run_for(2)) {
+    const auto stepped = job.step();
+    app.want_turn();
+    if (!stepped) return std::nullopt;
+    if (*stepped == broker::ContentsStep::done) return job.finish().messages;
+  }
+}
+
+TEST(TransientBacklogTest, ABackupReadsANewCopyOnlyWhenThatHasTheBacklog) {
+  run_planned_move([](BacklogSite& site, std::uint64_t) {
+    site.set_disc_alarm(true);
+    site.set_copies(3);
+    Machine& follower = site.machine(1);
+    const replica::ReplicaNode& replica = follower.app()->group().replica();
+    ASSERT_TRUE(site.run_until(30'000, [&] { return replica.core(site.uid) != nullptr; }));
+    site.run_for(1'000);
+    ASSERT_TRUE(site.has_unlogged_backlog());
+    EXPECT_EQ(count_for_backup(site, follower), std::nullopt);
+    EXPECT_GE(count_for_backup(site, site.machine(0)), BacklogSite::kBacklog / 2);
+    site.set_disc_alarm(false);
+    site.admin.await("liveness", [&] { return count_for_backup(site, follower) ? "" : "refused"; });
+    EXPECT_GE(count_for_backup(site, follower), BacklogSite::kBacklog / 2);
+    site.machine(0).app()->maintenance().drain(0);
   });
 }
 
