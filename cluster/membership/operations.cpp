@@ -400,6 +400,10 @@ void Operations::check_membership(Done done) {
   check_membership(kTries, "", std::move(done));
 }
 
+static std::optional<raft::LogEnd> log_end_of(const NodeView& view) {
+  return view.copy && view.copy->known ? std::optional(view.copy->end) : std::nullopt;
+}
+
 void Operations::check_membership(int tries, std::string said_no, Done done) {
   probe(others(), [this, tries, said_no = std::move(said_no), done = std::move(done)](Views answers) {
     const LocalState& self = env_.state();
@@ -407,6 +411,7 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
     bool both = false, unsure = false;
     std::size_t agreeing_discs = 0, disagreeing = 0;
     std::vector<metadata::MemberDef> now;
+    std::optional<raft::LogEnd> newest_agreeing, end_of_disagreeing;
     for (const auto& answer : answers) {
       text += fmt::format("; {}: {}", answer.name, answer.view ? "its broker is stopped" : answer.failure);
       if (!answer.view) continue;
@@ -423,6 +428,7 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
       // Who hears of no leader may not have heard of us either; its word against ours would end a cluster of two.
       if (!lists_us(list)) {
         if (answer.view->led) disagrees = answer.name;
+        if (answer.name == disagrees) end_of_disagreeing = log_end_of(*answer.view);
         ++disagreeing;
         unsure = true;
         continue;
@@ -431,8 +437,11 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
       if (answer.name == disagrees) disagrees.clear();
       agrees = answer.name;
       agreeing_discs += answer.view->ram ? 0 : 1;
+      newest_agreeing = std::max(newest_agreeing, log_end_of(*answer.view));
       now = list;
     }
+    // A member that is cut off may have missed the join. It cannot know of a removal that the other one's log lacks.
+    if (tries <= 1 && end_of_disagreeing && end_of_disagreeing <= newest_agreeing) disagrees.clear();
     // A member whose disc hangs stays behind for longer than these tries.
     if (tries <= 1 && agreeing_discs > std::max<std::size_t>(disagreeing, 1)) disagrees.clear();
     // Where members differ one is behind: with this node's join, or with its dismissal.

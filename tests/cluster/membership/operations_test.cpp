@@ -28,6 +28,7 @@ struct TestNode final : OperationsEnv {
   std::string name;
   LocalState disc;
   bool up{true}, app{false}, led{true}, joining{false};
+  std::optional<raft::LogEnd> log_end;
   int wipes{0}, quiet_starts{0};
   bool crash_before_wipe{false};
   std::vector<std::string> full_queues;
@@ -107,6 +108,7 @@ class World {
       view.cluster_id = at.disc.cluster_id;
       view.app_running = at.app;
       view.led = at.led;
+      if (at.log_end) view.copy = MetadataCopy{true, true, at.led, false, false, *at.log_end, {}};
       view.joining = at.joining;
       view.flags = flag_view(release(), at.name, {});
       view.members = at.app ? lists[at.disc.cluster_id] : at.disc.members;
@@ -518,6 +520,28 @@ TEST_F(OperationsTest, AMemberThatStaysBehindWithAJoinIsOutvoted) {
   four.operations.check_membership(keep());
   world.run();
   EXPECT_TRUE(outcome) << outcome.error().text;
+}
+
+TEST_F(OperationsTest, TheNewerLogDecidesBetweenTwoMembersThatDifferAboutThisNode) {
+  auto& one = single("rabbit@n1");
+  auto& two = single("rabbit@n2");
+  join(two, "rabbit@n1");
+  auto& list = world.lists[one.disc.cluster_id];
+  const auto without = list;
+  auto& three = single("rabbit@n3");
+  join(three, "rabbit@n1");
+  const auto with = list;
+  int answers = 0;
+  world.on_answer = [&](const std::string&) { list = ++answers % 2 == 1 ? with : without; };
+  one.log_end = raft::LogEnd{2, 8};
+  two.log_end = raft::LogEnd{2, 7};
+  three.operations.check_membership(keep());
+  world.run();
+  EXPECT_TRUE(outcome) << "the second member has missed the join";
+  two.log_end = raft::LogEnd{3, 9};
+  three.operations.check_membership(keep());
+  world.run();
+  EXPECT_EQ(identifier(), "inconsistent_cluster") << "the first member has missed the removal";
 }
 
 /// Found by the soak of members (16279): a RAM node that lagged kept the only disc node from starting.
