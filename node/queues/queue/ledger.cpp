@@ -92,17 +92,22 @@ std::vector<std::uint8_t> levels_of(const Block& block, std::span<const RecordRe
 
 }  // namespace
 
+/// The source of a transfer may send it again, and only its receipt in the log reveals that.
+bool Ledger::logs_all_of(const PublishBatch& batch) const {
+  return logs_all() || (copy_ && batch.terms && batch.terms->transfer);
+}
+
 /// What is logged and what is not cannot be in one run, unless the rest is dropped when the log is read again.
 std::size_t Ledger::one_run(const PublishBatch& batch, std::span<const RecordRef> records) const {
   const std::size_t most = std::min<std::size_t>(records.size(), Run::kMaxCount);
-  if (!copy_ || logs_all() || (batch.terms && batch.terms->limits != PublishTerms::Limits::each)) return most;
+  if (!copy_ || logs_all_of(batch) || (batch.terms && batch.terms->limits != PublishTerms::Limits::each)) return most;
   std::size_t n = 1;
   while (n < most && persistent(*batch.block, records[n]) == persistent(*batch.block, records[0])) ++n;
   return n;
 }
 
 bool Ledger::logs_any(const PublishBatch& batch, std::span<const RecordRef> records) const {
-  if (!copy_ || logs_all()) return !records.empty();
+  if (!copy_ || logs_all_of(batch)) return !records.empty();
   return std::any_of(records.begin(), records.end(),
                      [&](const RecordRef& ref) { return persistent(*batch.block, ref); });
 }
@@ -111,7 +116,7 @@ LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> re
                         const Scan& scan, std::vector<std::uint8_t> levels, std::uint64_t deliverable, const Origin& origin,
                         const codec::ReturnedMessages& counts, std::string_view keys, const codec::RecordAnnex* annex) {
   WARREN_ASSERT(!records.empty() && records.size() <= Run::kMaxCount);
-  const bool logged = log_ != nullptr && (scan.persistent.count != 0 || logs_all() || origin.incarnation == Producers::kLoad);
+  const bool logged = log_ != nullptr && (scan.persistent.count != 0 || logs_all_of(batch) || origin.incarnation == Producers::kLoad);
   Run run;
   const auto count = static_cast<std::uint32_t>(records.size());
   run.first = next_;

@@ -327,6 +327,7 @@ class Ledger {
   }
   /// A replica logs transient messages too when other members are to have them.
   bool logs_all() const { return all_logged_ || (copy_ && log_->shared()); }
+  bool logs_all_of(const PublishBatch& batch) const;
   void drop_unrecorded_runs();
   void flush_removed();
   void flush_counted();
