@@ -270,6 +270,8 @@ class Ledger {
   void overrule() { std::exchange(copy_->overruled, nullptr)(); }
   /// Stops serving the queue. Only the state of the committed records remains.
   void follow();
+  /// Lets the next leader recognise the publishes whose transient messages had no record.
+  void log_unlogged_origins();
   /// Returns the batches that were unanswered when follow() was called.
   std::vector<PublishBatchRef> take_unanswered() { return std::exchange(copy_->unanswered, {}); }
   /// Frees a bounded number of the bodies that were cached while leading. Returns false if there

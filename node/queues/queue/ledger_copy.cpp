@@ -69,6 +69,15 @@ void Ledger::follow() {
     copy_->unanswered.push_back(std::move(waiting_.front().batch));
 }
 
+/// A backlog record names these publishes too, but there is none if their messages have all left.
+void Ledger::log_unlogged_origins() {
+  if (!copy_ || runs_.has_unlogged() || !log_->takes_transfers() ||
+      !std::exchange(copy_->has_unlogged_origins, false))
+    return;
+  for (const auto& [id, refused] : repeats_.producers().publishes_as_purges())
+    append_record(codec::encode_remove(codec::Gone::purged, 0, {}, {id, refused}), {}, {});
+}
+
 /// Drops the messages that only the leader's queue had.
 void Ledger::drop_unrecorded_runs() {
   for (; !runs_.empty() && !counts(runs_.last()); runs_.pop_back())

@@ -72,6 +72,14 @@ std::optional<std::uint64_t> Producers::purged_by(const Origin& id) const {
   return last.last == id.sequence ? last.refused : 0;
 }
 
+std::vector<std::pair<Origin, std::uint64_t>> Producers::publishes_as_purges() const {
+  std::vector<std::pair<Origin, std::uint64_t>> all;
+  for (const auto& [member, taken] : taken_)
+    if (expected_.contains(member) && taken.last != 0)
+      all.emplace_back(Origin{~member, taken.incarnation, taken.last}, taken.refused);
+  return all;
+}
+
 std::string Producers::encode() const {
   std::string out(1, static_cast<char>(kVersion));
   put_varint(out, taken_.size());

@@ -12,6 +12,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace warren::broker {
 
@@ -47,6 +49,9 @@ class Producers {
   void note_purge(const Origin& id, std::uint64_t removed);
   /// The answer to a purge that has acted, or that a later purge of its node has overtaken.
   std::optional<std::uint64_t> purged_by(const Origin& id) const;
+
+  /// The last publish of each attached node, as the id and the answer that note_purge() turns back into it.
+  std::vector<std::pair<Origin, std::uint64_t>> publishes_as_purges() const;
 
   bool empty() const { return taken_.empty(); }
   std::string encode() const;

@@ -445,6 +445,7 @@ void Queue::close_delivery_window() {
     RosterKeeper(dispatcher_).enter_all();
     RosterKeeper(dispatcher_).remove_departed();
     state.window.close(state);
+    ledger_.log_unlogged_origins();
   });
 }
 

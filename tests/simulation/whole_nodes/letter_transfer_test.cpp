@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include "node/broker/alteration/alter_queue.h"
 #include "tests/simulation/whole_nodes/amqp_client.h"
 #include "tests/simulation/whole_nodes/operator.h"
 #include "tests/simulation/whole_nodes/process.h"
@@ -122,6 +123,49 @@ TEST_F(LetterTransferTest, TransientLettersOfALoneCopyWaitForATargetWithoutAMajo
     if (const auto served = broker_of(slot).queues().served(dead_))
       arrived += served->stats().ready;
   EXPECT_EQ(arrived, 50U);
+}
+
+/// The receipts are in the same records, and a source may repeat a transfer after the restart.
+TEST_F(LetterTransferTest, ALoneTargetLogsTheTransientLettersOfAReplicatedSource) {
+  admin_.apply("liveness", site_.machine(0),
+               metadata::PutPolicy{{"/", "lone", "^lone$", "queues", R"({"replicas":1})"}});
+  dead_ = declare("lone", site_.machine(2));
+  ASSERT_TRUE(site_.machine(2).app()->group().replica().core(dead_)->config().single());
+  let_messages_expire("at-most-once", 1'000, "lone");
+  const SourcePublisher publisher(site_.machine(0), 50, /*is_persistent=*/false);
+  ASSERT_TRUE(site_.run_until(5'000, [this] { return arrived_letters() == 50; }));
+  site_.run_for(1'000);
+
+  site_.machine(2).kill();
+  site_.machine(2).start();
+  site_.run_for(5'000);
+  EXPECT_EQ(arrived_letters(), 50U);
+}
+
+TEST_F(LetterTransferTest, TheNextTermOfALoneCopyRecognisesPublishesWhoseMessagesHaveLeft) {
+  admin_.apply(
+      "liveness", site_.machine(0),
+      metadata::PutPolicy{{"/", "lone", "^source$", "queues", R"({"replicas":1})", 0, true}});
+  let_messages_expire("at-most-once", 100);
+  ASSERT_TRUE(site_.run_until(30'000, [this] {
+    const raft::Core* core = first_replica().core(source_);
+    return core != nullptr && core->config().single();
+  }));
+  const SourcePublisher first(site_.machine(1), 1, /*is_persistent=*/false);
+  site_.run_for(1'000);
+  site_.network.cut_one_way(0, 1);
+  const SourcePublisher unanswered(site_.machine(1), 5, /*is_persistent=*/false);
+  site_.run_for(1'000);
+
+  const raft::Term term = first_replica().core(source_)->term();
+  broker::Alteration request{.force = true};
+  request.set.set("x-max-priority", FieldValue(std::int64_t{3}));
+  broker::alter_queue(broker_of(0), source_, request, {}, [](const auto&) {});
+  ASSERT_TRUE(site_.run_until(5'000, [&] { return first_replica().core(source_)->term() > term; }));
+  site_.run_for(6'000);  // The link forgets the answers that it has kept.
+  site_.heal();
+  site_.run_for(10'000);
+  EXPECT_EQ(broker_of(0).queues().served(source_)->stats().counters.publish, 0U);
 }
 
 /// The second machine deletes the source while it has more dead letters than it may send at once.
