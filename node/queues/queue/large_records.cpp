@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/bound.h"
 #include "base/bytes.h"
 #include "node/message/message.h"
 #include "node/queues/queue/log_codec.h"
@@ -19,6 +20,13 @@ constexpr std::uint8_t kRowVersion = 1;
 constexpr std::size_t kRecordFrontBytes = 4096;
 // Room for the largest message. Pages that are reserved but never written take no memory.
 constexpr std::size_t kLargestRecordBytes = (std::size_t{512} << 20) + kPieceBytes;
+constexpr Bound<std::size_t> kWrittenPieceBytes{"piece of a record", kPieceBytes, 256 << 10};
+
+/// With the least piece, this still exceeds each record that holds several messages.
+std::size_t unsplit_record_bytes() {
+  static_assert(raft::kMaxBodyBytes % kPieceBytes == 0);
+  return raft::kMaxBodyBytes / kPieceBytes * kWrittenPieceBytes;
+}
 
 std::string large_head_of(codec::Kind kind) {
   return {static_cast<char>(codec::kVersion), static_cast<char>(kind)};
@@ -57,23 +65,23 @@ std::vector<raft::Slice> entries_of(std::string head, std::string_view tail,
                                     const BlockRef& block) {
   std::vector<raft::Slice> entries;
   const std::size_t size = head.size() + tail.size();
+  const bool fits_one_entry = size <= unsplit_record_bytes();
   // The block is shared if the messages fill at least a quarter of it, because the queue keeps such
   // a block anyway.
-  if (block && tail.size() >= std::max(kSharedTailBytes, block->capacity() / 4) &&
-      size <= raft::kMaxBodyBytes) {
+  if (block && tail.size() >= std::max(kSharedTailBytes, block->capacity() / 4) && fits_one_entry) {
     entries.push_back(with_shared_tail(std::move(head), tail, block));
     return entries;
   }
-  if (const char* at = size <= raft::kMaxBodyBytes ? put_before(head, tail, block) : nullptr) {
+  if (const char* at = fits_one_entry ? put_before(head, tail, block) : nullptr) {
     entries.push_back({std::shared_ptr<const void>(at, [block](const void*) {}), {at, size}});
     return entries;
   }
-  if (size <= raft::kMaxBodyBytes) {
+  if (fits_one_entry) {
     entries.push_back(raft::Slice::of(std::move(head.append(tail))));
     return entries;
   }
-  for (std::size_t at = 0; at < size; at += kPieceBytes) {
-    const std::size_t end = std::min(size, at + kPieceBytes);
+  for (std::size_t at = 0; at < size; at += kWrittenPieceBytes) {
+    const std::size_t end = std::min(size, at + kWrittenPieceBytes);
     std::string piece = large_head_of(end == size ? codec::Kind::last_piece : codec::Kind::piece);
     if (end == size) put_varint(piece, entries.size());
     if (at < head.size()) piece.append(head, at, end - at);
