@@ -8,7 +8,7 @@ namespace warren {
 
 namespace {
 
-constexpr Release kRelease{"0.7.0", 1, 3, kFeatureFlags};
+constexpr Release kRelease{"0.8.0", 1, 3, kFeatureFlags};
 
 }  // namespace
 

@@ -1,7 +1,7 @@
 """Feature flags and releases side by side: CLU-25, CLU-26.
 
-0.8.0 and 0.9.0 are the same program that says it is a later release (tests/cluster/next): it knows two more
-feature flags, `written_anew` (stable) and `on_trial` (experimental); 0.9.0 no longer speaks with this one. 0.0.9 keeps
+0.9.0 and 0.10.0 are the same program that says it is a later release (tests/cluster/next): it knows two more
+feature flags, `written_anew` (stable) and `on_trial` (experimental); 0.10.0 no longer speaks with this one. 0.0.9 keeps
 durable classic queues on one node.
 """
 
@@ -12,7 +12,7 @@ from test_durable import copies, may_stop
 from test_faults import ALL, Load
 from traffic import PERSISTENT
 
-FIRST, OLD, NEXT, LATER = "0.0.9", "0.7.0", "0.8.0", "0.9.0"
+FIRST, OLD, NEXT, LATER = "0.0.9", "0.8.0", "0.9.0", "0.10.0"
 
 
 def put(bed, release, *names):

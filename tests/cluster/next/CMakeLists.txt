@@ -29,5 +29,5 @@ function(warren_release_program name protocol_min protocol_max)
 endfunction()
 
 warren_release_program(0.0.9 1 1)  # durable classic queues have one copy
-warren_release_program(0.8.0 1 4)  # speaks with this release
-warren_release_program(0.9.0 4 5)  # speaks with 0.8.0, no longer with this release
+warren_release_program(0.9.0 1 4)  # speaks with this release
+warren_release_program(0.10.0 4 5)  # speaks with 0.9.0, no longer with this release
