@@ -2,7 +2,9 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <numeric>
+#include <sstream>
 
 #include "tests/simulation/combined/run.h"
 #include "tests/simulation/standby/seeds.h"
@@ -25,12 +27,24 @@ std::string report(std::uint64_t seed, const Plan& plan, const Outcome& outcome)
   return text;
 }
 
+/// Whether the description of the plan has each of the texts in WARREN_PLAN.
+bool is_wanted(const Plan& plan) {
+  const char* const wanted = std::getenv("WARREN_PLAN");
+  std::istringstream texts(wanted != nullptr ? wanted : "");
+  const std::string description = describe(plan);
+  for (std::string text; std::getline(texts, text, ';');)
+    if (description.find(text) == std::string::npos) return false;
+  return true;
+}
+
 constexpr std::uint64_t kSeedsOfShortRun = 20, kSeedsOfFullRun = 300;
 
 void check_seeds(const std::vector<std::uint64_t>& seeds) {
   std::map<std::string, std::size_t> totals;
   const sites::SeedRun check = [&](World& world, std::uint64_t seed) {
     const Plan plan = draw_plan(world.prng);
+    if (!is_wanted(plan)) return;
+    ++totals["all runs"];
     const Outcome outcome = run_plan(world, plan);
     if (!outcome.verdict.violations.empty()) ADD_FAILURE() << report(seed, plan, outcome);
     EXPECT_FALSE(outcome.history.deliveries.empty());

@@ -55,6 +55,7 @@ void FaultInjector::set_quota(const Machine& machine) {
 }
 
 void FaultInjector::stop_node(Machine& machine) {
+  if (plan_.has_slow_stops) machine.disc.sync_time = 300'000;
   const auto end_process = [this, &machine, fault = scene_.history.faults.size() - 1] {
     scene_.history.faults[fault].given_up += machine.process->given_up();
     site_.world.after(0, [this, &machine] { scene_.sockets.kill(machine, false); });
@@ -88,11 +89,6 @@ void FaultInjector::afflict(Machine& machine, const Fault& fault) {
   }
 }
 
-void FaultInjector::hurry_clients() {
-  for (const auto& client : clients_)
-    if (client->machine() != nullptr) client->hurry();
-}
-
 void FaultInjector::begin_fault(Micros ends_at) {
   const Fault::Kind kind = pick(site_.world.prng, plan_.faults);
   const Fault fault{kind, choose_nodes(kind), {site_.world.now(), ends_at}, {}, plan_.brake};
@@ -105,7 +101,7 @@ void FaultInjector::begin_fault(Micros ends_at) {
         site_.world.prng.chance(2, 3))
       client->on_fault();
   // A mute leader still takes returns and passes their messages on, but commits none of them.
-  if (kind == Fault::Kind::muteness) hurry_clients();
+  if (kind == Fault::Kind::muteness) hurry_all(clients_);
 }
 
 void FaultInjector::play_incident() {
@@ -113,7 +109,7 @@ void FaultInjector::play_incident() {
   std::vector<Fault>& faults = scene_.history.faults;
   const std::size_t first = faults.size();
   if (world.prng.chance(1, 2)) {
-    hurry_clients();
+    hurry_all(clients_);
     world.run(world.now() +
               world.prng.between(0, pick<Micros>(world.prng, {4'000, 10'000, 30'000})));
   }
@@ -135,6 +131,7 @@ void FaultInjector::play_incident() {
       if (const Machine& machine = site_.machine(slot); fault.ends_process())
         admin.await("stop-ends", [&] { return machine.process ? machine.name + " runs on" : ""; });
   for (Machine* machine : site_.machines()) {
+    machine->disc.sync_time = plan_.sync_time;
     machine->start();
     if (whole_nodes::App* app = machine->app())
       app->loop().defer([app] {
@@ -144,8 +141,10 @@ void FaultInjector::play_incident() {
   }
   for (const Machine* machine : site_.machines())
     admin.await("node-starts", [&] { return machine->app() ? "" : machine->name + " is down"; });
-  if (std::exchange(quota_, nullptr))
+  if (std::exchange(quota_, nullptr)) {
+    site_.run_for(500);  // A node that was stalled may have sent the quota only now.
     admin.apply("liveness", site_.machine(0), metadata::PutVhost{{"/"}});
+  }
   for (Fault& fault : incident)
     if (fault.ends_process() || fault.is_quota()) fault.span.end = world.now();
 }

@@ -19,8 +19,6 @@ class FaultInjector {
 
  private:
   std::set<int> choose_nodes(Fault::Kind kind);
-  /// Makes each client that has a connection act at once.
-  void hurry_clients();
   void begin_fault(Micros ends_at);
   void set_alarm(const Machine& machine, bool is_active);
   void set_quota(const Machine& machine);

@@ -95,6 +95,18 @@ void draw_publisher_features(Prng& prng, const Flow& flow, PublisherPlan& publis
   if (publisher.uses_amqp10) publisher.priorities.front() = 0;
 }
 
+/// A queue with higher priorities refuses most alterations, so all publishers must do without them.
+void draw_lowest_priorities(Prng prng, Plan& plan) {
+  const auto is_altered = [&plan](const QueuePlan& each) {
+    return plan.queues[each.id].is_altered;
+  };
+  for (Flow& flow : plan.flows) {
+    if (std::ranges::none_of(flow.queues, is_altered) || !prng.chance(1, 3)) continue;
+    for (PublisherPlan& publisher : flow.publishers)
+      if (!publisher.uses_mqtt) publisher.priorities = {0};
+  }
+}
+
 }  // namespace
 
 void draw_backups(Prng& prng, Plan& plan) {
@@ -134,6 +146,7 @@ void draw_features(Prng& prng, Plan& plan) {
     for (PublisherPlan& publisher : flow.publishers)
       if (!publisher.uses_mqtt) draw_publisher_features(prng, flow, publisher, uses_priorities);
   }
+  draw_lowest_priorities(generator_for("lowest priorities", prng), plan);
 }
 
 }  // namespace warren::simulation::combined

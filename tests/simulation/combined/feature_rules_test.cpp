@@ -230,5 +230,29 @@ TEST_F(FeatureRulesTest, AStreamMustNotStoreTheRepetitionOfANamedPublisher) {
   EXPECT_EQ(broken(), "named-is-stored-once");
 }
 
+TEST_F(FeatureRulesTest, RetentionExplainsNoLossOfTheLastMessage) {
+  queue().type = Queue::Type::stream;
+  publish(1);
+  publish(5);
+  deliver(1, 6);
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+  queue().retention = Queue::Retention::age;
+  EXPECT_EQ(broken(), "");
+  history.deliveries.clear();
+  EXPECT_EQ(broken(), "loss-has-a-reason");
+}
+
+TEST_F(FeatureRulesTest, AConsumerTimeoutTakesBackOnlyAnOverdueDeliveryAndDoesSoInTime) {
+  queue().has_consumer_timeout = true;
+  publish(1);
+  deliver(0, 2);
+  redeliver(0, 20);
+  EXPECT_EQ(broken(), "repetition-has-a-reason");
+  history.deliveries[0].answered_at = 10 * kSecond;
+  EXPECT_EQ(broken(), "");
+  history.deliveries[0].answered_at = 15 * kSecond;
+  EXPECT_EQ(broken(), "timeout-is-kept");
+}
+
 }  // namespace
 }  // namespace warren::simulation::combined

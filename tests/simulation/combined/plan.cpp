@@ -8,6 +8,7 @@
 #include "tests/simulation/combined/access_draw.h"
 #include "tests/simulation/combined/checker/evidence.h"
 #include "tests/simulation/combined/feature_draw.h"
+#include "tests/simulation/combined/load_draw.h"
 #include "tests/simulation/combined/neutral_settings.h"
 #include "tests/simulation/combined/once_draw.h"
 #include "tests/simulation/combined/operator_draw.h"
@@ -165,6 +166,8 @@ std::string describe_queue(const Queue& queue, const QueuePlan& plan) {
     text += fmt::format(", message groups with a window of {}", queue.group_window);
   text += kLifetimes.at(static_cast<std::size_t>(queue.lifetime));
   if (queue.has_priorities) text += ", priorities";
+  if (queue.retention != Queue::Retention::none) text += ", retention";
+  if (queue.has_consumer_timeout) text += ", a consumer timeout";
   if (queue.retry_delay != 0) text += ", delayed retries";
   if (queue.deduplication_window != 0)
     text += fmt::format(", a deduplication window of {}", time_text(queue.deduplication_window));
@@ -246,6 +249,7 @@ Plan draw_plan(Prng& prng) {
     plan.full_turn = 1'000;
   draw_operators_work(prng, plan);
   draw_access(prng, plan);
+  draw_load(prng, plan);
   return plan;
 }
 
@@ -259,15 +263,26 @@ std::string describe(const Plan& plan) {
   if (plan.layout.has_ram_node) text += ", a RAM node";
   text += kBrakes.at(static_cast<std::size_t>(plan.brake));
   if (plan.full_turn != 0) text += ", long turns";
+  if (plan.sync_time != 0) text += fmt::format(", syncs of {}", time_text(plan.sync_time));
+  if (plan.idle_queues != 0) text += ", idle queues";
+  if (plan.has_slow_stops) text += ", slow stops";
+  if (plan.has_little_memory) text += ", little memory";
   if (plan.compares_copies) text += ", compared copies";
   if (plan.has_observer) text += ", an observer";
   if (plan.changes_policies) text += ", changing policies";
   if (plan.empties_a_node) text += ", an emptied node";
+  for (const Fault::Kind kind : plan.faults) text += fmt::format(", fault {}", name_of(kind));
   for (const Flow& flow : plan.flows) {
     text += fmt::format("\n  exchange '{}' {}{}", flow.exchange, flow.exchange_type,
                         kEntries.at(static_cast<std::size_t>(flow.entry)));
     if (flow.has_delay_operator) text += ", cancelled and released messages";
-    for (const PublisherPlan& publisher : flow.publishers) text += access_text(publisher.access);
+    for (const PublisherPlan& publisher : flow.publishers) {
+      text += access_text(publisher.access);
+      if (publisher.priorities.back())
+        text += fmt::format(", priority {}", *publisher.priorities.back());
+      if (publisher.burst != 0) text += fmt::format(", bursts of {}", publisher.burst);
+      if (publisher.sends_huge_messages) text += ", huge messages";
+    }
     for (const QueuePlan& queue : flow.queues) text += describe_queue(plan.queues[queue.id], queue);
   }
   return text;

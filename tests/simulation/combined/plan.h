@@ -81,6 +81,8 @@ struct PublisherPlan {
   bool sets_message_ids{false};  ///< It also repeats some confirmed messages on purpose.
   Access access{Access::amqp};
   bool is_named{false};  ///< Its stream drops the publishing ids that it repeats.
+  int burst{0};          ///< Now and then it sends this many messages at once.
+  bool sends_huge_messages{false};
 };
 
 /// An exchange with its publishers and queues.
@@ -125,6 +127,10 @@ struct Plan {
   std::uint64_t alteration_seed{0};
   std::uint64_t bounds_seed{0};  ///< 0 keeps the shipped bounds
   Micros full_turn{0};           ///< the length of a turn that leaves work for the next one
+  Micros sync_time{0};           ///< Each sync of each disc takes about this much longer.
+  int idle_queues{0};            ///< No client uses them, but they prolong the work on all queues.
+  bool has_little_memory{false};
+  bool has_slow_stops{false};  ///< The disc of a stopping node needs 0.3 s for a sync.
   metadata::CompatLevel level{metadata::CompatLevel::v3_10};
 
   const QueuePlan& plan_of(QueueId queue) const;

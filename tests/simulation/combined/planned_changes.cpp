@@ -46,7 +46,14 @@ void PlannedChanges::change_copies() {
 
 void PlannedChanges::change_limits() {
   const QueueId queue = pick(site_.world.prng, limited_queues_);
+  const bool had_limit = limits_[queue].limit != Queue::Limit::none;
+  if (lifted_for_good_.contains(queue)) return;
   limits_[queue] = pick(site_.world.prng, scene_.plan.plan_of(queue).policy_limits);
+  // A later limit would explain the loss of the messages that follow the answer to this removal.
+  if (on_policy_answered && had_limit) {
+    limits_[queue] = {};
+    lifted_for_good_.insert(queue);
+  }
   send_policy(queue);
 }
 
@@ -67,10 +74,12 @@ void PlannedChanges::send_policy(QueueId id) {
   world.trace("the operator gives {} the policy {}", queue.name,
               boost::json::serialize(definition));
   history.policy_changes.push_back({id, limits_[id], world.now()});
-  const auto record = [&world, &history, &queue,
+  const auto record = [this, &world, &history, &queue,
                        index = history.policy_changes.size() - 1](const Result<void>& result) {
     world.trace("the policy of {}: {}", queue.name, result ? "done" : result.error().text);
     if (result) history.policy_changes[index].succeeded_at = world.now();
+    if (result && on_policy_answered && scene_.phase == Phase::traffic)
+      world.after(0, [this] { on_policy_answered(); });
   };
   app->loop().defer([app, command = policy_command(queue, definition, is_operator), record] {
     app->member().apply(command, record);

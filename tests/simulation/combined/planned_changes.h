@@ -1,6 +1,8 @@
 #pragma once
 // An operator who adds and empties nodes and changes policies, without regard for the faults.
 
+#include <functional>
+
 #include "tests/simulation/combined/clients/client.h"
 
 namespace warren::simulation::combined {
@@ -17,6 +19,9 @@ class PlannedChanges {
   /// Removes the limits of all policies, so that the workers can empty the queues quickly.
   void lift_limits();
 
+  /// Runs right after the success of a policy in the traffic. It may be empty.
+  std::function<void()> on_policy_answered;
+
  private:
   void later(void (PlannedChanges::*change)());
   void change_copies();
@@ -28,6 +33,7 @@ class PlannedChanges {
   Scene& scene_;
   std::vector<QueueId> limited_queues_;
   std::map<QueueId, Limits> limits_;
+  std::set<QueueId> lifted_for_good_;
   std::map<QueueId, int> copies_;
   bool is_emptying_{false};
 };

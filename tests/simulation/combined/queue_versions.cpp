@@ -14,6 +14,13 @@ void add_limit_arguments(boost::json::object& arguments, Queue::Limit limit) {
   if (limit == delivery_count) arguments["x-delivery-limit"] = 1;
 }
 
+void add_retention_arguments(boost::json::object& arguments, Queue::Retention retention) {
+  using enum Queue::Retention;
+  if (retention != none) arguments["x-stream-max-segment-size-bytes"] = kSegmentBytes;
+  if (retention == bytes) arguments["x-max-length-bytes"] = 4 * kSegmentBytes;
+  if (retention == age) arguments["x-max-age"] = "10s";
+}
+
 /// These are the arguments whose effects the checker knows.
 boost::json::object modelled_arguments(const Plan& plan, QueueId id, int version) {
   const Queue& queue = plan.queues[id];
@@ -42,6 +49,8 @@ boost::json::object modelled_arguments(const Plan& plan, QueueId id, int version
     arguments["x-deduplication-window"] = queue.deduplication_window / 1'000;
   if (queue.lifetime == Queue::Lifetime::expiring) arguments["x-expires"] = kQueueExpiry / 1'000;
   if (version != 0) arguments["x-expires"] = 3'600'000 * version;
+  if (queue.has_consumer_timeout) arguments["x-consumer-timeout"] = kConsumerTimeout / 1'000;
+  add_retention_arguments(arguments, queue.retention);
   if (queue.has_priorities) arguments["x-max-priority"] = 9;
   // A change of the priorities makes the leader build the queue anew from its log.
   if (version >= 2 && !queue.has_message_groups) arguments["x-max-priority"] = 3;

@@ -63,6 +63,7 @@ class Run {
     if (plan_.bounds_seed != 0) site_.adjust_queues = SmallBounds::shrink;
     for (int slot = 0; slot < layout.nodes + layout.spares; ++slot)
       site_.machine(slot).processor.set_full_turn(plan_.full_turn);
+    if (plan_.has_little_memory) site_.memory_bytes = 64 << 20;
     scene_.history.full_turn = plan_.full_turn;
     for (int spare = 0; spare < layout.spares; ++spare)
       site_.machine(layout.nodes + spare).is_spare = true;
@@ -75,6 +76,7 @@ class Run {
     // The balancer would otherwise even the nodes out with these queues, which no client uses.
     for (const std::string_view queue : whole_nodes::kQueues)
       admin_.apply("liveness", site_.machine(0), metadata::DeleteQueue{"/", std::string(queue)});
+    add_idle_queues();
     whole_nodes::add_guest_user(site_);
     metadata::PutCluster level;
     level.def.choose_level(plan_.level);
@@ -86,6 +88,17 @@ class Run {
         if (const auto definition = queue_policy(plan_, id, is_operator); !definition.empty())
           admin_.apply("liveness", site_.machine(0),
                        policy_command(plan_.queues[id], definition, is_operator));
+  }
+
+  /// Their names precede those of all other queues.
+  void add_idle_queues() {
+    for (int n = 0; n < plan_.idle_queues; ++n) {
+      metadata::QueueDef def;
+      def.vhost = "/";
+      def.name = fmt::format("a{}", n);
+      def.durable = true;
+      admin_.apply("liveness", site_.machine(0), metadata::DeclareQueue{std::move(def)});
+    }
   }
 
   void add_clients() {
@@ -139,7 +152,10 @@ class Run {
   void run_traffic() {
     constexpr Micros kTrafficTime = 45 * kSecond;
     scene_.phase = Phase::traffic;
+    for (int slot = 0; slot < plan_.layout.nodes + plan_.layout.spares; ++slot)
+      site_.machine(slot).disc.sync_time = plan_.sync_time;
     changes_.emplace(site_, scene_, plan_);
+    if (plan_.idle_queues != 0) changes_->on_policy_answered = [this] { hurry_all(clients_); };
     QueueAlterer& alterer = alterer_.emplace(site_, scene_, plan_);
     for (QueueId id = 0; id < plan_.queues.size(); ++id)
       if (plan_.plan_of(id).is_backed_up) backups_.emplace_back(site_, scene_, id);

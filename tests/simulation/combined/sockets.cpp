@@ -26,6 +26,15 @@ Micros Socket::next_arrival(Micros& last) {
 }
 
 void Socket::send(std::string bytes) {
+  constexpr std::size_t kBytesAtOnce = 300'000;
+  if (bytes.size() <= kBytesAtOnce) return send_segment(std::move(bytes));
+  for (std::size_t at = 0; at < bytes.size(); at += kBytesAtOnce) {
+    last_at_node_ = next_arrival(last_at_node_) + world_.prng.between(0, 1'000);
+    send_segment(bytes.substr(at, kBytesAtOnce));
+  }
+}
+
+void Socket::send_segment(std::string bytes) {
   world_.at(next_arrival(last_at_node_), [self = shared_from_this(), bytes = std::move(bytes)] {
     self->input_ += bytes;
     self->last_data_ms_ = self->world_.now_ms();

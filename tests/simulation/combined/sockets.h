@@ -36,6 +36,7 @@ class Socket final : public broker::SessionDriver, public std::enable_shared_fro
   bool has_hung_up() const override { return has_input_ended_; }
   bool has_hung_up_in_stall() const override;
 
+  void send_segment(std::string bytes);
   Micros next_arrival(Micros& last);
   void at_node(Millis delay, void (Socket::*step)());
   void accept();

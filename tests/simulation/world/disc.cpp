@@ -56,6 +56,7 @@ void Disc::kick() {
   inflight_since_ = world_.now();
   Micros latency = world_.prng.between(200, 900);
   if (world_.prng.chance(1, 100)) latency += world_.prng.between(2'000, 20'000);
+  if (sync_time != 0) latency += world_.prng.between(sync_time / 2, sync_time * 3 / 2);
   if (world_.now() < slow_.until) latency += world_.prng.between(slow_.each / 2, slow_.each * 3 / 2);
   Micros end = std::max(world_.now() + latency, stall_until_);
   finish_at(end);

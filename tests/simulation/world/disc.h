@@ -34,6 +34,7 @@ class Disc final : public storage::Store, public storage::Committer, public stor
   Disc(World& world, StoreKind kind);
 
   bool has_read_stalls{true};  ///< One read in a hundred takes up to 50 ms longer.
+  Micros sync_time{0};         ///< Each sync takes about this much longer, which is no fault.
 
   // Store
   Result<void> write(const storage::WriteBatch& batch, storage::Durability durability) override {

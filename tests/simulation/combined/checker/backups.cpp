@@ -13,7 +13,8 @@ bool was_waiting_throughout(const Evidence& evidence, const Backup& backup, Mess
   if (!message.wants_confirm || message.publishes.size() > 1 ||
       evidence.arrival_of(message).end >= backup.span.begin)
     return false;
-  if (evidence.history.queues[backup.queue].type == Queue::Type::stream) return true;
+  if (evidence.history.queues[backup.queue].type == Queue::Type::stream)
+    return !evidence.may_pass_retention(backup.queue, message, backup.span.end);
   const Deliveries deliveries = evidence.deliveries(backup.queue, id);
   const auto was_settled = [&backup](const Delivery* delivery) {
     return delivery->answer != Delivery::Answer::requeued &&

@@ -70,6 +70,15 @@ bool Evidence::may_refuse(QueueId queue, Span span) const {
   });
 }
 
+/// A stream keeps its last segment, and only a later message begins another one.
+bool Evidence::may_pass_retention(QueueId queue, const Message& message, Micros time) const {
+  if (history.queues[queue].retention == Queue::Retention::none) return false;
+  return std::ranges::any_of(history.messages, [&](const Message& other) {
+    return &other != &message && std::ranges::count(other.queues, queue) != 0 &&
+           other.sent_at() <= time && arrival_of(other).end >= message.sent_at();
+  });
+}
+
 bool Evidence::may_be_unlogged(QueueId id, const Message& message) const {
   const Queue& queue = history.queues[id];
   if (message.is_persistent || (queue.type == Queue::Type::quorum && !queue.is_altered))
@@ -246,6 +255,9 @@ Reason Evidence::reason_for_return(const Delivery& delivery, Micros time) const 
   if (delivery.answer == Delivery::Answer::none && connection.open.end <= time + kClientLatency)
     return "unacknowledged when its connection ended";
   const Span unstored{delivery.at, std::min(time, in_flight(released_at(delivery)).end)};
+  if (history.queues[delivery.queue].has_consumer_timeout &&
+      unstored.length() + kTransit >= kConsumerTimeout)
+    return "held beyond the consumer timeout";
   for (const Fault* fault : faults_during(unstored)) {
     if (may_cost_majority(*fault, delivery.queue)) return "acknowledgement without a majority";
     if (!fault->nodes.contains(connection.node)) continue;

@@ -81,6 +81,8 @@ class Evidence {
   const std::vector<LimitPeriod>& limit_periods(QueueId queue) const { return periods_.at(queue); }
   bool may_drop(QueueId queue, Span span) const;
   bool may_refuse(QueueId queue, Span span) const;
+  /// Whether a stream can have removed the message by this time.
+  bool may_pass_retention(QueueId queue, const Message& message, Micros time) const;
   /// The reason why the delivery's message may be back in its queue at `time`.
   Reason reason_for_return(const Delivery& delivery, Micros time) const;
 

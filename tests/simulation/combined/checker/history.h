@@ -21,6 +21,9 @@ inline constexpr Micros kNever = INT64_MAX / 2;
 inline constexpr Micros kTimeToLive = 3 * kSecond;
 /// An expiring queue ends this long after its last declaration.
 inline constexpr Micros kQueueExpiry = 8 * kSecond;
+inline constexpr Micros kConsumerTimeout = 7 * kSecond;
+/// A stream with a retention keeps at least its last segment, which ends at this size.
+inline constexpr std::size_t kSegmentBytes = 5'000;
 /// The messages in a second, while a quota slows the publishers.
 inline constexpr std::int64_t kPublishRate = 2;
 
@@ -42,6 +45,7 @@ struct Queue {
   /// `length` drops the oldest message of a full queue, and `refusal` refuses the new one.
   enum class Limit : std::uint8_t { none, time_to_live, length, delivery_count, refusal };
   enum class Lifetime : std::uint8_t { permanent, auto_delete, exclusive, expiring };
+  enum class Retention : std::uint8_t { none, bytes, age };
 
   std::string name;
   Type type{Type::quorum};
@@ -57,6 +61,8 @@ struct Queue {
   Micros retry_delay{0};                   ///< A returned message waits this long.
   std::optional<QueueId> restored_into{};  ///< This queue gets the messages of one of its backups.
   Micros deduplication_window{0};
+  Retention retention{Retention::none};  ///< of a stream
+  bool has_consumer_timeout{false};
 };
 
 /// The limits that a policy or a version of the arguments gives to a queue. 0 means no limit.
@@ -100,6 +106,7 @@ struct Message {
   std::optional<CommitId> commit{};  ///< The message is a result of this commit.
   bool has_named_publisher{false};   ///< in the stream protocol
   Micros released_at{kNever};        ///< The operator may have cut its delay short from then on.
+  bool is_huge{false};               ///< Its body arrives in parts, and may need several entries.
 
   Micros sent_at() const { return publishes.front().sent_at; }
   Micros confirmed_at() const { return publishes.back().confirmed_at; }

@@ -99,6 +99,14 @@ void check_retries(const Evidence& evidence, QueueId queue, Verdict& verdict) {
   }
 }
 
+void check_timeouts(const Evidence& evidence, QueueId queue, Verdict& verdict) {
+  for (const Delivery* delivery : evidence.deliveries(queue)) {
+    const Span overdue{delivery->at + kConsumerTimeout, evidence.released_at(*delivery)};
+    if (overdue.end != kNever && evidence.longest_calm(overdue) > kLongestWait)
+      verdict.violations.emplace("timeout-is-kept", evidence.describe(queue, delivery->message));
+  }
+}
+
 }  // namespace
 
 void check_limits(const Evidence& evidence, Verdict& verdict) {
@@ -109,6 +117,7 @@ void check_limits(const Evidence& evidence, Verdict& verdict) {
     if (queue.dead_letter_queue)
       check_dead_letters(evidence, id, *queue.dead_letter_queue, verdict);
     if (queue.retry_delay != 0) check_retries(evidence, id, verdict);
+    if (queue.has_consumer_timeout) check_timeouts(evidence, id, verdict);
   }
 }
 

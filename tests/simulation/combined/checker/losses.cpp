@@ -14,6 +14,15 @@ bool is_finished(const Evidence& evidence, QueueId queue, MessageId message) {
   return target && is_finished(evidence, *target, message);
 }
 
+/// A node with little memory has no room for a huge message to wait for its queue.
+bool fills_waiting_room(const Evidence& evidence, const Fault& fault, const Message& message) {
+  return std::ranges::any_of(evidence.history.messages, [&](const Message& other) {
+    return other.is_huge && !other.wants_confirm &&
+           Span{fault.span.begin - kTransit, evidence.in_flight(message.sent_at()).end}.contains(
+               {other.sent_at(), other.sent_at()});
+  });
+}
+
 Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
   if (message.wants_confirm) return message.confirmed_at() == kNever ? "unconfirmed" : nullptr;
   const Connection& connection = evidence.history.connections[message.publishes[0].connection];
@@ -24,6 +33,9 @@ Reason lost_by_publisher(const Evidence& evidence, const Message& message) {
   for (const Fault* fault : faults) {
     if (fault->kind == Fault::Kind::alarm && connection.open.end <= fault->span.end + kTransit &&
         read_at >= fault->span.begin)
+      return "without a confirm, and its blocked publisher left";
+    if (fills_waiting_room(evidence, *fault, message) &&
+        connection.open.end <= fault->span.end + kRecovery)
       return "without a confirm, and its blocked publisher left";
     if (!fault->nodes.contains(connection.node) || fault->span.end < connection.open.begin)
       continue;
@@ -108,7 +120,8 @@ Reason lost_as_transient(const Evidence& evidence, QueueId queue, const Message&
                                   : nullptr;
 }
 
-/// A consumer with auto-ack has no prefetch limit, so it gets a message as soon as both are there.
+/// A consumer with auto-ack has no prefetch limit, so it gets a message as soon as both are there
+/// and the queue has no delivery rate.
 Reason lost_by_auto_ack(const Evidence& evidence, QueueId queue, const Message& message) {
   if (!evidence.history.queues[queue].has_auto_ack) return nullptr;
   Span on_its_way{message.sent_at(), kNever};
@@ -116,6 +129,11 @@ Reason lost_by_auto_ack(const Evidence& evidence, QueueId queue, const Message& 
   for (const Connection& connection : evidence.history.connections) {
     if (connection.consumes != queue) continue;
     const Micros served_at = evidence.in_flight(std::max(stored_at, connection.subscribed_at)).end;
+    const auto has_rate = [&](const LimitPeriod& period) {
+      return period.limits.deliveries_per_second != 0 &&
+             period.possible.overlaps({message.sent_at(), served_at});
+    };
+    if (std::ranges::any_of(evidence.limit_periods(queue), has_rate)) continue;
     if (served_at < connection.open.end) on_its_way.end = std::min(on_its_way.end, served_at);
   }
   for (const Connection& connection : evidence.history.connections)
@@ -134,10 +152,15 @@ Reason lost_by_limit(const Evidence& evidence, QueueId queue, const Message& mes
   return evidence.may_drop(queue, {arrival.begin, kNever}) ? "dropped by a limit" : nullptr;
 }
 
+Reason lost_by_retention(const Evidence& evidence, QueueId queue, const Message& message) {
+  return evidence.may_pass_retention(queue, message, kNever) ? "removed by retention" : nullptr;
+}
+
 Reason reason_for_loss(const Evidence& evidence, QueueId queue, MessageId id) {
   const Message& message = evidence.history.messages[id];
   if (const Reason reason = lost_by_publisher(evidence, message)) return reason;
-  for (const auto rule : {lost_with_topology, lost_as_transient, lost_by_auto_ack, lost_by_limit})
+  for (const auto rule :
+       {lost_with_topology, lost_as_transient, lost_by_auto_ack, lost_by_limit, lost_by_retention})
     if (const Reason reason = rule(evidence, queue, message)) return reason;
   return lost_with_temporary_queue(evidence, queue, id);
 }

@@ -16,8 +16,9 @@ bool was_surely_present(const Evidence& evidence, const Observation& seen, Messa
       std::ranges::count(message.queues, seen.queue) == 0 ||
       evidence.arrival_of(message).end >= around.begin)
     return false;
-  return evidence.history.queues[seen.queue].type == Queue::Type::stream ||
-         (deliveries.front()->at > around.end && !deliveries.front()->is_redelivered);
+  if (evidence.history.queues[seen.queue].type == Queue::Type::stream)
+    return !evidence.may_pass_retention(seen.queue, message, seen.span.end);
+  return deliveries.front()->at > around.end && !deliveries.front()->is_redelivered;
 }
 
 /// The highest number of the message's copies that the queue can have had.

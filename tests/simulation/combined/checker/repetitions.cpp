@@ -6,8 +6,21 @@
 namespace warren::simulation::combined {
 namespace {
 
+/// A queue that logs no transient messages forgets in a crash which publishes it has taken.
+bool is_sent_again_after_crash(const Evidence& evidence, QueueId queue, const Message& message) {
+  const Span arrival = evidence.arrival_of(message);
+  const auto interrupts = [&](const Fault& fault) {
+    return fault.ends_process() && fault.span.overlaps({message.sent_at(), arrival.end}) &&
+           evidence.hits_only_copy(fault, queue, {message.sent_at(), fault.span.end});
+  };
+  return !message.commit && evidence.may_be_unlogged(queue, message) &&
+         std::ranges::any_of(evidence.history.faults, interrupts);
+}
+
 Reason doubled_by_broker(const Evidence& evidence, const Delivery& delivery) {
   const Message& message = evidence.history.messages[delivery.message];
+  if (is_sent_again_after_crash(evidence, delivery.queue, message))
+    return "transient, and repeated by its node after a crash of the only copy";
   if (evidence.is_calm({message.sent_at(), delivery.at}) ||
       evidence.restored_backup(delivery.queue) ||
       is_transferred_once(evidence, delivery.queue, message))

@@ -93,6 +93,20 @@ Micros longest_free(const Evidence& evidence, const std::vector<Span>& paced, Sp
   return std::max(longest, evidence.longest_calm(span));
 }
 
+/// The time until which the queue keeps a delivered message from other workers. A commit in several
+/// pieces that a fault has interrupted keeps its jobs until the queue gives it up.
+Micros kept_until(const Evidence& evidence, const Delivery& delivery) {
+  const Micros settled_at = evidence.settled_at(delivery);
+  if (!delivery.commit) return settled_at;
+  const Commit& commit = evidence.history.commits[*delivery.commit];
+  if (commit.effect == Commit::Effect::whole || commit.settled.size() < 2 ||
+      evidence.is_calm({commit.sent_at, settled_at}))
+    return settled_at;
+  for (const Delivery* next : evidence.deliveries(delivery.queue, delivery.message))
+    if (next->at > delivery.at) return std::max(settled_at, next->at);
+  return settled_at;
+}
+
 void check_workers(const Evidence& evidence, QueueId queue, Verdict& verdict) {
   const bool has_groups = evidence.history.queues[queue].has_message_groups;
   const std::vector<IdleTime> idle = idle_times(evidence, queue);
@@ -106,7 +120,7 @@ void check_workers(const Evidence& evidence, QueueId queue, Verdict& verdict) {
     const Micros stored_at = message.wants_confirm ? message.confirmed_at() : message.sent_at();
     const Micros ready_at =
         std::max(free_at, stored_at + message.delay) + (delivery->is_redelivered ? retry_delay : 0);
-    free_at = std::max(free_at, evidence.settled_at(*delivery));
+    free_at = std::max(free_at, kept_until(evidence, *delivery));
     for (const auto& [worker, span] : idle) {
       const Micros began_at = std::min(delivery->work_began_at, evidence.released_at(*delivery));
       const bool counts_buffer = has_groups && began_at - delivery->at > kLongestWait &&

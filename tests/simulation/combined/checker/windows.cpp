@@ -51,7 +51,7 @@ bool keeps_each_copy(const Evidence& evidence, QueueId id, const Message& messag
   };
   return !message.goes_to_one_queue && !message.is_deduplicated && !queue.has_auto_ack &&
          !evidence.may_be_unlogged(id, message) && !evidence.may_drop(id, {}) &&
-         !evidence.may_be_absent(id, {}) &&
+         !evidence.may_be_absent(id, {}) && !evidence.may_pass_retention(id, message, kNever) &&
          std::ranges::none_of(evidence.history.requests, removes);
 }
 

@@ -7,6 +7,11 @@
 
 namespace warren::simulation::combined {
 
+void hurry_all(const std::vector<std::unique_ptr<Client>>& clients) {
+  for (const auto& client : clients)
+    if (client->machine() != nullptr) client->hurry();
+}
+
 Delivery::Answer draw_answer(const Scene& scene, const Queue& queue,
                              std::uint64_t jobs_per_failure) {
   using enum Delivery::Answer;
@@ -15,10 +20,16 @@ Delivery::Answer draw_answer(const Scene& scene, const Queue& queue,
   return !queue.dead_letter_queue || prng.chance(1, 3) ? requeued : rejected;
 }
 
-std::string body_of(MessageId message) {
+std::string body_of(MessageId message, bool is_huge) {
   constexpr std::size_t kLargeBodyBytes = 4'000;  // Such a body travels as a reference to a copy.
+  constexpr std::size_t kHugeBodyBytes = 1'700'000;
+  const char letter = static_cast<char>('a' + message % 26);
   std::string body = std::to_string(message);
-  if (message % 7 == 0) body.resize(kLargeBodyBytes, static_cast<char>('a' + message % 26));
+  if (message % 7 == 0) body.resize(kLargeBodyBytes, letter);
+  if (!is_huge) return body;
+  // Each part differs from the others, so that none can take the place of another.
+  for (body += letter; body.size() < kHugeBodyBytes; body.append(10'000, letter))
+    body += std::to_string(body.size());
   return body;
 }
 
@@ -34,7 +45,8 @@ amqp::BasicProperties basic_properties_of(const Flow& flow, const Message& messa
 MessageId message_of(const History& history, std::string_view body) {
   MessageId message = 0;
   std::from_chars(body.data(), body.data() + body.size(), message);
-  if (message >= history.messages.size() || body != body_of(message))
+  if (message >= history.messages.size() ||
+      body != body_of(message, history.messages[message].is_huge))
     throw Violation{"body-is-intact", fmt::format("a body begins with '{}'", body.substr(0, 40))};
   return message;
 }

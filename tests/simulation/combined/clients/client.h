@@ -84,11 +84,13 @@ class Client {
   Micros busy_until_{0};
 };
 
+/// Hurries each client that has a connection.
+void hurry_all(const std::vector<std::unique_ptr<Client>>& clients);
 /// In the traffic, a worker returns or rejects one of `jobs_per_failure` jobs.
 Delivery::Answer draw_answer(const Scene& scene, const Queue& queue,
                              std::uint64_t jobs_per_failure);
 /// The body of a message follows from its number.
-std::string body_of(MessageId message);
+std::string body_of(MessageId message, bool is_huge = false);
 /// The properties that all publishers set. The header `key` has the message's key.
 amqp::BasicProperties basic_properties_of(const Flow& flow, const Message& message);
 /// Ends the run unless the body is that of a published message.

@@ -63,8 +63,9 @@ MessageId Committer::publish(const Send& send, Message message, const std::vecto
   for (const QueueId queue : std::span(route).subspan(1))
     further_queues.emplace_back(history.queues[queue].name);
   if (!further_queues.empty()) properties.headers->set("CC", FieldValue(std::move(further_queues)));
-  send(history.queues[route.front()].name, properties, id);
+  const std::string& first_queue = history.queues[route.front()].name;
   history.messages.push_back(std::move(message));
+  send(first_queue, properties, id);
   return id;
 }
 

@@ -110,7 +110,7 @@ class PublishingDevice final : public Device {
       mqtt::put_string(body, topic_of(flow_, message.key));
       mqtt::put_number(body, packet_id, 2);
       const std::uint8_t flags = message.publishes.size() > 1 ? kQos1Flag | kDupFlag : kQos1Flag;
-      send(device_packet(PacketType::publish, flags, body + body_of(*id)));
+      send(device_packet(PacketType::publish, flags, body + body_of(*id, message.is_huge)));
     }
   }
 

@@ -136,7 +136,7 @@ class LinkPublisher final : public LinkUser {
     writer.null().null().string(key).end_fields(properties);  // The subject is the key.
     const auto headers = writer.described(kLinkApplicationProperties).begin_map();
     writer.string("key").string(key).end_map(headers);
-    writer.described(kLinkData).binary(body_of(id));
+    writer.described(kLinkData).binary(body_of(id, history_.messages[id].is_huge));
     return sections;
   }
 

@@ -5,11 +5,22 @@
 
 namespace warren::simulation::combined {
 
-void Outbox::make_message() {
+void Outbox::make_messages() {
+  Prng& prng = scene_.world.prng;
+  const bool may_burst = plan_.burst != 0 && busy_keys_.size() < plan_.keys.size();
+  if (may_burst && (std::exchange(is_burst_due_, false) || prng.chance(1, 50))) {
+    for (int n = 0; n < plan_.burst; ++n) make_message(pick(prng, plan_.keys));
+  } else if (const int key = pick(prng, plan_.keys); !busy_keys_.contains(key)) {
+    make_message(key);
+  }
+}
+
+void Outbox::make_message(int key) {
   Prng& prng = scene_.world.prng;
   Message message;
-  message.key = pick(prng, plan_.keys);
-  if (plan_.wants_confirms && !busy_keys_.insert(message.key).second) return;
+  message.key = key;
+  if (plan_.wants_confirms) busy_keys_.insert(key);
+  message.is_huge = plan_.sends_huge_messages && prng.chance(1, 30 + 2 * plan_.burst);
   for (const QueuePlan& queue : flow_.queues)
     if (std::ranges::count(queue.keys, message.key) != 0) message.queues.push_back(queue.id);
   message.goes_to_one_queue = flow_.chooses_one_queue();
@@ -38,7 +49,7 @@ std::optional<MessageId> Outbox::take_next(ConnectionId connection) {
   while (!repetitions_.empty() &&
          (repetitions_.begin()->first <= world.now() || scene_.phase != Phase::traffic))
     unsent_.insert(repetitions_.extract(repetitions_.begin()).mapped());
-  if (unsent_.empty() && scene_.phase == Phase::traffic) make_message();
+  if (unsent_.empty() && scene_.phase == Phase::traffic) make_messages();
   if (unsent_.empty()) return std::nullopt;
   const MessageId message = unsent_.extract(unsent_.begin()).value();
   if (unsent_.empty() && world.prng.chance(3, 4))
@@ -77,7 +88,7 @@ void Outbox::on_confirmed(MessageId id) {
   if (plan_.sets_message_ids && message.publishes.size() == 1 && world.prng.chance(1, 8))
     repetitions_.emplace(world.now() + pick<Micros>(world.prng, {0, 2, 6, 15}) * kSecond, id);
   else
-    busy_keys_.erase(message.key);
+    busy_keys_.erase(busy_keys_.find(message.key));
 }
 
 void Outbox::on_answer(std::uint64_t number, bool multiple, bool is_confirmed) {

@@ -1,7 +1,7 @@
 #pragma once
 // The messages of a publisher in any protocol. It repeats each message until that is confirmed,
 // and only then makes the next message of the same key. A publisher with ids also repeats some
-// confirmed messages.
+// confirmed messages. The messages of a burst do not wait for each other.
 
 #include <map>
 #include <optional>
@@ -27,14 +27,18 @@ class Outbox {
   std::uint64_t last_number() const { return last_number_; }
   void on_answer(std::uint64_t number, bool multiple, bool is_confirmed);
   void on_new_connection();
-  /// Makes the next publish due now.
-  void hurry() { next_at_ = 0; }
+  /// Makes the next publish or burst due now.
+  void hurry() {
+    next_at_ = 0;
+    is_burst_due_ = plan_.burst != 0;
+  }
   /// The time for which the oldest publish of this connection has had no answer.
   Micros longest_wait() const;
   bool is_empty() const { return busy_keys_.empty(); }
 
  private:
-  void make_message();
+  void make_messages();
+  void make_message(int key);
   void on_confirmed(MessageId id);
 
   Scene& scene_;
@@ -43,9 +47,10 @@ class Outbox {
   std::set<MessageId> unsent_;
   std::map<std::uint64_t, MessageId> unanswered_;
   std::multimap<Micros, MessageId> repetitions_;  ///< the deliberate ones, by their times
-  std::set<int> busy_keys_;
+  std::multiset<int> busy_keys_;
   std::uint64_t last_number_{0};
   Micros next_at_{0};
+  bool is_burst_due_{false};
 };
 
 }  // namespace warren::simulation::combined

@@ -54,7 +54,8 @@ class Publisher final : public AmqpClient {
 
   void publish(MessageId id) {
     amqp_->publish({0, flow_.entry_exchange(), outbox_.routing_key_of(id), false, false},
-                   amqp::encode_properties(outbox_.properties_of(id)), body_of(id), {});
+                   amqp::encode_properties(outbox_.properties_of(id)),
+                   body_of(id, history_.messages[id].is_huge), {});
   }
 
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override {

@@ -65,7 +65,7 @@ class StompUser : public FramedClient {
       headers.emplace_back(
           name, number ? std::to_string(*number) : std::string(value.as_string().value_or("")));
     }
-    tell("SEND", headers, body_of(id));
+    tell("SEND", headers, body_of(id, history_.messages[id].is_huge));
   }
   void say_goodbye() override { tell("DISCONNECT"); }
 

@@ -85,6 +85,7 @@ class Tenant final : public AmqpClient {
     method.consumer_tag = kTag;
     amqp_->call<amqp::BasicConsumeOk>(
         method, [this](const auto&) { tenure().subscribed_at = world_.now(); });
+    keeps_all_ = scene_.plan.sync_time != 0 && world_.prng.chance(1, 2);
     go_on(Step::leave, 10 * kSecond);
   }
 
@@ -116,7 +117,8 @@ class Tenant final : public AmqpClient {
   void on_delivery(const shovel::Incoming& message) override {
     if (is_channel_closing_) return;
     const std::size_t delivery = record_delivery(queue_id_, message.body, message.redelivered);
-    if (queue_.dead_letter_queue && step_ == Step::leave && world_.prng.chance(1, 4))
+    if (queue_.dead_letter_queue && step_ == Step::leave &&
+        (keeps_all_ || world_.prng.chance(1, 4)))
       return kept_.push_back({message.tag, delivery});
     amqp_->send(amqp::BasicAck{message.tag, false});
     record_answer(delivery, Delivery::Answer::acknowledged);
@@ -138,7 +140,7 @@ class Tenant final : public AmqpClient {
   Step step_{Step::declare};
   Micros next_at_{0};
   std::size_t tenure_{SIZE_MAX}, bound_{0};
-  bool has_answer_{true}, is_channel_closing_{false};
+  bool has_answer_{true}, is_channel_closing_{false}, keeps_all_{false};
   std::vector<std::pair<std::uint64_t, std::size_t>> kept_;  ///< tags, and their deliveries
 };
 

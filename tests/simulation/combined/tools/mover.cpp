@@ -170,7 +170,7 @@ class MessageMover final : public ApiUser {
   BlockRef make_record(MessageId id, Millis now) const {
     const Message& message = history_.messages[id];
     const Flow& flow = scene_.plan.flow_of(message.queues.front());
-    const std::string key = flow.routing_key(message.key), body = body_of(id);
+    const std::string key = flow.routing_key(message.key), body = body_of(id, message.is_huge);
     const std::string properties = amqp::encode_properties(basic_properties_of(flow, message));
     BlockRef block =
         Block::make(broker::record_bytes(0, key.size(), properties.size(), body.size()));
