@@ -1,5 +1,6 @@
 #include "tests/simulation/combined/backup_taker.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "tests/simulation/whole_nodes/process.h"
@@ -41,6 +42,9 @@ void BackupTaker::begin_backup() {
   backup_ = {queue_, {site_.world.now()}};
   uid_ = 0;
   request_ = {.max_bytes = pick<std::size_t>(site_.world.prng, {1'000, 10'000, 1 << 20})};
+  // The restore of many bursts in the smallest slices would outlast the run.
+  if (std::ranges::any_of(scene_.plan.flow_of(queue_).publishers, &PublisherPlan::burst))
+    request_.max_bytes = std::max<std::size_t>(request_.max_bytes, 10'000);
   slices_.clear();
 }
 

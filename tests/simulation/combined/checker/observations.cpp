@@ -39,7 +39,10 @@ std::size_t most_copies_present(const Evidence& evidence, const Observation& see
 void check_observed_messages(const Evidence& evidence, const Observation& seen, Verdict& verdict) {
   const History& history = evidence.history;
   std::size_t least = 0, most = 0;
-  bool has_upper_bound = true;
+  // A stream counts its offsets, including those that a retention has taken from under a backup.
+  const Backup* restored = evidence.restored_backup(seen.queue);
+  bool has_upper_bound =
+      restored == nullptr || history.queues[restored->queue].retention == Queue::Retention::none;
   for (MessageId id = 0; id < history.messages.size(); ++id) {
     const bool is_exact = copies_sent(evidence, seen.queue, id) == 0 ||
                           has_only_sent_copies(evidence, seen.queue, history.messages[id]);

@@ -100,7 +100,7 @@ Micros kept_until(const Evidence& evidence, const Delivery& delivery) {
   if (!delivery.commit) return settled_at;
   const Commit& commit = evidence.history.commits[*delivery.commit];
   if (commit.effect == Commit::Effect::whole || commit.settled.size() < 2 ||
-      evidence.is_calm({commit.sent_at, settled_at}))
+      evidence.is_calm({commit.sent_at, settled_at + kTransit}))
     return settled_at;
   for (const Delivery* next : evidence.deliveries(delivery.queue, delivery.message))
     if (next->at > delivery.at) return std::max(settled_at, next->at);
