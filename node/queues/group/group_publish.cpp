@@ -79,9 +79,15 @@ void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records
   std::vector<RecordRef> taken = reject_oversized(*def_, batch, records);
   if (taken.empty()) return;
   const bool bulk = is_bulk(batch);
+  // The first search for a leader is no fault, unless it may be for a node that is silent.
+  const auto has_lost_leader = [this] {
+    return served_by_ != 0 || std::ranges::any_of(def_->replicas, [this](std::uint64_t member) {
+             return host_.cluster().suspects(member);
+           });
+  };
   // A publish cannot be taken back from the link, which delivers it when the leader answers again.
   if (batch.order_guard &&
-      (serving_ ? suspects_leader() && batch.order_guard->protects(*def_) : served_by_ != 0))
+      (serving_ ? suspects_leader() && batch.order_guard->protects(*def_) : has_lost_leader()))
     outbox_.has_met_fault = true;
   const bool is_next =
       serving_ && !sending_again_ && !bulk && !has_unsent() && !outbox_.has_met_fault;

@@ -115,12 +115,13 @@ TEST_F(OutageTest, MessagesWithoutConfirmsWaitEvenAfterTheirConnectionHasClosed)
 
 class LatePublishTest : public OutageTest {
  protected:
-  void begin_with_message_groups() {
+  static FieldTable message_groups() {
     FieldTable arguments;
     arguments.set("x-group-by", FieldValue(std::string("routing-key")));
     arguments.set("x-single-active-consumer", FieldValue(true));  // take_all() uses auto-ack
-    begin(std::move(arguments));
+    return arguments;
   }
+  void begin_with_message_groups() { begin(message_groups()); }
   /// The second message is not late by itself.
   void publish_during_cut() {
     cut_off();
@@ -142,6 +143,20 @@ TEST_F(LatePublishTest, MessageGroupsGetNoLateMessageOfAPublisherThatHasLeft) {
   node(1).clients.clear();
   heal();
   EXPECT_EQ(take_all(), (Texts{"successor", "of another client"}));
+}
+
+TEST_F(LatePublishTest, ANodeThatHasNeverHeardOfTheLeaderDropsLateMessagesToo) {
+  declare(message_groups(), metadata::QueueType::classic);
+  cut_off();
+  node(1).env->suspected = {2, 3};
+  elect(2);
+  run();
+  confirms_on(client_);
+  publish_during_cut();
+  node(1).clients.clear();
+  node(1).env->suspected.clear();
+  heal();
+  EXPECT_EQ(take_all(), Texts{"successor"});
 }
 
 TEST_F(LatePublishTest, MessageGroupsGetNoMessageThatIsRefusedForOutdatedBindings) {
