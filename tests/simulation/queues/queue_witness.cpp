@@ -197,8 +197,23 @@ bool Queues::Witness::inject(const Fault& fault) {
       loss == Loss::one_way_link &&
       std::ranges::count(victims, all_.leader_of(replica::kMetadataGroup)) != 0;
   if (loss >= Loss::stop || away <= within || hides_leader) return true;
-  all_.world_.after(within, [this, victims, loss, before = all_.disturbances_] {
+  const auto check = [this, victims, loss, before = all_.disturbances_] {
     if (before == all_.disturbances_ && !all_.calm_) check_failover(victims, loss >= Loss::link);
+  };
+  const auto metadata_term = [this] {
+    raft::Term term = 0;
+    for (const auto& each : all_.hosts_)
+      if (const raft::Core* core =
+              each->up() ? each->replica->core(replica::kMetadataGroup) : nullptr)
+        term = std::max(term, core->term());
+    return term;
+  };
+  // Split votes for the metadata's leader may take that whole time.
+  const Micros extension = away > 2 * within ? within : 0;
+  all_.world_.after(within, [this, metadata_term, extension, check = std::function<void()>(check),
+                             first_term = metadata_term()] {
+    if (metadata_term() < first_term + 2) return check();
+    if (extension != 0) all_.world_.after(extension, [check = check] { check(); });
   });
   return true;
 }
