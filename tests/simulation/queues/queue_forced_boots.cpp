@@ -85,10 +85,18 @@ void Queues::ForcedBoots::await_survivors(const Hosts& survivors) {
   is_forcing_ = false;
   for (const auto& host : all_.hosts_)
     if (host->gone)
-      all_.world_.after(prng_.between(500'000, 4'000'000), [this, &host] {
-        --absent_;
-        host->begin_anew();
-      });
+      all_.world_.after(prng_.between(500'000, 4'000'000), [this, &host] { replace(*host); });
+}
+
+/// A majority of empty hosts would found a second cluster while the survivors are silent.
+void Queues::ForcedBoots::replace(Host& lost) {
+  const auto is_empty = [](const auto& host) {
+    return !host->gone && !host->machine.state_file.founded();
+  };
+  if (std::ranges::count_if(all_.hosts_, is_empty) >= kHosts / 2)
+    return all_.world_.after(100'000, [this, &lost] { replace(lost); });
+  --absent_;
+  lost.begin_anew();
 }
 
 }  // namespace warren::simulation

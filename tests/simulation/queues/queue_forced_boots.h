@@ -30,6 +30,7 @@ class Queues::ForcedBoots {
   void force(const Hosts& survivors);
   void expect_losses(Host& survivor);
   void await_survivors(const Hosts& survivors);
+  void replace(Host& lost);
 
   Queues& all_;
   Prng prng_;
