@@ -71,6 +71,13 @@ GroupQueue::Sending* GroupQueue::sending_from(std::uint64_t sequence) {
   return found == outbox_.all.end() ? nullptr : &*found;
 }
 
+/// The first search for a leader is no fault, unless it may be for a node that is silent.
+bool GroupQueue::has_lost_leader() const {
+  return served_by_ != 0 || std::ranges::any_of(def_->replicas, [this](std::uint64_t member) {
+           return host_.cluster().suspects(member);
+         });
+}
+
 void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
   if (deleted_ || records.empty()) return;
   const bool is_down = given_up_ && refuses();
@@ -79,12 +86,6 @@ void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records
   std::vector<RecordRef> taken = reject_oversized(*def_, batch, records);
   if (taken.empty()) return;
   const bool bulk = is_bulk(batch);
-  // The first search for a leader is no fault, unless it may be for a node that is silent.
-  const auto has_lost_leader = [this] {
-    return served_by_ != 0 || std::ranges::any_of(def_->replicas, [this](std::uint64_t member) {
-             return host_.cluster().suspects(member);
-           });
-  };
   // A publish cannot be taken back from the link, which delivers it when the leader answers again.
   if (batch.order_guard &&
       (serving_ ? suspects_leader() && batch.order_guard->protects(*def_) : has_lost_leader()))

@@ -143,6 +143,8 @@ bool GroupQueue::tick() {
     return false;
   }
   if (serving_) return true;
+  // A publish may have arrived before the node suspected a fault.
+  if (!outbox_.all.empty() && has_lost_leader()) outbox_.has_met_fault = true;
   if (now - std::max(since_, asked_who_leads_) >= kAskEvery && host_.waiting_queues().may_ask_idly()) {
     asked_who_leads_ = now;
     host_.ask_who_leads(def_->uid);

@@ -119,6 +119,7 @@ class GroupQueue final : public QueueProxy, private Publisher {
 
   void on_settled(PublishBatch& batch) override;
   bool drop_late_publishes();
+  bool has_lost_leader() const;
   bool suspects_leader() const { return way_.remote && host_.cluster().suspects(leader_); }
   void send(Sending& sending);
   void send_unsent();

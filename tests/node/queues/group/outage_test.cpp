@@ -159,6 +159,23 @@ TEST_F(LatePublishTest, ANodeThatHasNeverHeardOfTheLeaderDropsLateMessagesToo) {
   EXPECT_EQ(take_all(), Texts{"successor"});
 }
 
+TEST_F(LatePublishTest, AMessageFromBeforeTheSuspicionIsLateTooIfNoLeaderWasKnown) {
+  declare(message_groups(), metadata::QueueType::classic);
+  cut_off();
+  elect(2);
+  run();
+  confirms_on(client_);
+  publish(client_, "q", "old");
+  node(1).env->suspected = {2, 3};
+  pass(OrderGuard::kLateMs);
+  publish(client_on(3), "q", "successor");
+  run();
+  node(1).clients.clear();
+  node(1).env->suspected.clear();
+  heal();
+  EXPECT_EQ(take_all(), Texts{"successor"});
+}
+
 TEST_F(LatePublishTest, MessageGroupsGetNoMessageThatIsRefusedForOutdatedBindings) {
   begin_with_message_groups();
   confirms_on(client_);
