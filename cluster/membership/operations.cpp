@@ -411,7 +411,7 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
     bool both = false, unsure = false;
     std::size_t agreeing_discs = 0, disagreeing = 0;
     std::vector<metadata::MemberDef> now;
-    std::optional<raft::LogEnd> newest_agreeing, end_of_disagreeing;
+    std::optional<raft::LogEnd> newest_agreeing, newest_disagreeing;
     for (const auto& answer : answers) {
       text += fmt::format("; {}: {}", answer.name, answer.view ? "its broker is stopped" : answer.failure);
       if (!answer.view) continue;
@@ -428,7 +428,7 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
       // Who hears of no leader may not have heard of us either; its word against ours would end a cluster of two.
       if (!lists_us(list)) {
         if (answer.view->led) disagrees = answer.name;
-        if (answer.name == disagrees) end_of_disagreeing = log_end_of(*answer.view);
+        if (answer.name == disagrees) newest_disagreeing = std::max(newest_disagreeing, log_end_of(*answer.view));
         ++disagreeing;
         unsure = true;
         continue;
@@ -441,7 +441,7 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
       now = list;
     }
     // A member that is cut off may have missed the join. It cannot know of a removal that the other one's log lacks.
-    if (tries <= 1 && end_of_disagreeing && end_of_disagreeing <= newest_agreeing) disagrees.clear();
+    if (tries <= 1 && newest_disagreeing && newest_disagreeing <= newest_agreeing) disagrees.clear();
     // A member whose disc hangs stays behind for longer than these tries.
     if (tries <= 1 && agreeing_discs > std::max<std::size_t>(disagreeing, 1)) disagrees.clear();
     // Where members differ one is behind: with this node's join, or with its dismissal.

@@ -544,6 +544,27 @@ TEST_F(OperationsTest, TheNewerLogDecidesBetweenTwoMembersThatDifferAboutThisNod
   EXPECT_EQ(identifier(), "inconsistent_cluster") << "the first member has missed the removal";
 }
 
+TEST_F(OperationsTest, AnOutdatedMemberDoesNotHideTheRemovalThatTheNewestLogHolds) {
+  auto& one = single("rabbit@n1");
+  auto& two = single("rabbit@n2");
+  auto& three = single("rabbit@n3");
+  join(two, "rabbit@n1");
+  join(three, "rabbit@n1");
+  auto& list = world.lists[one.disc.cluster_id];
+  const auto without = list;
+  auto& four = single("rabbit@n4");
+  join(four, "rabbit@n1");
+  const auto with = list;
+  int answers = 0;
+  world.on_answer = [&](const std::string&) { list = ++answers % 3 == 2 ? with : without; };
+  one.log_end = raft::LogEnd{2, 9};
+  two.log_end = raft::LogEnd{2, 8};
+  three.log_end = raft::LogEnd{2, 7};
+  four.operations.check_membership(keep());
+  world.run();
+  EXPECT_EQ(identifier(), "inconsistent_cluster");
+}
+
 /// Found by the soak of members (16279): a RAM node that lagged kept the only disc node from starting.
 TEST_F(OperationsTest, CLU_11_WhoHearsOfNoLeaderForgetsNobody) {
   auto& one = single("rabbit@n1");
