@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/cluster_access/cluster_access.h"
 #include "node/control/await_leaders.h"
@@ -31,9 +32,12 @@ std::string_view raw_bytes_of(const json::object& object) {
 
 broker::ContentsHost contents_host(App& app) {
   replica::ReplicaNode& replica = app.group()->replica();
-  return {replica, app.store(),
+  return {replica,
+          app.store(),
           [&app](metadata::QueueUid uid) { return app.broker().queues().served(uid); },
-          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); }};
+          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); },
+          nullptr,
+          app.broker().catalogue().has_flag(Feature::logged_backlogs)};
 }
 
 std::uint64_t unsigned_arg(const json::object& args, std::string_view key,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/feature_list.h"
 #include "node/app/app_options.h"
 #include "node/queues/logs/copy_machine.h"
 #include "tests/simulation/turn/turn_bound.h"
@@ -53,9 +54,12 @@ App::~App() {
 
 broker::ContentsHost App::contents_host() {
   replica::ReplicaNode& replica = group().replica();
-  return {replica, machine_.disc,
+  return {replica,
+          machine_.disc,
           [this](metadata::QueueUid uid) { return broker().queues().served(uid); },
-          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); }};
+          [&replica](metadata::QueueUid uid) { return queue_logs::sound_copy(replica, uid); },
+          nullptr,
+          broker().catalogue().has_flag(Feature::logged_backlogs)};
 }
 
 void App::check_queue_faults() const {
