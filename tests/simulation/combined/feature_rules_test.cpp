@@ -242,6 +242,20 @@ TEST_F(FeatureRulesTest, RetentionExplainsNoLossOfTheLastMessage) {
   EXPECT_EQ(broken(), "loss-has-a-reason");
 }
 
+TEST_F(FeatureRulesTest, ARetentionBySizeExplainsALossOnlyAfterManyLaterBytes) {
+  queue().type = Queue::Type::stream;
+  queue().retention = Queue::Retention::bytes;
+  publish(1);
+  for (MessageId id = 1; id < 15; ++id) {
+    publish(static_cast<int>(3 * id));
+    deliver(id, static_cast<int>(3 * id + 1));
+    if (id == 3) {
+      EXPECT_EQ(broken(), "loss-has-a-reason");
+    }
+  }
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(FeatureRulesTest, AConsumerTimeoutTakesBackOnlyAnOverdueDeliveryAndDoesSoInTime) {
   queue().has_consumer_timeout = true;
   publish(1);

@@ -17,8 +17,8 @@ void add_limit_arguments(boost::json::object& arguments, Queue::Limit limit) {
 void add_retention_arguments(boost::json::object& arguments, Queue::Retention retention) {
   using enum Queue::Retention;
   if (retention != none) arguments["x-stream-max-segment-size-bytes"] = kSegmentBytes;
-  if (retention == bytes) arguments["x-max-length-bytes"] = 4 * kSegmentBytes;
-  if (retention == age) arguments["x-max-age"] = "10s";
+  if (retention == bytes) arguments["x-max-length-bytes"] = kRetainedBytes;
+  if (retention == age) arguments["x-max-age"] = fmt::format("{}s", kRetainedAge / kSecond);
 }
 
 /// These are the arguments whose effects the checker knows.

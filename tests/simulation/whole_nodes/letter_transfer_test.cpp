@@ -156,6 +156,7 @@ TEST_F(LetterTransferTest, TheNextTermOfALoneCopyRecognisesPublishesWhoseMessage
   site_.network.cut_one_way(0, 1);
   const SourcePublisher unanswered(site_.machine(1), 5, /*is_persistent=*/false);
   site_.run_for(1'000);
+  ASSERT_EQ(broker_of(0).queues().served(source_)->stats().counters.publish, 6U);
 
   const raft::Term term = first_replica().core(source_)->term();
   broker::Alteration request{.force = true};

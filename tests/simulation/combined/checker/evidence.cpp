@@ -72,11 +72,23 @@ bool Evidence::may_refuse(QueueId queue, Span span) const {
 
 /// A stream keeps its last segment, and only a later message begins another one.
 bool Evidence::may_pass_retention(QueueId queue, const Message& message, Micros time) const {
-  if (history.queues[queue].retention == Queue::Retention::none) return false;
-  return std::ranges::any_of(history.messages, [&](const Message& other) {
-    return &other != &message && std::ranges::count(other.queues, queue) != 0 &&
-           other.sent_at() <= time && arrival_of(other).end >= message.sent_at();
-  });
+  constexpr std::size_t kMostBytesBesideBody = 500;
+  const Queue::Retention retention = history.queues[queue].retention;
+  if (retention == Queue::Retention::none) return false;
+  std::size_t later_bytes = 0;
+  for (MessageId id = 0; id < history.messages.size(); ++id) {
+    const Message& other = history.messages[id];
+    if (std::ranges::count(other.queues, queue) == 0 || other.sent_at() > time ||
+        (&other == &message ? message.publishes.size() == 1
+                            : arrival_of(other).end < message.sent_at()))
+      continue;
+    const std::size_t body_bytes = id % kLargeBodyInterval == 0 ? kLargeBodyBytes : 0;
+    later_bytes += other.publishes.size() * (kMostBytesBesideBody + body_bytes);
+  }
+  if (retention == Queue::Retention::age)
+    return later_bytes != 0 && time + kTransit >= message.sent_at() + kRetainedAge;
+  // The message leaves together with the earlier part of its segment.
+  return later_bytes + kLargeBodyBytes + 2 * kSegmentBytes > kRetainedBytes;
 }
 
 bool Evidence::may_be_unlogged(QueueId id, const Message& message) const {
@@ -255,8 +267,13 @@ Reason Evidence::reason_for_return(const Delivery& delivery, Micros time) const 
   if (delivery.answer == Delivery::Answer::none && connection.open.end <= time + kClientLatency)
     return "unacknowledged when its connection ended";
   const Span unstored{delivery.at, std::min(time, in_flight(released_at(delivery)).end)};
+  const bool is_answer_delayed = std::ranges::any_of(
+      faults_during(unstored),
+      [&](const Fault* fault) { return fault->nodes.contains(connection.node); });
+  const Micros held_until =
+      is_answer_delayed ? unstored.end : std::min(time, released_at(delivery) + kTransit);
   if (history.queues[delivery.queue].has_consumer_timeout &&
-      unstored.length() + kTransit >= kConsumerTimeout)
+      held_until + kTransit >= delivery.at + kConsumerTimeout)
     return "held beyond the consumer timeout";
   for (const Fault* fault : faults_during(unstored)) {
     if (may_cost_majority(*fault, delivery.queue)) return "acknowledgement without a majority";

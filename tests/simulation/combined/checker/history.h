@@ -24,6 +24,11 @@ inline constexpr Micros kQueueExpiry = 8 * kSecond;
 inline constexpr Micros kConsumerTimeout = 7 * kSecond;
 /// A stream with a retention keeps at least its last segment, which ends at this size.
 inline constexpr std::size_t kSegmentBytes = 5'000;
+inline constexpr std::size_t kRetainedBytes = 4 * kSegmentBytes;
+inline constexpr Micros kRetainedAge = 10 * kSecond;
+/// Every seventh message has a body of this size, which travels as a reference to a copy.
+inline constexpr std::size_t kLargeBodyBytes = 4'000;
+inline constexpr std::size_t kLargeBodyInterval = 7;
 /// The messages in a second, while a quota slows the publishers.
 inline constexpr std::int64_t kPublishRate = 2;
 

@@ -16,8 +16,11 @@ bool is_finished(const Evidence& evidence, QueueId queue, MessageId message) {
 
 /// A node with little memory has no room for a huge message to wait for its queue.
 bool fills_waiting_room(const Evidence& evidence, const Fault& fault, const Message& message) {
+  const auto node_of = [&evidence](const Message& sent) {
+    return evidence.history.connections[sent.publishes.front().connection].node;
+  };
   return std::ranges::any_of(evidence.history.messages, [&](const Message& other) {
-    return other.is_huge && !other.wants_confirm &&
+    return other.is_huge && !other.wants_confirm && node_of(other) == node_of(message) &&
            Span{fault.span.begin - kTransit, evidence.in_flight(message.sent_at()).end}.contains(
                {other.sent_at(), other.sent_at()});
   });

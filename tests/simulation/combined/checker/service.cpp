@@ -96,6 +96,7 @@ Micros longest_free(const Evidence& evidence, const std::vector<Span>& paced, Sp
 /// The time until which the queue keeps a delivered message from other workers. A commit in several
 /// pieces that a fault has interrupted keeps its jobs until the queue gives it up.
 Micros kept_until(const Evidence& evidence, const Delivery& delivery) {
+  constexpr Micros kUntilGivenUp = 15 * kSecond;
   const Micros settled_at = evidence.settled_at(delivery);
   if (!delivery.commit) return settled_at;
   const Commit& commit = evidence.history.commits[*delivery.commit];
@@ -103,7 +104,10 @@ Micros kept_until(const Evidence& evidence, const Delivery& delivery) {
       evidence.is_calm({commit.sent_at, settled_at + kTransit}))
     return settled_at;
   for (const Delivery* next : evidence.deliveries(delivery.queue, delivery.message))
-    if (next->at > delivery.at) return std::max(settled_at, next->at);
+    if (next->at > delivery.at) {
+      const Span kept{settled_at, std::max(settled_at, next->at)};
+      return evidence.longest_calm(kept) <= kUntilGivenUp + kLongestWait ? kept.end : settled_at;
+    }
   return settled_at;
 }
 

@@ -21,11 +21,10 @@ Delivery::Answer draw_answer(const Scene& scene, const Queue& queue,
 }
 
 std::string body_of(MessageId message, bool is_huge) {
-  constexpr std::size_t kLargeBodyBytes = 4'000;  // Such a body travels as a reference to a copy.
   constexpr std::size_t kHugeBodyBytes = 1'700'000;
   const char letter = static_cast<char>('a' + message % 26);
   std::string body = std::to_string(message);
-  if (message % 7 == 0) body.resize(kLargeBodyBytes, letter);
+  if (message % kLargeBodyInterval == 0) body.resize(kLargeBodyBytes, letter);
   if (!is_huge) return body;
   // Each part differs from the others, so that none can take the place of another.
   for (body += letter; body.size() < kHugeBodyBytes; body.append(10'000, letter))
