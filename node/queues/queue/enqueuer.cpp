@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "node/queues/queue/once/transfer_intake.h"
+#include "node/queues/queue/publishing/run_splitter.h"
 
 namespace warren::broker {
 
@@ -105,9 +106,10 @@ LogIndex Enqueuer::append(PublishBatch& batch, std::span<const RecordRef> record
   LogIndex index = 0;
   state_.counters().publish += records.size();
   while (!records.empty()) {
-    const std::size_t n = state_.ledger.one_run(batch, records);
+    const RunSplitter splitter(batch, state_.ledger.skips_transient(batch));
+    const std::size_t n = splitter.first_run(records, Run::kMaxCount);
     const Position first = state_.ledger.next();
-    const bool last = !state_.ledger.logs_any(batch, records.subspan(n));
+    const bool last = !splitter.logs_any(records.subspan(n));
     const std::uint64_t deliverable = state_.window.room_for(state_, consumers, n);
     std::optional<codec::RecordAnnex> annex;
     if (batch.terms || indexes_) [[unlikely]]

@@ -75,10 +75,6 @@ RunExtra& extra_of(Run& run) {
   return *run.extra;
 }
 
-bool persistent(const Block& block, const RecordRef& ref) {
-  return MessageView(block.data() + ref.offset).persistent();
-}
-
 /// As the other members read them from the record.
 std::vector<std::uint8_t> levels_of(const Block& block, std::span<const RecordRef> records, bool ranked) {
   std::vector<std::uint8_t> levels;
@@ -95,21 +91,6 @@ std::vector<std::uint8_t> levels_of(const Block& block, std::span<const RecordRe
 /// The source of a transfer may send it again, and only its receipt in the log reveals that.
 bool Ledger::logs_all_of(const PublishBatch& batch) const {
   return logs_all() || (copy_ && batch.terms && batch.terms->transfer);
-}
-
-/// What is logged and what is not cannot be in one run, unless the rest is dropped when the log is read again.
-std::size_t Ledger::one_run(const PublishBatch& batch, std::span<const RecordRef> records) const {
-  const std::size_t most = std::min<std::size_t>(records.size(), Run::kMaxCount);
-  if (!copy_ || logs_all_of(batch) || (batch.terms && batch.terms->limits != PublishTerms::Limits::each)) return most;
-  std::size_t n = 1;
-  while (n < most && persistent(*batch.block, records[n]) == persistent(*batch.block, records[0])) ++n;
-  return n;
-}
-
-bool Ledger::logs_any(const PublishBatch& batch, std::span<const RecordRef> records) const {
-  if (!copy_ || logs_all_of(batch)) return !records.empty();
-  return std::any_of(records.begin(), records.end(),
-                     [&](const RecordRef& ref) { return persistent(*batch.block, ref); });
 }
 
 LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> records,

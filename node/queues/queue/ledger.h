@@ -134,11 +134,9 @@ class Ledger {
                   const Origin& origin = {}, const codec::ReturnedMessages& counts = {}, std::string_view keys = {},
                   const codec::RecordAnnex* annex = nullptr);
   Position next() const { return next_; }
-  /// The number of these records that fit into one run.
-  std::size_t one_run(const PublishBatch& batch, std::span<const RecordRef> records) const;
-  /// Whether any of the records will be logged. A batch's origin is recorded with its last logged
-  /// run.
-  bool logs_any(const PublishBatch& batch, std::span<const RecordRef> records) const;
+  /// Whether the batch's transient messages stay out of the log. Without a copy they may be logged,
+  /// because they are dropped when the log is read again.
+  bool skips_transient(const PublishBatch& batch) const { return copy_ && !logs_all_of(batch); }
   /// Ensures that no leader reuses this position, which clients may know from a former leader.
   void skip(Position known);
   /// Answers the batch when the log is durable up to `index`; with `records`, when they may be

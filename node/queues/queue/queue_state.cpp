@@ -8,6 +8,7 @@
 #include "node/queues/queue/backlog/backlog_logger.h"
 #include "node/queues/queue/keys/message_groups.h"
 #include "node/queues/queue/once/transfer_numbers.h"
+#include "node/queues/queue/publishing/run_splitter.h"
 
 namespace warren::broker {
 namespace {
@@ -158,9 +159,10 @@ LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> rec
     if (!mixed) levels.resize(levels.front() == 0 ? 0 : 1);
   }
   ready_bytes += scan.bodies.bytes;
-  const std::string keys = groups && ledger.logs_any(batch, records)
-                               ? keys_to_store(*this, *batch.block, records)
-                               : std::string();
+  const std::string keys =
+      groups && RunSplitter(batch, ledger.skips_transient(batch)).logs_any(records)
+          ? keys_to_store(*this, *batch.block, records)
+          : std::string();
   const LogIndex at = ledger.append(batch, records, scan, std::move(levels), deliverable,
                                     last ? batch.origin : Origin{}, {}, keys, annex);
   if (at != 0) {
