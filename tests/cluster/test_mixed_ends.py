@@ -110,7 +110,8 @@ def test_a_standby_of_the_previous_release_waits_for_the_flags_of_its_primary(be
     channel = bed.channel("n1", confirm=True)
     fill_stores(bed, channel)
     publish_due_messages(bed, channel, "second")
-    shows(follow(bed, "s1", ("n1",), code=None).text + str(status(bed, "s1")), "atomic_transfers|copied_routes|restore_marks")
+    shows(follow(bed, "s1", ("n1",), code=None).text + str(status(bed, "s1")),
+          "atomic_transfers|copied_routes|restore_marks")
     bed["s1"].stop()
     bed["s1"].bin = bed.bin
     bed.start("s1")
