@@ -28,7 +28,7 @@ def await_verdict(bed, level, can_lose, *kinds, user="guest"):
 @case(weight=10, **OURS)
 def test_every_user_and_the_tools_see_an_alarm_and_a_dead_node(bed):
     add_user(bed, "dev", "management", "^$")
-    queue_at(bed, "n1", "q", 1, {"x-queue-type": "quorum"})
+    queue_at(bed, "n1", "q", 0, {"x-queue-type": "quorum"})
     bed.await_copies("n1")
     await_verdict(bed, "good", 1, user="dev")
     shows(bed.ctl("n1", "verdict").text, "All is well", "can lose 1 more node")
@@ -54,7 +54,7 @@ def test_every_user_and_the_tools_see_an_alarm_and_a_dead_node(bed):
 @case(weight=10, **OURS)
 def test_a_lost_majority_first_advises_bringing_the_nodes_back(bed):
     add_user(bed, "dev", "management")
-    queue_at(bed, "n1", "q", 1, {"x-queue-type": "quorum"})
+    queue_at(bed, "n1", "q", 0, {"x-queue-type": "quorum"})
     bed.await_copies("n1")
     bed.power_off("n2", "n3")
     verdict = await_verdict(bed, "outage", 0, "no_majority", "queue_unavailable", "node_absent", user="dev")
