@@ -102,13 +102,15 @@ class Queues::Backups::Transfer {
   virtual ~Transfer() = default;
 
   QueueUid target() const { return target_.uid; }
-  bool compared_since(Micros at) const { return compared_at_ > at; }
+  bool compared_since(Micros at) const { return ended_ || compared_at_ > at; }
 
  protected:
   virtual broker::ReadRequest begin_read() = 0;
   /// Returns the load that follows a read. `exact`: the source did not change during that read.
   virtual broker::LoadRequest after_read(Host& host, broker::ReadOutcome read, bool exact) = 0;
   virtual void before_load_step(Host&) {}
+  /// Whether the manual allows this error to end the transfer.
+  virtual bool may_end_with(const Error&) const { return false; }
   /// Returns true if it has compared the whole target with the source.
   virtual bool after_load(Host& host, const broker::LoadOutcome& loaded) = 0;
 
@@ -185,9 +187,16 @@ class Queues::Backups::Transfer {
   void step_load(Host& host, const std::shared_ptr<broker::LoadJob>& job, Micros until) {
     soon(host, [this, &host, job, until] {
       before_load_step(host);
+      const raft::Core* core = host.replica->core(target_.uid);
+      if (core != nullptr && core->role() == raft::Role::leader) term_of_load_ = core->term();
       const auto stepped = job->step();
+      ended_ = !stepped && may_end_with(stepped.error());
+      if (ended_) return;
       if (!stepped) check_error(stepped.error());
       if (stepped && *stepped == ContentsStep::done) {
+        // A replaced leader lacks what its successor has loaded. A caller then tries again.
+        if (job->outcome().gap && term_of_load_ < latest_term_) return pause();
+        latest_term_ = std::max(latest_term_, term_of_load_);
         loaded_ = job->outcome().next;
         if (after_load(host, job->outcome())) compared_at_ = began_at_;
         return pause();
@@ -201,6 +210,9 @@ class Queues::Backups::Transfer {
 
   Micros began_at_{0};  ///< of the last read, if the clients had stopped by then
   Micros compared_at_{0};
+  raft::Term term_of_load_{0};  ///< of the leader that runs the current load
+  raft::Term latest_term_{0};   ///< among the leaders that have answered a load
+  bool ended_{false};
 };
 
 /// A backup that grows with its source, and its restore.
@@ -287,6 +299,11 @@ class Queues::Backups::Mirror final : public Transfer {
   }
 
   broker::LoadRequest after_read(Host& host, broker::ReadOutcome read, bool exact) override {
+    if (const raft::Core* core = host.replica->core(source_.uid)) {
+      const bool is_lone = core->config_at(core->applied_index()).second->single();
+      gained_copy_ |= was_lone_ && !is_lone;
+      was_lone_ |= is_lone;
+    }
     expected_.reset();
     if (exact && !read.more && read.live_next == 0)
       expected_ = state_of(*copy_on(host, source_.uid), is_stream());
@@ -299,6 +316,13 @@ class Queues::Backups::Mirror final : public Transfer {
     if (const auto queue = host.broker->queues().queue(target_.uid))
       if (!queue->settings().passive)
         queue->apply_settings(broker::passive_settings(queue->settings()));
+  }
+
+  /// A classic queue that gains a second copy logs its transient messages at positions that the
+  /// mirror has passed. A standby then copies the queue anew.
+  bool may_end_with(const Error& error) const override {
+    return gained_copy_ && source_.type == metadata::QueueType::classic &&
+           error.text.ends_with("its source has messages that are not here");
   }
 
   bool after_load(Host& host, const broker::LoadOutcome& loaded) override {
@@ -319,6 +343,8 @@ class Queues::Backups::Mirror final : public Transfer {
   std::string bytes_;  ///< of the slice that is being loaded
   Position next_{1};
   std::optional<CopyState> expected_;
+  bool was_lone_{source_.replicas.size() == 1};
+  bool gained_copy_{false};
 };
 
 Queues::Backups::Backups(Queues& all, std::uint64_t seed, std::vector<metadata::Command>& commands)
