@@ -199,11 +199,13 @@ void StreamLane::check_length(const OldChunks& read) {
 void StreamLane::on_read(OldChunks read) {
   if (dialect_ == StreamDialect::amqp) check_length(read);
   // After a fault, the old broker may be late with the last chunk that was copied. A new lane
-  // waits for that chunk before it concludes that the stream was shortened.
-  if (const Millis now = context_.env.steady_ms();
-      dialect_ != StreamDialect::amqp && reading_ == Reading::at_last_copied &&
+  // waits for that chunk before it concludes that the stream was shortened. The wait begins with
+  // the first answer, which an outage of the old broker may have delayed.
+  const Millis now = context_.env.steady_ms();
+  if (!first_read_at_) first_read_at_ = now;
+  if (dialect_ != StreamDialect::amqp && reading_ == Reading::at_last_copied &&
       read.chunks.empty() && merge_.stream().state.old_next > 1 &&
-      now - opened_at_ < kLastCopiedWithinMs) {
+      now - *first_read_at_ < kLastCopiedWithinMs) {
     is_waiting_ = false;
     round_at_ = now + kIdleRoundMs;
     return;

@@ -264,5 +264,10 @@ TEST(MigrationSimulation, MovingInAndBackLosesNothingAndTheAccountIsTrue) {
   run_seeds(7, 140, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
 }
 
+/// With this seed, the old broker answers a lane's first read after 3 s, and without a chunk.
+TEST(MigrationSimulation, AnOutageOfTheOldBrokerIsNotTakenForAShortenedStream) {
+  run_seed(790842639, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
+}
+
 }  // namespace
 }  // namespace warren::simulation::sites
