@@ -276,14 +276,19 @@ void Queues::Witness::replace_witness(Micros away) {
   });
 }
 
+/// A node without its store does not rejoin by itself while the other host is out of sync, and a
+/// witness that joins puts both hosts out of sync.
 void Queues::Witness::replace_data_host(Host& victim) {
-  if (victim.machine.process || victim.damaged || is_replacing_) return;
+  if (victim.machine.process || victim.damaged || is_replacing_ ||
+      !metadata::has_witness(all_.catalogue_.members()))
+    return;
   bool needed = false;
   for (const auto& [name, vhost] : all_.catalogue_.vhosts())
     vhost.each_queue([&](const metadata::QueueDef& def) {
       if (!def.still_has_copy(victim.id.value)) return;
       const Host* other = partner(victim, def.uid);
-      needed = needed || other == nullptr || all_.leader_of(def.uid) != other ||
+      needed = needed || other == nullptr || is_out(*other, victim) ||
+               all_.leader_of(def.uid) != other ||
                other->replica->core(def.uid)->config_pending() ||
                other->replica->core(def.uid)->config().voters != std::vector{other->id};
     });
