@@ -1,6 +1,7 @@
 // The end of a run: everything heals, and then everything must work again.
 #include "tests/simulation/raft/cluster.h"
 
+#include <algorithm>
 #include <set>
 
 namespace warren::simulation {
@@ -28,6 +29,7 @@ std::string Cluster::describe(const Machine& leader, GroupUid group, NodeId node
   std::string out = fmt::format(" [leader n{} term {}", leader.id.value, core.term());
   if (const raft::Progress* p = core.progress(node)) {
     out += fmt::format(" state {} match {} next {}", static_cast<int>(p->state()), p->match(), p->next());
+    out += fmt::format(" disc_ms {}", leader.replica->peers().disc_ms(node));
   }
   out += "]";
   Machine* m = by_id(node);
@@ -84,6 +86,16 @@ void Cluster::demand_progress(Millis within) {
 void Cluster::demand_reads(Millis within) {
   using Open = std::set<std::pair<GroupUid, int>>;
   auto open = std::make_shared<Open>();
+  // With prompt_commit, a leader sends lost entries again only after three of the member's longest recent syncs.
+  // A member reports a sync for up to ten seconds.
+  const Micros reported_until = world_.now() + 10'000'000;
+  const auto is_taken_for_slow = [&](const Open::value_type& read) {
+    const Machine* leader = leader_of(read.first);
+    const NodeId node = machines_[static_cast<std::size_t>(read.second)]->id;
+    const raft::Progress* progress = leader ? leader->replica->core(read.first)->progress(node) : nullptr;
+    return raft_.prompt_commit && world_.now() <= reported_until && progress && progress->inflight_count() != 0 &&
+           3 * leader->replica->peers().disc_ms(node) >= within;
+  };
   for (Micros end = world_.now() + within * 1000; world_.now() < end;) {
     // A round of its own each time: a machine may be replaced in between.
     open = std::make_shared<Open>();
@@ -107,6 +119,7 @@ void Cluster::demand_reads(Millis within) {
       world_.run(world_.now() + 20'000);
     }
     if (open->empty()) return;
+    if (std::ranges::all_of(*open, is_taken_for_slow)) end = world_.now() + within * 1000;
   }
   auto [group, slot] = *open->begin();
   Machine& m = *machines_[static_cast<std::size_t>(slot)];
