@@ -343,7 +343,8 @@ void MqttDeliveries::claim_waiting() {
 void MqttDeliveries::claim(Waiting& shared) {
   const mqtt_state::SharedMessage message{shared.origin.queue, shared.origin.position};
   mqtt_state::Change change;
-  mqtt_state::KeptDeliveries::expect_unclaimed(change, message);
+  kept_.expect_unclaimed(change, message);
+  if (shared.origin.redelivered) kept_.fence(change, message);
   if (shared.grant.qos == 2 && context_.handle.outlives()) {
     const Grant& grant = shared.grant;
     shared.origin.kept_id = free_packet_id({});
@@ -353,17 +354,27 @@ void MqttDeliveries::claim(Waiting& shared) {
                         Block::copy_of(shared.message.record())});
   }
   shared.needs = Waiting::Needs::commit;
-  context_.handle.commit(std::move(change), [this, &shared, message](const Result<void>& result) {
-    if (!result && (result.error().code != Errc::conflict || !kept_.is_claimed(message)))
-      return context_.fail(mqtt_reason_of(result.error()), result.error().text);
-    context_.session.touch();
-    shared.needs = result ? Waiting::Needs::room : Waiting::Needs::nothing_more;
-    if (result && shared.origin.kept_id == 0) return;
-    const std::uint64_t tag = shared.origin.tag;
-    shared.origin = {.kept_id = shared.origin.kept_id};
-    subscriptions_.settle(tag, false, Settle::ack);
-    kept_.end_claim(message);
-  });
+  const std::uint64_t fence = kept_.fence_revision(message);
+  context_.handle.commit(
+      std::move(change), [this, &shared, message, fence](const Result<void>& result) {
+        const bool conflicts = !result && result.error().code == Errc::conflict;
+        const bool is_taken = conflicts && kept_.is_claimed(message);
+        const bool was_fenced = conflicts && !is_taken && kept_.fence_revision(message) != fence;
+        if (!result && !is_taken && !was_fenced)
+          return context_.fail(mqtt_reason_of(result.error()), result.error().text);
+        context_.session.touch();
+        if (was_fenced) {  // This node had not yet seen what a former holder committed.
+          shared.origin.kept_id = 0;
+          shared.needs = Waiting::Needs::claim;
+          return;
+        }
+        shared.needs = result ? Waiting::Needs::room : Waiting::Needs::nothing_more;
+        if (result && shared.origin.kept_id == 0) return;
+        const std::uint64_t tag = shared.origin.tag;
+        shared.origin = {.kept_id = shared.origin.kept_id};
+        subscriptions_.settle(tag, false, Settle::ack);
+        kept_.end_claim(message);
+      });
 }
 
 PinnedBlock MqttDeliveries::pin(const BlockRef& block) const {

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "node/broker/broker.h"
+#include "node/protocols/mqtt/state/budgets.h"
 #include "node/protocols/mqtt/state/sessions.h"
 
 namespace warren::broker::mqtt_state {
@@ -12,6 +13,7 @@ namespace {
 
 constexpr std::uint8_t kKeptVersion = 1;
 constexpr std::size_t kLatestReleases = 256;
+constexpr std::uint64_t kFenceLifetimeMs = 60'000;
 
 std::string kept_prefix(std::string_view client_id) { return packets_prefix(client_id) + 'k'; }
 
@@ -40,6 +42,8 @@ std::string shared_claim_key(SharedMessage message) {
   ByteWriter(key).u64(message.position);
   return key;
 }
+
+std::string shared_fence_key(SharedMessage message) { return shared_claim_key(message) + 'f'; }
 
 /// Calls `read` with a reader behind the version of each entry whose key has the prefix.
 template <class Read>
@@ -164,8 +168,23 @@ std::vector<Released> KeptDeliveries::latest_releases() const {
 
 // ---- claims -------------------------------------------------------------------------------------
 
-void KeptDeliveries::expect_unclaimed(Change& change, SharedMessage message) {
+void KeptDeliveries::expect_unclaimed(Change& change, SharedMessage message) const {
   change.expect.emplace_back(shared_claim_key(message), 0);
+  change.expect.emplace_back(shared_fence_key(message), fence_revision(message));
+}
+
+void KeptDeliveries::fence(Change& change, SharedMessage message) const {
+  change.vhost = vhost_;
+  change.put.push_back(
+      {.key = shared_fence_key(message),
+       .revision = new_revision(broker_),
+       .due_ms = static_cast<std::uint64_t>(broker_.wall_ms()) + kFenceLifetimeMs});
+  if (!check_budget(broker_, change)) change.put.pop_back();
+}
+
+std::uint64_t KeptDeliveries::fence_revision(SharedMessage message) const {
+  const Entry* fence = find_entry(broker_, vhost_, shared_fence_key(message));
+  return fence == nullptr ? 0 : fence->revision;
 }
 
 void KeptDeliveries::claim(Change& change, SharedMessage message, std::uint32_t lifetime_s) const {

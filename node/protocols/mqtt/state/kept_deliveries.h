@@ -68,8 +68,14 @@ class KeptDeliveries {
   void keep_latest(Change& change, std::span<const Released> releases) const;
   std::vector<Released> latest_releases() const;
 
-  /// Makes the change fail with `conflict` if a session has claimed the message.
-  static void expect_unclaimed(Change& change, SharedMessage message);
+  /// Makes the change fail with `conflict` if a session has claimed the message, or if a member
+  /// fences the message before the change is committed.
+  void expect_unclaimed(Change& change, SharedMessage message) const;
+  /// Makes the claims fail that former holders of a redelivered message have proposed. A fence
+  /// expires by itself, and is left out if the state has no room for it.
+  void fence(Change& change, SharedMessage message) const;
+  /// Returns 0 if the message has no fence.
+  std::uint64_t fence_revision(SharedMessage message) const;
   /// A claim that is never ended expires after `lifetime_s`.
   void claim(Change& change, SharedMessage message, std::uint32_t lifetime_s) const;
   bool is_claimed(SharedMessage message) const;
