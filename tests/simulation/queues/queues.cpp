@@ -414,6 +414,12 @@ std::string Queues::describe(QueueUid uid) {
     const auto queue = host->up() ? host->broker->queues().queue(uid) : nullptr;
     out += fmt::format(" [n{} believes in {}", host->id.value, host->up() ? host->broker->queues().leader_of(uid) : 0);
     if (core) out += fmt::format(" term {} last {} applied {}", core->term(), core->log().last_index(), core->applied_index());
+    if (core && leader_of(uid) == nullptr) {
+      out += fmt::format(" last term {} commit {} promised {}/{} voters", core->log().last_term(), core->commit_index(),
+                         core->promised().term, core->promised().index);
+      for (const NodeId voter : core->config().voters) out += fmt::format(" n{}", voter.value);
+      for (const NodeId voter : core->config().outgoing) out += fmt::format(" (n{})", voter.value);
+    }
     if (queue) {
       out += fmt::format(" serves ready {} unacked {}", queue->stats().ready, queue->stats().unacked);
       for (const auto& consumer : queue->consumers())
@@ -427,7 +433,7 @@ std::string Queues::describe(QueueUid uid) {
 /// Why the copies of a queue do not agree yet; "" when they do.
 std::string Queues::unequal(QueueUid uid) {
   const Host* leader = leader_of(uid);
-  if (!leader) return "nobody leads";
+  if (!leader) return "nobody leads; " + describe(uid);
   const raft::Core& core = *leader->replica->core(uid);
   if (core.config_pending() || core.config().joint()) return "its members change";
   const auto machine = [uid](const Host& host) -> broker::QueueMachine& {
