@@ -28,6 +28,34 @@ bool keeps_identity(const Member& app, raft::NodeId member) {
          app.guard().once_outdated().contains(member);
 }
 
+/// Whether another member is known to have all committed entries of the group.
+bool is_complete_elsewhere(const raft::Core& core) {
+  if (core.role() != raft::Role::leader) return core.leader() != raft::kNoNode;
+  const raft::Index needed = core.effective() ? core.commit_index() : core.log().last_index();
+  return std::ranges::any_of(core.config().voters, [&](raft::NodeId voter) {
+    const raft::Progress* progress = core.progress(voter);
+    return progress != nullptr && progress->match() >= needed;
+  });
+}
+
+/// A queue whose only complete copy may be on this node, or null. Another voter that lost entries
+/// counts towards the majority before it is refilled, and cannot be elected until then.
+const metadata::QueueDef* queue_to_refill(const Member& app) {
+  const auto has_lost_entries = [&](raft::NodeId voter) {
+    return voter != app.self() &&
+           (app.guard().once_outdated().contains(voter) ||
+            app.standings().of(voter).has(membership::Reason::lost_entries));
+  };
+  for (const storage::GroupUid uid : app.replica().groups()) {
+    const raft::Core& core = *app.replica().core(uid);
+    if (!core.config().is_voter(app.self()) || is_complete_elsewhere(core) ||
+        std::ranges::none_of(core.config().voters, has_lost_entries))
+      continue;
+    if (const metadata::QueueDef* queue = app.catalogue().find_queue(uid)) return queue;
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 void start_broker_again(Host& host) {
@@ -114,6 +142,11 @@ Result<void> LostMembers::come_back_as_new() {
     return make_error(Errc::conflict, "it failed and tries again later; its log says why");
   if (auto critical = membership::rejoin_critical_text(app->table()); !critical.empty())
     return make_error(Errc::unavailable, "it waits: " + critical);
+  if (const metadata::QueueDef* queue = queue_to_refill(*app))
+    return make_error(Errc::unavailable,
+                      fmt::format("it waits: it may have the only complete copy of queue '{}' in "
+                                  "vhost '{}', because another copy has lost entries too",
+                                  queue->name, queue->vhost));
   rejoin_not_before_ = host_.now() + kAnewAgain;
   host_.log().error(
       LogArea::cluster,

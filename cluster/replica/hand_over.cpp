@@ -31,8 +31,14 @@ void HandOver::begin(storage::GroupUid uid, raft::Core& leader, const PeerTable&
     return node != leader.self() && !peers.suspected(node) && !leader.abstains(node) &&
            peers.disc_ms(node) < slow_disc_ms;
   };
-  const bool resigns =
-      insists && !leader.config_pending() && raft::has_quorum(leader.config(), can_elect);
+  // If all other voters have lost entries, none can be elected before this leader has refilled it.
+  const auto is_complete = [&](raft::NodeId node) {
+    const raft::Progress* progress = leader.progress(node);
+    return progress != nullptr && progress->match() >= leader.commit_index();
+  };
+  const bool resigns = insists && !leader.config_pending() &&
+                       raft::has_quorum(leader.config(), can_elect) &&
+                       std::ranges::any_of(leader.config().voters, is_complete);
   (void)leader.transfer(heir, disc_stalls, resigns);
 }
 

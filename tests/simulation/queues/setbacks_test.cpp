@@ -55,6 +55,12 @@ TEST(RestoredDiscTest, ThreeOrFiveNodesLoseNoConfirmedMessage) {
   run_setbacks(Scene::mixed_queues, Setback::restores, 3, "--mixed-queues --restores");
 }
 
+/// All three copies of a queue are restored in turn. The node with the only complete copy is
+/// demoted, and is told to rejoin.
+TEST(RestoredDiscTest, TheOnlyCompleteCopyRefillsTheOthers) {
+  run_setbacks(Scene::mixed_queues, Setback::restores, 1, "--mixed-queues --restores", 790842645);
+}
+
 TEST(RestoredDiscTest, TwoNodesAndAWitnessLoseNoConfirmedMessage) {
   run_setbacks(Scene::witness, Setback::restores, 2, "--witness --restores", 2, 6);
 }
