@@ -87,5 +87,10 @@ TEST(HeldQueueTest, ClientsOfEachProtocolWaitWithoutLoss) {
   run_setbacks(Scene::amqp10, Setback::holds, 1, "--amqp10 --holds");
 }
 
+/// With this seed, a member of a consumer group disconnects while its claim is delayed.
+TEST(SharedSubscriptionTest, ALateClaimGivesNoMessageToASecondMember) {
+  run_setbacks(Scene::mqtt, Setback::holds, 1, "--mqtt --holds", 790842613);
+}
+
 }  // namespace
 }  // namespace warren::simulation
