@@ -42,9 +42,8 @@ bool is_complete_elsewhere(const raft::Core& core) {
 /// counts towards the majority before it is refilled, and cannot be elected until then.
 const metadata::QueueDef* queue_to_refill(const Member& app) {
   const auto has_lost_entries = [&](raft::NodeId voter) {
-    return voter != app.self() &&
-           (app.guard().once_outdated().contains(voter) ||
-            app.standings().of(voter).has(membership::Reason::lost_entries));
+    return voter != app.self() && (app.guard().once_outdated().contains(voter) ||
+                                   app.standings().of(voter).has(membership::Reason::lost_entries));
   };
   for (const storage::GroupUid uid : app.replica().groups()) {
     const raft::Core& core = *app.replica().core(uid);
