@@ -297,6 +297,20 @@ def test_a_replaced_old_stream_is_noticed_when_a_stored_offset_lies_at_the_end_o
 
 
 @long_test
+def test_a_replaced_old_stream_is_noticed_when_the_streams_take_turns(bed):
+    create(bed.old, "s", *series("idle", 70))
+    write(bed.old, ["a", "b", "c"])
+    bed.migrate("start")
+    bed.await_moved(3)
+    bed.new.kill9()
+    bed.old.api("DELETE", "queues/%2F/s")
+    create(bed.old, "s")
+    write(bed.old, ["d"])
+    bed.new.start()
+    eq(bodies(entries(bed.new, "d")), list("abcd"))
+
+
+@long_test
 def test_a_replaced_old_stream_without_the_plugin_loses_no_message_that_was_confirmed_here(bed):
     bed.old = bed.rabbitmq("plain", plugins=("rabbitmq_management",))
     publish(bed.old, *(("", "s", body) for body in series("o", 5)))

@@ -132,7 +132,9 @@ void StreamLane::end_round() {
   progress_.error.clear();
   if (round_.is_complete) progress_.checked_at = round_.began_at;
   const bool is_settled = round_.is_complete && progress_.outgoing == 0;
-  const bool must_stay = echo_missing_since_ || merge_.has_early_echoes();
+  // The wait for the last copied chunk uses up a turn, and the next lane would only wait again.
+  const bool must_stay =
+      echo_missing_since_ || merge_.has_early_echoes() || reading_ == Reading::anew;
   has_ended_ |= yields_ && (is_settled || (now - opened_at_ > kStreamTurnMs && !must_stay));
   // A message whose echo is not awaited would get another offset here, and could be sent again.
   has_ended_ |= context_.stopping && round_.publications.empty() && !merge_.awaits_echo();
@@ -212,6 +214,7 @@ void StreamLane::on_read(OldChunks read) {
   }
   if (must_read_anew(read)) {
     old_->seek(1);
+    reading_ = Reading::anew;
     return store();
   }
   if (dialect_ == StreamDialect::amqp) round_.has_numbers = true;

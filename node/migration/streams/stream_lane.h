@@ -75,7 +75,8 @@ class StreamLane {
   StreamMerge merge_;
   std::unique_ptr<OldStream> old_;
   Round round_;
-  enum class Reading : std::uint8_t { not_yet, at_last_copied, onwards } reading_{Reading::not_yet};
+  enum class Reading : std::uint8_t { not_yet, at_last_copied, anew, onwards };
+  Reading reading_{Reading::not_yet};
   bool is_waiting_{true}, has_ended_{false}, yields_{false}, has_reached_copy_{false};
   Millis round_at_{0}, numbers_at_{0}, busy_at_{0};
   std::optional<Millis> first_read_at_, echo_missing_since_;
