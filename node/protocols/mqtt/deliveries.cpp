@@ -373,7 +373,8 @@ void MqttDeliveries::claim(Waiting& shared) {
         const std::uint64_t tag = shared.origin.tag;
         shared.origin = {.kept_id = shared.origin.kept_id};
         subscriptions_.settle(tag, false, Settle::ack);
-        kept_.end_claim(message);
+        using Claimant = mqtt_state::KeptDeliveries::Claimant;
+        kept_.end_claim(message, is_taken ? Claimant::former_holder : Claimant::this_holder);
       });
 }
 

@@ -199,9 +199,12 @@ bool KeptDeliveries::is_claimed(SharedMessage message) const {
 }
 
 /// The claim stays until the acknowledgement is durable. If that is in doubt, it expires later.
-void KeptDeliveries::end_claim(SharedMessage message) const {
+void KeptDeliveries::end_claim(SharedMessage message, Claimant claimant) const {
+  Change change{.vhost = vhost_, .erase = {shared_claim_key(message)}};
+  // This holder's fence has failed together with its own claim.
+  if (claimant == Claimant::former_holder) fence(change, message);
   const auto erase = [&broker = broker_, life = sessions_of(broker_).life(),
-                      change = Change{.vhost = vhost_, .erase = {shared_claim_key(message)}}] {
+                      change = std::move(change)] {
     if (!life.expired()) broker.apply(change, [](const Result<void>&) {});
   };
   const auto queue = broker_.queues().endpoint(message.queue);

@@ -79,8 +79,9 @@ class KeptDeliveries {
   /// A claim that is never ended expires after `lifetime_s`.
   void claim(Change& change, SharedMessage message, std::uint32_t lifetime_s) const;
   bool is_claimed(SharedMessage message) const;
+  enum class Claimant : std::uint8_t { this_holder, former_holder };
   /// Requires: the message has been acknowledged to its queue.
-  void end_claim(SharedMessage message) const;
+  void end_claim(SharedMessage message, Claimant claimant = Claimant::this_holder) const;
 
  private:
   Broker& broker_;

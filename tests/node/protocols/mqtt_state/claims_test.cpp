@@ -45,6 +45,16 @@ TEST_F(SharedClaimsTest, ALateClaimFailsAfterAMemberWithoutAStoredSessionHasTake
   EXPECT_FALSE(commits(2, late));
 }
 
+TEST_F(SharedClaimsTest, ALateClaimFailsAfterAThirdHolderHasEndedTheClaimOfTheFirst) {
+  const Change late = claim_on(2, true);
+  ASSERT_TRUE(commits(1, claim_on(1, false)));
+  ASSERT_FALSE(commits(3, claim_on(3, true)));
+  kept(3).end_claim(kMessage, KeptDeliveries::Claimant::former_holder);
+  settle();
+  ASSERT_FALSE(kept(1).is_claimed(kMessage));
+  EXPECT_FALSE(commits(2, late));
+}
+
 TEST_F(SharedClaimsTest, AFenceDoesNotKeepALaterHolderFromTheMessage) {
   ASSERT_TRUE(commits(3, check_on(3, true)));
   EXPECT_TRUE(commits(2, claim_on(2, true)));
