@@ -3,7 +3,7 @@
 //        [--store rows|disc] [--rough | --members | --queues | --damaged-queues | --planned-stops |
 //        --mixed-queues | --lone-survivor | --flipped-bits | --witness | --zones | --backups | --mqtt | --streams |
 //        --amqp10 | --devices | --all] [--restores | --forced-boots | --holds | --lost-owners |
-//        --message-groups | --ignored-keys] [--mutant N]
+//        --limping | --small-windows | --message-groups | --ignored-keys] [--mutant N]
 // With --step 6 all seeds have the same plot, with --all each seed is of the next kind.
 
 #include "cluster/raft/mutant.h"
@@ -16,16 +16,44 @@
 #include <ctime>
 #include <iterator>
 #include <map>
+#include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 
 namespace {
 
 using warren::simulation::RunOptions;
 using warren::simulation::RunResult;
+using warren::simulation::Scene;
+using warren::simulation::Setback;
 
-constexpr const char* kScenes[] = {"", " --rough", " --members", " --queues", " --damaged-queues", " --planned-stops",
-                                   " --mixed-queues", " --lone-survivor", " --flipped-bits", " --witness", " --zones",
-                                   " --backups", " --mqtt", " --streams", " --amqp10", " --devices"};
+// The flags are in the order of the enumerators, and the default has none.
+constexpr std::string_view kScenes[] = {"", "--rough", "--members", "--queues", "--damaged-queues", "--planned-stops",
+                                        "--mixed-queues", "--lone-survivor", "--flipped-bits", "--witness", "--zones",
+                                        "--backups", "--mqtt", "--streams", "--amqp10", "--devices"};
+constexpr std::string_view kSetbacks[] = {"", "--restores", "--forced-boots", "--holds", "--lost-owners", "--limping",
+                                          "--small-windows", "--message-groups", "--ignored-keys"};
+
+template <typename Enum>
+std::optional<Enum> find_flag(std::span<const std::string_view> flags, std::string_view argument) {
+  for (std::size_t i = 1; i < flags.size(); ++i) {
+    if (flags[i] == argument) return static_cast<Enum>(i);
+  }
+  return std::nullopt;
+}
+
+/// The arguments that repeat this run alone.
+std::string replay_arguments(const RunOptions& options) {
+  std::string text = fmt::format("--seed {} --count 1", options.seed);
+  for (const std::string_view flag : {kScenes[static_cast<std::size_t>(options.scene)],
+                                      kSetbacks[static_cast<std::size_t>(options.setback)]}) {
+    if (!flag.empty()) text += fmt::format(" {}", flag);
+  }
+  if (options.store == warren::simulation::StoreKind::disc) text += " --store disc";
+  if (options.chaos_ms != RunOptions{}.chaos_ms) text += fmt::format(" --chaos {}", options.chaos_ms);
+  return text;
+}
 
 double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
@@ -44,30 +72,10 @@ int main(int argc, char** argv) {
     else if (!std::strcmp(argv[i], "--seconds")) limit = static_cast<double>(number());
     else if (!std::strcmp(argv[i], "--chaos")) options.chaos_ms = static_cast<warren::Millis>(number());
     else if (!std::strcmp(argv[i], "--trace")) trace = true;
-    else if (!std::strcmp(argv[i], "--restores")) options.setback = warren::simulation::Setback::restores;
-    else if (!std::strcmp(argv[i], "--forced-boots")) options.setback = warren::simulation::Setback::forced_boots;
-    else if (!std::strcmp(argv[i], "--limping")) options.setback = warren::simulation::Setback::limping;
-    else if (!std::strcmp(argv[i], "--holds")) options.setback = warren::simulation::Setback::holds;
-    else if (!std::strcmp(argv[i], "--small-windows")) options.setback = warren::simulation::Setback::small_windows;
-    else if (!std::strcmp(argv[i], "--message-groups")) options.setback = warren::simulation::Setback::message_groups;
-    else if (!std::strcmp(argv[i], "--ignored-keys")) options.setback = warren::simulation::Setback::ignored_keys;
     else if (!std::strcmp(argv[i], "--shrink")) shrinking = true;
-    else if (!std::strcmp(argv[i], "--rough")) options.scene = warren::simulation::Scene::rough;
-    else if (!std::strcmp(argv[i], "--members")) options.scene = warren::simulation::Scene::members;
-    else if (!std::strcmp(argv[i], "--queues")) options.scene = warren::simulation::Scene::queues;
-    else if (!std::strcmp(argv[i], "--damaged-queues")) options.scene = warren::simulation::Scene::damaged_queues;
-    else if (!std::strcmp(argv[i], "--planned-stops")) options.scene = warren::simulation::Scene::planned_stops;
-    else if (!std::strcmp(argv[i], "--mixed-queues")) options.scene = warren::simulation::Scene::mixed_queues;
-    else if (!std::strcmp(argv[i], "--lone-survivor")) options.scene = warren::simulation::Scene::lone_survivor;
-    else if (!std::strcmp(argv[i], "--flipped-bits")) options.scene = warren::simulation::Scene::flipped_bits;
-    else if (!std::strcmp(argv[i], "--witness")) options.scene = warren::simulation::Scene::witness;
-    else if (!std::strcmp(argv[i], "--zones")) options.scene = warren::simulation::Scene::zones;
-    else if (!std::strcmp(argv[i], "--backups")) options.scene = warren::simulation::Scene::backups;
-    else if (!std::strcmp(argv[i], "--mqtt")) options.scene = warren::simulation::Scene::mqtt;
-    else if (!std::strcmp(argv[i], "--streams")) options.scene = warren::simulation::Scene::streams;
     else if (!std::strcmp(argv[i], "--amqp10")) options.scene = warren::simulation::Scene::amqp10;
-    else if (!std::strcmp(argv[i], "--devices")) options.scene = warren::simulation::Scene::devices;
-    else if (!std::strcmp(argv[i], "--lost-owners")) options.setback = warren::simulation::Setback::lost_owners;
+    else if (const auto scene = find_flag<Scene>(kScenes, argv[i])) options.scene = *scene;
+    else if (const auto setback = find_flag<Setback>(kSetbacks, argv[i])) options.setback = *setback;
     else if (!std::strcmp(argv[i], "--all")) all = true;
     else if (!std::strcmp(argv[i], "--store")) {
       std::string kind = i + 1 < argc ? argv[++i] : "";
@@ -124,8 +132,8 @@ int main(int argc, char** argv) {
     }
     if (!result.failed) continue;
     ++failures;
-    std::printf("seed %llu%s broke %s: %s (after %lld ms, %llu steps)\n",
-                static_cast<unsigned long long>(seed), kScenes[static_cast<std::size_t>(options.scene)], result.violation.invariant.c_str(),
+    std::printf("%s broke %s: %s (after %lld ms, %llu steps)\n", replay_arguments(options).c_str(),
+                result.violation.invariant.c_str(),
                 result.violation.text.c_str(), static_cast<long long>(result.simulated_ms),
                 static_cast<unsigned long long>(result.steps));
     if (!shrinking) continue;
