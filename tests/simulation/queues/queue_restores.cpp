@@ -44,6 +44,11 @@ bool Queues::Restores::is_survivable(const Host& victim, const replica::StoreHis
         !host->app->group().guard().may_lead_queues())
       return false;
     if (host.get() == &victim) continue;
+    // The other copies of a deleted queue are gone, so no node keeps what the victim would forget.
+    if (std::ranges::any_of(all_.truths_, [&](const auto& queue) {
+          return queue.second->is_deleted() && host->replica->core(queue.first) != nullptr;
+        }))
+      return false;
     auto theirs = replica::StoreHistory::load(host->disc);
     if (!theirs || then.contains(theirs->marks[victim.id])) return false;
   }
