@@ -74,6 +74,8 @@ void Queues::ForcedBoots::expect_losses(Host& survivor) {
 }
 
 void Queues::ForcedBoots::await_survivors(const Hosts& survivors) {
+  // An earlier fault may have planned a cut, and a survivor that does not answer would be removed.
+  all_.network_.heal();
   for (Host* survivor : survivors)
     if (!survivor->machine.process) survivor->start();
   const auto is_done = [&](const Host* host) {
