@@ -73,7 +73,6 @@ int main(int argc, char** argv) {
     else if (!std::strcmp(argv[i], "--chaos")) options.chaos_ms = static_cast<warren::Millis>(number());
     else if (!std::strcmp(argv[i], "--trace")) trace = true;
     else if (!std::strcmp(argv[i], "--shrink")) shrinking = true;
-    else if (!std::strcmp(argv[i], "--amqp10")) options.scene = warren::simulation::Scene::amqp10;
     else if (const auto scene = find_flag<Scene>(kScenes, argv[i])) options.scene = *scene;
     else if (const auto setback = find_flag<Setback>(kSetbacks, argv[i])) options.setback = *setback;
     else if (!std::strcmp(argv[i], "--all")) all = true;
