@@ -1,6 +1,7 @@
 """Dead letters are sent back between the queues of other nodes, while one of those nodes fails."""
 
 import concurrent.futures
+import os
 
 import pika
 from harness import case, check, eq, until
@@ -38,6 +39,30 @@ def test_sending_back_goes_on_after_the_failure_of_a_leader(bed, victim):
     eq((length("dead"), length("work")), (0, MANY))
     for number, (_, _, body) in zip(range(MANY), channel.consume("work", True, inactivity_timeout=30)):
         eq(body, str(number).encode())
+
+
+@case(env=PLUGIN, oracle=False, steady=False)
+def test_a_batch_that_the_next_leader_still_forwards_counts_as_sent(bed):
+    batch = 100
+    source = queue_at(bed, "n1", "dead", 0, {"x-queue-type": "quorum"})
+    target = queue_at(bed, "n2", "work", 0, {"x-queue-type": "quorum"})
+    bed.await_copies("n3")
+    for _ in range(batch):
+        source.basic_publish("", "dead", os.urandom(20_000), DIED)
+
+    def length(channel, queue):
+        return channel.queue_declare(queue, passive=True).method.message_count
+    bed.rate(1000, "n2")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        request = pool.submit(ask, bed, "n2", "POST", "queues/%2F/dead/send-back", {"all": True})
+        until(lambda: length(source, "dead") == 0, "the batch is taken", pause=0.001)
+        source.basic_publish("", "dead", "Its confirm follows the commit of the batch.")
+        bed["n1"].kill()
+        concurrent.futures.wait([request], timeout=2)
+        bed.rate(0, "n2")
+        report = request.result().json
+    eq((report["total"], report["sent"], report["kept"], report["missing"]), (batch, batch, 0, 0), report)
+    eq(length(target, "work"), batch)
 
 
 @case(env=PLUGIN, oracle=False, steady=False, table={

@@ -244,7 +244,14 @@ class LetterSending final : public LetterWork {
   bool answer(broker::Queue& queue) override {
     if (!unconfirmed_.empty() && !time_is_over()) return false;
     json::array outcomes;
-    for (std::size_t i = 0; i < at_; ++i) outcomes.emplace_back(outcome_name(outcomes_[i]));
+    for (std::size_t i = 0; i < at_; ++i) {
+      // An earlier call, perhaps to a former leader, may have committed a message that is still on
+      // its way. The caller would ask the target too early, and report the message as missing.
+      const bool is_under_way = outcomes_[i] == LetterOutcome::missing &&
+                                queue.browser().is_being_committed(positions_[i]);
+      if (is_under_way && !time_is_over()) return false;
+      outcomes.emplace_back(outcome_name(is_under_way ? LetterOutcome::unconfirmed : outcomes_[i]));
+    }
     queue.ask_settled([sink = call_.sink, outcomes](const broker::Asked<bool>& settled) {
       if (settled.error != broker::QueueError::none)
         return sink->fail(Errc::unavailable, "the queue's leader has changed");

@@ -23,6 +23,13 @@ void add_consumer(Dispatcher& dispatcher, KeyReport& key) {
     key.consumer = holder->consumer->spec;
 }
 
+bool holds_position(Dispatcher& dispatcher, HolderId id, Position p) {
+  const Holder* const holder = dispatcher.unready().holders().find(id);
+  bool there = false;
+  if (holder != nullptr) holder->held.each_in(p, p + 1, [&](const Held&) { there = true; });
+  return there;
+}
+
 }  // namespace
 
 Peeked Browser::peek(std::uint64_t n, const Show& show) {
@@ -72,12 +79,9 @@ std::vector<HeldBy> Browser::held_from(Position from, std::size_t most) const {
 }
 
 Peeked Browser::look_at_held(const HeldBy& held, const Show& show) {
-  if (dispatcher_ == nullptr) return Peeked::none;
-  const Holder* const holder = dispatcher_->unready().holders().find(held.holder);
-  bool there = false;
-  if (holder != nullptr)
-    holder->held.each_in(held.position, held.position + 1, [&](const Held&) { there = true; });
-  return there ? show_message(dispatcher_->state(), held.position, false, show) : Peeked::none;
+  if (dispatcher_ == nullptr || !holds_position(*dispatcher_, held.holder, held.position))
+    return Peeked::none;
+  return show_message(dispatcher_->state(), held.position, false, show);
 }
 
 Peeked Browser::take(HolderId holder, Position p, const Show& taken) {
@@ -107,6 +111,10 @@ bool Browser::has_received(metadata::QueueUid source, Position p) const {
   const Transfers* transfers =
       dispatcher_ == nullptr ? nullptr : dispatcher_->state().ledger.repeats().transfers();
   return transfers != nullptr && transfers->has_position(source, p);
+}
+
+bool Browser::is_being_committed(Position p) const {
+  return dispatcher_ != nullptr && holds_position(*dispatcher_, kCommitHolder, p);
 }
 
 bool Browser::report_look_ahead(LookAheadReport& report) const {

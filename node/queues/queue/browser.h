@@ -56,6 +56,8 @@ class Browser {
   void with_delay_schedule(const std::function<void(DelaySchedule&)>& use);
   /// Whether the queue has lately got the message at `p` of the queue `source`. See Transfers.
   bool has_received(metadata::QueueUid source, Position p) const;
+  /// Whether an atomic commit settles the message at `p`, and has not reached all its targets.
+  bool is_being_committed(Position p) const;
 
   // ---- message groups (keys/key_report.h)
   /// Returns false if the queue does not group its messages now.
