@@ -145,7 +145,7 @@ class LetterSending final : public LetterWork {
       outcomes_[at_] = target ? LetterOutcome::refused : LetterOutcome::no_queue;
       return true;
     }
-    if (!broker.flow().has_room()) return false;
+    if (!broker.flow().has_room() || would_overtake(target->def().uid)) return false;
     BlockRef record;
     const auto taken = queue.browser().take(holder_, position(), [&](const broker::Delivery& one) {
       const broker::MessageSource source{uid_, one.position, one.message.timestamp_ms()};
@@ -162,6 +162,16 @@ class LetterSending final : public LetterWork {
       is_atomic ? commit(target->def().uid, std::move(record))
                 : publish(*target, std::move(record));
     return taken != broker::Peeked::reading;
+  }
+
+  /// A commit for a target without a leader is logged only after the election. A commit that begins
+  /// just after the election is logged at once, so it has to wait for the earlier ones.
+  bool would_overtake(metadata::QueueUid target) {
+    if (unconfirmed_.empty()) awaited_targets_.clear();
+    if (!call_.broker().queues().leaderless().contains(target))
+      return awaited_targets_.contains(target);
+    awaited_targets_.insert(target);
+    return false;
   }
 
   /// The message leaves its queue and reaches the target in one commit.
@@ -264,6 +274,7 @@ class LetterSending final : public LetterWork {
   const broker::HolderId holder_{call_.broker().next_holder()};
   std::vector<LetterOutcome> outcomes_ = std::vector(positions_.size(), LetterOutcome::missing);
   std::set<metadata::QueueUid> refusing_;
+  std::set<metadata::QueueUid> awaited_targets_;  ///< had no leader when a message was sent
   std::map<std::size_t, broker::PublishBatchRef> unconfirmed_;
   boost::asio::steady_timer timer_{call_.node.loop().io()};
 };
