@@ -18,6 +18,9 @@ namespace {
 
 constexpr Millis kLostEvery = 10'000;   // the leader asks
 constexpr Millis kAnewAgain = 600'000;  // the retry interval after a failed rejoin
+/// A node refuses this many requests to rejoin for an outdated copy that knows no leader. The
+/// requests are counted instead of the time, because they come only while all disc nodes run.
+constexpr int kLeaderlessRefusalsMax = 3;
 
 /// Whether the member has been repaired in place, or is being so. Where queues have only two
 /// copies, emptying one would risk more than a new identity gains.
@@ -51,6 +54,21 @@ const metadata::QueueDef* queue_to_refill(const Member& app) {
         std::ranges::none_of(core.config().voters, has_lost_entries))
       continue;
     if (const metadata::QueueDef* queue = app.catalogue().find_queue(uid)) return queue;
+  }
+  return nullptr;
+}
+
+/// Whether the copy lacks entries that the comparison with the other copies has found.
+bool is_behind(const raft::Core& core) { return core.promised() > core.log().end(); }
+
+/// A queue whose copy on this node is behind, or null. Such a copy may lack a change of the voters,
+/// and so cannot tell whether the queue needs its vote.
+const metadata::QueueDef* queue_with_outdated_copy(const Member& app, bool knows_leader) {
+  for (const storage::GroupUid uid : app.replica().groups()) {
+    const raft::Core& core = *app.replica().core(uid);
+    if (!is_behind(core) || knows_leader != (core.leader() != raft::kNoNode)) continue;
+    const metadata::QueueDef* queue = app.catalogue().find_queue(uid);
+    if (queue != nullptr && queue->still_has_copy(app.self().value)) return queue;
   }
   return nullptr;
 }
@@ -132,6 +150,26 @@ void LostMembers::tick() {
            });
 }
 
+/// A copy that hears no leader for long is no member of its group, or the group has no leader even
+/// with its vote. Nothing refills such a copy, so that wait is limited.
+Result<void> LostMembers::check_refilled(const Member& app) {
+  const raft::Core* catalogue = app.metadata_core();
+  if (!app.guard().may_lead_queues() || catalogue == nullptr || is_behind(*catalogue))
+    return make_error(Errc::unavailable, "it waits until its copy of the metadata is up to date");
+  const metadata::QueueDef* queue = queue_with_outdated_copy(app, true);
+  if (queue != nullptr) {
+    leaderless_refusals_ = 0;
+  } else if (leaderless_refusals_ < kLeaderlessRefusalsMax) {
+    queue = queue_with_outdated_copy(app, false);
+    if (queue != nullptr) ++leaderless_refusals_;
+  }
+  if (queue == nullptr) return {};
+  return make_error(Errc::unavailable,
+                    fmt::format("it waits until its copy of queue '{}' in vhost '{}' is refilled, "
+                                "because that queue may need its vote",
+                                queue->name, queue->vhost));
+}
+
 Result<void> LostMembers::come_back_as_new() {
   const Member* app = host_.member();
   if (app == nullptr || !host_.operations().doing().empty() || env_.state().alone() ||
@@ -139,6 +177,7 @@ Result<void> LostMembers::come_back_as_new() {
     return make_error(Errc::conflict, "it is busy with another change");
   if (host_.now() < rejoin_not_before_)
     return make_error(Errc::conflict, "it failed and tries again later; its log says why");
+  if (auto refilled = check_refilled(*app); !refilled) return refilled;
   if (auto critical = membership::rejoin_critical_text(app->table()); !critical.empty())
     return make_error(Errc::unavailable, "it waits: " + critical);
   if (const metadata::QueueDef* queue = queue_to_refill(*app))
@@ -147,6 +186,7 @@ Result<void> LostMembers::come_back_as_new() {
                                   "vhost '{}', because another copy has lost entries too",
                                   queue->name, queue->vhost));
   rejoin_not_before_ = host_.now() + kAnewAgain;
+  leaderless_refusals_ = 0;
   host_.log().error(
       LogArea::cluster,
       "this node lost entries that it had acknowledged: its disc lost synced data, or an older "

@@ -34,12 +34,16 @@ class LostMembers {
   Result<void> come_back_as_new();
 
  private:
+  /// Errors: unavailable, while this node's copies may list outdated voters.
+  Result<void> check_refilled(const Member& app);
+
   Host& host_;
   membership::OperationsEnv& env_;
   Roster& roster_;
   const membership::SyncedMarks& marks_;
   Millis look_at_{0};
   Millis rejoin_not_before_{0};
+  int leaderless_refusals_{0};
   std::size_t turn_{0};
   std::map<std::string, std::string> said_;  ///< the outcome that was logged last, by node
   std::shared_ptr<char> alive_{std::make_shared<char>()};

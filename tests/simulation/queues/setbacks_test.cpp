@@ -61,6 +61,12 @@ TEST(RestoredDiscTest, TheOnlyCompleteCopyRefillsTheOthers) {
   run_setbacks(Scene::mixed_queues, Setback::restores, 1, "--mixed-queues --restores", 790842645);
 }
 
+/// After the time of the restored data, a third voter has handed its vote over. The restored node
+/// is told to rejoin before its copy has learnt that.
+TEST(RestoredDiscTest, ANodeKeepsItsStoreWhileAQueueNeedsItsVote) {
+  run_setbacks(Scene::zones, Setback::restores, 1, "--zones --restores", 73783530);
+}
+
 TEST(RestoredDiscTest, TwoNodesAndAWitnessLoseNoConfirmedMessage) {
   run_setbacks(Scene::witness, Setback::restores, 2, "--witness --restores", 2, 6);
 }
