@@ -64,7 +64,8 @@ def worker_killed():
     mark = MARKS / "killed"
     first = start_worker("first", "-Q", "celery.slow", "-c", "1")
     result = jobs.slow.apply_async(("killed",), queue="celery.slow")
-    wait(mark.exists, "the task has not begun")
+    # The task creates the file before it writes its line, and a kill in between would lose the line.
+    wait(lambda: mark.exists() and "begun" in mark.read_text(), "the task has not begun")
     os.killpg(first.pid, signal.SIGKILL)
     first.wait()
     start_worker("second", "-Q", "celery.slow", "-c", "1")
