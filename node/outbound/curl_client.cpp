@@ -19,7 +19,9 @@ namespace {
 constexpr std::size_t kRunningMax = 256;  // each has a socket
 constexpr std::size_t kRequestsMax = 16'384;
 constexpr long kIdleConnectionsMax = 32;
-constexpr int kPollWhileWaitingMs = 50;
+/// The longest sleep while requests run or wait. After libcurl 7.88 has read an HTTP/2 answer, it
+/// needs one more call to finish the request, and sometimes has no timer for that call.
+constexpr int kPollWhileRunningMs = 50;
 constexpr int kPollIdleMs = 60'000;
 
 Millis steady_now_ms() {
@@ -92,7 +94,7 @@ class TransferThread {
       int still_running = 0;
       curl_multi_perform(multi_, &still_running);
       if (collect_finished()) continue;
-      curl_multi_poll(multi_, nullptr, 0, waiting_.empty() ? kPollIdleMs : kPollWhileWaitingMs,
+      curl_multi_poll(multi_, nullptr, 0, running_.empty() ? kPollIdleMs : kPollWhileRunningMs,
                       nullptr);
     }
   }

@@ -4,7 +4,9 @@ test_ldap.py has this test for LDAP, tests/cluster/test_silent_connections.py fo
 Kubernetes, test_remote_definitions.py for definitions, and tests/migration/test_faults.py for a migration."""
 
 import concurrent.futures
+import signal
 import threading
+import time
 
 from auth_server import WebService
 from firewall import Firewall
@@ -28,17 +30,8 @@ def behind_firewall(env, port):
     return firewall
 
 
-@case(node="own", table=SERVICES, **OURS)
-def test_one_failed_login_ends_all_silent_connections_to_the_http_backend(env, kind):
-    # HTTP/1.1 needs a connection for each of the first logins, because they are answered together.
-    logins = 4
-    together = threading.Barrier(logins if kind is WebService else 1)
-
-    def answer(request):
-        if request.fields["username"].startswith("early"):
-            together.wait(30)
-        return "allow administrator"
-
+def with_http_backend(env, kind, answer):
+    """Returns a new node, and the firewall behind which a service of this kind checks its logins."""
     folder = env.suite.nodes.folder / env.name("backend")
     folder.mkdir()
     certify(folder, "ca", "/CN=ca")
@@ -51,6 +44,35 @@ def test_one_failed_login_ends_all_silent_connections_to_the_http_backend(env, k
     node = started(env, lambda node: web(node) + paths + (
         "auth_backends.1 = http\nauth_http.request_timeout = 5000\n"
         f"auth_http.ssl_options.cacertfile = {folder}/ca.pem\n"))
+    return node, firewall
+
+
+@case(node="own", **OURS)
+def test_a_late_http2_answer_is_not_taken_for_silence(env):
+    # libcurl sets a timer of 200 ms when it connects. The pause makes the node find the answer and the
+    # end of that timer together, which is when libcurl 7.88 sets no timer to finish the request.
+    def answer(_request):
+        node.process.send_signal(signal.SIGSTOP)
+        threading.Timer(0.4, node.process.send_signal, [signal.SIGCONT]).start()
+        time.sleep(0.05)
+        return "allow administrator"
+
+    node, _ = with_http_backend(env, Http2Service, answer)
+    eq(node.http("GET", "/api/whoami", None, "user", "password")[0], 200)
+
+
+@case(node="own", table=SERVICES, **OURS)
+def test_one_failed_login_ends_all_silent_connections_to_the_http_backend(env, kind):
+    # HTTP/1.1 needs a connection for each of the first logins, because they are answered together.
+    logins = 4
+    together = threading.Barrier(logins if kind is WebService else 1)
+
+    def answer(request):
+        if request.fields["username"].startswith("early"):
+            together.wait(30)
+        return "allow administrator"
+
+    node, firewall = with_http_backend(env, kind, answer)
 
     def log_in(user):
         return node.http("GET", "/api/whoami", None, user, "password")[0]
