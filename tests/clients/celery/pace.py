@@ -17,6 +17,8 @@ from report import case, check, end, equal  # noqa: E402
 EVENTS = pathlib.Path(os.environ["JOBS_EVENTS"])
 QUEUES = ("early", "late", "countdown", "rejected")
 app = Celery("pace", broker=f"pyamqp://guest:guest@127.0.0.1:{os.environ['AMQP_PORT']}//")
+# The worker and the cases publish on different connections, so only confirms put their tasks in order.
+app.conf.broker_transport_options = {"confirm_publish": True}
 
 
 def note(text):

@@ -169,6 +169,7 @@ def unacked_comes_back():
         queue = name("comes_back")
         channel = watcher.channel()
         channel.queue_declare(queue)
+        channel.confirm_delivery()  # Another connection asks for the message.
         channel.basic_publish("", queue, b"work")
         crashing = connection()
         method, _, _ = crashing.channel().basic_get(queue)

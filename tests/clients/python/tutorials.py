@@ -28,7 +28,8 @@ def begin(name, program, *arguments):
 
 
 def lines_of(log):
-    return log.read_text().splitlines()
+    """Returns the complete lines, because an unbuffered program writes a line in pieces."""
+    return log.read_text().split("\n")[:-1]
 
 
 def wait_lines(log, enough, seconds=20):
@@ -49,7 +50,7 @@ def run(program, *arguments):
 def work_queue():
     """S6 to S8: the idle worker gets the next task, the killed worker's task goes to the other."""
     first, first_log = begin("worker1", "worker.py")
-    run("new_task.py", "long" + "." * 50)
+    run("new_task.py", "long" + "." * 1000)  # It lasts until its worker is killed.
     wait_lines(first_log, lambda lines: len(lines) == 2)
     _, second_log = begin("worker2", "worker.py")
     run("new_task.py", "a.", "b.", "c.")
