@@ -189,6 +189,8 @@ TlsSession TlsContext::open(const PresharedKey& key) const {
   return session;
 }
 
+void omit_server_name(ssl_st* session) { SSL_set_tlsext_host_name(session, nullptr); }
+
 int tls_version_number(std::string_view name) {
   if (name == "tlsv1.3") return TLS1_3_VERSION;
   if (name == "tlsv1.2") return TLS1_2_VERSION;

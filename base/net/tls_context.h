@@ -74,6 +74,8 @@ class TlsContext {
   const TlsRole role_;
 };
 
+/// Keeps a client from sending the server's name. A verified certificate must still have it.
+void omit_server_name(ssl_st* session);
 /// Returns OpenSSL's number for a name such as "tlsv1.2", or 0 if the name is unknown.
 int tls_version_number(std::string_view name);
 /// Returns the reason for this thread's last failure in OpenSSL, and clears its errors. With

@@ -39,9 +39,21 @@ net::TlsOptions tls_settings(const shovel::Uri& uri) {
   return out;
 }
 
-std::string server_name_of(const shovel::Uri& uri) {
+/// With server_name_indication=disable, no name is sent, and the certificate must name the host.
+net::TlsSession open_link_session(const net::TlsContext& context, const shovel::Uri& uri) {
   const std::string name = uri.option("server_name_indication");
-  return name.empty() ? uri.host : name == "disable" ? std::string() : name;
+  const bool is_disabled = name == "disable";
+  net::TlsSession session = context.open(name.empty() || is_disabled ? uri.host : name);
+  if (is_disabled) net::omit_server_name(session.get());
+  return session;
+}
+
+std::string handshake_failure_text(const Error& error) {
+  if (error.text.find("certificate verify failed") == std::string::npos) return error.text;
+  return error.text +
+         "; the option cacertfile names the server's authority. In the URI of a shovel or an "
+         "upstream, server_name_indication sets the expected name, and verify=verify_none accepts "
+         "any server";
 }
 
 }  // namespace
@@ -92,10 +104,9 @@ void SocketLink::begin_tls() {
       if (!settings.verify_peer)
         self->shared_.broker.log().warning(
             LogArea::connection,
-            "{} does not check the certificate of {}: its URI has neither cacertfile nor "
-            "verify=verify_peer, or has verify=verify_none",
+            "{} does not check the certificate of {}, because of the option verify=verify_none",
             self->user_->noun(), self->uri_.shown);
-      self->tls_ = std::make_unique<TlsFilter>((*context)->open(server_name_of(self->uri_)));
+      self->tls_ = std::make_unique<TlsFilter>(open_link_session(**context, self->uri_));
       self->shake_hands({});
     };
   });
@@ -108,7 +119,8 @@ void SocketLink::shake_hands(std::string_view ciphertext) {
                             self->tls_ = std::move(step.tls);
                             self->write_some();  // includes a final TLS alert
                             if (self->user_ == nullptr) return;
-                            if (!step.result) return self->fail(step.result.error().text);
+                            if (!step.result)
+                              return self->fail(handshake_failure_text(step.result.error()));
                             if (!self->tls_->established()) return self->wait_readable();
                             self->connected();
                             if (!step.plain.empty() && self->user_ != nullptr)

@@ -104,7 +104,6 @@ Result<std::vector<shovel::Uri>> read_uris(const json::value& given,
     if (!uri) return uri.error();
     if (uri->tls && context.tls_options != nullptr)
       uri->options.insert(context.tls_options->begin(), context.tls_options->end());
-    if (uri->tls) uri->options.emplace("verify", "verify_peer");
     uris.push_back(std::move(*uri));
   }
   return uris;

@@ -112,10 +112,7 @@ Result<void> read_options(std::string_view text, Uri& uri) {
 
 }  // namespace
 
-bool Uri::verifies_peer() const {
-  const std::string verify = option("verify");
-  return tls && (verify == "verify_peer" || (verify.empty() && !option("cacertfile").empty()));
-}
+bool Uri::verifies_peer() const { return tls && option("verify") != "verify_none"; }
 
 std::string Uri::option(std::string_view name) const {
   const auto found = options.find(name);

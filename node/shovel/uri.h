@@ -21,8 +21,7 @@ struct Uri {
   std::string shown;  ///< for display: the URI without credentials and options
 
   bool is_here() const { return host.empty(); }
-  /// Whether the broker's certificate is checked: with verify_peer, or with a cacertfile and no
-  /// verify_none.
+  /// Whether the broker's certificate is checked, which only verify=verify_none prevents.
   bool verifies_peer() const;
   /// "" when it is not given.
   std::string option(std::string_view name) const;

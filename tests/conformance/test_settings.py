@@ -157,10 +157,32 @@ def test_a_shovel_verifies_its_broker_or_says_that_it_does_not(env):
     env.undo(source.stop)
     certificate(source.folder)  # cert.pem has not signed the broker's certificate
     shovels, uri = Shovels(env), f"amqps://localhost:{port}"
-    for name, options in (("open", ""), ("right", f"?cacertfile={source.folder}/ca.pem"),
+    for name, options in (("open", "?verify=verify_none"), ("right", f"?cacertfile={source.folder}/ca.pem"),
                           ("wrong", f"?cacertfile={source.folder}/cert.pem")):
         shovels.start(name, src_uri=uri + options, src_queue="a", dest_queue="b")
         env.undo(lambda name=name: env.http("DELETE", f"{shovels.path}/{name}"))
     eq(shovels.runs("open")["warning"], f"does not verify the certificate of {uri}")
     eq("warning" in shovels.runs("right"), False)
     has(until(lambda: (shovels.row("wrong") or {}).get("reason"), "a reason"), "TLS handshake failed")
+
+
+@case(oracle=False, reason="3.10 does not verify by default")
+def test_a_shovel_keeps_its_messages_from_a_server_that_it_cannot_verify(env):
+    source, port = tls_node(env, "shovel-stranger", "")
+    env.undo(source.stop)
+    shovels, trusts = Shovels(env), f"cacertfile={source.folder}/ca.pem"
+    shovels.fill("a", range(3))
+    # The certificate does not name the second address of the loopback interface.
+    unnamed = f"amqps://127.0.0.2:{port}?{trusts}&server_name_indication=disable"
+    for name, why, terms in (
+            ("plain", "certificate verify failed", {"dest_uri": f"amqps://localhost:{port}",
+                                                    "dest_queue": "b"}),
+            ("amqp10", "certificate verify failed", {"dest_uri": f"amqps://localhost:{port}",
+                                                     "dest_protocol": "amqp10", "dest_address": "/queues/b"}),
+            ("unnamed", "mismatch", {"dest_uri": unnamed, "dest_queue": "b"})):
+        shovels.start(name, src_queue="a", **terms)
+        reason = until(lambda name=name: (shovels.row(name) or {}).get("reason"), "a reason")
+        for part in (why, "cacertfile", "verify=verify_none"):
+            has(reason, part)
+        env.http("DELETE", f"{shovels.path}/{name}")
+    shovels.arrived("a", 3)

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/uri.h"
 #include "node/config/plugins.h"
@@ -13,6 +14,7 @@
 #include "node/migration/steps/tie_checks.h"
 #include "node/migration/streams/stream_plan.h"
 #include "node/queues/queue/queue_api.h"
+#include "node/shovel/uri.h"
 
 namespace warren::migration {
 
@@ -73,17 +75,36 @@ void check_queue(const ObjectName& name, const OldQueue& queue, const Capacity& 
         "has a delivery limit, and a broken connection of the migration counts as a delivery"));
 }
 
+std::vector<std::string> uris_of_bridge(const json::object& bridge) {
+  std::vector<std::string> uris;
+  for (const char* key : {"src-uri", "dest-uri", "uri"}) {
+    std::ranges::move(texts_in(bridge, key), std::back_inserter(uris));
+    uris.push_back(text_in(bridge, key));
+  }
+  return uris;
+}
+
 /// An address without a host means the broker on which the shovel runs.
 std::set<std::string> hosts_of_shovel(const json::object& shovel) {
   std::set<std::string> hosts;
-  for (const char* key : {"src-uri", "dest-uri"}) {
-    std::vector<std::string> uris = texts_in(shovel, key);
-    uris.push_back(text_in(shovel, key));
-    for (const std::string& uri : uris)
-      if (const auto parts = split_uri(uri); parts && !parts->host.empty())
-        hosts.emplace(parts->host);
-  }
+  for (const std::string& uri : uris_of_bridge(shovel))
+    if (const auto parts = split_uri(uri); parts && !parts->host.empty())
+      hosts.emplace(parts->host);
   return hosts;
+}
+
+/// Whether RabbitMQ verifies a server without being told to depends on its version and settings.
+void check_verification(const std::string& name, const json::object& bridge, Findings& findings) {
+  std::set<std::string> servers;
+  for (const std::string& text : uris_of_bridge(bridge))
+    if (const auto uri = shovel::parse_uri(text); uri && uri->tls && uri->option("verify").empty())
+      servers.insert(uri->shown);
+  for (const std::string& server : servers)
+    findings.differences.add(fmt::format(
+        "{} will verify the certificate and the name of {}, which the old broker may not do; if "
+        "that fails, its URI needs the option cacertfile, server_name_indication or "
+        "verify=verify_none",
+        name, server));
 }
 
 void check_bridges(const Estate& estate, const Source& source, Findings& findings) {
@@ -95,6 +116,8 @@ void check_bridges(const Estate& estate, const Source& source, Findings& finding
       findings.differences.add(
           name +
           " gets new upstream queues at 'finish', and this cluster keeps its own cluster name");
+    if (component == "shovel" || component == "federation-upstream")
+      check_verification(name, object_in(row, "value"), findings);
     if (component != "shovel") continue;
     for (const std::string& host : hosts_of_shovel(object_in(row, "value"))) {
       const auto is_there = [&](const std::string& url) { return split_uri(url)->host == host; };

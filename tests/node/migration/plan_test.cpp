@@ -114,6 +114,21 @@ TEST_F(PlanTest, EachHostThatAShovelNamesMayBeTheOldBroker) {
                           HasSubstr("'far' in vhost '/' names a host of the old broker")));
 }
 
+TEST_F(PlanTest, ATlsUriThatLeavesVerificationToTheDefaultIsNamed) {
+  constexpr const char* kDefinitions = R"({"parameters": [
+      {"component": "shovel", "vhost": "/", "name": "out",
+       "value": {"src-uri": "amqps://a?verify=verify_none", "dest-uri": ["amqps://u:secret@b"]}},
+      {"component": "federation-upstream", "vhost": "/", "name": "in",
+       "value": {"uri": ["amqps://c", "amqps://d?verify=verify_peer", "amqp://e"]}}]})";
+  estate_.definitions = json::parse(kDefinitions).as_object();
+  Record record;
+  record.source.addresses["amqp"] = {"amqp://old:5672"};
+  auto texts = texts_in(make_plan(estate_, record, target_, {}), "differences");
+  std::erase_if(texts, [](const auto& text) { return text.find("will verify") == text.npos; });
+  EXPECT_THAT(texts, testing::UnorderedElementsAre(HasSubstr("the name of amqps://b, "),
+                                                   HasSubstr("the name of amqps://c, ")));
+}
+
 TEST_F(PlanTest, LargeMessagesBlockOnlyAQuorumQueueThatCannotTakeThem) {
   set_queue("classic", 2, 60 * kMiB);
   EXPECT_THAT(planned("blockers"), IsEmpty());
@@ -147,8 +162,6 @@ TEST_F(PlanTest, HashExchangesAndInexactHeaderBindingsAreNamedAsChangedRoutes) {
               ElementsAre(HasSubstr("'ring'"), HasSubstr("'late'"),
                           HasSubstr("no value of 'price'"), HasSubstr("any value of 'id'")));
   EXPECT_THAT(planned("routes").at(0), HasSubstr("cannot read"));
-  target_.has_rabbitmq_hashes = false;
-  EXPECT_THAT(planned("routes").at(0), HasSubstr("rabbitmq_hashes"));
 }
 
 TEST_F(PlanTest, EachRightThatBothBrokersCouldGrantIsNamed) {

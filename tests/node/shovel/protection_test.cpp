@@ -16,11 +16,12 @@ boost::json::value shovel_with(const std::string& terms) {
                             terms + "}");
 }
 
-TEST(ShovelProtection, a_file_of_authorities_turns_verification_on) {
-  for (const char* text : {"amqps://h?cacertfile=/ca", "amqps://h?verify=verify_peer"})
+TEST(ShovelProtection, only_verify_none_turns_verification_off) {
+  for (const char* text : {"amqps://h", "amqps://h?locale=en", "amqps://h?cacertfile=/ca",
+                           "amqps://h?verify=verify_peer"})
     EXPECT_TRUE(parse_uri(text)->verifies_peer()) << text;
   for (const char* text :
-       {"amqps://h", "amqps://h?locale=en", "amqps://h?cacertfile=/ca&verify=verify_none"})
+       {"amqps://h?verify=verify_none", "amqps://h?cacertfile=/ca&verify=verify_none"})
     EXPECT_FALSE(parse_uri(text)->verifies_peer()) << text;
 }
 
