@@ -26,15 +26,32 @@ Result<Selection> selection_of(const BackupSummary& backup, const RestoreRequest
   return Selection::make(request.vhost, request.queue);
 }
 
-/// The definitions, with the queues that were declared while the backup ran.
+std::set<std::string> vhost_names(const json::value& document) {
+  std::set<std::string> names;
+  for (const json::value& vhost : list_field(document, "vhosts"))
+    names.insert(text_field(vhost, "name"));
+  return names;
+}
+
+void append_to_list(json::value& document, std::string_view name, const json::value& item) {
+  json::value& list = document.as_object()[name];
+  if (!list.is_array()) list.emplace_array();
+  list.get_array().push_back(item);
+}
+
+/// The definitions, with the queues that were declared while the backup ran, and their vhosts.
 json::value whole_definitions(const BackupSummary& backup) {
   json::value document = backup.definitions;
   const auto declared = declared_objects(backup.definitions);
+  std::set<std::string> vhosts = vhost_names(document);
   for (const QueueSummary& saved : backup.queues) {
     if (declared.contains(saved.queue.id) || !saved.queue.definition.is_object()) continue;
-    json::value& list = document.as_object()[saved.queue.id.delayed ? "exchanges" : "queues"];
-    if (!list.is_array()) list.emplace_array();
-    list.get_array().push_back(saved.queue.definition);
+    const QueueName& name = saved.queue.id;
+    append_to_list(document, name.delayed ? "exchanges" : "queues", saved.queue.definition);
+    if (!vhosts.insert(name.vhost).second) continue;
+    json::object vhost;
+    set_text_field(vhost, "name", name.vhost);
+    append_to_list(document, "vhosts", vhost);
   }
   return document;
 }
@@ -81,13 +98,6 @@ void drop_existing(json::value& document, const json::value& live) {
     keep_in_list(document, list,
                  [&](const json::value& item) { return !existing.contains(key_of(item)); });
   }
-}
-
-std::set<std::string> vhost_names(const json::value& document) {
-  std::set<std::string> names;
-  for (const json::value& vhost : list_field(document, "vhosts"))
-    names.insert(text_field(vhost, "name"));
-  return names;
 }
 
 /// Permissions, policies and parameters would act on the other queues of a vhost that exists.

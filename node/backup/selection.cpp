@@ -58,15 +58,23 @@ void Selection::narrow(json::value& document) const {
   });
 }
 
-Result<> Selection::check_found(const json::value& narrowed,
-                                const std::set<QueueName>& stores) const {
-  if (vhost_ && list_field(narrowed, "vhosts").empty())
+Result<> Selection::narrow_for_backup(json::value& document,
+                                      const std::set<QueueName>& stores) const {
+  narrow(document);
+  if (vhost_ && list_field(document, "vhosts").empty())
     return make_error(Errc::not_found, "Virtual host '" + *vhost_ + "' does not exist",
                       Cause::no_such_vhost);
   if (!pattern_) return {};
-  for (const auto& [name, definition] : declared_objects(narrowed))
-    if (takes(name) && (!name.delayed || stores.contains(name))) return {};
-  return make_error(Errc::not_found, "no queue matches '" + *pattern_ + "'");
+  std::set<std::string> vhosts;
+  for (const auto& [name, definition] : declared_objects(document))
+    if (takes(name) && (!name.delayed || stores.contains(name))) vhosts.insert(name.vhost);
+  if (vhosts.empty()) return make_error(Errc::not_found, "no queue matches '" + *pattern_ + "'");
+  for (const std::string_view list : kVhostLists)
+    keep_in_list(document, list, [&](const json::value& item) {
+      return !list.ends_with("permissions") && vhosts.contains(text_field(item, vhost_key(list)));
+    });
+  drop_unused_users(document);
+  return {};
 }
 
 }  // namespace warren::backup

@@ -36,10 +36,11 @@ class Selection {
   /// Removes what is not selected from a definitions document. A vhost keeps the users that have
   /// permissions in it. A pattern removes the other queues, their bindings, and all shovels.
   void narrow(boost::json::value& document) const;
-  /// Errors: not_found, if the narrowed document shows that the vhost or the pattern selects
-  /// nothing. An empty backup would hide such a mistake until the day of the restore.
-  /// `stores` names the exchanges that keep messages.
-  Result<> check_found(const boost::json::value& narrowed, const std::set<QueueName>& stores) const;
+  /// As narrow(), but a pattern also removes all users and permissions, and the vhosts in which it
+  /// selects nothing. `stores` names the exchanges that keep messages.
+  /// Errors: not_found, if the vhost or the pattern selects nothing. An empty backup would hide
+  /// such a mistake until the day of the restore.
+  Result<> narrow_for_backup(boost::json::value& document, const std::set<QueueName>& stores) const;
 
  private:
   std::optional<std::string> vhost_, pattern_;

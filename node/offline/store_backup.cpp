@@ -66,7 +66,6 @@ Result<> write_store_backup(const ClosedStore& closed, const backup::Selection& 
   const metadata::Catalogue& catalogue = closed.catalogue();
   boost::json::value definitions = backup::parse_object(broker::export_definitions(catalogue, {}));
   if (definitions.is_null()) return make_error(Errc::internal, "the definitions are not JSON");
-  selection.narrow(definitions);
   std::map<backup::QueueName, const metadata::QueueDef*> queues;
   std::set<backup::QueueName> exchange_stores;
   for (const auto& [name, vhost] : catalogue.vhosts())
@@ -76,7 +75,7 @@ Result<> write_store_backup(const ClosedStore& closed, const backup::Selection& 
         if (queue->delays) exchange_stores.insert(id);
         if (queue->outlasts_clients() && selection.takes(id)) queues[id] = &*queue;
       }
-  if (auto found = selection.check_found(definitions, exchange_stores); !found) return found;
+  if (auto found = selection.narrow_for_backup(definitions, exchange_stores); !found) return found;
   boost::json::array mqtt_state;
   for (const auto& [name, vhost] : catalogue.vhosts()) {
     if (selection.pattern() || !selection.takes_vhost(name)) continue;

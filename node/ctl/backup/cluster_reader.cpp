@@ -60,8 +60,8 @@ Result<> ClusterReader::run(const std::string& id, const ClusterCatalogue& catal
     auto first = definitions();
     if (!first) return first.error();
     add_queues(catalogue, *first);
-    options_.selection.narrow(*first);
-    if (auto found = options_.selection.check_found(*first, catalogue.exchange_stores()); !found)
+    if (auto found = options_.selection.narrow_for_backup(*first, catalogue.exchange_stores());
+        !found)
       return found;
     if (!options_.selection.pattern() && backup::flag_field(catalogue.facts, "mqtt_state")) {
       auto entries = read_mqtt_state(link_, options_.selection.vhost());

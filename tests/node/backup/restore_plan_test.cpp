@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "node/backup/json_fields.h"
+#include "node/backup/selection.h"
 
 namespace warren::backup {
 namespace {
@@ -77,6 +78,23 @@ TEST(RestorePlan, ANewVhostGetsThePermissionsAndPoliciesButNoShovels) {
               ElementsAre("vhosts /copy", "permissions copy/", "policies copy/limit",
                           "queues copy/orders", "queues copy/orders.dead", "exchanges copy/in",
                           "exchanges copy/unused", "bindings copy/"));
+}
+
+TEST(RestorePlan, ABackupOfOneQueueHasNoUsersAndNoOtherVhostsAndStillRestores) {
+  BackupSummary backup = shop_backup();
+  backup.header.queue_pattern = "^orders$|^late$";
+  backup.queues.erase(backup.queues.begin() + 1);
+  const Selection selection = Selection::make({}, backup.header.queue_pattern).value();
+  ASSERT_TRUE(selection.narrow_for_backup(backup.definitions, {}));
+  for (const char* list : {"users", "permissions", "parameters", "global_parameters"})
+    EXPECT_TRUE(list_field(backup.definitions, list).empty()) << list;
+  EXPECT_EQ(list_field(backup.definitions, "vhosts").size(), 1U);
+
+  // The queue "late" was declared in the other vhost while the backup ran.
+  const RestorePlan plan = plan_restore(backup, {}, parse_object("{}")).value();
+  for (const auto& [list, count] :
+       {std::pair{"vhosts", 2U}, {"queues", 2U}, {"policies", 1U}, {"bindings", 1U}})
+    EXPECT_EQ(list_field(plan.definitions, list).size(), count) << list;
 }
 
 TEST(RestorePlan, ASelectionThatDoesNotFitIsRefused) {
