@@ -277,6 +277,32 @@ def test_PUB_04_recover_leaves_what_the_transaction_settled(env):
     eq(bodies(drain(ch, q)), ["b"])
 
 
+@case(oracle=False, reason="RabbitMQ checks a publish only when it arrives")
+def test_a_commit_checks_the_permissions_for_its_messages_again(env):
+    vhost = env.vhost()
+    user, admin = env.user(vhost=vhost), env.ch(vhost=vhost)
+    admin.declare("q", durable=True)
+    admin.bind("q", "amq.topic", "#")
+
+    def transaction(last_key, **properties):
+        """The last message comes after more than the check takes in one turn."""
+        env.ctl("clear_topic_permissions", "-p", vhost, user)
+        ch = env.ch(user=user, password="pw", vhost=vhost)
+        ch.call("tx.select")
+        for _ in range(600):
+            ch.publish("amq.topic", "open")
+        ch.publish("amq.topic", last_key, **properties)
+        ch.sync()
+        env.ctl("set_topic_permissions", "-p", vhost, user, "amq.topic", "^open$", ".*")
+        return ch
+
+    with closes_channel(403, "ACCESS_REFUSED - .*topic 'secret'", (90, 20)):
+        transaction("secret").call("tx.commit")
+    eq(count(admin, "q"), 0)
+    transaction("open").call("tx.commit")
+    eq(count(admin, "q"), 601)
+
+
 @case()
 def test_PUB_04_select_twice_and_mandatory_return_at_commit(env):
     ch = env.ch()

@@ -300,6 +300,19 @@ def test_a_stomp_transaction_takes_effect_only_on_commit(env, new):
 
 
 @rule(web=False)
+def test_a_stomp_commit_is_refused_after_the_permission_was_revoked(env, new):
+    (ch, queue), user = filled(env), env.user()
+    client = new().connect(login=user, passcode="pw")
+    client.call("BEGIN", {"transaction": "t"})
+    client.send("SEND", {"destination": f"/amq/queue/{queue}", "transaction": "t"}, "late")
+    client.call("BEGIN", {"transaction": "after the SEND"})
+    env.allow(user, write="^$")
+    client.send("COMMIT", {"transaction": "t", "receipt": "commit"})
+    client.expect("ERROR")
+    eq(count(ch, queue), 0)
+
+
+@rule(web=False)
 def test_a_commit_with_a_bad_frame_gets_no_receipt(env, new):
     client = new().connect()
     client.call("BEGIN", {"transaction": "t"})

@@ -36,6 +36,13 @@ bool ChannelCalls::look_again() {
   return true;
 }
 
+void ChannelCalls::repeat_in_next_turn() {
+  broker().work().add([alive = alive(), attempt = attempt_, again = make_again()] {
+    if (!alive.expired()) again(attempt);
+    return false;
+  });
+}
+
 bool ChannelCalls::retries(const Error& failure) {
   if (call_id_ == 0) return false;
   attempt_.kept_bytes = call_arguments_.size();

@@ -74,6 +74,8 @@ class ChannelCalls : public Caller {
   /// has caught up, and repeats the call. Returns false if this node cannot be behind or has
   /// already repeated the call.
   bool look_again();
+  /// Repeats the current call, which has done one slice of its work.
+  void repeat_in_next_turn();
   Attempt& attempt() { return attempt_; }
 
  private:

@@ -9,15 +9,16 @@ namespace warren::broker {
 using amqp::ReplyCode;
 
 void ChannelTransaction::on_select() {
-  on_ = true;
+  if (!std::exchange(on_, true)) rights_.begin_transaction();
   deliveries_.set_transactional(true);
   channel_.reply(amqp::TxSelectOk{});
 }
 
 void ChannelTransaction::keep(KeptPublish message) {
   constexpr std::size_t kAllocationsCost = 64;
-  const std::size_t bytes = sizeof message + kAllocationsCost + message.block->capacity() +
-                            message.queues.size() * sizeof(metadata::QueueUid);
+  std::size_t bytes = sizeof message + kAllocationsCost + message.block->capacity() +
+                      message.queues.size() * sizeof(metadata::QueueUid);
+  for (const std::string& key : message.extra_keys) bytes += sizeof(std::string) + key.size();
   if (const auto room = charge_.add(bytes); !room)
     return channel_.error(ReplyCode::precondition_failed, room.error().text,
                           amqp::BasicPublish::kId);
@@ -29,6 +30,7 @@ void ChannelTransaction::on_rollback() {
   charge_.release(charge_.bytes());
   publishes_.clear();
   queues_.clear();
+  rights_.begin_transaction();
   deliveries_.forget_kept();
   channel_.reply(amqp::TxRollbackOk{});
 }
@@ -57,10 +59,22 @@ bool ChannelTransaction::may_begin_commit() {
   return false;
 }
 
+/// Returns false if the commit will be repeated or has failed.
+bool ChannelTransaction::may_still_publish() {
+  const Result<bool> checked = rights_.check(publishes_, channel_.attempt());
+  if (!checked)
+    channel_.error(checked.error(), amqp::TxCommit::kId);
+  else if (!*checked)
+    channel_.repeat_in_next_turn();
+  return checked && *checked;
+}
+
 /// A failed commit closes the channel, and so returns its deliveries to their queues. An outage
 /// closes the connection, which libraries recover together with its consumers.
 void ChannelTransaction::on_commit() {
-  if (!may_begin_commit()) return;
+  if (!may_begin_commit()) return rights_.restart();
+  if (!may_still_publish()) return;
+  rights_.begin_transaction();
   queues_.clear();
   charge_.release(charge_.bytes());
   auto done = [this, resume = channel_.suspend()](TransactionCommit::Outcome outcome) {

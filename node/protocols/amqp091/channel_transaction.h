@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/broker/memory/transaction_room.h"
+#include "node/clients/commit_rights.h"
 #include "node/clients/transaction_commit.h"
 #include "node/protocols/amqp091/channel_calls.h"
 
@@ -20,6 +21,7 @@ class ChannelTransaction {
       : channel_(channel),
         deliveries_(deliveries),
         charge_(channel.session()),
+        rights_(channel),
         commit_({channel, deliveries, writer, std::move(returned),
                  [&channel] { channel.want_flush(); }}) {}
 
@@ -38,10 +40,12 @@ class ChannelTransaction {
 
  private:
   bool may_begin_commit();
+  bool may_still_publish();
 
   ChannelCalls& channel_;
   Subscriptions& deliveries_;
   TransactionCharge charge_;
+  CommitRights rights_;
   bool on_{false};
   KeptPublishes publishes_;
   // The queues of those messages, and whether the waiting commit has found each one unavailable.

@@ -508,6 +508,16 @@ TEST_F(TxTest, CommitIsAnsweredBehindTheSyncOfEveryQueue) {
   EXPECT_EQ(ready("q") + ready("r"), 2U);
 }
 
+TEST_F(TxTest, ACommitIsRefusedWholeAfterAPermissionWasRevoked) {
+  publish(client, "q", "1");
+  turn();
+  ASSERT_TRUE(broker_->commit(metadata::PutPermission{{"guest", "/", ".*", "^other$", ".*"}}, false));
+  client.send(1, amqp::TxCommit{});
+  sync();
+  EXPECT_EQ(closed_with(client.receive()), 403);
+  EXPECT_EQ(ready("q"), 0U);
+}
+
 TEST_F(TxTest, RollbackForgets) {
   publish(client, "q", "1");
   EXPECT_EQ(call(client, 1, amqp::TxRollback{}).id(), amqp::TxRollbackOk::kId);
