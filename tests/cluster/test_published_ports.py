@@ -110,6 +110,22 @@ def test_down_ends_the_forwarders_after_a_failed_up(bed):
     eq([pid for pid in started if hosts.start_time(pid) is not None], [])
 
 
+@case(**NOTHING, weight=4, table={"plain": (), "small-disc": ("--disc", "300")})
+def test_a_node_with_published_ports_has_no_rights_of_root(bed, options):
+    cluster = Typed(bed)
+    ports = published(cluster.up("1", *options))
+    for _ in ("first start", "restart"):
+        node, = hosts.find(cluster.name)["n1"].servers()
+        status = pathlib.Path(f"/proc/{node}/status").read_text()
+        for line in re.findall(r"^(?:Uid|Gid|Groups):(.*)$", status, re.M):
+            check("0" not in line.split(), status)
+        shows(status, r"^CapPrm:\s+0+$")
+        eq(api(ports["n1"][1], "overview")["node"], "rabbit@n1")
+        cluster("run", "n1", "--", "rabbitmq-plugins", "enable", "rabbitmq_stomp")
+        cluster("kill", "n1")
+        cluster("start", "n1")
+
+
 @case(**NOTHING)
 def test_no_ports_starts_no_forwarder(bed):
     cluster = Typed(bed)
