@@ -43,15 +43,24 @@ bool is_c1_control(std::string_view sequence) {
   return last >= 0x80 && last < 0xA0 && (sequence.size() == 1 || sequence[0] == '\xC2');
 }
 
+/// Requires: `sequence` is one character of two or three bytes.
+unsigned code_point_of(std::string_view sequence) {
+  unsigned code = static_cast<unsigned char>(sequence[0]) & (sequence.size() == 2 ? 0x1FU : 0x0FU);
+  for (const char c : sequence.substr(1)) code = code << 6 | (static_cast<unsigned>(c) & 0x3FU);
+  return code;
+}
+
+/// The characters with Unicode's property Bidi_Control, which reorder the adjacent text.
+bool is_direction_control(std::string_view sequence) {
+  if (sequence.size() != 2 && sequence.size() != 3) return false;
+  const unsigned code = code_point_of(sequence);
+  return code == 0x061C || code == 0x200E || code == 0x200F || (code >= 0x202A && code <= 0x202E) ||
+         (code >= 0x2066 && code <= 0x2069);
+}
+
 bool is_control(std::string_view sequence) {
   const auto byte = static_cast<unsigned char>(sequence[0]);
-  if (sequence.size() == 1) return byte < 0x20 || byte == 0x7F;
-  const auto second = static_cast<unsigned char>(sequence[1]);
-  if (byte == 0xC2) return second < 0xA0;  // C1 controls: U+009B starts an escape sequence
-  // Bidirectional controls, which reorder the adjacent text: U+202A to U+202E, U+2066 to U+2069.
-  const auto third = sequence.size() > 2 ? static_cast<unsigned char>(sequence[2]) : 0;
-  return byte == 0xE2 && ((second == 0x80 && third >= 0xAA && third <= 0xAE) ||
-                          (second == 0x81 && third >= 0xA6 && third <= 0xA9));
+  return byte < 0x20 || byte == 0x7F || is_c1_control(sequence) || is_direction_control(sequence);
 }
 
 }  // namespace
@@ -83,8 +92,7 @@ std::string one_line(std::string_view text) {
   out.reserve(text.size());
   while (!text.empty()) {
     const std::string_view sequence = text.substr(0, std::max<std::size_t>(utf8_length(text), 1));
-    const auto byte = static_cast<unsigned char>(sequence[0]);
-    if (byte < 0x20 || byte == 0x7F || is_c1_control(sequence))
+    if (is_control(sequence))
       out += printable(sequence);
     else
       out += sequence;
@@ -105,10 +113,9 @@ void append_json_string(std::string& out, std::string_view text) {
     }
     const std::size_t length = utf8_length(text.substr(i));
     if (length > 1) {
-      if (is_c1_control(text.substr(i, length))) {
+      if (is_control(text.substr(i, length))) {
         flush(i);
-        fmt::format_to(std::back_inserter(out), "\\u{:04x}",
-                       static_cast<unsigned char>(text[i + 1]));
+        fmt::format_to(std::back_inserter(out), "\\u{:04x}", code_point_of(text.substr(i, length)));
         plain = i + length;
       }
       i += length;
@@ -131,6 +138,53 @@ void append_json_string(std::string& out, std::string_view text) {
   }
   flush(text.size());
   out.push_back('"');
+}
+
+namespace {
+
+std::string as_shell_word(std::string_view text) {
+  constexpr std::string_view kPlain =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:=@";
+  // zsh expands a word that begins with '='.
+  if (!text.empty() && text.front() != '=' &&
+      text.find_first_not_of(kPlain) == std::string_view::npos)
+    return std::string(text);
+  if (printable(text) != text) {
+    // The shell's $'...' reads the escapes that printable() writes. An apostrophe is a number too,
+    // so that a shell without $'...' still finds the end of the word.
+    std::string escaped;
+    for (const char c : text) {
+      if (c == '\'' || c == '\\')
+        escaped += c == '\'' ? "\\x27" : "\\\\";
+      else
+        escaped += c;
+    }
+    return "$'" + printable(escaped) + "'";
+  }
+  std::string word = "'";
+  for (const char c : text) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return word + "'";
+}
+
+}  // namespace
+
+std::string printed_command(std::string_view start, const std::vector<std::string>& options,
+                            const std::vector<std::string>& operands,
+                            const std::vector<std::string>& later_options) {
+  std::string command(start);
+  const auto append = [&command](const std::vector<std::string>& words) {
+    for (const std::string& word : words) command += " " + as_shell_word(word);
+  };
+  append(options);
+  if (std::ranges::any_of(operands, [](const auto& word) { return word.starts_with('-'); })) {
+    append(later_options);
+    command += " --";
+    append(operands);
+  } else {
+    append(operands);
+    append(later_options);
+  }
+  return command;
 }
 
 }  // namespace warren

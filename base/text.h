@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace warren {
 
@@ -23,5 +24,15 @@ std::string one_line(std::string_view text);
 
 /// Appends a JSON string with its quotes; each byte of invalid UTF-8 becomes U+FFFD.
 void append_json_string(std::string& out, std::string_view text);
+
+/// Builds a command that an operator may paste into a shell. Node names need no such quoting.
+/// Returns `start` followed by the options and the operands, each of which a shell reads as one
+/// word. If an operand begins with '-', the operands come last, after "--".
+///
+/// Requires: `start` is the program's own text. A command with a name that a client has chosen ends
+/// its line and has no quotation marks around it, because copying them too would undo the quoting.
+std::string printed_command(std::string_view start, const std::vector<std::string>& options,
+                            const std::vector<std::string>& operands,
+                            const std::vector<std::string>& later_options = {});
 
 }  // namespace warren

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
+
 namespace warren::membership {
 
 namespace {
@@ -68,11 +70,12 @@ std::optional<FormerName> find_former_name(
       true, fmt::format(
                 "this host seems to have been renamed: {0} holds the {5} {1}, and {3} would start "
                 "{6}. Give the host its former name back. To keep the new name instead, {4}type "
-                "'mv -T {0} {2}'. If {3} is meant to be another node, set RABBITMQ_MNESIA_DIR={2}",
+                "'{7}'. If {3} is meant to be another node, set RABBITMQ_MNESIA_DIR={2}",
                 former->path, former->node_name, own.path, own.node_name,
                 own.state.node_id.empty() ? "" : "move " + own.path + " away, and ",
                 is_single ? "durable queues of" : "data of the cluster member",
-                is_single ? "without them" : "outside that cluster")};
+                is_single ? "without them" : "outside that cluster",
+                printed_command("mv -T", {}, {former->path, own.path}))};
 }
 
 }  // namespace warren::membership

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/json_text.h"
+#include "base/text.h"
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/recovery.h"
 #include "node/backup/files.h"
@@ -25,7 +26,7 @@ namespace {
 constexpr int kStoreUsage = 64, kStoreUnreadable = 65;
 
 int store_failure(const std::string& text) {
-  std::fprintf(stderr, "Error: %s\n", text.c_str());
+  std::fprintf(stderr, "Error: %s\n", one_line(text).c_str());
   return kStoreUnreadable;
 }
 
@@ -93,7 +94,7 @@ int store_tool_main(const std::vector<std::string>& args) {
   if (!opened) return store_failure(opened.error().text);
   const ClosedStore& closed = **opened;
   for (const std::string& warning : closed.warnings())
-    std::fprintf(stderr, "Warning: %s\n", warning.c_str());
+    std::fprintf(stderr, "Warning: %s\n", one_line(warning).c_str());
   const std::vector<std::string> rest(args.begin() + 2, args.end());
   int code = 0;
   if (messages) {

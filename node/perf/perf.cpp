@@ -1,5 +1,6 @@
 #include "node/perf/perf.h"
 
+#include "base/text.h"
 #include "node/perf/link_load.h"
 #include "node/perf/load.h"
 #include "node/perf/mqtt_load.h"
@@ -96,7 +97,7 @@ int perf_main(int argc, char** argv) {
                 static_cast<unsigned long long>(t.misordered));
   }
   bool ok = t.failure.empty() && t.lost == 0 && t.duplicates == 0 && t.misordered == 0;
-  if (!t.failure.empty()) std::fprintf(stderr, "Error: %s\n", t.failure.c_str());
+  if (!t.failure.empty()) std::fprintf(stderr, "Error: %s\n", one_line(t.failure).c_str());
   if (!options->json.empty() && !write_json(*options, t)) {
     std::fprintf(stderr, "Error: cannot write %s\n", options->json.c_str());
     ok = false;

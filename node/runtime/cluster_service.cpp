@@ -2,6 +2,7 @@
 
 #include "base/error_cause.h"
 #include "base/net/address_book.h"
+#include "base/text.h"
 #include "cluster/lifecycle/lifecycle.h"
 #include "cluster/membership/duties.h"
 #include "cluster/membership/fault_tolerance.h"
@@ -229,9 +230,9 @@ Result<void> ClusterService::wipe_data() {
   const auto most = static_cast<std::size_t>(node_.config().get_int("warren.kept_stores"));
   const auto kept = keep_store(node_.settings().data_dir, state().keep_store, most);
   if (!kept) return kept.error();
-  warn(fmt::format("the former store is kept in {0}. It may hold messages that the cluster lacks: 'rabbitmqctl "
-                   "export_kept_messages {0}' prints its messages. Delete the folder when it is no longer needed",
-                   kept->path));
+  warn(fmt::format("the former store is kept in {0}. It may hold messages that the cluster lacks: '{1}' "
+                   "prints its messages. Delete the folder when it is no longer needed",
+                   kept->path, printed_command("rabbitmqctl export_kept_messages", {}, {kept->path})));
   for (const std::string& path : kept->deleted)
     warn(fmt::format("deleted {}, because this node keeps only {} former stores (warren.kept_stores). Messages "
                      "that only that store held are lost", path, most));

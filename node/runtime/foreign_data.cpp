@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/text.h"
 #include "cluster/membership/local_state.h"
 
 namespace warren::server {
@@ -90,9 +91,10 @@ Result<Succession> succeed_rabbitmq(const ForeignData& data) {
         Errc::conflict,
         fmt::format("{0} holds RabbitMQ's data, which this server cannot read, and there is no {1} "
                     "to take users, queues and policies from. Go back and export them: 'apt "
-                    "install rabbitmq-server', 'rabbitmqctl export_definitions {1}', 'apt install "
+                    "install rabbitmq-server', '{2}', 'apt install "
                     "./warren_*.deb'. To start empty instead, move {0} away",
-                    data.data_dir, exported));
+                    data.data_dir, exported,
+                    printed_command("rabbitmqctl export_definitions", {}, {exported})));
   if (const std::string pid = running_on(data.data_dir); !pid.empty())
     return make_error(Errc::conflict, fmt::format("RabbitMQ runs on {} (process {}): stop it first",
                                                   data.data_dir, pid));

@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <boost/json.hpp>
+#include <string>
 
 #include "base/json_text.h"
 
@@ -33,6 +35,20 @@ TEST(Text, NothingActsOnATerminal) {
   EXPECT_EQ(one_line("a\tb\n\xFF"), "a\\x09b\\x0a\xFF");
 }
 
+TEST(Text, CharactersThatChangeTheDirectionAreEscapedEverywhere) {
+  for (const auto& [bytes, escaped, in_json] :
+       {std::array<std::string, 3>{"\xD8\x9C", "\\xd8\\x9c", "\\u061c"},
+        {"\xE2\x80\x8F", "\\xe2\\x80\\x8f", "\\u200f"},
+        {std::string{'\xE2', '\x80', '\xAE'}, "\\xe2\\x80\\xae", "\\u202e"},
+        {std::string{'\xE2', '\x81', '\xA7'}, "\\xe2\\x81\\xa7", "\\u2067"}}) {
+    EXPECT_EQ(printable(bytes), escaped);
+    EXPECT_EQ(one_line(bytes), escaped);
+    EXPECT_EQ(json_text(boost::json::value(bytes)), '"' + in_json + '"');
+  }
+  // A Hebrew letter and the joiner of emoji are ordinary text.
+  EXPECT_EQ(one_line("\xD7\x90\xE2\x80\x8D"), "\xD7\x90\xE2\x80\x8D");
+}
+
 TEST(Text, C1ControlsAreEscapedInLinesAndInJson) {
   EXPECT_EQ(one_line("\xC2\x9B \x9B \xC2\xA0\xC3\x9B"), "\\xc2\\x9b \\x9b \xC2\xA0\xC3\x9B");
   EXPECT_EQ(json_text("\xC2\x85\xC3\x9B"), "\"\\u0085\xC3\x9B\"");
@@ -53,6 +69,31 @@ TEST(JsonText, FractionsHaveAPoint) {
   EXPECT_EQ(json_text(1.0), "1.0");
   EXPECT_EQ(json_text(35.2), "35.2");
   EXPECT_EQ(json_text(7), "7");
+}
+
+std::string with_operand(const std::string& name) { return printed_command("do", {}, {name}); }
+
+TEST(PrintedCommand, PlainWordsAreNotQuoted) {
+  EXPECT_EQ(printed_command("tool run", {"-p", "/"}, {"rabbit@n1"}, {"--dry-run"}),
+            "tool run -p / rabbit@n1 --dry-run");
+}
+
+TEST(PrintedCommand, EachNameIsOneWordOfTheShell) {
+  EXPECT_EQ(with_operand(""), "do ''");
+  EXPECT_EQ(with_operand("a; b #"), "do 'a; b #'");
+  EXPECT_EQ(with_operand("$(a)`b`*"), "do '$(a)`b`*'");
+  EXPECT_EQ(with_operand("it's"), R"(do 'it'\''s')");
+  EXPECT_EQ(with_operand("=ls"), "do '=ls'");
+  EXPECT_EQ(printed_command("do", {"-p", "a b"}, {}, {"c&d"}), "do -p 'a b' 'c&d'");
+}
+
+TEST(PrintedCommand, ControlCharactersAndApostrophesBesideThemAreNumbers) {
+  EXPECT_EQ(with_operand("a\n'; b\\"), R"(do $'a\x0a\x27; b\\')");
+}
+
+TEST(PrintedCommand, AnOperandIsNeverReadAsAnOption) {
+  EXPECT_EQ(printed_command("do", {"-p", "/"}, {"--force"}, {"--dry-run"}),
+            "do -p / --dry-run -- --force");
 }
 
 }  // namespace

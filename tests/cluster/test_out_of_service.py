@@ -1,5 +1,7 @@
 """A queue that an internal fault has stopped: its clients, its reports, and what an operator can do."""
 
+import shlex
+
 import pika
 
 from harness import case, check, closes, eq, shows, until
@@ -98,3 +100,18 @@ def test_a_restart_retries_a_stopped_queue(bed):
     bed["n1"].stop()
     bed.start("n1")
     eq(bed.drain("n1", "orders"), numbers(20))
+
+
+@case(weight=3, **OURS)
+def test_the_printed_command_retries_a_queue_whose_name_means_something_to_a_shell(bed):
+    name = "-x'; echo $(id) #"
+    bed.channel("n1").queue_declare(name, durable=True)
+    bed.expect(FAULT)
+    bed.ctl("n1", "fail_queue", "--force", "--", name, tool="rabbitmq-queues")
+
+    def command():
+        text = bed.ctl("n1", "explain", "queue", "--", name, code=1).text
+        return text.partition("tries it again: ")[2].partition("\n")[0]
+    words = shlex.split(until(command, "the command"), comments=True)
+    eq(words, ["rabbitmqctl", "retry_queue", "-p", "/", "--", name])
+    shows(bed.ctl("n1", *words[1:]).text, "back in service")

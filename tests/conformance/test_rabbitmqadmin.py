@@ -206,3 +206,11 @@ def test_admin_explains_and_completes_its_commands(env):
     script = admin("--bash-completion") + """
         COMP_WORDS=(rabbitmqadmin queues declare --dur) COMP_CWORD=3; _rabbitmqadmin; echo ${COMPREPLY[*]}"""
     eq(subprocess.check_output(["bash", "-c", script]), b"--durable\n")
+
+
+@tool_case()
+def test_admin_escapes_characters_that_change_the_direction_of_text(env):
+    admin = Admin(env)
+    env.ch(vhost=admin.vhost).declare("a\u202eb\u200f", durable=True)
+    for style in ("table", "tsv", "raw_json"):
+        has(admin(f"-f {style} list queues name"), "a\\u202eb\\u200f")

@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "base/text.h"
 #include "cluster/transport/auth/crypto.h"
 
 namespace warren::transport {
@@ -103,8 +104,8 @@ Result<Cookie> read_file(const std::string& path) {
         Errc::permission_denied,
         fmt::format(
             "the Erlang cookie file {} must be accessible by its owner only: it belongs to {} and "
-            "has mode {:03o}; run: chmod 400 {}",
-            path, cookie.owner, cookie.mode, path));
+            "has mode {:03o}; run: {}",
+            path, cookie.owner, cookie.mode, printed_command("chmod 400", {}, {path})));
   }
   cookie.secret.resize(kReadLimit);
   std::size_t filled = 0;

@@ -9,6 +9,7 @@
 
 #include "base/error_cause.h"
 #include "base/net/address_book.h"
+#include "base/text.h"
 #include "cluster/transport/calls/async_call.h"
 #include "cluster/transport/calls/dial.h"
 #include "cluster/transport/calls/warning_board.h"
@@ -101,8 +102,8 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
     const std::string user = user_name(::geteuid());
     if (now->owner != user) {
       return say("own cookie", kWarning,
-                 fmt::format("{}; the node runs as {}: chown {} {}", now->describe(), user, user,
-                             now->file));
+                 fmt::format("{}; the node runs as {}: {}", now->describe(), user,
+                             printed_command("chown", {}, {user, now->file})));
     }
     std::string text = now->describe();
     if (options_.cookies.size() > 1)

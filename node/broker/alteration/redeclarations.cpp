@@ -20,39 +20,20 @@ namespace {
 constexpr Millis kRedeclarationPeriodMs = 60'000;
 constexpr std::size_t kRefusalTextMax = 1'000;
 
-/// A client has chosen the text, and an operator may paste it into a shell.
-std::string as_shell_word(std::string_view text) {
-  constexpr std::string_view kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:=";
-  if (!text.empty() && text.find_first_not_of(kPlain) == std::string_view::npos)
-    return std::string(text);
-  if (printable(text) != text) {  // The shell's $'...' reads the escapes that printable() writes.
-    std::string escaped;
-    for (const char c : text)
-      escaped += c == '\'' || c == '\\' ? std::string{'\\', c} : std::string(1, c);
-    return "$'" + printable(escaped) + "'";
-  }
-  std::string word = "'";
-  for (const char c : text) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return word + "'";
-}
-
 std::string alteration_command(const metadata::QueueDef& queue, const Alteration& request) {
-  std::string options;
+  std::vector<std::string> options;
   for (const auto& entry : table_to_json(request.set)) {
     const std::string name(entry.key());
     const std::string_view text = text_argument(request.set, name).value_or("");
     const bool is_bare = !text.empty() && !parse_json(text);
     const std::string value = is_bare ? std::string(text) : boost::json::serialize(entry.value());
-    options += name == "x-queue-type"
-                   ? " --type " + as_shell_word(value)
-                   : " --set " + as_shell_word(fmt::format("{}={}", name, value));
+    if (name == "x-queue-type")
+      options.insert(options.end(), {"--type", value});
+    else
+      options.insert(options.end(), {"--set", fmt::format("{}={}", name, value)});
   }
-  for (const std::string& name : request.remove) options += " --remove " + as_shell_word(name);
-  const std::string vhost = as_shell_word(queue.vhost), name = as_shell_word(queue.name);
-  if (queue.name.starts_with('-'))
-    return fmt::format("rabbitmqctl alter_queue -p {}{} -- {}", vhost, options, name);
-  return fmt::format("rabbitmqctl alter_queue -p {} {}{}", vhost, name, options);
+  for (const std::string& name : request.remove) options.insert(options.end(), {"--remove", name});
+  return printed_command("rabbitmqctl alter_queue", {"-p", queue.vhost}, {queue.name}, options);
 }
 
 void advise_on_refusal(const Broker& broker, const metadata::QueueDef& queue,

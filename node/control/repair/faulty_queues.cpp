@@ -7,6 +7,7 @@
 #include <memory>
 #include <set>
 
+#include "base/text.h"
 #include "node/app/app.h"
 
 namespace warren::server {
@@ -175,19 +176,20 @@ std::vector<std::string> fault_reasons(const AdminCall& call, const metadata::Qu
                                   node_of_fault(call, member),
                                   std::max<Millis>(0, now - notice.wall_ms) / 1000, notice.cause));
   if (reasons.empty()) return reasons;
-  const std::string retry = fmt::format("'rabbitmqctl retry_queue -p {} {}{}'", def.vhost, def.name,
-                                        def.delays ? " --exchange" : "");
+  const std::string retry =
+      printed_command("rabbitmqctl retry_queue", {"-p", def.vhost}, {def.name},
+                      std::vector<std::string>(def.delays ? 1 : 0, "--exchange"));
   if (!queue_faults(call).is_out_of_service(def.uid))
-    reasons.push_back(retry + " brings the copy back");
+    reasons.push_back("this command brings the copy back: " + retry);
   else if (def.moves())
-    reasons.push_back(fmt::format(
-        "its stored messages are untouched: {} tries it again, 'rabbitmqctl backup create' saves "
-        "them, and 'rabbitmqctl delete_queue' gives them up",
-        retry));
+    reasons.push_back(
+        "its stored messages are untouched: 'rabbitmqctl backup create' saves them, 'rabbitmqctl "
+        "delete_queue' gives them up, and this command tries it again: " +
+        retry);
   else if (def.durable && !def.exclusive)
     reasons.emplace_back("its stored messages are untouched: a restart of its node tries it again");
   else
-    reasons.push_back(fmt::format("its messages were only in memory: {} starts it empty", retry));
+    reasons.push_back("its messages were only in memory; this command starts it empty: " + retry);
   return reasons;
 }
 

@@ -3,6 +3,7 @@
 #include "base/json_text.h"
 #include "base/text.h"
 
+#include <algorithm>
 #include <ostream>
 
 namespace warren::ctl {
@@ -20,11 +21,20 @@ std::string cell_of(const Column& column, const json::object& row) {
   return one_line(cell_text(column, value_of(row, column)));
 }
 
+/// A spreadsheet may trim the spaces at the start of a cell, and may read a full-width sign as the usual one.
+bool begins_like_formula(std::string_view text) {
+  constexpr std::string_view kSigns[] = {"=", "+", "-", "@", "\uFF1D", "\uFF0B", "\uFF0D", "\uFF20"};
+  // The last two entries are the common beginnings of U+2000 to U+207F, which hold the typographic spaces.
+  constexpr std::string_view kSpaces[] = {" ", "\u00A0", "\u1680", "\u3000", "\uFEFF", "\xE2\x80", "\xE2\x81"};
+  const auto begins = [&text](std::string_view start) { return text.starts_with(start); };
+  while (std::ranges::any_of(kSpaces, begins)) text.remove_prefix(std::max<std::size_t>(utf8_length(text), 1));
+  return std::ranges::any_of(kSigns, begins);
+}
+
 /// Spreadsheets carry out what begins like a formula; an apostrophe in front makes it text.
 std::string csv_cell(const Column& column, const json::object& row) {
   const std::string text = cell_of(column, row);
-  const bool formula = !text.empty() && std::string_view("=+-@").find(text.front()) != std::string_view::npos;
-  return formula && value_of(row, column).is_string() ? "'" + text : text;
+  return begins_like_formula(text) && value_of(row, column).is_string() ? "'" + text : text;
 }
 
 std::string bold_text(const std::string& text, bool bold) {

@@ -11,6 +11,7 @@
 #include <istream>
 #include <ostream>
 
+#include "base/text.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/runners/show.h"
 
@@ -128,11 +129,13 @@ void show_standby_status(std::ostream& out, const json::value& status) {
   for (const char* key : {"error", "port_error"})
     if (const std::string why = text_at(status, key); !why.empty())
       out << "Problem: " << why << "\n";
-  if (role == "fenced")
-    out << "\nThis cluster serves no clients, and may hold messages that the new primary lacks. To "
-           "save them and follow it:\n  rabbitmqctl backup create FILE\n  rabbitmqctl standby "
-           "follow"
-        << addresses << " --discard-data\n";
+  if (role != "fenced") return;
+  std::vector<std::string> primary;
+  for (const json::value& address : items_at(status, "addresses"))
+    primary.emplace_back(address.as_string());
+  out << "\nThis cluster serves no clients, and may hold messages that the new primary lacks. To "
+         "save them and follow it:\n  rabbitmqctl backup create FILE\n  "
+      << printed_command("rabbitmqctl standby follow", {}, primary, {"--discard-data"}) << "\n";
 }
 
 void show_standby_credential(std::ostream& out, const json::value& result) {

@@ -48,6 +48,19 @@ TEST(Format, NoCellOfACsvIsAFormula) {
   EXPECT_EQ(formatted("csv", {{"name", "a"}, {"messages", -5}}), "\"a\",\"-5\"\n");
 }
 
+TEST(Format, AFormulaBehindSpacesIsGuardedToo) {
+  for (const std::string name : {" =1+1", "  @x", "\u00A0+1", "\u2003 -1", "\uFF1D1"})
+    EXPECT_EQ(formatted("csv", {{"name", name}, {"messages", 0}}), "\"'" + name + "\",\"0\"\n");
+  EXPECT_EQ(formatted("csv", {{"name", " a=1"}, {"messages", 0}}), "\" a=1\",\"0\"\n");
+}
+
+TEST(Format, ANameDoesNotReverseItsRow) {
+  const json::object row{{"name", std::string{'a', '\xE2', '\x80', '\xAE'}}, {"messages", 1}};
+  EXPECT_EQ(formatted("table", row), "a\\xe2\\x80\\xae\t1\n");
+  EXPECT_EQ(formatted("csv", row), "\"a\\xe2\\x80\\xae\",\"1\"\n");
+  EXPECT_EQ(formatted("json_stream", row), "{\"name\":\"a\\u202e\",\"messages\":1}\n");
+}
+
 TEST(Format, JsonIsValidWhateverAQueueIsCalled) {
   EXPECT_EQ(formatted("json_stream", {{"name", "bad\xff"}, {"messages", 0}}),
             "{\"name\":\"bad\xEF\xBF\xBD\",\"messages\":0}\n");
