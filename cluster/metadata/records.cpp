@@ -37,6 +37,7 @@ void write(const VhostDef& from, pb::Vhost& to) {
   for (const auto& tag : from.tags) to.add_tags(tag);
   to.set_default_queue_type(from.default_queue_type);
   to.set_tracing(from.tracing);
+  to.set_id(from.id);
   to.set_protected_from_deletion(from.protected_from_deletion);
   write_limits(from.limits, *to.mutable_limits());
 }
@@ -47,6 +48,7 @@ bool read(const pb::Vhost& from, VhostDef& to) {
   to.tags.assign(from.tags().begin(), from.tags().end());
   to.default_queue_type = from.default_queue_type();
   to.tracing = from.tracing();
+  to.id = from.id();
   to.protected_from_deletion = from.protected_from_deletion();
   read_limits(from.limits(), to.limits);
   return true;

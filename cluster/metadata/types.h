@@ -29,6 +29,8 @@ struct VhostDef {
   bool tracing{false};
   bool protected_from_deletion{false};
   std::map<std::string, std::int64_t> limits;  ///< max-connections, max-queues; negative = none
+  /// Tells the host from a deleted one of the same name; 0 = created without the flag `vhost_ids`.
+  std::uint64_t id{0};
   bool operator==(const VhostDef&) const = default;
 };
 
