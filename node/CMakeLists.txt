@@ -5,7 +5,7 @@ foreach(room config message wire/amqp091 wire/mqtt shovel access backup broker/r
         wire/stream protocols/stream/access protocols/stream
         wire/websocket protocols/websocket
         outbound logins/http logins/ldap logins/oauth federation
-        queues/logs queues/contents cluster_access net bridges app/stack app runtime stats standby/link standby/service migration control
+        queues/logs queues/contents upgrade cluster_access net bridges app/stack app runtime stats standby/link standby/service migration control
         offline page http ctl perf main)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
     add_subdirectory(${room})

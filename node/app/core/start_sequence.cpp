@@ -6,8 +6,8 @@
 #include "cluster/membership/advice.h"
 #include "cluster/replica/takeover.h"
 #include "node/app/core/node_core.h"
-#include "node/queues/logs/adopt.h"
 #include "node/queues/references/body_links.h"
+#include "node/upgrade/journal_adoption.h"
 
 namespace warren::server {
 
@@ -94,7 +94,7 @@ void StartSequence::complete_catalogue() {
       if (const auto& def = *kept; !links.identity.ram && def.type != metadata::QueueType::stream &&
                                    !def.moves() && def.home == links.identity.self.value &&
                                    core_.placement().has_copies(def)) {
-        const auto fits = queue_logs::fits_a_group(links.store, def.uid);
+        const auto fits = upgrade::fits_a_group(links.store, def.uid);
         if (!fits) return done(fits.error());
         if (*fits)
           commands.push_back(metadata::ChangeReplica{def.uid, def.home,
@@ -161,7 +161,7 @@ Result<void> StartSequence::adopt_logs() {
           replica.core(def.uid) != nullptr)
         continue;
       const bool quorum = def.type == metadata::QueueType::quorum;
-      const auto adopted = queue_logs::adopt_log(links.store, def.uid, links.identity.self, quorum);
+      const auto adopted = upgrade::adopt_log(links.store, def.uid, links.identity.self, quorum);
       if (!adopted) return adopted.error();
       if (!*adopted) continue;
       if (auto opened = replica.open(def.uid, core_.queue_groups().make_machine(def.uid)); !opened)

@@ -1,4 +1,4 @@
-#include "node/queues/logs/adopt.h"
+#include "node/upgrade/journal_adoption.h"
 
 #include <fmt/format.h>
 
@@ -11,7 +11,7 @@
 #include "node/queues/logs/journal.h"
 #include "node/queues/queue/ledger.h"
 
-namespace warren::queue_logs {
+namespace warren::upgrade {
 
 using storage::Keyspace;
 
@@ -27,15 +27,15 @@ struct JournalLog {
 /// Errors: corruption.
 Result<JournalLog> read_log(const storage::Store& store, storage::GroupUid uid,
                             broker::Ledger& into) {
-  const auto covered = store.get(Keyspace::hard_state, hard_state_key(uid));
+  const auto covered = store.get(Keyspace::hard_state, queue_logs::hard_state_key(uid));
   if (!covered) return covered.error();
   JournalLog log;
-  if (*covered == kRetired) return log;
+  if (*covered == queue_logs::kRetired) return log;
   if (*covered && (*covered)->size() != sizeof log.checkpoint)
     return make_error(Errc::corruption, fmt::format("the checkpoint of log {} is damaged", uid));
   if (*covered) log.checkpoint = load_be<std::uint64_t>((*covered)->data());
-  auto chunks =
-      store.scan(Keyspace::queue_state, queue_state_key(uid, {}), queue_state_key(uid + 1, {}));
+  auto chunks = store.scan(Keyspace::queue_state, queue_logs::queue_state_key(uid, {}),
+                           queue_logs::queue_state_key(uid + 1, {}));
   if (!chunks) return chunks.error();
   std::vector<std::pair<std::string, std::string>> rows;
   for (; (*chunks)->valid(); (*chunks)->next())
@@ -120,10 +120,10 @@ Result<bool> adopt_log(storage::Store& store, storage::GroupUid uid, raft::NodeI
   record.base = raft::LogBase{checkpoint, checkpoint == 0 ? 0 : replica::kBareTerm,
                               raft::make_config({self}), checkpoint};
   batch.put(Keyspace::hard_state, replica::group_key(uid), replica::encode_record(record));
-  batch.erase(Keyspace::hard_state, hard_state_key(uid));
+  batch.erase(Keyspace::hard_state, queue_logs::hard_state_key(uid));
   if (auto written = store.write(batch, storage::Durability::synced); !written)
     return written.error();
   return true;
 }
 
-}  // namespace warren::queue_logs
+}  // namespace warren::upgrade

@@ -5,7 +5,7 @@
 #include "cluster/replica/state_machine.h"
 #include "storage/api/store.h"
 
-namespace warren::queue_logs {
+namespace warren::upgrade {
 
 /// Returns false while the log still needs an entry that is too large to send to another node. The
 /// first release wrote a publish of any size as one entry. Errors: corruption, io.
@@ -18,4 +18,4 @@ Result<bool> fits_a_group(const storage::Store& store, storage::GroupUid uid);
 Result<bool> adopt_log(storage::Store& store, storage::GroupUid uid, raft::NodeId self,
                        bool keeps_transients);
 
-}  // namespace warren::queue_logs
+}  // namespace warren::upgrade

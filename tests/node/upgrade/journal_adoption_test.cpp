@@ -1,5 +1,5 @@
 // The conversion of a queue in one node's journal into a Raft group.
-#include "node/queues/logs/adopt.h"
+#include "node/upgrade/journal_adoption.h"
 
 #include <gtest/gtest.h>
 
@@ -17,7 +17,7 @@
 #include "storage/memory/memory_store.h"
 #include "tests/node/queues/queue/queue_fixture.h"
 
-namespace warren::queue_logs {
+namespace warren::upgrade {
 namespace {
 
 using broker::test::Message;
@@ -27,7 +27,7 @@ constexpr storage::GroupUid kQueue = 7;
 class AdoptTest : public ::testing::Test {
  protected:
   explicit AdoptTest(metadata::QueueType type = metadata::QueueType::classic) {
-    LocalLog& log = journal_.open(kQueue);
+    queue_logs::LocalLog& log = journal_.open(kQueue);
     metadata::QueueDef def;
     def.name = "q";
     def.uid = kQueue;
@@ -57,8 +57,9 @@ class AdoptTest : public ::testing::Test {
   std::pair<std::vector<broker::Range>, broker::Tally> copy() {
     broker::Ledger ledger(kQueue, options_, budget_);
     std::vector<std::pair<std::string, std::string>> rows;
-    auto states = *store_.scan(storage::Keyspace::queue_state, queue_state_key(kQueue, {}),
-                               queue_state_key(kQueue + 1, {}));
+    auto states =
+        *store_.scan(storage::Keyspace::queue_state, queue_logs::queue_state_key(kQueue, {}),
+                     queue_logs::queue_state_key(kQueue + 1, {}));
     for (; states->valid(); states->next())
       rows.emplace_back(states->key().substr(8), states->value());
     EXPECT_TRUE(ledger.restore(rows));
@@ -75,8 +76,9 @@ class AdoptTest : public ::testing::Test {
 
   storage::MemoryStore store_;
   storage::InlineCommitter committer_{store_, storage::InlineCommitter::Mode::manual};
-  Journal journal_{Turns{[] {}, [](const std::function<void()>& work) { work(); }}, store_,
-                   committer_, [](const Error& error) { ADD_FAILURE() << error.text; }};
+  queue_logs::Journal journal_{
+      queue_logs::Turns{[] {}, [](const std::function<void()>& work) { work(); }}, store_,
+      committer_, [](const Error& error) { ADD_FAILURE() << error.text; }};
   broker::test::FakeHost host_;
   broker::test::FakePublisher publisher_;
   broker::MemoryBudget budget_;
@@ -150,4 +152,4 @@ TEST_F(AdoptQuorumTest, KeepsItsTransientMessages) {
 }
 
 }  // namespace
-}  // namespace warren::queue_logs
+}  // namespace warren::upgrade

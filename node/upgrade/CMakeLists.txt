@@ -1,0 +1,1 @@
+warren_room(warren_upgrade DEPS warren_queue_logs)

@@ -1,0 +1,1 @@
+warren_test(upgrade_test DEPS warren_upgrade warren_amqp091 warren_storage_journal warren_storage_memory)
