@@ -13,7 +13,7 @@ released:
           queue_safeguards, requeue_to]
   0.6.0: [consumer_grace, delayed_release, message_groups, stream_compaction]
   0.7.0: [altered_queues, delivery_pace, logged_backlogs, offset_times, partial_snapshots, purge_ids, stored_keys]
-  0.8.0: [atomic_transfers, deduplication_window]
+  0.8.0: [atomic_transfers, copied_routes, deduplication_window, policy_texts, rabbitmq_hashes, restore_marks]
 
 # Optional sentences that follow a flag's own description.
 notes:
