@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/feature_list.h"
+
 namespace warren::membership {
 
 namespace {
@@ -44,6 +46,13 @@ std::vector<std::string> founding_flags(const Release& release) {
   std::vector<std::string> names;
   for (const FeatureFlag& flag : release.flags)
     if (flag.stability == Stability::stable) names.emplace_back(flag.name);
+  return names;
+}
+
+std::vector<std::string> missing_retired_flags(const std::vector<std::string>& enabled) {
+  std::vector<std::string> names;
+  for (const FeatureFlag& flag : kRetiredFlags)
+    if (flag.stability == Stability::stable && std::ranges::count(enabled, flag.name) == 0) names.emplace_back(flag.name);
   return names;
 }
 

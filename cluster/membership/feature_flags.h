@@ -25,6 +25,9 @@ FlagView flag_view(const Release& release, std::string node, const std::vector<s
 /// Those that a new cluster begins with.
 std::vector<std::string> founding_flags(const Release& release);
 
+/// The retired flags that are not among `enabled`. A starting node enables them.
+std::vector<std::string> missing_retired_flags(const std::vector<std::string>& enabled);
+
 /// May `newcomer` be a member of the cluster of `member`, which knows what is on there?
 /// Errors: incompatible_feature_flags, naming both nodes, both releases, the flags and the remedy.
 Result<void> flags_fit(const FlagView& newcomer, const FlagView& member);

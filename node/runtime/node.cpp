@@ -47,6 +47,11 @@ using Console = config::LogSink::Stream;
 constexpr int kLockAttempts = 20;
 constexpr std::chrono::milliseconds kLockPause{50};
 
+/// A lone node may be asked to join any node, and the members of a cluster that lacks retired flags may be of any release.
+bool may_meet_earlier_nodes(const membership::LocalState& state) {
+  return state.alone() || !membership::missing_retired_flags(state.flags).empty();
+}
+
 void random_bytes(char* into, std::size_t size) {
   for (std::size_t got = 0; got < size;) {
     const ssize_t n = getrandom(into + got, size - got, 0);
@@ -214,7 +219,7 @@ Result<void> Node::load_identity() {
   if (auto may = membership::may_use_data(release(), state_.flags, state_.release); !may)
     return make_error(may.error().code, may.error().text + " (" + settings_.data_dir + ")");
   state_.release = release().version;
-  transport::set_cluster_facts(state_.flags, !state_.alone());
+  transport::expect_earlier_nodes(may_meet_earlier_nodes(state_));
   state_.incarnation = incarnation_behind(state_.incarnation, loop_);
   if (auto written = file.write(state_); !written) return written;
   identity_.node_name = settings_.node_name;
@@ -271,7 +276,7 @@ Result<void> Node::put_local_state(membership::LocalState state) {
   if (auto written = state_writer_.write(membership::StateFile(settings_.data_dir), state); !written) return written;
   state_ = std::move(state);
   control_.server->set_members(other_member_names(state_));
-  transport::set_cluster_facts(state_.flags, !state_.alone());
+  transport::expect_earlier_nodes(may_meet_earlier_nodes(state_));
   identity_.node_id = state_.node_id;
   identity_.cluster_id = membership::to_hex(state_.cluster_id);
   control_.server->sessions().set_self(identity_);
@@ -282,7 +287,7 @@ Result<void> Node::put_local_state(membership::LocalState state) {
 void Node::put_local_state_soon(membership::LocalState state, StateWriter::Done done) {
   state_ = state;
   control_.server->set_members(other_member_names(state_));
-  transport::set_cluster_facts(state_.flags, !state_.alone());
+  transport::expect_earlier_nodes(may_meet_earlier_nodes(state_));
   state_writer_.write_soon(membership::StateFile(settings_.data_dir), std::move(state), std::move(done));
 }
 

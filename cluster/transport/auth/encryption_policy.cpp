@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "base/feature_list.h"
-
 namespace warren::transport {
 namespace {
 
@@ -16,13 +14,13 @@ std::string needs_certificates(const std::string& earlier) {
 
 }  // namespace
 
-bool EncryptionPolicy::admits_earlier_nodes() const {
+bool EncryptionPolicy::calls_earlier_nodes() const {
   if (mode == EncryptionMode::off) return true;
-  return mode != EncryptionMode::required && !(flag_enabled && has_other_members);
+  return mode != EncryptionMode::required && expects_earlier_nodes;
 }
 
 std::vector<Wire> EncryptionPolicy::wires(std::uint32_t own_version) const {
-  if (verifies_certificates || !admits_earlier_nodes()) return {Wire::tls};
+  if (verifies_certificates || !calls_earlier_nodes()) return {Wire::tls};
   if (own_version < kEncryptedVersion) return {Wire::clear};
   if (mode == EncryptionMode::off) return {Wire::clear, Wire::tls};
   return {Wire::tls, Wire::clear};
@@ -32,7 +30,7 @@ Result<> EncryptionPolicy::check_server(const PeerIdentity& server, SessionTerms
   if (terms.is_bound() || (terms.wire == Wire::tls && verifies_certificates)) return {};
   if (terms.wire == Wire::tls)
     return make_error(Errc::unavailable, needs_certificates(server.node_name));
-  if (terms.version < kEncryptedVersion ? admits_earlier_nodes() : mode == EncryptionMode::off)
+  if (terms.version < kEncryptedVersion ? calls_earlier_nodes() : mode == EncryptionMode::off)
     return {};
   return make_error(Errc::unavailable, server.node_name + " was reached only without TLS");
 }
@@ -45,24 +43,16 @@ Result<> EncryptionPolicy::check_client(const std::string& self, const PeerIdent
   if (mode == EncryptionMode::off) return {};
   if (terms.version >= kEncryptedVersion) return make_error(Errc::unavailable, self + " wants TLS");
 
-  const bool is_tool = client.role == "ctl";
   const bool is_required = mode == EncryptionMode::required;
-  const bool admits_tool =
-      !is_required && (!flag_enabled || is_local || mode == EncryptionMode::optional);
-  if (is_tool ? admits_tool : admits_earlier_nodes()) return {};
+  if (client.role == "ctl" && !is_required && (is_local || mode == EncryptionMode::optional))
+    return {};
   return make_error(
       Errc::unsupported,
-      fmt::format("{} refuses clear text, because {}. {} runs an earlier release, which does not "
-                  "encrypt its connection. {}",
-                  self,
-                  is_required ? std::string("RABBITMQ_CLUSTER_ENCRYPTION is 'required'")
-                              : fmt::format("the feature flag {} is enabled",
-                                            feature_name(Feature::encrypted_links)),
-                  client.node_name,
-                  is_tool
-                      ? "Upgrade the tool, or set RABBITMQ_CLUSTER_ENCRYPTION=optional on the node"
-                  : flag_enabled ? "Upgrade that node (incompatible_feature_flags)"
-                                 : "Upgrade that node"));
+      fmt::format("{} refuses clear text{}. {} runs an earlier release, which does not encrypt its "
+                  "connection. Upgrade the tool, or set RABBITMQ_CLUSTER_ENCRYPTION=optional on "
+                  "the node",
+                  self, is_required ? ", because RABBITMQ_CLUSTER_ENCRYPTION is 'required'" : "",
+                  client.node_name));
 }
 
 }  // namespace warren::transport

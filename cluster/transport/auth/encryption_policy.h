@@ -33,15 +33,16 @@ struct SessionTerms {
 enum class EncryptionMode : std::uint8_t {
   off,       ///< clear text, unless the other side wants TLS
   optional,  ///< as `on`, but tools of earlier releases may always connect
-  on,        ///< TLS; earlier releases may use clear text until the feature flag is enabled
+  on,        ///< TLS; tools of earlier releases may use clear text on the node's own host
   required   ///< TLS without exception
 };
 
 struct EncryptionPolicy {
   EncryptionMode mode{EncryptionMode::on};
   bool verifies_certificates{false};  ///< the other side needs a certificate of the operator's CA
-  bool flag_enabled{false};           ///< a tool does not know the flag, and leaves this false
-  bool has_other_members{false};      ///< a lone node may still join a cluster of earlier nodes
+  /// Whether a caller whose TLS fails looks for a release before 0.4.0. A tool always does. A node
+  /// does while it may meet one, because only the handshake can tell it to upgrade.
+  bool expects_earlier_nodes{true};
 
   /// The kinds of connection that a caller tries, in order. `own_version` is its highest one.
   std::vector<Wire> wires(std::uint32_t own_version) const;
@@ -53,7 +54,7 @@ struct EncryptionPolicy {
                         bool is_local) const;
 
  private:
-  bool admits_earlier_nodes() const;
+  bool calls_earlier_nodes() const;
 };
 
 }  // namespace warren::transport

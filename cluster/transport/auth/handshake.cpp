@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cstdlib>
 #include <ctime>
 
 #include "base/bytes.h"
+#include "base/feature_list.h"
 #include "cluster/transport/auth/crypto.h"
 
 namespace warren::transport {
@@ -57,6 +60,15 @@ bool printable(std::string_view text) {
                      [](unsigned char c) { return c >= 0x20 && c != 0x7f; });
 }
 
+/// The major and the minor number. Those that the text lacks are 0.
+std::array<std::uint64_t, 2> release_numbers(std::string_view version) {
+  std::array<std::uint64_t, 2> numbers{};
+  const char* const end = version.data() + version.size();
+  const char* const dot = std::from_chars(version.data(), end, numbers[0]).ptr;
+  if (dot != end) std::from_chars(dot + 1, end, numbers[1]);
+  return numbers;
+}
+
 }  // namespace
 
 std::string Transcript::encode() const {
@@ -99,6 +111,14 @@ std::string call_proof(std::string_view session_key, std::string_view session_id
 }
 
 Result<std::uint32_t> agree_version(const PeerIdentity& mine, const PeerIdentity& theirs) {
+  if (mine.role == "node" && theirs.role == "node" &&
+      release_numbers(theirs.product_version) < release_numbers(kOldestPeerRelease)) {
+    return make_error(
+        Errc::unsupported,
+        fmt::format("release too old: {0} runs {1}, and {2} works only with nodes of {3} or later; "
+                    "upgrade through {3}, or stop all nodes and upgrade them together",
+                    theirs.node_name, theirs.product_version, mine.node_name, kOldestPeerRelease));
+  }
   const std::uint32_t lowest = std::max(mine.version_min, theirs.version_min);
   const std::uint32_t highest = std::min(mine.version_max, theirs.version_max);
   if (lowest > highest) {

@@ -73,7 +73,8 @@ std::string call_proof(std::string_view session_key, std::string_view session_id
                        std::uint64_t counter, std::string_view method, std::string_view request);
 
 /// The highest version both speak.
-/// Errors: unsupported, with both ranges in the text.
+/// Errors: unsupported, with both ranges in the text, or with the upgrade step if `theirs` is a node
+/// that is too old for this one. A tool works with every release, so that it can stop an old node.
 Result<std::uint32_t> agree_version(const PeerIdentity& mine, const PeerIdentity& theirs);
 
 /// Checks lengths and shape of what a stranger sent. Errors: invalid_argument naming the field.

@@ -178,10 +178,6 @@ Actor StreamSink::caller() const {
 }
 
 bool StreamSink::row(const boost::json::object& row) {
-  if (const Result<> allowed = permission_ ? permission_() : Result<>(); !allowed) {
-    fail(allowed.error());
-    return false;
-  }
   if (columns_.empty()) return state_->add_row(boost::json::serialize(row));
   boost::json::object kept;
   for (const auto& cell : row) {

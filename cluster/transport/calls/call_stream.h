@@ -94,13 +94,9 @@ class CallReactor final : public grpc::ServerWriteReactor<control::v1::CallReply
 /// The node's side of the call: drops unwanted columns, turns JSON into bytes.
 class StreamSink final : public CallSink {
  public:
-  /// Is asked before each row, if it is set. An error ends the call.
-  using Permission = std::function<Result<>()>;
-
   StreamSink(std::shared_ptr<CallState> state, std::set<std::string, std::less<>> columns,
-             Actor caller = {}, Permission permission = nullptr)
-      : state_(std::move(state)), columns_(std::move(columns)), caller_(std::move(caller)),
-        permission_(std::move(permission)) {}
+             Actor caller = {})
+      : state_(std::move(state)), columns_(std::move(columns)), caller_(std::move(caller)) {}
   ~StreamSink() override;
   StreamSink(const StreamSink&) = delete;
   StreamSink& operator=(const StreamSink&) = delete;
@@ -121,7 +117,6 @@ class StreamSink final : public CallSink {
   std::shared_ptr<CallState> state_;
   std::set<std::string, std::less<>> columns_;
   const Actor caller_;
-  const Permission permission_;
 };
 
 }  // namespace warren::transport

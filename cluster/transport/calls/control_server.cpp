@@ -139,9 +139,6 @@ class ControlService final : public control::v1::Control::CallbackService {
                                                           request->method(), proved_part(*request));
     if (!peer) return refuse(to_status(peer.error()));
     if (const Result<> valid = check_revocation(*context); !valid) return refuse(to_status(valid.error()));
-    StreamSink::Permission permission = clear_text_permission(session, *peer, *context);
-    if (const Result<> allowed = permission ? permission() : Result<>(); !allowed)
-      return refuse(to_status(allowed.error()));
     door_.trust(context->peer());
     Result<std::shared_ptr<CallSeal>> seal = sessions_.seal(session, counter);
     if (!seal) return refuse(to_status(seal.error()));
@@ -170,7 +167,7 @@ class ControlService final : public control::v1::Control::CallbackService {
     auto* reactor = new CallReactor(state, calls_);
     Actor caller;
     if (peer->role == "ctl") caller = {kCliUser, peer_address(context->peer()), "cli", peer->node_name};
-    auto sink = std::make_shared<StreamSink>(state, wanted_columns(*args), std::move(caller), std::move(permission));
+    auto sink = std::make_shared<StreamSink>(state, wanted_columns(*args), std::move(caller));
     if (request->method() == "locate_node") {
       locate(*args, *sink, *peer, peer_address(context->peer()));
     } else if (request->method() == "cluster_doctor") {
@@ -194,17 +191,6 @@ class ControlService final : public control::v1::Control::CallbackService {
     if (!allowed && allowed.error().code == Errc::unsupported)
       sessions_.note_refusal(client.node_name, address, allowed.error());
     return allowed;
-  }
-
-  /// The policy may refuse a session in clear text long after its handshake. Returns null for other sessions.
-  StreamSink::Permission clear_text_permission(const std::string& session, const PeerIdentity& client,
-                                               const grpc::CallbackServerContext& context) const {
-    const auto held = sessions_.hold(session);
-    if (!held || held->wire != Wire::clear) return nullptr;
-    return [self = sessions_.self().node_name, client, terms = *held,
-            is_local = is_own_address(peer_address(context.peer()))] {
-      return encryption_policy().check_client(self, client, terms, is_local);
-    };
   }
 
   /// The port of another node of this host, for tools that only know the host.

@@ -4,7 +4,6 @@
 #include <array>
 #include <mutex>
 
-#include "base/feature_list.h"
 #include "cluster/transport/sockets/certificate_failure.h"
 #include "cluster/transport/sockets/tls_files.h"
 
@@ -83,10 +82,9 @@ std::optional<Error> certificate_failure() {
   return shared_policy().certificate_failure;
 }
 
-void set_cluster_facts(const std::vector<std::string>& flags, bool has_other_members) {
+void expect_earlier_nodes(bool are_expected) {
   const std::lock_guard guard(shared_policy().lock);
-  shared_policy().policy.flag_enabled = has_feature(flags, Feature::encrypted_links);
-  shared_policy().policy.has_other_members = has_other_members;
+  shared_policy().policy.expects_earlier_nodes = are_expected;
 }
 
 EncryptionPolicy encryption_policy() {

@@ -5,7 +5,6 @@
 #include <functional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/result.h"
 #include "cluster/transport/auth/encryption_policy.h"
@@ -18,8 +17,8 @@ namespace warren::transport {
 /// clear text, or without the verification that the settings ask for.
 Result<> configure_encryption(const std::function<std::string(const std::string&)>& value_of);
 
-/// A node calls this whenever its enabled feature flags or its members change.
-void set_cluster_facts(const std::vector<std::string>& flags, bool has_other_members);
+/// Sets EncryptionPolicy::expects_earlier_nodes.
+void expect_earlier_nodes(bool are_expected);
 
 EncryptionPolicy encryption_policy();
 

@@ -8,6 +8,8 @@
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 namespace warren::membership {
 namespace {
 
@@ -116,6 +118,18 @@ TEST(FeatureFlagsTest, AFlagIsFoundByItsNameAmongThoseOfOtherReleases) {
   EXPECT_TRUE(has_feature(stored, Feature::compat_level_4_3));
   EXPECT_TRUE(has_feature(stored, Feature::witness));
   EXPECT_FALSE(has_feature(stored, Feature::compat_level));
+}
+
+TEST(FeatureFlagsTest, ANewClusterHasAllRetiredFlagsAndAnOldOneLacksThoseAfterItsRelease) {
+  EXPECT_EQ(missing_retired_flags(founding_flags(release())), Names{});
+  Names missing = missing_retired_flags({"replicated_queues", "of_a_later_release"});
+  EXPECT_EQ(std::ranges::count(missing, "witness"), 1);
+  EXPECT_EQ(std::ranges::count(missing, "replicated_queues"), 0);
+  EXPECT_EQ(std::ranges::count(missing, "quorum_queue"), 0) << "a required flag is never stored";
+}
+
+TEST(FeatureFlagsTest, ANodeMayJoinAClusterThatHasYetToEnableTheRetiredFlags) {
+  EXPECT_TRUE(flags_fit(flag_view(release(), "n2", {}), flag_view(release(), "n1", {})));
 }
 
 /// This release's own table is sorted and its names are used once.

@@ -5,8 +5,7 @@ function(warren_release_program name protocol_min protocol_max)
   add_executable(warren_${name} $<TARGET_OBJECTS:warren> release.cpp)
   get_target_property(libraries warren LINK_LIBRARIES)
   target_compile_definitions(warren_${name} PRIVATE
-    WARREN_TEST_VERSION="${name}" WARREN_TEST_PROTOCOL_MIN=${protocol_min} WARREN_TEST_PROTOCOL_MAX=${protocol_max}
-    WARREN_TEST_EARLIER=$<VERSION_LESS:${name},${PROJECT_VERSION}>)
+    WARREN_TEST_VERSION="${name}" WARREN_TEST_PROTOCOL_MIN=${protocol_min} WARREN_TEST_PROTOCOL_MAX=${protocol_max})
   target_link_libraries(warren_${name} PRIVATE ${libraries})
   set(folder ${CMAKE_BINARY_DIR}/next/${name})
   set_target_properties(warren_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${folder})
@@ -28,6 +27,6 @@ function(warren_release_program name protocol_min protocol_max)
   endforeach()
 endfunction()
 
-warren_release_program(0.0.9 1 1)  # durable classic queues have one copy
+warren_release_program(0.0.9 1 1)  # speaks clear text, and is too old for a cluster
 warren_release_program(0.9.0 1 4)  # speaks with this release
 warren_release_program(0.10.0 4 5)  # speaks with 0.9.0, no longer with this release

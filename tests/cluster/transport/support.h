@@ -68,7 +68,7 @@ inline PeerIdentity identity(const std::string& name, const std::string& role = 
   PeerIdentity id;
   id.node_name = name;
   id.role = role;
-  id.product_version = "0.1.0";
+  id.product_version = release().version;
   return id;
 }
 

@@ -27,21 +27,26 @@ TEST(EncryptionPolicy, CurrentProgramsUseClearTextOnlyIfBothTurnEncryptionOff) {
   }
 }
 
-TEST(EncryptionPolicy, TheFlagEndsClearTextExceptForToolsOnTheSameHost) {
-  for (const bool flag : {false, true}) {
-    const EncryptionPolicy policy{.flag_enabled = flag, .has_other_members = true};
-    EXPECT_EQ(admits(policy, "node", kEarlierClear, true), !flag);
-    EXPECT_EQ(admits(policy, "ctl", kEarlierClear), !flag);
-    EXPECT_TRUE(admits(policy, "ctl", kEarlierClear, true));
-    EXPECT_EQ(policy.wires(kEncryptedVersion).back(), flag ? Wire::tls : Wire::clear);
-  }
+TEST(EncryptionPolicy, OnlyEarlierToolsOnTheSameHostMayUseClearText) {
+  const EncryptionPolicy policy;
+  EXPECT_FALSE(admits(policy, "node", kEarlierClear, true));
+  EXPECT_FALSE(admits(policy, "ctl", kEarlierClear));
+  EXPECT_TRUE(admits(policy, "ctl", kEarlierClear, true));
 }
 
-TEST(EncryptionPolicy, ALoneNodeCanStillJoinEarlierNodes) {
-  const EncryptionPolicy policy{.flag_enabled = true};
-  EXPECT_THAT(policy.wires(kEncryptedVersion), testing::ElementsAre(Wire::tls, Wire::clear));
-  EXPECT_TRUE(policy.check_server(identity("b@h"), kEarlierClear));
-  EXPECT_FALSE(admits(policy, "ctl", kEarlierClear));
+TEST(EncryptionPolicy, OptionalAdmitsEarlierToolsOnEveryHost) {
+  const EncryptionPolicy policy{.mode = EncryptionMode::optional};
+  EXPECT_TRUE(admits(policy, "ctl", kEarlierClear));
+  EXPECT_FALSE(admits(policy, "node", kEarlierClear));
+}
+
+TEST(EncryptionPolicy, OnlyACallerThatExpectsEarlierNodesTriesClearText) {
+  for (const bool expects : {false, true}) {
+    const EncryptionPolicy policy{.expects_earlier_nodes = expects};
+    EXPECT_EQ(policy.wires(kEncryptedVersion).front(), Wire::tls);
+    EXPECT_EQ(policy.wires(kEncryptedVersion).back(), expects ? Wire::clear : Wire::tls);
+    EXPECT_EQ(policy.check_server(identity("b@h"), kEarlierClear).has_value(), expects);
+  }
 }
 
 TEST(EncryptionPolicy, RequiredMakesNoException) {
@@ -53,7 +58,7 @@ TEST(EncryptionPolicy, RequiredMakesNoException) {
 
 TEST(EncryptionPolicy, TlsOfAnEarlierReleaseNeedsVerifiedCertificates) {
   for (const bool verifies : {false, true}) {
-    const EncryptionPolicy policy{.verifies_certificates = verifies, .flag_enabled = true};
+    const EncryptionPolicy policy{.verifies_certificates = verifies};
     EXPECT_EQ(admits(policy, "ctl", kEarlierTls), verifies);
     EXPECT_EQ(policy.check_server(identity("b@h"), kEarlierTls).has_value(), verifies);
   }

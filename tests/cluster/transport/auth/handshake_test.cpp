@@ -88,6 +88,26 @@ TEST(HandshakeTest, VersionIsTheHighestCommonOne) {
   EXPECT_NE(none.error().text.find("a speaks 1 to 4, b speaks 5 to 9"), std::string::npos);
 }
 
+TEST(HandshakeTest, ANodeOlderThanTheOldestPeerReleaseIsRefusedButAToolIsNot) {
+  const auto meets = [](const char* own_role, const char* role, const char* version) {
+    PeerIdentity theirs = identity("b", role);
+    theirs.product_version = version;
+    return agree_version(identity("a", own_role), theirs);
+  };
+  for (const char* version : {"0.8.0", "0.8.3", "0.10.0", "1.0.0"})
+    EXPECT_TRUE(meets("node", "node", version)) << version;
+  for (const char* version : {"0.7.0", "0.7.12", "0.1.0", "0", "", "x.9"}) {
+    EXPECT_FALSE(meets("node", "node", version)) << version;
+    EXPECT_TRUE(meets("node", "ctl", version)) << version;
+    EXPECT_TRUE(meets("ctl", "node", version)) << version;
+  }
+  const Error refusal = meets("node", "node", "0.7.0").error();
+  EXPECT_EQ(refusal.code, Errc::unsupported);
+  EXPECT_EQ(refusal.text,
+            "release too old: b runs 0.7.0, and a works only with nodes of 0.8.0 or later; upgrade "
+            "through 0.8.0, or stop all nodes and upgrade them together");
+}
+
 TEST(HandshakeTest, NodesOfTwoClustersAreKeptApart) {
   PeerIdentity mine = identity("rabbit@a");
   PeerIdentity theirs = identity("rabbit@b");

@@ -110,29 +110,18 @@ TEST_F(ControlTest, CallsAreAnswered) {
   EXPECT_EQ(*(*client)->call("who", {}, {}, 5'000), json::value("ctl-1@here"));
 }
 
-TEST_F(ControlTest, TheFlagEndsTheCallsOfClearTextSessionsThatItRefuses) {
+TEST_F(ControlTest, AnOldToolIsAnsweredAndAnOldNodeIsToldTheUpgradeStep) {
   const auto connect_earlier = [this](const std::string& role) {
     PeerIdentity self = identity("earlier@here", role);
     self.version_max = kEncryptedVersion - 1;
+    self.product_version = "0.3.0";
     return ControlClient::connect({"127.0.0.1", port_, ""}, cookie_of(kSecret), self, 10'000);
   };
   const auto node = connect_earlier("node"), local_tool = connect_earlier("ctl");
-  ASSERT_TRUE(node && local_tool);
-  std::thread answerer([this] {
-    const auto sink = handler_.held();
-    EXPECT_TRUE(sink->row({{"line", 1}}));
-    set_cluster_facts({"encrypted_links"}, true);
-    EXPECT_FALSE(sink->row({{"line", 2}}));
-  });
-  const auto running = (*node)->call("hang", {}, [](json::object) {}, 30'000);
-  answerer.join();
-  const auto later = (*node)->call("who", {}, {}, 30'000);
+  ASSERT_TRUE(local_tool) << local_tool.error().text;
   EXPECT_TRUE((*local_tool)->call("who", {}, {}, 30'000));
-  set_cluster_facts({}, false);
-  for (const auto& call : {running, later}) {
-    ASSERT_FALSE(call);
-    EXPECT_NE(call.error().text.find("refuses clear text"), std::string::npos) << call.error().text;
-  }
+  ASSERT_FALSE(node);
+  EXPECT_NE(node.error().text.find("upgrade through 0.8.0"), std::string::npos) << node.error().text;
 }
 
 TEST_F(ControlTest, ErrorsKeepTheirCodeAndText) {

@@ -12,7 +12,7 @@ class DoctorTest : public ::testing::Test {
  protected:
   struct Node {
     Node(const std::string& name, const Cookie& cookie, const std::string& registry,
-         const std::string& cluster = {}, Millis clock_off = 0, std::uint32_t version = 1)
+         const std::string& cluster = {}, Millis clock_off = 0, std::uint32_t version = kEncryptedVersion)
         : name(name), cookie(cookie), server(handler, clock, log) {
       ControlServerOptions options;
       options.address = "127.0.0.1";
