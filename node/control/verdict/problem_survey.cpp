@@ -1,6 +1,7 @@
 #include "node/control/verdict/problem_survey.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -8,7 +9,10 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "cluster/lifecycle/peer_status.h"
+#include "cluster/membership/feature_flags.h"
 #include "cluster/membership/impairments.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/balancing.h"
@@ -147,6 +151,26 @@ class ProblemSurvey : public std::enable_shared_from_this<ProblemSurvey> {
       record("no_room", "", "", problem);
     for (const transport::NodeWarning& one : call_.node.warnings->board()->warnings())
       record(one.kind, "", one.node, one.text);
+    add_disabled_flags();
+  }
+
+  /// The flags are a problem as soon as `enable_feature_flag all` would enable them.
+  void add_disabled_flags() {
+    ClusterService& cluster = call_.node.cluster();
+    std::vector<membership::FlagView> others;
+    for (const std::string& name : cluster.other_names()) {
+      const membership::NodeBrief* brief = cluster.peer_status().recent_brief(name);
+      if (brief == nullptr || !brief->running || !brief->flags) return;
+      others.push_back(*brief->flags);
+    }
+    const auto flags =
+        membership::flags_to_enable(release(), "all", false, cluster.flags(), others, {});
+    if (!flags || flags->empty()) return;
+    record("flags_disabled", "", "",
+           fmt::format("All nodes are upgraded, but these feature flags are still disabled: {}. "
+                       "Run 'rabbitmqctl enable_feature_flag all', after which no node can go "
+                       "back to the earlier release",
+                       fmt::join(*flags, ", ")));
   }
 
   void record(const std::string& kind, std::string_view vhost, std::string_view name,
