@@ -97,6 +97,7 @@ void Lifecycle::check_then_dial(Completion done, int attempts) {
             if (joined) host_.set_peers(env_.state().members);
             done(joined);
           });
+        if (!known && known.error().code == Errc::unsupported) return done(known.error());
         if (!known)
           env_.say("starts without confirmation of its membership: " + known.error().text);
         host_.set_peers(env_.state().members);

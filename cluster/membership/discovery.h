@@ -22,6 +22,7 @@ struct PeerAnswer {
   std::string name;
   std::optional<NodeView> view;
   std::string failure;
+  bool is_incompatible{false};  ///< it runs, but its release cannot share a cluster with this one
 };
 
 struct DiscoveryStep {

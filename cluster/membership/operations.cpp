@@ -33,6 +33,24 @@ Error removal_error(const LocalState& self, const std::string& self_name, const 
   return error;
 }
 
+/// A starting node enables the retired flags. A member of the previous release would pass them on to a still older one,
+/// which could not read what follows. Without such a go-between, the older member is merely cut off.
+Result<void> check_for_three_releases(const LocalState& self, const std::vector<PeerAnswer>& answers) {
+  const auto older = std::ranges::find(answers, true, &PeerAnswer::is_incompatible);
+  if (older == answers.end()) return {};
+  for (const PeerAnswer& answer : answers) {
+    if (!answer.view || answer.view->cluster_id != self.cluster_id) continue;
+    const Flags& enabled = answer.view->flags.enabled;
+    // A node of this release lacks retired flags only while it starts.
+    const bool is_previous = answer.view->app_running || answer.view->version != release().version;
+    if (is_previous && !missing_retired_flags({enabled.begin(), enabled.end()}).empty())
+      return make_error(Errc::unsupported,
+                        fmt::format("this node would enable feature flags that would reach {} through {}. Upgrade or stop {} "
+                                    "first: {}", older->name, answer.name, older->name, older->failure));
+  }
+  return {};
+}
+
 }  // namespace
 
 // ---- steps that several operations share -------------------------------------------------------------
@@ -95,6 +113,7 @@ void Operations::probe(const std::vector<std::string>& nodes, std::function<void
         into.view = std::move(*view);
       else
         into.failure = view.error().text;
+      into.is_incompatible = !answer && answer.error().code == Errc::unsupported;
       if (--round->left > 0) return;
       follow_survivor(env_, round->answers);
       round->done(std::move(round->answers));
@@ -407,6 +426,7 @@ static std::optional<raft::LogEnd> log_end_of(const NodeView& view) {
 void Operations::check_membership(int tries, std::string said_no, Done done) {
   probe(others(), [this, tries, said_no = std::move(said_no), done = std::move(done)](Views answers) {
     const LocalState& self = env_.state();
+    if (auto safe = check_for_three_releases(self, answers); !safe) return done(safe.error());
     std::string agrees, disagrees = said_no, gone_on, text = "no other member answers";
     bool both = false, unsure = false;
     std::size_t agreeing_discs = 0, disagreeing = 0;

@@ -1,6 +1,5 @@
 // Feature flags: listing them, and switching them on when every member knows them (CLU-25).
 
-#include "base/feature_list.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/runtime/compat_level.h"
@@ -53,19 +52,6 @@ void list_feature_flags(AdminCall& call) {
   });
 }
 
-/// Some queue can have copies from the next start of its node on.
-bool awaits_restart(const Node& node) {
-  if (node.app() == nullptr) return false;
-  const auto& catalogue = node.app()->broker().catalogue();
-  if (catalogue.members().size() < 2 || !catalogue.has_flag(Feature::replicated_classic_queues)) return false;
-  return std::ranges::any_of(catalogue.vhosts(), [](const auto& vhost) {
-    return std::ranges::any_of(vhost.second.queues, [](const auto& queue) {
-      const metadata::QueueDef& def = *queue.second;
-      return def.durable && !def.exclusive && !def.moves() && def.type != metadata::QueueType::stream;
-    });
-  });
-}
-
 void enable_feature_flag(AdminCall& call) {
   if (std::ranges::count(kLaterRabbitFlags, call.text("name")) != 0) return done(call);
   const bool opt_in = call.flag("opt_in") || call.flag("experimental");
@@ -75,11 +61,8 @@ void enable_feature_flag(AdminCall& call) {
     if (!flags) return sink->fail(flags.error());
     if (flags->empty()) return sink->done(json::object{});
     if (node.app() == nullptr) return sink->fail(Errc::unavailable, "the broker on this node is stopping");
-    node.app()->broker().apply(metadata::PutCluster{{"", "", std::move(*flags)}}, [&node, sink](const Result<void>& enabled) {
-      if (!enabled) return sink->fail(enabled.error());
-      if (!awaits_restart(node)) return sink->done(json::object{});
-      sink->done(json::object{{"warnings", json::array{"durable queues of an earlier release keep their one copy until their node is "
-                                                       "restarted: restart the disc nodes, one after the other"}}});
+    node.app()->broker().apply(metadata::PutCluster{{"", "", std::move(*flags)}}, [sink](const Result<void>& enabled) {
+      enabled ? sink->done(json::object{}) : sink->fail(enabled.error());
     });
   });
 }
@@ -87,11 +70,6 @@ void enable_feature_flag(AdminCall& call) {
 void set_compat_level(AdminCall& call) {
   const auto level = metadata::parse_compat_level(call.text("level"));
   if (!level) return call.sink->fail(Errc::invalid_argument, "the level must be 3.10, 4.2 or 4.3");
-  // A member of an earlier release must never see the command.
-  if (!call.broker().catalogue().has_flag(Feature::compat_level))
-    return call.sink->fail(Errc::conflict, "the feature flag compat_level is not enabled");
-  if (*level > highest_level(call.broker().catalogue().cluster()))
-    return call.sink->fail(Errc::conflict, "the feature flag compat_level_4_3 is not enabled");
   metadata::PutCluster put;
   put.def.choose_level(*level);
   const auto answer = [sink = call.sink](const Result<void>& result) {

@@ -1,13 +1,13 @@
 #include "node/app/core/start_sequence.h"
 
+#include <functional>
 #include <utility>
-#include <vector>
 
 #include "cluster/membership/advice.h"
 #include "cluster/replica/takeover.h"
 #include "node/app/core/node_core.h"
 #include "node/queues/references/body_links.h"
-#include "node/upgrade/journal_adoption.h"
+#include "node/upgrade/stored_data.h"
 
 namespace warren::server {
 
@@ -25,6 +25,12 @@ Result<void> take_over_groups(storage::Store& store, raft::NodeId self, bool alo
         "{} queues also had copies on the removed nodes; they continue with this node's copies",
         *queues);
   return {};
+}
+
+upgrade::StoredData stored_data(const NodeCore& core) {
+  const NodeCore::Links& links = core.links();
+  return {core.broker().catalogue(), links.store, links.log, links.identity.self,
+          links.identity.ram};
 }
 
 }  // namespace
@@ -78,42 +84,29 @@ void StartSequence::log_wait(const std::string& why) const {
       membership::way_out({links.settings.node_name, links.identity.ram, links.identity.synced}));
 }
 
-/// A founder enters its cluster with the feature flags, which determine how queues are made.
-/// Durable queues that exist only in this node's journal get Raft groups, if the cluster has them.
+/// A founder enters its cluster with all stable feature flags.
 void StartSequence::complete_catalogue() {
   const NodeCore::Links& links = core_.links();
   // The group starts serving before the queues are recovered, which takes a while. Changes that
   // other nodes make in the meantime then wait for this node.
   if (links.identity.serves) core_.group().serve();
-  Done done = then(&StartSequence::greet_peers);
-  if (core_.broker().catalogue().cluster().id.empty())
-    return core_.broker().apply_all(links.identity.introduction, std::move(done));
-  std::vector<metadata::Command> commands;
-  for (const auto& [name, vhost] : core_.broker().catalogue().vhosts())
-    for (const auto& [queue_name, kept] : vhost.queues)
-      if (const auto& def = *kept; !links.identity.ram && def.type != metadata::QueueType::stream &&
-                                   !def.moves() && def.home == links.identity.self.value &&
-                                   core_.placement().has_copies(def)) {
-        const auto fits = upgrade::fits_a_group(links.store, def.uid);
-        if (!fits) return done(fits.error());
-        if (*fits)
-          commands.push_back(metadata::ChangeReplica{def.uid, def.home,
-                                                     metadata::ChangeReplica::What::begin,
-                                                     core_.placement().wanted_copies(def)});
-        else
-          links.log.warning(
-              LogArea::queue,
-              "queue '{}' in vhost '{}' keeps its one copy: an earlier release stored a "
-              "message or a transaction of "
-              "more than 47 MiB in it. Restart this node when that is consumed, and the "
-              "queue gets copies",
-              def.name, def.vhost);
-      }
-  if (commands.empty()) return done({});
-  links.log.info(LogArea::queue,
-                 "{} durable queues of an earlier release get copies on other disc nodes",
-                 commands.size());
-  core_.broker().apply_all(std::move(commands), std::move(done));
+  if (!core_.broker().catalogue().cluster().id.empty()) return upgrade_catalogue();
+  core_.broker().apply_all(links.identity.introduction, then(&StartSequence::upgrade_catalogue));
+}
+
+/// The queues rely on the result. A failure, such as the loss of the majority or the deletion of a
+/// queue, therefore only repeats the step.
+void StartSequence::upgrade_catalogue() {
+  const auto on_result = [this](const Result<void>& result) {
+    constexpr Millis kRetryMs = 2'000;
+    if (result) return then(&StartSequence::greet_peers)(result);
+    if (!is_running()) return;
+    core_.links().log.warning(LogArea::cluster, "the upgrade of the metadata will be repeated: {}",
+                              result.error().text);
+    core_.links().loop.after(kRetryMs, core_.while_up([this] { upgrade_catalogue(); }));
+  };
+  const auto copies = std::bind_front(&QueuePlacement::wanted_copies, &core_.placement());
+  core_.broker().apply_all(upgrade::catalogue_commands(stored_data(core_), copies), on_result);
 }
 
 /// A new leader asks the nodes that it can reach what their clients hold, so this node connects to
@@ -136,7 +129,11 @@ void StartSequence::await_greetings(Millis until) {
 void StartSequence::bring_up() {
   const NodeCore::Links& links = core_.links();
   const config::Settings& settings = links.settings;
-  if (auto adopted = adopt_logs(); !adopted) return finish(adopted);
+  const auto make_machine =
+      std::bind_front(&queue_logs::QueueGroups::make_machine, &core_.queue_groups());
+  if (auto made = upgrade::adopt_logs(stored_data(core_), core_.group().replica(), make_machine);
+      !made)
+    return finish(made);
   const queue_logs::ConfirmOptions confirms{
       .least_discs = static_cast<std::size_t>(settings.queues.min_confirm_discs),
       .patience_ms = settings.storage.fsync_deadline_ms + settings.cluster.suspect_max_ms,
@@ -147,27 +144,6 @@ void StartSequence::bring_up() {
   links.shell.prepare_for_clients([this](const Result<void>& prepared) {
     if (is_running()) finish(prepared ? core_.links().shell.open_ports() : prepared);
   });
-}
-
-/// Converts the logs of queues that predate Raft groups, including a conversion that a crash
-/// interrupted.
-Result<void> StartSequence::adopt_logs() {
-  const NodeCore::Links& links = core_.links();
-  auto& replica = core_.group().replica();
-  for (const auto& [name, vhost] : core_.broker().catalogue().vhosts())
-    for (const auto& [queue_name, kept] : vhost.queues) {
-      const auto& def = *kept;
-      if (def.type == metadata::QueueType::stream || !def.has_copy(links.identity.self.value) ||
-          replica.core(def.uid) != nullptr)
-        continue;
-      const bool quorum = def.type == metadata::QueueType::quorum;
-      const auto adopted = upgrade::adopt_log(links.store, def.uid, links.identity.self, quorum);
-      if (!adopted) return adopted.error();
-      if (!*adopted) continue;
-      if (auto opened = replica.open(def.uid, core_.queue_groups().make_machine(def.uid)); !opened)
-        return opened;
-    }
-  return {};
 }
 
 }  // namespace warren::server

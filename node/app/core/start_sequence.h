@@ -28,10 +28,10 @@ class StartSequence {
   Result<void> open_group();
   void log_wait(const std::string& why) const;
   void complete_catalogue();
+  void upgrade_catalogue();
   void greet_peers();
   void await_greetings(Millis until);
   void bring_up();
-  Result<void> adopt_logs();
 
   NodeCore& core_;
   Done done_;

@@ -28,6 +28,8 @@ struct TestNode final : OperationsEnv {
   std::string name;
   LocalState disc;
   bool up{true}, app{false}, led{true}, joining{false};
+  bool is_too_old{false};
+  std::vector<std::string> flags;
   std::optional<raft::LogEnd> log_end;
   int wipes{0}, quiet_starts{0};
   bool crash_before_wipe{false};
@@ -101,6 +103,7 @@ class World {
   }
   Result<json::value> answer(TestNode& at, const std::string& method, const json::object& args) {
     if (on_answer) on_answer(method);
+    if (at.is_too_old) return make_error(Errc::unsupported, "release too old");
     if (method == "cluster_probe") {
       NodeView view;
       view.name = at.name;
@@ -110,7 +113,8 @@ class World {
       view.led = at.led;
       if (at.log_end) view.copy = MetadataCopy{true, true, at.led, false, false, *at.log_end, {}};
       view.joining = at.joining;
-      view.flags = flag_view(release(), at.name, {});
+      view.version = release().version;
+      view.flags = flag_view(release(), at.name, at.flags);
       view.members = at.app ? lists[at.disc.cluster_id] : at.disc.members;
       return json::value(to_json(view));
     }
@@ -468,6 +472,32 @@ TEST_F(OperationsTest, CLU_11_AStartLearnsWhoTheMembersAreNow) {
   world.run();
   ASSERT_TRUE(outcome);
   EXPECT_EQ(two.disc.members, list);
+}
+
+TEST_F(OperationsTest, ANodeDoesNotStartIfThePreviousReleaseWouldPassItsFlagsToAnOlderOne) {
+  auto& previous = single("rabbit@n1");
+  auto& old = single("rabbit@n2");
+  auto& self = single("rabbit@n3");
+  join(old, "rabbit@n1");
+  world.started(old);
+  join(self, "rabbit@n1");
+  const auto may_start = [&] {
+    self.operations.check_membership(keep());
+    world.run();
+    return outcome.has_value() || outcome.error().code != Errc::unsupported;
+  };
+  EXPECT_TRUE(may_start());
+  old.is_too_old = true;
+  ASSERT_FALSE(may_start());
+  EXPECT_NE(outcome.error().text.find("Upgrade or stop rabbit@n2 first: release too old"), std::string::npos);
+  old.up = false;
+  EXPECT_TRUE(may_start()) << "the old node is stopped";
+  old.up = true;
+  previous.app = false;
+  EXPECT_TRUE(may_start()) << "the other member is of this release, and starts too";
+  previous.app = true;
+  previous.flags = founding_flags(release());
+  EXPECT_TRUE(may_start()) << "no flag is left to enable";
 }
 
 TEST_F(OperationsTest, CLU_11_AForgottenNodeIsToldSo) {
