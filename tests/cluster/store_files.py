@@ -45,3 +45,9 @@ def rewrite_row(host, pattern, replacement):
         table.with_suffix(".sst.copy").unlink(missing_ok=True)
         changed += 1
     return changed
+
+
+def data_only(entry):
+    """A filter for an archive of a data folder, which keeps nothing of the machine or the moment."""
+    entry.mtime, entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, 0, "", ""
+    return None if entry.name.rpartition("/")[2] in ("LOCK", "HOLDER", "RESERVE") else entry

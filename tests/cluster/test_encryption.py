@@ -1,9 +1,7 @@
 """Encryption with the cookie alone: relays, upgrades, and changes that go from node to node."""
 
 from harness import case, check, eq, shows, until
-from test_faults import ALL
-from test_first_release import programs_of, restart
-from test_previous_release import previous_programs
+from test_first_release import previous_programs, restart
 from test_tls import CONF, authority, use
 from test_upgrade import FIRST, log_shows, put
 from tls_relay import Relay
@@ -11,12 +9,12 @@ from tls_relay import Relay
 PAIR = ("n1", "n2")
 
 
-def await_links(bed, host, only_direct=True, **wanted):
+def await_links(bed, host, **wanted):
     """Waits until the links of `host` are direct and have this encryption, given by the peer's name."""
     def links():
         return {link["peer"].split("@")[1]: link["encryption"]
                 for link in bed.status(host)["links"][bed[host].node]
-                if link.get("queue_traffic") == "direct" or not only_direct}
+                if link.get("queue_traffic") == "direct"}
     until(lambda: links() == wanted, f"{host} has the links {wanted}", last=links)
 
 
@@ -53,46 +51,20 @@ def test_only_a_relay_that_reads_nothing_gets_a_call_through(bed, row):
         log_shows(bed, "n1", "handshake refused", words)
 
 
-def earlier_programs(bed, real):
-    if real:
-        return previous_programs()
-    put(bed, FIRST, "n1")
-    return bed["n1"].bin
-
-
-@case(joined=False, start=False, oracle=False, weight=8, table={"made": False, "real": True},
-      stage={"real": "upgrade"})
-def test_an_upgrade_encrypts_the_links_and_the_flag_ends_clear_text(bed, real):
-    """n2 is a new node that joins the earlier n1. n3 stays outside with the earlier programs."""
-    # The previous release already encrypts. The first one does not, and has no direct links.
-    earlier = bed["n1"].bin = bed["n3"].bin = programs_of("541eac9") if real else earlier_programs(bed, real)
-    bed.start(*ALL)
-    bed.join("n2", "n1")
-    bed.await_votes(*PAIR)
-    await_links(bed, "n2", only_direct=not real, n1="none")
-    pass_message(bed)
+@case(2, joined=False, start=False, oracle=False, weight=4)
+def test_a_tool_without_encryption_is_answered_on_the_same_host_or_where_it_is_optional(bed):
+    bed.start("n1")
+    put(bed, FIRST, "n2")
+    shows(bed.ctl("n2", "-n", "rabbit@n1", "list_users", code=69).text,
+          "rabbit@n1 refuses clear text", "Upgrade the tool")
+    shows(bed.shell("n1", f"{bed['n2'].bin}/rabbitmqctl list_users"), "guest")
+    restart_with(bed, "n1", "CLUSTER_ENCRYPTION=optional\n")
     bed.ctl("n2", "-n", "rabbit@n1", "list_users")
-    bed["n1"].bin = bed.bin
-    restart_with(bed, "n1", "")
-    await_links(bed, "n2", n1="tls")
-    bed.ctl("n3", "-n", "rabbit@n1", "list_users")
-
-    bed.ctl("n1", "enable_feature_flag", "encrypted_links")
-    refusal = until(lambda: bed.ctl("n3", "-n", "rabbit@n1", "list_users", code=69), "the tool is refused")
-    shows(refusal.text, "rabbit@n1 refuses clear text", "Upgrade the tool")
-    bed.ctl("n3", "stop_app")
-    shows(bed.ctl("n3", "join_cluster", "rabbit@n1", code=None).text, "refuses clear text.*Upgrade that node")
-    bed.shell("n1", f"{earlier}/rabbitmqctl list_users")
-    restart_with(bed, "n2", "CLUSTER_ENCRYPTION=optional\n")
-    bed.ctl("n3", "-n", "rabbit@n2", "list_users")
-    await_links(bed, "n2", n1="tls")
-    pass_message(bed)
 
 
-@case(2, joined=False, start=False, oracle=False, weight=5, table={"made": False, "real": True},
-      stage={"real": "upgrade"})
-def test_a_cluster_with_certificates_stays_encrypted_during_an_upgrade(bed, real):
-    bed["n1"].bin = bed["n2"].bin = earlier_programs(bed, real)
+@case(2, stage="upgrade", joined=False, start=False, oracle=False, weight=5)
+def test_a_cluster_with_certificates_stays_encrypted_during_an_upgrade(bed):
+    bed["n1"].bin = bed["n2"].bin = previous_programs()
     for host in PAIR:
         use(bed, host, "ours")
     bed.start(*PAIR)
@@ -169,7 +141,7 @@ def test_a_tool_with_unusable_certificates_calls_only_its_own_host(bed, earlier)
 @case(2, joined=False, start=False, oracle=False)
 def test_a_tool_still_requires_encryption_when_another_setting_is_invalid(bed):
     put(bed, FIRST, "n1")
-    bed.start("n1")
+    bed.start("n1", env={"RABBITMQ_CLUSTER_ENCRYPTION": "off"})
     for conf, env, code in (("NODE_PORT=x\n", {}, 0),
                             ("NODE_PORT=x\n", {"RABBITMQ_CLUSTER_ENCRYPTION": "required"}, 69),
                             ("NODE_PORT=x\nCLUSTER_ENCRYPTION=required\n", {}, 69),

@@ -1,14 +1,14 @@
-"""The real programs of the first release (541eac9) beside today's.
+"""The real programs of the first release (541eac9), which are too old to share a cluster with today's.
 
-test_upgrade.py only imitates that release. releases/build makes its programs.
+test_upgrade.py only imitates such a release. releases/build makes its programs.
 """
 
-from harness import BUILD, Skip, case, eq, shows, until
-from test_durable import copies, may_stop
+from harness import BUILD, TOP, Skip, case, eq, shows, until
 from test_faults import ALL
-from traffic import PERSISTENT, Publisher, drained, nothing_lost
+from test_stored_upgrades import has_retired_flags, take
+from traffic import PERSISTENT
 
-KINDS = ("classic", "quorum")
+STEP = "upgrade through 0.8.0, or stop all nodes and upgrade them together"
 
 
 def programs_of(commit):
@@ -18,14 +18,23 @@ def programs_of(commit):
     return str(folder)
 
 
+def previous_programs():
+    return programs_of((TOP / "tests" / "cluster" / "releases" / "previous").read_text().strip())
+
+
 def begin_with_first_release(bed):
-    """Makes a cluster of that release; the folder of its programs."""
+    """Makes a cluster of that release, with a message in a queue on each node; the folder of its programs."""
     first = programs_of("541eac9")
     for host in bed:
         host.bin = first
     bed.start(*bed.test.hosts)
     for name in bed.test.hosts[1:]:
         bed.join(name, "n1")
+    for name in bed.test.hosts:
+        channel = bed.channel(name, confirm=True)
+        channel.queue_declare(name, durable=True)
+        channel.basic_publish("", name, "kept", PERSISTENT)
+        channel.connection.close()
     return first
 
 
@@ -42,66 +51,33 @@ def restart(bed, name, folder, kill=False):
     bed.until_running(bed.test.hosts, bed.test.hosts)
 
 
-def load(bed):
-    """A queue of each kind at each node, and a publisher from each node to each of them."""
-    queues = []
-    for home in ALL:
-        channel = bed.channel(home)
-        for kind in KINDS:
-            queues.append(f"{kind}.{home}")
-            channel.queue_declare(queues[-1], durable=True, arguments={"x-queue-type": kind})
-        channel.connection.close()
-    return [Publisher(bed, host, queue, pause=0.05) for host in ALL for queue in queues]
+def install_and_stop(bed, name):
+    """A package replaces the tools before they stop the old node."""
+    bed[name].bin = bed.bin
+    bed.ctl(name, "stop")
+    bed[name].wait_gone()
 
 
-def all_get_on(publishers):
-    for publisher in publishers:
-        publisher.wait_more(2)
+def has_everything(bed):
+    for name in ALL:
+        has_retired_flags(bed, name)
+        eq(take(bed, "n1", name), ["kept"])
 
 
-@case(stage="upgrade", oracle=False, joined=False, start=False, weight=40)
-def test_first_release_forth_and_back_under_load(bed):
-    """Nodes of both releases are stopped, killed and go back; in the end all queues outlive a node."""
-    first, today = begin_with_first_release(bed), bed.bin
-    publishers = load(bed)
-    for name, folder, kill in (("n1", today, False), ("n2", first, True), ("n2", today, True),
-                               ("n1", first, True), ("n2", first, False),
-                               ("n1", today, False), ("n2", today, False), ("n3", today, False)):
-        all_get_on(publishers)
-        restart(bed, name, folder, kill)
-    bed.ctl("n1", "enable_feature_flag", "all")
-    for name in ALL:  # a node takes its classic queues over when it starts
-        all_get_on(publishers)
-        restart(bed, name, today, kill=True)
-        until(lambda n=name: copies(bed, n, f"classic.{n}") == set(ALL), f"copies of {name}'s queue", 60)
-        until(lambda: all(may_stop(bed, n) for n in ALL), "three votes", 60)
-    bed["n1"].kill()
-    all_get_on([publisher for publisher in publishers if publisher.host != "n1"])
-    for publisher in publishers:
-        publisher.finish()
-    nothing_lost(publishers, drained(bed, "n2"))
+@case(stage="upgrade", oracle=False, joined=False, start=False, weight=15)
+def test_nodes_of_the_first_release_are_refused_until_all_are_upgraded(bed):
+    first = begin_with_first_release(bed)
+    install_and_stop(bed, "n1")
+    bed.start("n1", wait=False)
+    bed.await_log("n1", f"rabbit@n2 runs 0.1.0.*{STEP}")
+    bed.await_log("n2", STEP)
+    for name in ("n2", "n3"):
+        install_and_stop(bed, name)
+    bed.start("n2", "n3")
+    bed["n1"].wait_ready(60)
+    has_everything(bed)
+    shows(bed.shell("n1", f"{first}/rabbitmqctl list_users"), "guest")
 
-
-@case(2, stage="upgrade", oracle=False, joined=False, start=False, weight=15)
-def test_first_release_tools_and_flags(bed):
-    """The tools of each release work with the nodes of both. The flags wait for the last node,
-    and end the way back."""
-    first, today = begin_with_first_release(bed), bed.bin
-    for name in ("n1", "n2"):
-        channel = bed.channel(name, confirm=True)
-        channel.queue_declare(name, durable=True)
-        channel.basic_publish("", name, "kept", PERSISTENT)
-        channel.connection.close()
-    restart(bed, "n1", today)
-    shows(bed.ctl("n1", "pause_balancing", code=69).stderr, "rabbit@n2 runs an earlier release")
-    for name, tools in (("n1", first), ("n1", today), ("n2", today), ("n2", first)):
-        bed[name].bin = tools
-        eq(bed.running(name), {"n1", "n2"})
-        rows = bed.rows(name, "list_queues", "name", "messages")
-        eq(sorted((row["name"], row["messages"]) for row in rows), [("n1", 1), ("n2", 1)], f"{tools}, {name}")
-    shows(bed.ctl("n1", "enable_feature_flag", "all", code=64).stderr, "rabbit@n2")
-    restart(bed, "n2", today)
-    bed.ctl("n1", "enable_feature_flag", "all")
     bed.ctl("n2", "stop")
     bed["n2"].wait_gone()
     bed["n2"].bin = first
@@ -109,8 +85,18 @@ def test_first_release_tools_and_flags(bed):
     bed.start("n2", wait=False)
     until(lambda: "BOOT FAILED" in bed["n2"].tail(4000), "the first release refuses the data")
     shows(bed["n2"].tail(4000), "no way back")
-    bed["n2"].wait_gone()
-    bed["n2"].bin = today
-    bed.start("n2")
-    for queue in ("n1", "n2"):
-        eq(until(lambda q=queue: bed.drain("n1", q), f"the message of {queue}"), ["kept"])
+
+
+@case(stage="upgrade", oracle=False, joined=False, start=False, weight=15)
+def test_no_flag_reaches_the_first_release_through_the_previous_one(bed):
+    begin_with_first_release(bed)
+    restart(bed, "n2", previous_programs())
+    install_and_stop(bed, "n1")
+    bed.expect_refused_start("n1")
+    bed.start("n1", wait=False)
+    bed.await_log("n1", f"BOOT FAILED.*Upgrade or stop rabbit@n3 first.*{STEP}")
+    bed["n1"].wait_gone()
+    shows(bed.ctl("n2", "list_feature_flags").stdout, r"^witness\s+(disabled|unavailable)")
+    install_and_stop(bed, "n3")
+    bed.start("n1", "n3")
+    has_everything(bed)

@@ -1,19 +1,13 @@
 """A cluster of the real previous release is upgraded node by node, under load in all protocols."""
 
-from harness import TOP, case, eq, shows
+from harness import case, eq, shows
 from protocol_load import PLUGINS, start_writers
 from test_faults import ALL
-from test_first_release import programs_of, restart
+from test_first_release import previous_programs, restart
 from test_hiccups import JOBS, Subscriber, await_empty_queues, publish
-
-
-def previous_programs():
-    return programs_of((TOP / "tests" / "cluster" / "releases" / "previous").read_text().strip())
-
-
-def disabled_flags(bed, name="n1"):
-    rows = bed.rows(name, "list_feature_flags", "name", "state", "stability")
-    return [row["name"] for row in rows if row["state"] != "enabled" and row["stability"] != "experimental"]
+from test_stored_upgrades import (CLUSTER, HOSTS, QUEUES, await_three_copies, disabled_flags,
+                                  has_retired_flags, keeps_hash_mappings, unpack_cluster)
+from traffic import Publisher, drained, nothing_lost
 
 
 @case(stage="upgrade", oracle=False, joined=False, start=False, weight=40, env=PLUGINS,
@@ -55,6 +49,42 @@ def test_a_rolling_upgrade_from_the_previous_release_loses_nothing(bed, kill):
         writer.finish()
     for writer in writers:
         writer.verify("n3")
+
+
+@case(**CLUSTER, stage="upgrade", weight=40,
+      table={"drained": ("n1", False), "killed": ("n1", True), "the RAM node first": ("n4", False)})
+def test_a_rolling_upgrade_of_a_cluster_without_flags_loses_nothing(bed, row):
+    """The first upgraded node enables the retired flags while the others serve their clients."""
+    first, kill = row
+    previous, current = previous_programs(), bed.bin
+    unpack_cluster(bed, "0.8.0-unflagged")
+    for host in bed:
+        host.bin = previous
+    bed.start(*HOSTS)
+    eq(len(disabled_flags(bed)), 58)
+    publishers = [Publisher(bed, host, queue, pause=0.05) for host in ("n2", "n4") for queue in QUEUES]
+
+    def install(name, programs):
+        for publisher in publishers:
+            publisher.wait_more(2)
+        restart(bed, name, programs, kill)
+
+    install(first, current)
+    has_retired_flags(bed, "n3")
+    install(first, previous)
+    for name in HOSTS:
+        install(name, current)
+    await_three_copies(bed)
+    bed["n1"].kill()
+    for publisher in publishers:
+        publisher.wait_more(2)
+    for publisher in publishers:
+        publisher.finish()
+    bodies_of = drained(bed, "n2")
+    nothing_lost(publishers, bodies_of)
+    for queue in QUEUES:
+        eq(bodies_of(queue)[:50], [str(number) for number in range(10, 60)], queue)
+    keeps_hash_mappings(bed, "n2")
 
 
 @case(2, stage="upgrade", oracle=False, joined=False, start=False, weight=10,

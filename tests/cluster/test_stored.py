@@ -74,13 +74,12 @@ def all_is_there(bed, name="n1"):
 
 @case(1, start=False, weight=10, oracle=False, table=ENDS, on_disc=True)
 def test_what_the_first_release_stored_is_there(bed, end):
-    """At once, and when the queues' logs have become those of groups."""
+    """After the conversion, and after a crash that follows it."""
     stored = unpack(bed, end)
     bed.start("n1")
     for _ in range(2):
         eq({**definitions(bed), "product_version": ""}, {**stored, "product_version": ""})
         all_is_there(bed)
-        bed.ctl("n1", "enable_feature_flag", "all")
         bed["n1"].kill()
         bed.start("n1")
     channel = bed.channel("n1", confirm=True)
@@ -119,14 +118,10 @@ def kill_at_change(host, count, env):
     return not count
 
 
-def killed_during_a_start(bed, flags, step):
+def killed_during_the_first_start(bed, step):
     """At every `step`th change on its disc, with the same data each time; the next start finds everything."""
     host, copy = bed["n1"], bed["n1"].folder / "copy"
     unpack(bed, "killed")
-    if flags:
-        bed.start("n1")
-        bed.ctl("n1", "enable_feature_flag", "all")
-        host.kill()
     data_of(host).rename(copy)
     env, count, before_it_was_up, slowed = slow_syncs(bed, host), 0, True, False
     while before_it_was_up:
@@ -144,18 +139,14 @@ def killed_during_a_start(bed, flags, step):
     check(count > 3 * step, "so few moments:", count)
 
 
-# With all flags on, the next start makes the queues' logs those of groups.
-FIRST_STARTS = {"the first start": False, "the first with all flags": True}
+@case(1, start=False, weight=25, oracle=False)
+def test_a_node_with_the_first_releases_data_is_killed_during_their_conversion(bed):
+    killed_during_the_first_start(bed, step=2)
 
 
-@case(1, start=False, weight=25, oracle=False, table=FIRST_STARTS, long={"the first start"})
-def test_a_node_with_the_first_releases_data_is_killed_during(bed, flags):
-    killed_during_a_start(bed, flags, step=2)
-
-
-@case(1, start=False, weight=60, long=True, oracle=False, table=FIRST_STARTS)
-def test_a_node_with_the_first_releases_data_is_killed_everywhere_in(bed, flags):
-    killed_during_a_start(bed, flags, step=1)
+@case(1, start=False, weight=60, long=True, oracle=False)
+def test_a_node_with_the_first_releases_data_is_killed_everywhere_in_their_conversion(bed):
+    killed_during_the_first_start(bed, step=1)
 
 
 @case(2, joined=False, start=False, weight=15, oracle=False)
@@ -163,9 +154,6 @@ def test_queues_of_the_first_release_get_a_second_copy(bed):
     """Another node joins: it goes on with all messages when the first one stops."""
     unpack(bed, "killed")
     bed.start("n1", "n2")
-    bed.ctl("n1", "enable_feature_flag", "all")
-    bed["n1"].kill()
-    bed.start("n1")
     bed.join("n2", "n1")
     for queue in HELD:
         until(lambda q=queue: copies(bed, "n1", q) == {"n1", "n2"}, f"a second copy of {queue}")

@@ -7,9 +7,9 @@ import time
 
 import pika
 import test_stream_protocol_state as stream
-from harness import PATIENCE_S, TOP, case, check, eq, shows, until
+from harness import PATIENCE_S, TOP, case, check, eq, until
 from test_amqp10_failover import proton
-from test_backup import backup, counts, forwarding_to, send
+from test_backup import counts
 from test_delayed import held
 from test_hiccups import Subscriber
 from test_message_groups import Workers
@@ -21,9 +21,9 @@ PLUGINS = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_mqtt,rabbitmq_stream"}
 NODES = [f"case{number}@localhost" for number in (1, 2, 3)]
 # Just after the archives of each release were made. Their MQTT session lasts a day.
 RECORDED_S = {"0.2.0": 1_798_358_400, "0.3.0": 1_798_358_400, "0.4.0": 1_798_634_400, "0.5.0": 1_798_782_900,
-              "0.6.0": 1_798_887_600, "0.7.0": 1_798_999_500}
-MOVED_S = {"0.6.0": RECORDED_S["0.6.0"], "0.7.0": 1_799_058_100}
-WITH_PROTOCOLS = {release: release for release in ("0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")}
+              "0.6.0": 1_798_887_600, "0.7.0": 1_798_999_500, "0.8.0": 1_799_188_200}
+MOVED_S = {"0.6.0": RECORDED_S["0.6.0"], "0.7.0": 1_799_058_100, "0.8.0": 1_799_403_600}
+WITH_PROTOCOLS = {release: release for release in ("0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")}
 ONE_HOST = {"count": 1, "start": False, "oracle": False, "weight": 10}
 DAY_S = 86_400
 JOBS = [f"job {number}" for number in range(10)]
@@ -111,10 +111,10 @@ def test_the_queues_of_a_crashed_cluster_open_whole_from_release(bed, release):
     eq(until(lambda: bed.drain("n1", "to"), "the shovel runs")[0], "shovelled")
 
 
-@case(**ONE_HOST)
-def test_an_altered_queue_keeps_its_former_arguments_and_its_pace_from_release_0_7_0(bed):
-    open_archive(bed, "0.7.0", "queues")
-    enable_flags_and_crash(bed, "0.7.0")
+@case(**ONE_HOST, table={release: release for release in ("0.7.0", "0.8.0")})
+def test_an_altered_queue_keeps_its_former_arguments_and_its_pace_from_release(bed, release):
+    open_archive(bed, release, "queues")
+    enable_flags_and_crash(bed, release)
     declared = bed.channel("n1").queue_declare("altered", durable=True, arguments={"x-max-length": 1000})
     eq(declared.method.message_count, 50)
     check({"name": "altered", "type": "quorum"} in bed.rows("n1", "list_queues", "name", "type"), "the type")
@@ -123,6 +123,19 @@ def test_an_altered_queue_keeps_its_former_arguments_and_its_pace_from_release_0
     worker.expect(["old"] * 3)
     bed.ctl("n1", "clear_policy", "pace")
     worker.expect(["old"] * 50)
+
+
+@case(**ONE_HOST)
+def test_a_deduplication_window_and_the_results_of_commits_open_whole_from_release_0_8_0(bed):
+    open_archive(bed, "0.8.0", "queues")
+    enable_flags_and_crash(bed, "0.8.0")
+    channel = bed.channel("n1", confirm=True)
+    for number in range(21):  # Only the last one is new.
+        channel.basic_publish("", "window", "job", pika.BasicProperties(
+            delivery_mode=2, message_id=str(number), priority=number % 5,
+            headers={"x-deduplication-header": f"d{number}", "ü": [number, "x"]}))
+    for queue, numbers in {"window": [*range(15, 21)], "results": [*range(15)]}.items():
+        eq([int(properties.message_id) for properties, _ in peek(bed, queue, len(numbers))], numbers, queue)
 
 
 def has_protocol_state(bed):
@@ -156,35 +169,6 @@ def test_the_state_of_all_protocols_opens_whole_from_release(bed, release):
 def test_a_backup_is_restored_whole_from_release(bed, release):
     bed.ctl("n1", "backup", "restore", STORED / f"{release}-protocols.bak")
     has_protocol_state(bed)
-
-
-@case(**ONE_HOST)
-def test_a_restore_that_could_push_live_messages_out_needs_the_feature_flag(bed):
-    open_archive(bed, "0.6.0", "queues")
-    channel = bed.channel("n1", confirm=True)
-    for target, overflow in {"dropping": "drop-head", "refusing": "reject-publish"}.items():
-        channel.queue_declare(target, durable=True, arguments={"x-max-length": 5, "x-overflow": overflow})
-        channel.queue_declare(f"into-{target}", durable=True, arguments=forwarding_to(target))
-        send(channel, f"into-{target}", "old")
-    backup(bed, "n1", "create old.bak --queue '^into-' --pace 100")
-    for source in ("into-dropping", "into-refusing"):
-        bed.ctl("n1", "purge_queue", source)
-    bed.ctl("n1", "set_policy", "old", "^into-", '{"message-ttl": 1}', "--apply-to", "queues")
-
-    exposed = "restore old.bak --queue into-dropping"
-    for dry_run in ("--dry-run", ""):
-        shows(backup(bed, "n1", f"{exposed} {dry_run}", code=70),
-              "'dropping' .* has a length limit", "enable_feature_flag restore_marks")
-    backup(bed, "n1", f"{exposed} --as kept")
-    backup(bed, "n1", "restore old.bak --queue into-refusing")
-
-    def await_counts(**wanted):
-        until(lambda: wanted.items() <= counts(bed, "n1").items(), f"the queues hold {wanted}",
-              last=lambda: counts(bed, "n1"))
-    await_counts(kept=1, refusing=1, dropping=0)
-    until(lambda: bed.ctl("n1", "enable_feature_flag", "restore_marks"), "the flag is enabled")
-    backup(bed, "n1", exposed)
-    await_counts(dropping=1)
 
 
 def members_of_queues(bed):

@@ -1,16 +1,16 @@
 """Feature flags and releases side by side: CLU-25, CLU-26.
 
 0.9.0 and 0.10.0 are the same program that says it is a later release (tests/cluster/next): it knows two more
-feature flags, `written_anew` (stable) and `on_trial` (experimental); 0.10.0 no longer speaks with this one. 0.0.9 keeps
-durable classic queues on one node.
+feature flags, `written_anew` (stable) and `on_trial` (experimental); 0.10.0 no longer speaks with this one. 0.0.9 speaks
+clear text, and is too old to share a cluster with this release.
 """
 
+import json
 import pathlib
 
 from harness import BUILD, Skip, case, check, eq, shows, until
-from test_durable import copies, may_stop
 from test_faults import ALL, Load
-from traffic import PERSISTENT
+from test_stored_upgrades import flags_of_0_8_0, has_retired_flags
 
 FIRST, OLD, NEXT, LATER = "0.0.9", "0.8.0", "0.9.0", "0.10.0"
 
@@ -58,22 +58,9 @@ def test_CLU_25_flags_of_one_release(bed):
     rows = bed.rows("n1", "list_feature_flags", "name", "state", "stability")
     check({"quorum_queue", "implicit_default_bindings", "user_limits"} <= {row["name"] for row in rows}, rows)
     eq({row["state"] for row in rows}, {"enabled"})
-    eq([row["name"] for row in rows if row["stability"] != "required"],
-       ["altered_queues", "atomic_transfers",
-        "body_references", "body_tables", "compared_replicas", "compat_level", "compat_level_4_3",
-        "connection_queues", "consumer_grace", "copied_routes", "copy_digests", "copy_repair",
-        "data_stamps", "deduplication_window", "delayed_messages",
-        "delayed_release", "delivery_marks", "delivery_pace",
-        "encrypted_links", "extended_arguments", "inert_queues", "local_owners", "log_terms", "logged_backlogs",
-        "message_deduplication", "message_groups", "message_restore", "metadata_leases",
-        "migration", "migration_gradual", "migration_vhosts", "min_confirm_discs", "mqtt",
-        "named_bodies", "native_messages", "node_health", "node_zones", "offset_origins", "offset_times",
-        "paced_recovery", "partial_snapshots",
-        "paused_queues", "policy_texts", "publisher_fences", "purge_ids", "queue_safeguards", "quotas",
-        "rabbitmq_hashes",
-        "replicated_classic_queues", "replicated_queues", "replicated_streams", "requeue_to", "restore_marks",
-        "shared_bodies", "standby", "stored_keys", "stream_compaction", "stream_protocol", "witness"])
-    for which in ("quorum_queue", "all"):
+    eq({row["stability"] for row in rows if row["name"] in flags_of_0_8_0()}, {"stable"})
+    has_retired_flags(bed, "n2")
+    for which in ("quorum_queue", "witness", "all"):
         bed.ctl("n2", "enable_feature_flag", which)
     shows(bed.ctl("n2", "enable_feature_flag", "no_such_flag", code=64).stderr, "no_such_flag", "rabbit@n2")
     flags = bed.status("n2")["feature_flags"]
@@ -137,47 +124,35 @@ def test_CLU_25_flags_are_enabled_only_with_all_members(bed):
     eq(state(bed, "n2"), "enabled")
 
 
-@case(weight=15, joined=False, start=False, oracle=False)
-def test_CLU_26_queues_of_an_earlier_release_get_copies(bed):
-    """What that release kept on one node opens as it is, and outlives the node once the cluster's flags are on."""
-    put(bed, FIRST, "n1")
+@case(2, oracle=False)
+def test_the_verdict_names_disabled_flags_once_all_nodes_are_upgraded(bed):
+    def findings():
+        verdict = json.loads(bed.ctl("n1", "verdict", "--formatter", "json", code=None).stdout)
+        return [finding["text"] for finding in verdict["findings"] if finding["kind"] == "flags_disabled"]
+    change(bed, "n1", NEXT)
+    bed.until_running(("n1", "n2"), {"n1", "n2"})
+    bed.await_counted("n1")
+    eq(findings(), [])
+    change(bed, "n2", NEXT)
+    (text,) = until(findings, "the verdict names the flag")
+    shows(text, "still disabled: written_anew. Run 'rabbitmqctl enable_feature_flag all'")
+    bed.ctl("n2", "enable_feature_flag", "all")
+    eq(findings(), [])
+
+
+@case(2, joined=False, start=False, oracle=False)
+def test_a_node_before_the_oldest_supported_release_is_told_the_upgrade_step(bed):
+    put(bed, FIRST, "n2")
     bed.start("n1")
-    channel = bed.channel("n1", confirm=True)
-    channel.queue_declare("q", durable=True)
-    channel.queue_declare("empty", durable=True)
-    for i in range(3000):
-        channel.basic_publish("", "q", str(i), PERSISTENT)
-    for _ in range(1000):
-        channel.basic_get("q", auto_ack=True)
-    channel.connection.close()
-    bed["n1"].kill()  # half of the log has no checkpoint
-    put(bed, OLD, "n1")
-    bed.start("n1")
-    channel = bed.channel("n1", confirm=True)
-    count = channel.queue_declare("q", passive=True).method.message_count
-    check(2000 <= count < 2100, "the last gets may not have been on disc:", count)
-    channel.basic_publish("", "q", "3000", PERSISTENT)
-    channel.connection.close()
-    policies = {"min_confirm_discs": '{"min-confirm-discs": 2}', "requeue_to": '{"requeue-to": "back"}',
-                "queue_safeguards": '{"protected": true}', "message_groups": '{"group-by": "group-id"}',
-                "delivery_pace": '{"max-delivery-rate": 0.5}'}
-    for flag, policy in policies.items():
-        shows(bed.ctl("n1", "set_policy", flag, "^none$", policy, code=None).text,
-              f"needs the feature flag {flag}")
-    bed.ctl("n1", "enable_feature_flag", "all")
-    for flag, policy in policies.items():
-        bed.ctl("n1", "set_policy", flag, "^none$", policy)
-    for how in (bed["n1"].stop, bed["n1"].kill):
-        how()
-        bed.start("n1")
-        eq(bed.channel("n1").queue_declare("q", passive=True).method.message_count, count + 1)
-    bed.start("n2", "n3")
-    for name in ("n2", "n3"):
-        bed.join(name, "n1")
-    until(lambda: copies(bed, "n1") == set(ALL) == copies(bed, "n1", "empty"), "copies on every node")
-    until(lambda: may_stop(bed, "n1"), "three votes")
-    bed["n1"].kill()
-    eq(bed.drain("n2", "q"), [str(i) for i in range(3000 - count, 3001)])
+    bed.start("n2", env={"RABBITMQ_CLUSTER_ENCRYPTION": "off"})  # as in a release without encryption
+    words = ("rabbit@n2 runs 0.0.9", "upgrade through 0.8.0, or stop all nodes and upgrade them together")
+    for joiner, target in (("n2", "n1"), ("n1", "n2")):
+        bed.ctl(joiner, "stop_app")
+        shows(bed.ctl(joiner, "join_cluster", f"rabbit@{target}", code=None).text, *words)
+        bed.ctl(joiner, "start_app")
+        eq(bed.members(joiner), {joiner})
+    log_shows(bed, "n1", *words)
+    shows(bed.ctl("n1", "cluster_doctor", "rabbit@n2", tool="rabbitmq-diagnostics", code=None).text, *words)
 
 
 @case(weight=25, oracle=False)
