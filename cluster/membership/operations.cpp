@@ -33,22 +33,16 @@ Error removal_error(const LocalState& self, const std::string& self_name, const 
   return error;
 }
 
-/// A starting node enables the retired flags. A member of the previous release would pass them on to a still older one,
-/// which could not read what follows. Without such a go-between, the older member is merely cut off.
-Result<void> check_for_three_releases(const LocalState& self, const std::vector<PeerAnswer>& answers) {
-  const auto older = std::ranges::find(answers, true, &PeerAnswer::is_incompatible);
-  if (older == answers.end()) return {};
-  for (const PeerAnswer& answer : answers) {
-    if (!answer.view || answer.view->cluster_id != self.cluster_id) continue;
-    const Flags& enabled = answer.view->flags.enabled;
-    // A node of this release lacks retired flags only while it starts.
-    const bool is_previous = answer.view->app_running || answer.view->version != release().version;
-    if (is_previous && !missing_retired_flags({enabled.begin(), enabled.end()}).empty())
-      return make_error(Errc::unsupported,
-                        fmt::format("this node would enable feature flags that would reach {} through {}. Upgrade or stop {} "
-                                    "first: {}", older->name, answer.name, older->name, older->failure));
-  }
-  return {};
+/// A running member that is too old for this node, while their cluster lacks retired flags; or null. A start would
+/// then take away this node's way back, and a member of the previous release could pass the flags on to the old one.
+const PeerAnswer* member_in_the_way(const LocalState& self, const std::vector<PeerAnswer>& answers) {
+  const auto has_retired_flags = [&](const PeerAnswer& answer) {
+    if (!answer.view || answer.view->cluster_id != self.cluster_id) return false;
+    return missing_retired_flags({answer.view->flags.enabled.begin(), answer.view->flags.enabled.end()}).empty();
+  };
+  const auto old = std::ranges::find(answers, true, &PeerAnswer::is_incompatible);
+  if (old == answers.end() || missing_retired_flags(self.flags).empty()) return nullptr;
+  return std::ranges::any_of(answers, has_retired_flags) ? nullptr : &*old;
 }
 
 }  // namespace
@@ -426,7 +420,13 @@ static std::optional<raft::LogEnd> log_end_of(const NodeView& view) {
 void Operations::check_membership(int tries, std::string said_no, Done done) {
   probe(others(), [this, tries, said_no = std::move(said_no), done = std::move(done)](Views answers) {
     const LocalState& self = env_.state();
-    if (auto safe = check_for_three_releases(self, answers); !safe) return done(safe.error());
+    if (const PeerAnswer* old = member_in_the_way(self, answers)) {
+      if (interrupted_) return done(make_error(Errc::unsupported, old->failure));
+      env_.say_of_round(fmt::format("leaves its data as they are, and waits until {} is stopped or upgraded: {}", old->name,
+                                    old->failure));
+      constexpr Millis kLookAgainMs = 2'000;
+      return env_.after(kLookAgainMs, [this, tries, said_no, done] { check_membership(tries, said_no, done); });
+    }
     std::string agrees, disagrees = said_no, gone_on, text = "no other member answers";
     bool both = false, unsure = false;
     std::size_t agreeing_discs = 0, disagreeing = 0;

@@ -66,11 +66,18 @@ def has_everything(bed):
 
 @case(stage="upgrade", oracle=False, joined=False, start=False, weight=15)
 def test_nodes_of_the_first_release_are_refused_until_all_are_upgraded(bed):
+    """An upgraded node can go back for as long as it waits."""
     first = begin_with_first_release(bed)
     install_and_stop(bed, "n1")
     bed.start("n1", wait=False)
-    bed.await_log("n1", f"rabbit@n2 runs 0.1.0.*{STEP}")
+    bed.await_log("n1", f"waits until rabbit@n. is stopped or upgraded.*runs 0.1.0.*{STEP}")
     bed.await_log("n2", STEP)
+    bed["n1"].stop()
+    bed["n1"].bin = first
+    bed.start("n1")
+    bed.until_running(ALL, ALL)
+    install_and_stop(bed, "n1")
+    bed.start("n1", wait=False)
     for name in ("n2", "n3"):
         install_and_stop(bed, name)
     bed.start("n2", "n3")
@@ -92,11 +99,10 @@ def test_no_flag_reaches_the_first_release_through_the_previous_one(bed):
     begin_with_first_release(bed)
     restart(bed, "n2", previous_programs())
     install_and_stop(bed, "n1")
-    bed.expect_refused_start("n1")
     bed.start("n1", wait=False)
-    bed.await_log("n1", f"BOOT FAILED.*Upgrade or stop rabbit@n3 first.*{STEP}")
-    bed["n1"].wait_gone()
+    bed.await_log("n1", f"waits until rabbit@n3 is stopped or upgraded.*{STEP}")
     shows(bed.ctl("n2", "list_feature_flags").stdout, r"^witness\s+(disabled|unavailable)")
     install_and_stop(bed, "n3")
-    bed.start("n1", "n3")
+    bed.start("n3")
+    bed["n1"].wait_ready(60)
     has_everything(bed)

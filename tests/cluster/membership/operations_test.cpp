@@ -113,7 +113,6 @@ class World {
       view.led = at.led;
       if (at.log_end) view.copy = MetadataCopy{true, true, at.led, false, false, *at.log_end, {}};
       view.joining = at.joining;
-      view.version = release().version;
       view.flags = flag_view(release(), at.name, at.flags);
       view.members = at.app ? lists[at.disc.cluster_id] : at.disc.members;
       return json::value(to_json(view));
@@ -474,30 +473,46 @@ TEST_F(OperationsTest, CLU_11_AStartLearnsWhoTheMembersAreNow) {
   EXPECT_EQ(two.disc.members, list);
 }
 
-TEST_F(OperationsTest, ANodeDoesNotStartIfThePreviousReleaseWouldPassItsFlagsToAnOlderOne) {
-  auto& previous = single("rabbit@n1");
-  auto& old = single("rabbit@n2");
-  auto& self = single("rabbit@n3");
-  join(old, "rabbit@n1");
-  world.started(old);
-  join(self, "rabbit@n1");
-  const auto may_start = [&] {
+/// The third member starts, and the second is too old for it.
+struct OldMemberTest : OperationsTest {
+  OldMemberTest() {
+    join(old, previous.name);
+    join(self, previous.name);
+    old.is_too_old = true;
+  }
+  void start() {
+    world.timers = 0;
     self.operations.check_membership(keep());
     world.run();
-    return outcome.has_value() || outcome.error().code != Errc::unsupported;
-  };
-  EXPECT_TRUE(may_start());
-  old.is_too_old = true;
-  ASSERT_FALSE(may_start());
-  EXPECT_NE(outcome.error().text.find("Upgrade or stop rabbit@n2 first: release too old"), std::string::npos);
-  old.up = false;
-  EXPECT_TRUE(may_start()) << "the old node is stopped";
-  old.up = true;
-  previous.app = false;
-  EXPECT_TRUE(may_start()) << "the other member is of this release, and starts too";
-  previous.app = true;
+  }
+  TestNode& previous = single("rabbit@n1");
+  TestNode& old = single("rabbit@n2");
+  TestNode& self = single("rabbit@n3");
+};
+
+TEST_F(OldMemberTest, AStartWaitsUntilItIsStopped) {
+  world.on_timer = [&](int round) { old.up = round < 20; };
+  start();
+  EXPECT_TRUE(outcome);
+  EXPECT_EQ(world.timers, 20);
+  EXPECT_NE(self.said.back().find("waits until rabbit@n2 is stopped or upgraded: release too old"), std::string::npos);
+}
+
+TEST_F(OldMemberTest, AStopEndsTheWait) {
+  world.on_timer = [&](int round) { self.operations.interrupt(round == 3); };
+  start();
+  ASSERT_FALSE(outcome);
+  EXPECT_EQ(outcome.error().code, Errc::unsupported);
+}
+
+TEST_F(OldMemberTest, NoStartWaitsOnceTheClusterHasTheRetiredFlags) {
+  world.on_timer = [&](int) { self.operations.interrupt(true); };
   previous.flags = founding_flags(release());
-  EXPECT_TRUE(may_start()) << "no flag is left to enable";
+  start();
+  EXPECT_TRUE(outcome) << "another member has them";
+  self.disc.flags = std::exchange(previous.flags, {});
+  start();
+  EXPECT_TRUE(outcome) << "this node has them";
 }
 
 TEST_F(OperationsTest, CLU_11_AForgottenNodeIsToldSo) {
