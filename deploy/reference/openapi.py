@@ -88,9 +88,21 @@ def described_routes(routes: list[Route], texts: Json) -> list[tuple[Route, Json
             raise ValueError(f"{route.handler} has unknown fields in routes.yaml: {sorted(unknown)}")
         returns = entry.get("returns", "object" if route.method == "GET" else "nothing")
         query = entry.get("query", []) + (["list"] if returns.startswith("list") else [])
+        if route.planner:
+            query.append("plan")
         pairs.append((route, {"statuses": {}, "forms": {}, "note": "", "strict": False, **entry,
                               "section": section, "returns": returns, "query": query}))
     return pairs
+
+
+def add_plan_responses(found: dict[int, Json], entry: Json) -> None:
+    """Adds the answers of a route that has a planner to those that it has without a plan."""
+    for status, text, kind in ((200, "With `dry_run=plan`, the answer is the plan.", "Plan"),
+                               (409, "The plan no longer holds.", "Error")):
+        if status == 200 and status in found:
+            kind += " or " + ("object" if status in entry["statuses"] else entry["returns"])
+        before = found.get(status, {}).get("description", "")
+        found[status] = response(f"{before} {text}".strip(), kind)
 
 
 def responses(route: Route, entry: Json) -> Json:
@@ -105,6 +117,8 @@ def responses(route: Route, entry: Json) -> Json:
         found[503] = response("The check failed, or the broker is stopped.", "Health or Error")
     for status, text in entry["statuses"].items():
         found[status] = response(text, "Error" if status >= 400 else "object")
+    if route.planner:
+        add_plan_responses(found, entry)
     return {str(status): found[status] for status in sorted(found)}
 
 

@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-ROW = re.compile(r'\{\s*"([A-Z]+)",\s*"(/[^"]*)",\s*(\w+),\s*(\w+)\s*\},?')
+ROW = re.compile(r'\{\s*"([A-Z]+)",\s*"(/[^"]*)",\s*(\w+),\s*(\w+)(?:,\s*(\w+))?\s*\},?')
 
 
 class Route(NamedTuple):
@@ -13,6 +13,7 @@ class Route(NamedTuple):
     path: str
     tag: str
     handler: str
+    planner: str = ""
 
 
 def read_routes(source: str) -> list[Route]:
@@ -23,5 +24,5 @@ def read_routes(source: str) -> list[Route]:
     if rest := ROW.sub("", table[1]).strip():
         raise ValueError(f"routes.cpp has a row of an unknown form: {rest}")
     tags = dict(re.findall(r"(\w+) = Tag::(\w+)", source))
-    return [Route(method, re.sub(r":(\w+)", r"{\1}", pattern), tags[tag], handler)
-            for method, pattern, tag, handler in ROW.findall(table[1])]
+    return [Route(method, re.sub(r":(\w+)", r"{\1}", pattern), tags[tag], handler, planner)
+            for method, pattern, tag, handler, planner in ROW.findall(table[1])]

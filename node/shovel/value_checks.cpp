@@ -77,9 +77,7 @@ std::string boolean(std::string_view key, const json::value& value) {
 }
 
 std::string ack_mode(std::string_view key, const json::value& value) {
-  constexpr std::array<std::string_view, 3> kModes{"no-ack", "on-publish", "on-confirm"};
-  if (value.is_string() &&
-      std::find(kModes.begin(), kModes.end(), view(value.get_string())) != kModes.end())
+  if (value.is_string() && std::ranges::count(kAckModeNames, view(value.get_string())) != 0)
     return {};
   return fmt::format(
       R"({} should be one of [<<"no-ack">>,<<"on-publish">>,<<"on-confirm">>], actually was {})",

@@ -2,6 +2,7 @@
 // Checks of the values in a runtime parameter, with RabbitMQ's error texts. Shovels and federation
 // upstreams share them. Each check returns its fault, or "" if the value is valid. Pure.
 
+#include <array>
 #include <boost/json/fwd.hpp>
 #include <cstdint>
 #include <span>
@@ -10,6 +11,9 @@
 #include <vector>
 
 namespace warren::shovel::checks {
+
+inline constexpr std::array<std::string_view, 3> kAckModeNames{"no-ack", "on-publish",
+                                                               "on-confirm"};
 
 /// Returns a value as RabbitMQ's texts show it, unless it or its key suggests a password.
 std::string shown(const boost::json::value& value, std::string_view key = {});

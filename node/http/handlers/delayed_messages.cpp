@@ -6,6 +6,7 @@
 #include "node/clients/delay_rights.h"
 #include "node/clients/topic_rights.h"
 #include "node/control/admin.h"
+#include "node/http/handlers/handlers.h"
 #include "node/http/handlers/report_answer.h"
 #include "node/http/server/call.h"
 
@@ -88,6 +89,32 @@ void list_delayed_messages(const CallRef& call) {
   call->attempt("list_delayed_messages", args, [call](Call::Outcome outcome) {
     if (outcome.error) return call->fail(*outcome.error);
     call->respond(delayed_page(std::move(outcome)));
+  });
+}
+
+void plan_delayed_change(const CallRef& call, const PlanDone& done) {
+  constexpr int kCountedMax = 1'000;
+  json::object body;
+  if (!may_read_delayed(call) || !call->read_body(body)) return;
+  const bool is_all = !body.contains("message_ids");
+  json::object args{{"vhost", call->at("vhost")},
+                    {"name", call->at("name")},
+                    {"base64", transport::flag_arg(body, "base64")},
+                    {"limit", is_all ? 1 : kCountedMax}};
+  if (!is_all) args["message_ids"] = body["message_ids"];
+  Plan plan;
+  if (const auto* delay =
+          call->broker().catalogue().find_delay(call->at("vhost"), call->at("name")))
+    plan.basis.emplace_back(delay->uid);
+  call->attempt("list_delayed_messages", args, [=](const Call::Outcome& outcome) mutable {
+    if (outcome.error) return call->fail(*outcome.error);
+    auto& count = plan.counts["messages"];
+    if (is_all)
+      count = outcome.result.at("total").to_number<std::uint64_t>();
+    else if (outcome.result.at("next").is_null())
+      count = outcome.rows.size();
+    plan.is_destructive = count != 0U;
+    done(plan);
   });
 }
 

@@ -2,6 +2,7 @@
 // The handlers behind the routes (routes.cpp), by the file they live in, and what they share.
 
 #include "node/http/server/call.h"
+#include "node/http/server/plan.h"
 
 namespace warren::http {
 
@@ -31,6 +32,7 @@ void list_used_deprecated_features(const CallRef&);
 
 // server_facts.cpp
 void get_version(const CallRef&);
+void get_choices(const CallRef&);
 void get_effective_settings(const CallRef&);
 void get_password_hash(const CallRef&);
 
@@ -132,6 +134,9 @@ void browse_messages(const CallRef&);
 void list_message_groups(const CallRef&);
 void remove_messages(const CallRef&);
 void move_messages(const CallRef&);
+/// Reads the queue from the path, and the choice of messages (`ids` or `all`) from the body.
+/// Returns false if it has answered with an error.
+bool read_message_choice(const CallRef& call, boost::json::object& body, boost::json::object& args);
 
 // connections.cpp
 void list_connections(const CallRef&);
@@ -209,5 +214,47 @@ void put_global_parameter(const CallRef&);
 void delete_global_parameter(const CallRef&);
 void get_definitions(const CallRef&);
 void post_definitions(const CallRef&);
+
+// ---- planners (plan.h). They change nothing, and refuse a user who may not know what they would tell.
+
+// loss_plans.cpp
+void plan_purge(const CallRef& call, const PlanDone& done);
+void plan_queue_deletion(const CallRef& call, const PlanDone& done);
+void plan_chosen_messages(const CallRef& call, const PlanDone& done);
+void plan_copy_deletion(const CallRef& call, const PlanDone& done);
+void plan_exchange_deletion(const CallRef& call, const PlanDone& done);
+void plan_vhost_deletion(const CallRef& call, const PlanDone& done);
+void plan_closing(const CallRef& call, const PlanDone& done);
+
+// setting_plans.cpp
+void plan_user(const CallRef& call, const PlanDone& done);
+void plan_permission(const CallRef& call, const PlanDone& done);
+void plan_topic_permission(const CallRef& call, const PlanDone& done);
+void plan_vhost(const CallRef& call, const PlanDone& done);
+void plan_limit(const CallRef& call, const PlanDone& done);
+void plan_parameter(const CallRef& call, const PlanDone& done);
+
+// permission_copy.cpp
+void plan_permission_copy(const CallRef& call, const PlanDone& done);
+
+// policies.cpp
+void plan_policy(const CallRef& call, const PlanDone& done);
+void plan_operator_policy(const CallRef& call, const PlanDone& done);
+void plan_import(const CallRef& call, const PlanDone& done);
+
+// queue_alteration.cpp
+void plan_queue_alteration(const CallRef& call, const PlanDone& done);
+
+// delayed_messages.cpp
+void plan_delayed_change(const CallRef& call, const PlanDone& done);
+
+// mqtt_state.cpp
+void plan_session_deletion(const CallRef& call, const PlanDone& done);
+void plan_retained_clearing(const CallRef& call, const PlanDone& done);
+
+/// Adds the identities, the messages and the consumers of these queues of the path's virtual host
+/// to the plan, which is destructive unless there is nothing to lose.
+void add_queue_losses(const CallRef& call, std::vector<std::string> queues, Plan plan,
+                      const PlanDone& done);
 
 }  // namespace warren::http

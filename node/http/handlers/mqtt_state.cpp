@@ -1,6 +1,9 @@
 #include "node/http/handlers/mqtt_state.h"
 
+#include <algorithm>
 #include <charconv>
+#include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -48,6 +51,25 @@ std::string mqtt_exchange_of(const Call& call) {
   return call.node.config().get_string("mqtt.exchange");
 }
 
+/// Returns false after a refusal.
+bool may_delete_mqtt_session(const CallRef& call) {
+  return std::ranges::all_of(
+      server::mqtt_session_queues(call->broker(), call->at("vhost"), call->at("client_id")),
+      [&call](const std::string& queue) {
+        return permitted(call, access::Permission::configure, access::ResourceKind::queue, queue);
+      });
+}
+
+/// The filter of a request that clears retained messages; nothing after a refusal.
+std::optional<json::object> admitted_retained_clearing(const CallRef& call) {
+  const std::string filter = call->request.parameter("filter");
+  if (filter.empty())
+    return call->fail(400, "bad_request", "the parameter filter is missing"), std::nullopt;
+  if (auto allowed = may_clear_retained(*call, filter); !allowed)
+    return call->fail(allowed.error()), std::nullopt;
+  return json::object{{"vhost", call->at("vhost")}, {"filter", filter}};
+}
+
 }  // namespace
 
 void list_mqtt_sessions(const CallRef& call) {
@@ -58,11 +80,17 @@ void list_mqtt_sessions(const CallRef& call) {
 }
 
 void delete_mqtt_session(const CallRef& call) {
-  const std::string vhost = call->at("vhost"), client_id = call->at("client_id");
-  for (const std::string& queue : server::mqtt_session_queues(call->broker(), vhost, client_id))
-    if (!permitted(call, access::Permission::configure, access::ResourceKind::queue, queue)) return;
-  call->run("delete_mqtt_session", {{"vhost", vhost}, {"client_id", client_id}},
+  if (!may_delete_mqtt_session(call)) return;
+  call->run("delete_mqtt_session",
+            {{"vhost", call->at("vhost")}, {"client_id", call->at("client_id")}},
             [call] { call->no_content(); });
+}
+
+void plan_session_deletion(const CallRef& call, const PlanDone& done) {
+  if (!may_delete_mqtt_session(call)) return;
+  add_queue_losses(
+      call, server::mqtt_session_queues(call->broker(), call->at("vhost"), call->at("client_id")),
+      {}, done);
 }
 
 Result<void> may_list_retained(Call& call, const std::string& filter) {
@@ -99,11 +127,22 @@ void list_retained_messages(const CallRef& call) {
 }
 
 void clear_retained_messages(const CallRef& call) {
-  const std::string filter = call->request.parameter("filter");
-  if (filter.empty()) return call->fail(400, "bad_request", "the parameter filter is missing");
-  if (auto allowed = may_clear_retained(*call, filter); !allowed)
-    return call->fail(allowed.error());
-  call->pass_on("clear_retained_messages", {{"vhost", call->at("vhost")}, {"filter", filter}});
+  if (const auto args = admitted_retained_clearing(call))
+    call->pass_on("clear_retained_messages", *args);
+}
+
+void plan_retained_clearing(const CallRef& call, const PlanDone& done) {
+  const auto args = admitted_retained_clearing(call);
+  if (!args) return;
+  const auto messages = std::make_shared<std::uint64_t>(0);
+  call->each(
+      {"list_retained_messages", *args}, [messages](const json::object&) { ++*messages; },
+      [messages, done] {
+        Plan plan;
+        plan.counts["messages"] = *messages;
+        plan.is_destructive = *messages != 0;
+        done(plan);
+      });
 }
 
 }  // namespace warren::http

@@ -11,7 +11,10 @@
 #include "node/http/handlers/handlers.h"
 #include "node/http/protocol/session.h"
 #include "node/http/server/call.h"
+#include "node/http/server/collector.h"
 #include "node/http/server/refusals.h"
+
+#include <set>
 
 namespace warren::http {
 
@@ -59,20 +62,25 @@ void change_policy(const CallRef& call, const char* method, json::object args, s
   call->pass_on("preview_policy", args);
 }
 
-template <bool is_operator>
-void put(const CallRef& call) {
+/// Adds the policy in the body to the arguments of a control method. False after a 400.
+bool read_policy(const CallRef& call, json::object& args) {
   json::object body;
-  if (!call->read_body(body)) return;
+  if (!call->read_body(body)) return false;
   for (const char* key : {"pattern", "definition"})
-    if (!body.contains(key)) return call->fail(400, "bad_request", std::string("key_missing: ") + key);
-  if (!body["pattern"].is_string()) return call->fail(400, "bad_request", "pattern is not a string");
+    if (!body.contains(key)) return call->fail(400, "bad_request", std::string("key_missing: ") + key), false;
+  if (!body["pattern"].is_string()) return call->fail(400, "bad_request", "pattern is not a string"), false;
   const json::value given = body["priority"];
   const auto priority = given.is_null() ? std::optional<std::int64_t>(0) : lenient_integer(given);
-  if (!priority) return call->fail(make_error(Errc::invalid_argument, "priority is not an integer"));
-  json::object args{{"vhost", call->at("vhost")}, {"name", call->at("name")}, {"pattern", body["pattern"]},
-                    {"definition", body["definition"]}};
+  if (!priority) return call->fail(make_error(Errc::invalid_argument, "priority is not an integer")), false;
+  args.insert({{"pattern", body["pattern"]}, {"definition", body["definition"]}, {"priority", *priority}});
   if (body.contains("apply-to")) args["apply_to"] = body["apply-to"];
-  args["priority"] = *priority;
+  return true;
+}
+
+template <bool is_operator>
+void put(const CallRef& call) {
+  json::object args{{"vhost", call->at("vhost")}, {"name", call->at("name")}};
+  if (!read_policy(call, args)) return;
   const bool existed = find<is_operator>(call) != nullptr;
   change_policy(call, is_operator ? "set_operator_policy" : "set_policy", args,
                 [call, existed] { call->created_or_updated(existed); });
@@ -91,8 +99,46 @@ void preview(const CallRef& call) {
   if (call->read_body(body)) body.empty() ? remove<is_operator>(call) : put<is_operator>(call);
 }
 
+/// The plan of a request whose preview reports on policies. The kinds of effects are its basis, whereas
+/// the queues that have them may come and go.
+Plan plan_with_policy_effects(const json::value& preview) {
+  Plan plan;
+  plan.preview = preview;
+  json::object rest = preview.as_object();
+  std::set<std::string> kinds;
+  if (auto* effects = rest["policy_effects"].if_object())
+    for (json::value& group : effects->at("groups").as_array()) {
+      for (const char* key : {"count", "names"}) group.as_object().erase(key);
+      kinds.insert(json::serialize(group));
+    }
+  rest.erase("policy_effects");
+  plan.basis = {std::move(rest), json::value_from(kinds)};
+  return plan;
+}
+
+void plan_policy_change(const CallRef& call, const metadata::PolicyDef* before, const std::string& kind, const PlanDone& done) {
+  const bool deletes = call->request.method == "DELETE";
+  json::object args{{"vhost", call->at("vhost")}, {"name", call->at("name")}, {"change", (deletes ? "clear_" : "set_") + kind}};
+  if (!deletes && !read_policy(call, args)) return;
+  std::vector<std::string> effects;
+  if (before != nullptr)
+    effects.push_back(fmt::format("The existing policy '{}' in '{}' is {}. It applies to {} that match '{}', with priority {}: {}",
+                                  before->name, before->vhost, deletes ? "deleted" : "replaced", before->apply_to,
+                                  before->pattern, before->priority, before->definition));
+  call->attempt("preview_policy", args, [call, effects, done](const Call::Outcome& outcome) {
+    if (outcome.error) return call->fail(*outcome.error);
+    Plan plan = plan_with_policy_effects(outcome.result);
+    plan.effects = effects;
+    done(plan);
+  });
+}
+
 }  // namespace
 
+void plan_policy(const CallRef& call, const PlanDone& done) { plan_policy_change(call, find<false>(call), "policy", done); }
+void plan_operator_policy(const CallRef& call, const PlanDone& done) {
+  plan_policy_change(call, find<true>(call), "operator_policy", done);
+}
 void preview_policy(const CallRef& call) { preview<false>(call); }
 void preview_operator_policy(const CallRef& call) { preview<true>(call); }
 void list_policies(const CallRef& call) { list<false>(call); }
@@ -224,11 +270,9 @@ void get_definitions(const CallRef& call) {
   call->respond(std::move(response));
 }
 
-void post_definitions(const CallRef& call) {
-  const bool dry_run = call->request.flag("dry_run");
+static void import_from_body(const CallRef& call, bool dry_run, std::shared_ptr<transport::CallSink> answer) {
   json::object args{{"as_user", call->user.name}, {"dry_run", dry_run}};
   if (call->parameters.contains("vhost")) args["into_vhost"] = call->at("vhost");
-  auto answer = dry_run ? call->passing_on() : call->sink([call] { call->no_content(); });
   answer = server::audited(call->node.log(), "import_definitions", args, std::move(answer));
   server::import_definitions(
       server::AdminCall{call->node, call->node.app(), std::move(args), std::move(answer)},
@@ -237,6 +281,17 @@ void post_definitions(const CallRef& call) {
         if (const auto file = form_part(call->request.content_type, body, "file")) return std::string(*file);
         return body.empty() ? std::string("{}") : body;
       });
+}
+
+void post_definitions(const CallRef& call) {
+  const bool dry_run = call->request.flag("dry_run");
+  import_from_body(call, dry_run, dry_run ? call->passing_on() : call->sink([call] { call->no_content(); }));
+}
+
+void plan_import(const CallRef& call, const PlanDone& done) {
+  import_from_body(call, true, std::make_shared<Collector>(*call, [call, done](Collector& got) {
+    got.error ? call->fail(*got.error) : done(plan_with_policy_effects(got.result));
+  }));
 }
 
 }  // namespace warren::http

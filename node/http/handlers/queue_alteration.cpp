@@ -1,5 +1,6 @@
 #include "node/http/handlers/queue_alteration.h"
 
+#include <optional>
 #include <string>
 
 #include "cluster/transport/calls/call_args.h"
@@ -7,6 +8,7 @@
 #include "node/clients/rights.h"
 #include "node/config/protection_settings.h"
 #include "node/control/alteration/alteration_json.h"
+#include "node/http/handlers/handlers.h"
 #include "node/http/server/call.h"
 
 namespace warren::http {
@@ -48,28 +50,61 @@ bool may_reach_so_far(const CallRef& call, const metadata::QueueDef& queue,
   return false;
 }
 
-}  // namespace
-
-void alter_queue(const CallRef& call) {
+/// The arguments of the control method; nothing after a refusal.
+std::optional<json::object> admitted_alteration(const CallRef& call) {
   json::object args;
   if (!permitted(call, access::Permission::configure, access::ResourceKind::queue,
                  call->at("name")) ||
       !call->read_body(args))
-    return;
+    return std::nullopt;
   const auto request = server::read_alteration(args);
-  if (!request) return call->fail(request.error());
+  if (!request) return call->fail(request.error()), std::nullopt;
   const auto* queue = call->broker().catalogue().find_queue(call->at("vhost"), call->at("name"));
-  if (queue == nullptr) return call->not_found();
+  if (queue == nullptr) return call->not_found(), std::nullopt;
   const auto allowed = broker::may_alter_queue(call->broker(), {call->user},
                                                broker::altered_definition(*queue, *request));
-  if (!allowed) return call->fail(allowed.error());
-  if (!may_reach_so_far(call, *queue, *request)) return;
+  if (!allowed) return call->fail(allowed.error()), std::nullopt;
+  if (!may_reach_so_far(call, *queue, *request)) return std::nullopt;
   args["vhost"] = call->at("vhost");
   args["name"] = call->at("name");
-  call->attempt("alter_queue", args,
-                [call, dry_run = request->dry_run](const Call::Outcome& outcome) {
-                  answer_alteration(call, outcome, dry_run);
-                });
+  return args;
+}
+
+/// The report names the kinds of risks, but not the values of the policies that cause them.
+json::array basis_of_alteration(const CallRef& call, const broker::Alteration& request) {
+  const auto* queue = call->broker().catalogue().find_queue(call->at("vhost"), call->at("name"));
+  json::array basis{queue->uid, queue->revision};
+  metadata::QueueDef altered = broker::altered_definition(*queue, request);
+  altered.uid = 0;  // The broker caches the policies of a queue under its uid.
+  for (const auto& applied :
+       {call->broker().policies_for(*queue), call->broker().policies_for(altered)})
+    for (const metadata::PolicyDef* policy : {applied.policy, applied.operator_policy})
+      basis.emplace_back(policy == nullptr ? "" : policy->definition);
+  return basis;
+}
+
+}  // namespace
+
+void alter_queue(const CallRef& call) {
+  if (const auto args = admitted_alteration(call))
+    call->attempt("alter_queue", *args,
+                  [call, dry_run = transport::flag_arg(*args, "dry_run")](
+                      const Call::Outcome& outcome) { answer_alteration(call, outcome, dry_run); });
+}
+
+void plan_queue_alteration(const CallRef& call, const PlanDone& done) {
+  auto args = admitted_alteration(call);
+  if (!args) return;
+  (*args)["dry_run"] = true;
+  Plan plan;
+  plan.basis = basis_of_alteration(call, *server::read_alteration(*args));
+  call->attempt("alter_queue", *args, [call, plan, done](const Call::Outcome& outcome) mutable {
+    if (outcome.error) return answer_alteration(call, outcome, true);
+    plan.preview = outcome.result;
+    plan.basis.push_back(outcome.result);
+    plan.is_destructive = !outcome.result.at("risks").as_array().empty();
+    done(plan);
+  });
 }
 
 }  // namespace warren::http

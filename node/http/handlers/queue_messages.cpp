@@ -149,9 +149,9 @@ class MessageMove : public std::enable_shared_from_this<MessageMove> {
   std::uint64_t moved_{0}, missing_{0};
 };
 
-/// Reads the queue from the path, and the choice of messages (`ids` or `all`) from the body.
-/// Returns false if it has answered with an error.
-bool read_choice(const CallRef& call, json::object& body, json::object& args) {
+}  // namespace
+
+bool read_message_choice(const CallRef& call, json::object& body, json::object& args) {
   const auto queue = open_queue(call);
   if (!queue || !permitted(call, Permission::read, ResourceKind::queue, call->at("name")) ||
       !call->read_body(body))
@@ -171,8 +171,6 @@ bool read_choice(const CallRef& call, json::object& body, json::object& args) {
     args["ids"] = *ids;
   return true;
 }
-
-}  // namespace
 
 void browse_messages(const CallRef& call) {
   const auto queue = open_queue(call);
@@ -215,7 +213,7 @@ void list_message_groups(const CallRef& call) {
 
 void remove_messages(const CallRef& call) {
   json::object body, args;
-  if (!read_choice(call, body, args)) return;
+  if (!read_message_choice(call, body, args)) return;
   if (!args.contains("all"))
     return std::make_shared<MessageMove>(call, std::move(args), "removed")->go_on();
   change_topology<std::uint64_t>(
@@ -227,7 +225,7 @@ void remove_messages(const CallRef& call) {
 
 void move_messages(const CallRef& call) {
   json::object body, args;
-  if (!read_choice(call, body, args)) return;
+  if (!read_message_choice(call, body, args)) return;
   const auto* target = body.if_contains("target");
   if (target == nullptr || !target->is_string() || target->get_string().empty())
     return call->fail(400, "bad_request", "target is the queue that gets them");

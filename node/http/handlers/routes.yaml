@@ -5,6 +5,7 @@ handlers:
   Cluster:
     overview: {summary: "Shows the cluster's versions, totals, rates and listeners", query: [rates]}
     get_version: {summary: Shows the RabbitMQ version that the cluster announces, returns: string}
+    get_choices: {summary: "Lists the values that the node accepts in some fields, for the menus of a page", returns: Choices}
     get_cluster_name: {summary: Shows the cluster's name, returns: ClusterName}
     put_cluster_name: {summary: Renames the cluster, body: ClusterName}
     no_extensions: {summary: "Lists the extensions of the management page, of which there are none", returns: list}
@@ -114,6 +115,11 @@ handlers:
     get_permission: {summary: Shows a user's permissions in a virtual host, returns: Permissions}
     put_permission: {summary: Sets a user's permissions in a virtual host, body: Permissions, returns: created or updated}
     delete_permission: {summary: Revokes a user's permissions in a virtual host}
+    copy_permissions:
+      summary: Gives a user exactly the permissions and topic permissions of another user
+      note: The user loses those that the other user lacks. Tags and limits do not change.
+      body: PermissionSource
+      strict: true
     list_topic_permissions: {summary: Lists topic permissions, returns: list of TopicPermissions}
     put_topic_permission:
       summary: Sets a user's topic permissions for an exchange
@@ -152,19 +158,18 @@ handlers:
       summary: Lists the messages that wait in a delayed exchange
       returns: DelayedPage
       query: [from, limit, message_id, base64]
-      statuses: {501: The exchange's leader runs a release before 0.6.0.}
     cancel_delayed_messages:
       summary: Removes delayed messages before they are due
       body: DelayedChoice
       strict: true
       returns: DelayedReport
-      statuses: {501: The exchange's leader runs a release before 0.6.0., 503: The work was interrupted.}
+      statuses: {503: The work was interrupted.}
     release_delayed_messages:
       summary: Routes delayed messages before they are due
       body: DelayedChoice
       strict: true
       returns: DelayedReport
-      statuses: {501: The feature flag `delayed_release` is not enabled., 503: The work was interrupted.}
+      statuses: {503: The work was interrupted.}
     explain_route: {summary: Explains where an exchange would route a message, returns: Explanation, query: [key]}
 
   Queues:
@@ -372,6 +377,7 @@ query:
   message_id: string. Keeps the delayed messages that have exactly this id.
   offline: boolean. Omits the sessions of connected clients.
   payload_from: integer. The offset of the first payload byte to return.
+  plan: string. The id of a [plan](http-api.md#plans), which the same request gives with `dry_run=plan`. The node acts only if it still holds.
   q: required string. The text to search for, 1 to 255 bytes.
   queue: string. The name of a queue. The parameter may be repeated.
   retained: string. An MQTT topic filter whose retained messages are meant. The parameter may be repeated.
@@ -404,6 +410,13 @@ objects:
   BindingSettings:
     routing_key: string. The binding key, which is empty by default.
     arguments: object. The binding's arguments.
+  Choices:
+    policy_targets: required array of string. The values of a policy's `apply-to`.
+    queue_types: required array of string. The types of queues that can be declared.
+    exchange_types: required array of string. The types of exchanges that can be declared.
+    vhost_limits: required array of string. The limits of a virtual host.
+    user_limits: required array of string. The limits of a user.
+    ack_modes: required array of string. The values of `ack-mode` in a shovel or a federation upstream.
   ClusterName:
     name: required string. The cluster's name.
   Definitions:
@@ -521,7 +534,7 @@ objects:
     messages: required array of Message. The messages, oldest first unless `newest` is given.
     next: required nullable string. The value of `from` for the next page, or null at the end.
     until: nullable string. The value of `until` for the next page of a search, which lets it ignore later messages.
-    examined: integer. The number of messages that this request has examined. It and the next two fields are absent if the leader runs a release before 0.8.0.
+    examined: integer. The number of messages that this request has examined.
     left: integer. The greatest number of messages that may remain.
     unread: object. The numbers of messages that were not searched in full, by the reasons other_compression, damaged and too_large.
     error: string. The reason for which the listing has ended early.
@@ -588,6 +601,15 @@ objects:
     configure: required string. A regular expression for the names that the user may declare and delete.
     write: required string. A regular expression for the names that the user may write to.
     read: required string. A regular expression for the names that the user may read from.
+  PermissionSource:
+    from: required string. The user whose permissions are copied.
+  Plan:
+    id: required string. The value for `plan`. It holds while no count has grown and nothing else has changed.
+    open_id: required string. Another value for `plan`, which also holds when the counts grow or a policy affects more queues.
+    effects: required array of string. Sentences that say what the request replaces or removes.
+    counts: required object. The numbers of the `messages`, `consumers`, `bindings`, `queues` or `connections` that it acts on. Null means unknown.
+    destructive: required boolean. Whether the result cannot be undone.
+    preview: object. The report of the route's dry run, for a policy, an import or an alteration.
   Policy:
     pattern: required string. A regular expression for the names that the policy applies to.
     definition: required object. The keys and their values, such as `max-length`.

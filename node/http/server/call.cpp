@@ -16,6 +16,7 @@
 #include "node/http/server/gathered_rows.h"
 #include "node/http/server/login.h"
 #include "node/http/server/page.h"
+#include "node/http/server/plan.h"
 #include "node/http/server/refusals.h"
 #include "node/http/server/request_check.h"
 
@@ -430,10 +431,12 @@ void dispatch(const CallRef& call) {
   call->parameters = std::move(match.parameters);
   if (!call->has_tag(match.route->tag))
     return call->fail(401, "not_authorised", missing_tag_reason(call->tags, match.route->tag));
-  const auto run = [call, route = match.route] {
-    if (!call->serving())
-      return call->fail(503, "unavailable", "the broker on this node is stopped");
-    if (vhost_allowed(*call, *route) && inputs_allowed(*call, *route)) route->run(call);
+  const auto is_admitted = [call, route = match.route] {
+    if (!call->serving()) call->fail(503, "unavailable", "the broker on this node is stopped");
+    return call->serving() && vhost_allowed(*call, *route);
+  };
+  const auto run = [call, route = match.route, is_admitted] {
+    if (is_admitted() && inputs_allowed(*call, *route)) run_as_planned(call, *route, is_admitted);
   };
   if (!call->user.remote) return run();
   std::vector<std::string> vhosts;

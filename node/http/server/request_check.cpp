@@ -10,6 +10,7 @@
 
 #include "base/lenient_values.h"
 #include "node/http/protocol/session.h"
+#include "node/http/server/plan.h"
 #include "node/http/server/route_inputs.h"
 
 namespace warren::http {
@@ -78,10 +79,13 @@ Result<void> check_unknown_input(const RouteInputs& inputs, std::string_view pla
                                      name.substr(0, kCheckedNameBytesMax), place));
 }
 
-Result<void> check_query_inputs(const RouteInputs& inputs, const Request& request) {
+Result<void> check_query_inputs(const Route& route, const RouteInputs& inputs,
+                                const Request& request) {
   for (const auto& [name, text] : request.pairs) {
     const std::optional<bool> flag = read_query_flag(text);
-    if (is_listed_input(inputs.query_flags, name)) {
+    if (is_plan_parameter(name, text)) {
+      if (route.plan == nullptr) return refused_request("this route has no plan");
+    } else if (is_listed_input(inputs.query_flags, name)) {
       if (!flag) return unreadable_flag(name);
       if (*flag != request.flag(name))
         return refused_request(fmt::format("{} is given as both true and false", name));
@@ -138,7 +142,7 @@ bool takes_form(const Route& route) { return inputs_of_route(route).takes_form; 
 Result<void> check_request(const Route& route, const Request& request,
                            const boost::json::object* body) {
   const RouteInputs inputs = inputs_of_route(route);
-  if (auto ok = check_query_inputs(inputs, request); !ok) return ok;
+  if (auto ok = check_query_inputs(route, inputs, request); !ok) return ok;
   if (inputs.takes_form) return check_form_inputs(inputs, request);
   return body != nullptr ? check_body_inputs(inputs, *body)
                          : check_unparsed_body(inputs, request.body);

@@ -4,6 +4,7 @@
 
 #include "node/http/protocol/message.h"
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -15,6 +16,10 @@ namespace warren::http {
 class Call;
 using CallRef = std::shared_ptr<Call>;
 using HandlerFn = void (*)(const CallRef&);
+struct Plan;
+using PlanDone = std::function<void(const Plan&)>;
+/// Calls `done` once, now or later, unless it answers with a refusal (plan.h).
+using PlannerFn = void (*)(const CallRef&, const PlanDone& done);
 
 /// The tag a user needs; the names are those of the tags (ACC-03). Anybody: not even a login.
 enum class Tag : std::uint8_t { anybody, management, policymaker, monitoring, administrator };
@@ -30,6 +35,7 @@ struct Route {
   std::string_view pattern;
   Tag tag;
   HandlerFn run;
+  PlannerFn plan{nullptr};
 };
 
 using PathParameters = std::map<std::string, std::string, std::less<>>;

@@ -30,6 +30,7 @@ BODIES = {
     "Move": {"ids": [], "target": "super-0"},
     "Parameter": {"value": {"src-uri": "amqp://", "src-queue": "a", "dest-uri": "amqp://",
                             "dest-queue": "b"}},
+    "PermissionSource": {"from": "x"},
     "Policy": {"definition": {"max-length": 10}},
     "QueueSettings": {"arguments": {"x-queue-type": "quorum", "x-group-by": "routing-key"}},
     "SendBack": {"all": True},
